@@ -5,7 +5,7 @@ namespace Aspire.Hosting;
 /// <summary>Adds ActorQuorum to an Aspire app host.</summary>
 public static class ActorQuorumBuilderExtensions
 {
-    private const string Setting = "ACTORQUORUM__";
+    private const string EnvironmentPrefix = "ACTORQUORUM__";
 
     /// <summary>
     /// Runs a single ActorQuorum node for local development, with its data in memory. The resource is excluded when the application is
@@ -27,11 +27,11 @@ public static class ActorQuorumBuilderExtensions
             .WithArgs("run")
             .WithHttpEndpoint(port, name: ActorQuorumResource.ClientEndpointName)
             .WithEndpoint(scheme: "tcp", name: ActorQuorumResource.PeerEndpointName)
-            .WithEnvironment($"{Setting}NODE__NAME", "n1")
-            .WithEnvironment($"{Setting}CLUSTER__ID", name)
-            .WithEnvironment($"{Setting}CLUSTER__MEMBERS__N1__CLIENT", OnLoopback(resource.ClientEndpoint))
-            .WithEnvironment($"{Setting}CLUSTER__MEMBERS__N1__PEER", OnLoopback(peer))
-            .WithEnvironment($"{Setting}STORAGE__KIND", "memory")
+            .WithEnvironment($"{EnvironmentPrefix}NODE__NAME", "n1")
+            .WithEnvironment($"{EnvironmentPrefix}CLUSTER__ID", name)
+            .WithEnvironment($"{EnvironmentPrefix}CLUSTER__MEMBERS__N1__CLIENT", OnLoopback(resource.ClientEndpoint))
+            .WithEnvironment($"{EnvironmentPrefix}CLUSTER__MEMBERS__N1__PEER", OnLoopback(peer))
+            .WithEnvironment($"{EnvironmentPrefix}STORAGE__KIND", "memory")
             .WithHttpHealthCheck("/readyz", endpointName: ActorQuorumResource.ClientEndpointName)
             .ExcludeFromManifest();
     }
@@ -44,8 +44,8 @@ public static class ActorQuorumBuilderExtensions
     {
         ArgumentNullException.ThrowIfNull(builder);
         ArgumentException.ThrowIfNullOrEmpty(path);
-        return builder.WithEnvironment($"{Setting}STORAGE__KIND", "disk")
-            .WithEnvironment($"{Setting}NODE__DATA_DIR", Path.GetFullPath(path, builder.ApplicationBuilder.AppHostDirectory));
+        return builder.WithEnvironment($"{EnvironmentPrefix}STORAGE__KIND", "disk")
+            .WithEnvironment($"{EnvironmentPrefix}NODE__DATA_DIR", Path.GetFullPath(path, builder.ApplicationBuilder.AppHostDirectory));
     }
 
     private static ReferenceExpression OnLoopback(EndpointReference endpoint) =>

@@ -43,9 +43,9 @@ internal sealed class ClientGateway : IStoreGateway
     private readonly Session _session;
     private readonly TimeSpan _timeout;
     private readonly UrgentQueries _urgent;
-    private readonly StartRevisions _starts;
-    private readonly SharedWatches _watches;
-    private readonly Func<ByteString, CommandResult> _readAnswer;
+    private readonly StartRevisions _startRevisions;
+    private readonly WatchMultiplexer _watches;
+    private readonly Func<ByteString, CommandResult> _parseResponse;
     private long _term;
 
     public ClientGateway(Session session, TimeSpan timeout, WatchBuffers? buffers = null)
@@ -53,14 +53,14 @@ internal sealed class ClientGateway : IStoreGateway
         _session = session;
         _timeout = timeout;
         _urgent = new(session);
-        _readAnswer = ReadAnswer;
-        _starts = new(ReadRevisionAsync);
+        _parseResponse = ParseResponse;
+        _startRevisions = new(ReadRevisionAsync);
         _watches = new(session, buffers ?? new());
     }
 
     public long Term => Volatile.Read(ref _term);
 
-    public ClusterStay Stay => _session.Home.Stay;
+    public ClusterEpoch Epoch => _session.Home.Stay;
 
     public QuorumException? Outage => _session.Outage is { } failure
         ? new(QuorumError.NoLeader, FormatMessage(QuorumError.NoLeader, failure)) { Cause = GetCause(QuorumError.NoLeader, failure) }
@@ -73,14 +73,14 @@ internal sealed class ClientGateway : IStoreGateway
     public TimeSpan LeaveTimeout =>
         TimeSpan.FromSeconds(_session.State == QuorumClientState.CutOff ? 0.2 : Math.Clamp(_timeout.TotalSeconds / 5, 2, 10));
 
-    public void AskWithoutPool(UrgentQuery query) => _urgent.Ask(query);
+    public void QueryWithoutPool(UrgentQuery query) => _urgent.Ask(query);
 
     public Task<CommandResult> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken) =>
-        _starts.HasWaiting ? WriteAfterWatchesAsync(command, cancellationToken) : WriteAsync(command, cancellationToken);
+        _startRevisions.HasWaiting ? WriteAfterWatchesAsync(command, cancellationToken) : WriteAsync(command, cancellationToken);
 
     public Task<CommandResult> QueryAsync(ReadOnlyMemory<byte> query, Consistency consistency, CancellationToken cancellationToken)
     {
-        var (kind, request) = Open(query);
+        var (kind, request) = DecodeCommand(query);
         return kind switch
         {
             CommandKind.Range => RangeAsync(query, request, consistency, cancellationToken),
@@ -92,11 +92,11 @@ internal sealed class ClientGateway : IStoreGateway
     }
 
     public IAsyncEnumerable<StoreChanges> WatchAsync(KeyInterval keys, long fromRevision, CancellationToken cancellationToken) =>
-        _watches.ReadAsync(keys, fromRevision, WatchKind.Ordinary, _starts, cancellationToken);
+        _watches.ReadAsync(keys, fromRevision, WatchKind.Ordinary, _startRevisions, cancellationToken);
 
     public IAsyncEnumerable<StoreChanges> WatchAsync(
         KeyInterval keys, long fromRevision, WatchKind kind, CancellationToken cancellationToken) =>
-        _watches.ReadAsync(keys, fromRevision, kind, _starts, cancellationToken);
+        _watches.ReadAsync(keys, fromRevision, kind, _startRevisions, cancellationToken);
 
     /// <summary>
     /// Delays a write until earlier watches that start at the current revision have read that revision, because they would otherwise miss
@@ -104,15 +104,15 @@ internal sealed class ClientGateway : IStoreGateway
     /// </summary>
     private async Task<CommandResult> WriteAfterWatchesAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken)
     {
-        var (kind, request) = Open(command);
-        await _starts.WaitForAsync(new(kind, request.Span)).WaitAsync(s_maxWaitForWatches, Scheduler.Time, cancellationToken)
+        var (kind, request) = DecodeCommand(command);
+        await _startRevisions.WaitForAsync(new(kind, request.Span)).WaitAsync(s_maxWaitForWatches, Scheduler.Time, cancellationToken)
             .AnyContext(ConfigureAwaitOptions.SuppressThrowing);
         return await WriteAsync(command, cancellationToken).AnyContext();
     }
 
     private Task<CommandResult> WriteAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken)
     {
-        var (kind, request) = Open(command);
+        var (kind, request) = DecodeCommand(command);
         var (key, message) = (WriteEnvelope.Open(command, out _).Key, UnsafeByteOperations.UnsafeWrap(request));
         var isJournal = Command.IsForJournal(kind);
         var method = kind switch
@@ -133,22 +133,22 @@ internal sealed class ClientGateway : IStoreGateway
             CommandKind.LeaseRevoke => s_revoke,
             _ => throw new NotSupportedException($"a client cannot send a command of the kind {kind}; use a node in this process"),
         };
-        var rules = CallRules.Write(_timeout, message.Length <= MaxCopiedBytes ? Supervision.Copies : Supervision.Moves) with
+        var rules = CallRules.Write(_timeout, message.Length <= MaxCopiedBytes ? Supervision.Hedges : Supervision.FailsOver) with
         {
             IsNewMethod = isJournal, HasEncodedHeader = !isJournal && kind != CommandKind.Process,
             IdempotencyKey = isJournal || key.IsEmpty ? null : key.ToArray(),
         };
         var floor = _session.Rollbacks.GetFloor();
         var writing = _session.Runner.CallAsync(new RawCall(kind, method, message), rules, cancellationToken);
-        var read = isJournal ? ReadJournalAnswer : kind == CommandKind.Process ? ReadProcessAnswer : _readAnswer;
-        return ReadAsync(writing, read, command, isWrite: true, floor);
+        var read = isJournal ? ParseJournalResponse : kind == CommandKind.Process ? ParseProcessResponse : _parseResponse;
+        return CompleteCallAsync(writing, read, command, isWrite: true, floor);
     }
 
-    private static CommandResult ReadJournalAnswer(ByteString answer) =>
-        new(0, null, 0, JournalResponse.Parser.ParseFrom(answer).Refused.Memory);
+    private static CommandResult ParseJournalResponse(ByteString response) =>
+        new(0, null, 0, JournalResponse.Parser.ParseFrom(response).Refused.Memory);
 
-    private static CommandResult ReadProcessAnswer(ByteString answer) =>
-        new(0, null, 0, ProcessResponse.Parser.ParseFrom(answer).Result.Memory);
+    private static CommandResult ParseProcessResponse(ByteString response) =>
+        new(0, null, 0, ProcessResponse.Parser.ParseFrom(response).Result.Memory);
 
     private async Task<long> ReadRevisionAsync(KeyInterval keys)
     {
@@ -165,34 +165,35 @@ internal sealed class ClientGateway : IStoreGateway
         }
     }
 
-    private CommandResult Explain(CommandResult result, ReadOnlyMemory<byte> command)
+    private CommandResult ExplainDenial(CommandResult result, ReadOnlyMemory<byte> command)
     {
         if (result.ErrorCode is not (ErrorCode.Denied or ErrorCode.LoginFailed or ErrorCode.NoUser)) return result;
-        var (kind, request) = Open(command);
-        return result with { Error = Denials.Explain(result.Error!, _session.Current.Login?.Name, Denials.Describe(kind, request.Span)) };
+        var (kind, request) = DecodeCommand(command);
+        return result with { Error = AuthErrorMessages.Explain(
+            result.Error!, _session.Current.Login?.Name, AuthErrorMessages.Describe(kind, request.Span)) };
     }
 
-    private static (CommandKind Kind, ReadOnlyMemory<byte> Request) Open(ReadOnlyMemory<byte> command) =>
+    private static (CommandKind Kind, ReadOnlyMemory<byte> Request) DecodeCommand(ReadOnlyMemory<byte> command) =>
         Command.TryDecode(command, out var kind, out var request)
             ? (kind, request)
             : throw new ArgumentException("This is not a command of the key-value store.", nameof(command));
 
     private static CommandResult NoSuchLease(long revision) => new((int)StatusCode.NotFound, EtcdErrors.NoSuchLease, revision, default);
 
-    private CommandResult ReadAnswer(ByteString answer)
+    private CommandResult ParseResponse(ByteString response)
     {
-        var header = s_headerParser.ParseFrom(answer).Header ?? new();
+        var header = s_headerParser.ParseFrom(response).Header ?? new();
         Volatile.Write(ref _term, (long)header.RaftTerm);
-        NoteMember(header);
-        return new(0, null, header.Revision, answer.Memory);
+        RecordMember(header);
+        return new(0, null, header.Revision, response.Memory);
     }
 
     /// <summary>
     /// Records which member has responded at a sole endpoint. With several endpoints, their probes provide that information.
     /// </summary>
-    private void NoteMember(ResponseHeader header)
+    private void RecordMember(ResponseHeader header)
     {
-        if (_session.Endpoints is [var only]) only.Health.OnAnswerFrom(header.MemberId);
+        if (_session.Endpoints is [var only]) only.Health.OnResponseFrom(header.MemberId);
     }
 
     private Task<CommandResult> SendAsync(
@@ -200,21 +201,21 @@ internal sealed class ClientGateway : IStoreGateway
         CancellationToken cancellationToken) =>
         CallAsync(
             (node, options) => node.Calls.AsyncUnaryCall(method, null, options, UnsafeByteOperations.UnsafeWrap(request)),
-            _readAnswer, query, cancellationToken);
+            _parseResponse, query, cancellationToken);
 
     private Task<CommandResult> RangeAsync(
         ReadOnlyMemory<byte> query, ReadOnlyMemory<byte> request, Consistency consistency, CancellationToken cancellationToken)
     {
         var needsLeader = consistency != Consistency.Serializable;
         var message = UnsafeByteOperations.UnsafeWrap(needsLeader ? request : (byte[])[.. request.Span, .. s_serializable]);
-        var rules = CallRules.Read(_timeout, Supervision.Copies) with { NeedsLeader = needsLeader, HasEncodedHeader = true };
+        var rules = CallRules.Read(_timeout, Supervision.Hedges) with { NeedsLeader = needsLeader, HasEncodedHeader = true };
         var floor = _session.Rollbacks.GetFloor();
         var reading = _session.Runner.CallAsync(new RawCall(CommandKind.Range, s_range, message), rules, cancellationToken);
 
         // A serializable read may return any older revision, and must not wait for a quorum.
         return needsLeader
-            ? ReadAsync(reading, _readAnswer, query, isWrite: false, floor, (rules.Deadline, cancellationToken))
-            : ReadAsync(reading, _readAnswer, query, isWrite: false, floor with { Revision = 0 });
+            ? CompleteCallAsync(reading, _parseResponse, query, isWrite: false, floor, (rules.Deadline, cancellationToken))
+            : CompleteCallAsync(reading, _parseResponse, query, isWrite: false, floor with { Revision = 0 });
     }
 
     private Task<CommandResult> KeepAliveAsync(
@@ -232,25 +233,25 @@ internal sealed class ClientGateway : IStoreGateway
     private async Task<CommandResult> TimeToLiveAsync(
         ReadOnlyMemory<byte> query, ReadOnlyMemory<byte> request, CancellationToken cancellationToken)
     {
-        var answer = await SendAsync(s_timeToLive, query, request, cancellationToken).AnyContext();
-        return LeaseTimeToLiveResponse.Parser.ParseFrom(answer.Payload.Span).TTL < 0 ? NoSuchLease(answer.Revision) : answer;
+        var response = await SendAsync(s_timeToLive, query, request, cancellationToken).AnyContext();
+        return LeaseTimeToLiveResponse.Parser.ParseFrom(response.Payload.Span).TTL < 0 ? NoSuchLease(response.Revision) : response;
     }
 
     private Task<CommandResult> CallAsync<T>(
         Func<Endpoint, CallOptions, AsyncUnaryCall<T>> start, Func<T, CommandResult> read, ReadOnlyMemory<byte> query,
         CancellationToken cancellationToken)
     {
-        var rules = CallRules.Read(_timeout, Supervision.Copies) with { HasEncodedHeader = true };
+        var rules = CallRules.Read(_timeout, Supervision.Hedges) with { HasEncodedHeader = true };
         var floor = _session.Rollbacks.GetFloor();
         var call = _session.Runner.CallAsync(start, rules, cancellationToken);
-        return ReadAsync(call, read, query, isWrite: false, floor);
+        return CompleteCallAsync(call, read, query, isWrite: false, floor);
     }
 
     /// <summary>
     /// Awaits a call, and translates its response or failure. Only a linearizable read passes <paramref name="checkLimits"/>, and then
     /// waits for the rollback check, so that its caller never mistakes data from after a rollback for a continuation of the lost history.
     /// </summary>
-    private async Task<CommandResult> ReadAsync<T>(
+    private async Task<CommandResult> CompleteCallAsync<T>(
         Task<T> call, Func<T, CommandResult> read, ReadOnlyMemory<byte> command, bool isWrite, RevisionFloor floor,
         (Deadline Deadline, CancellationToken Token)? checkLimits = null)
     {
@@ -269,7 +270,7 @@ internal sealed class ClientGateway : IStoreGateway
         catch (CallFailedException e) when (ToQuorumError(e, isWrite) is var error)
         {
             return error == QuorumError.Refused
-                ? Explain(new((int)(e.Status?.StatusCode ?? StatusCode.Unknown), e.Message, 0, default), command)
+                ? ExplainDenial(new((int)(e.Status?.StatusCode ?? StatusCode.Unknown), e.Message, 0, default), command)
                 : throw new QuorumException(error, FormatMessage(error, e), e) { Cause = GetCause(error, e) };
         }
     }
@@ -277,12 +278,12 @@ internal sealed class ClientGateway : IStoreGateway
     private static QuorumError ToQuorumError(CallFailedException e, bool isWrite) => e switch
     {
         { Failure: CallFailure.NoQuorum } => QuorumError.NoLeader,
-        { Failure: CallFailure.AnswerLost } when isWrite => QuorumError.OutcomeUnknown,
+        { Failure: CallFailure.ResponseLost } when isWrite => QuorumError.OutcomeUnknown,
         { Code: ErrorCode.TooManyRequests } => QuorumError.Overloaded,
         { Code: ErrorCode.NoSpace } => QuorumError.NoSpace,
         { Code: ErrorCode.TooLarge } => QuorumError.TooLarge,
         { Code: ErrorCode.NeedsUpgrade } => QuorumError.UpgradeNeeded,
-        { Failure: CallFailure.Refused or CallFailure.WrongEndpoint } => QuorumError.Refused,
+        { Failure: CallFailure.Rejected or CallFailure.WrongEndpoint } => QuorumError.Refused,
         _ => isWrite ? QuorumError.OutcomeUnknown : QuorumError.TimedOut,
     };
 
@@ -297,7 +298,7 @@ internal sealed class ClientGateway : IStoreGateway
         QuorumError.NoLeader when e.IsUnreachable =>
             $"cannot connect: {e.Message}. Check that the nodes are running, and check the endpoints of the client.",
         QuorumError.NoLeader when EtcdErrors.IsStarting(e.Message) => $"starting: {e.Message}",
-        QuorumError.NoLeader when EtcdErrors.Mentions(e.Message, ErrorCode.IndexDamaged) =>
+        QuorumError.NoLeader when EtcdErrors.Mentions(e.Message, ErrorCode.IndexCorrupt) =>
             $"corrupt index: {e.Message}.",
         QuorumError.NoLeader =>
             $"no quorum: {e.Message}. Check that a majority of the nodes is running, and check the endpoints of the client.",

@@ -26,10 +26,10 @@ internal sealed class UrgentQueries(Session session)
         Command.TryDecode(query.Query, out var kind, out var request);
         var failures = Volatile.Read(ref _failures);
         var endpoints = session.Endpoints;
-        var (dialNumber, place) = Math.DivRem(failures, (uint)endpoints.Count);
-        var endpoint = endpoints[(int)place];
+        var (dialNumber, endpointIndex) = Math.DivRem(failures, (uint)endpoints.Count);
+        var endpoint = endpoints[(int)endpointIndex];
         var cluster = session.Home.Current?.Mark;
-        Send(OnFirstAnswer);
+        Send(OnFirstResponse);
 
         void Send(Action<byte[]?> done) => Call(
             kind == CommandKind.LeaseKeepAlive ? EtcdMethods.LeaseKeepAlive.FullName : TimeToLive,
@@ -39,17 +39,17 @@ internal sealed class UrgentQueries(Session session)
             endpoint.Link.Channel.CallWithoutPool(new(method, message, token, dialNumber, query.Timeout, done) { Cluster = cluster });
 
         // An empty response is a rejection whose reason is not decoded. The token may have expired, so log in and try once more.
-        void OnFirstAnswer(byte[]? answer)
+        void OnFirstResponse(byte[]? response)
         {
-            if (answer is not [] || endpoint.Login is not { } login) Finish(answer);
+            if (response is not [] || endpoint.Login is not { } login) Finish(response);
             else Call(EtcdMethods.Authenticate.FullName, login.ReadCredentials().ToByteArray(), token: null, OnLogin);
         }
 
-        void OnLogin(byte[]? answer)
+        void OnLogin(byte[]? response)
         {
-            if (Parse(AuthenticateResponse.Parser, answer) is not { } issued || !IsOwn(issued.Header))
+            if (Parse(AuthenticateResponse.Parser, response) is not { } issued || !IsFromHomeCluster(issued.Header))
             {
-                Finish(answer: null);
+                Finish(response: null);
                 return;
             }
 
@@ -58,9 +58,9 @@ internal sealed class UrgentQueries(Session session)
         }
 
         // Keep-alive and time-to-live responses begin with the same fields, so one parser reads both.
-        void Finish(byte[]? answer)
+        void Finish(byte[]? response)
         {
-            if (Parse(LeaseTimeToLiveResponse.Parser, answer) is not { } lease || !IsOwn(lease.Header))
+            if (Parse(LeaseTimeToLiveResponse.Parser, response) is not { } lease || !IsFromHomeCluster(lease.Header))
             {
                 Interlocked.CompareExchange(ref _failures, failures + 1, failures);
                 query.Done(null);
@@ -68,18 +68,18 @@ internal sealed class UrgentQueries(Session session)
             }
 
             var exists = kind == CommandKind.LeaseKeepAlive ? lease.TTL > 0 : lease.TTL >= 0;
-            query.Done(exists ? new(0, null, 0, answer) : new((int)StatusCode.NotFound, EtcdErrors.NoSuchLease, 0, default));
+            query.Done(exists ? new(0, null, 0, response) : new((int)StatusCode.NotFound, EtcdErrors.NoSuchLease, 0, default));
         }
 
-        bool IsOwn(ResponseHeader? header) => cluster is not { } own || own.Id == header?.ClusterId;
+        bool IsFromHomeCluster(ResponseHeader? header) => cluster is not { } home || home.Id == header?.ClusterId;
     }
 
-    private static T? Parse<T>(MessageParser<T> parser, byte[]? answer)
+    private static T? Parse<T>(MessageParser<T> parser, byte[]? response)
         where T : class, IMessage<T>
     {
         try
         {
-            return answer is [_, ..] ? parser.ParseFrom(answer) : null;
+            return response is [_, ..] ? parser.ParseFrom(response) : null;
         }
         catch (InvalidProtocolBufferException)
         {

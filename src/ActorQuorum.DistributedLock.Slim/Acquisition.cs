@@ -12,40 +12,40 @@ namespace ActorQuorum.DistributedLock;
 /// <param name="tryAcquire">Acquires the lock, or returns null after the given timeout.</param>
 internal sealed class Acquisition(string description, bool isStrict, Func<TimeSpan, CancellationToken, Task<QuorumLock?>> tryAcquire)
 {
-    public Task<QuorumDistributedLockHandle?> TryTakeAsync(TimeSpan timeout, CancellationToken cancellationToken)
+    public Task<QuorumDistributedLockHandle?> TryAcquireHandleAsync(TimeSpan timeout, CancellationToken cancellationToken)
     {
-        Check(timeout);
-        return TakeCheckedAsync(timeout, cancellationToken);
+        ValidateTimeout(timeout);
+        return TryAcquireCoreAsync(timeout, cancellationToken);
     }
 
-    public Task<QuorumDistributedLockHandle> TakeAsync(TimeSpan? timeout, CancellationToken cancellationToken) =>
-        RequireAsync(TryTakeAsync(timeout ?? Timeout.InfiniteTimeSpan, cancellationToken), timeout);
+    public Task<QuorumDistributedLockHandle> AcquireHandleAsync(TimeSpan? timeout, CancellationToken cancellationToken) =>
+        ThrowIfTimedOutAsync(TryAcquireHandleAsync(timeout ?? Timeout.InfiniteTimeSpan, cancellationToken), timeout);
 
     public ValueTask<IDistributedSynchronizationHandle?> TryAcquireAsync(TimeSpan timeout, CancellationToken cancellationToken) =>
-        AsInterfaceAsync(TryTakeAsync(timeout, cancellationToken));
+        AsInterfaceAsync(TryAcquireHandleAsync(timeout, cancellationToken));
 
     public ValueTask<IDistributedSynchronizationHandle> AcquireAsync(TimeSpan? timeout, CancellationToken cancellationToken) =>
-        AsInterfaceAsync(TakeAsync(timeout, cancellationToken)!)!;
+        AsInterfaceAsync(AcquireHandleAsync(timeout, cancellationToken)!)!;
 
     public QuorumDistributedLockHandle? TryAcquire(TimeSpan timeout, CancellationToken cancellationToken) =>
-        Blocking.Run(() => TryTakeAsync(timeout, cancellationToken));
+        Blocking.Run(() => TryAcquireHandleAsync(timeout, cancellationToken));
 
     public QuorumDistributedLockHandle Acquire(TimeSpan? timeout, CancellationToken cancellationToken) =>
-        Blocking.Run(() => TakeAsync(timeout, cancellationToken));
+        Blocking.Run(() => AcquireHandleAsync(timeout, cancellationToken));
 
-    private static async ValueTask<IDistributedSynchronizationHandle?> AsInterfaceAsync(Task<QuorumDistributedLockHandle?> taking) =>
-        await taking.ConfigureAwait(false);
+    private static async ValueTask<IDistributedSynchronizationHandle?> AsInterfaceAsync(Task<QuorumDistributedLockHandle?> acquiring) =>
+        await acquiring.ConfigureAwait(false);
 
     /// <summary>Validates the timeout in strict mode. It throws synchronously, as DistributedLock's own providers do.</summary>
-    private void Check(TimeSpan timeout)
+    private void ValidateTimeout(TimeSpan timeout)
     {
         if (!isStrict || timeout == Timeout.InfiniteTimeSpan || timeout.TotalMilliseconds is >= 0 and <= int.MaxValue) return;
         throw new ArgumentOutOfRangeException(nameof(timeout), timeout, "Use a timeout from 0 to 24 days, or Timeout.InfiniteTimeSpan.");
     }
 
-    private async Task<QuorumDistributedLockHandle?> TakeCheckedAsync(TimeSpan timeout, CancellationToken cancellationToken) =>
+    private async Task<QuorumDistributedLockHandle?> TryAcquireCoreAsync(TimeSpan timeout, CancellationToken cancellationToken) =>
         await tryAcquire(timeout, cancellationToken).ConfigureAwait(false) is { } held ? new(held, isStrict) : null;
 
-    private async Task<QuorumDistributedLockHandle> RequireAsync(Task<QuorumDistributedLockHandle?> taking, TimeSpan? timeout) =>
-        await taking.ConfigureAwait(false) ?? throw new TimeoutException($"{description} could not be acquired within {timeout}.");
+    private async Task<QuorumDistributedLockHandle> ThrowIfTimedOutAsync(Task<QuorumDistributedLockHandle?> acquiring, TimeSpan? timeout) =>
+        await acquiring.ConfigureAwait(false) ?? throw new TimeoutException($"{description} could not be acquired within {timeout}.");
 }

@@ -25,7 +25,7 @@ public sealed class QuorumDistributedLock : IDistributedLock
     /// <exception cref="QuorumException">The cluster did not respond. The lock is not held.</exception>
     public ValueTask<QuorumDistributedLockHandle> AcquireAsync(
         TimeSpan? timeout = null, CancellationToken cancellationToken = default) =>
-        new(_lock.TakeAsync(timeout, cancellationToken));
+        new(_lock.AcquireHandleAsync(timeout, cancellationToken));
 
     /// <summary>Acquires the lock if it is free or becomes free within the timeout.</summary>
     /// <param name="timeout">How long to wait for the lock.</param>
@@ -34,7 +34,7 @@ public sealed class QuorumDistributedLock : IDistributedLock
     /// <exception cref="QuorumException">The cluster did not respond. The lock is not held.</exception>
     public ValueTask<QuorumDistributedLockHandle?> TryAcquireAsync(
         TimeSpan timeout = default, CancellationToken cancellationToken = default) =>
-        new(_lock.TryTakeAsync(timeout, cancellationToken));
+        new(_lock.TryAcquireHandleAsync(timeout, cancellationToken));
 
     /// <summary>The same as <see cref="AcquireAsync"/>, but blocks the thread.</summary>
     /// <inheritdoc cref="AcquireAsync"/>

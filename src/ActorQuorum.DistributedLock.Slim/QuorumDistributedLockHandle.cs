@@ -11,13 +11,13 @@ public sealed class QuorumDistributedLockHandle : IDistributedSynchronizationHan
     /// <summary>
     /// Releases the lock if this handle is garbage-collected. Null unless <see cref="QuorumDistributedLockProvider.IsStrict"/> is set.
     /// </summary>
-    private readonly Abandonment? _abandonment;
+    private readonly ReleaseOnFinalize? _releaseOnFinalize;
     private volatile bool _isDisposed;
 
     internal QuorumDistributedLockHandle(QuorumLock heldLock, bool isStrict)
     {
         _heldLock = heldLock;
-        _abandonment = isStrict ? new(heldLock) : null;
+        _releaseOnFinalize = isStrict ? new(heldLock) : null;
     }
 
     /// <inheritdoc cref="QuorumLock.FencingToken"/>
@@ -25,7 +25,7 @@ public sealed class QuorumDistributedLockHandle : IDistributedSynchronizationHan
 
     /// <inheritdoc cref="QuorumLock.Lost"/>
     public CancellationToken HandleLostToken =>
-        _isDisposed && _abandonment is not null ? throw new ObjectDisposedException(GetType().Name) : _heldLock.Lost;
+        _isDisposed && _releaseOnFinalize is not null ? throw new ObjectDisposedException(GetType().Name) : _heldLock.Lost;
 
     /// <summary>Releases the lock synchronously.</summary>
     public void Dispose() => Blocking.Run(async () =>
@@ -42,8 +42,8 @@ public sealed class QuorumDistributedLockHandle : IDistributedSynchronizationHan
     }
 
     /// <summary>A finalizer that releases the lock of an abandoned handle. Releasing a lock twice is harmless.</summary>
-    private sealed class Abandonment(QuorumLock heldLock)
+    private sealed class ReleaseOnFinalize(QuorumLock heldLock)
     {
-        ~Abandonment() => _ = Task.Run(() => heldLock.DisposeAsync().AsTask());
+        ~ReleaseOnFinalize() => _ = Task.Run(() => heldLock.DisposeAsync().AsTask());
     }
 }

@@ -9,7 +9,7 @@ namespace ActorQuorum.DistributedLock;
 /// </summary>
 internal sealed class QuorumSemaphore(QuorumLocks locks, string name, int maxCount, bool isStrict) : IDistributedSemaphore
 {
-    private readonly Acquisition _place = new(
+    private readonly Acquisition _slot = new(
         $"The semaphore {name}", isStrict, (wait, stop) => locks.TryAcquireSemaphoreAsync(LockName.ToValid(name), maxCount, wait, stop));
 
     public string Name => name;
@@ -17,16 +17,16 @@ internal sealed class QuorumSemaphore(QuorumLocks locks, string name, int maxCou
     public int MaxCount => maxCount;
 
     public IDistributedSynchronizationHandle Acquire(TimeSpan? timeout, CancellationToken cancellationToken) =>
-        _place.Acquire(timeout, cancellationToken);
+        _slot.Acquire(timeout, cancellationToken);
 
     public ValueTask<IDistributedSynchronizationHandle> AcquireAsync(TimeSpan? timeout, CancellationToken cancellationToken) =>
-        _place.AcquireAsync(timeout, cancellationToken);
+        _slot.AcquireAsync(timeout, cancellationToken);
 
     public IDistributedSynchronizationHandle? TryAcquire(TimeSpan timeout, CancellationToken cancellationToken) =>
-        _place.TryAcquire(timeout, cancellationToken);
+        _slot.TryAcquire(timeout, cancellationToken);
 
     public ValueTask<IDistributedSynchronizationHandle?> TryAcquireAsync(TimeSpan timeout, CancellationToken cancellationToken) =>
-        _place.TryAcquireAsync(timeout, cancellationToken);
+        _slot.TryAcquireAsync(timeout, cancellationToken);
 }
 
 /// <summary>

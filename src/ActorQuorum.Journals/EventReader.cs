@@ -28,11 +28,11 @@ internal sealed class EventReader(StoreReader reader, PersistenceKeys keys)
         var (found, _) = await reader.RangeAsync(StoreReader.Request(keys.Records(id, sequenceNr), 1), default).AnyContext();
         if (found.Kvs is not [var stored] || EventRecord.TryDecode(stored, out _) is not { } record) return null;
         var (entry, _) = await reader.GetAsync(keys.IndexKey(null, record.Epoch, id, record.LastSequenceNr), default).AnyContext();
-        var search = SharedEntry.Search(keys.AllIndex, record.Epoch, stored.CreateRevision, id, record.LastSequenceNr);
+        var search = SharedIndexEntry.GetSearchRange(keys.AllIndex, record.Epoch, stored.CreateRevision, id, record.LastSequenceNr);
         entry ??= (await reader.RangeAsync(StoreReader.Request(search, 1), default).AnyContext()).Response.Kvs.FirstOrDefault();
         if (entry is null) return null;
-        return SharedEntry.Read(keys.AllIndex, entry).FindAll(next => next.Names(id, record.LastSequenceNr)) is [var own]
-            ? own.LastOffset - record.Events.Count(next => next.SequenceNr > sequenceNr)
+        return SharedIndexEntry.Read(keys.AllIndex, entry).FindAll(next => next.RefersTo(id, record.LastSequenceNr)) is [var matching]
+            ? matching.LastOffset - record.Events.Count(next => next.SequenceNr > sequenceNr)
             : null;
     }
 
@@ -42,11 +42,11 @@ internal sealed class EventReader(StoreReader reader, PersistenceKeys keys)
     /// </summary>
     public async ValueTask<IEnumerable<FoundEvent>> DecodeAsync(IndexEntry entry, KeyValue stored, CancellationToken cancellationToken)
     {
-        if (EventRecord.TryDecode(stored, out var damage) is not { } record)
+        if (EventRecord.TryDecode(stored, out var corruption) is not { } record)
         {
             var (name, _) = await reader.GetAsync(keys.Id(entry.Id), cancellationToken).AnyContext();
             var id = entry.Id.Text ?? (name is null ? "" : new PackedReader(name).Text());
-            return [new(entry.LastOffset, id, StoredEvent.Damaged(entry.LastSequenceNr, damage!))];
+            return [new(entry.LastOffset, id, StoredEvent.CreateCorrupt(entry.LastSequenceNr, corruption!))];
         }
 
         var persistenceId = entry.Id.Text ?? record.LongId;
@@ -66,8 +66,8 @@ internal sealed class EventReader(StoreReader reader, PersistenceKeys keys)
             List<StoredEvent> events = new(page.Count);
             foreach (var entry in page)
             {
-                var (last, record) = (PersistenceKeys.GetSequenceNr(entry.Key), EventRecord.TryDecode(entry, out var damage));
-                if (damage is not null) events.Add(StoredEvent.Damaged(last, damage));
+                var (last, record) = (PersistenceKeys.GetSequenceNr(entry.Key), EventRecord.TryDecode(entry, out var corruption));
+                if (corruption is not null) events.Add(StoredEvent.CreateCorrupt(last, corruption));
                 for (var i = 0; i < record?.Events.Count; i++)
                     if (record.Events[i] is var next && next.SequenceNr >= from && next.SequenceNr <= to)
                         events.Add(next);

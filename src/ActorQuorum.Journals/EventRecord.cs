@@ -20,16 +20,16 @@ internal sealed record EventRecord(int Epoch, string LongId, IReadOnlyList<Store
 
     public long LastSequenceNr => Events[^1].SequenceNr;
 
-    public static EventRecord? TryDecode(KeyValue entry, out InvalidDataException? damage)
+    public static EventRecord? TryDecode(KeyValue entry, out InvalidDataException? corruption)
     {
         try
         {
-            damage = null;
+            corruption = null;
             return Decode(entry);
         }
         catch (InvalidDataException e)
         {
-            damage = e;
+            corruption = e;
             return null;
         }
     }
@@ -57,7 +57,7 @@ internal sealed record EventRecord(int Epoch, string LongId, IReadOnlyList<Store
             events[i] = new(sequenceNr, timestamp, writerGuid, manifest, tags, payload);
         }
 
-        return events.Length > 0 && reader.IsAtEnd ? new(epoch, longId, events) : throw reader.Damaged();
+        return events.Length > 0 && reader.IsAtEnd ? new(epoch, longId, events) : throw reader.Corrupt();
     }
 
     public ByteString Encode() => WriteTo(new(UsualHeaderBytes + Events[0].Payload.Bytes.Length)).ToValue();
@@ -68,10 +68,10 @@ internal sealed record EventRecord(int Epoch, string LongId, IReadOnlyList<Store
         StoredEvent? previous = null;
         foreach (var next in Events)
         {
-            var isRepeated = previous is not null && next.HasSameDescription(previous);
+            var hasSameMetadata = previous is not null && next.HasSameMetadata(previous);
             writer.Number(next.SequenceNr - (previous?.SequenceNr ?? 0)).Number(next.Timestamp - (previous?.Timestamp ?? 0));
-            writer.Number(isRepeated ? 0 : 1);
-            if (!isRepeated)
+            writer.Number(hasSameMetadata ? 0 : 1);
+            if (!hasSameMetadata)
             {
                 writer.Text(next.WriterGuid).Text(next.Manifest).Number((uint)next.Payload.SerializerId).Text(next.Payload.Manifest);
                 writer.Number(next.Tags.Length);

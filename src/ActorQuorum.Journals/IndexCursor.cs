@@ -45,18 +45,18 @@ internal sealed class IndexCursor(StoreReader reader, ByteString index, int epoc
             entries = Sort(page.Kvs);
             if (page.More)
             {
-                var incomplete = Epoch.GetNumber(entries[^1].LastOffset);
-                if (Epoch.GetNumber(entries[0].LastOffset) == incomplete)
+                var truncatedEpoch = Epoch.GetNumber(entries[^1].LastOffset);
+                if (Epoch.GetNumber(entries[0].LastOffset) == truncatedEpoch)
                 {
                     // One later epoch fills the page. Move to it only if it began by toRevision, because otherwise the current epoch may
                     // still have entries after toRevision.
-                    var first = await ReadFirstRevisionAsync(incomplete, cancellationToken).AnyContext();
+                    var first = await ReadFirstRevisionAsync(truncatedEpoch, cancellationToken).AnyContext();
                     if (first > toRevision) break;
-                    if (first is not null) _epoch = incomplete;
+                    if (first is not null) _epoch = truncatedEpoch;
                     continue;
                 }
 
-                entries.RemoveAll(entry => Epoch.GetNumber(entry.LastOffset) == incomplete);
+                entries.RemoveAll(entry => Epoch.GetNumber(entry.LastOffset) == truncatedEpoch);
             }
 
             entries.RemoveAll(entry => entry.Revision > toRevision);
@@ -100,5 +100,5 @@ internal sealed class IndexCursor(StoreReader reader, ByteString index, int epoc
     }
 
     private List<IndexEntry> Sort(IEnumerable<KeyValue> entries) =>
-        [.. entries.SelectMany(entry => SharedEntry.Read(index, entry)).OrderBy(entry => entry.LastOffset)];
+        [.. entries.SelectMany(entry => SharedIndexEntry.Read(index, entry)).OrderBy(entry => entry.LastOffset)];
 }

@@ -24,12 +24,12 @@ internal sealed class JournalBrowser(StoreReader reader, PersistenceKeys keys)
     /// <summary>Lists the key prefixes of all journals, with one read per journal.</summary>
     public static async IAsyncEnumerable<string> ListJournalsAsync(StoreReader reader)
     {
-        var rest = PersistenceKeys.WithPrefix(ByteString.CopyFrom(Horizon.JournalRoot));
-        while (await reader.FindFirstAsync(rest, default).AnyContext() is { } key)
+        var remaining = PersistenceKeys.WithPrefix(ByteString.CopyFrom(CompactionWatermark.JournalRoot));
+        while (await reader.FindFirstAsync(remaining, default).AnyContext() is { } key)
         {
             var parts = Encoding.Latin1.GetString(key.Span).Split('/', 3);
             var isJournal = parts.Length == 3 && PersistenceKeys.IsName(parts[1]);
-            rest.Start = isJournal ? new PersistenceKeys(parts[1]).All.RangeEnd : PersistenceKeys.After(key).Memory;
+            remaining.Start = isJournal ? new PersistenceKeys(parts[1]).All.RangeEnd : PersistenceKeys.After(key).Memory;
             if (isJournal) yield return parts[1];
         }
     }
@@ -37,11 +37,11 @@ internal sealed class JournalBrowser(StoreReader reader, PersistenceKeys keys)
     /// <summary>Lists the persistence IDs that have snapshots, with one read per ID.</summary>
     public async IAsyncEnumerable<KeyName> ListSnapshotIdsAsync()
     {
-        var (rest, start) = (GetKeys('s'), keys.Key('s').Length);
-        while (await reader.FindFirstAsync(rest, default).AnyContext() is { } key)
+        var (remaining, start) = (GetKeys('s'), keys.Key('s').Length);
+        while (await reader.FindFirstAsync(remaining, default).AnyContext() is { } key)
         {
             var id = KeyName.FromKey(key.Span[start..^sizeof(long)]);
-            rest.Start = GetKeys('s', id).RangeEnd;
+            remaining.Start = GetKeys('s', id).RangeEnd;
             yield return id;
         }
     }

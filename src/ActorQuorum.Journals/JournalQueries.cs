@@ -36,13 +36,14 @@ internal sealed class JournalQueries(QuorumStore store, PersistenceKeys keys, bo
     public SliceRange Slices { get; init; } = SliceRange.All;
 
     /// <summary>
-    /// Coalesces the reads of the <see cref="GetEnd"/> range with those of other queries. Null if this query reads the range itself.
+    /// Coalesces the reads of the <see cref="GetMetadataRange"/> range with those of other queries. Null if this query reads the range
+    /// itself.
     /// </summary>
-    public SharedRead? SharedEnd { get; init; }
+    public CoalescedRead? SharedMetadataRead { get; init; }
 
     /// <summary>
-    /// Validates each response for the <see cref="GetEnd"/> range, which includes the cluster's share (its slice assignment). It throws if
-    /// the query must not continue.
+    /// Validates each response for the <see cref="GetMetadataRange"/> range, which includes the cluster's share (its slice assignment). It
+    /// throws if the query must not continue.
     /// </summary>
     public Func<RangeResponse, CancellationToken, Task>? CheckShare { get; init; }
 
@@ -53,13 +54,13 @@ internal sealed class JournalQueries(QuorumStore store, PersistenceKeys keys, bo
     public int PageEvents { get; init; } = 1;
 
     /// <summary>Selects the index entries whose records a query reads. Null selects all.</summary>
-    public Func<IndexEntry, bool>? Wants { get; init; }
+    public Func<IndexEntry, bool>? EntryFilter { get; init; }
 
     /// <summary>
     /// Returns the deleted events that are retained for a projection, after the first given offset and up to the second. The query calls it
     /// for each part of the index that it has read, and merges the results.
     /// </summary>
-    public Func<long, long, CancellationToken, Task<List<FoundEvent>>>? ReadKept { get; init; }
+    public Func<long, long, CancellationToken, Task<List<FoundEvent>>>? ReadRetainedEvents { get; init; }
 
     /// <summary>
     /// A sequence number that the persistence ID of <see cref="ByPersistenceIdAsync"/> is known to have reached, possibly in another
@@ -71,38 +72,38 @@ internal sealed class JournalQueries(QuorumStore store, PersistenceKeys keys, bo
     /// Changes when the client detects that the cluster's state was rolled back. Unlike a restore from backup, a rollback starts no new era
     /// of offsets, so it needs its own check.
     /// </summary>
-    private long? RolledBackAt => store.Gateway.Stay?.RolledBackAt;
+    private long? RolledBackAt => store.Gateway.Epoch?.RolledBackAt;
 
     /// <summary>Returns the key range of the journal's metadata: the eras, the last write and the cluster's slice assignment.</summary>
-    public static KeyInterval GetEnd(PersistenceKeys keys) => new(keys.Eras.Memory, keys.Map.Memory);
+    public static KeyInterval GetMetadataRange(PersistenceKeys keys) => new(keys.Eras.Memory, keys.Map.Memory);
 
     public async IAsyncEnumerable<IEnumerable<FoundEvent>> ByPersistenceIdAsync(
         string persistenceId, long from, long to, [EnumeratorCancellation] CancellationToken cancellationToken = default)
     {
         var (id, events) = (KeyName.Of(persistenceId), new EventReader(_reader, keys));
-        var seen = 0L;
+        var lastSeenOffset = 0L;
         long? createdAt = null;
         long? knownRollback = null;
         KeyValue? knownHead = null;
         while (from <= to)
         {
             var (head, revision) = await _reader.GetAsync(keys.Head(id), cancellationToken).AnyContext();
-            if (knownRollback != RolledBackAt && knownHead?.Equals(head) == false) throw Restored(persistenceId, from - 1);
+            if (knownRollback != RolledBackAt && knownHead?.Equals(head) == false) throw CreateRestoredError(persistenceId, from - 1);
             knownRollback = RolledBackAt;
             knownHead = head;
             var record = IdRecord.Decode(head);
-            if (record.IsErasing) throw Erased(persistenceId, from - 1);
+            if (record.IsErasing) throw CreateErasedError(persistenceId, from - 1);
             var highest = record.Head;
             if (isLive && await ReadOffsetsAsync(cancellationToken).AnyContext() is var (issued, _))
             {
                 // After a restore, new events can reuse sequence numbers that this query has already returned.
-                if (!issued.Contains(seen)) throw Restored(persistenceId, from - 1);
-                if (highest >= from && highest > 0) seen = issued.Last;
+                if (!issued.Contains(lastSeenOffset)) throw CreateRestoredError(persistenceId, from - 1);
+                if (highest >= from && highest > 0) lastSeenOffset = issued.Last;
             }
 
             if (highest > 0) createdAt ??= record.CreatedAt;
             if ((createdAt ?? record.CreatedAt) != record.CreatedAt || (highest > 0 && highest < KnownHighest))
-                throw Erased(persistenceId, from - 1);
+                throw CreateErasedError(persistenceId, from - 1);
             await foreach (var page in events.ReadAsync(id, from, Math.Min(to, highest), cancellationToken).AnyContext())
                 yield return page.Select(next => new FoundEvent(next.SequenceNr, persistenceId, next));
             if (!isLive || highest >= to) yield break;
@@ -118,18 +119,18 @@ internal sealed class JournalQueries(QuorumStore store, PersistenceKeys keys, bo
     {
         var (index, checkedEra) = (GetIndex(tag), 0L);
         IndexCursor? cursor = null;
-        var passed = offset;
+        var scannedOffset = offset;
         var start = offset;
         long? knownRollback = null;
         while (true)
         {
             var (issued, revision) = await ReadOffsetsAsync(cancellationToken).AnyContext();
-            Require(issued, offset);
+            ThrowIfNotIssued(issued, offset);
             if (knownRollback != RolledBackAt)
             {
                 knownRollback = RolledBackAt;
                 cursor = null;
-                if (offset != start && !await HasEventAsync(offset, cancellationToken).AnyContext()) throw RolledBack(offset);
+                if (offset != start && !await HasEventAsync(offset, cancellationToken).AnyContext()) throw CreateRolledBackError(offset);
             }
 
             // A new era means a restored cluster, which can have different events at the revisions that the cursor has passed.
@@ -138,7 +139,7 @@ internal sealed class JournalQueries(QuorumStore store, PersistenceKeys keys, bo
             {
                 cursor = new(_reader, index, Epoch.GetNumber(offset));
                 checkedEra = era;
-                passed = offset;
+                scannedOffset = offset;
             }
 
             while (await cursor.ReadAsync(revision, cancellationToken).AnyContext() is { Count: > 0 } entries)
@@ -149,26 +150,27 @@ internal sealed class JournalQueries(QuorumStore store, PersistenceKeys keys, bo
                     var (events, last) = await ReadPageAsync(unread, cancellationToken).AnyContext();
 
                     // The cluster may have been replaced during these reads.
-                    if (!issued.Contains(last)) Require((await ReadOffsetsAsync(cancellationToken).AnyContext()).Issued, offset);
-                    if (await FinishAsync(events, last).AnyContext() is { Count: > 0 } page) yield return page;
+                    if (!issued.Contains(last)) ThrowIfNotIssued((await ReadOffsetsAsync(cancellationToken).AnyContext()).Issued, offset);
+                    if (await CompletePageAsync(events, last).AnyContext() is { Count: > 0 } page) yield return page;
                 }
             }
 
-            if (await FinishAsync([], issued.Last).AnyContext() is { Count: > 0 } deleted) yield return deleted;
+            if (await CompletePageAsync([], issued.Last).AnyContext() is { Count: > 0 } deleted) yield return deleted;
             if (knownRollback != RolledBackAt) continue;
             if (ReportsCatchingUp) yield return [];
             if (!isLive) yield break;
             await _reader.WaitForChangeAsync(PersistenceKeys.WithPrefix(index), revision, cancellationToken).AnyContext();
         }
 
-        async ValueTask<List<FoundEvent>> FinishAsync(List<FoundEvent> events, long last)
+        async ValueTask<List<FoundEvent>> CompletePageAsync(List<FoundEvent> events, long last)
         {
             // A rollback happened during the read, so the events may be from before or after it. Check the offset and read them again.
             if (knownRollback != RolledBackAt) return [];
-            if (ReadKept is { } read && last > passed && await read(passed, last, cancellationToken).AnyContext() is { Count: > 0 } kept)
+            if (ReadRetainedEvents is { } read && last > scannedOffset && await read(scannedOffset, last, cancellationToken)
+                .AnyContext() is { Count: > 0 } kept)
                 events = [.. kept.UnionBy(events, found => found.Offset).OrderBy(found => found.Offset)];
             events.RemoveAll(found => found.Offset <= offset || !HasTag(found, tag));
-            passed = Math.Max(passed, last);
+            scannedOffset = Math.Max(scannedOffset, last);
             if (events.Count > 0) offset = events[^1].Offset;
             return events;
         }
@@ -177,12 +179,12 @@ internal sealed class JournalQueries(QuorumStore store, PersistenceKeys keys, bo
     /// <summary>Verifies that a query can resume from an offset.</summary>
     /// <exception cref="UnknownOffsetException">This cluster has not issued the offset, or has lost it.</exception>
     public async Task RequireIssuedAsync(long offset, CancellationToken cancellationToken) =>
-        Require((await ReadOffsetsAsync(cancellationToken).AnyContext()).Issued, offset);
+        ThrowIfNotIssued((await ReadOffsetsAsync(cancellationToken).AnyContext()).Issued, offset);
 
     /// <summary>Whether the event at an offset is still stored.</summary>
     public async Task<bool> HasEventAsync(long offset, CancellationToken cancellationToken)
     {
-        var (_, revision) = await ReadEndAsync(cancellationToken).AnyContext();
+        var (_, revision) = await ReadMetadataAsync(cancellationToken).AnyContext();
         var cursor = new IndexCursor(_reader, keys.AllIndex, Epoch.GetNumber(offset));
         while (await cursor.ReadAsync(revision, cancellationToken).AnyContext() is { Count: > 0 } entries)
         {
@@ -215,7 +217,7 @@ internal sealed class JournalQueries(QuorumStore store, PersistenceKeys keys, bo
         while (true)
         {
             var startedAt = Scheduler.Time.GetTimestamp();
-            var (_, revision) = await ReadEndAsync(cancellationToken).AnyContext();
+            var (_, revision) = await ReadMetadataAsync(cancellationToken).AnyContext();
             await foreach (var page in _reader.ReadPagesAsync(range, FirstPageIds, cancellationToken).AnyContext())
             {
                 yield return ToIds(page.Where(entry => entry.CreateRevision > returnedRevision && entry.CreateRevision <= revision));
@@ -237,15 +239,15 @@ internal sealed class JournalQueries(QuorumStore store, PersistenceKeys keys, bo
         }
     }
 
-    private static UnknownOffsetException Restored(string persistenceId, long sequenceNr) => new(
+    private static UnknownOffsetException CreateRestoredError(string persistenceId, long sequenceNr) => new(
         $"The journal was restored, so '{persistenceId}' may now have other events up to number {sequenceNr}. Read it from the start.",
         sequenceNr, 0);
 
-    private static UnknownOffsetException Erased(string persistenceId, long sequenceNr) => new(
+    private static UnknownOffsetException CreateErasedError(string persistenceId, long sequenceNr) => new(
         $"'{persistenceId}' was erased, so it may now have other events up to number {sequenceNr}. Read it from the start.", sequenceNr, 0);
 
     private static bool HasTag(FoundEvent found, string? tag) =>
-        tag is null || found.Event.Tags.Contains(tag) || found.Event.Damage is not null;
+        tag is null || found.Event.Tags.Contains(tag) || found.Event.Corruption is not null;
 
     private List<string> ToIds(IEnumerable<KeyValue> listed) =>
     [
@@ -289,18 +291,18 @@ internal sealed class JournalQueries(QuorumStore store, PersistenceKeys keys, bo
         return epoch == 0 && last.Count < window ? 0 : null;
     }
 
-    /// <summary>Reads the journal's metadata (see <see cref="GetEnd"/>) at a single revision.</summary>
-    private async Task<(RangeResponse Found, long Revision)> ReadEndAsync(CancellationToken cancellationToken)
+    /// <summary>Reads the journal's metadata (see <see cref="GetMetadataRange"/>) at a single revision.</summary>
+    private async Task<(RangeResponse Found, long Revision)> ReadMetadataAsync(CancellationToken cancellationToken)
     {
-        var reader = SharedEnd is { } shared ? new(store, isLive) { Send = (_, token) => shared.ReadAsync(token) } : _reader;
-        var (found, revision) = await reader.RangeAsync(StoreReader.Request(GetEnd(keys), 0), cancellationToken).AnyContext();
+        var reader = SharedMetadataRead is { } shared ? new(store, isLive) { Send = (_, token) => shared.ReadAsync(token) } : _reader;
+        var (found, revision) = await reader.RangeAsync(StoreReader.Request(GetMetadataRange(keys), 0), cancellationToken).AnyContext();
         if (CheckShare is { } check) await check(found, cancellationToken).AnyContext();
         return (found, revision);
     }
 
     public async Task<(IssuedOffsets Issued, long Revision)> ReadOffsetsAsync(CancellationToken cancellationToken)
     {
-        var (found, revision) = await ReadEndAsync(cancellationToken).AnyContext();
+        var (found, revision) = await ReadMetadataAsync(cancellationToken).AnyContext();
         var eras = found.Kvs.FirstOrDefault(entry => entry.Key == keys.Eras) ?? new();
         var last = found.Kvs.FirstOrDefault(entry => entry.Key == keys.LastWrite) ?? new();
         var epoch = last.Value == PackedWriter.Empty
@@ -312,7 +314,7 @@ internal sealed class JournalQueries(QuorumStore store, PersistenceKeys keys, bo
         return (IssuedOffsets.Decode(keys, eras.Value.Span, last.Value.Span, last.ModRevision, epoch), revision);
     }
 
-    private void Require(IssuedOffsets issued, long offset)
+    private void ThrowIfNotIssued(IssuedOffsets issued, long offset)
     {
         if (issued.Contains(offset)) return;
         var end = issued.FindEndBefore(offset);
@@ -329,11 +331,11 @@ internal sealed class JournalQueries(QuorumStore store, PersistenceKeys keys, bo
     /// <summary>
     /// Offsets are derived from the leader's clock, so events written after a rollback have higher offsets than the lost ones.
     /// </summary>
-    private UnknownOffsetException RolledBack(long offset) => new(
+    private UnknownOffsetException CreateRolledBackError(long offset) => new(
         $"The journal '{keys.Prefix}' was rolled back, and no longer has the event at offset {offset}. "
         + "Rebuild the read model from the start, or continue from that offset to get the events since the rollback.", offset, offset);
 
-    private bool IsWanted(IndexEntry entry) => Slices.Contains(entry.Id) && Wants?.Invoke(entry) != false;
+    private bool IsWanted(IndexEntry entry) => Slices.Contains(entry.Id) && EntryFilter?.Invoke(entry) != false;
 
     private async Task<(List<FoundEvent> Events, long Last)> ReadPageAsync(Queue<IndexEntry> unread, CancellationToken cancellationToken)
     {

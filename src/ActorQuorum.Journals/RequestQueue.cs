@@ -42,9 +42,10 @@ internal sealed class RequestQueue
     private long _waitingBytes;
 
     /// <summary>Returns a view of <paramref name="store"/> whose commands and queries go through this queue.</summary>
-    public QuorumStore Open(QuorumStore store, bool isUrgent) => store.Through(inner => new Gateway(this, inner, isUrgent));
+    public QuorumStore Open(QuorumStore store, bool isUrgent) =>
+        store.WithGatewayDecorator(inner => new QueuedGateway(this, inner, isUrgent));
 
-    private static async Task<CommandResult> RepeatAsync(Func<Task<CommandResult>> send, CancellationToken cancellationToken)
+    private static async Task<CommandResult> RetryWhileOverloadedAsync(Func<Task<CommandResult>> send, CancellationToken cancellationToken)
     {
         for (var attempt = 1; ; attempt++)
         {
@@ -52,7 +53,7 @@ internal sealed class RequestQueue
             {
                 cancellationToken.ThrowIfCancellationRequested();
                 var result = await send().AnyContext();
-                if (result.Error != Refusal.NoMemory.Error || attempt == MaxAttempts) return result;
+                if (result.Error != Rejection.NoMemory.Error || attempt == MaxAttempts) return result;
             }
             catch (QuorumException e) when (e.Error == QuorumError.Overloaded && attempt < MaxAttempts)
             {
@@ -79,7 +80,7 @@ internal sealed class RequestQueue
             await waiter.Task.AnyContext();
         try
         {
-            return await RepeatAsync(send, cancellation).AnyContext();
+            return await RetryWhileOverloadedAsync(send, cancellation).AnyContext();
         }
         catch (QuorumException e) when (e.Error is QuorumError.NoLeader or QuorumError.LeaderUnreachable)
         {
@@ -122,11 +123,11 @@ internal sealed class RequestQueue
         public long SizeBytes => sizeBytes;
     }
 
-    private sealed class Gateway(RequestQueue queue, IStoreGateway inner, bool isUrgent) : IStoreGateway
+    private sealed class QueuedGateway(RequestQueue queue, IStoreGateway inner, bool isUrgent) : IStoreGateway
     {
         public ulong ClusterId => inner.ClusterId;
 
-        public ClusterStay? Stay => inner.Stay;
+        public ClusterEpoch? Epoch => inner.Epoch;
 
         public Task<CommandResult> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken) =>
             queue.SendAsync(isUrgent, command.Length, () => inner.ProposeAsync(command, cancellationToken), cancellationToken);

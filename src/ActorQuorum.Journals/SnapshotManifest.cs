@@ -18,7 +18,7 @@ internal sealed record SnapshotManifest(DateTime Timestamp, Payload Payload, Gui
     /// The last stored event that the snapshot includes, which a recovery compares with the journal. Null unless the snapshot was saved by
     /// an actor that uses an ActorQuorum journal.
     /// </summary>
-    public EventMark? Basis { get; init; }
+    public EventFingerprint? Basis { get; init; }
 
     /// <summary>The key prefix of the journal that contains <see cref="Basis"/>.</summary>
     public string Journal { get; init; } = "";
@@ -34,8 +34,8 @@ internal sealed record SnapshotManifest(DateTime Timestamp, Payload Payload, Gui
         var manifest = new SnapshotManifest(timestamp, payload);
         if (reader.Number() is var bytes and > 0) manifest = manifest with { Upload = reader.Id(), ChunkedBytes = checked((int)bytes) };
         if (reader.IsAtEnd) return manifest;
-        manifest = manifest with { Basis = new(reader.Number(), reader.Mark()), Journal = reader.Text(), LongId = reader.Text() };
-        return PersistenceKeys.IsName(manifest.Journal) ? manifest : throw reader.Damaged();
+        manifest = manifest with { Basis = new(reader.Number(), reader.Fingerprint()), Journal = reader.Text(), LongId = reader.Text() };
+        return PersistenceKeys.IsName(manifest.Journal) ? manifest : throw reader.Corrupt();
     }
 
     public ByteString Encode()
@@ -43,7 +43,7 @@ internal sealed record SnapshotManifest(DateTime Timestamp, Payload Payload, Gui
         var writer = new PackedWriter().Number(Timestamp.Ticks).Number((int)Timestamp.Kind)
             .Number((uint)Payload.SerializerId).Text(Payload.Manifest).Bytes(Payload.Bytes).Number(ChunkedBytes);
         if (Upload is { } upload) writer.Bytes(upload.ToByteArray(bigEndian: true));
-        if (Basis is { } basis) writer.Number(basis.SequenceNr).Mark(basis.Writer).Text(Journal).Text(LongId);
+        if (Basis is { } basis) writer.Number(basis.SequenceNr).Fingerprint(basis.Writer).Text(Journal).Text(LongId);
         return writer.ToValue();
     }
 }

@@ -23,7 +23,7 @@ internal sealed class StoreReader(QuorumStore store, bool waitsForQuorum = false
 
     public async Task<(RangeResponse Response, long Revision)> RangeAsync(RangeRequest request, CancellationToken cancellationToken)
     {
-        Backoff? pauses = null;
+        Backoff? backoff = null;
         while (true)
         {
             try
@@ -32,7 +32,7 @@ internal sealed class StoreReader(QuorumStore store, bool waitsForQuorum = false
             }
             catch (QuorumException e) when (waitsForQuorum && e.IsTemporary)
             {
-                await Task.Delay((pauses ??= Backoff.Patient()).Next(), Scheduler.Time, cancellationToken).AnyContext();
+                await Task.Delay((backoff ??= Backoff.Patient()).Next(), Scheduler.Time, cancellationToken).AnyContext();
             }
         }
     }

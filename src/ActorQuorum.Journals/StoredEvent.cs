@@ -7,7 +7,7 @@ namespace ActorQuorum.Journals;
 internal sealed record StoredEvent(long SequenceNr, long Timestamp, string WriterGuid, string Manifest, string[] Tags, Payload Payload)
 {
     /// <summary>If set, this instance is a placeholder for all events of a record that cannot be decoded.</summary>
-    public InvalidDataException? Damage { get; private init; }
+    public InvalidDataException? Corruption { get; private init; }
 
     /// <summary>
     /// The fingerprint of the actor incarnation that wrote the event: the 32-bit FNV-1a hash of the UTF-16 code units of its writer GUID.
@@ -19,15 +19,15 @@ internal sealed record StoredEvent(long SequenceNr, long Timestamp, string Write
         {
             var hash = 0x811c_9dc5u;
             foreach (var unit in WriterGuid) hash = (hash ^ unit) * 0x0100_0193u;
-            return Damage is null ? (int)Math.Max(hash, 1) : 0;
+            return Corruption is null ? (int)Math.Max(hash, 1) : 0;
         }
     }
 
-    public static StoredEvent Damaged(long lastSequenceNr, InvalidDataException damage) =>
-        new(lastSequenceNr, 0, "", "", [], new(0, "", [])) { Damage = damage };
+    public static StoredEvent CreateCorrupt(long lastSequenceNr, InvalidDataException corruption) =>
+        new(lastSequenceNr, 0, "", "", [], new(0, "", [])) { Corruption = corruption };
 
     /// <summary>Whether both events have the same writer, manifests, serializer and tags. A record stores these only once.</summary>
-    public bool HasSameDescription(StoredEvent other) =>
+    public bool HasSameMetadata(StoredEvent other) =>
         WriterGuid == other.WriterGuid && Manifest == other.Manifest && Payload.SerializerId == other.Payload.SerializerId
         && Payload.Manifest == other.Payload.Manifest && Tags.AsSpan().SequenceEqual(other.Tags);
 }

@@ -33,10 +33,10 @@ internal static class Txn
     /// Tests that a persistence ID's highest sequence number is at most <paramref name="head"/>. A byte comparison works because the
     /// <see cref="IdRecord"/> begins with that number. The record of an ID that is being erased compares above all others.
     /// </summary>
-    public static Compare HasHeadTo(ByteString key, long head) =>
+    public static Compare HasHeadAtMost(ByteString key, long head) =>
         new() { Key = key, Target = CompareTarget.Value, Result = CompareResult.Less, Value = Head.Encode(head + 1) };
 
-    public static Compare HasHeadFrom(ByteString key, long head) => new()
+    public static Compare HasHeadAtLeast(ByteString key, long head) => new()
     {
         Key = key, Target = CompareTarget.Value, Result = CompareResult.Greater,
         Value = ByteString.CopyFrom([.. Head.Encode(head - 1).Span, .. Enumerable.Repeat(byte.MaxValue, 2 * sizeof(long))]),
@@ -54,7 +54,7 @@ internal static class Txn
     public static ByteString Wrap(ReadOnlyMemory<byte> bytes) => UnsafeByteOperations.UnsafeWrap(bytes);
 
     /// <summary>Returns the operations, in nested transactions if there are too many for one. At most 4,096 fit.</summary>
-    public static IEnumerable<RequestOp> Fit(List<RequestOp> operations) => operations.Count <= MaxFlatOperations
+    public static IEnumerable<RequestOp> NestIfNeeded(List<RequestOp> operations) => operations.Count <= MaxFlatOperations
         ? operations
         : operations.Chunk(GroupSize).Select(group => new RequestOp { RequestTxn = new() { Success = { group } } });
 }

@@ -61,9 +61,9 @@ internal sealed class FullStoreRun
             Cluster.RunFor(s_noticeTime);
             Fill();
             var smallest = Cluster.Nodes.MinBy(node => node.Disk.CapacityBytes)!;
-            ComeBack(_random.Below(4) == 0 ? Cluster.Nodes[0] : smallest);
-            ComeBackEmpty(smallest);
-            Replace(every: 5);
+            CrashAndRejoin(_random.Below(4) == 0 ? Cluster.Nodes[0] : smallest);
+            WipeAndRejoin(smallest);
+            ReplaceKeys(every: 5);
             Converge();
             ContinueAlone(smallest);
         }
@@ -86,13 +86,13 @@ internal sealed class FullStoreRun
     private void Fill()
     {
         var wantedBytes = Cluster.Nodes.Min(node => node.Disk.CapacityBytes) / 2;
-        for (var refusals = 0; refusals < 2 || (refusals < 10 && Cluster.Leader?.Actors!.View.State.StoreBytes < wantedBytes);)
+        for (var rejections = 0; rejections < 2 || (rejections < 10 && Cluster.Leader?.Actors!.View.State.StoreBytes < wantedBytes);)
         {
             var key = $"key{_random.Below(MaxKeys)}-{++_puts}";
             var value = string.Concat(Enumerable.Repeat(key, (MinValueBytes + (int)_random.Below(MinValueBytes)) / key.Length));
-            var error = Ask(leader => Cluster.Put(leader, key, value));
+            var error = SendToLeader(leader => Cluster.Put(leader, key, value));
             if (error != QuorumError.NoSpace) _keys.Add(key);
-            refusals = error is null ? 0 : refusals + 1;
+            rejections = error is null ? 0 : rejections + 1;
             Cluster.RunFor(TimeSpan.FromSeconds(error is null ? 0.05 : 4));
             Require(_keys.Count < MaxKeys, "the cluster accepts more than its disks can hold");
         }
@@ -102,26 +102,26 @@ internal sealed class FullStoreRun
     }
 
     /// <summary>Deletes some keys, compacts, and fills the store again.</summary>
-    private void Replace(int every)
+    private void ReplaceKeys(int every)
     {
         foreach (var key in _keys.Where((_, i) => i % every == 0).ToList())
         {
-            Require(Ask(leader => Cluster.Delete(leader, key)) is null, "the full store refuses a delete");
+            Require(SendToLeader(leader => Cluster.Delete(leader, key)) is null, "the full store refuses a delete");
             _keys.Remove(key);
         }
 
-        Ask(leader => Cluster.Compact(leader, leader.Revision));
+        SendToLeader(leader => Cluster.Compact(leader, leader.Revision));
         Cluster.RunFor(TimeSpan.FromSeconds(10));
         var before = _keys.Count;
         Fill();
         Require(_keys.Count > before, "deletes and a compaction have freed no space");
     }
 
-    private void ComeBack(SimulatedNode node)
+    private void CrashAndRejoin(SimulatedNode node)
     {
         var incarnation = node.Incarnation;
         Cluster.Crash(node);
-        Replace(every: 1 + (int)_random.Below(3));
+        ReplaceKeys(every: 1 + (int)_random.Below(3));
         Cluster.Network.SnapshotCutPerThousand = (int)_random.Below(20);
         Cluster.Restart(node);
         for (var crashes = _random.Below(3); crashes > 0; crashes--)
@@ -135,7 +135,7 @@ internal sealed class FullStoreRun
         Require(node.Incarnation == incarnation, $"{node.Name} has given up its log and its vote");
     }
 
-    private void ComeBackEmpty(SimulatedNode node)
+    private void WipeAndRejoin(SimulatedNode node)
     {
         var capacityBytes = node.Disk.CapacityBytes;
         Cluster.Crash(node);
@@ -168,12 +168,12 @@ internal sealed class FullStoreRun
             () => Cluster.Nodes.All(node =>
                 node.IsRunning && node.CanVote && node.Actors!.View.Problems.Find(ProblemKind.CannotCatchUp) is null),
             "every member has caught up, and may vote", SettleSeconds);
-        Cluster.RunUntilValuesAreSound(SettleSeconds);
+        Cluster.RunUntilValueFilesAreHealthy(SettleSeconds);
         Cluster.RunUntilConverged(SettleSeconds);
         Require(Cluster.Nodes.Select(node => node.Digest).Distinct().Count() == 1, "the members have different states");
     }
 
-    private QuorumError? Ask(Func<SimulatedNode, SimulatedRequest> send)
+    private QuorumError? SendToLeader(Func<SimulatedNode, SimulatedRequest> send)
     {
         var request = send(Cluster.RunUntilLeader(SettleSeconds));
         Cluster.RunUntil(() => request.IsEnded, "the request has ended", SettleSeconds);

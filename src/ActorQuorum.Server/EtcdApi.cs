@@ -33,8 +33,8 @@ internal sealed class EtcdApi : IServiceProvidersFeature, IDisposable
     private readonly MetricExport _metrics;
     private readonly GrpcRoutes _routes;
     private readonly GrpcMiddleware _grpc;
-    private readonly DirectCalls _direct;
-    private readonly DirectRenewals _renewals;
+    private readonly KeyValueFastPath _direct;
+    private readonly KeepAliveFastPath _renewals;
     private readonly JsonGateway _gateway;
     private readonly MonitorPages _pages;
     private readonly MonitorPages _monitoringPages;
@@ -101,7 +101,7 @@ internal sealed class EtcdApi : IServiceProvidersFeature, IDisposable
     {
         try
         {
-            if (_browsers.Validate(context.Request) is { } refusal) await HttpReply.Failure(refusal).SendAsync(context);
+            if (_browsers.Validate(context.Request) is { } rejection) await HttpReply.Failure(rejection).SendAsync(context);
             else if (_monitoringPages.Find(context.Request.Path.Value!) is { } page) await ServePageAsync(context, page);
             else await HttpReply.NotFound(isGatewayPath: false).SendAsync(context);
         }
@@ -128,10 +128,10 @@ internal sealed class EtcdApi : IServiceProvidersFeature, IDisposable
     /// itself when the node begins to stop and carries only unary calls.
     /// </summary>
     private static bool IsShort(IMethod method) =>
-        method.Type == MethodType.Unary ? !SlowRequestLog.IsWaitingCall(method.FullName) : method.FullName == CallService.Method;
+        method.Type == MethodType.Unary ? !SlowRequestLogger.IsBlockingCall(method.FullName) : method.FullName == CallService.Method;
 
     private bool IsLongJsonCall(string path) => JsonGateway.Owns(path) && GatewayRoutes.Find(path) is { } name
-        && _services.Methods.TryFind(name, out var method) && (method.IsStream || SlowRequestLog.IsWaitingCall(name));
+        && _services.Methods.TryFind(name, out var method) && (method.IsStream || SlowRequestLogger.IsBlockingCall(name));
 
     private Task HandleLongCallAsync(HttpContext context, GrpcRoute? route) => route is null
         ? Calls.RunLongJsonCallAsync(context, () => HandleHttpAsync(context))
@@ -156,10 +156,10 @@ internal sealed class EtcdApi : IServiceProvidersFeature, IDisposable
         try
         {
             if (GrpcMiddleware.IsGrpc(request) && request.Headers.Origin.Count == 0)
-                _grpc.RefuseUnknownMethod(context, _routes.HasService(path));
-            else if (_browsers.Validate(request) is { } refusal) await HttpReply.Failure(refusal).SendAsync(context);
+                _grpc.RejectUnknownMethod(context, _routes.HasService(path));
+            else if (_browsers.Validate(request) is { } rejection) await HttpReply.Failure(rejection).SendAsync(context);
             else if (_pages.Find(path) is { } page) await ServePageAsync(context, page);
-            else if (JsonGateway.Owns(path)) await _gateway.AnswerAsync(context);
+            else if (JsonGateway.Owns(path)) await _gateway.RespondAsync(context);
             else if (HttpMethods.IsGet(request.Method) && PageFile.Find(path) is { } file) await file.SendAsync(context);
             else await HttpReply.NotFound(isGatewayPath: false).SendAsync(context);
         }

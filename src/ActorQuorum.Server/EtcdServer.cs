@@ -134,13 +134,13 @@ public sealed partial class EtcdServer : IAsyncDisposable
             server.AdminAddress is { } text ? [ListenAddress.ForAdmin(text)] : [], log, cancellationToken);
         var monitoringAddresses = await ListenAddress.ResolveAllAsync(
             server.MonitoringAddresses.Select(ListenAddress.ForMonitoring), log, cancellationToken);
-        var refusalLog = new RefusedConnectionLog(log, time);
-        var tls = server.Tls is null ? null : new ClientTls(server.Tls, refusalLog, log, time) { Node = IServedNode.Of(node) };
-        if (tls?.Node?.Certificates?.DataDirectory is { } directory) tls.Files.KeepListsIn(directory);
-        var maxConnections = ConnectionLimit.Find(limits.PendingRequests, DescriptorAccount.Process, log);
-        var failover = new GrpcFailover(IServedNode.Of(node), refusalLog, time);
-        var clients = new PortListener(limits, maxConnections, tls, refusalLog, loggers) { Failover = failover };
-        var monitoring = new PortListener(limits, MaxMonitoringConnections, tls: null, refusalLog, loggers) { Memory = null };
+        var rejectionLogger = new RejectedConnectionLogger(log, time);
+        var tls = server.Tls is null ? null : new ClientTls(server.Tls, rejectionLogger, log, time) { Node = IServedNode.Of(node) };
+        if (tls?.Node?.Certificates?.DataDirectory is { } directory) tls.Files.PersistRevocationListsIn(directory);
+        var maxConnections = ConnectionLimit.Find(limits.PendingRequests, FileDescriptorBudget.Process, log);
+        var failover = new GrpcFailover(IServedNode.Of(node), rejectionLogger, time);
+        var clients = new PortListener(limits, maxConnections, tls, rejectionLogger, loggers) { Failover = failover };
+        var monitoring = new PortListener(limits, MaxMonitoringConnections, tls: null, rejectionLogger, loggers) { Memory = null };
         var (listeners, monitors) = (resolved.ConvertAll(clients.Add), monitoringAddresses.ConvertAll(monitoring.Add));
         var admin = adminAddresses is [var adminAddress] ? new AdminAddress(clients.Add(adminAddress)) : null;
         var api = new EtcdApi(node, limits, metrics, server, admin, isTls: tls is { AllowsPlain: false }, time, log, loggers);

@@ -60,7 +60,7 @@ internal sealed class NodeServices : IDisposable
 {
     private readonly IQuorumNode _node;
     private readonly ServiceHost _host;
-    private readonly AnswerMemory _memory;
+    private readonly ResponseMemory _memory;
     private readonly WatchServiceOptions _watches;
     private readonly SharedBatches _batches;
     private readonly AuditLog _audit;
@@ -82,10 +82,10 @@ internal sealed class NodeServices : IDisposable
         Clients = new(host.Time, host.Log);
         Errors = new(Clients, host.Log);
         Streams = new(host.Budget, Access);
-        Withdrawal = new(node, host.Time);
-        Handler = new(Access, Startup, Leader, Withdrawal, Errors, _audit);
+        DrainGate = new(node, host.Time);
+        Handler = new(Access, Startup, Leader, DrainGate, Errors, _audit);
         Keys = new(node, Access, limits.RequestSizeBytes, _memory, _audit) { MaxTxnOperations = server.MaxTxnOperations };
-        Leases = new(node, Access, _memory, new(Streams.Spare, Math.Max(1, limits.PendingRequests / 4), Clients, Withdrawal));
+        Leases = new(node, Access, _memory, new(Streams.Spare, Math.Max(1, limits.PendingRequests / 4), Clients, DrainGate));
         _watches = new()
         {
             EventMemory = host.Budget, SpareMemory = Streams.Spare, WatchMemory = Streams.Watches, ProgressPeriod = server.ProgressInterval,
@@ -98,7 +98,7 @@ internal sealed class NodeServices : IDisposable
 
     public LeaderRequirement Leader { get; }
 
-    public WithdrawalGate Withdrawal { get; }
+    public DrainGate DrainGate { get; }
 
     public CallAccess Access { get; }
 
@@ -106,7 +106,7 @@ internal sealed class NodeServices : IDisposable
 
     public CallErrors Errors { get; }
 
-    public SlowRequestLog SlowRequests { get; }
+    public SlowRequestLogger SlowRequests { get; }
 
     public StreamBudgets Streams { get; }
 
@@ -118,7 +118,7 @@ internal sealed class NodeServices : IDisposable
 
     public void AddTo(IServiceRegistry registry)
     {
-        var streamed = new StreamedCalls(Keys, _host.Instruments, Errors, _audit, SlowRequests);
+        var streamed = new StreamedCallExecutor(Keys, _host.Instruments, Errors, _audit, SlowRequests);
         registry.Add(Keys, KeyValueBase.BindService);
         registry.Add(Leases, Lease.BindService);
         registry.Add(new WatchService(_node, Access, _watches, _batches, _audit, _host.Time), WatchBase.BindService);
@@ -127,13 +127,13 @@ internal sealed class NodeServices : IDisposable
         registry.Add(new MaintenanceService(_node, Access, _host.Time), Maintenance.BindService);
         if (IServedNode.Of(_node) is not null)
         {
-            registry.Add(new LockService(_node, CreateCandidate), Etcd.Wire.V3Lock.Lock.BindService);
-            registry.Add(new ElectionService(_node, Access, _memory, Clients, CreateCandidate), Election.BindService);
+            registry.Add(new LockService(_node, CreateWaiter), Etcd.Wire.V3Lock.Lock.BindService);
+            registry.Add(new ElectionService(_node, Access, _memory, Clients, CreateWaiter), Election.BindService);
         }
 
         registry.Add(new WriteService(_node, Access, _memory), Writes.BindService);
         registry.Add(
-            new CallService(streamed, Access, Startup, Withdrawal, _host.Budget, Clients, _host.Stopping), Etcd.Wire.Calls.BindService);
+            new CallService(streamed, Access, Startup, DrainGate, _host.Budget, Clients, _host.Stopping), Etcd.Wire.Calls.BindService);
         registry.Add(new DebugService(_node), Debug.Wire.Debug.BindService);
         registry.Add(new SoloService(_node), Solo.Wire.Solo.BindService);
         registry.Add(new LostKeyService(_node), Solo.Wire.LostKeys.BindService);
@@ -142,12 +142,12 @@ internal sealed class NodeServices : IDisposable
     public void Dispose()
     {
         Startup.Dispose();
-        Withdrawal.Dispose();
+        DrainGate.Dispose();
         _batches.Dispose();
         _audit.Dispose();
         SlowRequests.Dispose();
     }
 
-    private CandidateCall CreateCandidate(ServerCallContext context) =>
+    private LockWaiterCall CreateWaiter(ServerCallContext context) =>
         new(new(_node) { Caller = Access.GetCaller(context) }, ClientCall.Of(context), _host.LongCallsEnd);
 }

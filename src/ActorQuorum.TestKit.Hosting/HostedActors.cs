@@ -24,8 +24,8 @@ internal static class HostedActors
     {
         var config = akka.Configuration.GetOrElse(Config.Empty);
         var provider = akka.ActorRefProvider.HasValue ? $"{akka.ActorRefProvider.Value}" : config.GetString("akka.actor.provider", null);
-        return UserActors.FindRefusal(provider) is { } refusal
-            ? throw new NotSupportedException(refusal)
+        return UserActors.FindUnsupportedReason(provider) is { } rejection
+            ? throw new NotSupportedException(rejection)
             : akka.AddHocon(UserActors.CreateOverrides(config), HoconAddMode.Prepend);
     }
 
@@ -34,7 +34,7 @@ internal static class HostedActors
     {
         if (services.LastOrDefault(service => service.ServiceType == typeof(T) && !service.IsKeyedService) is not { } added) return false;
         var create = added.ImplementationFactory
-            ?? throw PrivateMembers.Lacks(typeof(AkkaConfigurationBuilder), $"a factory for {typeof(T).Name}");
+            ?? throw PrivateMembers.CreateMissingMemberError(typeof(AkkaConfigurationBuilder), $"a factory for {typeof(T).Name}");
         services[services.IndexOf(added)] = ServiceDescriptor.Singleton(provider => wrap(() => (T)create(provider)));
         return true;
     }

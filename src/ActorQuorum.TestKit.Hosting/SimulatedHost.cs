@@ -31,8 +31,8 @@ internal sealed class SimulatedHost(ProgramContext program) : IHostLifetime
         var files = builder.Configuration.Sources.OfType<FileConfigurationSource>().Select(source => source.FileProvider);
         process.Host.Resources.AddRange(files.Append(builder.Environment.ContentRootFileProvider).OfType<IDisposable>());
         process.Host.Resources.AddRange(((IConfigurationRoot)builder.Configuration).Providers.OfType<FileConfigurationProvider>());
-        RefuseRealParts(builder.Services);
-        ReplaceRealParts(builder.Services);
+        RejectUnsupportedServices(builder.Services);
+        UseSimulatedServices(builder.Services);
 
         var host = builder.Build();
         program.Services = host.Services;
@@ -50,7 +50,7 @@ internal sealed class SimulatedHost(ProgramContext program) : IHostLifetime
 
     public Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
-    private static void RefuseRealParts(IServiceCollection services)
+    private static void RejectUnsupportedServices(IServiceCollection services)
     {
         if (services.Any(service => service.ServiceType.FullName == "Microsoft.AspNetCore.Hosting.Server.IServer"))
             throw new NotSupportedException("Kestrel and other web servers cannot be simulated. Register the services without the server.");
@@ -62,10 +62,10 @@ internal sealed class SimulatedHost(ProgramContext program) : IHostLifetime
         }
     }
 
-    private void ReplaceRealParts(IServiceCollection services)
+    private void UseSimulatedServices(IServiceCollection services)
     {
         services.AddSingleton(program).AddSingleton(program.Time).AddSingleton<IHostLifetime>(this);
-        services.RemoveAll<ILoggerProvider>().AddSingleton<ILoggerFactory>(new ProgramLoggers(program.Process));
+        services.RemoveAll<ILoggerProvider>().AddSingleton<ILoggerFactory>(new SimulatedLoggerFactory(program.Process));
         services.TryAddSingleton(program.Client);
         services.TryAddSingleton(provider => provider.GetRequiredService<QuorumClient>().Store);
         HostedLocks.AddDefault(services);

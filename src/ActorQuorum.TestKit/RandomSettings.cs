@@ -113,14 +113,15 @@ internal static class RandomSettings
         var random = new SplitMix64(seed ^ 0x7423_5401);
         return limits with
         {
-            ManyLeases = Draw(1, 5), RoundCommands = Draw(2, 5), BatchPuts = Draw(2, 3), PendingSizeBytes = Draw(512, 16),
+            ManyLeases = RandomSize(1, 5), GroupCommitCommands = RandomSize(2, 5), BatchPuts = RandomSize(2, 3), PendingSizeBytes =
+                RandomSize(512, 16),
         };
 
-        int Draw(int least, int doublings) => least << (int)random.Below(doublings);
+        int RandomSize(int minimum, int doublings) => minimum << (int)random.Below(doublings);
     }
 
     /// <summary>Whether the nodes of this seed store values in files instead of only in memory.</summary>
-    public static bool ChoosesValueFiles(ulong seed) => new SplitMix64(seed ^ 0x7A1F_11E5).Below(SeedsPerValueFiles) == 0;
+    public static bool UsesValueFiles(ulong seed) => new SplitMix64(seed ^ 0x7A1F_11E5).Below(SeedsPerValueFiles) == 0;
 
     /// <summary>
     /// Shrinks the storage limits, so that even the small values of a run are moved to value files and log entries are read back from disk.
@@ -142,7 +143,7 @@ internal static class RandomSettings
     }
 
     /// <summary>Whether the nodes of this seed store the key index on disk, provided that they use value files.</summary>
-    public static bool ChoosesIndexFiles(ulong seed) => new SplitMix64(seed ^ 0x1DE8_F11E).Below(2) == 0;
+    public static bool UsesIndexFiles(ulong seed) => new SplitMix64(seed ^ 0x1DE8_F11E).Below(2) == 0;
 
     /// <summary>
     /// Shrinks the limits of the on-disk key index (an LSM tree), so that the memtable is flushed to an SSTable every 10 to 100 changes and

@@ -41,11 +41,11 @@ public sealed class SimulationRun
     private const double SettleSeconds = 90;
     private const int RevisionsKept = 10;
     private const int Watchers = 4;
-    private const int MaxSnapshotCuts = 60;
-    private const int MaxDamaged = 60;
-    private const int MaxMisread = 60;
-    private static readonly TimeSpan s_minInterval = TimeSpan.FromSeconds(1);
-    private static readonly TimeSpan s_maxInterval = TimeSpan.FromSeconds(5);
+    private const int MaxSnapshotCutsPerThousand = 60;
+    private const int MaxCorruptChunksPerThousand = 60;
+    private const int MaxMisreadChunksPerThousand = 60;
+    private static readonly TimeSpan s_minCheckInterval = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan s_maxCheckInterval = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan s_compactionPause = TimeSpan.FromMilliseconds(700);
     private readonly SimulationOptions _options;
     private readonly bool _hasValueFiles;
@@ -56,7 +56,7 @@ public sealed class SimulationRun
     private readonly List<SimulatedLeaseClient> _leaseClients = [];
     private readonly List<SimulatedWatcher> _watchers = [];
     private readonly List<IWorkload> _workloads = [];
-    private readonly BestMemberLeads? _priorities;
+    private readonly BestMemberLeads? _priorityInvariant;
     private int _compactions;
 
     /// <summary>Creates the cluster without running it.</summary>
@@ -66,8 +66,8 @@ public sealed class SimulationRun
 
         // Each hexadecimal constant in this class is an arbitrary salt that gives one component its own random stream.
         _options = options;
-        _hasValueFiles = options.ValueFiles ?? RandomSettings.ChoosesValueFiles(options.Seed);
-        var hasIndexFiles = _hasValueFiles && options.Snapshots && (options.IndexFiles ?? RandomSettings.ChoosesIndexFiles(options.Seed));
+        _hasValueFiles = options.ValueFiles ?? RandomSettings.UsesValueFiles(options.Seed);
+        var hasIndexFiles = _hasValueFiles && options.Snapshots && (options.IndexFiles ?? RandomSettings.UsesIndexFiles(options.Seed));
         _allowedFaults = FaultSelection.GetAllowed(options, _hasValueFiles);
 
         // FlipBit corrupts a value through the in-memory key index, so it cannot be used when the index is on disk.
@@ -77,24 +77,25 @@ public sealed class SimulationRun
         var snapshots = options.Snapshots ? RandomSettings.ChooseSnapshots(options.Seed) : null;
         _compaction = options.CompactsItself ? RandomSettings.ChooseCompaction(options.Seed) : null;
         TimeSpan? checkInterval = _hasValueFiles || _allowedFaults.Contains(FaultKind.FlipBit)
-            ? new SplitMix64(options.Seed ^ 0xC4EC_4000).Between(s_minInterval, s_maxInterval)
+            ? new SplitMix64(options.Seed ^ 0xC4EC_4000).Between(s_minCheckInterval, s_maxCheckInterval)
             : null;
         var priorities = options.ChoosesPriorities ? RandomSettings.ChoosePriorities(options.Seed) : null;
         Cluster = new(
             options.Upgrades ? SimulatedReleases.Older : CommandSet.Current, options.Nodes, options.Seed, Configure,
-            build: options.Processors ? new CarelessHandler(options.Seed).AddTo : null);
+            build: options.Processors ? new NondeterministicHandler(options.Seed).AddTo : null);
         Cluster.WriteTraceTo(options.Trace);
         Programs = new(Cluster, options);
         if (options.Leases) Add(new LockWorkload(Programs));
-        if (priorities is not null) _priorities = new(Cluster, priorities);
-        if (options.IdempotencyKeys) Add(new KeyedWriter(Cluster, new(options.Seed ^ 0x1DE4_9073)));
+        if (priorities is not null) _priorityInvariant = new(Cluster, priorities);
+        if (options.IdempotencyKeys) Add(new IdempotencyKeyWorkload(Cluster, new(options.Seed ^ 0x1DE4_9073)));
         if (options.Journal) Add(new JournalWorkload(Programs));
         if (hasLargeSnapshots) Add(new LargeSnapshotWriter(Cluster));
         if (options.SlowReaders && _hasValueFiles) Cluster.SlowReads = new(Cluster, new(options.Seed ^ 0x5107_4EAD));
 
-        NodeOptions Configure(NodeOptions node) => hasLargeSnapshots ? LargeSnapshotWriter.Configure(Choose(node)) : Choose(node);
+        NodeOptions Configure(NodeOptions node) =>
+            hasLargeSnapshots ? LargeSnapshotWriter.Configure(ApplyRandomSettings(node)) : ApplyRandomSettings(node);
 
-        NodeOptions Choose(NodeOptions node) => limits(node) with
+        NodeOptions ApplyRandomSettings(NodeOptions node) => limits(node) with
         {
             Election = node.Election with { Priority = (options.Priorities ?? priorities)?.Invoke(node.Name) ?? node.Election.Priority },
             Limits = options.IsHarsh ? RandomSettings.ChooseThresholds(options.Seed, limits(node).Limits) : limits(node).Limits,
@@ -156,18 +157,18 @@ public sealed class SimulationRun
         var nemesis = new Nemesis(Cluster, _options.Seed, _allowedFaults, _options.UsesAllFaults);
         Faults = nemesis.Faults;
         if (_options.IsHarsh && _allowedFaults.Contains(FaultKind.PowerLoss)) nemesis.CutPowerAtDiskCalls();
-        var changes = _options.Changes ? new MemberChanges(Cluster, _options.Seed) : null;
+        var changes = _options.Changes ? new RandomMembershipChanges(Cluster, _options.Seed) : null;
         var upgrade = _options.Upgrades ? new RollingUpgrade(Cluster, nemesis, _options.Seed) : null;
-        var isWindows = _options.Windows ?? (!_options.Faults.IsEmpty && WindowsDisks.AreChosen(_options.Seed));
+        var isWindows = _options.Windows ?? (!_options.Faults.IsEmpty && WindowsDisks.IsEnabledFor(_options.Seed));
         var windows = isWindows ? new WindowsDisks(Cluster, _options.Seed) : null;
         Cluster.RunFor(_options.Duration);
         Programs.EndFaults();
         changes?.Stop();
         upgrade?.Finish();
         nemesis.Stop();
-        (Cluster.Network.SnapshotCutPerThousand, Cluster.Network.DamagedPerThousand, Cluster.Network.MisreadPerThousand) = (0, 0, 0);
-        Settle(windows);
-        Programs.Host.ThrowIfLeft();
+        (Cluster.Network.SnapshotCutPerThousand, Cluster.Network.CorruptedPerThousand, Cluster.Network.MisreadPerThousand) = (0, 0, 0);
+        RequireRecovery(windows);
+        Programs.Host.ThrowIfRanOnOtherThread();
         RequireLinearizable(cancellationToken);
         return new(_options.Seed, Cluster.TraceHash, Cluster.Now, Cluster.Steps, Cluster.Coverage);
     }
@@ -198,11 +199,11 @@ public sealed class SimulationRun
     private void EnableSnapshotFaults()
     {
         var random = new SplitMix64(_options.Seed ^ 0xD157_0BED);
-        Cluster.Network.SnapshotCutPerThousand = (int)random.Below(MaxSnapshotCuts);
-        Cluster.Network.DamagedPerThousand = (int)random.Below(MaxDamaged);
+        Cluster.Network.SnapshotCutPerThousand = (int)random.Below(MaxSnapshotCutsPerThousand);
+        Cluster.Network.CorruptedPerThousand = (int)random.Below(MaxCorruptChunksPerThousand);
 
         // Each misread chunk wastes a whole snapshot transfer, so half of the seeds have none.
-        Cluster.Network.MisreadPerThousand = random.Below(2) == 0 ? 0 : (int)random.Below(MaxMisread);
+        Cluster.Network.MisreadPerThousand = random.Below(2) == 0 ? 0 : (int)random.Below(MaxMisreadChunksPerThousand);
     }
 
     private void Compact()
@@ -244,11 +245,11 @@ public sealed class SimulationRun
     /// Whether all members have reached the current feature level (the cluster version), or cannot reach it because a member is not
     /// running.
     /// </summary>
-    private bool HasFinalLevel() => Cluster.Leader is { } leader && Cluster.Members is var running
+    private bool HasFinalFeatureLevel() => Cluster.Leader is { } leader && Cluster.Members is var running
         && (running.Count < leader.Core.Membership.Members.Length || running.All(node => node.Level == FeatureLevel.Current));
 
     /// <summary>The liveness phase: waits for the cluster to recover, then checks that all members have the same state.</summary>
-    private void Settle(WindowsDisks? windows)
+    private void RequireRecovery(WindowsDisks? windows)
     {
         try
         {
@@ -264,25 +265,25 @@ public sealed class SimulationRun
                 Cluster.RunUntil(() => Cluster.Members.All(node => node.Leases.Count == 0), "all leases have expired", SettleSeconds);
             if (_options.Changes) Cluster.RunUntilSettled(SettleSeconds);
             Cluster.RunUntilConverged(SettleSeconds);
-            Cluster.RunUntil(() => !Cluster.HasDamage, "all damage is repaired", SettleSeconds);
+            Cluster.RunUntil(() => !Cluster.HasCorruption, "all damage is repaired", SettleSeconds);
             Cluster.RunUntil(
                 () => Cluster.RepairsInProgress == 0 && Cluster.Members.All(node => node.CanVote && !Cluster.IsOutdated(node)),
                 "every node may vote again", SettleSeconds);
             Cluster.RunUntil(() => Cluster.Members.All(node => !node.Alarms.Any()), "all alarms have ended", SettleSeconds);
             Cluster.RunUntil(() => Cluster.Members.All(node => !node.Actors!.Replica.IsDivergent), "every member serves", SettleSeconds);
             if (_options.Changes) Cluster.RunUntilConverged(SettleSeconds);
-            Cluster.RunUntil(HasFinalLevel, "the feature level has risen", SettleSeconds);
-            _priorities?.Require();
+            Cluster.RunUntil(HasFinalFeatureLevel, "the feature level has risen", SettleSeconds);
+            _priorityInvariant?.Require();
             foreach (var watcher in _watchers) watcher.StartCatchingUp();
             Cluster.RunUntil(() => _watchers.TrueForAll(watcher => watcher.IsUpToDate), "every watch has read all changes", SettleSeconds);
-            Cluster.RunUntilValuesAreSound(SettleSeconds);
+            Cluster.RunUntilValueFilesAreHealthy(SettleSeconds);
 
             // The cluster may have compacted the history in the meantime.
             Cluster.RunUntilConverged(SettleSeconds);
         }
         catch (TimeoutException timeout)
         {
-            Programs.Host.ThrowIfLeft();
+            Programs.Host.ThrowIfRanOnOtherThread();
             throw new GuaranteeViolationException("Liveness", timeout.Message);
         }
 

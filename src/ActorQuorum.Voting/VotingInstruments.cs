@@ -13,7 +13,7 @@ internal sealed class VotingInstruments : IDisposable
 {
     private readonly Meter _meter;
 
-    public VotingInstruments(object scope, VotingView view, DiscoveryCounters tally)
+    public VotingInstruments(object scope, VotingView view, DiscoveryCounters counters)
     {
         _meter = RaftInstruments.CreateMeter(RaftInstruments.MeterName, scope, view.Status.Name);
         Gauge(
@@ -25,19 +25,21 @@ internal sealed class VotingInstruments : IDisposable
             "actorquorum.voting.lost", "{node}", "Nodes that disappeared without notice and have not returned.",
             () => view.Status.Lost.Count);
         Counter("actorquorum.voting.changes", "{change}", "Changes of this node's role, master or epoch.", () => view.Changes);
-        Counter("actorquorum.discovery.announcements", "{datagram}", "Broadcasts in which this node announced itself.", () => tally.Sent);
-        Counter("actorquorum.discovery.dropped", "{datagram}", "Broadcasts that this node could not handle in time.", () => tally.Dropped);
+        Counter("actorquorum.discovery.announcements", "{datagram}", "Broadcasts in which this node announced itself.",
+            () => counters.Sent);
+        Counter("actorquorum.discovery.dropped", "{datagram}", "Broadcasts that this node could not handle in time.",
+            () => counters.Dropped);
         _meter.CreateObservableCounter(
-            "actorquorum.discovery.datagrams", () => MeasureDatagrams(tally), "{datagram}",
+            "actorquorum.discovery.datagrams", () => MeasureDatagrams(counters), "{datagram}",
             "Broadcasts received: taken, own, other-cluster, other-version, too-large, malformed, "
             + "or unreachable (the sender listens only on its own machine). Tags: verdict.");
     }
 
     public void Dispose() => _meter.Dispose();
 
-    private static IEnumerable<Measurement<long>> MeasureDatagrams(DiscoveryCounters tally) =>
+    private static IEnumerable<Measurement<long>> MeasureDatagrams(DiscoveryCounters counters) =>
         Enum.GetValues<AnnouncementVerdict>().Select(verdict => new Measurement<long>(
-            tally.Received(verdict), new KeyValuePair<string, object?>("verdict", ToTagValue(verdict))));
+            counters.Received(verdict), new KeyValuePair<string, object?>("verdict", ToTagValue(verdict))));
 
     private static string ToTagValue(AnnouncementVerdict verdict) => verdict switch
     {

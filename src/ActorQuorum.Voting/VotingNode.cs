@@ -23,30 +23,30 @@ namespace ActorQuorum.Voting;
 /// </summary>
 public sealed partial class VotingNode : IAsyncDisposable
 {
-    private readonly RealEnvironment _environment;
+    private readonly ProductionEnvironment _environment;
     private readonly VotingActors _actors;
     private readonly PeerDiscovery _discovery;
     private readonly IEpochStore _epochs;
     private readonly VotingInstruments _instruments;
     private readonly RoleScripts _roles;
-    private readonly NodeLog _log;
-    private readonly TaskCompletionSource<VotingStop?> _ending;
+    private readonly NodeLoggerFactory _log;
+    private readonly TaskCompletionSource<VotingStop?> _stopSignal;
     private readonly TaskCompletionSource _completion = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly Task _closed;
 
     private VotingNode(
-        RealEnvironment environment, VotingActors actors, PeerDiscovery discovery, IEpochStore epochs,
-        TaskCompletionSource<VotingStop?> ending, RoleScripts roles, NodeLog log)
+        ProductionEnvironment environment, VotingActors actors, PeerDiscovery discovery, IEpochStore epochs,
+        TaskCompletionSource<VotingStop?> stopSignal, RoleScripts roles, NodeLoggerFactory log)
     {
         _environment = environment;
         _actors = actors;
         _discovery = discovery;
         _epochs = epochs;
-        _ending = ending;
+        _stopSignal = stopSignal;
         _roles = roles;
         _log = log;
         _instruments = new(this, actors.View, discovery.Counters);
-        _closed = Task.Run(CloseAtEndAsync);
+        _closed = Task.Run(ShutDownWhenStoppedAsync);
     }
 
     /// <summary>The node's current state and its view of the other nodes.</summary>
@@ -74,7 +74,7 @@ public sealed partial class VotingNode : IAsyncDisposable
         ArgumentNullException.ThrowIfNull(options);
         VotingStartup.Check(options);
         RoleScripts.Check(options.Roles);
-        var log = await NodeLog.StartAsync(options.Akka, loggers ?? NullLoggerFactory.Instance).ConfigureAwait(false);
+        var log = await NodeLoggerFactory.StartAsync(options.Akka, loggers ?? NullLoggerFactory.Instance).ConfigureAwait(false);
         var started = new StartedComponents();
         try
         {
@@ -121,7 +121,7 @@ public sealed partial class VotingNode : IAsyncDisposable
     /// <returns>A task that completes when the node has shut down.</returns>
     public Task StopAsync()
     {
-        _ending.TrySetResult(null);
+        _stopSignal.TrySetResult(null);
         return _closed;
     }
 
@@ -129,23 +129,23 @@ public sealed partial class VotingNode : IAsyncDisposable
     public async ValueTask DisposeAsync() => await StopAsync().ConfigureAwait(false);
 
     private static async Task<VotingNode> StartAsync(
-        VotingNodeOptions options, NodeLog loggers, StartedComponents started, CancellationToken cancellationToken)
+        VotingNodeOptions options, NodeLoggerFactory loggers, StartedComponents started, CancellationToken cancellationToken)
     {
         var time = ThreadedTime.Instance;
         var logger = loggers.CreateLogger("ActorQuorum.Node");
         var peerLogger = loggers.CreateLogger("ActorQuorum.Transport");
         var clusterId = VotingStartup.GetClusterId(options.ClusterName);
-        var ending = new TaskCompletionSource<VotingStop?>(TaskCreationOptions.RunContinuationsAsynchronously);
+        var stopSignal = new TaskCompletionSource<VotingStop?>(TaskCreationOptions.RunContinuationsAsynchronously);
         var epochs = started.Add(VotingStartup.OpenEpochs(options, new LocalFileSystem(), clusterId));
-        if (options.DataDirectory is { } directory && PrivateFiles.GetPermissionWarning(directory) is { } exposure)
-            logger.LogWarning("{Warning}", exposure);
+        if (options.DataDirectory is { } directory && PrivateFiles.GetPermissionWarning(directory) is { } permissionWarning)
+            logger.LogWarning("{Warning}", permissionWarning);
 
         // The port is part of the node's address, so it must be known before the actor system starts.
         var listener = started.Add(await VotingStartup.ListenAsync(options, logger, cancellationToken).ConfigureAwait(false));
         var self = VotingStartup.CreateSelf(options, (IPEndPoint)listener.LocalEndPoint!, time);
         var system = await Task.Run(() => VotingStartup.CreateSystem(options, self, listener, loggers), cancellationToken)
             .ConfigureAwait(false);
-        var environment = started.Add(new RealEnvironment(system, VotingPeers.CreateOptions(clusterId, self, time), time, loggers));
+        var environment = started.Add(new ProductionEnvironment(system, VotingPeers.CreateOptions(clusterId, self, time), time, loggers));
         var roles = started.Add(
             RoleScripts.Create(options.Roles, self.Name, options.ClusterName, time, loggers.CreateLogger("ActorQuorum.Roles")));
         var throttle = new LogThrottle(time, VotingPeers.WarningPeriod);
@@ -161,21 +161,21 @@ public sealed partial class VotingNode : IAsyncDisposable
             MaxPause = options.MaxPause,
             Roles = roles,
             Logger = loggers.CreateLogger("ActorQuorum.Election"),
-            Stopped = stop => ending.TrySetResult(stop),
+            Stopped = stop => stopSignal.TrySetResult(stop),
         });
         environment.Open(actors.Election);
         discovery.Start(actors.OnDiscovered);
         logger.LogInformation(
             "{Node} is listening on {Address} and looking for other nodes at {Broadcast}",
             self.Name, PeerContact.GetAddress(self).Address, VotingStartup.GetBroadcastEndPoint(options));
-        return new(environment, actors, discovery, epochs, ending, roles, loggers);
+        return new(environment, actors, discovery, epochs, stopSignal, roles, loggers);
     }
 
     /// <summary>Shuts the node down when it leaves the election, the user stops it, or an actor fails.</summary>
-    private async Task CloseAtEndAsync()
+    private async Task ShutDownWhenStoppedAsync()
     {
-        await Task.WhenAny(_ending.Task, _environment.Lifetime.Completion).ConfigureAwait(false);
-        var stop = _ending.Task.IsCompletedSuccessfully ? await _ending.Task.ConfigureAwait(false) : null;
+        await Task.WhenAny(_stopSignal.Task, _environment.Lifetime.Completion).ConfigureAwait(false);
+        var stop = _stopSignal.Task.IsCompletedSuccessfully ? await _stopSignal.Task.ConfigureAwait(false) : null;
         if (_environment.Lifetime.Failure is { } cause)
             _log.CreateLogger("ActorQuorum.Node").LogCritical(cause, "{Node} is stopping: {Cause}", Status.Name, cause.Message);
         _actors.StopClock();

@@ -29,7 +29,7 @@ namespace ActorQuorum.Voting;
 internal static class VotingStartup
 {
     /// <summary>How many more ports are tried if the configured one is in use.</summary>
-    private const int PortLimit = 100;
+    private const int MaxExtraPorts = 100;
 
     /// <summary>
     /// Derives the cluster ID from the cluster's name. The hash includes a prefix, so that the ID differs from that of a Raft cluster with
@@ -158,7 +158,7 @@ internal static class VotingStartup
         : listeningOn;
 
     private static bool MayTryNext(VotingNodeOptions options, int port) =>
-        options.TakesNextFreePort && options.Port != 0 && port < ushort.MaxValue && port - options.Port < PortLimit;
+        options.TakesNextFreePort && options.Port != 0 && port < ushort.MaxValue && port - options.Port < MaxExtraPorts;
 
     private static ulong NextRandom() => BinaryPrimitives.ReadUInt64LittleEndian(RandomNumberGenerator.GetBytes(sizeof(ulong)));
 }

@@ -82,7 +82,8 @@ internal static class JournalClustersBenchmark
         {
             using var old = new QuorumClient(first.Endpoints);
             using var added = new QuorumClient(second.Endpoints);
-            var links = new ClusterLinks(new Dictionary<string, Stores.QuorumStore> { ["first"] = old.Store, ["second"] = added.Store });
+            var links = new ClusterConnections(
+                new Dictionary<string, Stores.QuorumStore> { ["first"] = old.Store, ["second"] = added.Store });
             await new JournalGrowth(new(links, new("actorquorum"))).AddAsync("second", string.Join(',', second.Endpoints), null, default);
             await Task.Delay(TimeSpan.FromSeconds(3));
         }

@@ -20,7 +20,7 @@ internal sealed class ClientRun
     private static readonly TimeSpan s_return = TimeSpan.FromSeconds(3);
 
     private readonly SimulatedCluster _cluster;
-    private readonly Entrance _entrance;
+    private readonly ClientRouter _entrance;
     private readonly Excuses _excuses;
     private readonly Users _users;
     private readonly KeyWorkload _keys = new();
@@ -32,7 +32,7 @@ internal sealed class ClientRun
     private ClientRun(ulong seed, int nodes)
     {
         _cluster = new(nodes, seed);
-        _entrance = new(_cluster, Pick(Enum.GetValues<EntranceKind>()));
+        _entrance = new(_cluster, Pick(Enum.GetValues<ClientRouterKind>()));
         _cluster.Servers.HasUsers = true;
         _locks = new(Pick(Enum.GetValues<LockKind>()));
         _excuses = new(_cluster);
@@ -113,21 +113,21 @@ internal sealed class ClientRun
             _cluster.RunFor(s_calm);
         }
 
-        MeetStranger(Pick(Enum.GetValues<StrangerKind>()));
+        MeetStranger(Pick(Enum.GetValues<ForeignClusterKind>()));
     }
 
     /// <summary>A second cluster takes the address of one node. Then the other nodes restart, in turn or together.</summary>
-    private void MeetStranger(StrangerKind kind)
+    private void MeetStranger(ForeignClusterKind kind)
     {
-        var stranger = Stranger.Start(_cluster, kind);
+        var stranger = ForeignClusterNode.Start(_cluster, kind);
         var keys = CountKeys(stranger.Node);
         var displaced = Pick(_cluster.Nodes);
         _cluster.TraceFault($"a second cluster ({kind}) takes the address of {displaced.Name}");
-        _entrance.Strangers[displaced.Name] = stranger;
+        _entrance.ForeignNodes[displaced.Name] = stranger;
 
         // With one address, a new client has nothing to compare, and an outage beside a twin looks like a rebuilt cluster.
-        var hasAllAddresses = _entrance.Kind == EntranceKind.Direct;
-        if ((hasAllAddresses || kind != StrangerKind.Twin) && Pick([true, false]))
+        var hasAllAddresses = _entrance.Kind == ClientRouterKind.Direct;
+        if ((hasAllAddresses || kind != ForeignClusterKind.Twin) && Pick([true, false]))
         {
             _excuses.Add(client: null, s_fault + s_return);
             Restart(_cluster.Nodes, s_fault);
@@ -166,7 +166,7 @@ internal sealed class ClientRun
             var client = _entrance.Connect(program.Link, () => program.Process, ReadOptions());
             var service = new Service(context, client, new(client.Store), _excuses);
             _services.Add((program, service));
-            client.Gateway.Stay!.Ended.Register(
+            client.Gateway.Epoch!.Ended.Register(
                 () => service.Start(async _ => service.Check(false, "ClientsStayWithTheirCluster", "it has moved to another cluster")));
             _keys.Start(service);
             _leaders.Start(service);

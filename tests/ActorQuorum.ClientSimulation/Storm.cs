@@ -7,7 +7,7 @@ using ActorQuorum.TestKit.Faults;
 namespace ActorQuorum.ClientSimulation;
 
 /// <summary>Faults of nodes, links and settings that overlap. Calls may fail meanwhile, but each answer must be true.</summary>
-internal sealed class Storm(SimulatedCluster cluster, Entrance entrance, Excuses excuses)
+internal sealed class Storm(SimulatedCluster cluster, ClientRouter entrance, Excuses excuses)
 {
     private const int MaxFaultMilliseconds = 12_000;
 
@@ -53,7 +53,7 @@ internal sealed class Storm(SimulatedCluster cluster, Entrance entrance, Excuses
                 break;
             case 1:
                 cluster.TraceFault($"drop the answers to {program.Name} until {until}");
-                program.Link.DeafUntil = until;
+                program.Link.InboundCutUntil = until;
                 break;
             case 2:
                 cluster.TraceFault($"slow down the link of {program.Name} until {until}");

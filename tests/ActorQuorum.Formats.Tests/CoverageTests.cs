@@ -40,8 +40,8 @@ public sealed class CoverageTests
     [
         .. Versions("segment", (int)SegmentHeader.FormatVersion),
         .. Versions("snapshot", (int)SnapshotHeader.FormatWithReferences),
-        .. Versions("state", StateHead.NewestFormat),
-        .. Versions("index", KeyFileSummary.CurrentFormat),
+        .. Versions("state", StateHeader.NewestFormat),
+        .. Versions("index", SSTableMetadata.CurrentFormat),
 
         // No released node wrote the first format, because it has no addresses. StoredExampleTests checks its bytes instead.
         .. Versions("membership", MembershipEncoding.Version).Skip(1),
@@ -75,11 +75,11 @@ public sealed class CoverageTests
     private static IEnumerable<string> FindInSnapshot(string path)
     {
         using var reader = new SnapshotReader(LocalFile.OpenRead(path), path, withHash: true);
-        var head = StateHead.Read(reader.Header.HasReferences ? new ReferenceReader(reader, values: null) : reader);
-        var format = head.Journals != default ? StateHead.FormatWithJournals
-            : head.Since is not null ? StateHead.FormatOfTransfer
-            : head.HasLayers ? StateHead.FormatWithLayers
-            : head.HasFileList ? StateHead.FormatWithFileList : head.Format;
+        var head = StateHeader.Read(reader.Header.HasReferences ? new ReferenceReader(reader, values: null) : reader);
+        var format = head.Journals != default ? StateHeader.FormatWithJournals
+            : head.Since is not null ? StateHeader.FormatOfTransfer
+            : head.HasLayers ? StateHeader.FormatWithLayers
+            : head.HasManifest ? StateHeader.FormatWithManifest : head.Format;
         return [$"snapshot {ReadVersion(File.ReadAllBytes(path))}", $"state {format}"];
     }
 

@@ -19,13 +19,13 @@ public sealed class IndexFileTests
         using var example = new Example(name);
         await using var nodes = new ExampleNodes(example);
         var stored = ReadList(example);
-        stored.Head.Level.ShouldBe(level);
-        ReadFormats(example).ShouldBe([KeyFileSummary.FirstFormat]);
+        stored.Header.Level.ShouldBe(level);
+        ReadFormats(example).ShouldBe([SSTableMetadata.FirstFormat]);
 
         await RunUntilReplacedAsync(example, nodes, stored.Runs.Files);
 
-        ReadList(example).Head.HasLayers.ShouldBeTrue();
-        ReadFormats(example).ShouldBe([KeyFileSummary.CurrentFormat]);
+        ReadList(example).Header.HasLayers.ShouldBeTrue();
+        ReadFormats(example).ShouldBe([SSTableMetadata.CurrentFormat]);
         await nodes.StartAsync("n1");
         await nodes.ShouldAnswerAsync(example.Answers);
     }
@@ -36,20 +36,20 @@ public sealed class IndexFileTests
         using var example = new Example("0.10.0/layers");
         await using var nodes = new ExampleNodes(example);
         var stored = ReadList(example).Runs;
-        var output = stored.All[0].ShouldBeOfType<FileRun>();
-        var inputs = new RunSet(stored.All.Slice(1, output.PendingInputs));
-        inputs.HasRemovals.ShouldBeTrue();
-        inputs.All.OfType<FileRun>().SelectMany(run => run.Slices).ShouldContain(slice => !slice.IsWhole);
+        var output = stored.All[0].ShouldBeOfType<SortedRun>();
+        var inputs = new LayerStack(stored.All.Slice(1, output.PendingInputs));
+        inputs.HasRangeTombstones.ShouldBeTrue();
+        inputs.All.OfType<SortedRun>().SelectMany(run => run.Slices).ShouldContain(slice => !slice.IsWhole);
 
         await RunUntilReplacedAsync(example, nodes, inputs.Files);
 
-        var merged = ReadList(example).Runs.All.ShouldHaveSingleItem().ShouldBeOfType<FileRun>();
+        var merged = ReadList(example).Runs.All.ShouldHaveSingleItem().ShouldBeOfType<SortedRun>();
         GetPaths(merged.Files).Take(output.Files.Length).ShouldBe(GetPaths(output.Files));
         await nodes.StartAsync("n1");
         await nodes.ShouldAnswerAsync(example.Answers);
     }
 
-    private static async Task RunUntilReplacedAsync(Example example, ExampleNodes nodes, IEnumerable<KeyFile> files)
+    private static async Task RunUntilReplacedAsync(Example example, ExampleNodes nodes, IEnumerable<SSTable> files)
     {
         var paths = GetPaths(files);
         paths.ShouldBeSubsetOf(example.Files);
@@ -58,20 +58,20 @@ public sealed class IndexFileTests
         await nodes.StopAsync();
     }
 
-    private static string[] GetPaths(IEnumerable<KeyFile> files) =>
+    private static string[] GetPaths(IEnumerable<SSTable> files) =>
         [.. files.Select(file => file.Store.Files.GetPath(file.File.Number, isIndex: true))];
 
     private static IEnumerable<int> ReadFormats(Example example) =>
         GetPaths(ReadList(example).Runs.Files).Select(IndexFile.ReadFormat).Distinct();
 
     /// <summary>Reads the list in the newest snapshot. Its files are closed afterwards.</summary>
-    private static FileList ReadList(Example example)
+    private static SSTableManifest ReadList(Example example)
     {
         var path = example.Files.Last(file => Path.GetExtension(file) == ".snap");
         var directory = Path.GetDirectoryName(example.Files.First(file => Path.GetExtension(file) == ValueFiles.IndexSuffix))!;
         using var values = new ValueStore(new LocalFileSystem(), directory, new());
         using var snapshot = new SnapshotReader(LocalFile.OpenRead(path), path, withHash: true);
         var state = new ReferenceReader(snapshot, values);
-        return FileList.Read(state, StateHead.Read(state));
+        return SSTableManifest.Read(state, StateHeader.Read(state));
     }
 }

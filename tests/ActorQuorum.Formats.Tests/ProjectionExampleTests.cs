@@ -16,7 +16,7 @@ public sealed class ProjectionExampleTests
         using var example = new Example("0.12.0-projection/projection");
         await using var node =
             await QuorumNode.StartAsync(example.GetOptions("n1") with { Akka = LocalNodes.NetworkSettings($"example{Guid.NewGuid():n}") });
-        var links = new ClusterLinks(new Dictionary<string, QuorumStore> { ["first"] = node.Store });
+        var links = new ClusterConnections(new Dictionary<string, QuorumStore> { ["first"] = node.Store });
         var admin = new ProjectionAdmin(new(links, new("actorquorum")));
 
         var next = (await admin.DescribeAsync("view", default)).Next.ShouldNotBeNull();
@@ -49,6 +49,6 @@ public sealed class ProjectionExampleTests
     {
         var settlement = Convert.FromHexString($"010000000000000007{stamp}016A000000000000000004010000000000000007");
 
-        JournalChange.Read(settlement).ShouldNotBeNull().RoomBytes.ShouldBe(roomBytes);
+        JournalChange.Read(settlement).ShouldNotBeNull().AvailableBytes.ShouldBe(roomBytes);
     }
 }

@@ -12,26 +12,28 @@ public sealed class IndexBugs(ITestOutputHelper output) : KnownBugs(output)
     private static readonly ImmutableArray<Mutant> All =
     [
         Bug("index file not flushed before its snapshot", ["PowerLoss"],
-            new Edit(Node + "Durability/Tables/BlockWriter.cs", "File.Writing!.Flush();", "")),
+            new Edit(Node + "Durability/Tables/BlockWriter.cs", "File.AppendHandle!.Flush();", "")),
         Bug("index file deleted while a snapshot lists it", ["Crash"],
-            new Edit(Node + "Actors/Indexes/IndexAccount.cs", "|| disk.Snapshots.RefersTo(file.Number)", "")),
+            new Edit(Node + "Actors/Indexes/IndexSpaceManager.cs", "|| disk.Snapshots.RefersTo(file.Number)", "")),
         Bug("merge drops a tombstone that hides an older run", ["Crash"],
-            new Edit(State + "Runs/RunWriter.cs", "< compacted && !coversLive", "< compacted")),
+            new Edit(State + "Runs/SortedRunWriter.cs", "< compacted && !shadowsLive", "< compacted")),
         Bug("value file retired although it was open at the capture", ["Crash"],
-            new Edit(State + "Captures/FileListCapture.cs", "in _complete.Where(", "in _complete.Concat(store.Files.All).Where(")),
+            new Edit(State + "Captures/ManifestCapture.cs", "in _sealedValueFiles.Where(",
+                "in _sealedValueFiles.Concat(store.Files.All).Where(")),
         Bug("transfer leaves out compacted deletes", ["Partition", "Crash"],
-            new Edit(State + "Captures/FileList.cs", "&& revision >= Head.Compacted", ""),
+            new Edit(State + "Captures/SSTableManifest.cs", "&& revision >= Header.Compacted", ""),
             new Edit(State + "KeyValueRestore.cs", "CheckCount(source, files.Runs.NetKeys);", "")),
         Bug("damaged index is not replaced", ["DamageValues"],
-            new Edit(Node + "Actors/Snapshots/SnapshotReceiver.cs", "IsStateDamaged = node.IsStateUnusable,", "")),
+            new Edit(Node + "Actors/Snapshots/SnapshotReceiver.cs", "IsStateDamaged = replica.IsStateUnusable,", "")),
         Bug("merge step loses a version when it cuts within a key", ["Crash"],
-            new Edit(State + "Runs/RunWriter.cs", "new(next.Key, next.ModRevision)", "new(next.Key, next.ModRevision - 1)")),
+            new Edit(State + "Runs/SortedRunWriter.cs", "new(next.Key, next.ModRevision)", "new(next.Key, next.ModRevision - 1)")),
         Bug("values that a merge step has moved are not flushed", ["PowerLoss"],
             new Edit(State + "Merges/MergeStep.cs", "Values?.Flush();", "")),
         Bug("list of layers forgets a cut", ["Crash"],
-            new Edit(State + "Runs/FileSlice.cs", "_isWhole ? 0 : 1); if (_isWhole) return;", "0); if (File is not null) return;")),
+            new Edit(State + "Runs/SSTableSlice.cs", "_isWhole ? 0 : 1); if (_isWhole) return;", "0); if (File is not null) return;")),
         Bug("range repair drops the older versions of a key", ["DamageValues"],
-            new Edit(Node + "Actors/Indexes/RangeDonor.cs", "!readable.Accept(next)", "!readable.Accept(next) || !readable.IsNewKey")),
+            new Edit(
+                Node + "Actors/Indexes/IndexRepairServer.cs", "!readable.Accept(next)", "!readable.Accept(next) || !readable.IsNewKey")),
     ];
 
     public static TheoryData<string> Names => GetNames(All);

@@ -5,7 +5,7 @@ namespace ActorQuorum.Mutants.Tests;
 
 public sealed class LeaseBugs(ITestOutputHelper output) : KnownBugs(output)
 {
-    private const string Node = "src/ActorQuorum/Duties/Leases/LeaseKeeper.cs";
+    private const string Node = "src/ActorQuorum/Duties/Leases/LeaseManager.cs";
     private const string Requests = "src/ActorQuorum/Actors/Routing/RequestRouter.cs";
     private const string Clock = "src/ActorQuorum/StateMachine/Leases/LeaseClock.cs";
     private const string Store = "src/ActorQuorum/StateMachine/LeaseCommands.cs";
@@ -16,22 +16,22 @@ public sealed class LeaseBugs(ITestOutputHelper output) : KnownBugs(output)
         Bug("keep-alive answered before the leadership is confirmed",
             new Edit(Requests,
                 "request.Stage = RequestStage.InCore;",
-                "request.Stage = RequestStage.InCore; if (request.Kind == RequestKind.Lease) { _answers.Answer(request); return; }"))
+                "request.Stage = RequestStage.InCore; if (request.Kind == RequestKind.Lease) { _responder.Respond(request); return; }"))
             with { Faults = ["Partition", "Pause"] },
         Bug("lease renewed after its expiry was proposed",
             new Edit(Clock, "return lease.IsExpiring ? LeaseState.Expiring : LeaseState.Alive;", "return LeaseState.Alive;")),
         Bug("keep-alive answered while the log gives the lease less time",
             new Edit(Clock, "? LeaseState.Recorded : LeaseState.Alive;", "? LeaseState.Alive : LeaseState.Alive;"))
             with { Faults = ["HandOver"] },
-        Bug("keep-alive answered while a revoke waits to be applied", new Edit(Node, "&& !_revokes.ContainsValue(id)", ""))
+        Bug("keep-alive answered while a revoke waits to be applied", new Edit(Node, "&& !_pendingRevokes.ContainsValue(id)", ""))
             with { Faults = ["StalledActor", "SlowDisk"] },
         Bug("leader does not track leases restored from a snapshot",
-            new Edit(Store, "changes = _areReplaced", "changes = _changes is null"))
+            new Edit(Store, "changes = _wasStateReplaced", "changes = _changes is null"))
             with { Snapshots = true, Faults = ["Crash"] },
         Bug("keys not deleted when their lease expires",
             new Edit(Store,
                 "return Delete(expired);",
-                "SetLeases(remaining); return state.Answer();")),
+                "SetLeases(remaining); return state.Succeed();")),
     ];
 
     public static TheoryData<string> Names => GetNames(All);

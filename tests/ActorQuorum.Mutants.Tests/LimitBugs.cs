@@ -11,11 +11,11 @@ public sealed class LimitBugs(ITestOutputHelper output) : KnownBugs(output)
     private static readonly ImmutableArray<Mutant> All =
     [
         Bug("value files stay open after a read",
-            new Edit(Node + "Durability/Values/OpenValueFiles.cs", "_entries.Count > maxCount", "_entries.Count > 1000 + maxCount")),
+            new Edit(Node + "Durability/Values/FileHandleCache.cs", "_entries.Count > maxCount", "_entries.Count > 1000 + maxCount")),
         Bug("transfer kept until its values are copied",
             new Edit(Node + "Durability/Snapshots/TransferFile.cs", "if (offset > 0) DeleteUpTo", "if (offset > Length) DeleteUpTo")),
         Bug("outdated values keep a snapshot from fitting",
-            new Edit(Node + "Actors/Snapshots/TransferRoom.cs", "!incoming.MayDiscard ||", "incoming.MayDiscard ||")),
+            new Edit(Node + "Actors/Snapshots/TransferSpaceReclaimer.cs", "!incoming.MayDiscard ||", "incoming.MayDiscard ||")),
         Bug("limit of a member forgotten while it is down",
             new Edit(Node + "Duties/Alarms/DiskLimits.cs", "? report.HighestBytes :", "? (long?)null :")),
     ];

@@ -7,21 +7,21 @@ public sealed class LockBugs(ITestOutputHelper output) : KnownBugs(output)
 {
     private const string Lease = "src/ActorQuorum.Abstractions/Locks/RenewedLease.cs";
     private const string Lock = "src/ActorQuorum.Abstractions/Locks/QuorumLock.cs";
-    private const string Locks = "src/ActorQuorum.Abstractions/Locks/LockTaker.cs";
-    private const string Queue = "src/ActorQuorum.Abstractions/Locks/CandidateQueue.cs";
+    private const string Locks = "src/ActorQuorum.Abstractions/Locks/LockAcquirer.cs";
+    private const string Queue = "src/ActorQuorum.Abstractions/Locks/LockQueue.cs";
 
     private static readonly ImmutableArray<Mutant> All =
     [
         Bug("validity counted from the response", new Edit(Lease, "TryRenew(sentAt)", "TryRenew(_time.GetTimestamp())"))
             with { Faults = ["Delay", "Partition", "Pause"] },
         Bug("keep-alive without an answer extends the lock",
-            new Edit(Lease, "{ pause = retries.Next(); }", "{ pause = retries.Next(); TryRenew(sentAt); }"))
+            new Edit(Lease, "{ pause = backoff.Next(); }", "{ pause = backoff.Next(); TryRenew(sentAt); }"))
             with { Faults = ["Partition"], Options = ["SilentCuts"] },
         Bug("lock taken when the predecessor leaves, although an earlier candidate holds it",
             new Edit(Queue, "watches.Token).AnyContext();", "watches.Token).AnyContext(); if (revision > 0) return revision;")),
         Bug("deadline not checked after a pause", new Edit(Lease, "|| GetTimeUntil(LostAfter) == TimeSpan.Zero", ""))
             with { Faults = ["Pause"] },
-        Bug("token taken from the process's own counter", new Edit(Locks, "key, joined.Candidate.CreateRevision)", "key, _lastNumber)")),
+        Bug("token taken from the process's own counter", new Edit(Locks, "key, joined.Waiter.CreateRevision)", "key, _lastNumber)")),
         Bug("deleted key not noticed", new Edit(Lock, "session.MarkHeld(key, ReportLoss);", "")) with { Faults = ["ClockDrift"] },
     ];
 

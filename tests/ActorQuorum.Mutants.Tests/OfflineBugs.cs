@@ -8,7 +8,7 @@ public sealed class OfflineBugs(ITestOutputHelper output) : KnownBugs(output)
 {
     private const string Solo = "src/ActorQuorum.Core/Raft/Log/ClusterOfOne.cs";
     private const string Store = "src/ActorQuorum/DataDirectories/Offline/OfflineNodeStore.cs";
-    private const string Gate = "src/ActorQuorum/Remoting/PeerGate.cs";
+    private const string Gate = "src/ActorQuorum/Remoting/PeerMessageValidator.cs";
     private const string Reset = "src/ActorQuorum/DataDirectories/Offline/DataDirectoryReset.cs";
 
     private static readonly ImmutableArray<Mutant> All =

@@ -22,13 +22,13 @@ public sealed class PastBugs(ITestOutputHelper output) : KnownBugs(output)
 
         // Needs a seed with a low snapshot rate, because that rate also limits hashing.
         new("state check ends before a small state is hashed",
-            new Edit("src/ActorQuorum/Actors/Upkeep/StateHasher.cs", "Spend(sizeBytes)", "Spend(UpkeepDisk.PieceBytes)"),
-            new Edit("src/ActorQuorum/Duties/Alarms/StateCheck.cs", "now >= _deadline", "now >= startedAt + timeout"))
+            new Edit("src/ActorQuorum/Actors/Upkeep/StateHasher.cs", "Spend(sizeBytes)", "Spend(MaintenanceDiskQueue.PieceBytes)"),
+            new Edit("src/ActorQuorum/Duties/Alarms/CorruptionCheck.cs", "now >= _deadline", "now >= startedAt + timeout"))
         {
             FirstSeed = 30, Nodes = 3, Seconds = 15, Snapshots = true, Faults = ["FlipBit"],
         },
         new("request numbers reused after a restart",
-            new Edit("src/ActorQuorum/Requests/PendingRequests.cs", "node.FirstNumber", "0"))
+            new Edit("src/ActorQuorum/Requests/PendingRequests.cs", "node.FirstRequestId", "0"))
         {
             Nodes = 3, Seconds = 15, Faults = ["Crash"],
         },

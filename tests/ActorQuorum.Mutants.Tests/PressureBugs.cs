@@ -16,7 +16,7 @@ public sealed class PressureBugs(ITestOutputHelper output) : KnownBugs(output)
         Bug("merge step cuts its inputs after the next key",
             new Edit(Runs + "RunWriter.cs", "KeyRange.Separate(_last.Key, next.Key).ToArray()", "KeyRange.After(next.Key)")),
         Bug("list of layers forgets a removal",
-            new Edit(Runs + "LayerList.cs", "var layer in layers.All", "var layer in layers.All.OfType<FileRun>().Cast<ILayer>()")),
+            new Edit(Runs + "LayerList.cs", "var layer in layers.All", "var layer in layers.All.OfType<SortedRun>().Cast<ILayer>()")),
         Bug("removal also hides later puts", new Edit(Runs + "RunSet.cs", "var at = layer - 1;", "var at = All.Length - 1;")),
         Bug("locks wait in the lane of the writers",
             new Edit(Node + "Duties/Admission/WriteClass.cs", "return WriteClass.Lock;", "return WriteClass.Write;")),

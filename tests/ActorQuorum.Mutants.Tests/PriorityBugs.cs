@@ -6,14 +6,14 @@ namespace ActorQuorum.Mutants.Tests;
 /// <summary>Bugs that keep the leadership from the member with the highest priority.</summary>
 public sealed class PriorityBugs(ITestOutputHelper output) : KnownBugs(output)
 {
-    private const string Priorities = "src/ActorQuorum/Actors/Election/PriorityHandOver.cs";
+    private const string Priorities = "src/ActorQuorum/Actors/Election/PriorityLeadershipTransfer.cs";
 
     private static readonly ImmutableArray<Mutant> All =
     [
         Bug("leadership handed to an equal priority",
             new Edit(Priorities,
-                "follower.Priority > node.Options.Election.Priority && IsVoting(follower)",
-                "follower.Priority >= node.Options.Election.Priority && IsVoting(follower)"),
+                "follower.Priority > replica.Options.Election.Priority && IsVoting(follower)",
+                "follower.Priority >= replica.Options.Election.Priority && IsVoting(follower)"),
             new Edit(Priorities, "&& IsFullyConnected(follower, now)", "")),
         Bug("former leader never asks for the leadership again",
             new Edit(Priorities, "now + s_resignation", "now + (s_resignation * 1000)")),

@@ -32,7 +32,7 @@ public sealed class ReadBugs(ITestOutputHelper output) : KnownBugs(output)
         new("forwarded read served without a confirmation",
             new Edit(Requests,
                 "if (request is { Kind: RequestKind.Query, Consistency: Consistency.Serializable })",
-                "if (request.Kind == RequestKind.Query && (_leader == node.Self && !request.IsForwarded))")),
+                "if (request.Kind == RequestKind.Query && (_leader == replica.Self && !request.IsForwarded))")),
         new("read does not wait for apply",
             new Edit(Requests, "Math.Max(reply.ReadIndex, reply.AppliedIndex)", "reply.AppliedIndex")),
         new("follower answers a write before it has applied it",
@@ -42,7 +42,7 @@ public sealed class ReadBugs(ITestOutputHelper output) : KnownBugs(output)
         new("command matched to its result by index, ignoring the term",
             new Edit(Waiters, "term == applied.Term ?", "result is not null ?")),
         new("replaced command reported as applied",
-            new Edit(Waiters, "new(id, WaitEnd.Replaced, index)", "new(id, WaitEnd.Applied, index, new(0, null, 1, default))")),
+            new Edit(Waiters, "new(id, WaitOutcome.Replaced, index)", "new(id, WaitOutcome.Applied, index, new(0, null, 1, default))")),
     ];
 
     public static TheoryData<string> Names => GetNames(All);

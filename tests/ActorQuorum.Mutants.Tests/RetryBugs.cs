@@ -13,8 +13,8 @@ public sealed class RetryBugs(ITestOutputHelper output) : KnownBugs(output)
     private static readonly ImmutableArray<Mutant> All =
     [
         new Mutant("retry gets a new number",
-            new Edit(Pending, "if (request.CanRepeat) Defer(request);",
-                "if (request.CanRepeat) { request.Numbered = default; Defer(request); }"))
+            new Edit(Pending, "if (request.CanRetry) Defer(request);",
+                "if (request.CanRetry) { request.SequencedPayload = default; Defer(request); }"))
             with { Nodes = 3, Faults = ["Crash", "Partition", "Loss"] },
         new Mutant("abandoned attempt reported as having no effect",
             new Edit(Pending, "request.MayBeApplied = !request.IsQuery;", ""))
@@ -23,11 +23,11 @@ public sealed class RetryBugs(ITestOutputHelper output) : KnownBugs(output)
             new Edit(Pending, "{ ReplyTo: BatchReply batch, MayBeApplied: false }", "{ ReplyTo: BatchReply batch }"))
             with { Nodes = 3, Options = ["Bursts"], Faults = ["Crash", "Partition", "Loss"] },
         new Mutant("puts of a batch get each other's results",
-            new Edit("src/ActorQuorum/Requests/BatchReply.cs", "Answer(results[i])", "Answer(results[^(i + 1)])"))
+            new Edit("src/ActorQuorum/Requests/BatchReply.cs", "Respond(results[i])", "Respond(results[^(i + 1)])"))
             with { Nodes = 3, Seconds = 5, Options = ["Bursts"], Faults = ["Delay"] },
         new Mutant("write below the floor applied again", new Edit(Sessions, "&& write.Number >= session.Floor", ""))
             with { Nodes = 3, Seconds = 15, Faults = ["Duplication"] },
-        new Mutant("write of an expired session applied again", new Edit(Sessions, ": write.Since >= _horizon", ": true"))
+        new Mutant("write of an expired session applied again", new Edit(Sessions, ": write.Since >= _evictedUpTo", ": true"))
             with { Nodes = 3, Seconds = 60, OperationsPerSecond = 1, Faults = ["Duplication"] },
         new Mutant("snapshot loses the write sessions", new Edit(Restore, "{ Writes = _writes,", "{ Writes = _writes = new(),"))
             with { Nodes = 3, Snapshots = true, Faults = ["Crash"] },

@@ -7,13 +7,13 @@ namespace ActorQuorum.Mutants.Tests;
 public sealed class SickMemberBugs(ITestOutputHelper output) : KnownBugs(output)
 {
     private const string Node = "src/ActorQuorum/";
-    private const string Withdrawal = Node + "Duties/Members/Withdrawal.cs";
+    private const string Withdrawal = Node + "Duties/Members/UnhealthyMemberDrainer.cs";
 
     private static readonly ImmutableArray<Mutant> All =
     [
-        Bug("one full disk vetoes all puts", new Edit(Node + "Replicas/MemberFitness.cs", "return isFull &&", "return member.IsNone &&")),
+        Bug("one full disk vetoes all puts", new Edit(Node + "Replicas/MemberHealth.cs", "return isFull &&", "return member.IsNone &&")),
         Bug("unfit leader keeps leading", new Edit(Withdrawal, "if (successors.Count == 0) return;", "if (_attempts == 0) return;")),
-        Bug("unfit member keeps its clients", new Edit(Withdrawal, "var withdraws = isDue &&", "var withdraws = _attempts < 0 &&")),
+        Bug("unfit member keeps its clients", new Edit(Withdrawal, "var shouldDrain = isDue &&", "var shouldDrain = _attempts < 0 &&")),
         Bug("drained member returns while it is behind", new Edit(Withdrawal, "&& !HasCaughtUp();", "&& _attempts < 0 && !HasCaughtUp();")),
     ];
 

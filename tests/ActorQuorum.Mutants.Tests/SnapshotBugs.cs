@@ -13,16 +13,16 @@ public sealed class SnapshotBugs(ITestOutputHelper output) : KnownBugs(output)
     [
         Bug("snapshot index lags behind its contents",
             new Edit(Storage,
-                "new TakeSnapshot(node.Store.Files.CaptureOwn(), _metadata)",
-                "new TakeSnapshot(node.Store.Files.CaptureOwn(), _metadata with { Index = _metadata.Index - 1 })")),
+                "new TakeSnapshot(replica.Store.Files.CaptureOwn(), _metadata)",
+                "new TakeSnapshot(replica.Store.Files.CaptureOwn(), _metadata with { Index = _metadata.Index - 1 })")),
         Bug("snapshot records the first configuration instead of the latest",
             new Edit("src/ActorQuorum.Core/Raft/Log/SnapshotMetadata.cs",
                 "membership = Membership.Decode(entry.Payload.Span);",
                 "if (membership.Members.IsEmpty) membership = Membership.Decode(entry.Payload.Span);"))
             with { Changes = true },
         Bug("damaged snapshot installed",
-            new Edit(Reader, "throw Damaged($\"the checksum of {what} does not match\"); _crc = crc;", "{ } _crc = crc;"),
-            new Edit(Reader, "throw Damaged(\"its SHA-256 does not match\");", "return;"))
+            new Edit(Reader, "throw CorruptionError($\"the checksum of {what} does not match\"); _crc = crc;", "{ } _crc = crc;"),
+            new Edit(Reader, "throw CorruptionError(\"its SHA-256 does not match\");", "return;"))
             with { Faults = ["Wipe", "Reset", "Partition"] },
         Bug("installed snapshot does not replace the state", new Edit(Applier, "install.Restore.Install();", "")),
     ];

@@ -6,7 +6,7 @@ namespace ActorQuorum.Mutants.Tests;
 /// <summary>Bugs that trust something outdated. Each must be found by the invariant for its rule, and not by a rare consequence.</summary>
 public sealed class StaleStateBugs(ITestOutputHelper output) : KnownBugs(output)
 {
-    private const string Duties = "src/ActorQuorum/Duties/DutyContext.cs";
+    private const string Duties = "src/ActorQuorum/Duties/BackgroundTaskContext.cs";
     private const string Core = "src/ActorQuorum.Core/Raft/";
     private const string Snapshots = Core + "RaftCore.Snapshots.cs";
     private const string Elections = Core + "RaftCore.Elections.cs";

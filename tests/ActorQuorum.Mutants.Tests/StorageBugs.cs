@@ -24,7 +24,7 @@ public sealed class StorageBugs(ITestOutputHelper output) : KnownBugs(output)
         new("damage to durable records mistaken for a torn tail",
             new Edit(Recovery, "if (Math.Max(SyncedBytes, mark) > end)", "if (mark < 0)")),
         new("no sync mark after the last batch of an idle log",
-            new Edit(Actor, "_disk.Run(node.Log.WriteSyncMark, Flush,", "_disk.Run(static () => { }, Flush,"))
+            new Edit(Actor, "_disk.Run(replica.Log.WriteSyncMark, Flush,", "_disk.Run(static () => { }, Flush,"))
         {
             Nodes = 3, Faults = ["DamageLog", "Partition"],
         },
@@ -54,7 +54,7 @@ public sealed class StorageBugs(ITestOutputHelper output) : KnownBugs(output)
             Nodes = 3, Seconds = 15, Snapshots = true, ValueFiles = true, Options = ["Windows"],
         },
         new("held file never deleted",
-            new Edit("src/ActorQuorum/Platform/Files/Leftovers.cs", "paths.RemoveAll(Delete);", ""))
+            new Edit("src/ActorQuorum/Platform/Files/DeferredFileDeleter.cs", "paths.RemoveAll(Delete);", ""))
         {
             Nodes = 3, Seconds = 15, Snapshots = true, ValueFiles = true, Options = ["Windows"],
         },

@@ -13,17 +13,17 @@ public sealed class WatchBugs(ITestOutputHelper output) : KnownBugs(output)
     private static readonly ImmutableArray<Mutant> All =
     [
         Bug("watch waits for a revision that was already matched",
-            new Edit(Hub, "else if (_matchedRevision >= watch.Next) return false;", "")),
+            new Edit(Hub, "else if (_matchedRevision >= watch.NextRevision) return false;", "")),
         Bug("watch rereads old revisions after waking up",
-            new Edit(Hub, "watch.Next = Math.Max(watch.Next, first);", "watch.Next = first;")),
+            new Edit(Hub, "watch.NextRevision = Math.Max(watch.NextRevision, first);", "watch.NextRevision = first;")),
         Bug("watch from a future revision starts immediately",
             new Edit(Watch, "from > 0 ? from :", "from > 0 ? Math.Min(from, hub.Source.History.Revision + 1) :")),
         Bug("watches not notified of an installed snapshot",
-            new Edit(Store, "SetRevision(restored.Revision); ShowWatches();", "SetRevision(restored.Revision);")),
+            new Edit(Store, "SetRevision(restored.Revision); UpdateWatchSource();", "SetRevision(restored.Revision);")),
         Bug("snapshot loses the change at the compacted revision",
             new Edit(Restore, "ModRevision >= compacted", "ModRevision > compacted")),
         Bug("watch silently skips compacted revisions",
-            new Edit(Watch, "if (source.Kept.For(Options.Keys) > start)", "if (history.Oldest > long.MaxValue - 1)"))
+            new Edit(Watch, "if (source.Retained.For(Options.Keys) > start)", "if (history.Oldest > long.MaxValue - 1)"))
     ];
 
     public static TheoryData<string> Names => GetNames(All);

@@ -8,7 +8,7 @@ namespace ActorQuorum.Searches;
 /// <remarks>
 /// <see cref="FailureReport"/> adds the seed, the replay command and the violated property, which is the name of the kind's method.
 /// Shouldly's assertions also name their expression, so both styles are fine. Avoid xunit's <c>Assert.True</c> and <c>Equal</c>.
-/// To count an ordinary unit test in the coverage gate, see <see cref="ModelSearches"/>.
+/// To count an ordinary unit test in the coverage gate, see <see cref="GateUnitTests"/>.
 /// </remarks>
 internal static class Check
 {

@@ -6,7 +6,7 @@ namespace ActorQuorum.Searches;
 
 /// <summary>
 /// Runs the standard tests under coverlet, and fails if the branch coverage of an area is more than two points below its baseline in
-/// <c>coverage.txt</c>. The standard tests are fixed seeds of each randomized test, and the unit tests in <see cref="ModelSearches"/>.
+/// <c>coverage.txt</c>. The standard tests are fixed seeds of each randomized test, and the unit tests in <see cref="GateUnitTests"/>.
 /// </summary>
 internal static class CoverageGate
 {
@@ -26,7 +26,7 @@ internal static class CoverageGate
     {
         // The tool rewrites the assemblies, so it gets a copy.
         var program = ProgramCopy.Create(s_folder);
-        var assemblies = GuardedCode.Files.Keys.Select(path => $"[{path.Split('/')[1]}]*").Distinct();
+        var assemblies = MeasuredCode.Files.Keys.Select(path => $"[{path.Split('/')[1]}]*").Distinct();
         using var run = Process.Start("dotnet",
         [
             "test", program, "--collect", "XPlat Code Coverage", "--results-directory", s_folder, "--test-adapter-path", FindCoverlet(),
@@ -48,7 +48,7 @@ internal static class CoverageGate
         foreach (var (area, baseline) in baselines)
         {
             var floor = baseline - Slack;
-            var own = branches.FindAll(branch => area == "all" || GuardedCode.Files[branch.Path] == area);
+            var own = branches.FindAll(branch => area == "all" || MeasuredCode.Files[branch.Path] == area);
             var percent = 100.0 * own.Count(branch => branch.HasRun) / own.Count;
             hasPassed &= percent >= floor;
             var verdict = percent >= floor ? "" : $", which is below the floor of {floor:0.0} %";
@@ -66,9 +66,9 @@ internal static class CoverageGate
     /// <summary>Returns the folders of the measured projects that do not count. They run faster without the tool.</summary>
     private static IEnumerable<string> FindOtherFolders()
     {
-        var projects = GuardedCode.Files.Keys.Select(path => Path.Combine(Repository.Root, "src", path.Split('/')[1])).Distinct();
+        var projects = MeasuredCode.Files.Keys.Select(path => Path.Combine(Repository.Root, "src", path.Split('/')[1])).Distinct();
         return projects.SelectMany(project => Directory.EnumerateFiles(project, "*.cs", SearchOption.AllDirectories))
-            .Select(GuardedCode.ToRelative).Except(GuardedCode.Files.Keys).Select(path => path[..path.LastIndexOf('/')]).Distinct();
+            .Select(MeasuredCode.ToRelative).Except(MeasuredCode.Files.Keys).Select(path => path[..path.LastIndexOf('/')]).Distinct();
     }
 
     private static string FindCoverlet() => (string)AppContext.GetData("Coverlet")!;
@@ -77,11 +77,11 @@ internal static class CoverageGate
     {
         foreach (var (file, types) in JsonNode.Parse(File.ReadAllText(path))!.AsObject().SelectMany(module => module.Value!.AsObject()))
         {
-            var relative = GuardedCode.ToRelative(file);
-            if (!GuardedCode.Files.ContainsKey(relative)) continue;
-            var root = GuardedCode.Parse(relative);
+            var relative = MeasuredCode.ToRelative(file);
+            if (!MeasuredCode.Files.ContainsKey(relative)) continue;
+            var root = MeasuredCode.Parse(relative);
             var lines = root.GetText().Lines;
-            var checks = root.DescendantNodes().Where(GuardedCode.IsCheck).Select(check => lines.GetLinePositionSpan(check.Span)).ToList();
+            var checks = root.DescendantNodes().Where(MeasuredCode.IsCheck).Select(check => lines.GetLinePositionSpan(check.Span)).ToList();
             var methods = types!.AsObject().SelectMany(type => type.Value!.AsObject());
             foreach (var branch in methods.SelectMany(method => method.Value!["Branches"]!.AsArray()))
             {

@@ -8,7 +8,7 @@ namespace ActorQuorum.Searches;
 /// <summary>Describes a failed run: its seed, the violated property, the failed assertion with its values, and how to replay it.</summary>
 internal static class FailureReport
 {
-    public static string Create(Search search, Exception error)
+    public static string Create(SeededRun search, Exception error)
     {
         var cause = error.GetBaseException();
         return $"""

@@ -40,7 +40,7 @@ internal sealed record Mutation(SyntaxNode Node, string Effect)
         var pattern = new Regex(Environment.GetEnvironmentVariable("MUTATION_NAMES") ?? "");
         Mutation[] all =
         [
-            .. GuardedCode.Files.Keys.SelectMany(path => GuardedCode.Parse(path).DescendantNodes(node => !GuardedCode.IsCheck(node)))
+            .. MeasuredCode.Files.Keys.SelectMany(path => MeasuredCode.Parse(path).DescendantNodes(node => !MeasuredCode.IsCheck(node)))
                 .SelectMany(Find).Where(mutation => pattern.IsMatch($"{mutation}")),
         ];
         new Random(seed).Shuffle(all);
@@ -86,7 +86,7 @@ internal sealed record Mutation(SyntaxNode Node, string Effect)
             yield return new(node, whole.IsKind(SyntaxKind.LogicalAndExpression) ? "True" : "False");
         if (node.Parent is IfStatementSyntax test && test.Condition == node) yield return new(node, "False");
         if (node is ExpressionStatementSyntax { Expression: InvocationExpressionSyntax or AwaitExpressionSyntax } call
-            && !GuardedCode.IsCheck(call.Expression))
+            && !MeasuredCode.IsCheck(call.Expression))
             yield return new(node, "Skipped");
     }
 }

@@ -14,16 +14,16 @@ internal sealed class MutationRun(int seed, int count)
     private static readonly TimeSpan s_startTime = TimeSpan.FromSeconds(10);
 
     private readonly string _folder = Path.Combine(Repository.Root, "artifacts", "mutations");
-    private readonly ConcurrentDictionary<Search, SearchResult> _controls = [];
+    private readonly ConcurrentDictionary<SeededRun, RunResult> _controls = [];
     private readonly ConcurrentDictionary<int, string> _found = [];
 
     public async Task<bool> RunAsync()
     {
         var program = ProgramCopy.Create(_folder);
-        var mutations = Mutation.Sample(seed, Math.Min(count, SearchProcess.MaxMutations));
+        var mutations = Mutation.Sample(seed, Math.Min(count, WorkerProcess.MaxMutations));
         foreach (var (name, bytes) in Mutation.Compile(mutations))
             await File.WriteAllBytesAsync(Path.Combine(_folder, $"{name}.dll"), bytes);
-        await ForEachAsync(program, Search.Standard, ControlAsync);
+        await ForEachAsync(program, SeededRun.Standard, ControlAsync);
         var sound = _controls.Keys.Where(search => _controls[search].Failure is null)
             .OrderBy(search => _controls[search].Duration).ToList();
         var touching = sound.SelectMany(search => _controls[search].Touched, (search, number) => (search, number))
@@ -42,23 +42,23 @@ internal sealed class MutationRun(int seed, int count)
         return mutations.Count > 0 && sound.Count > 0 && _controls.Values.All(control => control.Failure is null);
     }
 
-    private static Task ForEachAsync<T>(string program, IEnumerable<T> items, Func<SearchProcess, T, Task> work)
+    private static Task ForEachAsync<T>(string program, IEnumerable<T> items, Func<WorkerProcess, T, Task> work)
     {
         ConcurrentQueue<T> waiting = new(items);
         return Task.WhenAll(Enumerable.Range(0, Environment.ProcessorCount).Select(async _ =>
         {
-            using var process = new SearchProcess(program);
+            using var process = new WorkerProcess(program);
             while (waiting.TryDequeue(out var item)) await work(process, item);
         }));
     }
 
-    private async Task ControlAsync(SearchProcess process, Search search)
+    private async Task ControlAsync(WorkerProcess process, SeededRun search)
     {
         _controls[search] = await process.RunAsync(mutations: [], search, s_maxSearch);
         if (_controls[search].Failure is { } failure) Console.WriteLine($"{search.Name} fails without a mutation: {failure}");
     }
 
-    private async Task TryAsync(SearchProcess process, Search search, int[] mutations)
+    private async Task TryAsync(WorkerProcess process, SeededRun search, int[] mutations)
     {
         mutations = [.. mutations.Except(_found.Keys)];
         var limit = s_startTime + (5 * _controls[search].Duration);

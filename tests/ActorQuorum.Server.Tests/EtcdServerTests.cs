@@ -16,10 +16,10 @@ public sealed class EtcdServerTests
     [Fact]
     public async Task The_error_for_a_port_in_use_says_what_to_do()
     {
-        await using var rig = await ServerRig.OpenAsync();
-        var error = await Should.ThrowAsync<IOException>(() => ServerRig.StartAsync(new FakeNode(), rig.Server.Address));
+        await using var fixture = await ServerFixture.OpenAsync();
+        var error = await Should.ThrowAsync<IOException>(() => ServerFixture.StartAsync(new FakeNode(), fixture.Server.Address));
         error.Message.ShouldBe(
-            $"The client address {rig.Server.Address} is in use: another program is listening on it. "
+            $"The client address {fixture.Server.Address} is in use: another program is listening on it. "
             + "Stop it, or change cluster.members.NAME.client.");
     }
 
@@ -31,12 +31,12 @@ public sealed class EtcdServerTests
     [InlineData("127.0.0.1:")]
     [InlineData("127.0.0.1:70000")]
     public async Task An_address_needs_a_host_and_a_port(string address) =>
-        await Should.ThrowAsync<ArgumentException>(() => ServerRig.StartAsync(new FakeNode(), address));
+        await Should.ThrowAsync<ArgumentException>(() => ServerFixture.StartAsync(new FakeNode(), address));
 
     [Fact]
     public async Task Localhost_resolves_to_the_loopback_address()
     {
-        await using var server = await ServerRig.StartAsync(new FakeNode(), "localhost:0");
+        await using var server = await ServerFixture.StartAsync(new FakeNode(), "localhost:0");
         server.Address.ShouldStartWith("127.0.0.1:");
     }
 
@@ -53,43 +53,43 @@ public sealed class EtcdServerTests
     [Fact]
     public async Task Stopping_cancels_pending_calls_and_releases_the_port()
     {
-        await using var rig = await ServerRig.OpenAsync(address: Loopback.FreeAddress());
+        await using var fixture = await ServerFixture.OpenAsync(address: Loopback.FreeAddress());
         using var silent = new TcpClient();
-        await silent.ConnectAsync(IPEndPoint.Parse(rig.Server.Address));
-        rig.Node.BlocksRequests = true;
-        var hanging = rig.Client.CallAsync(ServerRig.Put, s_put);
-        await Eventually.ShouldBeAsync(() => rig.Node.Waiting == 1, "the call reaches the node");
+        await silent.ConnectAsync(IPEndPoint.Parse(fixture.Server.Address));
+        fixture.Node.BlocksRequests = true;
+        var hanging = fixture.Client.CallAsync(ServerFixture.Put, s_put);
+        await Eventually.ShouldBeAsync(() => fixture.Node.Waiting == 1, "the call reaches the node");
 
-        await Task.WhenAll(rig.Server.StopAsync(), rig.Server.StopAsync()).WaitAsync(TimeSpan.FromSeconds(30));
+        await Task.WhenAll(fixture.Server.StopAsync(), fixture.Server.StopAsync()).WaitAsync(TimeSpan.FromSeconds(30));
         await Should.ThrowAsync<HttpRequestException>(() => hanging);
-        await Eventually.ShouldBeAsync(() => rig.Node.Waiting == 0, "the node sees the cancellation");
+        await Eventually.ShouldBeAsync(() => fixture.Node.Waiting == 0, "the node sees the cancellation");
 
-        await using var next = await ServerRig.StartAsync(new FakeNode(), rig.Server.Address);
-        next.Address.ShouldBe(rig.Server.Address);
+        await using var next = await ServerFixture.StartAsync(new FakeNode(), fixture.Server.Address);
+        next.Address.ShouldBe(fixture.Server.Address);
     }
 
     [Fact]
     [Trait("Row", "RN-8")]
     public async Task Invalid_bytes_close_their_connection_and_the_server_continues()
     {
-        await using var rig = await ServerRig.OpenAsync();
+        await using var fixture = await ServerFixture.OpenAsync();
         var random = new Random(8);
         for (var i = 0; i < 20; i++)
         {
             var garbage = new byte[random.Next(24, 4000)];
             random.NextBytes(garbage);
-            await SendRawAsync(rig, garbage, halfCloses: true);
+            await SendRawAsync(fixture, garbage, halfCloses: true);
         }
 
         // A valid HTTP/2 preface, followed by a frame with an invalid length.
-        await SendRawAsync(rig, [.. "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"u8, 0xFF, 0xFF, 0xFF, 0, 0, 0, 0, 0, 1], halfCloses: false);
-        (await rig.Client.CallAsync(ServerRig.Put, s_put)).Code.ShouldBe(0);
+        await SendRawAsync(fixture, [.. "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"u8, 0xFF, 0xFF, 0xFF, 0, 0, 0, 0, 0, 1], halfCloses: false);
+        (await fixture.Client.CallAsync(ServerFixture.Put, s_put)).Code.ShouldBe(0);
     }
 
-    private static async Task<string> SendRawAsync(ServerRig rig, byte[] bytes, bool halfCloses)
+    private static async Task<string> SendRawAsync(ServerFixture fixture, byte[] bytes, bool halfCloses)
     {
         using var client = new TcpClient();
-        await client.ConnectAsync(IPEndPoint.Parse(rig.Server.Address));
+        await client.ConnectAsync(IPEndPoint.Parse(fixture.Server.Address));
         using var deadline = new CancellationTokenSource(TimeSpan.FromSeconds(30));
         var stream = client.GetStream();
         var answer = new MemoryStream();

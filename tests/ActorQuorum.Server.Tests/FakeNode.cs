@@ -133,8 +133,8 @@ internal class FakeNode : IQuorumNode, IMembershipNode, IServedNode
         ReadOnlyMemory<byte> query, Consistency consistency, CancellationToken cancellationToken = default)
     {
         LastConsistency = consistency;
-        if (MissesLeases && BlocksRequests) return AnswerAsync(() => Refusal.NoSuchLease.At(0), cancellationToken);
-        if (MissesLeases) return Task.FromResult(Refusal.NoSuchLease.At(0));
+        if (MissesLeases && BlocksRequests) return AnswerAsync(() => Rejection.NoSuchLease.At(0), cancellationToken);
+        if (MissesLeases) return Task.FromResult(Rejection.NoSuchLease.At(0));
         var isBlocked = BlocksLinearizableQueries && consistency == Consistency.Linearizable;
 
         // A status reads the alarms. A client asks for one whenever a call is slow, so that would make the count depend on the machine.
@@ -152,7 +152,7 @@ internal class FakeNode : IQuorumNode, IMembershipNode, IServedNode
 
     public virtual Task<DebugReport> InspectAsync(CancellationToken cancellationToken = default) => throw new NotSupportedException();
 
-    public Task<ClusterSurvey> SurveyAsync(CancellationToken cancellationToken) => throw new NotSupportedException();
+    public Task<ClusterStatusPoll> PollMembersAsync(CancellationToken cancellationToken) => throw new NotSupportedException();
 
     public async Task<SnapshotExport> ExportAsync(CancellationToken cancellationToken)
     {
@@ -243,7 +243,7 @@ internal class FakeNode : IQuorumNode, IMembershipNode, IServedNode
     private CommandResult Apply(ReadOnlyMemory<byte> command)
     {
         var result = _store.Apply(++_index, command);
-        _store.Announce();
+        _store.NotifyPublished();
         return result;
     }
 }

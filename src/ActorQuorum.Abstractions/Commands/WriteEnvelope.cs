@@ -86,16 +86,17 @@ internal readonly record struct WriteEnvelope(WriteNumber? Number, ReadOnlyMemor
     {
         inner = command;
         WriteNumber? number = null;
-        if (inner.Span is [NodeNumberFormat or ClientNumberFormat, var kind, .. var rest] && WriteNumber.TryRead(rest, out var read)
+        if (inner.Span is [NodeNumberFormat or ClientNumberFormat, var kind, .. var rest] && WriteNumber.TryRead(rest, out var parsedNumber)
             && IsCommandOf(kind, rest[WriteNumber.SizeBytes..]))
         {
-            number = read with { IsFromNode = inner.Span[0] == NodeNumberFormat };
+            number = parsedNumber with { IsFromNode = inner.Span[0] == NodeNumberFormat };
             inner = inner[(PrefixBytes + WriteNumber.SizeBytes)..];
         }
 
-        if (inner.Span is not [KeyFormat, var keyedKind, var low, var high, .. var keyed]) return new(number, default);
+        if (inner.Span is not [KeyFormat, var keyedKind, var low, var high, .. var keyAndCommand]) return new(number, default);
         var length = low | (high << 8);
-        if (length is 0 or > MaxKeyBytes || length > keyed.Length || !IsCommandOf(keyedKind, keyed[length..])) return new(number, default);
+        if (length is 0 or > MaxKeyBytes || length > keyAndCommand.Length || !IsCommandOf(keyedKind, keyAndCommand[length..]))
+            return new(number, default);
         var key = inner.Slice(KeyPrefixBytes, length);
         inner = inner[(KeyPrefixBytes + length)..];
         return new(number, key);

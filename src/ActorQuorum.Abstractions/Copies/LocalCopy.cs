@@ -19,7 +19,7 @@ public sealed class LocalCopy : IAsyncDisposable, IDisposable
     /// <summary>The estimated memory overhead of an entry, in addition to its key and value.</summary>
     private const int EntryBytes = 200;
 
-    private static readonly TimeSpan s_maxPauseAfterRefusal = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan s_maxBackoffAfterRejection = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan s_tickPeriod = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan s_maxResponseAge = TimeSpan.FromSeconds(2);
 
@@ -27,7 +27,7 @@ public sealed class LocalCopy : IAsyncDisposable, IDisposable
     private static readonly TimeSpan s_maxTickGap = TimeSpan.FromSeconds(4);
 
     /// <summary>If a watch has lasted this long before it is interrupted, the keys are reloaded without backoff.</summary>
-    private static readonly TimeSpan s_steadyWatch = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan s_stableWatchDuration = TimeSpan.FromSeconds(1);
 
     private static readonly ImmutableSortedDictionary<Bytes, StoreEntry> s_empty = ImmutableSortedDictionary.Create<Bytes, StoreEntry>(
         Comparer<Bytes>.Create(static (left, right) => left.Span.SequenceCompareTo(right.Span)));
@@ -37,7 +37,7 @@ public sealed class LocalCopy : IAsyncDisposable, IDisposable
     private readonly long _maxBytes;
     private readonly CancellationTokenSource _stop = new();
     private readonly TimeProvider _time = Scheduler.Time;
-    private readonly Task _following;
+    private readonly Task _updateLoop;
     private volatile LocalCopyState _current;
     private long _sizeBytes;
     private long _readAt;
@@ -60,7 +60,7 @@ public sealed class LocalCopy : IAsyncDisposable, IDisposable
         _range = range;
         _maxBytes = maxBytes;
         _current = new(s_empty, revision: 0) { StaleSince = Scheduler.Time.GetUtcNow() };
-        _following = Scheduler.Run(RunAsync);
+        _updateLoop = Scheduler.Run(RunAsync);
     }
 
     /// <summary>The latest state, which is returned without a request. It never contains only a part of a transaction.</summary>
@@ -123,7 +123,7 @@ public sealed class LocalCopy : IAsyncDisposable, IDisposable
     public async ValueTask DisposeAsync()
     {
         Dispose();
-        await _following.AnyContext();
+        await _updateLoop.AnyContext();
     }
 
     /// <summary>
@@ -133,7 +133,7 @@ public sealed class LocalCopy : IAsyncDisposable, IDisposable
     {
         var state = _current;
         if (!state.IsCurrent || _attempt is not { } attempt) return state;
-        attempt.IsReplaced = true;
+        attempt.IsReloadRequested = true;
         await attempt.Ended.SignalAsync().AnyContext();
         await attempt.NextRead.Task.AnyContext();
         return _current;
@@ -150,8 +150,8 @@ public sealed class LocalCopy : IAsyncDisposable, IDisposable
     private async Task RunAsync()
     {
         Activity.Current = null;
-        var inOutage = Backoff.Patient();
-        var afterRefusal = new Backoff(TimeSpan.FromMilliseconds(100), s_maxPauseAfterRefusal);
+        var outageBackoff = Backoff.Patient();
+        var rejectionBackoff = new Backoff(TimeSpan.FromMilliseconds(100), s_maxBackoffAfterRejection);
         using var ticks = _time.CreateTimer(_ => OnTick(), null, s_tickPeriod, s_tickPeriod);
         while (!_stop.IsCancellationRequested)
         {
@@ -160,7 +160,7 @@ public sealed class LocalCopy : IAsyncDisposable, IDisposable
             var following = ReadAndWatchAsync(attempt, previous);
             await following.AnyContext(ConfigureAwaitOptions.SuppressThrowing);
             var error = following.Exception?.InnerException;
-            if (attempt.IsReplaced && error is null) continue;
+            if (attempt.IsReloadRequested && error is null) continue;
 
             var wasWatching = _current.IsCurrent && attempt.HasRead;
             var problem = wasWatching && IsInterruption(error) ? null : error;
@@ -168,10 +168,10 @@ public sealed class LocalCopy : IAsyncDisposable, IDisposable
             previous?.NextRead.TrySetResult();
 
             // Back off, so that a watch that keeps failing immediately does not reload all keys in a tight loop.
-            var pauses = problem is null || (!wasWatching && IsOutage(problem)) ? inOutage : afterRefusal;
-            var steadyAfter = pauses == inOutage ? s_steadyWatch : s_maxPauseAfterRefusal;
-            if (wasWatching && _time.GetElapsedTime(_readAt) > steadyAfter) pauses.Reset();
-            else await pauses.PauseAsync(_stop.Token).AnyContext();
+            var backoff = problem is null || (!wasWatching && IsOutage(problem)) ? outageBackoff : rejectionBackoff;
+            var steadyAfter = backoff == outageBackoff ? s_stableWatchDuration : s_maxBackoffAfterRejection;
+            if (wasWatching && _time.GetElapsedTime(_readAt) > steadyAfter) backoff.Reset();
+            else await backoff.PauseAsync(_stop.Token).AnyContext();
         }
 
         _attempt?.NextRead.TrySetResult();
@@ -190,15 +190,15 @@ public sealed class LocalCopy : IAsyncDisposable, IDisposable
 
     private async Task ReadAndWatchAsync(Attempt attempt, Attempt? previous)
     {
-        var replaced = _store.Gateway.Stay?.Ended ?? CancellationToken.None;
+        var clusterChanged = _store.Gateway.Epoch?.Ended ?? CancellationToken.None;
 
         // A slow response may already be outdated, so read again. A second slow response is accepted, because the link may just be slow.
         if (!await TryReadAsync(s_maxResponseAge).AnyContext()) await TryReadAsync(TimeSpan.MaxValue).AnyContext();
         _readAt = _time.GetTimestamp();
         attempt.HasRead = true;
         previous?.NextRead.TrySetResult();
-        using var ended = CancellationTokenSource.CreateLinkedTokenSource(_stop.Token, attempt.Ended.Token, replaced);
-        var watch = _store.WatchAsync(_range.Interval, _current.Revision + 1, WatchKind.Unbroken, ended.Token);
+        using var ended = CancellationTokenSource.CreateLinkedTokenSource(_stop.Token, attempt.Ended.Token, clusterChanged);
+        var watch = _store.WatchAsync(_range.Interval, _current.Revision + 1, WatchKind.FailFast, ended.Token);
         await foreach (var changes in watch.AnyContext())
         {
             var entries = _current.Sorted.ToBuilder();
@@ -258,6 +258,6 @@ public sealed class LocalCopy : IAsyncDisposable, IDisposable
         public bool HasRead { get; set; }
 
         /// <summary>Whether a caller has forced a reload, during which the copy is still reported as current.</summary>
-        public bool IsReplaced { get; set; }
+        public bool IsReloadRequested { get; set; }
     }
 }

@@ -37,7 +37,7 @@ internal enum ErrorCode
     OldToken,
 
     /// <summary>Any other error that is specific to ActorQuorum and has no equivalent in etcd.</summary>
-    NotOfEtcd,
+    OtherActorQuorumError,
     Starting,
-    IndexDamaged,
+    IndexCorrupt,
 }

@@ -10,7 +10,7 @@ internal static class EtcdErrors
     public const string ReasonTrailer = "actorquorum-reason-bin";
 
     /// <summary>The reason given for a timeout that is caused by local corruption rather than by a lost quorum.</summary>
-    public const string IndexDamaged = "the key index on this member's disk is damaged";
+    public const string IndexCorrupt = "the key index on this member's disk is damaged";
 
     public const string Compacted = "etcdserver: mvcc: required revision has been compacted";
     public const string NoLeader = "etcdserver: no leader";
@@ -53,7 +53,7 @@ internal static class EtcdErrors
         (TooManyRequests, ErrorCode.TooManyRequests), (TooManyKeys, ErrorCode.TooManyKeys),
         (Denied, ErrorCode.Denied), (LoginFailed, ErrorCode.LoginFailed), (NoUser, ErrorCode.NoUser),
         (BadToken, ErrorCode.OldToken), (OldCredentials, ErrorCode.OldToken),
-        ("actorquorum: ", ErrorCode.NotOfEtcd), (Starting, ErrorCode.Starting), (IndexDamaged, ErrorCode.IndexDamaged),
+        ("actorquorum: ", ErrorCode.OtherActorQuorumError), (Starting, ErrorCode.Starting), (IndexCorrupt, ErrorCode.IndexCorrupt),
     ];
 
     /// <summary>Classifies a message by its prefix only, because the rest can contain user-supplied text.</summary>

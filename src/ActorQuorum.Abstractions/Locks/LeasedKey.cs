@@ -32,7 +32,7 @@ internal sealed class LeasedKey(QuorumStore store, Bytes key, Bytes value, TimeS
     public async Task KeepAsync(CancellationToken stop)
     {
         QuorumError? reported = null;
-        var pauses = Backoff.Patient();
+        var backoff = Backoff.Patient();
         while (!stop.IsCancellationRequested)
         {
             try
@@ -50,7 +50,7 @@ internal sealed class LeasedKey(QuorumStore store, Bytes key, Bytes value, TimeS
                 // The lease was lost, or the process began to stop, before the key was stored.
             }
 
-            await pauses.PauseAsync(stop).AnyContext();
+            await backoff.PauseAsync(stop).AnyContext();
         }
     }
 
@@ -63,7 +63,7 @@ internal sealed class LeasedKey(QuorumStore store, Bytes key, Bytes value, TimeS
         await store.PutAsync(key, value, lease.Id, ended.Token).AnyContext();
         Stored?.Invoke();
         var deleted = new ChangeSignal();
-        new HeldKeys(store, lease).Add(key.ToByteString(), deleted.Set);
+        new HeldKeyMonitor(store, lease).Add(key.ToByteString(), deleted.Set);
         using var lost = CancellationTokenSource.CreateLinkedTokenSource(lease.Lost);
         var working = WorkAsync?.Invoke(lease.Id, lost.Token) ?? Task.CompletedTask;
         await deleted.WaitAsync(ended.Token).AnyContext(ConfigureAwaitOptions.SuppressThrowing);

@@ -19,7 +19,7 @@ internal sealed class LockSession : IAsyncDisposable
     private readonly QuorumLockOptions _options;
     private readonly Lock _gate = new();
     private readonly HashSet<ByteString> _keys = [];
-    private readonly HeldKeys _heldKeys;
+    private readonly HeldKeyMonitor _heldKeys;
     private readonly CancellationTokenSource _stop = new();
     private Task _cleanupTask = Task.CompletedTask;
     private bool _isClosed;
@@ -111,18 +111,18 @@ internal sealed class LockSession : IAsyncDisposable
 
     /// <summary>Deletes a waiter's key, without throwing, unless it is the oldest key in the queue.</summary>
     /// <returns>False if the waiter is first and therefore keeps its key.</returns>
-    public async Task<bool> LeaveUnlessFirstAsync(Candidate candidate)
+    public async Task<bool> LeaveUnlessFirstAsync(LockWaiter waiter)
     {
         if (!Lease.IsValid) return true;
         try
         {
-            var (response, _) = await _store.CommitAsync(candidate.LeaveUnlessFirst(Lease.Id), CancellationToken.None).AnyContext();
+            var (response, _) = await _store.CommitAsync(waiter.LeaveUnlessFirst(Lease.Id), CancellationToken.None).AnyContext();
             if (response.Succeeded) return false;
-            Remove(candidate.Key);
+            Remove(waiter.Key);
         }
         catch (QuorumException)
         {
-            Abandon(candidate.Key);
+            Abandon(waiter.Key);
         }
 
         return true;

@@ -19,7 +19,7 @@ public sealed record QuorumLockOptions
     /// </summary>
     public TimeSpan TimeToLive
     {
-        get => Command?.TimeToLive ?? field;
+        get => CliOverrides?.TimeToLive ?? field;
         init => field = value >= s_minTimeToLive && value <= s_maxTimeToLive
             ? value
             : throw new ArgumentOutOfRangeException(nameof(value), value, "The TTL of locks must be between 2 seconds and 1 day.");
@@ -55,7 +55,7 @@ public sealed record QuorumLockOptions
     /// The TTL and key value that the <c>aq</c> command line passes. They override <see cref="TimeToLive"/> and <see cref="Holder"/>
     /// without their limits, and make the first lock key NAME/LEASE, as scripts expect.
     /// </summary>
-    internal (TimeSpan TimeToLive, string? Value)? Command { get; init; }
+    internal (TimeSpan TimeToLive, string? Value)? CliOverrides { get; init; }
 
     internal TimeProvider Time { get; init; } = TimeProvider.System;
 

@@ -32,15 +32,15 @@ public sealed class QuorumLocks : IAsyncDisposable, IDisposable
         ArgumentNullException.ThrowIfNull(store);
         _store = store;
         _options = (options ?? new()).ForCurrentProcess();
-        Taker = new(store, _options, GetSessionAsync);
+        Acquirer = new(store, _options, GetSessionAsync);
     }
 
     /// <inheritdoc cref="IStoreGateway.Term"/>
     internal long Term => _store.Term;
 
-    private LockSession? CurrentSession => Volatile.Read(ref _session) is { IsCompletedSuccessfully: true } begun ? begun.Result : null;
+    private LockSession? CurrentSession => Volatile.Read(ref _session) is { IsCompletedSuccessfully: true } started ? started.Result : null;
 
-    internal LockTaker Taker { get; }
+    internal LockAcquirer Acquirer { get; }
 
     internal TimeSpan TimeToLive => _options.TimeToLive;
 
@@ -64,7 +64,7 @@ public sealed class QuorumLocks : IAsyncDisposable, IDisposable
     /// <exception cref="ArgumentException">The name is empty or too long.</exception>
     /// <exception cref="QuorumException">The cluster did not respond. The lock is not held.</exception>
     public Task<QuorumLock?> TryAcquireAsync(string name, TimeSpan wait = default, CancellationToken cancellationToken = default) =>
-        TryAcquireAsync(name, LockSharing.None, wait, cancellationToken);
+        TryAcquireAsync(name, LockSharing.Exclusive, wait, cancellationToken);
 
     /// <summary>Acquires a read lock, which is shared with other readers. <see cref="AcquireAsync"/> acquires the write lock.</summary>
     /// <remarks>A reader waits for the writers that came before it, even if those writers are still waiting.</remarks>
@@ -114,7 +114,8 @@ public sealed class QuorumLocks : IAsyncDisposable, IDisposable
     /// <exception cref="QuorumException">The cluster did not respond.</exception>
     internal async Task<Stores.LeaseStatus?> FindHolderAsync(string name, CancellationToken cancellationToken)
     {
-        var (first, _, _) = await new CandidateSearch(_store).FindFirstAsync(ByteString.CopyFromUtf8(name), cancellationToken).AnyContext();
+        var (first, _, _) = await new LockQueueScanner(_store).FindFirstAsync(ByteString.CopyFromUtf8(name), cancellationToken)
+            .AnyContext();
         if (first is null) return null;
         if (CurrentSession is { } own && own.Lease.Id == first.Lease && !own.IsHeld(first.Key)) return null;
         return await _store.Leases.GetAsync(first.Lease, cancellationToken).AnyContext();
@@ -148,9 +149,9 @@ public sealed class QuorumLocks : IAsyncDisposable, IDisposable
                 nameof(name));
         }
 
-        var follow = ILockObserver.Current?.OnRequested(name);
-        var acquiring = Taker.AcquireAsync(name, bytes, sharing, wait, cancellationToken);
-        follow?.Invoke(acquiring);
+        var observe = ILockObserver.Current?.OnRequested(name);
+        var acquiring = Acquirer.AcquireAsync(name, bytes, sharing, wait, cancellationToken);
+        observe?.Invoke(acquiring);
         return acquiring;
     }
 

@@ -13,7 +13,7 @@ namespace ActorQuorum.Locks;
 /// expires it, even if the connection is down.
 /// <list type="number">
 /// <item>A keep-alive is sent after a third of the TTL, and at least every 2 seconds.</item>
-/// <item>If thread pool starvation delays it, <see cref="BackupRenewal"/> sends one from a dedicated thread.</item>
+/// <item>If thread pool starvation delays it, <see cref="FallbackLeaseRenewal"/> sends one from a dedicated thread.</item>
 /// <item>After two thirds of the TTL without a renewal, <see cref="AtRisk"/> is cancelled, so that work can stop in time.</item>
 /// <item>After 90% of the TTL, <see cref="Lost"/> is cancelled, and the lease is never renewed again.</item>
 /// </list>
@@ -21,10 +21,10 @@ namespace ActorQuorum.Locks;
 /// </remarks>
 internal sealed class RenewedLease : IAsyncDisposable
 {
-    public const string Gone = "its lease has expired or was revoked";
+    public const string ExpiredReason = "its lease has expired or was revoked";
 
-    private const string NoResponse = "no response to keep-alives";
-    private const string Hung = "the thread pool of this process is blocked, and has made no progress for longer than MaxStall. "
+    private const string NoResponseReason = "no response to keep-alives";
+    private const string PoolHungReason = "the thread pool of this process is blocked, and has made no progress for longer than MaxStall. "
         + "If it runs long jobs, start them with TaskCreationOptions.LongRunning, or raise MaxStall";
 
     /// <summary>This and the other <c>...After</c> constants are fractions of the TTL.</summary>
@@ -42,11 +42,11 @@ internal sealed class RenewedLease : IAsyncDisposable
     private static readonly TimeSpan s_maxSignalWait = TimeSpan.FromMilliseconds(500);
 
     private readonly QuorumLeases _leases;
-    private readonly CancellationToken _replaced;
+    private readonly CancellationToken _clusterChanged;
     private readonly TimeSpan _timeToLive;
     private readonly TimeProvider _time;
     private readonly TimeProvider _deadlineTime;
-    private readonly BackupRenewal? _backup;
+    private readonly FallbackLeaseRenewal? _fallback;
     private readonly CancellationTokenSource _lost;
     private readonly CancellationTokenSource _stop = new();
     private readonly Lock _gate = new();
@@ -59,9 +59,9 @@ internal sealed class RenewedLease : IAsyncDisposable
     private volatile string? _failure;
 
     private RenewedLease(
-        QuorumLeases leases, long id, TimeSpan timeToLive, long sentAt, TimeProvider time, ClusterStay? stay, TimeSpan maxStall)
+        QuorumLeases leases, long id, TimeSpan timeToLive, long sentAt, TimeProvider time, ClusterEpoch? epoch, TimeSpan maxStall)
     {
-        _replaced = stay?.Ended ?? CancellationToken.None;
+        _clusterChanged = epoch?.Ended ?? CancellationToken.None;
         (_leases, Id, _timeToLive, _sentAt, _time) = (leases, id, timeToLive, sentAt, time);
         var urgentTime = Scheduler.GetUrgent(time);
         _deadlineTime = urgentTime ?? time;
@@ -69,13 +69,13 @@ internal sealed class RenewedLease : IAsyncDisposable
         _lost = new(Timeout.InfiniteTimeSpan, _deadlineTime);
         if (urgentTime is not null && maxStall > TimeSpan.Zero)
         {
-            _backup = new(urgentTime, maxStall, RenewWithoutPool);
-            _lost.Token.UnsafeRegister(static backup => ((BackupRenewal)backup!).Dispose(), _backup);
+            _fallback = new(urgentTime, maxStall, RenewWithoutPool);
+            _lost.Token.UnsafeRegister(static fallback => ((FallbackLeaseRenewal)fallback!).Dispose(), _fallback);
         }
 
         // Treat the lease as lost when the client switches clusters. A restored cluster still has the lease, but other processes may have
         // held its locks since the backup.
-        var replacement = _replaced.UnsafeRegister(static self => _ = ((RenewedLease)self!).LoseAsync(ClusterStay.EndReason), this);
+        var replacement = _clusterChanged.UnsafeRegister(static self => _ = ((RenewedLease)self!).LoseAsync(ClusterEpoch.EndReason), this);
         _lost.Token.UnsafeRegister(_ => replacement.Unregister(), null);
         SetTimers();
         _renewalTask = RenewAsync();
@@ -88,7 +88,7 @@ internal sealed class RenewedLease : IAsyncDisposable
     public event Action? Extended;
 
     /// <summary>Raised after each fallback renewal that bypassed the thread pool. A handler may block its thread.</summary>
-    public event Action? Bridged;
+    public event Action? RenewedWithoutPool;
 
     public long Id { get; }
 
@@ -103,7 +103,7 @@ internal sealed class RenewedLease : IAsyncDisposable
     {
         get
         {
-            if (_replaced.IsCancellationRequested) return false;
+            if (_clusterChanged.IsCancellationRequested) return false;
             lock (_gate) return !(_isLost |= _lost.IsCancellationRequested || GetTimeUntil(LostAfter) == TimeSpan.Zero);
         }
     }
@@ -135,7 +135,7 @@ internal sealed class RenewedLease : IAsyncDisposable
     public CancellationToken Lost => _lost.Token;
 
     /// <summary>Why the last keep-alive failed.</summary>
-    public string Reason => _failure ?? NoResponse;
+    public string Reason => _failure ?? NoResponseReason;
 
     /// <summary>Why the lease is no longer valid.</summary>
     public string LossCause => _failure ?? "this process was paused or blocked, and sent no keep-alive in time";
@@ -148,8 +148,8 @@ internal sealed class RenewedLease : IAsyncDisposable
     public static async Task<RenewedLease> GrantAsync(
         QuorumLeases leases, TimeSpan timeToLive, TimeProvider time, TimeSpan? maxStall = null)
     {
-        var stay = leases.Stay;
-        if (stay is not null) await stay.Settled.AnyContext();
+        var epoch = leases.Epoch;
+        if (epoch is not null) await epoch.Settled.AnyContext();
 
         // Stop waiting once the new lease would already count as lost. A response can take that long if the leader is partitioned.
         using var timeout = new CancellationTokenSource(timeToLive * LostAfter, time);
@@ -157,7 +157,7 @@ internal sealed class RenewedLease : IAsyncDisposable
         try
         {
             var id = await leases.GrantAsync(timeToLive, cancellationToken: timeout.Token).AnyContext();
-            var lease = new RenewedLease(leases, id, timeToLive, sentAt, time, stay, maxStall ?? QuorumLockOptions.DefaultMaxStall);
+            var lease = new RenewedLease(leases, id, timeToLive, sentAt, time, epoch, maxStall ?? QuorumLockOptions.DefaultMaxStall);
             if (lease.IsValid) return lease;
             await lease.DisposeAsync().AnyContext();
         }
@@ -166,7 +166,7 @@ internal sealed class RenewedLease : IAsyncDisposable
             // If the lease is granted anyway, it expires on its own.
         }
 
-        if (stay is { HasEnded: true }) return await GrantAsync(leases, timeToLive, time, maxStall).AnyContext();
+        if (epoch is { HasEnded: true }) return await GrantAsync(leases, timeToLive, time, maxStall).AnyContext();
         if (leases.Outage is { } outage) throw new QuorumException(QuorumError.TimedOut, outage.Message) { Cause = outage.Cause };
         throw new QuorumException(
             QuorumError.TimedOut, $"the cluster took longer than {timeToLive.TotalSeconds:0.#} s to grant a lease; try again later");
@@ -265,26 +265,26 @@ internal sealed class RenewedLease : IAsyncDisposable
     {
         var begunAt = _time.GetTimestamp();
         if (!IsValid) return;
-        if (_backup!.IsPoolHung())
+        if (_fallback!.IsPoolHung())
         {
             // The pool can still recover before the lease is lost.
-            _failure = Hung;
+            _failure = PoolHungReason;
             done(false);
             return;
         }
 
-        _failure ??= NoResponse;
-        _leases.KeepAliveWithoutPool(Id, RenewInterval, OnAnswer);
+        _failure ??= NoResponseReason;
+        _leases.KeepAliveWithoutPool(Id, RenewInterval, OnResponse);
 
-        void OnAnswer(bool? exists)
+        void OnResponse(bool? exists)
         {
             var isRenewed = exists == true && TryRenew(begunAt);
             done(isRenewed);
-            if (isRenewed) Bridged?.Invoke();
+            if (isRenewed) RenewedWithoutPool?.Invoke();
             if (exists != false) return;
 
             // The timers cancel the tokens without the pool.
-            _failure = Gone;
+            _failure = ExpiredReason;
             lock (_gate) _isLost = true;
             _atRisk.CancelAfter(TimeSpan.Zero);
             _lost.CancelAfter(TimeSpan.Zero);
@@ -295,43 +295,43 @@ internal sealed class RenewedLease : IAsyncDisposable
     {
         Activity.Current = null;
         var pause = RenewInterval;
-        var retries = Backoff.Quick();
+        var backoff = Backoff.Quick();
         while (true)
         {
             await Task.Delay(pause, _time, _stop.Token).AnyContext(ConfigureAwaitOptions.SuppressThrowing);
             if (!IsValid) return;
             if (!MayRenew())
             {
-                pause = retries.Next();
+                pause = backoff.Next();
                 continue;
             }
 
             var sentAt = _time.GetTimestamp();
-            _failure ??= NoResponse;
+            _failure ??= NoResponseReason;
             try
             {
                 using var timeout = new CancellationTokenSource(_timeToLive * RenewAfter, _time);
                 using var attempt = CancellationTokenSource.CreateLinkedTokenSource(_stop.Token, timeout.Token);
                 if (await _leases.KeepAliveAsync(Id, attempt.Token).AnyContext() is null)
                 {
-                    await LoseAsync(Gone).AnyContext();
+                    await LoseAsync(ExpiredReason).AnyContext();
                     return;
                 }
 
                 if (!TryRenew(sentAt)) return;
                 pause = RenewInterval;
-                retries.Reset();
-                _backup?.OnPoolRenewed();
+                backoff.Reset();
+                _fallback?.OnPoolRenewed();
                 Renewed?.Invoke();
             }
             catch (QuorumException e)
             {
-                pause = retries.Next();
+                pause = backoff.Next();
                 _failure = e.Message;
             }
             catch (OperationCanceledException)
             {
-                pause = retries.Next();
+                pause = backoff.Next();
             }
         }
     }
@@ -356,7 +356,7 @@ internal sealed class RenewedLease : IAsyncDisposable
     {
         _atRisk.CancelAfter(GetTimeUntil(AtRiskAfter));
         _lost.CancelAfter(GetTimeUntil(LostAfter));
-        _backup?.StepInAfter(GetTimeUntil(OverdueAfterIntervals * RenewInterval / _timeToLive));
+        _fallback?.ScheduleAfter(GetTimeUntil(OverdueAfterIntervals * RenewInterval / _timeToLive));
     }
 
     private long GetTimestamp(double ttlFraction) => _sentAt + (long)(_timeToLive.TotalSeconds * ttlFraction * _time.TimestampFrequency);

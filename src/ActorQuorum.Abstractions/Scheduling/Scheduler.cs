@@ -103,8 +103,9 @@ internal static class Scheduler
     /// </summary>
     public static ConfiguredTaskAwaitable AnyContext(this Task task, ConfigureAwaitOptions options = ConfigureAwaitOptions.None)
     {
-        var continuesAtOnce = task.IsCompleted && !options.HasFlag(ConfigureAwaitOptions.ForceYielding);
-        return task.ConfigureAwait(PrepareCapture(continuesAtOnce) ? options | ConfigureAwaitOptions.ContinueOnCapturedContext : options);
+        var continuesSynchronously = task.IsCompleted && !options.HasFlag(ConfigureAwaitOptions.ForceYielding);
+        return task.ConfigureAwait(
+            PrepareCapture(continuesSynchronously) ? options | ConfigureAwaitOptions.ContinueOnCapturedContext : options);
     }
 
     /// <inheritdoc cref="AnyContext(Task, ConfigureAwaitOptions)"/>
@@ -125,10 +126,10 @@ internal static class Scheduler
     /// Returns whether an await must capture the context, which is the case only in a simulation. If the await will suspend, an ambient
     /// context is first installed as the current one, which lasts until the method yields.
     /// </summary>
-    private static bool PrepareCapture(bool continuesAtOnce)
+    private static bool PrepareCapture(bool continuesSynchronously)
     {
         if (SchedulingContext.Ambient is not { } ambient) return SynchronizationContext.Current is SchedulingContext;
-        if (!continuesAtOnce) SynchronizationContext.SetSynchronizationContext(ambient);
+        if (!continuesSynchronously) SynchronizationContext.SetSynchronizationContext(ambient);
         return true;
     }
 

@@ -22,11 +22,11 @@ internal static class UrgentThreads
         lock (s_work)
         {
             s_work.Enqueue(work);
-            ProvideThread();
+            WakeOrStartThread();
         }
     }
 
-    private static void ProvideThread()
+    private static void WakeOrStartThread()
     {
         if (s_freeThreads > 0)
         {
@@ -34,13 +34,13 @@ internal static class UrgentThreads
         }
         else if (s_threads < MaxThreads)
         {
-            new Thread(Serve) { IsBackground = true, Name = "actorquorum urgent" }.UnsafeStart();
+            new Thread(RunWorker) { IsBackground = true, Name = "actorquorum urgent" }.UnsafeStart();
             s_threads++;
             s_freeThreads++;
         }
     }
 
-    private static void Serve()
+    private static void RunWorker()
     {
         while (Take() is { } work)
         {
@@ -67,7 +67,7 @@ internal static class UrgentThreads
             while (s_work.Count == 0 && isWoken) isWoken = Monitor.Wait(s_work, s_maxIdleTime);
             s_freeThreads--;
             if (!s_work.TryDequeue(out var work)) s_threads--;
-            if (s_work.Count > 0) ProvideThread();
+            if (s_work.Count > 0) WakeOrStartThread();
             return work;
         }
     }

@@ -12,13 +12,13 @@ internal abstract class GatewayDecorator(IStoreGateway inner) : IStoreGateway
 
     public ulong ClusterId => inner.ClusterId;
 
-    public ClusterStay? Stay => inner.Stay;
+    public ClusterEpoch? Epoch => inner.Epoch;
 
     public QuorumException? Outage => inner.Outage;
 
     public TimeSpan LeaveTimeout => inner.LeaveTimeout;
 
-    public void AskWithoutPool(UrgentQuery query) => inner.AskWithoutPool(query);
+    public void QueryWithoutPool(UrgentQuery query) => inner.QueryWithoutPool(query);
 
     public virtual Task<CommandResult> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken) =>
         inner.ProposeAsync(command, cancellationToken);

@@ -10,13 +10,13 @@ internal enum WatchKind
     Ordinary,
 
     /// <summary>A lock's watch, which is never queued behind ordinary watches.</summary>
-    OfLock,
+    Lock,
 
     /// <summary>
     /// A watch that fails instead of resuming when its connection breaks or its node has no leader, so that a <see cref="LocalCopy"/> knows
     /// that it is stale.
     /// </summary>
-    Unbroken,
+    FailFast,
 }
 
 /// <summary>A node or a client that can watch keys.</summary>
@@ -35,10 +35,10 @@ internal interface IWatchSource
 internal sealed record UrgentQuery(ReadOnlyMemory<byte> Query, TimeSpan Timeout, Action<CommandResult?> Done);
 
 /// <summary>Implemented by an embedded node whose actors can serve lease queries while the thread pool is blocked.</summary>
-internal interface ILeaseKeeper
+internal interface IUrgentQueryHandler
 {
-    /// <inheritdoc cref="IStoreGateway.AskWithoutPool"/>
-    void AskWithoutPool(UrgentQuery query);
+    /// <inheritdoc cref="IStoreGateway.QueryWithoutPool"/>
+    void QueryWithoutPool(UrgentQuery query);
 }
 
 /// <summary>
@@ -54,7 +54,7 @@ internal interface IStoreGateway : IWatchSource
     ulong ClusterId => 0;
 
     /// <summary>The period with the current cluster, or null for a gateway that never switches to another cluster.</summary>
-    ClusterStay? Stay => null;
+    ClusterEpoch? Epoch => null;
 
     /// <summary>
     /// Why no node currently accepts requests, or null. It is used in the error message of a request that its caller timed out.
@@ -67,7 +67,7 @@ internal interface IStoreGateway : IWatchSource
     TimeSpan LeaveTimeout => TimeSpan.FromSeconds(2);
 
     /// <summary>Sends a lease query without using the thread pool. It makes one attempt, and may block the calling thread.</summary>
-    void AskWithoutPool(UrgentQuery query) => query.Done(null);
+    void QueryWithoutPool(UrgentQuery query) => query.Done(null);
 
     /// <inheritdoc cref="IQuorumNode.ProposeAsync"/>
     Task<CommandResult> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken);
@@ -91,9 +91,9 @@ internal sealed class NodeGateway(IQuorumNode node) : IStoreGateway
     public ulong ClusterId => node.Status.ClusterId;
 
     /// <summary>Reports no response if the node is an application's wrapper, because all requests must pass through the wrapper.</summary>
-    public void AskWithoutPool(UrgentQuery query)
+    public void QueryWithoutPool(UrgentQuery query)
     {
-        if (node is ILeaseKeeper keeper) keeper.AskWithoutPool(query);
+        if (node is IUrgentQueryHandler handler) handler.QueryWithoutPool(query);
         else query.Done(null);
     }
 
@@ -109,7 +109,7 @@ internal sealed class NodeGateway(IQuorumNode node) : IStoreGateway
             .WatchAsync(keys, fromRevision, cancellationToken);
 
     public IAsyncEnumerable<StoreChanges> WatchAsync(
-        KeyInterval keys, long fromRevision, WatchKind kind, CancellationToken cancellationToken) => kind == WatchKind.Unbroken
+        KeyInterval keys, long fromRevision, WatchKind kind, CancellationToken cancellationToken) => kind == WatchKind.FailFast
         ? WatchWhileCurrentAsync(keys, fromRevision, cancellationToken)
         : WatchAsync(keys, fromRevision, cancellationToken);
 

@@ -24,11 +24,11 @@ internal static class PagedRead
             Key = UnsafeByteOperations.UnsafeWrap(keys.Start), RangeEnd = UnsafeByteOperations.UnsafeWrap(keys.RangeEnd),
             Limit = FirstPageKeys,
         };
-        ClusterStay? stay = null;
+        ClusterEpoch? epoch = null;
         await foreach (var page in s_pager.ReadAsync(request, next => TryReadAsync(store, next, cancellationToken)).AnyContext())
         {
-            stay ??= store.Gateway.Stay;
-            if (stay is { HasEnded: true }) throw ClusterStay.CreateError(request.Revision);
+            epoch ??= store.Gateway.Epoch;
+            if (epoch is { HasEnded: true }) throw ClusterEpoch.CreateError(request.Revision);
             yield return page.ToPage(request.Revision);
         }
     }

@@ -13,7 +13,7 @@ namespace ActorQuorum.Stores;
 /// <param name="MaxGrowth">The maximum factor by which the key limit grows from one page to the next.</param>
 internal sealed record Pager(int MaxKeys, int PageBytes, int MaxGrowth = 4)
 {
-    private const int MaxKeysAfterRefusal = 8;
+    private const int MaxKeysAfterRejection = 8;
 
     /// <summary>Whether each page is requested while the caller handles the previous one.</summary>
     public bool ReadsAhead { get; init; }
@@ -47,7 +47,7 @@ internal sealed record Pager(int MaxKeys, int PageBytes, int MaxGrowth = 4)
         while (true)
         {
             if (await tryRead(request).AnyContext() is { } page) return page;
-            request.Limit = Math.Clamp(request.Limit / 4, 1, MaxKeysAfterRefusal);
+            request.Limit = Math.Clamp(request.Limit / 4, 1, MaxKeysAfterRejection);
         }
     }
 

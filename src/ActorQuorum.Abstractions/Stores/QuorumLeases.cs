@@ -35,8 +35,8 @@ public sealed class QuorumLeases
     /// <inheritdoc cref="IStoreGateway.Outage"/>
     internal QuorumException? Outage => _gateway.Outage;
 
-    /// <inheritdoc cref="IStoreGateway.Stay"/>
-    internal ClusterStay? Stay => _gateway.Stay;
+    /// <inheritdoc cref="IStoreGateway.Epoch"/>
+    internal ClusterEpoch? Epoch => _gateway.Epoch;
 
     /// <inheritdoc cref="IStoreGateway.LeaveTimeout"/>
     internal TimeSpan LeaveTimeout => _gateway.LeaveTimeout;
@@ -77,8 +77,8 @@ public sealed class QuorumLeases
     /// </exception>
     public async Task<TimeSpan?> KeepAliveAsync(long id, CancellationToken cancellationToken = default)
     {
-        var answer = await QueryAsync(CommandKind.LeaseKeepAlive, new LeaseKeepAliveRequest { ID = id }, cancellationToken).AnyContext();
-        return Exists(answer) ? TimeSpan.FromSeconds(LeaseKeepAliveResponse.Parser.ParseFrom(answer.Payload.Span).TTL) : null;
+        var result = await QueryAsync(CommandKind.LeaseKeepAlive, new LeaseKeepAliveRequest { ID = id }, cancellationToken).AnyContext();
+        return Exists(result) ? TimeSpan.FromSeconds(LeaseKeepAliveResponse.Parser.ParseFrom(result.Payload.Span).TTL) : null;
     }
 
     /// <summary>Returns the remaining time and the keys of a lease.</summary>
@@ -89,13 +89,13 @@ public sealed class QuorumLeases
     public async Task<LeaseStatus?> GetAsync(long id, CancellationToken cancellationToken = default)
     {
         var request = new LeaseTimeToLiveRequest { ID = id };
-        var timeAnswer = await QueryAsync(CommandKind.LeaseTimeToLive, request, cancellationToken).AnyContext();
-        if (!Exists(timeAnswer)) return null;
+        var timeResult = await QueryAsync(CommandKind.LeaseTimeToLive, request, cancellationToken).AnyContext();
+        if (!Exists(timeResult)) return null;
         request.Keys = true;
-        var keysAnswer = await QueryAsync(CommandKind.LeaseKeys, request, cancellationToken).AnyContext();
-        if (!Exists(keysAnswer)) return null;
-        var time = LeaseTimeToLiveResponse.Parser.ParseFrom(timeAnswer.Payload.Span);
-        var keys = LeaseTimeToLiveResponse.Parser.ParseFrom(keysAnswer.Payload.Span).Keys;
+        var keysResult = await QueryAsync(CommandKind.LeaseKeys, request, cancellationToken).AnyContext();
+        if (!Exists(keysResult)) return null;
+        var time = LeaseTimeToLiveResponse.Parser.ParseFrom(timeResult.Payload.Span);
+        var keys = LeaseTimeToLiveResponse.Parser.ParseFrom(keysResult.Payload.Span).Keys;
         return new(id, TimeSpan.FromSeconds(time.GrantedTTL), TimeSpan.FromSeconds(time.TTL), [.. keys.Select(key => key.Memory)]);
     }
 
@@ -105,15 +105,15 @@ public sealed class QuorumLeases
     /// <exception cref="QuorumException">The cluster did not respond.</exception>
     public async Task<IReadOnlyList<long>> ListAsync(CancellationToken cancellationToken = default)
     {
-        var answer = await QueryAsync(CommandKind.Leases, new LeaseLeasesRequest(), cancellationToken).AnyContext();
-        return [.. LeaseLeasesResponse.Parser.ParseFrom(QuorumStore.EnsureSuccess(answer).Payload.Span).Leases.Select(lease => lease.ID)];
+        var result = await QueryAsync(CommandKind.Leases, new LeaseLeasesRequest(), cancellationToken).AnyContext();
+        return [.. LeaseLeasesResponse.Parser.ParseFrom(QuorumStore.EnsureSuccess(result).Payload.Span).Leases.Select(lease => lease.ID)];
     }
 
     /// <summary>
     /// Sends one keep-alive without using the thread pool, and may block the calling thread. <paramref name="done"/> receives true if the
     /// lease was renewed, false if it no longer exists, and null if the attempt failed.
     /// </summary>
-    internal void KeepAliveWithoutPool(long id, TimeSpan timeout, Action<bool?> done) => _gateway.AskWithoutPool(new(
+    internal void KeepAliveWithoutPool(long id, TimeSpan timeout, Action<bool?> done) => _gateway.QueryWithoutPool(new(
         Command.Encode(CommandKind.LeaseKeepAlive, new LeaseKeepAliveRequest { ID = id }), timeout,
         result => done(result is { IsSuccess: true } or { ErrorCode: ErrorCode.NoSuchLease } ? result.IsSuccess : null)));
 
@@ -121,7 +121,7 @@ public sealed class QuorumLeases
     /// Reads a lease's keys without using the thread pool, and may block the calling thread. <paramref name="done"/> is called only on
     /// success.
     /// </summary>
-    internal void ReadKeysWithoutPool(long id, TimeSpan timeout, Action<IEnumerable<ByteString>> done) => _gateway.AskWithoutPool(new(
+    internal void ReadKeysWithoutPool(long id, TimeSpan timeout, Action<IEnumerable<ByteString>> done) => _gateway.QueryWithoutPool(new(
         Command.Encode(CommandKind.LeaseKeys, new LeaseTimeToLiveRequest { ID = id, Keys = true }), timeout,
         result =>
         {

@@ -17,7 +17,7 @@ namespace ActorQuorum.Stores;
 public sealed class QuorumStore
 {
     private readonly IStoreGateway _gateway;
-    private ImmutableArray<UnseenWrites> _readObservers = [];
+    private ImmutableArray<PendingWriteReadDetector> _readObservers = [];
 
     /// <summary>Initializes a new instance that uses a node in this process.</summary>
     /// <param name="node">The node.</param>
@@ -46,7 +46,7 @@ public sealed class QuorumStore
 
     internal IStoreGateway Gateway => _gateway;
 
-    internal ref ImmutableArray<UnseenWrites> ReadObservers => ref _readObservers;
+    internal ref ImmutableArray<PendingWriteReadDetector> ReadObservers => ref _readObservers;
 
     /// <summary>
     /// Returns a store whose write is idempotent: it takes effect at most once, even if you retry it after
@@ -224,7 +224,7 @@ public sealed class QuorumStore
     public async Task<Bytes> EnqueueAsync(string name, Bytes payload = default, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(name);
-        if (ProcessorNames.Validate(name) is { } why) throw new ArgumentException(why, nameof(name));
+        if (ProcessorNames.Validate(name) is { } error) throw new ArgumentException(error, nameof(name));
         var request = new ProcessRequest { Name = name, Payload = payload.ToByteString() };
         var result = await ProposeAsync(CommandKind.Process, request, cancellationToken).AnyContext();
         return result.Code switch
@@ -245,7 +245,7 @@ public sealed class QuorumStore
         _gateway.ProposeAsync(Command.Encode(kind, request, Caller), cancellationToken);
 
     /// <summary>Returns a store for the same caller whose requests pass through a decorator of this store's gateway.</summary>
-    internal QuorumStore Through(Func<IStoreGateway, IStoreGateway> wrap) => new(wrap(_gateway)) { Caller = Caller };
+    internal QuorumStore WithGatewayDecorator(Func<IStoreGateway, IStoreGateway> wrap) => new(wrap(_gateway)) { Caller = Caller };
 
     internal Task<(RangeResponse Response, long Revision)> RangeAsync(RangeRequest request, CancellationToken cancellationToken) =>
         ReadAsync(request, Consistency.Linearizable, cancellationToken);
@@ -312,7 +312,7 @@ public sealed class QuorumStore
 
     private Task<CommandResult> QueryAsync(RangeRequest request, Consistency consistency, CancellationToken cancellationToken)
     {
-        UnseenWrites.OnRead(this, request);
+        PendingWriteReadDetector.OnRead(this, request);
         return _gateway.QueryAsync(Command.Encode(CommandKind.Range, request, Caller), consistency, cancellationToken);
     }
 

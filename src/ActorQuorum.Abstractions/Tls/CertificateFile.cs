@@ -59,14 +59,14 @@ internal static class CertificateFile
     /// <summary>Reads the trusted CA certificates.</summary>
     /// <param name="path">A PEM file with one or more certificates, or a DER file.</param>
     /// <exception cref="Exception">The file cannot be used. See <see cref="IsUnreadable"/>.</exception>
-    public static X509Certificate2Collection ReadAuthorities(string path)
+    public static X509Certificate2Collection ReadCaCertificates(string path)
     {
         var content = Read(path);
         var text = ToText(content);
         if (!IsPem(text)) return [X509CertificateLoader.LoadCertificate(content)];
-        var authorities = new X509Certificate2Collection();
-        authorities.ImportFromPem(text);
-        return authorities.Count > 0 ? authorities : throw new CryptographicException("It has no certificate.");
+        var caCertificates = new X509Certificate2Collection();
+        caCertificates.ImportFromPem(text);
+        return caCertificates.Count > 0 ? caCertificates : throw new CryptographicException("It has no certificate.");
     }
 
     /// <summary>Returns the blocks with a label from a PEM file, or the whole content of a DER file.</summary>
@@ -89,7 +89,7 @@ internal static class CertificateFile
     }
 
     /// <summary>Creates a policy that trusts only these CAs, ignores the system trust store and never downloads certificates.</summary>
-    public static X509ChainPolicy CreatePolicy(X509Certificate2Collection authorities)
+    public static X509ChainPolicy CreatePolicy(X509Certificate2Collection caCertificates)
     {
         var policy = new X509ChainPolicy
         {
@@ -97,14 +97,14 @@ internal static class CertificateFile
             RevocationMode = X509RevocationMode.NoCheck,
             DisableCertificateDownloads = true,
         };
-        policy.CustomTrustStore.AddRange(authorities);
+        policy.CustomTrustStore.AddRange(caCertificates);
         return policy;
     }
 
     /// <summary>Creates a chain that requires a server's certificate from one of these CAs. The caller builds it.</summary>
-    public static X509Chain CreateServerChain(X509Certificate2Collection authorities, X509Certificate2Collection? intermediates)
+    public static X509Chain CreateServerChain(X509Certificate2Collection caCertificates, X509Certificate2Collection? intermediates)
     {
-        var chain = new X509Chain { ChainPolicy = CreatePolicy(authorities) };
+        var chain = new X509Chain { ChainPolicy = CreatePolicy(caCertificates) };
         chain.ChainPolicy.ApplicationPolicy.Add(ServerPurpose);
         chain.ChainPolicy.ExtraStore.AddRange(intermediates ?? []);
         return chain;
@@ -162,7 +162,8 @@ internal static class CertificateFile
 
     private static bool IsPem(string text) => text.Contains("-----BEGIN ", StringComparison.Ordinal);
 
-    private static string ToText(byte[] content, int maxBytes = MaxFileBytes) => SavedText.ReadAll(new MemoryStream(content), maxBytes);
+    private static string ToText(byte[] content, int maxBytes = MaxFileBytes) =>
+        TolerantTextReader.ReadAll(new MemoryStream(content), maxBytes);
 
     private static byte[] Read(string path, int maxBytes = MaxFileBytes)
     {

@@ -16,9 +16,9 @@ internal static class TrustAnchors
         // The peer can present a reissued certificate of a trusted CA (same subject and key). Remove it, because only the certificate in
         // the CA file counts.
         var policy = chain.ChainPolicy;
-        var editions = policy.ExtraStore.Where(each => policy.CustomTrustStore.Any(anchor => IsSameAuthority(anchor, each))).ToList();
-        editions.ForEach(policy.ExtraStore.Remove);
-        if (editions.Count > 0 && chain.Build(certificate)) return true;
+        var reissued = policy.ExtraStore.Where(each => policy.CustomTrustStore.Any(anchor => IsSameCa(anchor, each))).ToList();
+        reissued.ForEach(policy.ExtraStore.Remove);
+        if (reissued.Count > 0 && chain.Build(certificate)) return true;
 
         var ignoresTime = policy.VerificationFlags.HasFlag(X509VerificationFlags.IgnoreNotTimeValid);
         var tolerated = X509ChainStatusFlags.PartialChain | (ignoresTime ? X509ChainStatusFlags.NotTimeValid : 0);
@@ -47,6 +47,6 @@ internal static class TrustAnchors
         return certificate.NotBefore.ToUniversalTime() <= now && now <= certificate.NotAfter.ToUniversalTime();
     }
 
-    private static bool IsSameAuthority(X509Certificate2 one, X509Certificate2 other) =>
+    private static bool IsSameCa(X509Certificate2 one, X509Certificate2 other) =>
         one.Subject == other.Subject && one.GetPublicKey().AsSpan().SequenceEqual(other.GetPublicKey());
 }

@@ -18,7 +18,7 @@ namespace ActorQuorum.AkkaHosting.Discovery;
 /// Akka.Cluster.</item>
 /// <item>If a key belongs to a member, create this process's key and ask that member to join. If the keys belong only to joining processes,
 /// wait and start again.</item>
-/// <item>After joining, <see cref="MemberWatch"/> downs this member if it loses its key.</item>
+/// <item>After joining, <see cref="MemberKeyMonitor"/> downs this member if it loses its key.</item>
 /// </list>
 /// A second cluster cannot form, because a process holds its key from before it asks to join until after it has stopped, and only the
 /// holder of the sole key may bootstrap.
@@ -31,14 +31,14 @@ internal sealed class ClusterFormation : IExtension
     private readonly QuorumStore _store;
     private readonly TimeSpan _timeToLive;
     private readonly MemberKeys _keys;
-    private readonly JoinWait _waiting;
+    private readonly JoinDelay _joinDelay;
     private readonly CancellationTokenSource _stopping = new();
     private MemberLease? _lease;
 
     public ClusterFormation(ExtendedActorSystem system, TimeSpan timeToLive)
     {
         (_cluster, _store, _timeToLive) = (Cluster.Get(system), QuorumSetup.GetStore(system), timeToLive);
-        (_keys, _waiting) = (new(_store, _cluster.SelfAddress), new(_cluster));
+        (_keys, _joinDelay) = (new(_store, _cluster.SelfAddress), new(_cluster));
 
         var shutdown = CoordinatedShutdown.Get(system);
         shutdown.AddTask(CoordinatedShutdown.PhaseBeforeServiceUnbind, "quorum-stop-joining", () =>
@@ -64,7 +64,8 @@ internal sealed class ClusterFormation : IExtension
         {
             System.Log.Info("ActorQuorum forms this Akka.Cluster, so it needs no seed nodes and no manual join");
             var contact = await JoinAsync().ConfigureAwait(false);
-            if (_lease is { } lease) await new MemberWatch(_cluster, _keys, lease, contact).RunAsync(_stopping.Token).ConfigureAwait(false);
+            if (_lease is { } lease)
+                await new MemberKeyMonitor(_cluster, _keys, lease, contact).RunAsync(_stopping.Token).ConfigureAwait(false);
 
             // The member was downed, but its actor system keeps running. Release its key, which would prevent a new cluster from forming.
             if (!_cluster.Settings.RunCoordinatedShutdownWhenDown) await ReleaseAsync().ConfigureAwait(false);
@@ -94,8 +95,8 @@ internal sealed class ClusterFormation : IExtension
                 var (count, contacts) = await _keys.ReadAsync(_stopping.Token).ConfigureAwait(false);
                 if (count == 0 || contacts.Length > 0)
                 {
-                    var attempt = new JoinAttempt(_cluster, _keys, _waiting);
-                    if (await TryJoinAsync(attempt, isFounder: count == 0).ConfigureAwait(false)) return attempt.Contact;
+                    var attempt = new JoinAttempt(_cluster, _keys, _joinDelay);
+                    if (await TryJoinAsync(attempt, shouldBootstrap: count == 0).ConfigureAwait(false)) return attempt.Contact;
                 }
             }
             catch (QuorumException error)
@@ -104,17 +105,17 @@ internal sealed class ClusterFormation : IExtension
             }
 
             await ReleaseAsync().ConfigureAwait(false);
-            await _waiting.PauseAsync(reason, _stopping.Token).ConfigureAwait(false);
+            await _joinDelay.PauseAsync(reason, _stopping.Token).ConfigureAwait(false);
         }
     }
 
     /// <summary>Makes one attempt with a new lease, so that revoking the lease also undoes a write whose outcome is unknown.</summary>
     /// <exception cref="QuorumException">The key was not acknowledged, so this process has not asked to join.</exception>
-    private async Task<bool> TryJoinAsync(JoinAttempt attempt, bool isFounder)
+    private async Task<bool> TryJoinAsync(JoinAttempt attempt, bool shouldBootstrap)
     {
         var time = QuorumSetup.GetLockOptions(System).Time;
         var lease = _lease = new(System, _store, await RenewedLease.GrantAsync(_store.Leases, _timeToLive, time).ConfigureAwait(false));
-        if (!isFounder) await _keys.AddAsync(lease.Id, _stopping.Token).ConfigureAwait(false);
+        if (!shouldBootstrap) await _keys.AddAsync(lease.Id, _stopping.Token).ConfigureAwait(false);
         else if (!await _keys.TryAddFirstAsync(lease.Id, _stopping.Token).ConfigureAwait(false)) return false;
 
         // The response may be outdated, for example after a process pause.
@@ -124,8 +125,9 @@ internal sealed class ClusterFormation : IExtension
         try
         {
             limit.Token.ThrowIfCancellationRequested();
-            if (isFounder) System.Log.Info("Bootstrapping the Akka.Cluster, because there are no member keys under {0}", _keys.Prefix);
-            await (isFounder ? attempt.FoundAsync(limit.Token) : attempt.JoinAsync(limit.Token)).ConfigureAwait(false);
+            if (shouldBootstrap)
+                System.Log.Info("Bootstrapping the Akka.Cluster, because there are no member keys under {0}", _keys.Prefix);
+            await (shouldBootstrap ? attempt.BootstrapAsync(limit.Token) : attempt.JoinAsync(limit.Token)).ConfigureAwait(false);
         }
         catch (Exception error) when (error is QuorumException or OperationCanceledException)
         {

@@ -9,8 +9,8 @@ namespace ActorQuorum.AkkaHosting.Discovery;
 /// </summary>
 /// <param name="cluster">The cluster extension.</param>
 /// <param name="keys">The keys of the cluster's processes.</param>
-/// <param name="waiting">Delays each poll, and logs what the attempt is waiting for.</param>
-internal sealed class JoinAttempt(Cluster cluster, MemberKeys keys, JoinWait waiting)
+/// <param name="joinDelay">Delays each poll, and logs what the attempt is waiting for.</param>
+internal sealed class JoinAttempt(Cluster cluster, MemberKeys keys, JoinDelay joinDelay)
 {
     private static readonly TimeSpan s_timePerContact = TimeSpan.FromSeconds(2);
 
@@ -20,10 +20,10 @@ internal sealed class JoinAttempt(Cluster cluster, MemberKeys keys, JoinWait wai
     private bool HasJoined => !cluster.State.Members.IsEmpty;
 
     /// <summary>Bootstraps a new cluster by joining this process's own address.</summary>
-    public async Task FoundAsync(CancellationToken cancellationToken)
+    public async Task BootstrapAsync(CancellationToken cancellationToken)
     {
         cluster.Join(cluster.SelfAddress);
-        while (!HasJoined) await waiting.PauseAsync("the new cluster is starting", cancellationToken).ConfigureAwait(false);
+        while (!HasJoined) await joinDelay.PauseAsync("the new cluster is starting", cancellationToken).ConfigureAwait(false);
     }
 
     /// <summary>Returns when this process has joined, or when no registered member is left.</summary>
@@ -41,7 +41,7 @@ internal sealed class JoinAttempt(Cluster cluster, MemberKeys keys, JoinWait wai
                 cluster.Join(Contact.Address);
             }
 
-            await waiting.PauseAsync($"the member {Contact!.Address} does not respond", cancellationToken).ConfigureAwait(false);
+            await joinDelay.PauseAsync($"the member {Contact!.Address} does not respond", cancellationToken).ConfigureAwait(false);
         }
     }
 

@@ -15,7 +15,7 @@ namespace ActorQuorum.AkkaHosting;
 internal sealed class QuorumServiceDiscovery : ServiceDiscovery
 {
     private const int MaxEntries = 10_000;
-    private const string Place = "the ActorQuorum section of akka.discovery";
+    private const string SectionDescription = "the ActorQuorum section of akka.discovery";
 
     private readonly QuorumStore _store;
 
@@ -26,8 +26,8 @@ internal sealed class QuorumServiceDiscovery : ServiceDiscovery
         new ServiceRegistration(
             system,
             section.GetString("service-name") is { Length: > 0 } service ? service : system.Name,
-            ServiceEndpoint.FromSettings(section, system.Provider.DefaultAddress, Place),
-            TimeToLiveSetting.Read(section, Place, new QuorumDiscoveryOptions().TimeToLive)).Start();
+            ServiceEndpoint.FromSettings(section, system.Provider.DefaultAddress, SectionDescription),
+            TimeToLiveSetting.Read(section, SectionDescription, new QuorumDiscoveryOptions().TimeToLive)).Start();
     }
 
     /// <summary>Returns the endpoints of a service, oldest first. The lookup's protocol is ignored.</summary>

@@ -16,19 +16,20 @@ internal sealed record ServiceEndpoint(string Host, int? Port, string? PortName)
     public static string GetPrefix(string service) => $"akka-discovery/{Uri.EscapeDataString(service)}/";
 
     /// <exception cref="ConfigurationException">The host or the port is missing or invalid.</exception>
-    public static ServiceEndpoint FromSettings(Config section, Address remote, string place)
+    public static ServiceEndpoint FromSettings(Config section, Address remote, string sectionDescription)
     {
         var host = section.GetString("public-hostname") is { Length: > 0 } name ? name : remote.Host;
         var portText = section.GetString("public-port") ?? remote.Port?.ToString(CultureInfo.InvariantCulture);
         if (host is null || portText is null)
         {
             throw new ConfigurationException(
-                $"There is no address to register in {place}: set public-hostname and public-port, enable Akka.Remote, or set read-only.");
+                $"There is no address to register in {sectionDescription}: set public-hostname and public-port, enable Akka.Remote, or set read-only.");
         }
 
         return ushort.TryParse(portText, NumberStyles.None, CultureInfo.InvariantCulture, out var port) && port > 0
             ? new(host, port, section.GetString("port-name") is { Length: > 0 } portName ? portName : null)
-            : throw new ConfigurationException($"public-port in {place} is '{portText}': set it to a number between 1 and 65535.");
+            : throw new ConfigurationException(
+                $"public-port in {sectionDescription} is '{portText}': set it to a number between 1 and 65535.");
     }
 
     /// <summary>Returns null if the value is not an endpoint.</summary>

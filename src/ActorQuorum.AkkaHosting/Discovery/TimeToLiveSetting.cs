@@ -16,10 +16,10 @@ internal static class TimeToLiveSetting
     public static string ToHocon(TimeSpan value) => string.Create(CultureInfo.InvariantCulture, $"{Name} = {value.TotalMilliseconds:F0}ms");
 
     /// <param name="section">The section, or null if it is missing.</param>
-    /// <param name="place">Names the section in the error.</param>
+    /// <param name="sectionDescription">Names the section in the error.</param>
     /// <param name="fallback">The default.</param>
     /// <exception cref="ConfigurationException">The value is invalid.</exception>
-    public static TimeSpan Read(Config? section, string place, TimeSpan fallback)
+    public static TimeSpan Read(Config? section, string sectionDescription, TimeSpan fallback)
     {
         if (section is null || !section.HasPath(Name)) return fallback;
         try
@@ -32,6 +32,6 @@ internal static class TimeToLiveSetting
         }
 
         throw new ConfigurationException(
-            $"{Name} in {place} is '{section.GetString(Name)}': set it to a duration between 2 seconds and 1 day, such as 30s.");
+            $"{Name} in {sectionDescription} is '{section.GetString(Name)}': set it to a duration between 2 seconds and 1 day, such as 30s.");
     }
 }

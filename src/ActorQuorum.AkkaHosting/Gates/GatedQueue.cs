@@ -15,9 +15,9 @@ namespace ActorQuorum.AkkaHosting.Gates;
 /// </remarks>
 internal sealed class GatedQueue(IMessageQueue inner, MessageGate gate, ActorCell actor) : IMessageQueue, IDequeBasedMessageQueueSemantics
 {
-    private StrongBox<Envelope>? _lastMessage;
+    private StrongBox<Envelope>? _terminationMessage;
 
-    public bool HasMessages => Volatile.Read(ref _lastMessage) is not null || (inner.HasMessages && IsOpen());
+    public bool HasMessages => Volatile.Read(ref _terminationMessage) is not null || (inner.HasMessages && IsOpen());
 
     public int Count => inner.Count;
 
@@ -27,7 +27,7 @@ internal sealed class GatedQueue(IMessageQueue inner, MessageGate gate, ActorCel
     public void Enqueue(IActorRef receiver, Envelope envelope)
     {
         if (envelope.Message is WakeUp) return;
-        if (gate.IsLastMessage(envelope.Sender)) Volatile.Write(ref _lastMessage, new(envelope));
+        if (gate.IsTerminationMessage(envelope.Sender)) Volatile.Write(ref _terminationMessage, new(envelope));
         else inner.Enqueue(receiver, envelope);
     }
 
@@ -36,10 +36,10 @@ internal sealed class GatedQueue(IMessageQueue inner, MessageGate gate, ActorCel
 
     public bool TryDequeue(out Envelope envelope)
     {
-        if (Volatile.Read(ref _lastMessage) is { } last)
+        if (Volatile.Read(ref _terminationMessage) is { } last)
         {
             // Deliver the termination message despite the closed gate. The mailbox processes the stop right after this message.
-            (envelope, _lastMessage) = (last.Value, null);
+            (envelope, _terminationMessage) = (last.Value, null);
             actor.Stop();
             return true;
         }

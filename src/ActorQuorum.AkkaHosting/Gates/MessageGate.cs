@@ -18,7 +18,7 @@ internal abstract class MessageGate
     /// <summary>
     /// Whether a message from this sender is a termination message, which passes the closed gate. The actor is stopped after it.
     /// </summary>
-    public virtual bool IsLastMessage(IActorRef? sender) => false;
+    public virtual bool IsTerminationMessage(IActorRef? sender) => false;
 
     /// <summary>Asks the gate to call <see cref="GatedQueue.Wake"/> when it opens. A gate that never opens again ignores this.</summary>
     public virtual void WakeWhenOpen(GatedQueue queue)

@@ -63,7 +63,7 @@ internal sealed class LeaseGate(QuorumLock heldLock, ActorCell owner, TimeProvid
     /// <summary>
     /// The sender identifies the termination message, because the singleton manager sends no other message to its singleton.
     /// </summary>
-    public override bool IsLastMessage(IActorRef? sender) => _isSingleton && Owner.Equals(sender) && IsLost;
+    public override bool IsTerminationMessage(IActorRef? sender) => _isSingleton && Owner.Equals(sender) && IsLost;
 
     /// <summary>Keeps the gate open if the lock is still held, because a singleton works until its handover is complete.</summary>
     public void BeforeRelease() => _isReleased = heldLock.IsHeld;

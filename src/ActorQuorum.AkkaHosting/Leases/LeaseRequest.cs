@@ -27,22 +27,22 @@ internal sealed class LeaseRequest(QuorumLocks locks, string name, TimeSpan time
     private readonly Backoff _retries = Backoff.Quick();
 
     // Retry rejected requests less often, because they keep failing until the cause is fixed.
-    private static readonly TimeSpan s_refusedPause = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan s_rejectionRetryDelay = TimeSpan.FromSeconds(1);
 
     // The delay before looking up the lock's holder. A free lock is usually acquired sooner, so no lookup is needed.
-    private static readonly TimeSpan s_firstPause = TimeSpan.FromMilliseconds(200);
+    private static readonly TimeSpan s_firstLookupDelay = TimeSpan.FromMilliseconds(200);
 
     // The interval between lookups. It must exceed one second, because a lease's remaining time is reported in whole seconds.
-    private static readonly TimeSpan s_renewalPause = TimeSpan.FromSeconds(1.1);
+    private static readonly TimeSpan s_lookupInterval = TimeSpan.FromSeconds(1.1);
 
     // A new leader resets the timers of all leases, which looks like a renewal. Renewals therefore count only within one term.
     // Two are required, because the term can change before the timers are reset.
     private const int RequiredRenewals = 2;
 
     private readonly TimeProvider _time = Scheduler.Time;
-    private long? _refusedSince;
+    private long? _rejectedSince;
     private long? _freeSince;
-    private QuorumException? _refusal;
+    private QuorumException? _lastRejection;
 
     /// <summary>Acquires the lock.</summary>
     /// <returns>The lock, or null if another process holds it or the request was cancelled.</returns>
@@ -53,8 +53,8 @@ internal sealed class LeaseRequest(QuorumLocks locks, string name, TimeSpan time
         {
             using var attempt = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
             var acquireTask = AcquireAsync(attempt.Token);
-            var refusalTask = IsRefusedAsync(attempt.Token);
-            await Task.WhenAny(acquireTask, refusalTask).AnyContext();
+            var holderAliveTask = IsHolderAliveAsync(attempt.Token);
+            await Task.WhenAny(acquireTask, holderAliveTask).AnyContext();
             await attempt.SignalAsync().AnyContext();
             try
             {
@@ -62,7 +62,7 @@ internal sealed class LeaseRequest(QuorumLocks locks, string name, TimeSpan time
             }
             catch (OperationCanceledException)
             {
-                if (cancellationToken.IsCancellationRequested || await refusalTask.AnyContext()) return null;
+                if (cancellationToken.IsCancellationRequested || await holderAliveTask.AnyContext()) return null;
             }
         }
     }
@@ -78,11 +78,11 @@ internal sealed class LeaseRequest(QuorumLocks locks, string name, TimeSpan time
             }
             catch (QuorumException error) when (error.Error is QuorumError.NoSpace or QuorumError.Refused or QuorumError.NotAMember)
             {
-                if (_refusedSince is null)
+                if (_rejectedSince is null)
                     log?.Warning("Cannot acquire the lease {0}, retrying every second: {1}", Uri.UnescapeDataString(name), error.Message);
-                _refusedSince ??= _time.GetTimestamp();
-                _refusal = error;
-                await PauseAsync(s_refusedPause, _refusedSince, timeout, cancellationToken).AnyContext();
+                _rejectedSince ??= _time.GetTimestamp();
+                _lastRejection = error;
+                await PauseAsync(s_rejectionRetryDelay, _rejectedSince, timeout, cancellationToken).AnyContext();
             }
             catch (QuorumException)
             {
@@ -95,9 +95,9 @@ internal sealed class LeaseRequest(QuorumLocks locks, string name, TimeSpan time
     /// Returns true if another process holds the lock and keeps renewing it. Returns false if the lock stays free, which means that
     /// the request was lost during a leader change and must be retried.
     /// </summary>
-    private async Task<bool> IsRefusedAsync(CancellationToken cancellationToken)
+    private async Task<bool> IsHolderAliveAsync(CancellationToken cancellationToken)
     {
-        await Task.Delay(s_firstPause, _time, cancellationToken).AnyContext();
+        await Task.Delay(s_firstLookupDelay, _time, cancellationToken).AnyContext();
         var previousHolder = await FindHolderAsync(cancellationToken).AnyContext();
         var (term, renewals) = (locks.Term, 0);
         while (true)
@@ -105,7 +105,7 @@ internal sealed class LeaseRequest(QuorumLocks locks, string name, TimeSpan time
             // Reads can succeed while writes fail, so also limit how long the lock may stay free. The limit adds one TTL to allow a second
             // attempt, because a lease grant that gets no response times out only near the end of its TTL.
             _freeSince = previousHolder is null ? _freeSince ?? _time.GetTimestamp() : null;
-            await PauseAsync(s_renewalPause, _freeSince, timeout + locks.TimeToLive, cancellationToken).AnyContext();
+            await PauseAsync(s_lookupInterval, _freeSince, timeout + locks.TimeToLive, cancellationToken).AnyContext();
             var holder = await FindHolderAsync(cancellationToken).AnyContext();
             if (holder is null && previousHolder is null) return false;
             if (locks.Term != term) (term, renewals) = (locks.Term, 0);
@@ -126,7 +126,9 @@ internal sealed class LeaseRequest(QuorumLocks locks, string name, TimeSpan time
         if (remaining > TimeSpan.Zero) await Task.Delay(remaining < pause ? remaining : pause, _time, cancellationToken).AnyContext();
         if (remaining > pause) return;
         var message = $"ActorQuorum did not grant the lease {Uri.UnescapeDataString(name)} within {limit.TotalSeconds} s";
-        throw _refusal is { } cause ? new LeaseTimeoutException($"{message}: {cause.Message}", cause) : new LeaseTimeoutException(message);
+        throw _lastRejection is { } cause
+            ? new LeaseTimeoutException($"{message}: {cause.Message}", cause)
+            : new LeaseTimeoutException(message);
     }
 
     private async Task<LeaseStatus?> FindHolderAsync(CancellationToken cancellationToken)

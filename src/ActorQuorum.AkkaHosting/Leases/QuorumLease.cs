@@ -28,7 +28,7 @@ public sealed class QuorumLease : Lease
     private readonly string _lockName;
     private readonly ResolverDecision? _decision;
     private readonly TimeProvider _time = Scheduler.Time;
-    private readonly SemaphoreSlim _gate = new(1);
+    private readonly SemaphoreSlim _mutex = new(1);
     private CancellationTokenSource _release = new();
     private Action<Exception> _onLost = static _ => { };
     private long _acquiredAt;
@@ -71,10 +71,10 @@ public sealed class QuorumLease : Lease
         var release = Volatile.Read(ref _release).Token;
 
         // Start waiting for the semaphore on this thread, so that Acquire and Release calls run in the order in which they were made.
-        var gateEntered = _gate.WaitAsync();
+        var mutexEntered = _mutex.WaitAsync();
 
         // Some actors block their thread while they wait for a lease, so this work must not depend on the caller's thread.
-        return Scheduler.Run(() => AcquireAsync(leaseLostCallback, owner, gateEntered, release));
+        return Scheduler.Run(() => AcquireAsync(leaseLostCallback, owner, mutexEntered, release));
     }
 
     /// <summary>Releases the lease and cancels any pending attempt by this instance to acquire it.</summary>
@@ -85,16 +85,16 @@ public sealed class QuorumLease : Lease
     public override Task<bool> Release()
     {
         var release = Interlocked.Exchange(ref _release, new());
-        var gateEntered = _gate.WaitAsync();
-        return Scheduler.Run(() => ReleaseAsync(release, gateEntered));
+        var mutexEntered = _mutex.WaitAsync();
+        return Scheduler.Run(() => ReleaseAsync(release, mutexEntered));
     }
 
     /// <inheritdoc/>
     public override bool CheckLease() => (_decision?.CheckRecorded() ?? true) && _heldLock is { IsHeld: true };
 
-    private async Task<bool> AcquireAsync(Action<Exception> onLost, ActorCell? owner, Task gateEntered, CancellationToken release)
+    private async Task<bool> AcquireAsync(Action<Exception> onLost, ActorCell? owner, Task mutexEntered, CancellationToken release)
     {
-        await gateEntered.AnyContext();
+        await mutexEntered.AnyContext();
         try
         {
             if (release.IsCancellationRequested) return false;
@@ -116,7 +116,7 @@ public sealed class QuorumLease : Lease
         }
         finally
         {
-            _gate.Release();
+            _mutex.Release();
         }
     }
 
@@ -150,24 +150,24 @@ public sealed class QuorumLease : Lease
             }
         }
 
-        if (!isAcquired) await decision.DelayRefusalAsync(release).AnyContext();
+        if (!isAcquired) await decision.DelayDenialAsync(release).AnyContext();
         return isAcquired;
     }
 
     private async Task ReportLossAsync(QuorumLock lostLock)
     {
-        await _gate.WaitAsync().AnyContext();
+        await _mutex.WaitAsync().AnyContext();
         var (isOurs, onLost, pause) = (_heldLock == lostLock, _onLost, s_lossNotificationDelay - _time.GetElapsedTime(_acquiredAt));
-        _gate.Release();
+        _mutex.Release();
         if (!isOurs) return;
         if (pause > TimeSpan.Zero) await Task.Delay(pause, _time).AnyContext();
         onLost(new LeaseException($"the lease {Settings.LeaseName} was lost: {lostLock.LossCause}"));
     }
 
-    private async Task<bool> ReleaseAsync(CancellationTokenSource release, Task gateEntered)
+    private async Task<bool> ReleaseAsync(CancellationTokenSource release, Task mutexEntered)
     {
         await release.SignalAsync().AnyContext();
-        await gateEntered.AnyContext();
+        await mutexEntered.AnyContext();
         try
         {
             if (_messageGate is { } messageGate)
@@ -190,7 +190,7 @@ public sealed class QuorumLease : Lease
         }
         finally
         {
-            _gate.Release();
+            _mutex.Release();
         }
     }
 }

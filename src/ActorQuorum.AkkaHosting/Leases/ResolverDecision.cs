@@ -77,7 +77,7 @@ internal sealed class ResolverDecision(ClusterMembership membership, TimeSpan ti
     /// Delays the denial of the lease until this member has shut down, if it can still reach a surviving member. A denied resolver downs
     /// all members that it can reach, which includes survivors when only some links are broken.
     /// </summary>
-    public async Task DelayRefusalAsync(CancellationToken release)
+    public async Task DelayDenialAsync(CancellationToken release)
     {
         var cluster = membership.Cluster;
         var state = cluster.State;

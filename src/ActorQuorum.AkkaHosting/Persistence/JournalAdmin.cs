@@ -22,10 +22,10 @@ public sealed class JournalAdmin
     private const string NoSnapshots = "akka.persistence.no-snapshot-store";
     private const string LocalSnapshots = "akka.persistence.snapshot-store.local";
 
-    private static readonly TimeSpan s_surveyTimeout = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan s_statusTimeout = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan s_pluginTimeout = TimeSpan.FromMinutes(2);
 
-    private readonly PluginStore _store;
+    private readonly PluginConnections _store;
     private readonly ActorSystem _system;
 
     /// <summary>The plugin ID of the default snapshot store if it is not ActorQuorum's, or null.</summary>
@@ -44,7 +44,7 @@ public sealed class JournalAdmin
         var config = system.Settings.Config;
         if (!config.HasPath($"{PluginSettings.JournalSection}.{identifier}"))
             throw new ArgumentException($"The system has no journal '{identifier}': call WithQuorumPersistence().", nameof(identifier));
-        _store = PluginStore.Of(system);
+        _store = PluginConnections.Of(system);
         _system = system;
         var snapshots = config.GetString($"{PluginSettings.SnapshotSection}.plugin", "");
         var isDefault = config.GetString($"{PluginSettings.JournalSection}.plugin") == $"{PluginSettings.JournalSection}.{identifier}";
@@ -64,7 +64,7 @@ public sealed class JournalAdmin
     /// <returns>The clusters, in the order in which they were added.</returns>
     /// <exception cref="QuorumException">The assignment of slices to clusters could not be read from any cluster.</exception>
     public async Task<IReadOnlyList<JournalClusterStatus>> GetClustersAsync(CancellationToken cancellationToken = default) =>
-        await JournalSurvey.RunAsync(_routers[0], s_surveyTimeout, cancellationToken).ConfigureAwait(false);
+        await JournalStatusPoll.RunAsync(_routers[0], s_statusTimeout, cancellationToken).ConfigureAwait(false);
 
     /// <summary>
     /// Adds a cluster to the journal and assigns it a share of the slices, while the actors keep running. Stored events stay where they
@@ -92,10 +92,10 @@ public sealed class JournalAdmin
         foreach (var router in _routers)
         {
             var adding = new JournalGrowth(router).AddAsync(name, endpoints ?? "", relieves, cancellationToken);
-            await ExplainAsync(adding, "add the cluster", name).ConfigureAwait(false);
+            await AddErrorContextAsync(adding, "add the cluster", name).ConfigureAwait(false);
         }
 
-        return JournalSurvey.Describe(_routers[0].Current!);
+        return JournalStatusPoll.Describe(_routers[0].Current!);
     }
 
     /// <summary>
@@ -111,11 +111,11 @@ public sealed class JournalAdmin
         ArgumentNullException.ThrowIfNull(name);
         foreach (var router in _routers)
         {
-            var tolerant = new JournalRouter(_store.Links, router.Keys) { TakesAnyMap = true };
+            var tolerant = new JournalRouter(_store.Links, router.Keys) { AcceptsAnyMap = true };
             if (router.Current?.Map is { } known) await tolerant.AdoptAsync(known).ConfigureAwait(false);
             var growth = new JournalGrowth(tolerant) { KnowsOriginal = router.Current?.Map is not null };
             var accepting = growth.AcceptAsync(name, endpoints: null, cancellationToken);
-            await ExplainAsync(accepting, "accept the cluster", name).ConfigureAwait(false);
+            await AddErrorContextAsync(accepting, "accept the cluster", name).ConfigureAwait(false);
         }
     }
 
@@ -144,7 +144,7 @@ public sealed class JournalAdmin
         // create the directory.
         var hasForeign = _foreignSnapshots is not null
             && (_foreignSnapshots != LocalSnapshots || Directory.Exists(_system.Settings.Config.GetString($"{LocalSnapshots}.dir")));
-        var erased = await ExplainAsync(RunAsync(), "erase", persistenceId).ConfigureAwait(false);
+        var erased = await AddErrorContextAsync(RunAsync(), "erase", persistenceId).ConfigureAwait(false);
         foreach (var name in erased.OvertakenProjections)
             _system.Log.Warning("The projection {0} has missed events of an erased persistence ID. See `aq journal projections`.", name);
         return erased;
@@ -157,7 +157,9 @@ public sealed class JournalAdmin
             var eraser = new IdEraser(_routers[0], persistenceId)
             {
                 Snapshots = _routers.ElementAtOrDefault(1),
-                EraseElsewhereAsync = hasForeign ? () => DeleteAsync(persistenceId, "The ID cannot recover until it is erased") : null,
+                EraseExternalSnapshotsAsync = hasForeign
+                    ? () => DeleteAsync(persistenceId, "The ID cannot recover until it is erased")
+                    : null,
             };
             return await eraser.EraseAsync(waitForFiles, cancellationToken).ConfigureAwait(false);
         }
@@ -185,7 +187,7 @@ public sealed class JournalAdmin
         }
     }
 
-    private static async Task<T> ExplainAsync<T>(Task<T> work, string action, string name)
+    private static async Task<T> AddErrorContextAsync<T>(Task<T> work, string action, string name)
     {
         try
         {

@@ -22,7 +22,7 @@ internal sealed class LeadershipGate(ISingletonNode node, long term, Bytes key, 
 
     private static readonly TimeSpan s_soleMemberPause = TimeSpan.FromMilliseconds(250);
 
-    private readonly Lock _gate = new();
+    private readonly Lock _lock = new();
     private readonly HashSet<GatedQueue> _waiting = [];
     private long _openUntil = long.MinValue;
 
@@ -32,7 +32,7 @@ internal sealed class LeadershipGate(ISingletonNode node, long term, Bytes key, 
 
     public override void WakeWhenOpen(GatedQueue queue)
     {
-        lock (_gate) _waiting.Add(queue);
+        lock (_lock) _waiting.Add(queue);
     }
 
     /// <summary>Confirms the leadership with one linearizable read, and extends the time for which the gate is open.</summary>
@@ -72,7 +72,7 @@ internal sealed class LeadershipGate(ISingletonNode node, long term, Bytes key, 
     private void OpenUntil(long timestamp)
     {
         GatedQueue[] waiting;
-        lock (_gate)
+        lock (_lock)
         {
             Volatile.Write(ref _openUntil, timestamp);
             waiting = [.. _waiting];

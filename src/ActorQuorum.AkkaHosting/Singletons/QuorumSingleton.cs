@@ -110,7 +110,7 @@ internal sealed class QuorumSingleton(ActorSystem system, ISingletonNode node, s
     private async Task RunAsync(NodeRole role, string actorName, CancellationToken leadershipToken)
     {
         var actor = system.ActorOf(props(role.Term), actorName);
-        var stopped = TerminationWatch.WaitAsync(system, actor);
+        var stopped = TerminationWatcher.WaitAsync(system, actor);
         _log.Info("The singleton {0} is starting as {1}", name, actor.Path);
         long revision;
         try
@@ -128,7 +128,7 @@ internal sealed class QuorumSingleton(ActorSystem system, ISingletonNode node, s
             await stopped.AnyContext();
         }
 
-        await WithdrawAsync(revision).AnyContext();
+        await UnpublishAsync(revision).AnyContext();
     }
 
     /// <summary>Stores the singleton's location, but never overwrites an entry written by a later leader.</summary>
@@ -158,7 +158,7 @@ internal sealed class QuorumSingleton(ActorSystem system, ISingletonNode node, s
     /// <summary>
     /// Deletes the entry, so that the proxies start buffering. A failure is harmless, because the next leader overwrites the entry.
     /// </summary>
-    private async Task WithdrawAsync(long revision)
+    private async Task UnpublishAsync(long revision)
     {
         using var timeout = new CancellationTokenSource(TimeSpan.FromSeconds(1), time);
         try

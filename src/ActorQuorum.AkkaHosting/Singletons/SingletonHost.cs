@@ -59,7 +59,7 @@ internal sealed class SingletonHost : IExtension
     {
         await _stopping.SignalAsync().AnyContext();
         await Task.WhenAll(_singletons).AnyContext(ConfigureAwaitOptions.SuppressThrowing);
-        await HandOverAsync().AnyContext();
+        await TransferLeadershipAsync().AnyContext();
         _ = AvoidLeadershipAsync();
     }
 
@@ -74,7 +74,7 @@ internal sealed class SingletonHost : IExtension
             await Task.Delay(pause, Scheduler.Time).AnyContext();
             if (_system.WhenTerminated.IsCompleted || _node.IsStopped) return;
             if (_node.Status.Role != Role.Leader) continue;
-            await HandOverAsync().AnyContext();
+            await TransferLeadershipAsync().AnyContext();
             pause = pause * 2 < s_maxPause ? pause * 2 : s_maxPause;
         }
     }
@@ -82,7 +82,7 @@ internal sealed class SingletonHost : IExtension
     /// <summary>
     /// Transfers the leadership, preferably to the next connected voter by name, so that two stopping nodes do not pass it back and forth.
     /// </summary>
-    private async Task HandOverAsync()
+    private async Task TransferLeadershipAsync()
     {
         if (_node.Status.Role != Role.Leader) return;
         try

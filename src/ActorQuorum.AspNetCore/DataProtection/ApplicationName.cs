@@ -25,7 +25,8 @@ internal static class ApplicationName
         services.Replace(ServiceDescriptor.Singleton(host => AddFormerName(host, create)));
     }
 
-    public static string OfRing(IServiceProvider services) => GetHostNameForFolder(GetName(services), services) ?? GetName(services) ?? "";
+    public static string GetKeyRingName(IServiceProvider services) =>
+        GetHostNameForFolder(GetName(services), services) ?? GetName(services) ?? "";
 
     private static string? GetName(IServiceProvider services) =>
         services.GetRequiredService<IOptions<DataProtectionOptions>>().Value.ApplicationDiscriminator;
@@ -38,14 +39,14 @@ internal static class ApplicationName
 
     private static void ReplaceDefault(DataProtectionOptions options, IServiceProvider services)
     {
-        if (GetHostNameForFolder(options.ApplicationDiscriminator, services) is { } name && !IsChosen(services))
+        if (GetHostNameForFolder(options.ApplicationDiscriminator, services) is { } name && !IsSetExplicitly(services))
             options.ApplicationDiscriminator = name;
     }
 
     /// <summary>
     /// Whether the application sets a name explicitly. It runs all option setups except Data Protection's own, which sets the default.
     /// </summary>
-    private static bool IsChosen(IServiceProvider services)
+    private static bool IsSetExplicitly(IServiceProvider services)
     {
         var options = new DataProtectionOptions();
         foreach (var setup in services.GetServices<IConfigureOptions<DataProtectionOptions>>())
@@ -59,12 +60,13 @@ internal static class ApplicationName
         var current = (IDataProtectionProvider)create(services);
         var name = GetName(services);
         return GetHostNameForFolder(name, services) is { } former && former != name
-            && current is IPersistedDataProtector own && create(new Renamed(services, former)) is IPersistedDataProtector earlier
+            && current is IPersistedDataProtector own
+            && create(new NameOverrideProvider(services, former)) is IPersistedDataProtector earlier
                 ? new FallbackProtector(own, earlier)
                 : current;
     }
 
-    private sealed class Renamed(IServiceProvider services, string name) : IServiceProvider
+    private sealed class NameOverrideProvider(IServiceProvider services, string name) : IServiceProvider
     {
         public object? GetService(Type serviceType) => serviceType == typeof(IOptions<DataProtectionOptions>)
             ? Options.Create(new DataProtectionOptions { ApplicationDiscriminator = name })

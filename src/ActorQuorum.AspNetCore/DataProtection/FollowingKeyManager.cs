@@ -16,7 +16,7 @@ internal sealed class FollowingKeyManager(IKeyManager inner, ILogger<FollowingKe
     private volatile CancellationTokenSource? _lastRead;
 
     /// <summary>Whether Data Protection has begun to reload the key ring since the cache last expired.</summary>
-    public bool IsRead => _lastRead == _cache;
+    public bool HasReloaded => _lastRead == _cache;
 
     /// <summary>
     /// Invalidates the cached key ring. The old token source is not disposed, because cached key rings still use its token.

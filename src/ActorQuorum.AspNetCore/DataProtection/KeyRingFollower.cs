@@ -29,7 +29,7 @@ internal sealed class KeyRingFollower(
 
                 // Trigger the reload here, so that no user request gets the old key ring. A call after the expiry can return the cached
                 // ring, or merely start the reload, so poll until the reload has begun.
-                for (ring.GetCurrentKeyRing(); !manager.IsRead; ring.GetCurrentKeyRing())
+                for (ring.GetCurrentKeyRing(); !manager.HasReloaded; ring.GetCurrentKeyRing())
                     await Task.Delay(s_pause, Scheduler.Time, stoppingToken).ConfigureAwait(false);
             }
             catch (Exception error) when (!stoppingToken.IsCancellationRequested)

@@ -28,7 +28,7 @@ public static class QuorumDataProtectionBuilderExtensions
         ApplicationName.AddTo(services);
         services.AddSingleton(provider => new QuorumXmlRepository(
             provider.GetRequiredService<HostedQuorum>().GetStore(nameof(PersistKeysToQuorum)),
-            prefix ?? $"data-protection/{Uri.EscapeDataString(ApplicationName.OfRing(provider))}/"));
+            prefix ?? $"data-protection/{Uri.EscapeDataString(ApplicationName.GetKeyRingName(provider))}/"));
         services.AddOptions<KeyManagementOptions>().Configure<QuorumXmlRepository>((options, keys) => options.XmlRepository = keys);
 
         // Decorate only the default key manager. An application's own manager is left in place, with its own caching.

@@ -14,12 +14,12 @@ namespace ActorQuorum.AspNetCore.DataProtection;
 /// </summary>
 internal sealed class QuorumXmlRepository(QuorumStore store, string prefix) : IXmlRepository, IDisposable
 {
-    private const int NameBytes = 16;
+    private const int HashBytes = 16;
 
     /// <summary>
     /// Precedes the hash in a key, and thereby marks the end of the prefix. Keys that earlier releases wrote do not have it.
     /// </summary>
-    private const char NameMark = '~';
+    private const char HashSeparator = '~';
 
     /// <summary>How long a call waits while the client cannot reach the cluster. This is longer than an election takes.</summary>
     private static readonly TimeSpan s_maxOutageWait = TimeSpan.FromSeconds(2);
@@ -53,7 +53,7 @@ internal sealed class QuorumXmlRepository(QuorumStore store, string prefix) : IX
     {
         ArgumentNullException.ThrowIfNull(element);
         Bytes text = element.ToString(SaveOptions.DisableFormatting);
-        Wait(() => store.PutAsync(prefix + NameMark + Convert.ToHexStringLower(SHA256.HashData(text.Span), 0, NameBytes), text));
+        Wait(() => store.PutAsync(prefix + HashSeparator + Convert.ToHexStringLower(SHA256.HashData(text.Span), 0, HashBytes), text));
     }
 
     public void Dispose() => Copy.Dispose();
@@ -85,8 +85,8 @@ internal sealed class QuorumXmlRepository(QuorumStore store, string prefix) : IX
     /// </summary>
     private bool IsOfLongerPrefix(ReadOnlySpan<byte> key)
     {
-        var markAt = key.Length - (2 * NameBytes) - 1;
-        return markAt > _prefixBytes && key[markAt] == NameMark;
+        var separatorIndex = key.Length - (2 * HashBytes) - 1;
+        return separatorIndex > _prefixBytes && key[separatorIndex] == HashSeparator;
     }
 
     /// <summary>Throws for a corrupt element instead of skipping it, because the element could be a key's revocation.</summary>

@@ -23,7 +23,7 @@ internal sealed class KnownReplicas
     private readonly Lock _gate = new();
     private Dictionary<string, List<Uri>> _services = [];
     private LocalCopyState? _seen;
-    private long? _returnedAt;
+    private long? _graceStartedAt;
 
     /// <summary>Rebuilds the table from the copy. Returns whether any service is still using its previous addresses.</summary>
     public bool Update(LocalCopy copy)
@@ -31,9 +31,9 @@ internal sealed class KnownReplicas
         lock (_gate)
         {
             var state = copy.Current;
-            if (_seen is { Revision: > 0 } && !(_seen.IsCurrent && state.IsCurrent)) _returnedAt = Scheduler.Time.GetTimestamp();
+            if (_seen is { Revision: > 0 } && !(_seen.IsCurrent && state.IsCurrent)) _graceStartedAt = Scheduler.Time.GetTimestamp();
             _seen = state;
-            var former = _returnedAt is { } time && Scheduler.Time.GetElapsedTime(time) < Grace ? _services : [];
+            var former = _graceStartedAt is { } time && Scheduler.Time.GetElapsedTime(time) < Grace ? _services : [];
             _services = state.Entries.Values.GroupBy(GetPrefix).ToDictionary(
                 service => service.Key, service => service.SelectMany(entry => ServiceKeys.ReadAddresses(entry.Value)).Distinct().ToList());
             var missing = former.Where(service => !_services.ContainsKey(service.Key)).ToList();

@@ -27,10 +27,10 @@ internal static class OwnAddresses
     private static string GetHost(string host) => host is "*" or "+" or "0.0.0.0" or "[::]" ? FindOwnAddress().ToString() : host;
 
     private static IPAddress FindOwnAddress() => NetworkInterface.GetAllNetworkInterfaces()
-        .Where(card => card.OperationalStatus != OperationalStatus.Down)
-        .Select(card => card.GetIPProperties())
-        .OrderByDescending(card => card.GatewayAddresses.Count > 0)
-        .SelectMany(card => card.UnicastAddresses.Select(own => own.Address)
+        .Where(nic => nic.OperationalStatus != OperationalStatus.Down)
+        .Select(nic => nic.GetIPProperties())
+        .OrderByDescending(nic => nic.GatewayAddresses.Count > 0)
+        .SelectMany(nic => nic.UnicastAddresses.Select(own => own.Address)
             .OrderBy(own => own.AddressFamily != AddressFamily.InterNetwork))
         .FirstOrDefault(own => !IPAddress.IsLoopback(own) && !own.IsIPv6LinkLocal) ?? IPAddress.Loopback;
 }

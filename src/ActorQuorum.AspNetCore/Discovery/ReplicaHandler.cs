@@ -14,11 +14,11 @@ namespace ActorQuorum.AspNetCore.Discovery;
 /// <item>Pass the request to .NET's resolver, which picks the next replica in round-robin order and returns the request through
 /// <see cref="ReturningHandler"/>.</item>
 /// <item>If that replica is unhealthy and a better one exists, ask the resolver again.</item>
-/// <item>Send the request, and record the outcome in <see cref="Reachability"/>.</item>
+/// <item>Send the request, and record the outcome in <see cref="ReplicaHealthTable"/>.</item>
 /// <item>Retry on another replica only if the request was never sent, or if it is a GET or HEAD and the replica's host is down.</item>
 /// </list>
 /// </remarks>
-internal sealed class ReplicaHandler(Lazy<HttpMessageInvoker> resolver, Reachability reachability, IServiceProvider services)
+internal sealed class ReplicaHandler(Lazy<HttpMessageInvoker> resolver, ReplicaHealthTable health, IServiceProvider services)
     : DelegatingHandler
 {
     private const int MaxAttempts = 16;
@@ -27,7 +27,7 @@ internal sealed class ReplicaHandler(Lazy<HttpMessageInvoker> resolver, Reachabi
     /// The limit on skipped replicas. It is high because concurrent requests also advance the round robin, so one request can get the same
     /// replica repeatedly.
     /// </summary>
-    private const int MaxTurns = 256;
+    private const int MaxSkips = 256;
 
     /// <summary>
     /// A replica that returns no response to any request for this long becomes suspect, and is skipped while other replicas respond.
@@ -35,28 +35,28 @@ internal sealed class ReplicaHandler(Lazy<HttpMessageInvoker> resolver, Reachabi
     private static readonly TimeSpan s_maxSilence = TimeSpan.FromMilliseconds(500);
 
     private static readonly TimeSpan s_probePause = TimeSpan.FromSeconds(2);
-    private static readonly HttpRequestOptionsKey<Delivery> s_delivery = new(typeof(ReplicaHandler).FullName!);
+    private static readonly HttpRequestOptionsKey<FailoverState> s_failoverKey = new(typeof(ReplicaHandler).FullName!);
 
     /// <summary>A sentinel response that makes <see cref="SendAsync"/> ask the resolver for the next replica.</summary>
-    private static readonly HttpResponseMessage s_passedOver = new();
+    private static readonly HttpResponseMessage s_tryNextReplica = new();
 
     public static HttpMessageInvoker CreateResolver(IServiceDiscoveryHttpMessageHandlerFactory factory) =>
         new(factory.CreateHandler(new ReturningHandler()));
 
     /// <summary>The connect callback for all connections of a client. Only connections to replicas get the short connect timeout.</summary>
     public static ValueTask<Stream> ConnectAsync(SocketsHttpConnectionContext context, CancellationToken cancellationToken) =>
-        context.InitialRequestMessage.Options.TryGetValue(s_delivery, out var delivery) && delivery.Target is { } target
+        context.InitialRequestMessage.Options.TryGetValue(s_failoverKey, out var failover) && failover.Target is { } target
             && target.Is(context.DnsEndPoint)
-            ? target.ConnectAsync(delivery.HasChoice, cancellationToken)
-            : ReplicaAddress.OpenAsync(context.DnsEndPoint, cancellationToken);
+            ? target.ConnectAsync(failover.HasAlternative, cancellationToken)
+            : ReplicaHealth.OpenAsync(context.DnsEndPoint, cancellationToken);
 
     protected override async Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
     {
-        request.Options.Set(s_delivery, new(this, request.RequestUri?.Host ?? ""));
+        request.Options.Set(s_failoverKey, new(this, request.RequestUri?.Host ?? ""));
         while (true)
         {
             var response = await resolver.Value.SendAsync(request, cancellationToken).ConfigureAwait(false);
-            if (response != s_passedOver) return response;
+            if (response != s_tryNextReplica) return response;
         }
     }
 
@@ -68,7 +68,7 @@ internal sealed class ReplicaHandler(Lazy<HttpMessageInvoker> resolver, Reachabi
     /// Whether a healthier replica should take the request. A failing replica is held to its round-robin share, so that the traffic of
     /// suspect replicas goes to those that work.
     /// </summary>
-    private static bool ShouldSkip(ReplicaAddress target, IEnumerable<ReplicaAddress> others)
+    private static bool ShouldSkip(ReplicaHealth target, IEnumerable<ReplicaHealth> others)
     {
         if (!target.IsSuspect && !target.IsFailing) return false;
         var peers = others.ToList();
@@ -77,53 +77,53 @@ internal sealed class ReplicaHandler(Lazy<HttpMessageInvoker> resolver, Reachabi
         return target.IsFailing && peers.Exists(peer => !peer.IsFailing && !peer.IsUnreachable) && !target.TryTakeTurn(peers);
 
         // A peer with errors may be fast only because it fails on the route that is slow on the target.
-        bool CanTakeOver(ReplicaAddress peer) => !peer.IsSuspect && !peer.IsFailing && !(target.ServesSlowRoute && peer.HasRecentError);
+        bool CanTakeOver(ReplicaHealth peer) => !peer.IsSuspect && !peer.IsFailing && !(target.ServesSlowRoute && peer.HasRecentError);
     }
 
     /// <summary>
     /// Waits for a response, and marks the replica as suspect if it stays silent. Returns true if the request should be abandoned, because
     /// it can be retried and the replica's host is down.
     /// </summary>
-    private static async Task<bool> WaitAsync(Task sending, ReplicaAddress target, bool canRepeat)
+    private static async Task<bool> WaitAsync(Task sending, ReplicaHealth target, bool canRetry)
     {
         for (var pause = s_maxSilence; ; pause = s_probePause)
         {
-            var answers = target.Answers;
+            var responseCount = target.ResponseCount;
             await sending.WaitAsync(pause, Scheduler.Time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             if (sending.IsCompleted) return false;
-            if (target.Answers != answers) continue;
+            if (target.ResponseCount != responseCount) continue;
 
             // Mark it only once, so that one long request does not keep its replica excluded.
-            if (pause == s_maxSilence) target.Suspect(isUnreachable: false);
-            if (!canRepeat) return false;
-            var probing = target.IsMachineGoneAsync();
+            if (pause == s_maxSilence) target.MarkSuspect(isUnreachable: false);
+            if (!canRetry) return false;
+            var probing = target.IsHostDownAsync();
             if (await Task.WhenAny(sending, probing).ConfigureAwait(false) == sending) return false;
-            if (await probing.ConfigureAwait(false) && target.Answers == answers) return true;
+            if (await probing.ConfigureAwait(false) && target.ResponseCount == responseCount) return true;
         }
     }
 
-    private async Task<HttpResponseMessage> SendResolvedAsync(HttpRequestMessage request, Delivery delivery, CancellationToken caller)
+    private async Task<HttpResponseMessage> SendResolvedAsync(HttpRequestMessage request, FailoverState failover, CancellationToken caller)
     {
-        var replicas = services.GetRequiredService<QuorumEndpointProviderFactory>().ListReplicas(delivery.Service);
+        var replicas = services.GetRequiredService<QuorumEndpointProviderFactory>().ListReplicas(failover.Service);
         if (replicas.Count == 0 || request.RequestUri is not { } url) return await base.SendAsync(request, caller).ConfigureAwait(false);
-        var target = reachability.Of(url);
-        var others = replicas.Where(next => next.Scheme == url.Scheme).Select(reachability.Of)
-            .Where(other => other != target && !delivery.Failed.Contains(other));
-        var hasBetter = delivery.Failed.Contains(target) ? others.Any() : ShouldSkip(target, others);
-        if (hasBetter && ++delivery.Turns < MaxTurns) return s_passedOver;
+        var target = health.Of(url);
+        var others = replicas.Where(next => next.Scheme == url.Scheme).Select(health.Of)
+            .Where(other => other != target && !failover.Failed.Contains(other));
+        var hasBetter = failover.Failed.Contains(target) ? others.Any() : ShouldSkip(target, others);
+        if (hasBetter && ++failover.Skips < MaxSkips) return s_tryNextReplica;
 
-        delivery.Target = target;
-        delivery.HasChoice = delivery.Failed.Count + 1 < MaxAttempts && others.Any();
-        var onlyReads = request.Content is null && (request.Method == HttpMethod.Get || request.Method == HttpMethod.Head);
-        var canRepeat = delivery.HasChoice && onlyReads;
+        failover.Target = target;
+        failover.HasAlternative = failover.Failed.Count + 1 < MaxAttempts && others.Any();
+        var isReadOnly = request.Content is null && (request.Method == HttpMethod.Get || request.Method == HttpMethod.Head);
+        var canRetry = failover.HasAlternative && isReadOnly;
 
         // Probe before sending a request that cannot be retried, because an idle pooled connection can lead to a host that is down.
-        if (delivery.HasChoice && !onlyReads && !target.WasJustSeen
-            && await target.IsMachineGoneAsync().WaitAsync(caller).ConfigureAwait(false))
+        if (failover.HasAlternative && !isReadOnly && !target.WasJustSeen
+            && await target.IsHostDownAsync().WaitAsync(caller).ConfigureAwait(false))
         {
-            target.Suspect(isUnreachable: true);
-            delivery.Failed.Add(target);
-            return s_passedOver;
+            target.MarkSuspect(isUnreachable: true);
+            failover.Failed.Add(target);
+            return s_tryNextReplica;
         }
 
         // Add empty content, because .NET resends a request without content when its connection closes. A refused connection would then not
@@ -131,42 +131,42 @@ internal sealed class ReplicaHandler(Lazy<HttpMessageInvoker> resolver, Reachabi
         if (request.Method == HttpMethod.Post || request.Method == HttpMethod.Patch) request.Content ??= new ByteArrayContent([]);
 
         // A request with content keeps the caller's token, because its upload can continue after the response has begun.
-        using var givenUp = canRepeat ? CancellationTokenSource.CreateLinkedTokenSource(caller) : null;
+        using var abandon = canRetry ? CancellationTokenSource.CreateLinkedTokenSource(caller) : null;
         try
         {
             target.OnCalled();
-            var sending = base.SendAsync(request, givenUp?.Token ?? caller);
-            if (await WaitAsync(sending, target, canRepeat).ConfigureAwait(false)) await givenUp!.CancelAsync().ConfigureAwait(false);
+            var sending = base.SendAsync(request, abandon?.Token ?? caller);
+            if (await WaitAsync(sending, target, canRetry).ConfigureAwait(false)) await abandon!.CancelAsync().ConfigureAwait(false);
             var response = await sending.ConfigureAwait(false);
-            target.OnAnswered(response);
+            target.OnResponse(response);
             return response;
         }
         catch (Exception error) when (error is HttpRequestException or OperationCanceledException && !caller.IsCancellationRequested)
         {
             // If the URL has changed, the replica responded with a redirect, and the failure belongs to another server.
-            var isAbandoned = givenUp?.IsCancellationRequested == true;
+            var isAbandoned = abandon?.IsCancellationRequested == true;
             if (!ReferenceEquals(request.RequestUri, url) && !isAbandoned) throw;
-            delivery.Failed.Add(target);
+            failover.Failed.Add(target);
 
             // A handler's ConnectTimeout has this inner exception.
             var isUnsent = error is HttpRequestException failure ? IsUnsent(failure) : error.InnerException is TimeoutException;
-            target.Suspect(isUnreachable: isUnsent || isAbandoned);
-            if (delivery.HasChoice && (isUnsent || isAbandoned)) return s_passedOver;
+            target.MarkSuspect(isUnreachable: isUnsent || isAbandoned);
+            if (failover.HasAlternative && (isUnsent || isAbandoned)) return s_tryNextReplica;
             throw;
         }
     }
 
     /// <summary>The failover state of one request.</summary>
-    private sealed record Delivery(ReplicaHandler Sender, string Service)
+    private sealed record FailoverState(ReplicaHandler Sender, string Service)
     {
-        public List<ReplicaAddress> Failed { get; } = [];
+        public List<ReplicaHealth> Failed { get; } = [];
 
-        public int Turns { get; set; }
+        public int Skips { get; set; }
 
-        public ReplicaAddress? Target { get; set; }
+        public ReplicaHealth? Target { get; set; }
 
         /// <summary>Whether another replica could take the request.</summary>
-        public bool HasChoice { get; set; }
+        public bool HasAlternative { get; set; }
     }
 
     /// <summary>
@@ -176,8 +176,8 @@ internal sealed class ReplicaHandler(Lazy<HttpMessageInvoker> resolver, Reachabi
     {
         protected override Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
         {
-            request.Options.TryGetValue(s_delivery, out var delivery);
-            return delivery!.Sender.SendResolvedAsync(request, delivery, cancellationToken);
+            request.Options.TryGetValue(s_failoverKey, out var failover);
+            return failover!.Sender.SendResolvedAsync(request, failover, cancellationToken);
         }
     }
 }

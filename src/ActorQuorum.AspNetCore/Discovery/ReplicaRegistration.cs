@@ -35,8 +35,8 @@ internal sealed class ReplicaRegistration(
         if (options.HealthChecks is not null && health is null)
             throw new InvalidOperationException("QuorumRegistrationOptions.HealthChecks needs services.AddHealthChecks().");
         // A simulated application has no server, so derive an address from its process name.
-        string[] otherwise = Scheduler.ProcessName is { } name ? [$"http://{name}:{options.Port ?? 80}"] : [];
-        var addresses = OwnAddresses.Select(options, server?.Features.Get<IServerAddressesFeature>()?.Addresses ?? otherwise);
+        string[] fallbackAddresses = Scheduler.ProcessName is { } name ? [$"http://{name}:{options.Port ?? 80}"] : [];
+        var addresses = OwnAddresses.Select(options, server?.Features.Get<IServerAddressesFeature>()?.Addresses ?? fallbackAddresses);
         _running = Task.Run(() => RunAsync(string.Join(' ', addresses.Select(address => address.AbsoluteUri))), CancellationToken.None);
         return Task.CompletedTask;
     }
@@ -79,7 +79,8 @@ internal sealed class ReplicaRegistration(
     {
         while (!_stop.IsCancellationRequested)
         {
-            if (await (isHealthy ? IsHealthyAsync() : HasOwnTroubleAsync()).ConfigureAwait(false)) return !_stop.IsCancellationRequested;
+            if (await (isHealthy ? IsHealthyAsync() : IsLocallyUnhealthyAsync()).ConfigureAwait(false))
+                return !_stop.IsCancellationRequested;
             var pause = options.HealthChecks is null ? Timeout.InfiniteTimeSpan : s_healthPeriod;
             await Task.Delay(pause, Scheduler.Time, _stop.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
@@ -91,14 +92,14 @@ internal sealed class ReplicaRegistration(
     /// Whether this replica itself is unhealthy. An ActorQuorum outage can fail the health checks of all replicas at once, so a failure
     /// counts only if it occurs twice and the store responds after each check.
     /// </summary>
-    private async Task<bool> HasOwnTroubleAsync()
+    private async Task<bool> IsLocallyUnhealthyAsync()
     {
         for (var check = 0; check < 2; check++)
         {
             if (await IsHealthyAsync().ConfigureAwait(false)) return false;
-            Task asking = store.GetAsync(_key, cancellationToken: _stop.Token);
-            await asking.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            if (asking.Exception?.InnerException is QuorumException { IsTemporary: true }) return false;
+            Task storeProbe = store.GetAsync(_key, cancellationToken: _stop.Token);
+            await storeProbe.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            if (storeProbe.Exception?.InnerException is QuorumException { IsTemporary: true }) return false;
         }
 
         return true;

@@ -15,7 +15,7 @@ namespace ActorQuorum.AspNetCore.Discovery;
 /// </remarks>
 internal sealed class ResolveLastFilter(IServiceProvider services) : IHttpMessageHandlerBuilderFilter, IDisposable
 {
-    private readonly Reachability _reachability = new();
+    private readonly ReplicaHealthTable _health = new();
 
     /// <summary>All clients share one resolver, because each resolver leaks a timer when it is disposed (dotnet/extensions#7670).</summary>
     private readonly Lazy<HttpMessageInvoker> _resolver =
@@ -28,7 +28,7 @@ internal sealed class ResolveLastFilter(IServiceProvider services) : IHttpMessag
         var resolving = handlers.Where(handler => handler.GetType().Assembly == typeof(ServiceEndpointResolver).Assembly).ToList();
         foreach (var handler in resolving) handlers.Remove(handler);
         if (resolving.Count == 0) return;
-        handlers.Add(new ReplicaHandler(_resolver, _reachability, services));
+        handlers.Add(new ReplicaHandler(_resolver, _health, services));
         try
         {
             if (builder.PrimaryHandler is SocketsHttpHandler sockets) sockets.ConnectCallback ??= ReplicaHandler.ConnectAsync;

@@ -14,7 +14,7 @@ internal static class GrpcStatusReader
     // "grpc-status" as text, and in Huffman code (RFC 7541 appendix B).
     private static ReadOnlySpan<byte> StatusName => "grpc-status"u8;
 
-    private static ReadOnlySpan<byte> StatusNameCoded => [0x9a, 0xca, 0xc8, 0xb2, 0x12, 0x34, 0xda, 0x8f];
+    private static ReadOnlySpan<byte> StatusNameHuffman => [0x9a, 0xca, 0xc8, 0xb2, 0x12, 0x34, 0xda, 0x8f];
 
     private static ReadOnlySpan<byte> MessageName => "grpc-message"u8;
 
@@ -41,9 +41,10 @@ internal static class GrpcStatusReader
                 if (!TryReadNumber(ref block, first >= 0x40 ? 6 : 4, out var index)) return Malformed;
                 ReadOnlySpan<byte> name = default;
                 if (index == 0 && !TryReadText(ref block, out name, out _)) return Malformed;
-                if (!TryReadText(ref block, out var value, out var isCoded)) return Malformed;
-                if (name.SequenceEqual(StatusName) || name.SequenceEqual(StatusNameCoded)) status = ParseCode(value, isCoded);
-                else if (!isCoded && name.SequenceEqual(MessageName)) message = Uri.UnescapeDataString(Encoding.ASCII.GetString(value));
+                if (!TryReadText(ref block, out var value, out var isHuffmanCoded)) return Malformed;
+                if (name.SequenceEqual(StatusName) || name.SequenceEqual(StatusNameHuffman)) status = ParseCode(value, isHuffmanCoded);
+                else if (!isHuffmanCoded && name.SequenceEqual(MessageName))
+                    message = Uri.UnescapeDataString(Encoding.ASCII.GetString(value));
             }
         }
 
@@ -51,18 +52,18 @@ internal static class GrpcStatusReader
     }
 
     /// <summary>Parses a status code. Huffman coding saves nothing on one or two digits, so servers normally send plain text.</summary>
-    private static int ParseCode(ReadOnlySpan<byte> value, bool isCoded)
+    private static int ParseCode(ReadOnlySpan<byte> value, bool isHuffmanCoded)
     {
-        if (isCoded) return value is [0x07] ? 0 : Malformed;
+        if (isHuffmanCoded) return value is [0x07] ? 0 : Malformed;
         var code = 0;
         foreach (var digit in value) code = (code * 10) + digit - '0';
         return code;
     }
 
-    private static bool TryReadText(scoped ref ReadOnlySpan<byte> block, out ReadOnlySpan<byte> text, out bool isCoded)
+    private static bool TryReadText(scoped ref ReadOnlySpan<byte> block, out ReadOnlySpan<byte> text, out bool isHuffmanCoded)
     {
         text = default;
-        isCoded = !block.IsEmpty && block[0] >= 0x80;
+        isHuffmanCoded = !block.IsEmpty && block[0] >= 0x80;
         if (!TryReadNumber(ref block, 7, out var length) || length > block.Length) return false;
         text = block[..length];
         block = block[length..];

@@ -35,13 +35,13 @@ internal sealed class LatencyHistogram
     }
 
     /// <summary>Returns the latency at a percentile, given as a fraction such as 0.99.</summary>
-    public long Percentile(double share)
+    public long Percentile(double fraction)
     {
         var count = Count;
         if (count == 0) return 0;
 
         // HdrHistogram rounds the rank to the nearest one, which would hide the slowest of a few samples.
-        var rank = Math.Ceiling(share * count);
+        var rank = Math.Ceiling(fraction * count);
         return Math.Min(_counts.GetValueAtPercentile(100 * rank / count), MaxMicroseconds);
     }
 }

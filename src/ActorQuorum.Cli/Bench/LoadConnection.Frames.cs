@@ -12,7 +12,7 @@ internal sealed partial class LoadConnection
 
     private void HandleFrames(Workload load, long measureFrom)
     {
-        var input = _input.AsSpan(0, _filled);
+        var input = _input.AsSpan(0, _inputLength);
         while (input.Length >= FrameBuffer.HeaderBytes)
         {
             var length = BinaryPrimitives.ReadInt32BigEndian(input) >>> 8;
@@ -24,7 +24,7 @@ internal sealed partial class LoadConnection
         }
 
         input.CopyTo(_input);
-        _filled = input.Length;
+        _inputLength = input.Length;
         if (_receivedBytes < MaxWindow / 2) return;
         OpenWindow((int)_receivedBytes);
         _receivedBytes = 0;
@@ -36,19 +36,19 @@ internal sealed partial class LoadConnection
         {
             case FrameKind.Data:
                 _receivedBytes += payload.Length;
-                if (!_callerByStream.TryGetValue(stream, out var reader)) break;
-                _callers[reader].Received += payload.Length;
-                if ((flags & EndStream) != 0) Finish(stream, -1, null, load, measureFrom);
+                if (!_callerByStream.TryGetValue(stream, out var callerIndex)) break;
+                _callers[callerIndex].Received += payload.Length;
+                if ((flags & EndStream) != 0) CompleteRequest(stream, -1, null, load, measureFrom);
                 break;
             case FrameKind.Headers:
                 if ((flags & EndHeaders) == 0) throw new IOException("the server splits its header fields, which is not supported");
                 if ((flags & EndStream) == 0) break;
-                Finish(stream, GrpcStatusReader.Read(Fields(payload, flags), out var message), message, load, measureFrom);
+                CompleteRequest(stream, GrpcStatusReader.Read(GetHeaderBlock(payload, flags), out var message), message, load, measureFrom);
                 break;
             case FrameKind.ResetStream:
                 var errorCode = BinaryPrimitives.ReadInt32BigEndian(payload);
                 var reason = string.Create(CultureInfo.InvariantCulture, $"the server reset the stream: HTTP/2 error {errorCode}");
-                Finish(stream, -1, reason, load, measureFrom);
+                CompleteRequest(stream, -1, reason, load, measureFrom);
                 break;
             case FrameKind.Settings when (flags & Acknowledgement) == 0:
                 ApplySettings(payload);
@@ -66,7 +66,7 @@ internal sealed partial class LoadConnection
         }
     }
 
-    private static ReadOnlySpan<byte> Fields(ReadOnlySpan<byte> payload, byte flags)
+    private static ReadOnlySpan<byte> GetHeaderBlock(ReadOnlySpan<byte> payload, byte flags)
     {
         if ((flags & Padded) != 0) payload = payload[1..^payload[0]];
         return (flags & Priority) != 0 ? payload[5..] : payload;
@@ -84,13 +84,13 @@ internal sealed partial class LoadConnection
         }
 
         _output.WriteFrame(FrameKind.Settings, Acknowledgement, 0, 0);
-        SendUnsent();
+        ResumeBlockedCallers();
     }
 
     private void IncreaseWindow(int stream, int bytes)
     {
         if (stream == 0) _connectionWindow += bytes;
         else if (_callerByStream.TryGetValue(stream, out var index)) _callers[index].Window += bytes;
-        SendUnsent();
+        ResumeBlockedCallers();
     }
 }

@@ -35,14 +35,14 @@ internal sealed partial class LoadConnection
     private readonly Dictionary<int, int> _callerByStream = [];
 
     /// <summary>The indexes of the callers whose messages are waiting for a larger flow-control window.</summary>
-    private readonly List<int> _unsent = [];
+    private readonly List<int> _blockedCallers = [];
     private readonly FrameBuffer _output = new();
     private readonly byte[] _input = new byte[ReceiveBytes];
     private LoadTarget _target;
     private int _targetIndex;
     private Stream? _stream;
-    private int _filled;
-    private int _lastStream;
+    private int _inputLength;
+    private int _lastStreamId;
     private long _connectionWindow;
     private int _streamWindow;
     private long _receivedBytes;
@@ -99,7 +99,7 @@ internal sealed partial class LoadConnection
         _stream?.Dispose();
         _stream = null;
         _callerByStream.Clear();
-        _unsent.Clear();
+        _blockedCallers.Clear();
     }
 
     private static async Task<bool> TryDelayAsync(TimeSpan pause, CancellationToken cancellationToken)
@@ -111,7 +111,7 @@ internal sealed partial class LoadConnection
     /// <summary>Counts the requests in flight as failed, and selects the next endpoint for reconnecting.</summary>
     private void HandleConnectionLoss(string reason, Workload load)
     {
-        foreach (var caller in _callerByStream.Values) load.OnRequestCompleted(_callers[caller].Key, isAnswered: false);
+        foreach (var caller in _callerByStream.Values) load.OnRequestCompleted(_callers[caller].Key, hasSucceeded: false);
         Counts.RecordFailure(reason, Math.Max(1, _callerByStream.Count));
         Close();
         _targetIndex = (_targetIndex + 1) % _targets.Length;
@@ -137,7 +137,7 @@ internal sealed partial class LoadConnection
             throw;
         }
 
-        (_filled, _lastStream, _receivedBytes, _connectionWindow, _streamWindow) = (0, -1, 0, DefaultWindow, DefaultWindow);
+        (_inputLength, _lastStreamId, _receivedBytes, _connectionWindow, _streamWindow) = (0, -1, 0, DefaultWindow, DefaultWindow);
         _output.Clear();
         _output.WriteRaw("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"u8);
 
@@ -160,15 +160,15 @@ internal sealed partial class LoadConnection
     private void StartNext(int index, Workload load)
     {
         if (!load.TryNext(_random, out var kind, out var key)) return;
-        _lastStream += 2;
+        _lastStreamId += 2;
         var template = _target.Template(kind);
         _callers[index] = new()
         {
-            Stream = _lastStream, Kind = kind, Key = key, Window = _streamWindow, Started = Stopwatch.GetTimestamp(),
+            Stream = _lastStreamId, Kind = kind, Key = key, Window = _streamWindow, Started = Stopwatch.GetTimestamp(),
         };
-        _callerByStream.Add(_lastStream, index);
-        template.HeaderBlock.CopyTo(_output.WriteFrame(FrameKind.Headers, EndHeaders, _lastStream, template.HeaderBlock.Length));
-        if (!TrySendMessage(index)) _unsent.Add(index);
+        _callerByStream.Add(_lastStreamId, index);
+        template.HeaderBlock.CopyTo(_output.WriteFrame(FrameKind.Headers, EndHeaders, _lastStreamId, template.HeaderBlock.Length));
+        if (!TrySendMessage(index)) _blockedCallers.Add(index);
     }
 
     /// <summary>Writes as much of a request's message as flow control allows. Returns whether all of it was written.</summary>
@@ -191,11 +191,11 @@ internal sealed partial class LoadConnection
         return true;
     }
 
-    private void SendUnsent()
+    private void ResumeBlockedCallers()
     {
-        for (var i = 0; i < _unsent.Count;)
+        for (var i = 0; i < _blockedCallers.Count;)
         {
-            if (TrySendMessage(_unsent[i])) _unsent.RemoveAt(i);
+            if (TrySendMessage(_blockedCallers[i])) _blockedCallers.RemoveAt(i);
             else i++;
         }
     }
@@ -207,9 +207,9 @@ internal sealed partial class LoadConnection
             if (!_output.IsEmpty) await _stream!.WriteAsync(_output.Written, cancellationToken);
             _output.Clear();
             if (_callerByStream.Count == 0) return;
-            var received = await _stream!.ReadAsync(_input.AsMemory(_filled), cancellationToken);
+            var received = await _stream!.ReadAsync(_input.AsMemory(_inputLength), cancellationToken);
             if (received == 0) throw new IOException("the server closed the connection");
-            _filled += received;
+            _inputLength += received;
             HandleFrames(load, measureFrom());
 
             // Pause after a failure, or requests that fail immediately would be retried in a tight loop.
@@ -219,12 +219,12 @@ internal sealed partial class LoadConnection
         }
     }
 
-    private void Finish(int stream, int status, string? message, Workload load, long measureFrom)
+    private void CompleteRequest(int stream, int status, string? message, Workload load, long measureFrom)
     {
         if (!_callerByStream.Remove(stream, out var index)) return;
         ref var caller = ref _callers[index];
-        if (_unsent.Count > 0) _unsent.Remove(index);
-        load.OnRequestCompleted(caller.Key, isAnswered: status == 0);
+        if (_blockedCallers.Count > 0) _blockedCallers.Remove(index);
+        load.OnRequestCompleted(caller.Key, hasSucceeded: status == 0);
         if (status != 0)
         {
             _hasFailed = true;

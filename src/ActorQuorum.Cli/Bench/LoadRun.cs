@@ -53,13 +53,13 @@ internal sealed class LoadRun
         var load = new FillLoad(_plan.Keys);
         var filling = Task.WhenAll(_connections.Select(
             connection => Task.Run(() => connection.RunAsync(load, () => long.MaxValue, end.Token), default)));
-        var (before, since) = (0, Stopwatch.GetTimestamp());
+        var (lastAcknowledged, lastProgressAt) = (0, Stopwatch.GetTimestamp());
         while (await Task.WhenAny(filling, Task.Delay(RedrawInterval, cancellationToken)) != filling
             && !cancellationToken.IsCancellationRequested)
         {
             _progress.ShowMessage($"writing keys for the reads: {load.Acknowledged} of {_plan.Keys}");
-            if (load.Acknowledged > before) (before, since) = (load.Acknowledged, Stopwatch.GetTimestamp());
-            if (Stopwatch.GetElapsedTime(since) < FillTimeout) continue;
+            if (load.Acknowledged > lastAcknowledged) (lastAcknowledged, lastProgressAt) = (load.Acknowledged, Stopwatch.GetTimestamp());
+            if (Stopwatch.GetElapsedTime(lastProgressAt) < FillTimeout) continue;
             load.End();
             await end.CancelAsync();
         }

@@ -25,7 +25,7 @@ internal abstract class Workload
     /// <summary>Returns the next request, or false if there is none now.</summary>
     public abstract bool TryNext(Random random, out LoadKind kind, out int key);
 
-    public virtual void OnRequestCompleted(int key, bool isAnswered)
+    public virtual void OnRequestCompleted(int key, bool hasSucceeded)
     {
     }
 }
@@ -61,9 +61,9 @@ internal sealed class FillLoad(int keys) : Workload
         return key < keys;
     }
 
-    public override void OnRequestCompleted(int key, bool isAnswered)
+    public override void OnRequestCompleted(int key, bool hasSucceeded)
     {
-        if (!isAnswered) _retries.Enqueue(key);
+        if (!hasSucceeded) _retries.Enqueue(key);
         else if (Interlocked.Increment(ref _acknowledged) == keys) End();
     }
 }

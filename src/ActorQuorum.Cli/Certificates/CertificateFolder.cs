@@ -23,7 +23,7 @@ internal sealed class CertificateFolder : IDisposable
 
     private readonly DateTimeOffset _from;
     private readonly DateTimeOffset _until;
-    private readonly DevelopmentAuthority _authority;
+    private readonly DevelopmentCertificateAuthority _authority;
     private readonly List<string> _created = [];
 
     /// <summary>Opens the folder, and creates the CA if it does not exist. The lifetime applies to new certificates.</summary>
@@ -32,8 +32,9 @@ internal sealed class CertificateFolder : IDisposable
     {
         Paths = new(Path.GetFullPath(path));
         (_from, _until) = (now - s_clockSkew, now + lifetime);
-        WholeFile.CreateDirectory(Path.GetDirectoryName(Path.TrimEndingDirectorySeparator(Paths.Folder)) ?? Paths.Folder, isPrivate: false);
-        WholeFile.CreateDirectory(Paths.Folder, isPrivate: true);
+        AtomicFile.CreateDirectory(
+            Path.GetDirectoryName(Path.TrimEndingDirectorySeparator(Paths.Folder)) ?? Paths.Folder, isPrivate: false);
+        AtomicFile.CreateDirectory(Paths.Folder, isPrivate: true);
         if (File.Exists(Paths.Authority))
         {
             _authority = new(
@@ -42,7 +43,7 @@ internal sealed class CertificateFolder : IDisposable
         }
         else
         {
-            _authority = DevelopmentAuthority.Create(
+            _authority = DevelopmentCertificateAuthority.Create(
                 $"ActorQuorum development {Convert.ToHexString(RandomNumberGenerator.GetBytes(4))}", _from, now + s_authorityLifetime);
             Write(CertificatePaths.AuthorityName, _authority.Certificate);
         }
@@ -86,5 +87,5 @@ internal sealed class CertificateFolder : IDisposable
         _created.Add(name);
     }
 
-    private static void Write(string path, string text) => WholeFile.Write(path, text + "\n", isPrivate: true);
+    private static void Write(string path, string text) => AtomicFile.Write(path, text + "\n", isPrivate: true);
 }

@@ -47,8 +47,8 @@ internal sealed record ConfiguredNode(string[] Endpoints, NodeOptions Options)
         try
         {
             if (Options.Server.Tls is null) return null;
-            var authority = OwnCertificates.GetAuthorities(Options).First();
-            return OwnCertificates.CreateClient(Options, authority, callsItself: Endpoints.Length == 1);
+            var authority = NodeTlsClientFactory.GetAuthorities(Options).First();
+            return NodeTlsClientFactory.CreateClient(Options, authority, callsItself: Endpoints.Length == 1);
         }
         catch (ArgumentException e)
         {

@@ -61,41 +61,41 @@ internal sealed partial class EtcdClient
 
     /// <summary>Watches keys from the request's revision. If a node fails, the watch resumes on another node.</summary>
     public IAsyncEnumerable<WatchResponse> WatchAsync(WatchCreateRequest request, TimeSpan timeout, CancellationToken cancellationToken) =>
-        new SharedWatches(_session, new()) { Patience = timeout }.ReadResponsesAsync(
+        new WatchMultiplexer(_session, new()) { ReconnectTimeout = timeout }.ReadResponsesAsync(
             new(request.Key.Memory, request.RangeEnd.Memory), request.StartRevision, WatchKind.Ordinary,
             request.PrevKv ? WatchDetails.PreviousValues : WatchDetails.None, cancellationToken);
 
     /// <summary>Calls one specific endpoint, without failover. See <see cref="WaitsForListener"/> for retries.</summary>
-    private async Task<T> AskAsync<T>(Endpoint endpoint, Func<Endpoint, CallOptions, AsyncUnaryCall<T>> start)
+    private async Task<T> CallEndpointAsync<T>(Endpoint endpoint, Func<Endpoint, CallOptions, AsyncUnaryCall<T>> start)
     {
-        var pauses = Backoff.Quick();
+        var backoff = Backoff.Quick();
         while (true)
         {
             try
             {
-                var answer = await endpoint.CallAsync(start, Remaining);
+                var response = await endpoint.CallAsync(start, Remaining);
                 _hasReachedNode = true;
-                return answer;
+                return response;
             }
             catch (CallFailedException e)
             {
                 if (e.Failure != CallFailure.NotSent || e.IsTlsError) _hasReachedNode = true;
                 if (_hasReachedNode || !WaitsForListener) throw;
-                var pause = pauses.Next();
+                var pause = backoff.Next();
                 if (Remaining < pause + s_minAttempt) throw;
                 await Task.Delay(pause);
             }
         }
     }
 
-    private Task<T> StreamAsync<T>(Func<StreamAttempt, Task<T>> serve, TimeSpan patience, CancellationToken cancellationToken)
+    private Task<T> StreamAsync<T>(Func<StreamAttempt, Task<T>> runAttempt, TimeSpan retryTimeout, CancellationToken cancellationToken)
     {
-        var stay = _session.Home.Stay;
-        var rules = new CallRules(Repetition.Stream, new(Time.GetTimestamp(), patience));
+        var clusterAffinity = _session.Home.Stay;
+        var rules = new CallRules(RetryMode.Stream, new(Time.GetTimestamp(), retryTimeout));
         return TranslateAsync(_session.Runner.StreamAsync(AttemptAsync, rules, Time, cancellationToken));
 
-        Task<T> AttemptAsync(StreamAttempt attempt) => stay.HasEnded
-            ? throw new CommandFailedException(ExitCode.Failed, $"{ClusterStay.EndReason}. Run the command again.")
-            : serve(attempt);
+        Task<T> AttemptAsync(StreamAttempt attempt) => clusterAffinity.HasEnded
+            ? throw new CommandFailedException(ExitCode.Failed, $"{ClusterEpoch.EndReason}. Run the command again.")
+            : runAttempt(attempt);
     }
 }

@@ -90,10 +90,10 @@ internal sealed partial class EtcdClient(
         endpoint.CallAsync((node, options) => node.Cluster.MemberListAsync(new(), options), Remaining);
 
     public Task<StatusResponse> StatusAsync(Endpoint endpoint) =>
-        AskAsync(endpoint, (node, options) => node.Maintenance.StatusAsync(new(), options));
+        CallEndpointAsync(endpoint, (node, options) => node.Maintenance.StatusAsync(new(), options));
 
     public Task<DumpResponse> DumpAsync(Endpoint endpoint) =>
-        AskAsync(endpoint, (node, options) => node.Debug.DumpAsync(new(), options));
+        CallEndpointAsync(endpoint, (node, options) => node.Debug.DumpAsync(new(), options));
 
     /// <summary>Logs in, and returns the token; null if the cluster does not use authentication.</summary>
     public async Task<string?> LogInAsync()
@@ -121,7 +121,7 @@ internal sealed partial class EtcdClient(
     /// <exception cref="CommandFailedException">No endpoint responded, or the response was an error.</exception>
     public Task<T> CallAsync<T>(Func<Endpoint, CallOptions, AsyncUnaryCall<T>> start, bool isWrite) =>
         TranslateAsync(_session.Runner.CallAsync(
-            start, isWrite ? CallRules.Write(Remaining, Supervision.Moves) : CallRules.Read(Remaining, Supervision.Moves)));
+            start, isWrite ? CallRules.Write(Remaining, Supervision.FailsOver) : CallRules.Read(Remaining, Supervision.FailsOver)));
 
     /// <summary>
     /// Sends a membership change. Write sessions do not deduplicate these changes, so a change is retried only if it is known to have had
@@ -153,13 +153,13 @@ internal sealed partial class EtcdClient(
         CallFailure.NoQuorum when e.IsUnreachable => new(
             ExitCode.NoQuorum, $"cannot connect: {e.Message}. Check that the nodes are running, and check --endpoints.", e),
         CallFailure.NoQuorum when EtcdErrors.IsStarting(e.Message) => new(ExitCode.NoQuorum, $"starting: {e.Message}", e),
-        CallFailure.NoQuorum when EtcdErrors.Mentions(e.Message, ErrorCode.IndexDamaged) =>
+        CallFailure.NoQuorum when EtcdErrors.Mentions(e.Message, ErrorCode.IndexCorrupt) =>
             new(ExitCode.NoQuorum, $"corrupt index: {e.Message}.", e),
         CallFailure.NoQuorum => new(
             ExitCode.NoQuorum,
             $"no quorum: {e.Message}. Check with `aq status` that a majority of the nodes is running, and check --endpoints.",
             e),
-        CallFailure.Refused or CallFailure.WrongEndpoint => new(
+        CallFailure.Rejected or CallFailure.WrongEndpoint => new(
             ExitCode.Failed,
             $"{e.Address}: {e.Message}{(e.Code == ErrorCode.NoUser ? $". {NoUserAdvice}" : "")}",
             e),

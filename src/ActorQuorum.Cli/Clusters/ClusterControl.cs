@@ -12,7 +12,7 @@ namespace ActorQuorum.Cli.Clusters;
 internal static class ClusterControl
 {
     private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(2);
-    private static readonly TimeSpan AnswerTimeout = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan ResponseTimeout = TimeSpan.FromSeconds(10);
 
     /// <summary>Handles requests, one after another, until cancelled.</summary>
     /// <exception cref="IOException">The pipe cannot be created.</exception>
@@ -42,12 +42,12 @@ internal static class ClusterControl
     {
         await using var pipe = new NamedPipeClientStream(
             ".", GetPipeName(directory), PipeDirection.InOut, PipeOptions.Asynchronous | PipeOptions.CurrentUserOnly);
-        string? refusal;
+        string? error;
         try
         {
             await pipe.ConnectAsync(ConnectTimeout, CancellationToken.None);
             await WriteAsync(pipe, request, CancellationToken.None);
-            refusal = await ReadAsync(pipe, CancellationToken.None) ?? "the cluster stopped before it responded";
+            error = await ReadAsync(pipe, CancellationToken.None) ?? "the cluster stopped before it responded";
         }
         catch (Exception e) when (e is IOException or TimeoutException or UnauthorizedAccessException)
         {
@@ -57,7 +57,7 @@ internal static class ClusterControl
                 e);
         }
 
-        if (refusal.Length > 0) throw new CommandFailedException(ExitCode.Failed, refusal);
+        if (error.Length > 0) throw new CommandFailedException(ExitCode.Failed, error);
     }
 
     /// <summary>Returns the name of the pipe. It contains a hash, because the path can be too long for a pipe name.</summary>
@@ -67,7 +67,7 @@ internal static class ClusterControl
     private static async Task<string?> ReadAsync(PipeStream pipe, CancellationToken cancellationToken)
     {
         using var reader = new StreamReader(pipe, leaveOpen: true);
-        return await reader.ReadLineAsync(cancellationToken).AsTask().WaitAsync(AnswerTimeout, cancellationToken);
+        return await reader.ReadLineAsync(cancellationToken).AsTask().WaitAsync(ResponseTimeout, cancellationToken);
     }
 
     private static async Task WriteAsync(PipeStream pipe, string line, CancellationToken cancellationToken) =>

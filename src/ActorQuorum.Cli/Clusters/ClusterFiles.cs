@@ -74,12 +74,12 @@ internal sealed class ClusterFiles
     {
         try
         {
-            WholeFile.CreateDirectory(_directory, isPrivate: false);
+            AtomicFile.CreateDirectory(_directory, isPrivate: false);
             foreach (var member in members)
-                WholeFile.Write(GetConfigPath(member.Name), NodeConfig(member.Name), isPrivate: false);
+                AtomicFile.Write(GetConfigPath(member.Name), NodeConfig(member.Name), isPrivate: false);
 
             // Write cluster.conf last, so that its presence implies that all other files exist.
-            WholeFile.Write(SharedConfig, MembersConfig(members) + (tls ? CreateCertificates(members) : ""), isPrivate: false);
+            AtomicFile.Write(SharedConfig, MembersConfig(members) + (tls ? CreateCertificates(members) : ""), isPrivate: false);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {

@@ -19,7 +19,7 @@ internal sealed class MergedLog
         Write(LogLine.TryParse(line, node, out var parsed) ? parsed : new LogLine(new string(' ', 12), "   ", node, line));
     }
 
-    public void WriteOwnMessage(string mark, string text) => Write(new LogLine(LogLine.Stamp(DateTimeOffset.Now), mark, OwnLabel, text));
+    public void WriteOwnMessage(string level, string text) => Write(new LogLine(LogLine.Stamp(DateTimeOffset.Now), level, OwnLabel, text));
 
     private void Write(LogLine line)
     {

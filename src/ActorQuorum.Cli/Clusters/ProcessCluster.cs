@@ -69,9 +69,10 @@ internal sealed class ProcessCluster(IReadOnlyList<MemberContact> members, Clust
             while (!await IsListeningAsync(HostAndPort.Parse(member.ClientAddress), cancellationToken))
                 await Task.Delay(ConnectPause, cancellationToken);
             using var endpoint = new Endpoint(member.ClientAddress);
-            while ((await HealthAnswer.AskAsync(endpoint, isLive: false, StopTimeout)).Failure is { } why && EtcdErrors.IsStarting(why))
+            while ((await NodeHealthResult.CheckAsync(endpoint, isLive: false, StopTimeout)).Failure is { } failure
+                && EtcdErrors.IsStarting(failure))
             {
-                service.ReportProgress(why);
+                service.ReportProgress(failure);
                 await Task.Delay(ConnectPause, cancellationToken);
             }
         }

@@ -30,7 +30,7 @@ internal static class OldOptions
         option.CompletionSources.Add([.. SettingsReader.Runtimes.Keys]);
         option.Validators.Add(result =>
         {
-            if (result.Tokens is [{ Value: var name }] && OldRuntimes.Find(name) is null)
+            if (result.Tokens is [{ Value: var name }] && LegacyRuntimeNames.Find(name) is null)
                 result.AddError($"--runtime must be one of {string.Join(", ", SettingsReader.Runtimes.Keys)}, but is '{name}'.");
         });
     }

@@ -23,9 +23,9 @@ internal static class DumpOutput
 
     private static void PrintTables(MemberDump[] dumps)
     {
-        var answers = dumps.Where(dump => dump.Dump is not null).ToArray();
-        if (answers.Length > 0) Tables.Print(NodeTable(answers));
-        foreach (var leader in answers.Where(dump => dump.Dump!.Followers.Count > 0))
+        var responding = dumps.Where(dump => dump.Dump is not null).ToArray();
+        if (responding.Length > 0) Tables.Print(NodeTable(responding));
+        foreach (var leader in responding.Where(dump => dump.Dump!.Followers.Count > 0))
         {
             TerminalText.WriteLine($"{leader.Name} reports this about its followers:");
             Tables.Print(FollowerTable(leader.Dump!));
@@ -36,11 +36,11 @@ internal static class DumpOutput
             TerminalText.WriteLine($"{failure.Name} at {failure.Address}: {failure.Reason}");
     }
 
-    private static Table NodeTable(MemberDump[] answers)
+    private static Table NodeTable(MemberDump[] responding)
     {
-        var table = Tables.Create(["", .. answers.Select(dump => Tables.Escape(dump.Name))]);
-        table.AddRow(["endpoint", .. answers.Select(dump => Tables.Escape(dump.Address))]);
-        var fields = answers.Select(dump => DumpFields.GetFields(dump.Dump!).ToArray()).ToArray();
+        var table = Tables.Create(["", .. responding.Select(dump => Tables.Escape(dump.Name))]);
+        table.AddRow(["endpoint", .. responding.Select(dump => Tables.Escape(dump.Address))]);
+        var fields = responding.Select(dump => DumpFields.GetFields(dump.Dump!).ToArray()).ToArray();
         foreach (var name in Names(fields))
             table.AddRow(
             [
@@ -87,16 +87,16 @@ internal static class DumpOutput
         foreach (var dump in dumps)
         {
             TerminalText.WriteLine($"{dump.Name}.endpoint: {dump.Address}");
-            if (dump.Dump is not { } answer)
+            if (dump.Dump is not { } response)
             {
                 TerminalText.WriteLine($"{dump.Name}.error: {dump.Reason}");
                 continue;
             }
 
-            foreach (var (name, value) in DumpFields.GetFields(answer)) TerminalText.WriteLine($"{dump.Name}.{Hyphenate(name)}: {value}");
-            foreach (var follower in answer.Followers)
+            foreach (var (name, value) in DumpFields.GetFields(response)) TerminalText.WriteLine($"{dump.Name}.{Hyphenate(name)}: {value}");
+            foreach (var follower in response.Followers)
             {
-                foreach (var (name, value) in DumpFields.GetFields(follower, answer.LastIndex))
+                foreach (var (name, value) in DumpFields.GetFields(follower, response.LastIndex))
                     TerminalText.WriteLine($"{dump.Name}.follower.{follower.Name}.{Hyphenate(name)}: {value}");
             }
         }
@@ -108,7 +108,7 @@ internal static class DumpOutput
     {
         json.WriteString("name", dump.Name);
         json.WriteString("endpoint", dump.Address);
-        if (dump.Dump is { } answer) WriteNode(json, answer);
+        if (dump.Dump is { } response) WriteNode(json, response);
         else json.WriteString("error", dump.Reason);
     }));
 

@@ -12,29 +12,30 @@ namespace ActorQuorum.Cli.Doctor;
 /// </summary>
 /// <param name="members">All members.</param>
 /// <param name="now">This machine's time.</param>
-/// <param name="ownCertificateEnd">When the command's client certificate expires, or null if it has none.</param>
-internal sealed class ClusterChecks(IReadOnlyList<ExaminedMember> members, DateTimeOffset now, Expiry? ownCertificateEnd)
+/// <param name="clientCertificateExpiry">When the command's client certificate expires, or null if it has none.</param>
+internal sealed class ClusterChecks(IReadOnlyList<ExaminedMember> members, DateTimeOffset now, ExpirySchedule? clientCertificateExpiry)
 {
-    private readonly ExaminedMember[] _answering = [.. members.Where(member => member.Status is not null)];
-    private readonly List<StatusProblem> _problems = [.. ProblemOutput.Merge(members.Select(each => each.Status).OfType<StatusResponse>())];
+    private readonly ExaminedMember[] _responding = [.. members.Where(member => member.Status is not null)];
+    private readonly List<StatusProblem> _unclaimedProblems =
+        [.. ProblemOutput.Merge(members.Select(each => each.Status).OfType<StatusResponse>())];
 
     public IReadOnlyList<Check> Run()
     {
-        if (_answering.Length == 0) return [CheckMembers()];
-        var reported = _problems.Select(problem => problem.Kind).ToHashSet();
-        foreach (var (kind, description, remedy) in OlderMembers.FindProblems(_answering, now))
+        if (_responding.Length == 0) return [CheckMembers()];
+        var reported = _unclaimedProblems.Select(problem => problem.Kind).ToHashSet();
+        foreach (var (kind, description, remedy) in LegacyMemberDiagnostics.FindProblems(_responding, now))
             if (!reported.Contains(kind.ToName()))
-                _problems.Add(new() { Kind = kind.ToName(), Description = description, Remedy = remedy });
+                _unclaimedProblems.Add(new() { Kind = kind.ToName(), Description = description, Remedy = remedy });
         return
         [
-            TakeProblems(CheckMembers(), ProblemKind.NoSpareVoter, ProblemKind.CannotVote, ProblemKind.Withdrawn, ProblemKind.Removed),
+            ClaimProblems(CheckMembers(), ProblemKind.NoSpareVoter, ProblemKind.CannotVote, ProblemKind.Withdrawn, ProblemKind.Removed),
             CheckLeader(),
             CheckEach("connections", MemberFacts.AddConnections, ProblemKind.MemberUnreachable),
             CheckVersions(),
             CheckEach("clocks", (check, member, _) => MemberFacts.AddClock(check, member), ProblemKind.ClocksDiffer),
             CheckEach("disk latency", MemberFacts.AddDiskLatency, ProblemKind.SlowFlushes, ProblemKind.SlowDisk, ProblemKind.DiskHung),
             CheckEach(
-                "disk room", MemberFacts.AddDiskRoom,
+                "disk room", MemberFacts.AddFreeDiskSpace,
                 ProblemKind.DiskFull, ProblemKind.DiskNearlyFull, ProblemKind.SmallDisk, ProblemKind.StoreNearDiskQuota),
             CheckEach("descriptors", MemberFacts.AddDescriptors, ProblemKind.DescriptorsNearlyUsed, ProblemKind.FewDescriptors),
             CheckEach("memory", MemberFacts.AddMemory, ProblemKind.MemoryNearlyFull, ProblemKind.StoreNearMemoryQuota),
@@ -44,8 +45,8 @@ internal sealed class ClusterChecks(IReadOnlyList<ExaminedMember> members, DateT
 
     private Check CheckMembers()
     {
-        var check = new Check("members") { Facts = { $"{_answering.Length} of {members.Count} respond" } };
-        if (ProblemOutput.DescribeSpareVoters(_answering.Select(member => member.Status!)) is { } spare) check.Facts.Add(spare);
+        var check = new Check("members") { Facts = { $"{_responding.Length} of {members.Count} respond" } };
+        if (ProblemOutput.DescribeSpareVoters(_responding.Select(member => member.Status!)) is { } spare) check.Facts.Add(spare);
         foreach (var member in members.Where(member => member.Status is null))
         {
             if (member.Address is null)
@@ -59,22 +60,22 @@ internal sealed class ClusterChecks(IReadOnlyList<ExaminedMember> members, DateT
                     "Start the member, or check its log, the network and the options of this command.");
         }
 
-        if (_answering.DistinctBy(member => member.Status!.Header.ClusterId).Count() > 1)
+        if (_responding.DistinctBy(member => member.Status!.Header.ClusterId).Count() > 1)
             check.Fail("The endpoints belong to different clusters.", "Run `aq status` to see the clusters, and correct --endpoints.");
         return check;
     }
 
     private Check CheckLeader()
     {
-        var check = TakeProblems(new("leader"), ProblemKind.NoQuorum, ProblemKind.NoLeader);
-        var leader = Array.Find(_answering, member => member.Status!.Leader == member.Status.Header.MemberId);
+        var check = ClaimProblems(new("leader"), ProblemKind.NoQuorum, ProblemKind.NoLeader);
+        var leader = Array.Find(_responding, member => member.Status!.Leader == member.Status.Header.MemberId);
         check.Facts.Add(leader is null ? "no responding member is the leader" : $"{leader.Name} in term {leader.Status!.RaftTerm}");
-        var leaderless = _answering.Where(member => member.Status!.Leader == 0).ToList();
+        var leaderless = _responding.Where(member => member.Status!.Leader == 0).ToList();
         if (leaderless.Count > 0 && check.Findings.Count == 0)
             check.Fail(
                 $"No leader is known to {string.Join(", ", leaderless.Select(member => member.Name))}.",
                 "Check that a majority of the members is running and connected.");
-        foreach (var member in _answering.Except(leaderless))
+        foreach (var member in _responding.Except(leaderless))
         {
             if (member.Readiness is { IsUnsupported: true })
                 check.Unchecked.Add($"{member.Name} (no readiness check)");
@@ -89,77 +90,78 @@ internal sealed class ClusterChecks(IReadOnlyList<ExaminedMember> members, DateT
     private Check CheckVersions()
     {
         var check = new Check("versions");
-        var versions = _answering.GroupBy(member => member.Version, member => member.Name).ToList();
-        var level = _answering.Max(member => member.Status!.FeatureLevel);
+        var versions = _responding.GroupBy(member => member.Version, member => member.Name).ToList();
+        var level = _responding.Max(member => member.Status!.FeatureLevel);
         check.Facts.AddRange(versions.Select(version => version.Key));
         if (level > 0) check.Facts.Add($"feature level {level}");
-        return TakeProblems(check, ProblemKind.UpgradeUnfinished);
+        return ClaimProblems(check, ProblemKind.UpgradeUnfinished);
     }
 
     private Check CheckCertificates()
     {
         var check = CheckEach("certificates", MemberFacts.AddCertificates, ProblemKind.CertificateExpiring, ProblemKind.TlsFilesUnusable);
-        if (ownCertificateEnd is not { } expiry) return check;
+        if (clientCertificateExpiry is not { } expiry) return check;
         check.Facts.Add($"this client until {MemberFacts.ToDay(expiry.Time)}");
-        if (OlderMembers.CheckExpiry("The certificate of this client", expiry, now) is { } own) check.Fail(own.Description, own.Remedy);
+        if (LegacyMemberDiagnostics.CheckExpiry("The certificate of this client", expiry, now) is { } own)
+            check.Fail(own.Description, own.Remedy);
         return check;
     }
 
     private Check CheckAlarms()
     {
         var check = new Check("alarms");
-        var alarms = _answering.SelectMany(member => member.Status!.Errors).Select(ReportedAlarm.Parse).OfType<ReportedAlarm>()
+        var alarms = _responding.SelectMany(member => member.Status!.Errors).Select(ReportedAlarm.Parse).OfType<ReportedAlarm>()
             .Select(alarm => alarm.Name).Distinct().ToList();
         check.Facts.AddRange(alarms.DefaultIfEmpty("none"));
-        return TakeProblems(check, ProblemKind.NoSpace, ProblemKind.JournalFull, ProblemKind.Corrupt);
+        return ClaimProblems(check, ProblemKind.NoSpace, ProblemKind.JournalFull, ProblemKind.Corrupt);
     }
 
     private Check CheckLag()
     {
         var check = new Check("lag");
-        check.Facts.AddRange(_answering.Select(member => $"{member.Name} {member.Lag} entries"));
-        return TakeProblems(check, ProblemKind.CannotCatchUp, ProblemKind.FollowersBehind, ProblemKind.ApplyingBehind);
+        check.Facts.AddRange(_responding.Select(member => $"{member.Name} {member.Lag} entries"));
+        return ClaimProblems(check, ProblemKind.CannotCatchUp, ProblemKind.FollowersBehind, ProblemKind.ApplyingBehind);
     }
 
     /// <summary>Reports the age of each member's latest automatic backup.</summary>
     private Check CheckBackups()
     {
         var check = new Check("backups");
-        foreach (var member in _answering.Where(member => member.Examination is { HasBackupAgeMs: true }))
+        foreach (var member in _responding.Where(member => member.Examination is { HasBackupAgeMs: true }))
             check.Facts.Add($"{member.Name} {member.Examination!.BackupAgeMs / TimeSpan.MillisecondsPerMinute} min ago");
         if (check.Facts.Count == 0) check.Facts.Add("no automatic backup");
-        return TakeProblems(check, ProblemKind.BackupOverdue, ProblemKind.BackupsEnded, ProblemKind.BackupsOfOtherData);
+        return ClaimProblems(check, ProblemKind.BackupOverdue, ProblemKind.BackupsEnded, ProblemKind.BackupsOfOtherData);
     }
 
     /// <summary>Reports the problems that no other check has claimed, so it must run last.</summary>
     private Check CheckOtherProblems()
     {
         var check = CheckEach("other problems", (_, _, _) => { });
-        if (_problems.Count > 0 || _answering.Any(member => member.Examination is not null))
-            check.Facts.AddRange(_problems.Select(problem => problem.Kind).Distinct().DefaultIfEmpty("none"));
-        foreach (var problem in _problems) check.Fail(problem.Description, problem.Remedy);
+        if (_unclaimedProblems.Count > 0 || _responding.Any(member => member.Examination is not null))
+            check.Facts.AddRange(_unclaimedProblems.Select(problem => problem.Kind).Distinct().DefaultIfEmpty("none"));
+        foreach (var problem in _unclaimedProblems) check.Fail(problem.Description, problem.Remedy);
         return check;
     }
 
     private Check CheckEach(string name, Action<Check, ExaminedMember, Examination> addFacts, params ProblemKind[] kinds)
     {
         var check = new Check(name);
-        foreach (var member in _answering)
+        foreach (var member in _responding)
         {
             if (member.Examination is { } examination) addFacts(check, member, examination);
             else check.Unchecked.Add($"{member.Name} ({member.Version})");
         }
 
-        return TakeProblems(check, kinds);
+        return ClaimProblems(check, kinds);
     }
 
     /// <summary>Moves the reported problems of the given kinds into a check, so that each problem is printed once.</summary>
-    private Check TakeProblems(Check check, params ProblemKind[] kinds)
+    private Check ClaimProblems(Check check, params ProblemKind[] kinds)
     {
-        foreach (var problem in _problems.Where(problem => kinds.Any(kind => kind.ToName() == problem.Kind)).ToList())
+        foreach (var problem in _unclaimedProblems.Where(problem => kinds.Any(kind => kind.ToName() == problem.Kind)).ToList())
         {
             check.Fail(problem.Description, problem.Remedy);
-            _problems.Remove(problem);
+            _unclaimedProblems.Remove(problem);
         }
 
         return check;

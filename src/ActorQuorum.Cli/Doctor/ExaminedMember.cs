@@ -14,7 +14,7 @@ internal sealed record ExaminedMember(string Name, string? Address)
     /// <summary>Why there is no <see cref="Status"/>.</summary>
     public string? Failure { get; init; }
 
-    public HealthAnswer? Readiness { get; init; }
+    public NodeHealthResult? Readiness { get; init; }
 
     /// <summary>The member's clock minus this machine's. The true value is within <see cref="ClockError"/> of it.</summary>
     public TimeSpan ClockOffset { get; init; }

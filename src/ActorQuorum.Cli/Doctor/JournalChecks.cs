@@ -15,9 +15,9 @@ namespace ActorQuorum.Cli.Doctor;
 /// <param name="etcd">The client for the cluster at the command's endpoints.</param>
 /// <param name="named">The endpoints of other clusters that were given on the command line.</param>
 /// <param name="timeout">The timeout of each call.</param>
-/// <param name="judge">Runs the checks of one cluster.</param>
+/// <param name="runClusterChecks">Runs the checks of one cluster.</param>
 internal sealed class JournalChecks(
-    EtcdClient etcd, NamedClusters named, TimeSpan timeout, Func<EtcdClient, ExaminedMember[], IReadOnlyList<Check>> judge)
+    EtcdClient etcd, NamedClusters named, TimeSpan timeout, Func<EtcdClient, ExaminedMember[], IReadOnlyList<Check>> runClusterChecks)
 {
     private const int MaxJournals = 100;
 
@@ -31,7 +31,7 @@ internal sealed class JournalChecks(
         {
             try
             {
-                using var connection = await JournalConnection.OpenAsync(etcd, new(prefix), named, takesAnyMap: true);
+                using var connection = await JournalConnection.OpenAsync(etcd, new(prefix), named, acceptsAnyMap: true);
                 if (connection.Router.Current?.Map is not null) checks.AddRange(await CheckAsync(connection));
                 if (await ProjectionCheck.RunAsync(connection.Router) is { } projections) checks.Add(projections);
             }
@@ -39,10 +39,10 @@ internal sealed class JournalChecks(
             {
                 // The user lacks permission to read this journal, or the quorum is lost, which the other checks report.
             }
-            catch (InvalidDataException damage)
+            catch (InvalidDataException corruption)
             {
                 checks.Add(new("journal"));
-                checks[^1].Fail($"The cluster map of journal '{prefix}' cannot be read.", damage.Message);
+                checks[^1].Fail($"The cluster map of journal '{prefix}' cannot be read.", corruption.Message);
             }
         }
 
@@ -63,14 +63,14 @@ internal sealed class JournalChecks(
 
     private async Task<List<Check>> CheckAsync(JournalConnection connection)
     {
-        var clusters = await JournalSurvey.RunAsync(connection.Router, timeout, CancellationToken.None);
+        var clusters = await JournalStatusPoll.RunAsync(connection.Router, timeout, CancellationToken.None);
         var prefix = connection.Router.Keys.Prefix;
         var check = new Check("journal");
         check.Facts.Add($"'{prefix}' has {string.Join(", ", clusters.Select(cluster => $"{cluster.Slices} slices on {cluster.Name}"))}");
         List<Task<IEnumerable<Check>>> others = [];
         foreach (var cluster in clusters)
         {
-            var isReachable = cluster.Endpoints.Count > 0 || connection.Router.Links.IsNamed(cluster.Name);
+            var isReachable = cluster.Endpoints.Count > 0 || connection.Router.Links.IsConfigured(cluster.Name);
             var lacksLogin = EtcdErrors.Mentions(cluster.Problem?.Message, ErrorCode.NoUser);
             if (cluster.Problem is { } problem && isReachable && !lacksLogin)
                 check.Fail($"{problem.Message.TrimEnd('.')}.", $"Until then, only this cluster's slices of '{prefix}' are unavailable.");
@@ -91,7 +91,7 @@ internal sealed class JournalChecks(
         {
             var client = connection.Connect(cluster.Name, cluster.Endpoints);
             var members = await new MemberExaminer(client, timeout).ExamineAllAsync();
-            List<Check> checks = [.. cluster.Name == connection.EntryName ? [] : judge(client, members)];
+            List<Check> checks = [.. cluster.Name == connection.EntryName ? [] : runClusterChecks(client, members)];
 
             // Applications find the first cluster through their own settings, and only the others through the endpoints in the map.
             var isFoundByMap = cluster.Name != JournalMap.FirstName && members.Length > 1;

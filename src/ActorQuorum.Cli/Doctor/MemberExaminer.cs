@@ -39,7 +39,7 @@ internal sealed class MemberExaminer(EtcdClient etcd, TimeSpan timeout)
     }
 
     /// <summary>Whether an endpoint belongs to another cluster, or was removed from this one and still runs.</summary>
-    private static bool IsOutsider(StatusResponse status, MemberListResponse list)
+    private static bool IsForeignNode(StatusResponse status, MemberListResponse list)
     {
         if (status.Header.ClusterId != list.Header.ClusterId) return true;
         var isListed = list.Members.Any(member => member.ID == status.Header.MemberId);
@@ -71,7 +71,7 @@ internal sealed class MemberExaminer(EtcdClient etcd, TimeSpan timeout)
     private async Task<Contact[]> ContactMembersAsync(MemberListResponse list, Contact[] given, List<Endpoint> opened)
     {
         var members = await Task.WhenAll(list.Members.OrderBy(member => member.Name, StringComparer.Ordinal).Select(FindAsync));
-        return [.. members, .. given.Where(contact => contact.Status is { } status && IsOutsider(status, list))];
+        return [.. members, .. given.Where(contact => contact.Status is { } status && IsForeignNode(status, list))];
 
         async Task<Contact> FindAsync(Member member)
         {
@@ -94,7 +94,7 @@ internal sealed class MemberExaminer(EtcdClient etcd, TimeSpan timeout)
     {
         try
         {
-            return new(name, endpoint, await AskAsync(endpoint, new()), null);
+            return new(name, endpoint, await GetStatusAsync(endpoint, new()), null);
         }
         catch (CallFailedException e)
         {
@@ -113,7 +113,7 @@ internal sealed class MemberExaminer(EtcdClient etcd, TimeSpan timeout)
         try
         {
             var (sentAt, started) = (DateTimeOffset.UtcNow, Stopwatch.GetTimestamp());
-            var status = await AskAsync(endpoint, new() { Examine = true });
+            var status = await GetStatusAsync(endpoint, new() { Examine = true });
             var halfTrip = Stopwatch.GetElapsedTime(started) / 2;
             return member with
             {
@@ -121,7 +121,7 @@ internal sealed class MemberExaminer(EtcdClient etcd, TimeSpan timeout)
                 ClockOffset = DateTimeOffset.FromUnixTimeMilliseconds(status.Examination?.ClockMs ?? 0) - (sentAt + halfTrip),
                 ClockError = halfTrip,
                 EarlierCommitIndex = commitIndex,
-                Readiness = await HealthAnswer.AskAsync(endpoint, isLive: false, timeout),
+                Readiness = await NodeHealthResult.CheckAsync(endpoint, isLive: false, timeout),
             };
         }
         catch (CallFailedException e)
@@ -130,7 +130,7 @@ internal sealed class MemberExaminer(EtcdClient etcd, TimeSpan timeout)
         }
     }
 
-    private Task<StatusResponse> AskAsync(Endpoint endpoint, StatusRequest request) =>
+    private Task<StatusResponse> GetStatusAsync(Endpoint endpoint, StatusRequest request) =>
         endpoint.CallAsync((node, options) => node.Maintenance.StatusAsync(request, options), timeout);
 
     private sealed record Contact(string Name, Endpoint? Endpoint, StatusResponse? Status, string? Failure);

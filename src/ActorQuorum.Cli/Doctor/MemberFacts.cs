@@ -28,7 +28,7 @@ internal static class MemberFacts
         check.Facts.Add($"{member.Name} {times}");
     }
 
-    public static void AddDiskRoom(Check check, ExaminedMember member, Examination disk)
+    public static void AddFreeDiskSpace(Check check, ExaminedMember member, Examination disk)
     {
         if (!disk.HasDiskFreeBytes)
         {
@@ -56,10 +56,10 @@ internal static class MemberFacts
 
     public static void AddCertificates(Check check, ExaminedMember member, Examination examination)
     {
-        var ends = examination.Certificates.Where(certificate => certificate.ExpiresMs != 0)
+        var expiryTimes = examination.Certificates.Where(certificate => certificate.ExpiresMs != 0)
             .Select(certificate => DateTimeOffset.FromUnixTimeMilliseconds(certificate.ExpiresMs)).ToList();
         if (examination.Certificates.Count == 0) check.Facts.Add($"{member.Name} none");
-        else if (ends.Count > 0) check.Facts.Add($"{member.Name} until {ToDay(ends.Min())}");
+        else if (expiryTimes.Count > 0) check.Facts.Add($"{member.Name} until {ToDay(expiryTimes.Min())}");
     }
 
     public static string ToDay(DateTimeOffset time) => time.UtcDateTime.ToString("yyyy-MM-dd", CultureInfo.InvariantCulture);

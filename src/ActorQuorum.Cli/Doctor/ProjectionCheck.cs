@@ -15,7 +15,7 @@ internal static class ProjectionCheck
     public static async Task<Check?> RunAsync(JournalRouter router)
     {
         var view = await router.GetViewAsync(default);
-        var registrations = await Task.WhenAll(view.Parts.Select(part => Registration.ListAsync(part, default)));
+        var registrations = await Task.WhenAll(view.Parts.Select(part => ProjectionRegistration.ListAsync(part, default)));
         var check = new Check("projections");
         foreach (var clusters in registrations.SelectMany(own => own).GroupBy(stored => stored.Name))
         {

@@ -15,8 +15,8 @@ namespace ActorQuorum.Cli.EtcdFlags;
 /// </summary>
 internal static class BitnamiScripts
 {
-    private const string WithoutUsers = "ALLOW_NONE_AUTHENTICATION";
-    private const string Recovery = "ETCD_DISASTER_RECOVERY";
+    private const string AllowNoAuthenticationVariable = "ALLOW_NONE_AUTHENTICATION";
+    private const string DisasterRecoveryVariable = "ETCD_DISASTER_RECOVERY";
 
     private static readonly TimeSpan s_pause = TimeSpan.FromSeconds(1);
 
@@ -37,9 +37,10 @@ internal static class BitnamiScripts
     /// pod adds itself by calling the other members.
     /// </summary>
     public static IReadOnlyList<Setting> GetSettings(IReadOnlyDictionary<string, string> variables) =>
-        IsOn(variables, Recovery) ? throw new Origin($"variable {Recovery}", 0).Error(
+        IsOn(variables, DisasterRecoveryVariable) ? throw new Origin($"variable {DisasterRecoveryVariable}", 0).Error(
             "it is rejected: the start script would delete the data, and then fail to restore it. Turn it off, and restore with `aq`.")
-        : IsOn(variables, WithoutUsers) ? [Setting.Create("server.remote-administration", "on", $"variable {WithoutUsers}")]
+        : IsOn(variables, AllowNoAuthenticationVariable)
+            ? [Setting.Create("server.remote-administration", "on", $"variable {AllowNoAuthenticationVariable}")]
         : [];
 
     /// <summary>
@@ -55,7 +56,7 @@ internal static class BitnamiScripts
             try
             {
                 if (StoredIdentity.Find(options) is not { } stored) continue;
-                var list = await JoinRequest.ListMembersAsync(options, TlsClient.Load(), isFirst: true, CancellationToken.None);
+                var list = await ClusterJoiner.ListMembersAsync(options, TlsClient.Load(), isFirst: true, CancellationToken.None);
                 ErrorLine.Write(
                     list.Header.ClusterId != stored.ClusterId ? "the other members belong to another cluster. See `aq reset`."
                     : list.Members.Any(member => member.ID == stored.Member.Value)

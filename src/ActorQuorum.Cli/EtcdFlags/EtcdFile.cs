@@ -27,8 +27,10 @@ internal sealed class EtcdFile(string path, IParser parser, List<string> notices
     {
         try
         {
-            // SavedText marks invalid bytes with a character that the YAML parser rejects even in a comment, so replace that character.
-            var text = SavedText.ReadAll(File.OpenRead(path), HoconLimits.FileSizeBytes).Replace(SavedText.Invalid, '\uFFFD');
+            // TolerantTextReader marks invalid bytes with a character that the YAML parser rejects even in a comment, so replace that
+            // character.
+            var text = TolerantTextReader.ReadAll(File.OpenRead(path), HoconLimits.FileSizeBytes)
+                .Replace(TolerantTextReader.Invalid, '\uFFFD');
             return new EtcdFile(path, new Parser(new StringReader(text)), notices).ReadDocument();
         }
         catch (YamlException e)
@@ -98,7 +100,7 @@ internal sealed class EtcdFile(string path, IParser parser, List<string> notices
     {
         if (!parser.TryConsume<Scalar>(out var scalar)) throw Here.Error("expected a plain value, without aliases or nested keys.");
         return scalar.Value.Contains('\uFFFD', StringComparison.Ordinal)
-            ? throw new Origin(path, (int)scalar.Start.Line).Error($"this line has {SavedText.InvalidAdvice}.")
+            ? throw new Origin(path, (int)scalar.Start.Line).Error($"this line has {TolerantTextReader.InvalidAdvice}.")
             : scalar is { Style: ScalarStyle.Plain, Value: "~" or "null" } ? "" : scalar.Value.Trim();
     }
 

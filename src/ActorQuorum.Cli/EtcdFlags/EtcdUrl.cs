@@ -35,6 +35,6 @@ internal sealed record EtcdUrl(string Address, bool IsTls, FlagValue From)
     /// <summary>Returns whether the URLs use TLS, and throws if they mix http and https.</summary>
     public static bool RequireOneScheme(IReadOnlyList<EtcdUrl> urls, string side) =>
         urls.FirstOrDefault(url => url.IsTls != urls[0].IsTls) is { } other
-            ? throw other.From.Refuse($"the URLs for {side} mix http and https, but TLS must be on for all of them or for none")
+            ? throw other.From.Reject($"the URLs for {side} mix http and https, but TLS must be on for all of them or for none")
             : urls[0].IsTls;
 }

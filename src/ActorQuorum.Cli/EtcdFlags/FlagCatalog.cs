@@ -7,10 +7,10 @@ internal sealed record Flag(string Name, bool IsSwitch)
     public string? IgnoredBecause { get; init; }
 
     /// <summary>Why the flag is rejected and what to do instead, or null if it is accepted.</summary>
-    public string? RefusedBecause { get; init; }
+    public string? RejectedBecause { get; init; }
 
     /// <summary>The values with which an otherwise rejected flag is accepted, because they turn its feature off.</summary>
-    public IReadOnlyList<string> Harmless { get; init; } = [];
+    public IReadOnlyList<string> AcceptedValues { get; init; } = [];
 }
 
 /// <summary>
@@ -71,15 +71,15 @@ internal static class FlagCatalog
             "feature-gates v2-deprecation discovery-fallback discovery-proxy discovery-srv-name self-signed-cert-validity "
             + "set-member-localaddr? proxy-failure-wait proxy-refresh-interval proxy-dial-timeout proxy-write-timeout proxy-read-timeout"),
 
-        .. Refused("it can split the cluster at every start. To recover from a lost quorum, run `aq recover` once", "force-new-cluster?"),
-        .. Refused("every write is flushed. For a store that needs no disk, set ACTORQUORUM__STORAGE=memory", "unsafe-no-fsync?"),
-        .. Refused("only the v3 API is served", "enable-v2? enable-v2v3 proxy", "off"),
-        .. Refused("list the members in --initial-cluster", "discovery discovery-srv discovery-endpoints discovery-token"),
-        .. Refused("self-signed certificates do not authenticate anyone. Create certificates with `aq certs`", "auto-tls? peer-auto-tls?"),
-        .. Refused("a member uses one certificate for incoming and outgoing connections", "peer-client-cert-file peer-client-key-file"),
+        .. Rejected("it can split the cluster at every start. To recover from a lost quorum, run `aq recover` once", "force-new-cluster?"),
+        .. Rejected("every write is flushed. For a store that needs no disk, set ACTORQUORUM__STORAGE=memory", "unsafe-no-fsync?"),
+        .. Rejected("only the v3 API is served", "enable-v2? enable-v2v3 proxy", "off"),
+        .. Rejected("list the members in --initial-cluster", "discovery discovery-srv discovery-endpoints discovery-token"),
+        .. Rejected("self-signed certificates do not authenticate anyone. Create certificates with `aq certs`", "auto-tls? peer-auto-tls?"),
+        .. Rejected("a member uses one certificate for incoming and outgoing connections", "peer-client-cert-file peer-client-key-file"),
 
         // These are not etcd flags, but Bitnami's image uses them to enable authentication.
-        .. Refused("authentication would stay off. Run `aq user add root` and `aq auth enable` once", "root-password root-password-file"),
+        .. Rejected("authentication would stay off. Run `aq user add root` and `aq auth enable` once", "root-password root-password-file"),
     ]).ToDictionary(flag => flag.Name);
 
     public static IEnumerable<string> Names => s_flags.Keys;
@@ -92,6 +92,6 @@ internal static class FlagCatalog
 
     private static IEnumerable<Flag> Ignored(string why, string names) => Used(names).Select(flag => flag with { IgnoredBecause = why });
 
-    private static IEnumerable<Flag> Refused(string why, string names, params string[] harmless) =>
-        Used(names).Select(flag => flag with { RefusedBecause = why, Harmless = harmless });
+    private static IEnumerable<Flag> Rejected(string why, string names, params string[] harmless) =>
+        Used(names).Select(flag => flag with { RejectedBecause = why, AcceptedValues = harmless });
 }

@@ -21,7 +21,8 @@ internal sealed class FlagSet
         foreach (var value in ReadVariables(variables).ToArray().Concat(ReadArguments(arguments))) Add(value);
         if (this["config-file"] is { } file)
         {
-            if ((this["root-password"] ?? this["root-password-file"]) is { } password) throw password.Refuse(password.Flag.RefusedBecause!);
+            if ((this["root-password"] ?? this["root-password-file"]) is { } password)
+                throw password.Reject(password.Flag.RejectedBecause!);
             foreach (var value in _values.Values.Where(value => value != file)) Ignore(value, "as in etcd, the file replaces all flags");
             _values.Clear();
             foreach (var value in EtcdFile.Read(file.Text, _notices)) Add(value);
@@ -30,8 +31,8 @@ internal sealed class FlagSet
         foreach (var value in _values.Values.Where(value => value.Text.Length > 0))
         {
             var flag = value.Flag;
-            if (flag.RefusedBecause is { } why && (flag.IsSwitch ? value.IsOn : !flag.Harmless.Contains(value.Text)))
-                throw value.Refuse(why);
+            if (flag.RejectedBecause is { } why && (flag.IsSwitch ? value.IsOn : !flag.AcceptedValues.Contains(value.Text)))
+                throw value.Reject(why);
             if (flag.IgnoredBecause is { } reason) Ignore(value, reason);
         }
     }
@@ -50,7 +51,7 @@ internal sealed class FlagSet
         if (value is not null) _notices.Add($"ignores {value.Source}: {why}.");
     }
 
-    public void Note(string message) => _notices.Add(message);
+    public void AddNotice(string message) => _notices.Add(message);
 
     /// <summary>
     /// Parses flags in Go's syntax: one or two dashes, and the value after '=' or, except for a Boolean switch, in the next argument.

@@ -29,5 +29,5 @@ internal sealed record FlagValue(Flag Flag, string Text, Origin Origin)
 
     public ConfigurationException Error(string problem) => Origin.Error(Origin.Line > 0 ? $"{Flag.Name} {problem}" : $"it {problem}");
 
-    public ConfigurationException Refuse(string why) => Error($"is rejected: {why}.");
+    public ConfigurationException Reject(string why) => Error($"is rejected: {why}.");
 }

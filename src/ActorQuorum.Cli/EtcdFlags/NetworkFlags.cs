@@ -3,26 +3,27 @@ using ActorQuorum.Configuration.Hocon;
 namespace ActorQuorum.Cli.EtcdFlags;
 
 /// <summary>Translates etcd's flags for members, addresses and TLS into ActorQuorum settings, for <c>aq etcd</c>.</summary>
-internal sealed class NetworkFlags(Translation to)
+internal sealed class NetworkFlags(FlagTranslation translation)
 {
-    private readonly FlagSet _flags = to.Flags;
+    private readonly FlagSet _flags = translation.Flags;
     private bool _hasTls;
 
     public void Translate()
     {
         var name = _flags["name"]?.Text ?? EtcdDefaults.Name;
-        to.Set("node.name", name, _flags["name"]);
-        to.Set("node.data-dir", _flags["data-dir"]?.Text ?? $"{name}.etcd", _flags["data-dir"]);
-        to.Set("cluster.id", _flags["initial-cluster-token"]?.Text ?? EtcdDefaults.Token, _flags["initial-cluster-token"]);
+        translation.Set("node.name", name, _flags["name"]);
+        translation.Set("node.data-dir", _flags["data-dir"]?.Text ?? $"{name}.etcd", _flags["data-dir"]);
+        translation.Set("cluster.id", _flags["initial-cluster-token"]?.Text ?? EtcdDefaults.Token, _flags["initial-cluster-token"]);
         var client = TranslateClients();
         var members = ReadMembers(name);
         TranslatePeers(members.Values);
         if (!_hasTls) IgnoreAll("all URLs are http", "tls-min-version", "cipher-suites");
         foreach (var (index, (member, peer)) in members.Index())
         {
-            to.Set($"cluster.members.{index}.name", member, _flags["initial-cluster"] ?? _flags["name"]);
-            to.Set($"cluster.members.{index}.peer", peer.Address, peer.From);
-            to.Set($"cluster.members.{index}.client", member == name ? client.Address : null, member == name ? client.From : peer.From);
+            translation.Set($"cluster.members.{index}.name", member, _flags["initial-cluster"] ?? _flags["name"]);
+            translation.Set($"cluster.members.{index}.peer", peer.Address, peer.From);
+            translation.Set(
+                $"cluster.members.{index}.client", member == name ? client.Address : null, member == name ? client.From : peer.From);
         }
 
         if (_flags["initial-cluster-state"] is { Text: not ("new" or "existing") } state)
@@ -31,7 +32,7 @@ internal sealed class NetworkFlags(Translation to)
         // To join, etcd contacts the other members at their peer addresses. Here those speak only Akka.Remote, so guess the client
         // addresses: members on different hosts normally share the client port, and members on one host normally have the same offset
         // between client and peer port.
-        to.JoinAddresses =
+        translation.JoinAddresses =
         [
             .. from other in members
                where other.Key != name
@@ -48,7 +49,7 @@ internal sealed class NetworkFlags(Translation to)
         if (_flags["listen-client-urls"] is { Origin.Line: 0 } given && _flags["advertise-client-urls"] is null)
             throw given.Error("needs --advertise-client-urls, the URL that clients use.");
         var advertised = Urls("advertise-client-urls", EtcdDefaults.ClientUrl);
-        to.Set("server.listen", string.Join(',', listen.Select(url => url.ListenAddress)), listen[0].From);
+        translation.Set("server.listen", string.Join(',', listen.Select(url => url.ListenAddress)), listen[0].From);
         if (EtcdUrl.RequireOneScheme([.. listen, .. advertised], "clients"))
             TranslateClientTls(listen[0].From);
         else
@@ -56,8 +57,8 @@ internal sealed class NetworkFlags(Translation to)
 
         if (EtcdUrl.ReadAll(_flags["listen-metrics-urls"]) is [var first, ..] metrics)
         {
-            if (metrics.Any(url => url.IsTls)) throw first.From.Refuse("these addresses never use TLS. Use http, or the client URL");
-            to.Set("server.monitoring-listen", string.Join(',', metrics.Select(url => url.ListenAddress)), first.From);
+            if (metrics.Any(url => url.IsTls)) throw first.From.Reject("these addresses never use TLS. Use http, or the client URL");
+            translation.Set("server.monitoring-listen", string.Join(',', metrics.Select(url => url.ListenAddress)), first.From);
         }
 
         TranslateHosts(listen, advertised);
@@ -68,20 +69,20 @@ internal sealed class NetworkFlags(Translation to)
     {
         if (_flags["cert-file"] is null || _flags["key-file"] is null)
             throw urls.Error("is https, which needs --cert-file and --key-file.");
-        to.Copy("cert-file", "server.tls.certificate");
-        to.Copy("key-file", "server.tls.key");
-        to.Copy("trusted-ca-file", "server.tls.authority");
+        translation.Copy("cert-file", "server.tls.certificate");
+        translation.Copy("key-file", "server.tls.key");
+        translation.Copy("trusted-ca-file", "server.tls.authority");
         TranslateRules("client", "server.tls");
         if (_flags["client-cert-auth"] is { IsOn: true } check)
         {
             if (_flags["trusted-ca-file"] is null)
-                throw check.Refuse("it needs --trusted-ca-file, because the system trust store is not used");
-            to.Set("server.tls.client-certificates", "required", check);
-            to.Set("server.remote-administration", true, check);
+                throw check.Reject("it needs --trusted-ca-file, because the system trust store is not used");
+            translation.Set("server.tls.client-certificates", "required", check);
+            translation.Set("server.remote-administration", true, check);
         }
         else if (_flags["trusted-ca-file"] is { } authority)
         {
-            throw authority.Refuse(
+            throw authority.Reject(
                 "without --client-cert-auth, etcd requires a client certificate but ignores its name, whereas ActorQuorum always uses the "
                 + "name as the user. Add --client-cert-auth");
         }
@@ -100,8 +101,8 @@ internal sealed class NetworkFlags(Translation to)
                 : item)
             .Concat(advertised.Select(url => url.Host));
         var isOpen = limits.Length == 0 && ((_flags["host-whitelist"] ?? _flags["cors"]) is not null || !listen.All(url => url.IsLoopback));
-        if (limits.Length == 1) _flags.Note($"{limits[0].Source} limits both the host names and the origins of HTTP requests.");
-        to.Set("server.allowed-hosts", isOpen ? "*" : string.Join(',', hosts.Distinct()), limits.FirstOrDefault());
+        if (limits.Length == 1) _flags.AddNotice($"{limits[0].Source} limits both the host names and the origins of HTTP requests.");
+        translation.Set("server.allowed-hosts", isOpen ? "*" : string.Join(',', hosts.Distinct()), limits.FirstOrDefault());
     }
 
     private OrderedDictionary<string, EtcdUrl> ReadMembers(string name)
@@ -124,22 +125,22 @@ internal sealed class NetworkFlags(Translation to)
         const string Tls = "akka.remote.socket.tls";
         var all = Urls("listen-peer-urls", EtcdDefaults.PeerUrl);
         var listen = Choose(all, "a member listens for peers on one address");
-        to.Set("peers.listen", listen.ListenAddress, listen.From);
+        translation.Set("peers.listen", listen.ListenAddress, listen.From);
         if (!EtcdUrl.RequireOneScheme([.. all, .. members], "peers"))
         {
             IgnoreAll("the peer URLs are http", "peer-cert-file", "peer-key-file", "peer-trusted-ca-file", "peer-client-cert-auth");
             IgnoreAll("the peer URLs are http", ListRules("peer"));
-            if (!listen.IsLoopback) to.Set("peers.insecure", true, listen.From);
+            if (!listen.IsLoopback) translation.Set("peers.insecure", true, listen.From);
             return;
         }
 
         if (_flags["peer-cert-file"] is null || _flags["peer-key-file"] is null || _flags["peer-trusted-ca-file"] is null)
             throw listen.From.Error("is https, which needs --peer-cert-file, --peer-key-file and --peer-trusted-ca-file.");
         if (_flags["peer-client-cert-auth"] is { IsOn: false } off) _flags.Ignore(off, "members always check each other's certificates");
-        to.Set($"{Tls}.enabled", "on", listen.From);
-        to.Copy("peer-cert-file", $"{Tls}.certificate.path");
-        to.Copy("peer-key-file", $"{Tls}.certificate.key");
-        to.Copy("peer-trusted-ca-file", $"{Tls}.authority.path");
+        translation.Set($"{Tls}.enabled", "on", listen.From);
+        translation.Copy("peer-cert-file", $"{Tls}.certificate.path");
+        translation.Copy("peer-key-file", $"{Tls}.certificate.key");
+        translation.Copy("peer-trusted-ca-file", $"{Tls}.authority.path");
         TranslateRules("peer", Tls);
     }
 
@@ -151,18 +152,18 @@ internal sealed class NetworkFlags(Translation to)
     private void TranslateRules(string side, string section)
     {
         _hasTls = true;
-        to.Copy("tls-min-version", $"{section}.min-version");
-        to.Copy("cipher-suites", $"{section}.cipher-suites");
-        to.Copy($"{side}-crl-file", $"{section}.revocation-list");
-        to.Copy($"{side}-cert-allowed-cn", $"{section}.allowed-common-names");
-        to.Copy($"{side}-cert-allowed-hostname", $"{section}.allowed-hostnames");
+        translation.Copy("tls-min-version", $"{section}.min-version");
+        translation.Copy("cipher-suites", $"{section}.cipher-suites");
+        translation.Copy($"{side}-crl-file", $"{section}.revocation-list");
+        translation.Copy($"{side}-cert-allowed-cn", $"{section}.allowed-common-names");
+        translation.Copy($"{side}-cert-allowed-hostname", $"{section}.allowed-hostnames");
     }
 
     /// <summary>Chooses the first URL that other machines can reach.</summary>
     private EtcdUrl Choose(EtcdUrl[] urls, string why)
     {
         var chosen = urls.FirstOrDefault(url => !url.IsLoopback) ?? urls[0];
-        foreach (var url in urls.Where(url => url != chosen)) _flags.Note($"ignores {url.Address} in {url.From.Source}: {why}.");
+        foreach (var url in urls.Where(url => url != chosen)) _flags.AddNotice($"ignores {url.Address} in {url.From.Source}: {why}.");
         return chosen;
     }
 

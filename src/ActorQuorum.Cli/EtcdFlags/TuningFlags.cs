@@ -7,20 +7,20 @@ namespace ActorQuorum.Cli.EtcdFlags;
 /// <summary>
 /// Translates etcd's flags for timeouts, limits, tokens, compaction and logging into ActorQuorum settings, for <c>aq etcd</c>.
 /// </summary>
-internal sealed class TuningFlags(Translation to)
+internal sealed class TuningFlags(FlagTranslation translation)
 {
     private const long MaxDiskQuotaBytes = 16L << 40;
 
-    private readonly FlagSet _flags = to.Flags;
+    private readonly FlagSet _flags = translation.Flags;
 
     public void Translate()
     {
-        to.Set("election.heartbeat", _flags["heartbeat-interval"]?.Number ?? 100, _flags["heartbeat-interval"]);
-        to.Set("election.timeout", _flags["election-timeout"]?.Number ?? 1000, _flags["election-timeout"]);
+        translation.Set("election.heartbeat", _flags["heartbeat-interval"]?.Number ?? 100, _flags["heartbeat-interval"]);
+        translation.Set("election.timeout", _flags["election-timeout"]?.Number ?? 1000, _flags["election-timeout"]);
         if (_flags["corrupt-check-time"] is { Text: not ("0" or "0s") } check)
         {
             // In the file, a duration without a unit is in nanoseconds.
-            to.Set("storage.check-interval", check.Text.All(char.IsAsciiDigit) ? $"{check.Text}ns" : check.Text, check);
+            translation.Set("storage.check-interval", check.Text.All(char.IsAsciiDigit) ? $"{check.Text}ns" : check.Text, check);
         }
 
         if (_flags["watch-progress-notify-interval"] is { } progress)
@@ -35,20 +35,20 @@ internal sealed class TuningFlags(Translation to)
     {
         if (_flags["quota-backend-bytes"] is { Text: not ['0' or '-', ..] } quota)
         {
-            if (quota.Number <= MaxDiskQuotaBytes) to.Set("storage.disk-quota", quota.Number, quota);
+            if (quota.Number <= MaxDiskQuotaBytes) translation.Set("storage.disk-quota", quota.Number, quota);
             else _flags.Ignore(quota, "a quota can be at most 16 TiB, so the disk is the limit");
         }
 
         if (_flags["max-request-bytes"] is { } request)
         {
             var defaults = new LimitOptions();
-            to.Set("limits.request-size", request.Number, request);
+            translation.Set("limits.request-size", request.Number, request);
             if (request.Number > defaults.FrameSizeBytes - defaults.AppendSizeBytes)
-                to.Set("limits.frame-size", request.Number + defaults.AppendSizeBytes, request);
+                translation.Set("limits.frame-size", request.Number + defaults.AppendSizeBytes, request);
         }
 
         if (_flags["max-txn-ops"] is { Number: > 0 } operations)
-            to.Set("server.max-txn-ops", Math.Min(operations.Number, TxnFields.WideLimit), operations);
+            translation.Set("server.max-txn-ops", Math.Min(operations.Number, TxnFields.WideLimit), operations);
     }
 
     /// <summary>
@@ -63,7 +63,7 @@ internal sealed class TuningFlags(Translation to)
             var ttl = options.LastOrDefault(option => option.StartsWith("ttl=", StringComparison.Ordinal))?["ttl=".Length..] ?? "5m";
             SetDuration("server.token-idle-time", ttl, jwt, min, max);
             SetDuration("server.token-max-age", ttl, jwt, min, max);
-            _flags.Note($"ignores the keys in {jwt.Source}: the cluster signs its tokens with its own key.");
+            _flags.AddNotice($"ignores the keys in {jwt.Source}: the cluster signs its tokens with its own key.");
             _flags.Ignore(_flags["auth-token-ttl"], "as in etcd, it applies only to simple tokens");
         }
         else if (_flags["auth-token-ttl"] is { } seconds)
@@ -81,8 +81,8 @@ internal sealed class TuningFlags(Translation to)
             throw from.Error($"has \"{text}\", which is not a duration such as 5s or 1h30m.");
         if (time <= TimeSpan.Zero) return;
         var nearest = TimeSpan.FromTicks(Math.Clamp(time.Ticks, min.Ticks, max.Ticks));
-        if (nearest != time) _flags.Note($"{from.Source} is out of range, so {key} is {(long)nearest.TotalMilliseconds}ms.");
-        to.Set(key, (long)nearest.TotalMilliseconds, from);
+        if (nearest != time) _flags.AddNotice($"{from.Source} is out of range, so {key} is {(long)nearest.TotalMilliseconds}ms.");
+        translation.Set(key, (long)nearest.TotalMilliseconds, from);
     }
 
     /// <summary>
@@ -93,21 +93,24 @@ internal sealed class TuningFlags(Translation to)
         if (_flags["auto-compaction-mode"] is { Text: not ("periodic" or "revision") } mode)
             throw mode.Error($"must be periodic or revision, but is \"{mode.Text}\".");
         var retention = _flags["auto-compaction-retention"];
-        to.Set("compaction.max-age", null, retention);
+        translation.Set("compaction.max-age", null, retention);
         if (retention is null || (CommonUnits.TryParseDuration(retention.Text, out var time) && time == TimeSpan.Zero)) return;
-        if (_flags["auto-compaction-mode"]?.Text == "revision") to.Set("compaction.max-revisions", retention.Number, retention);
-        else to.Set("compaction.max-age", retention.Text.All(char.IsAsciiDigit) ? $"{retention.Text}h" : retention.Text, retention);
+        if (_flags["auto-compaction-mode"]?.Text == "revision") translation.Set("compaction.max-revisions", retention.Number, retention);
+        else translation.Set("compaction.max-age", retention.Text.All(char.IsAsciiDigit) ? $"{retention.Text}h" : retention.Text,
+            retention);
     }
 
     private void TranslateLogs()
     {
-        if (_flags["log-level"] is { } level) to.Set("logging.level", level.Text is "panic" or "fatal" ? "critical" : level.Text, level);
-        if (_flags["debug"] is { IsOn: true } debug) to.Set("logging.level", "debug", debug);
-        if (_flags["log-format"] is { } format) to.Set("logging.console.format", format.Text == "console" ? "text" : format.Text, format);
+        if (_flags["log-level"] is { } level)
+            translation.Set("logging.level", level.Text is "panic" or "fatal" ? "critical" : level.Text, level);
+        if (_flags["debug"] is { IsOn: true } debug) translation.Set("logging.level", "debug", debug);
+        if (_flags["log-format"] is { } format)
+            translation.Set("logging.console.format", format.Text == "console" ? "text" : format.Text, format);
         if (_flags["log-outputs"] is not { } outputs) return;
         var file = outputs.Items.FirstOrDefault(output => output is not ("default" or "stdout" or "stderr" or "systemd/journal"));
-        if (file is not null) to.Set("logging.file.path", file, outputs);
+        if (file is not null) translation.Set("logging.file.path", file, outputs);
         foreach (var output in outputs.Items.Where(output => output != file && output is not ("default" or "stdout")))
-            _flags.Note($"ignores {output} in {outputs.Source}: the log goes to standard output, and to one file.");
+            _flags.AddNotice($"ignores {output} in {outputs.Source}: the log goes to standard output, and to one file.");
     }
 }

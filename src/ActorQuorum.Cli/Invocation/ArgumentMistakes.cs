@@ -56,6 +56,6 @@ internal static class InvalidArguments
     public static string? Find(string[] args) =>
         Array.FindIndex(args, word => word.Contains('\uFFFD', StringComparison.Ordinal)) is >= 0 and var index
         && File.Exists(RawArguments) && !Utf8.IsValid(File.ReadAllBytes(RawArguments))
-            ? $"argument {index + 1} has {SavedText.InvalidAdvice}. To store other bytes, use put --file."
+            ? $"argument {index + 1} has {TolerantTextReader.InvalidAdvice}. To store other bytes, use put --file."
             : null;
 }

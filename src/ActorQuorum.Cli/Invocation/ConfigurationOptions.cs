@@ -49,7 +49,7 @@ internal sealed class ConfigurationOptions
     /// Returns these options as arguments, followed by additional <c>--set</c> options, for printing a suggested command. Passwords are
     /// hidden.
     /// </summary>
-    public IEnumerable<string> Repeat(ParseResult parsed, IEnumerable<string> settings) =>
+    public IEnumerable<string> ToArguments(ParseResult parsed, IEnumerable<string> settings) =>
     [
         .. (parsed.GetValue(_files) ?? []).SelectMany(file => (string[])["-c", file]),
         .. GetName(parsed) is { } name ? ["-n", name] : (string[])[],

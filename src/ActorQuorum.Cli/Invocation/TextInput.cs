@@ -33,8 +33,9 @@ internal sealed class TextInput : IDisposable
     public static TextInput Open(string what, string? path, int maxBytes)
     {
         var name = $"{what} from {path ?? "standard input"}";
-        if (path is not null) return new(name, new SavedText(Translate(name, () => File.OpenRead(path)), maxBytes), isFile: true);
-        return new(name, Console.IsInputRedirected ? new SavedText(Console.OpenStandardInput(), maxBytes) : Console.In, isFile: false);
+        if (path is not null) return new(name, new TolerantTextReader(Translate(name, () => File.OpenRead(path)), maxBytes), isFile: true);
+        return new(name, Console.IsInputRedirected ? new TolerantTextReader(Console.OpenStandardInput(), maxBytes) : Console.In,
+            isFile: false);
     }
 
     /// <summary>Opens a file, and limits the size of each line instead of the total size.</summary>
@@ -42,7 +43,7 @@ internal sealed class TextInput : IDisposable
     {
         var name = $"{what} from {path}";
         var file = Translate(name, () => File.OpenRead(path));
-        return new(name, new SavedText(file, maxLineBytes) { LimitsLines = true }, isFile: true) { IsPipe = !file.CanSeek };
+        return new(name, new TolerantTextReader(file, maxLineBytes) { LimitsLines = true }, isFile: true) { IsPipe = !file.CanSeek };
     }
 
     /// <summary>Returns the next line, or null at the end.</summary>
@@ -51,8 +52,9 @@ internal sealed class TextInput : IDisposable
     {
         LineNumber++;
         var line = Translate(_name, _reader.ReadLine);
-        return line is not null && line.Contains(SavedText.Invalid, StringComparison.Ordinal)
-            ? throw new CommandFailedException(ExitCode.Usage, $"cannot read {_name}: line {LineNumber} has {SavedText.InvalidAdvice}.")
+        return line is not null && line.Contains(TolerantTextReader.Invalid, StringComparison.Ordinal)
+            ? throw new CommandFailedException(
+                ExitCode.Usage, $"cannot read {_name}: line {LineNumber} has {TolerantTextReader.InvalidAdvice}.")
             : line;
     }
 
@@ -61,7 +63,7 @@ internal sealed class TextInput : IDisposable
     /// </summary>
     public string? FindMore()
     {
-        if (_reader is not SavedText) return null;
+        if (_reader is not TolerantTextReader) return null;
         var reading = Task.Run(() =>
         {
             while (ReadLine() is { } line)

@@ -46,7 +46,7 @@ internal sealed record BackupIndex(string Id, List<string> KeyPrefixes, OrderedD
 
     public void Write(string folder)
     {
-        using var file = new WholeFile(Path.Combine(folder, FileName));
+        using var file = new AtomicFile(Path.Combine(folder, FileName));
         using (var json = new Utf8JsonWriter(file.Stream, new() { Indented = true }))
         {
             json.WriteObject(() =>

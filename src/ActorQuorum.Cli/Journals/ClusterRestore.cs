@@ -27,8 +27,8 @@ internal static class ClusterRestore
         {
             using var file = SnapshotSummary.Open(path);
             var now = DateTimeOffset.UtcNow;
-            var (head, _) = restore.RestoreAlone(file, path, OfflineNode.NewClusterId, now);
-            OfflineNode.WarnAboutClock(new(now, head.Created));
+            var (header, _) = restore.RestoreAlone(file, path, OfflineNode.NewClusterId, now);
+            OfflineNode.WarnAboutClock(new(now, header.Created));
             return ExitCode.Ok;
         });
         if (restore.FindSpaceWarning() is { } warning) ErrorLine.Write(warning);
@@ -56,7 +56,7 @@ internal static class ClusterRestore
         QuorumStore store, PersistenceKeys keys, BackupIndex index, IReadOnlyDictionary<string, string> endpoints,
         CancellationToken cancellationToken)
     {
-        for (var pauses = Backoff.Quick(); ; await Task.Delay(pauses.Next(), cancellationToken))
+        for (var backoff = Backoff.Quick(); ; await Task.Delay(backoff.Next(), cancellationToken))
         {
             try
             {

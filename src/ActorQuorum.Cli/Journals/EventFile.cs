@@ -45,7 +45,7 @@ internal static class EventFile
             var json = document.RootElement;
             if (json.ValueKind != JsonValueKind.Object)
                 throw new FormatException("this is not an object. Use a file from `aq journal export`");
-            if (json.TryGetProperty("kind", out _)) return ParseOther(json, GetText(json, "persistence_id"));
+            if (json.TryGetProperty("kind", out _)) return ParseNonEvent(json, GetText(json, "persistence_id"));
             if (json.TryGetProperty("error", out _)) throw new FormatException("this event is corrupt. Repair the line, or remove it");
             var sequenceNr = Get(json, "sequence_nr", "a whole number", value => value.GetInt64());
             if (sequenceNr < 1) throw new FormatException("\"sequence_nr\" must be at least 1");
@@ -68,7 +68,7 @@ internal static class EventFile
         }
     }
 
-    private static ExportItem ParseOther(JsonElement json, string id) => GetText(json, "kind") switch
+    private static ExportItem ParseNonEvent(JsonElement json, string id) => GetText(json, "kind") switch
     {
         "snapshot" => new ExportedSnapshot(id, GetCount(json, "sequence_nr"), ParseSnapshot(json)),
         "record" => new ExportedRecord(
@@ -91,13 +91,13 @@ internal static class EventFile
     private static long ParseChecksum(string text) =>
         long.TryParse(text, NumberStyles.HexNumber, CultureInfo.InvariantCulture, out var number) ? number : throw new FormatException();
 
-    private static EventMark GetMark(JsonElement json, string name) =>
+    private static EventFingerprint GetMark(JsonElement json, string name) =>
         new(GetCount(json, name), Get(json, "last_writer", "a whole number", value => value.GetInt32()));
 
     private static long GetCount(JsonElement json, string name) =>
         Get(json, name, "a whole number from 0", value => value.GetInt64() is >= 0 and var number ? number : throw new FormatException());
 
-    private static T Get<T>(JsonElement json, string name, string wanted, Func<JsonElement, T> read)
+    private static T Get<T>(JsonElement json, string name, string expected, Func<JsonElement, T> read)
     {
         try
         {
@@ -105,7 +105,7 @@ internal static class EventFile
         }
         catch (Exception e) when (e is KeyNotFoundException or InvalidOperationException or FormatException)
         {
-            throw new FormatException($"\"{name}\" must be {wanted}", e);
+            throw new FormatException($"\"{name}\" must be {expected}", e);
         }
     }
 

@@ -38,7 +38,7 @@ internal static class ExportFile
         if (id is not null && isEmpty)
             throw new CommandFailedException(ExitCode.Failed, $"'{TerminalText.Escape(id)}' has no events. Try: aq journal list");
         await stream.FlushAsync();
-        if (id is not null) await ProjectionOutput.WarnOfCopiesAsync(router, id);
+        if (id is not null) await ProjectionOutput.WarnOfRetainedEventsAsync(router, id);
         if (id is not null && counts.Snapshots == 0 && record is { NeedsSnapshot: false, Deleted.SequenceNr: > 0 and var deleted })
         {
             ErrorLine.Write(

@@ -23,15 +23,15 @@ internal sealed class JournalConnection : IDisposable
     private readonly List<EtcdClient> _others = [];
     private readonly NamedClusters _given;
 
-    private JournalConnection(EtcdClient entry, string entryName, PersistenceKeys keys, NamedClusters given, bool takesAnyMap)
+    private JournalConnection(EtcdClient entry, string entryName, PersistenceKeys keys, NamedClusters given, bool acceptsAnyMap)
     {
         _entry = entry;
         _given = given;
         EntryName = entryName;
         var named = given.Endpoints.ToDictionary(cluster => cluster.Key, cluster => Connect(cluster.Value).Store());
         named.TryAdd(entryName, entry.Store());
-        var links = new ClusterLinks(named, cluster => Connect(cluster.Endpoints.Split(',')).Store());
-        Router = new(links, keys) { TakesAnyMap = takesAnyMap };
+        var links = new ClusterConnections(named, cluster => Connect(cluster.Endpoints.Split(',')).Store());
+        Router = new(links, keys) { AcceptsAnyMap = acceptsAnyMap };
     }
 
     /// <summary>The name of the cluster that the command's endpoints lead to.</summary>
@@ -42,12 +42,12 @@ internal sealed class JournalConnection : IDisposable
     /// <param name="entry">Any cluster of the journal. The caller disposes it.</param>
     /// <param name="keys">The journal's key prefix.</param>
     /// <param name="given">The endpoints of other clusters that were given on the command line.</param>
-    /// <param name="takesAnyMap">See <see cref="JournalRouter.TakesAnyMap"/>.</param>
-    public static async Task<JournalConnection> OpenAsync(EtcdClient entry, PersistenceKeys keys, NamedClusters given, bool takesAnyMap)
+    /// <param name="acceptsAnyMap">See <see cref="JournalRouter.AcceptsAnyMap"/>.</param>
+    public static async Task<JournalConnection> OpenAsync(EtcdClient entry, PersistenceKeys keys, NamedClusters given, bool acceptsAnyMap)
     {
         var (name, map, isRestored) = await IdentifyAsync(entry.Store(), keys);
-        var connection = new JournalConnection(entry, name, keys, given, takesAnyMap);
-        if (isRestored && !takesAnyMap)
+        var connection = new JournalConnection(entry, name, keys, given, acceptsAnyMap);
+        if (isRestored && !acceptsAnyMap)
         {
             using (connection) throw ClusterErrors.Restored(connection.Router.Open(new(0, name, "")));
         }
@@ -60,7 +60,7 @@ internal sealed class JournalConnection : IDisposable
     public QuorumStore EntryStore => _entry.Store();
 
     /// <summary>Opens another journal of the same clusters.</summary>
-    public Task<JournalConnection> OpenOtherAsync(PersistenceKeys keys) => OpenAsync(_entry, keys, _given, takesAnyMap: false);
+    public Task<JournalConnection> OpenOtherAsync(PersistenceKeys keys) => OpenAsync(_entry, keys, _given, acceptsAnyMap: false);
 
     /// <summary>
     /// Returns a client for the named cluster, which is disposed with this connection. Endpoints from the command line take precedence over

@@ -6,7 +6,7 @@ namespace ActorQuorum.Cli.Keys;
 /// <summary>The arguments and options of <c>del</c>, also used in transactions.</summary>
 internal sealed class DeleteSyntax
 {
-    private readonly SpanSyntax _span = new();
+    private readonly KeyRangeSyntax _span = new();
     private readonly Option<bool> _previous = new("--prev-kv") { Description = "Print the deleted keys and values." };
 
     public void AddTo(Command command)

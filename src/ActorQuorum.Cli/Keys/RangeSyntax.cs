@@ -15,7 +15,7 @@ internal sealed class RangeSyntax
         ["value"] = RangeRequest.Types.SortTarget.Value,
     };
 
-    private readonly SpanSyntax _span = new();
+    private readonly KeyRangeSyntax _span = new();
     private readonly Option<long> _limit = new("--limit") { Description = "Return at most N keys.", HelpName = "N" };
     private readonly Option<long> _revision = new("--rev") { Description = "Read the keys as of this revision.", HelpName = "REVISION" };
     private readonly Option<string?> _sortBy = new("--sort-by") { Description = "The field to sort by [default: key]." };

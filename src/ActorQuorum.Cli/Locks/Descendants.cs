@@ -38,7 +38,7 @@ internal static partial class Descendants
     /// A zombie counts as a descendant until it is reaped, so a scan cannot miss a process that forks and exits during the scan.
     /// </remarks>
     public static ProcessTree CreateTree(Func<ProcessEntry, bool> isWork, Process? command = null) =>
-        new(process => process.Parent == Environment.ProcessId, isWork) { BeforeSearch = () => Reap(command) };
+        new(process => process.Parent == Environment.ProcessId, isWork) { BeforeScan = () => Reap(command) };
 
     public static async Task KillAsync(ProcessTree tree)
     {

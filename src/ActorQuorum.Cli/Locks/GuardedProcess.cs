@@ -14,7 +14,7 @@ namespace ActorQuorum.Cli.Locks;
 internal static class GuardedProcess
 {
     // SIGCONT on Linux.
-    private const int Continue = 18;
+    private const int SigCont = 18;
 
     /// <returns>The exit code of the command.</returns>
     /// <exception cref="CommandFailedException">The command could not be started, or the lock was lost.</exception>
@@ -43,7 +43,7 @@ internal static class GuardedProcess
         using var deadlines = new DeadlineWriter(lease);
         using var supervisor = start(ThisProgram.StartInfo([Supervisor.Argument, deadlines.ReaderHandle, .. command]));
         deadlines.CloseReader();
-        await using var wakeOnLoss = lease.Lost.Register(() => SignalForwarder.Send(supervisor, Continue));
+        await using var wakeOnLoss = lease.Lost.Register(() => SignalForwarder.Send(supervisor, SigCont));
         await supervisor.WaitForExitAsync();
 
         // If the supervisor itself was killed, the command is now a child of this process.

@@ -25,7 +25,7 @@ internal sealed class LeaseSession(EtcdClient client, QuorumLockOptions options,
     // Limits the holder's value in messages, because a client can store a value of any size.
     private const int MaxHolderLength = 256;
 
-    private static readonly TimeSpan s_explainDelay = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan s_reportHolderDelay = TimeSpan.FromSeconds(1);
 
     private readonly StopSignals _signals = new();
     private readonly QuorumLocks _locks = new(client.Store(), options);
@@ -45,13 +45,13 @@ internal sealed class LeaseSession(EtcdClient client, QuorumLockOptions options,
             Lease = (await _locks.GetSessionAsync().WaitAsync(_signals.Requested)).Lease;
 
             // Not awaited, because the node that is asked for the holder may hang.
-            _ = ExplainAsync(keys, name, waitEnded.Token);
+            _ = ReportHolderAsync(keys, name, waitEnded.Token);
             var held = await WaitAsync(name, keys.ToStoredKey(name), limit);
             await waitEnded.CancelAsync();
-            held.Lost.Register(LoseKey);
-            var (answer, _) = await client.Store().RangeAsync(new RangeRequest { Key = held.Key }, _signals.Requested);
-            if (answer.Kvs.Count == 0) LoseKey();
-            return Lease.IsValid ? answer : throw CreateLostException();
+            held.Lost.Register(OnKeyLost);
+            var (response, _) = await client.Store().RangeAsync(new RangeRequest { Key = held.Key }, _signals.Requested);
+            if (response.Kvs.Count == 0) OnKeyLost();
+            return Lease.IsValid ? response : throw CreateLostException();
         }
         catch (OperationCanceledException)
         {
@@ -84,33 +84,33 @@ internal sealed class LeaseSession(EtcdClient client, QuorumLockOptions options,
     {
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(_signals.Requested, Lease.Lost);
         stop.CancelAfter(limit);
-        var pauses = Backoff.Quick();
+        var backoff = Backoff.Quick();
         while (true)
         {
             try
             {
-                return (await _locks.Taker.AcquireAsync(name, storedName, LockSharing.None, Timeout.InfiniteTimeSpan, stop.Token))!;
+                return (await _locks.Acquirer.AcquireAsync(name, storedName, LockSharing.Exclusive, Timeout.InfiniteTimeSpan, stop.Token))!;
             }
             catch (QuorumException e) when (e.IsTemporary)
             {
-                await pauses.PauseAsync(stop.Token);
+                await backoff.PauseAsync(stop.Token);
             }
         }
     }
 
     /// <summary>Treats the deletion of the key as a loss of the lease, because the command's supervisor monitors only the lease.</summary>
-    private void LoseKey()
+    private void OnKeyLost()
     {
         if (Lease.IsValid) _ = Lease.LoseAsync(KeyDeleted);
     }
 
-    private async Task ExplainAsync(Keyspace keys, string name, CancellationToken waitEnded)
+    private async Task ReportHolderAsync(Keyspace keys, string name, CancellationToken waitEnded)
     {
-        await Task.Delay(s_explainDelay, waitEnded).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await Task.Delay(s_reportHolderDelay, waitEnded).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         if (waitEnded.IsCancellationRequested) return;
         try
         {
-            var (holder, _, _) = await new CandidateSearch(Holders).FindFirstAsync(keys.ToStoredKey(name), waitEnded);
+            var (holder, _, _) = await new LockQueueScanner(Holders).FindFirstAsync(keys.ToStoredKey(name), waitEnded);
             if (waitEnded.IsCancellationRequested || holder is null || holder.Lease == Lease.Id) return;
             var value = holder.Value.IsEmpty ? "" : $" ({PairTable.Text(holder.Value, MaxHolderLength)})";
             ErrorLine.Write($"waiting for {subject}, held by {keys.ToDisplayKey(holder.Key).ToStringUtf8()}{value}");

@@ -57,15 +57,15 @@ internal static partial class Supervisor
         _ = CreateSession();
 
         var exited = command.WaitForExitAsync();
-        var isTerminated = !await WaitAsync(lease.GetTimeUntilAtRisk);
+        var mustTerminate = !await WaitAsync(lease.GetTimeUntilAtRisk);
 
         // A command that ends by itself may have started a daemon on purpose.
-        var isFinished = !isTerminated && !signals.HasSignal && !IsSignalExit(command.ExitCode);
-        var tree = Descendants.CreateTree(isWork: process => !isFinished || !process.IsDaemon(self), command);
-        if (!isTerminated && (!Descendants.Exist || (isFinished && await tree.WaitAsync(s_settleTime, () => lease.IsAtRisk))))
+        var hasExitedNormally = !mustTerminate && !signals.HasSignal && !IsSignalExit(command.ExitCode);
+        var tree = Descendants.CreateTree(isWork: process => !hasExitedNormally || !process.IsDaemon(self), command);
+        if (!mustTerminate && (!Descendants.Exist || (hasExitedNormally && await tree.WaitAsync(s_settleTime, () => lease.IsAtRisk))))
             return command.ExitCode;
 
-        if (isFinished) ErrorLine.Write("stopping the command's background processes; start them with setsid or nohup to keep them");
+        if (hasExitedNormally) ErrorLine.Write("stopping the command's background processes; start them with setsid or nohup to keep them");
 
         // Skip the graceful SIGTERM if the lease is already lost, because another holder may be running.
         if (!lease.IsLost) tree.Signal(ProcessEntry.Terminate);

@@ -8,9 +8,9 @@ namespace ActorQuorum.Cli.Mirrors;
 /// <summary>
 /// Copies keys from the source to the target of <c>aq mirror</c>, either by comparing all keys or by applying watched changes. Keys are
 /// copied without their leases, so that none expires in the target while the mirror is stopped. The leases are recorded in
-/// <see cref="LeaseNotes"/> and attached when the mirror finishes.
+/// <see cref="LeaseRecordFile"/> and attached when the mirror finishes.
 /// </summary>
-internal sealed class KeyCopier(MirrorSide source, MirrorSide target, MirrorState state, LeaseNotes notes)
+internal sealed class KeyCopier(MirrorSide source, MirrorSide target, MirrorState state, LeaseRecordFile leaseRecords)
 {
     private const int MaxKnownLeases = 100_000;
 
@@ -24,18 +24,18 @@ internal sealed class KeyCopier(MirrorSide source, MirrorSide target, MirrorStat
     /// <summary>
     /// Whether the target's key is an up-to-date copy. It must have no lease, which an interrupted <c>--finish</c> may have attached.
     /// </summary>
-    public static bool IsCopy(KeyValue wanted, KeyValue actual) => wanted.Value == actual.Value && actual.Lease == 0;
+    public static bool IsCopy(KeyValue expected, KeyValue actual) => expected.Value == actual.Value && actual.Lease == 0;
 
     /// <summary>Makes all keys of the target equal to those of the source, and returns the number of changes.</summary>
     /// <param name="revision">The source revision to copy, or zero to read each page at the latest revision.</param>
-    public async Task<long> RepairAsync(long revision)
+    public async Task<long> SynchronizeAsync(long revision)
     {
-        notes.BeginRound();
-        await target.TakeOverAsync();
-        var wanted = source.ReadPagesAsync(revision)
-            .SelectMany((IReadOnlyCollection<KeyValue> page, CancellationToken _) => NoteAsync(page, mayForget: revision == 0));
-        var changed = await target.WriteAsync(CompareAsync(wanted, target.ReadAsync(), IsCopy), notes.Flush);
-        notes.EndRound();
+        leaseRecords.BeginFullScan();
+        await target.ResetBaselineAsync();
+        var expected = source.ReadPagesAsync(revision)
+            .SelectMany((IReadOnlyCollection<KeyValue> page, CancellationToken _) => RecordLeasesAsync(page, mayClearCache: revision == 0));
+        var changed = await target.WriteAsync(CompareAsync(expected, target.ReadAsync(), IsCopy), leaseRecords.Flush);
+        leaseRecords.EndFullScan();
         Console.WriteLine($"Compared {Keys} keys, and changed {changed} in the target.");
         return changed;
     }
@@ -46,24 +46,24 @@ internal sealed class KeyCopier(MirrorSide source, MirrorSide target, MirrorStat
     /// </summary>
     public async Task ApplyAsync(IReadOnlyCollection<KeyValue> changes)
     {
-        await NoteAsync([.. changes.Where(pair => pair.Version > 0)], mayForget: true);
+        await RecordLeasesAsync([.. changes.Where(pair => pair.Version > 0)], mayClearCache: true);
         var operations = changes.Select(pair => pair.Version > 0 ? Copy(pair) : MirrorSide.Delete(pair.Key));
-        await target.WriteAsync(operations.ToAsyncEnumerable(), notes.Flush);
-        foreach (var pair in changes.Where(pair => pair.Version == 0)) notes.Set(pair.Key, default);
+        await target.WriteAsync(operations.ToAsyncEnumerable(), leaseRecords.Flush);
+        foreach (var pair in changes.Where(pair => pair.Version == 0)) leaseRecords.Set(pair.Key, default);
     }
 
     /// <summary>
     /// Merges two streams that are sorted by key, and yields the puts and deletes that turn <paramref name="actual"/> into
-    /// <paramref name="wanted"/>.
+    /// <paramref name="expected"/>.
     /// </summary>
     public async IAsyncEnumerable<RequestOp> CompareAsync(
-        IAsyncEnumerable<KeyValue> wanted, IAsyncEnumerable<KeyValue> actual, Func<KeyValue, KeyValue, bool> isSame)
+        IAsyncEnumerable<KeyValue> expected, IAsyncEnumerable<KeyValue> actual, Func<KeyValue, KeyValue, bool> isSame)
     {
         await using var other = actual.GetAsyncEnumerator();
         var hasOther = await other.MoveNextAsync();
         var sinceReport = Stopwatch.StartNew();
         Keys = 0;
-        await foreach (var pair in wanted)
+        await foreach (var pair in expected)
         {
             for (; hasOther && other.Current.Key.Span.SequenceCompareTo(pair.Key.Span) < 0; hasOther = await other.MoveNextAsync())
                 yield return MirrorSide.Delete(other.Current.Key);
@@ -79,19 +79,21 @@ internal sealed class KeyCopier(MirrorSide source, MirrorSide target, MirrorStat
         for (; hasOther; hasOther = await other.MoveNextAsync()) yield return MirrorSide.Delete(other.Current.Key);
     }
 
-    private static RequestOp Copy(KeyValue pair) => !Horizon.IsJournal(pair.Key.Span)
+    private static RequestOp Copy(KeyValue pair) => !CompactionWatermark.IsJournal(pair.Key.Span)
         ? MirrorSide.Put(pair)
         : throw new CommandFailedException(
             ExitCode.Failed, "the source has Akka.Persistence keys, which depend on their revisions. Migrate it with a snapshot instead.");
 
-    /// <summary>Records the lease of each key, and remembers the newest key version as the state's <see cref="Witness"/>.</summary>
-    private async ValueTask<IEnumerable<KeyValue>> NoteAsync(IReadOnlyCollection<KeyValue> pairs, bool mayForget)
+    /// <summary>
+    /// Records the lease of each key, and remembers the newest key version as the state's <see cref="VersionFingerprint"/>.
+    /// </summary>
+    private async ValueTask<IEnumerable<KeyValue>> RecordLeasesAsync(IReadOnlyCollection<KeyValue> pairs, bool mayClearCache)
     {
-        if (mayForget && Leases.Count > MaxKnownLeases) Leases.Forget();
+        if (mayClearCache && Leases.Count > MaxKnownLeases) Leases.Clear();
         await Leases.ReadAsync(pairs.Select(pair => pair.Lease));
-        foreach (var pair in pairs) notes.Set(pair.Key, pair.Lease == 0 ? default : new(pair.Lease, Leases.GetTtl(pair.Lease)));
-        if (pairs.MaxBy(pair => pair.ModRevision) is { } newest && newest.ModRevision > (state.Witness?.Revision ?? 0))
-            state.Witness = Witness.Of(newest);
+        foreach (var pair in pairs) leaseRecords.Set(pair.Key, pair.Lease == 0 ? default : new(pair.Lease, Leases.GetTtl(pair.Lease)));
+        if (pairs.MaxBy(pair => pair.ModRevision) is { } newest && newest.ModRevision > (state.VersionFingerprint?.Revision ?? 0))
+            state.VersionFingerprint = VersionFingerprint.Of(newest);
         return pairs;
     }
 }

@@ -17,7 +17,7 @@ namespace ActorQuorum.Cli.Mirrors;
 /// </list>
 /// Without the source, the first two steps are skipped.
 /// </remarks>
-internal sealed class MirrorFinish(MirrorSide target, MirrorState state, LeaseNotes notes)
+internal sealed class MirrorFinish(MirrorSide target, MirrorState state, LeaseRecordFile leaseRecords)
 {
     private static readonly ParallelOptions s_leaseCalls = new() { MaxDegreeOfParallelism = 64 };
     private static readonly TimeSpan s_renewalCheckPeriod = TimeSpan.FromMilliseconds(200);
@@ -29,20 +29,20 @@ internal sealed class MirrorFinish(MirrorSide target, MirrorState state, LeaseNo
     private long _leasedKeys;
 
     /// <summary>Copies the remaining changes, verifies the target, and finishes the mirror.</summary>
-    public async Task FinishAsync(MirrorSide source, KeyCopier copier, SourceCheck history)
+    public async Task FinishAsync(MirrorSide source, KeyCopier copier, SourceHistoryCheck history)
     {
         var revision = await history.CheckAsync();
         state.Save(revision, isComplete: false);
-        if (await copier.RepairAsync(revision) > 0)
+        if (await copier.SynchronizeAsync(revision) > 0)
         {
             var differences = copier.CompareAsync(source.ReadAsync(revision), target.ReadAsync(), KeyCopier.IsCopy);
             if (await differences.FirstOrDefaultAsync() is { } change) throw NotVerified(change, "target");
         }
 
-        var living = (await source.ListLeasesAsync()).ToList();
-        await copier.Leases.ReadAsync(living);
-        foreach (var lease in notes.Leases) _ttlSeconds[lease.Id] = 0;
-        foreach (var id in living) _ttlSeconds[id] = copier.Leases.GetTtl(id);
+        var liveLeases = (await source.ListLeasesAsync()).ToList();
+        await copier.Leases.ReadAsync(liveLeases);
+        foreach (var lease in leaseRecords.Leases) _ttlSeconds[lease.Id] = 0;
+        foreach (var id in liveLeases) _ttlSeconds[id] = copier.Leases.GetTtl(id);
 
         // Leases continue to expire after the clients have stopped, so their keys' deletions are the only changes allowed here.
         var keys = copier.Keys;
@@ -50,10 +50,10 @@ internal sealed class MirrorFinish(MirrorSide target, MirrorState state, LeaseNo
         {
             var later = copier.CompareAsync(source.ReadAsync(), source.ReadAsync(revision), static (now, then) => now.Equals(then));
             _expiredKeys = await target.WriteAsync(later.Select(change => IsExpiry(change) ? change : throw NotVerified(change, "source")));
-            foreach (var id in living.Except(await source.ListLeasesAsync())) _ttlSeconds[id] = 0;
+            foreach (var id in liveLeases.Except(await source.ListLeasesAsync())) _ttlSeconds[id] = 0;
         }
 
-        await EndAsync(revision);
+        await AttachLeasesAndFinishAsync(revision);
         Console.WriteLine($"Verified: the target equals revision {revision} of the source. Keys: {keys}. Leases: {_renewedAt.Count}.");
         ReportEnd();
     }
@@ -61,7 +61,7 @@ internal sealed class MirrorFinish(MirrorSide target, MirrorState state, LeaseNo
     /// <summary>Finishes with the keys that the target already has, and prints what may be missing.</summary>
     public async Task FinishWithoutSourceAsync()
     {
-        if (notes.WasMissing)
+        if (leaseRecords.WasMissing)
         {
             throw new CommandFailedException(
                 ExitCode.Failed,
@@ -70,14 +70,15 @@ internal sealed class MirrorFinish(MirrorSide target, MirrorState state, LeaseNo
         }
 
         var wasComplete = state.IsComplete;
-        foreach (var (id, ttlSeconds) in notes.Leases) _ttlSeconds[id] = Math.Max(ttlSeconds, _ttlSeconds.GetValueOrDefault(id));
-        await EndAsync(state.Revision);
+        foreach (var (id, ttlSeconds) in leaseRecords.Leases) _ttlSeconds[id] = Math.Max(ttlSeconds, _ttlSeconds.GetValueOrDefault(id));
+        await AttachLeasesAndFinishAsync(state.Revision);
         Console.WriteLine($"Finished without the source, and NOT verified. Leases: {_renewedAt.Count}.");
         Console.WriteLine(wasComplete
             ? $"The target has all changes up to revision {state.Revision} of the source. Later ones can be missing, or applied in part."
             : $"The mirror was comparing all keys with revision {state.Revision} of the source. Any key can be missing or out of date.");
-        if (notes.Count - _leasedKeys is > 0 and var lacking)
-            Console.WriteLine($"Leased keys missing in the target: {lacking}. Their leases may have expired during an earlier attempt.");
+        if (leaseRecords.Count - _leasedKeys is > 0 and var missingKeys)
+            Console.WriteLine(
+                $"Leased keys missing in the target: {missingKeys}. Their leases may have expired during an earlier attempt.");
         Console.WriteLine("Leases without keys were not copied, so their clients must grant new ones.");
         ReportEnd();
     }
@@ -86,16 +87,16 @@ internal sealed class MirrorFinish(MirrorSide target, MirrorState state, LeaseNo
         ExitCode.Failed,
         $"not verified: the key '{MirrorSide.NameKey(change)}' has changed in the {side}. Stop the clients, and run this command again.");
 
-    private bool IsExpiry(RequestOp change) => change.RequestDeleteRange?.Key is { } key && notes.Find(key).Id != 0;
+    private bool IsExpiry(RequestOp change) => change.RequestDeleteRange?.Key is { } key && leaseRecords.Find(key).Id != 0;
 
-    private async Task EndAsync(long revision)
+    private async Task AttachLeasesAndFinishAsync(long revision)
     {
         using var attached = new CancellationTokenSource();
         var renewing = KeepAliveAsync(attached.Token);
         try
         {
             await Parallel.ForEachAsync(_ttlSeconds.Where(lease => lease.Value > 0), s_leaseCalls, (lease, _) => GrantAsync(lease.Key));
-            if (notes.Leases.Any())
+            if (leaseRecords.Leases.Any())
                 await target.WriteAsync(target.ReadAsync(keysOnly: true).Select(pair => Attach(pair.Key)).OfType<RequestOp>());
         }
         finally
@@ -114,7 +115,7 @@ internal sealed class MirrorFinish(MirrorSide target, MirrorState state, LeaseNo
     /// </summary>
     private RequestOp? Attach(ByteString key)
     {
-        var id = notes.Find(key).Id;
+        var id = leaseRecords.Find(key).Id;
         if (id == 0) return null;
         _leasedKeys++;
         if (_ttlSeconds[id] > 0) return new() { RequestPut = new() { Key = key, Lease = id, IgnoreValue = true } };

@@ -17,10 +17,10 @@ namespace ActorQuorum.Cli.Mirrors;
 /// been restored or changed during the disconnection.</item>
 /// </list>
 /// </remarks>
-internal sealed class MirrorFollower(MirrorSide source, MirrorSide target, MirrorState state, KeyCopier copier, SourceCheck history)
+internal sealed class MirrorFollower(MirrorSide source, MirrorSide target, MirrorState state, KeyCopier copier, SourceHistoryCheck history)
 {
-    private const int MaxWaitingAnswers = 1024;
-    private const int AnswerBytes = 16 << 10;
+    private const int MaxQueuedResponses = 1024;
+    private const int BytesPerQueueSlot = 16 << 10;
 
     private static readonly TimeSpan s_reportPeriod = TimeSpan.FromSeconds(1);
 
@@ -42,8 +42,8 @@ internal sealed class MirrorFollower(MirrorSide source, MirrorSide target, Mirro
             // values.
             var revision = await history.CheckAsync();
             state.Save(revision, isComplete: false);
-            copier.Leases.Forget();
-            await copier.RepairAsync(revision: 0);
+            copier.Leases.Clear();
+            await copier.SynchronizeAsync(revision: 0);
             state.Save(revision);
             await history.CheckAsync();
             Console.WriteLine($"{await WatchAsync(stop)} Comparing all keys.");
@@ -55,8 +55,8 @@ internal sealed class MirrorFollower(MirrorSide source, MirrorSide target, Mirro
     private async Task<string> WatchAsync(CancellationToken stop)
     {
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(stop);
-        var answers = Channel.CreateBounded<WatchResponse>(MaxWaitingAnswers);
-        var receiving = ReceiveAsync(answers.Writer, state.Revision + 1, ended.Token);
+        var responses = Channel.CreateBounded<WatchResponse>(MaxQueuedResponses);
+        var receiving = ReceiveAsync(responses.Writer, state.Revision + 1, ended.Token);
         _sinceProgress.Restart();
         _lastLine = "";
         try
@@ -65,13 +65,13 @@ internal sealed class MirrorFollower(MirrorSide source, MirrorSide target, Mirro
             {
                 if (arrival.IsCompleted)
                 {
-                    await ApplyWaitingAsync(answers.Reader);
-                    arrival = answers.Reader.WaitToReadAsync(ended.Token).AsTask();
+                    await ApplyWaitingAsync(responses.Reader);
+                    arrival = responses.Reader.WaitToReadAsync(ended.Token).AsTask();
                 }
 
                 if (report.IsCompleted)
                 {
-                    if (await ReportAsync() is { } doubt) return doubt;
+                    if (await ReportAsync() is { } divergence) return divergence;
                     report = Task.Delay(s_reportPeriod, ended.Token);
                 }
 
@@ -88,26 +88,26 @@ internal sealed class MirrorFollower(MirrorSide source, MirrorSide target, Mirro
         }
     }
 
-    private async Task<string> ReceiveAsync(ChannelWriter<WatchResponse> answers, long from, CancellationToken stop)
+    private async Task<string> ReceiveAsync(ChannelWriter<WatchResponse> responses, long from, CancellationToken stop)
     {
         try
         {
-            await foreach (var answer in source.WatchAsync(from, stop))
+            await foreach (var response in source.WatchAsync(from, stop))
             {
-                await answers.WriteAsync(answer, stop);
+                await responses.WriteAsync(response, stop);
 
                 // Bound the queue by size: a large response is followed by empty ones that occupy additional slots.
-                for (var i = Math.Min(MaxWaitingAnswers, answer.CalculateSize() / AnswerBytes); i > 0; i--)
-                    await answers.WriteAsync(new(), stop);
+                for (var i = Math.Min(MaxQueuedResponses, response.CalculateSize() / BytesPerQueueSlot); i > 0; i--)
+                    await responses.WriteAsync(new(), stop);
             }
         }
         catch (CompactedException)
         {
             return $"The source has compacted the changes after revision {state.Revision}.";
         }
-        catch (QuorumException e) when (e.InnerException is CallFailedException { Failure: CallFailure.Refused } refusal)
+        catch (QuorumException e) when (e.InnerException is CallFailedException { Failure: CallFailure.Rejected } rejection)
         {
-            throw source.Explain(refusal);
+            throw source.ToCommandFailure(rejection);
         }
         catch (QuorumException)
         {
@@ -120,16 +120,16 @@ internal sealed class MirrorFollower(MirrorSide source, MirrorSide target, Mirro
     /// <summary>
     /// Applies the queued changes as one batch with only the last change of each key, so that the mirror can keep up with many writers.
     /// </summary>
-    private async Task ApplyWaitingAsync(ChannelReader<WatchResponse> answers)
+    private async Task ApplyWaitingAsync(ChannelReader<WatchResponse> responses)
     {
         Dictionary<ByteString, KeyValue> changes = [];
         var revision = state.Revision;
-        for (var left = answers.Count; left > 0 && answers.TryRead(out var answer); left--)
+        for (var left = responses.Count; left > 0 && responses.TryRead(out var response); left--)
         {
-            foreach (var change in answer.Events) changes[change.Kv.Key] = change.Kv;
+            foreach (var change in response.Events) changes[change.Kv.Key] = change.Kv;
 
             // The next fragment can have more changes of the last revision.
-            if (answer.Events is [.., var last]) revision = last.Kv.ModRevision - (answer.Fragment ? 1 : 0);
+            if (response.Events is [.., var last]) revision = last.Kv.ModRevision - (response.Fragment ? 1 : 0);
         }
 
         if (changes.Count == 0) return;
@@ -152,10 +152,11 @@ internal sealed class MirrorFollower(MirrorSide source, MirrorSide target, Mirro
         if (line == _lastLine) return null;
         if (behind == 0)
         {
-            var (theirs, own) = (await source.CountAsync(), await target.CountAsync());
-            if (theirs.Header.Revision != state.Revision) return null;
-            if (theirs.Count != own.Count) return $"The source has {theirs.Count} keys, and the target has {own.Count}.";
-            state.Census = new(state.Revision, theirs.Count);
+            var (sourceCount, targetCount) = (await source.CountAsync(), await target.CountAsync());
+            if (sourceCount.Header.Revision != state.Revision) return null;
+            if (sourceCount.Count != targetCount.Count)
+                return $"The source has {sourceCount.Count} keys, and the target has {targetCount.Count}.";
+            state.KeyCount = new(state.Revision, sourceCount.Count);
             state.Save(state.Revision);
         }
 

@@ -38,7 +38,7 @@ internal sealed class MirrorSide(string option, Session endpoints, Session pages
     private static readonly ByteString s_zero = ByteString.CopyFrom(0);
 
     /// <summary>
-    /// The cluster ID and revision that the target must have if only the mirror has written to it since <see cref="TakeOverAsync"/>.
+    /// The cluster ID and revision that the target must have if only the mirror has written to it since <see cref="ResetBaselineAsync"/>.
     /// </summary>
     private (ulong ClusterId, long Revision) _expected;
 
@@ -99,13 +99,13 @@ internal sealed class MirrorSide(string option, Session endpoints, Session pages
 
     /// <summary>Watches all keys. The watch is not resumed when its connection breaks, and large responses arrive in fragments.</summary>
     public IAsyncEnumerable<WatchResponse> WatchAsync(long from, CancellationToken cancellationToken) =>
-        new SharedWatches(endpoints, new())
-            .ReadResponsesAsync(new(s_zero.Memory, s_zero.Memory), from, WatchKind.Unbroken, WatchDetails.Fragments, cancellationToken);
+        new WatchMultiplexer(endpoints, new())
+            .ReadResponsesAsync(new(s_zero.Memory, s_zero.Memory), from, WatchKind.FailFast, WatchDetails.Fragments, cancellationToken);
 
     /// <summary>
     /// Records the current revision as the baseline for <see cref="HasOtherWritesAsync"/>. Fails if the cluster ID has changed.
     /// </summary>
-    public async Task TakeOverAsync()
+    public async Task ResetBaselineAsync()
     {
         var header = await ReadHeaderAsync();
         if (_expected.ClusterId != 0 && header.ClusterId != _expected.ClusterId)
@@ -115,7 +115,7 @@ internal sealed class MirrorSide(string option, Session endpoints, Session pages
     }
 
     /// <summary>
-    /// Whether another client has written since <see cref="TakeOverAsync"/>. A retried write of the mirror can cause a false positive.
+    /// Whether another client has written since <see cref="ResetBaselineAsync"/>. A retried write of the mirror can cause a false positive.
     /// </summary>
     public async Task<bool> HasOtherWritesAsync() =>
         await ReadHeaderAsync() is var header && (header.ClusterId, header.Revision) != _expected;
@@ -176,7 +176,7 @@ internal sealed class MirrorSide(string option, Session endpoints, Session pages
         return isSame;
     }
 
-    public CommandFailedException Explain(CallFailedException failure) => failure.Failure == CallFailure.NoQuorum
+    public CommandFailedException ToCommandFailure(CallFailedException failure) => failure.Failure == CallFailure.NoQuorum
         ? new(
             ExitCode.NoQuorum,
             $"{option} does not respond: {failure.Message}. Run the same command again to continue."
@@ -199,10 +199,10 @@ internal sealed class MirrorSide(string option, Session endpoints, Session pages
     {
         try
         {
-            var answer = await CallAsync((node, options) => node.KV.TxnAsync(batch, options));
-            if (answer.Responses.Any(next => next.ResponseDeleteRange is not { Deleted: 0 })) _expected.Revision++;
+            var response = await CallAsync((node, options) => node.KV.TxnAsync(batch, options));
+            if (response.Responses.Any(next => next.ResponseDeleteRange is not { Deleted: 0 })) _expected.Revision++;
         }
-        catch (CommandFailedException e) when (e.InnerException is CallFailedException { Failure: CallFailure.Refused })
+        catch (CommandFailedException e) when (e.InnerException is CallFailedException { Failure: CallFailure.Rejected })
         {
             var more = batch.Success.Count > 1 ? $" and {batch.Success.Count - 1} more" : "";
             throw new CommandFailedException(ExitCode.Failed, $"cannot write the key '{NameKey(batch.Success[0])}'{more}: {e.Message}", e);
@@ -237,7 +237,7 @@ internal sealed class MirrorSide(string option, Session endpoints, Session pages
         catch (CallFailedException failure)
         {
             stop.ThrowIfCancellationRequested();
-            throw Explain(failure);
+            throw ToCommandFailure(failure);
         }
     }
 }

@@ -13,20 +13,21 @@ namespace ActorQuorum.Cli.Mirrors;
 /// The fingerprint of one key version that the mirror has copied. If the source later has a different version at that revision, the source
 /// has been restored or replaced.
 /// </summary>
-internal sealed record Witness(ByteString Key, long Revision, ulong Digest)
+internal sealed record VersionFingerprint(ByteString Key, long Revision, ulong Digest)
 {
     /// <summary>Longer keys are truncated, so that they fit into the state file.</summary>
     public const int MaxKeyBytes = 256;
 
-    public static Witness Of(KeyValue pair) => new(
+    public static VersionFingerprint Of(KeyValue pair) => new(
         ByteString.CopyFrom(pair.Key.Span[..Math.Min(pair.Key.Length, MaxKeyBytes)]), pair.ModRevision,
         BinaryPrimitives.ReadUInt64BigEndian(SHA256.HashData(pair.ToByteArray())));
 }
 
 /// <summary>
-/// The number of keys in the source at a revision. It detects deletions that a restore has undone, which a <see cref="Witness"/> cannot.
+/// The number of keys in the source at a revision. It detects deletions that a restore has undone, which a <see cref="VersionFingerprint"/>
+/// cannot.
 /// </summary>
-internal sealed record Census(long Revision, long Keys);
+internal sealed record KeyCount(long Revision, long Keys);
 
 /// <summary>
 /// The state file of <c>aq mirror</c>. It records the progress, proves that the target's keys were written by this mirror, and is locked
@@ -34,8 +35,8 @@ internal sealed record Census(long Revision, long Keys);
 /// </summary>
 /// <remarks>
 /// Its single line has both cluster IDs, the source revision that the target has reached, <see cref="EndedAt"/>, an optional
-/// <see cref="Witness"/> and <see cref="Census"/>, and the word "replaced" if <see cref="IsSourceReplaced"/>. The line fits into one disk
-/// sector, so a write is never torn.
+/// <see cref="VersionFingerprint"/> and <see cref="KeyCount"/>, and the word "replaced" if <see cref="IsSourceReplaced"/>. The line fits
+/// into one disk sector, so a write is never torn.
 /// </remarks>
 internal sealed class MirrorState : IDisposable
 {
@@ -43,7 +44,7 @@ internal sealed class MirrorState : IDisposable
     private const string ReplacedWord = "replaced";
 
     private readonly FileStream _file;
-    private readonly ulong _twinTarget;
+    private readonly ulong _targetAddressHash;
 
     /// <param name="path">The file.</param>
     /// <param name="target">The id of the target cluster.</param>
@@ -53,7 +54,7 @@ internal sealed class MirrorState : IDisposable
     public MirrorState(string path, ulong target, IEnumerable<string> targetAddresses)
     {
         var addresses = Encoding.UTF8.GetBytes(string.Join(',', targetAddresses.Order(StringComparer.Ordinal)));
-        _twinTarget = BinaryPrimitives.ReadUInt64BigEndian(SHA256.HashData(addresses));
+        _targetAddressHash = BinaryPrimitives.ReadUInt64BigEndian(SHA256.HashData(addresses));
         _file = new(path, FileMode.OpenOrCreate, FileAccess.ReadWrite, FileShare.None, bufferSize: 0);
         Path = path;
         Target = target;
@@ -85,14 +86,14 @@ internal sealed class MirrorState : IDisposable
     /// </summary>
     public long EndedAt { get; private set; }
 
-    public Witness? Witness { get; set; }
+    public VersionFingerprint? VersionFingerprint { get; set; }
 
-    public Census? Census { get; set; }
+    public KeyCount? KeyCount { get; set; }
 
     /// <summary>Whether the source was found to be restored or replaced.</summary>
     public bool IsSourceReplaced { get; private set; }
 
-    private ulong StoredTarget => Source == Target ? _twinTarget : Target;
+    private ulong StoredTarget => Source == Target ? _targetAddressHash : Target;
 
     public void SaveSourceAsReplaced()
     {
@@ -104,8 +105,8 @@ internal sealed class MirrorState : IDisposable
     public void Save(long revision, bool isComplete = true, long endedAt = 0)
     {
         var line = $"mirror {Source:x16} {StoredTarget:x16} {(isComplete ? '+' : '-')}{revision:d19} {endedAt:d19}";
-        if (Witness is { } witness) line += $" {witness.Key.ToBase64()} {witness.Revision:x} {witness.Digest:x}";
-        if (Census is { } census) line += $" {census.Revision:x} {census.Keys:x}";
+        if (VersionFingerprint is { } fingerprint) line += $" {fingerprint.Key.ToBase64()} {fingerprint.Revision:x} {fingerprint.Digest:x}";
+        if (KeyCount is { } keyCount) line += $" {keyCount.Revision:x} {keyCount.Keys:x}";
         if (IsSourceReplaced) line += $" {ReplacedWord}";
         _file.Position = 0;
         _file.Write(Encoding.ASCII.GetBytes($"{line,-(LineBytes - 1)}\n"));
@@ -131,7 +132,7 @@ internal sealed class MirrorState : IDisposable
     private void Flush()
     {
         PlatformCalls.FlushData(_file.SafeFileHandle, Path);
-        WholeFile.FlushName(Path);
+        AtomicFile.FlushParentDirectory(Path);
     }
 
     private bool TryRead(string[] words)
@@ -146,8 +147,8 @@ internal sealed class MirrorState : IDisposable
             IsComplete = reached.StartsWith('+');
             EndedAt = long.Parse(ended, CultureInfo.InvariantCulture);
             if (rest is [var key, var revision, var digest, ..])
-                Witness = new(ByteString.FromBase64(key), (long)ReadHex(revision), ReadHex(digest));
-            if (rest.Length is 2 or 5) Census = new((long)ReadHex(rest[^2]), (long)ReadHex(rest[^1]));
+                VersionFingerprint = new(ByteString.FromBase64(key), (long)ReadHex(revision), ReadHex(digest));
+            if (rest.Length is 2 or 5) KeyCount = new((long)ReadHex(rest[^2]), (long)ReadHex(rest[^1]));
             return ReadHex(target) == StoredTarget;
         }
         catch (Exception e) when (e is FormatException or OverflowException)

@@ -18,7 +18,7 @@ internal sealed class SourceLeases(MirrorSide source)
     public long GetTtl(long id) => _ttlSeconds.GetValueOrDefault(id);
 
     /// <summary>Clears the cache, because a lease ID can be reused with a different TTL.</summary>
-    public void Forget() => _ttlSeconds.Clear();
+    public void Clear() => _ttlSeconds.Clear();
 
     public Task ReadAsync(IEnumerable<long> ids) => Parallel.ForEachAsync(
         ids.Where(id => id != 0 && GetTtl(id) == 0).Distinct().ToList(), s_calls,

@@ -14,12 +14,12 @@ namespace ActorQuorum.Cli.Nodes;
 internal static class ClusterJoinCheck
 {
     /// <exception cref="CommandFailedException">The node cannot join.</exception>
-    public static async Task<NodeOptions> PrepareAsync(NodeOptions options, bool refusesFounder)
+    public static async Task<NodeOptions> PrepareAsync(NodeOptions options, bool rejectsInitialMember)
     {
         if (options.JoinAddresses.Count == 0) return options;
         try
         {
-            return await JoinRequest.PrepareAsync(options, TlsClient.Load(), refusesFounder, CancellationToken.None);
+            return await ClusterJoiner.PrepareAsync(options, TlsClient.Load(), rejectsInitialMember, CancellationToken.None);
         }
         catch (IOException e) when (e.InnerException is CallFailedException call)
         {

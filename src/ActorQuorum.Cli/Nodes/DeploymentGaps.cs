@@ -23,7 +23,7 @@ internal static class DeploymentGaps
     /// <summary>
     /// Adds a warning for each gap, and returns the settings with the affected features turned off, so that the rest can be validated.
     /// </summary>
-    public static NodeOptions Excuse(NodeOptions options, List<string> warnings)
+    public static NodeOptions DowngradeToWarnings(NodeOptions options, List<string> warnings)
     {
         var tls = options.Server.Tls;
         (string, string?)[] certificates =
@@ -48,7 +48,7 @@ internal static class DeploymentGaps
             options = options with { Akka = withoutTls, HasInsecurePeers = options.HasInsecurePeers || AkkaSection.HasTls(options.Akka) };
         }
 
-        if (FindOpenPeerAddress(options) is not { } address) return options;
+        if (FindUnprotectedPeerAddress(options) is not { } address) return options;
         warnings.Add($"peers need TLS at {address}, unless it is loopback: set {AkkaSection.TlsKey}, or peers.insecure.");
         return options with { HasInsecurePeers = true };
     }
@@ -57,7 +57,7 @@ internal static class DeploymentGaps
     /// Returns the peer address if it is neither loopback nor protected by TLS, and otherwise null. Host names are not resolved, because
     /// the configuration may be meant for another machine.
     /// </summary>
-    private static string? FindOpenPeerAddress(NodeOptions options)
+    private static string? FindUnprotectedPeerAddress(NodeOptions options)
     {
         var address = options.Election.Protocol == ElectionProtocol.Constant
             ? options.Discovery.Listen

@@ -125,7 +125,7 @@ internal sealed class NodeProcess : IAsyncDisposable
     {
         var progress = new OpeningProgress(options.Name);
         var opened = Task.Run(() => QuorumNode.OpenAsync(options, new(), loggers, progress, cancellationToken), CancellationToken.None);
-        await using var provisional = new OpeningServer(progress.Describe);
+        await using var provisional = new StartupPlaceholderServer(progress.Describe);
         var isListening = false;
         while (await Task.WhenAny(opened, Task.Delay(ProgressPeriod, CancellationToken.None)) != opened)
         {

@@ -14,11 +14,11 @@ namespace ActorQuorum.Cli.Nodes;
 internal static class RaftRun
 {
     /// <returns>The exit code of the process.</returns>
-    public static async Task<int> RunAsync(NodeOptions options, bool debug, bool follow)
+    public static async Task<int> RunAsync(NodeOptions options, bool debug, bool belongsToCluster)
     {
         HugePages.Request();
         var service = new ServiceManager();
-        using var stop = new StopRequests(follow);
+        using var stop = new StopRequests(belongsToCluster);
         using var log = LogSetup.Create(options, debug);
         using var loggers = new SerilogLoggerFactory(log);
 

@@ -33,10 +33,10 @@ internal static class StartCheck
         }
         else
         {
-            var system = RealEnvironment.DescribeSystem(options, ClusterIdentity.Create(options), loggers);
+            var system = ProductionEnvironment.CreateSystemOptions(options, ClusterIdentity.Create(options), loggers);
             await TryAsync(NodeSystem.CheckAsync(system), problems);
             await TryAsync(Task.Run(() => EtcdServer.CheckCertificates(options)), problems);
-            await TryAsync(BackupSettings.CheckAsync(options, TimeProvider.System), problems);
+            await TryAsync(BackupSettingsValidator.CheckAsync(options, TimeProvider.System), problems);
             problems.AddRange(FindSharedPorts(options, system.Listen ?? system.Address));
         }
 
@@ -56,9 +56,9 @@ internal static class StartCheck
         foreach (var settings in new[] { clients, peers }.OfType<PortTlsSettings>())
         {
             using var port = new PortTls(settings, static _ => { }, TimeProvider.System);
-            port.RecallLists(options.DataDirectory);
+            port.LoadSavedRevocationLists(options.DataDirectory);
             foreach (var fault in port.Faults) yield return $"{fault.Description} {fault.Remedy}";
-            foreach (var end in port.Loaded.Ends.Where(end => end.Time < DateTimeOffset.UtcNow))
+            foreach (var end in port.Loaded.Expirations.Where(end => end.Time < DateTimeOffset.UtcNow))
                 yield return $"The certificate in {end.File.Name} expired at {end.Time:u}. Put a renewed one into {end.File.Path}.";
         }
     }

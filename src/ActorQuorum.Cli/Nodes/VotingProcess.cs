@@ -74,9 +74,9 @@ internal sealed class VotingProcess
             return await PrintStopReasonAsync();
         }
 
-        var isGoodbye = await stop.Requested == StopRequest.HandOver;
-        await WaitForStopAsync(isGoodbye ? _node.LeaveAsync() : _node.StopAsync(), stop.RequestedAgain);
-        if (!isGoodbye) _logger.LogInformation("{Node} stopped without notifying the other nodes. They will consider it lost", name);
+        var leavesGracefully = await stop.Requested == StopRequest.HandOver;
+        await WaitForStopAsync(leavesGracefully ? _node.LeaveAsync() : _node.StopAsync(), stop.RequestedAgain);
+        if (!leavesGracefully) _logger.LogInformation("{Node} stopped without notifying the other nodes. They will consider it lost", name);
         return ExitCode.Ok;
     }
 

@@ -22,31 +22,31 @@ internal sealed class BackupSources(Session session, TimeSpan timeout, Cancellat
 {
     private readonly Dictionary<Endpoint, CallFailedException> _failedDownloads = [];
     private readonly Dictionary<Endpoint, long> _revisions = [];
-    private bool _hasPassedOver;
+    private bool _hasSkippedStaleNode;
 
     /// <exception cref="CommandFailedException">No node sent a snapshot.</exception>
-    public Task<T> AskEachAsync<T>(Func<Endpoint, Task<T>> download) =>
-        AskEachAsync(download, acceptsOld: session.Endpoints.Count == 1);
+    public Task<T> DownloadFromBestAsync<T>(Func<Endpoint, Task<T>> download) =>
+        DownloadFromBestAsync(download, acceptsStale: session.Endpoints.Count == 1);
 
     private static CallFailedException TryAnother(Endpoint endpoint, string reason, Exception? cause = null) =>
-        new(CallFailure.AnswerLost, reason, cause) { Address = endpoint.Address, IsLasting = true };
+        new(CallFailure.ResponseLost, reason, cause) { Address = endpoint.Address, IsPermanent = true };
 
-    private async Task<T> AskEachAsync<T>(Func<Endpoint, Task<T>> download, bool acceptsOld)
+    private async Task<T> DownloadFromBestAsync<T>(Func<Endpoint, Task<T>> download, bool acceptsStale)
     {
         try
         {
             var rules = CallRules.Read(timeout) with { SkipsProbes = true, AdmitsItself = true };
             return await session.Runner.StreamAsync(
-                attempt => AskAsync(attempt.Endpoint, download, acceptsOld), rules, TimeProvider.System, cancellationToken);
+                attempt => TryEndpointAsync(attempt.Endpoint, download, acceptsStale), rules, TimeProvider.System, cancellationToken);
         }
-        catch (CallFailedException) when (_hasPassedOver && !acceptsOld)
+        catch (CallFailedException) when (_hasSkippedStaleNode && !acceptsStale)
         {
-            return await AskEachAsync(download, acceptsOld: true);
+            return await DownloadFromBestAsync(download, acceptsStale: true);
         }
         catch (CallFailedException) when (_revisions.Values.Distinct().Count() > 1)
         {
             _revisions.Clear();
-            return await AskEachAsync(download, acceptsOld: true);
+            return await DownloadFromBestAsync(download, acceptsStale: true);
         }
         catch (CallFailedException failure)
         {
@@ -54,18 +54,18 @@ internal sealed class BackupSources(Session session, TimeSpan timeout, Cancellat
         }
     }
 
-    private async Task<T> AskAsync<T>(Endpoint endpoint, Func<Endpoint, Task<T>> download, bool acceptsOld)
+    private async Task<T> TryEndpointAsync<T>(Endpoint endpoint, Func<Endpoint, Task<T>> download, bool acceptsStale)
     {
         // Do not repeat a failed download from the same node, because a snapshot can be large.
-        if (acceptsOld && _hasPassedOver && _failedDownloads.TryGetValue(endpoint, out var earlier)) throw earlier;
-        if (acceptsOld && _revisions.TryGetValue(endpoint, out var revision) && revision < _revisions.Values.Max())
+        if (acceptsStale && _hasSkippedStaleNode && _failedDownloads.TryGetValue(endpoint, out var earlier)) throw earlier;
+        if (acceptsStale && _revisions.TryGetValue(endpoint, out var revision) && revision < _revisions.Values.Max())
             throw TryAnother(endpoint, "another member has newer data");
         await AdmitAsync(endpoint);
         var isCurrent = await IsCurrentAsync(endpoint);
-        if (!isCurrent && !acceptsOld)
+        if (!isCurrent && !acceptsStale)
         {
-            _hasPassedOver = true;
-            await NoteRevisionAsync(endpoint);
+            _hasSkippedStaleNode = true;
+            await RecordRevisionAsync(endpoint);
             throw TryAnother(endpoint, "its data may be stale");
         }
 
@@ -78,7 +78,7 @@ internal sealed class BackupSources(Session session, TimeSpan timeout, Cancellat
                 + "Save another backup from a healthy member. If no member is healthy, keep the data directories for `aq recover`.");
             return result;
         }
-        catch (CallFailedException e) when (e.Failure is not (CallFailure.NotSent or CallFailure.NotTaken))
+        catch (CallFailedException e) when (e.Failure is not (CallFailure.NotSent or CallFailure.NotAccepted))
         {
             _failedDownloads[endpoint] = TryAnother(endpoint, e.Message, e);
             throw _failedDownloads[endpoint];
@@ -102,7 +102,7 @@ internal sealed class BackupSources(Session session, TimeSpan timeout, Cancellat
         }
     }
 
-    private async Task NoteRevisionAsync(Endpoint endpoint)
+    private async Task RecordRevisionAsync(Endpoint endpoint)
     {
         try
         {

@@ -31,7 +31,7 @@ internal sealed class EtcdRestoreFlags
     private readonly Option<string?> _logDirectory = new("--wal-dir") { Hidden = true };
     private readonly Option<string?> _mapSize = new("--initial-memory-map-size") { Hidden = true };
 
-    private Option<string?>[] Describing => [_cluster, _token, _peerUrls];
+    private Option<string?>[] ClusterFlags => [_cluster, _token, _peerUrls];
 
     public static bool NamesNodeOrCluster(SettingSources sources) =>
         sources.Layers.SelectMany(layer => layer).Any(IsAboutNodeOrCluster);
@@ -42,11 +42,11 @@ internal sealed class EtcdRestoreFlags
 
     public void AddTo(Command command)
     {
-        foreach (var option in (Option[])[.. Describing, _logDirectory, _mapSize]) command.Add(option);
+        foreach (var option in (Option[])[.. ClusterFlags, _logDirectory, _mapSize]) command.Add(option);
     }
 
     /// <summary>Returns the name of a given option that describes the cluster, or null.</summary>
-    public string? FindGiven(ParseResult parsed) => Describing.FirstOrDefault(option => parsed.GetValue(option) is not null)?.Name;
+    public string? FindGiven(ParseResult parsed) => ClusterFlags.FirstOrDefault(option => parsed.GetValue(option) is not null)?.Name;
 
     public bool HasMembers(ParseResult parsed) => parsed.GetValue(_cluster) is not null;
 

@@ -58,7 +58,7 @@ internal sealed class GiveUpOptions
 
     private static void Describe(OfflineNodeStore.StoredState state, IndexSalvage salvage)
     {
-        foreach (var path in salvage.DamagedPaths) Console.WriteLine($"corrupt   the index file {path}");
+        foreach (var path in salvage.CorruptPaths) Console.WriteLine($"corrupt   the index file {path}");
         Console.WriteLine($"lost      {salvage.LostKeys} of {salvage.LostKeys + salvage.KeptKeys} keys, and the history of all keys");
         foreach (var range in salvage.LostRanges) Console.WriteLine($"lost      keys {IndexSalvage.Describe(range)}");
         if (state.LastIndex == state.CommittedIndex) return;

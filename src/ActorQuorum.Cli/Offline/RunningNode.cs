@@ -77,7 +77,7 @@ internal sealed class RunningNode : IDisposable
                 $"{_inUse.Message} No node is responding at its address {_endpoint.Address}: {e.Message}. Nothing was changed.",
                 e);
         }
-        catch (CallFailedException e) when (e.Failure is CallFailure.AnswerLost or CallFailure.Unavailable)
+        catch (CallFailedException e) when (e.Failure is CallFailure.ResponseLost or CallFailure.Unavailable)
         {
             throw new CommandFailedException(
                 ExitCode.OutcomeUnknown,

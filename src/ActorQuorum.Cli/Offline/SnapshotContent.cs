@@ -20,12 +20,12 @@ internal sealed record SnapshotContent(SnapshotHeader Head, long Revision, long 
         var sizeBytes = file.Length;
         using var reader = new SnapshotReader(file, path, withHash: true);
         if (reader.Header.HasReferences) return ReadWithValueFiles(path, sizeBytes);
-        var state = StateHead.Read(reader);
+        var state = StateHeader.Read(reader);
         reader.Skip();
         reader.Finish();
         var hash = new byte[SnapshotFormat.HashBytes];
         file.Read(sizeBytes - hash.Length, hash);
-        return new(reader.Header, state.Revision, state.Live, sizeBytes, Convert.ToHexStringLower(hash));
+        return new(reader.Header, state.Revision, state.LiveKeyCount, sizeBytes, Convert.ToHexStringLower(hash));
     }
 
     private static SnapshotContent ReadWithValueFiles(string path, long sizeBytes)

@@ -15,7 +15,8 @@ internal static class SnapshotDownload
 
     /// <exception cref="CommandFailedException">No node sent a snapshot.</exception>
     public static Task<SnapshotSummary> SaveAsync(Session session, string path, TimeSpan timeout, CancellationToken cancellationToken) =>
-        new BackupSources(session, timeout, cancellationToken).AskEachAsync(endpoint => SaveAsync(endpoint, path, cancellationToken));
+        new BackupSources(session, timeout, cancellationToken)
+            .DownloadFromBestAsync(endpoint => SaveAsync(endpoint, path, cancellationToken));
 
     /// <summary>Writes a snapshot to standard output. Once it has begun, no other node can take over.</summary>
     /// <exception cref="CommandFailedException">The output is incomplete.</exception>
@@ -24,7 +25,7 @@ internal static class SnapshotDownload
         if (!Console.IsOutputRedirected)
             throw new CommandFailedException(ExitCode.Usage, "a snapshot is binary, so redirect the output to a file or a program.");
         using var output = new SnapshotOutput();
-        await new BackupSources(session, timeout, cancellationToken).AskEachAsync(PrintFromAsync);
+        await new BackupSources(session, timeout, cancellationToken).DownloadFromBestAsync(PrintFromAsync);
         await Console.Error.WriteLineAsync($"Wrote {output.SizeBytes} bytes, and verified their hash.");
 
         async Task<bool> PrintFromAsync(Endpoint endpoint)
@@ -47,14 +48,14 @@ internal static class SnapshotDownload
 
     private static async Task<SnapshotSummary> SaveAsync(Endpoint endpoint, string path, CancellationToken cancellationToken)
     {
-        using var file = new WholeFile(path);
+        using var file = new AtomicFile(path);
         var left = ulong.MaxValue;
         await endpoint.StreamAsync((node, options) => node.Maintenance.Snapshot(new(), options), async piece =>
         {
             left = piece.RemainingBytes;
             await file.Stream.WriteAsync(piece.Blob.Memory, cancellationToken);
         }, cancellationToken);
-        if (left != 0) throw new CallFailedException(CallFailure.AnswerLost, Incomplete) { Address = endpoint.Address };
+        if (left != 0) throw new CallFailedException(CallFailure.ResponseLost, Incomplete) { Address = endpoint.Address };
         file.Close();
         var summary = SnapshotSummary.ReadAndVerify(file.PartPath);
         file.Commit(replaces: false);

@@ -11,64 +11,64 @@ namespace ActorQuorum.Cli.Output;
 /// </summary>
 internal sealed class EtcdJson(Utf8JsonWriter json, Keyspace keys)
 {
-    public void Write(PutResponse answer) => json.WriteObject(() => WriteFields(answer));
+    public void Write(PutResponse result) => json.WriteObject(() => WriteFields(result));
 
-    public void Write(RangeResponse answer) => json.WriteObject(() => WriteFields(answer));
+    public void Write(RangeResponse result) => json.WriteObject(() => WriteFields(result));
 
-    public void Write(DeleteRangeResponse answer) => json.WriteObject(() => WriteFields(answer));
+    public void Write(DeleteRangeResponse result) => json.WriteObject(() => WriteFields(result));
 
-    public void Write(CompactionResponse answer) => json.WriteObject(() => WriteHeader(answer.Header));
+    public void Write(CompactionResponse result) => json.WriteObject(() => WriteHeader(result.Header));
 
     /// <summary>Uses the field names of etcd's Go client instead of those of the API, as <c>etcdctl watch</c> does.</summary>
-    public void Write(WatchResponse answer) => json.WriteObject(() =>
+    public void Write(WatchResponse result) => json.WriteObject(() =>
     {
-        WriteHeader(answer.Header, "Header");
+        WriteHeader(result.Header, "Header");
         json.WritePropertyName("Events");
-        json.WriteObjects(answer.Events, change =>
+        json.WriteObjects(result.Events, change =>
         {
             WriteNumber("type", (long)change.Type);
             WriteObject("kv", () => WriteFields(change.Kv));
             if (change.PrevKv is { } previous) WriteObject("prev_kv", () => WriteFields(previous));
         });
-        json.WriteNumber("CompactRevision", answer.CompactRevision);
-        json.WriteBoolean("Canceled", answer.Canceled);
-        json.WriteBoolean("Created", answer.Created);
+        json.WriteNumber("CompactRevision", result.CompactRevision);
+        json.WriteBoolean("Canceled", result.Canceled);
+        json.WriteBoolean("Created", result.Created);
     });
 
-    public void Write(TxnResponse answer) => json.WriteObject(() => WriteFields(answer));
+    public void Write(TxnResponse result) => json.WriteObject(() => WriteFields(result));
 
-    private void WriteFields(PutResponse answer)
+    private void WriteFields(PutResponse result)
     {
-        WriteHeader(answer.Header);
-        if (answer.PrevKv is { } previous)
+        WriteHeader(result.Header);
+        if (result.PrevKv is { } previous)
         {
             json.WritePropertyName("prev_kv");
             json.WriteObject(() => WriteFields(previous));
         }
     }
 
-    private void WriteFields(RangeResponse answer)
+    private void WriteFields(RangeResponse result)
     {
-        WriteHeader(answer.Header);
-        WritePairs("kvs", answer.Kvs);
-        if (answer.More) json.WriteBoolean("more", true);
-        WriteNumber("count", answer.Count);
+        WriteHeader(result.Header);
+        WritePairs("kvs", result.Kvs);
+        if (result.More) json.WriteBoolean("more", true);
+        WriteNumber("count", result.Count);
     }
 
-    private void WriteFields(DeleteRangeResponse answer)
+    private void WriteFields(DeleteRangeResponse result)
     {
-        WriteHeader(answer.Header);
-        WriteNumber("deleted", answer.Deleted);
-        WritePairs("prev_kvs", answer.PrevKvs);
+        WriteHeader(result.Header);
+        WriteNumber("deleted", result.Deleted);
+        WritePairs("prev_kvs", result.PrevKvs);
     }
 
-    private void WriteFields(TxnResponse answer)
+    private void WriteFields(TxnResponse result)
     {
-        WriteHeader(answer.Header);
-        if (answer.Succeeded) json.WriteBoolean("succeeded", true);
-        if (answer.Responses.Count == 0) return;
+        WriteHeader(result.Header);
+        if (result.Succeeded) json.WriteBoolean("succeeded", true);
+        if (result.Responses.Count == 0) return;
         json.WritePropertyName("responses");
-        json.WriteObjects(answer.Responses, response =>
+        json.WriteObjects(result.Responses, response =>
         {
             json.WritePropertyName("Response");
             json.WriteObject(() => WriteResponse(response));

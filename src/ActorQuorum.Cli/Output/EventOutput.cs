@@ -99,12 +99,12 @@ internal sealed class EventOutput(Stream output, OutputFormat format, bool hasOf
     {
         var (_, id, stored) = found;
         var offset = hasOffsets ? $"{found.OffsetText}  " : "";
-        var place = FormattableString.Invariant($"{offset}{TerminalText.Escape(id)} #{stored.SequenceNr}");
-        if (stored.Damage is { } damage) return $"{place}  {damage.Message}";
+        var label = FormattableString.Invariant($"{offset}{TerminalText.Escape(id)} #{stored.SequenceNr}");
+        if (stored.Corruption is { } corruption) return $"{label}  {corruption.Message}";
         var bytes = UnsafeByteOperations.UnsafeWrap(Compact(stored.Payload.Bytes) ?? stored.Payload.Bytes);
         string[] parts =
         [
-            place, Time(stored.Timestamp), $"[{TerminalText.Escape(string.Join(", ", stored.Tags))}]", TerminalText.Escape(stored.Manifest),
+            label, Time(stored.Timestamp), $"[{TerminalText.Escape(string.Join(", ", stored.Tags))}]", TerminalText.Escape(stored.Manifest),
             TerminalText.Escape(stored.Payload.Manifest), PairTable.Text(bytes, format == OutputFormat.Table ? ShortLength : int.MaxValue),
         ];
         return string.Join("  ", parts.Where(part => part.Length > 0));
@@ -118,9 +118,9 @@ internal sealed class EventOutput(Stream output, OutputFormat format, bool hasOf
         if (hasOffsets && found.Offset != FoundEvent.NoOffset) json.WriteString("offset", found.OffsetText);
         json.WriteString("persistence_id", id);
         json.WriteNumber("sequence_nr", stored.SequenceNr);
-        if (stored.Damage is { } damage)
+        if (stored.Corruption is { } corruption)
         {
-            json.WriteString("error", damage.Message);
+            json.WriteString("error", corruption.Message);
             return;
         }
 

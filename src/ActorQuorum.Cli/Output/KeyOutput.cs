@@ -11,51 +11,51 @@ namespace ActorQuorum.Cli.Output;
 /// </summary>
 internal sealed class KeyOutput(OutputFormat format, Keyspace keys)
 {
-    public int Print(PutResponse answer) => format switch
+    public int Print(PutResponse result) => format switch
     {
-        OutputFormat.Json => JsonOutput.Print(json => new EtcdJson(json, keys).Write(answer)),
-        OutputFormat.Table => PairTable.Print(PairTable.Pairs([answer.PrevKv], keys), $"written at revision {answer.Header.Revision}"),
-        _ => Plain(lines => lines.Write(answer)),
+        OutputFormat.Json => JsonOutput.Print(json => new EtcdJson(json, keys).Write(result)),
+        OutputFormat.Table => PairTable.Print(PairTable.Pairs([result.PrevKv], keys), $"written at revision {result.Header.Revision}"),
+        _ => Plain(lines => lines.Write(result)),
     };
 
-    public int Print(RangeResponse answer, bool isCount, bool isValueOnly) => format switch
+    public int Print(RangeResponse result, bool isCount, bool isValueOnly) => format switch
     {
-        OutputFormat.Json => JsonOutput.Print(json => new EtcdJson(json, keys).Write(answer)),
-        OutputFormat.Table => PairTable.Print(PairTable.Pairs(answer.Kvs, keys), Count(answer)),
-        _ when isCount => Plain(lines => lines.Line(answer.Count.ToString(CultureInfo.InvariantCulture))),
-        _ => Plain(lines => lines.Write(answer, isValueOnly)),
+        OutputFormat.Json => JsonOutput.Print(json => new EtcdJson(json, keys).Write(result)),
+        OutputFormat.Table => PairTable.Print(PairTable.Pairs(result.Kvs, keys), Count(result)),
+        _ when isCount => Plain(lines => lines.Line(result.Count.ToString(CultureInfo.InvariantCulture))),
+        _ => Plain(lines => lines.Write(result, isValueOnly)),
     };
 
-    public int Print(DeleteRangeResponse answer) => format switch
+    public int Print(DeleteRangeResponse result) => format switch
     {
-        OutputFormat.Json => JsonOutput.Print(json => new EtcdJson(json, keys).Write(answer)),
-        OutputFormat.Table => PairTable.Print(PairTable.Pairs(answer.PrevKvs, keys), Deleted(answer)),
-        _ => Plain(lines => lines.Write(answer)),
+        OutputFormat.Json => JsonOutput.Print(json => new EtcdJson(json, keys).Write(result)),
+        OutputFormat.Table => PairTable.Print(PairTable.Pairs(result.PrevKvs, keys), Deleted(result)),
+        _ => Plain(lines => lines.Write(result)),
     };
 
-    public int Print(TxnResponse answer) => format switch
+    public int Print(TxnResponse result) => format switch
     {
-        OutputFormat.Json => JsonOutput.Print(json => new EtcdJson(json, keys).Write(answer)),
-        OutputFormat.Table => PrintTables(answer),
-        _ => Plain(lines => lines.Write(answer)),
+        OutputFormat.Json => JsonOutput.Print(json => new EtcdJson(json, keys).Write(result)),
+        OutputFormat.Table => PrintTables(result),
+        _ => Plain(lines => lines.Write(result)),
     };
 
-    public int Print(CompactionResponse answer, long revision) => format switch
+    public int Print(CompactionResponse result, long revision) => format switch
     {
-        OutputFormat.Json => JsonOutput.Print(json => new EtcdJson(json, keys).Write(answer)),
+        OutputFormat.Json => JsonOutput.Print(json => new EtcdJson(json, keys).Write(result)),
         OutputFormat.Table => PairTable.Print(null, $"compacted revision {revision}"),
         _ => Plain(lines => lines.Line($"compacted revision {revision}")),
     };
 
-    private static string Count(RangeResponse answer) =>
-        $"{answer.Kvs.Count} of {answer.Count} {(answer.Count == 1 ? "key" : "keys")} at revision {answer.Header?.Revision ?? 0}";
+    private static string Count(RangeResponse result) =>
+        $"{result.Kvs.Count} of {result.Count} {(result.Count == 1 ? "key" : "keys")} at revision {result.Header?.Revision ?? 0}";
 
-    private static string Deleted(DeleteRangeResponse answer) => $"{answer.Deleted} deleted at revision {answer.Header?.Revision ?? 0}";
+    private static string Deleted(DeleteRangeResponse result) => $"{result.Deleted} deleted at revision {result.Header?.Revision ?? 0}";
 
-    private int PrintTables(TxnResponse answer)
+    private int PrintTables(TxnResponse result)
     {
-        PairTable.Print(null, $"{(answer.Succeeded ? "SUCCESS" : "FAILURE")} at revision {answer.Header.Revision}");
-        foreach (var response in answer.Responses)
+        PairTable.Print(null, $"{(result.Succeeded ? "SUCCESS" : "FAILURE")} at revision {result.Header.Revision}");
+        foreach (var response in result.Responses)
         {
             _ = response.ResponseCase switch
             {

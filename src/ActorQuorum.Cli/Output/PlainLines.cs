@@ -10,31 +10,31 @@ internal sealed class PlainLines(Keyspace keys) : IDisposable
 {
     private readonly BufferedStream _output = new(Console.OpenStandardOutput());
 
-    public void Write(PutResponse answer)
+    public void Write(PutResponse result)
     {
         Line("OK");
-        if (answer.PrevKv is { } previous) Pair(previous);
+        if (result.PrevKv is { } previous) Pair(previous);
     }
 
-    public void Write(RangeResponse answer, bool isValueOnly)
+    public void Write(RangeResponse result, bool isValueOnly)
     {
-        foreach (var pair in answer.Kvs)
+        foreach (var pair in result.Kvs)
         {
             if (isValueOnly) Line(pair.Value.Span);
             else Pair(pair);
         }
     }
 
-    public void Write(DeleteRangeResponse answer)
+    public void Write(DeleteRangeResponse result)
     {
-        Line(answer.Deleted.ToString(CultureInfo.InvariantCulture));
-        foreach (var pair in answer.PrevKvs) Pair(pair);
+        Line(result.Deleted.ToString(CultureInfo.InvariantCulture));
+        foreach (var pair in result.PrevKvs) Pair(pair);
     }
 
-    public void Write(TxnResponse answer)
+    public void Write(TxnResponse result)
     {
-        Line(answer.Succeeded ? "SUCCESS" : "FAILURE");
-        foreach (var response in answer.Responses)
+        Line(result.Succeeded ? "SUCCESS" : "FAILURE");
+        foreach (var response in result.Responses)
         {
             Line("");
             switch (response.ResponseCase)

@@ -16,11 +16,11 @@ internal static class ProblemOutput
     public static StatusProblem[] Merge(IEnumerable<StatusResponse> statuses)
     {
         var all = statuses.ToList();
-        var answered = all.Select(status => status.Header.MemberId).ToHashSet();
+        var responding = all.Select(status => status.Header.MemberId).ToHashSet();
         return
         [
             .. all.SelectMany(status => status.Problems.Where(
-                    problem => problem.Member == status.Header.MemberId || !answered.Contains(problem.Member)))
+                    problem => problem.Member == status.Header.MemberId || !responding.Contains(problem.Member)))
                 .DistinctBy(problem => (problem.Member, problem.Kind))
                 .DistinctBy(problem => (problem.Kind, problem.Description)),
         ];

@@ -46,9 +46,9 @@ internal static class ProjectionOutput
     }
 
     /// <summary>Warns if deleted events of a persistence ID are still retained for a projection that has not handled them.</summary>
-    public static async Task WarnOfCopiesAsync(JournalRouter router, string persistenceId)
+    public static async Task WarnOfRetainedEventsAsync(JournalRouter router, string persistenceId)
     {
-        foreach (var name in await KeptEvents.ListWaitingAsync(router, persistenceId, default))
+        foreach (var name in await RetainedEvents.ListWaitingAsync(router, persistenceId, default))
         {
             ErrorLine.Write(
                 $"The projection '{name}' still needs deleted events of this persistence ID. An export omits these events and an erasure "
@@ -74,7 +74,7 @@ internal static class ProjectionOutput
             : all.All(stored => stored.IsIdle) ? "stopped"
             : halt is not null ? "stopping"
             : "active";
-        var offsets = Array.ConvertAll(all, stored => stored.Slot.Passed.Min(slices => slices.Offset));
+        var offsets = Array.ConvertAll(all, stored => stored.Slot.Positions.Min(slices => slices.Offset));
         var offset = offsets is [var only] ? $"{only}" : $"{new JournalPosition(SliceRange.All, 0, [.. offsets])}";
         var lag = report.Next is { } next ? Math.Max(0, DateTime.UtcNow.Ticks - next.Event.Timestamp) / TimeSpan.TicksPerSecond : 0;
         return new(first.Name, first.Slot.Tag, state, offset, lag, all.Sum(stored => stored.Account.KeptBytes), problem);

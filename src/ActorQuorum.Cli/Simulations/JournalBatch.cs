@@ -13,7 +13,7 @@ internal sealed class JournalBatch(TextWriter? trace, SeedRange seeds) : SeedSwe
     private static readonly TimeSpan s_duration = TimeSpan.FromSeconds(15);
 
     private readonly List<JournalCounts> _counts = [];
-    private readonly List<OperatorCounts> _operated = [];
+    private readonly List<OperatorCounts> _operatorCounts = [];
 
     /// <returns>The exit code.</returns>
     public int Report()
@@ -24,9 +24,9 @@ internal sealed class JournalBatch(TextWriter? trace, SeedRange seeds) : SeedSwe
             + $"{_counts.Sum(run => run.Interruptions)} interrupted additions, {_counts.Sum(run => run.Erasures)} erasures, "
             + $"{_counts.Sum(run => run.Restores)} restores");
         Console.WriteLine(
-            $"with operator mistakes: {_operated.Sum(run => (long)run.Recoveries)} recoveries, {_operated.Sum(run => run.Erasures)} "
-            + $"erased IDs, {_operated.Sum(run => run.Imports)} imports, {_operated.Sum(run => run.Restores)} restored clusters, "
-            + $"{_operated.Sum(run => run.Copies)} copies");
+            $"with operator mistakes: {_operatorCounts.Sum(run => (long)run.Recoveries)} recoveries, {_operatorCounts.Sum(run => run.Erasures)} "
+            + $"erased IDs, {_operatorCounts.Sum(run => run.Imports)} imports, {_operatorCounts.Sum(run => run.Restores)} restored clusters, "
+            + $"{_operatorCounts.Sum(run => run.Copies)} copies");
         if (Failed is not { } failed) return ExitCode.Ok;
         Console.WriteLine($"seed {failed.Seed} violated a guarantee of the journal: {failed.Reason}");
         Console.WriteLine($"replay: aq simulate --seed {failed.Seed} --runs journal");
@@ -35,9 +35,9 @@ internal sealed class JournalBatch(TextWriter? trace, SeedRange seeds) : SeedSwe
 
     protected override void Run(ulong seed)
     {
-        var operated = new JournalOperatorRun(new() { Seed = seed, Duration = s_duration, Trace = trace });
-        operated.Execute();
-        lock (Gate) _operated.Add(operated.Counts);
+        var operatorRun = new JournalOperatorRun(new() { Seed = seed, Duration = s_duration, Trace = trace });
+        operatorRun.Execute();
+        lock (Gate) _operatorCounts.Add(operatorRun.Counts);
         var run = new JournalClustersRun(new() { Seed = seed, Duration = s_duration, Trace = trace });
         run.Execute();
         lock (Gate) _counts.Add(run.Counts);

@@ -75,14 +75,14 @@ internal sealed class ReplayServer : IAsyncDisposable
 
     private static Task SendFileAsync(HttpContext context, string file) => PageFile.Find("/" + file) is { } page
         ? page.SendAsync(context)
-        : RefuseAsync(context, StatusCodes.Status404NotFound, "There is no such page.");
+        : RejectAsync(context, StatusCodes.Status404NotFound, "There is no such page.");
 
     private async Task HandleRunAsync(HttpContext context)
     {
         // Reject cross-site requests, so that other sites cannot consume CPU time.
         if (context.Request.Headers["Sec-Fetch-Site"] is { Count: > 0 } site && site != "same-origin" && site != "none")
         {
-            await RefuseAsync(context, StatusCodes.Status403Forbidden, "Runs can be started only from this server's own page.");
+            await RejectAsync(context, StatusCodes.Status403Forbidden, "Runs can be started only from this server's own page.");
             return;
         }
 
@@ -97,11 +97,11 @@ internal sealed class ReplayServer : IAsyncDisposable
         }
         catch (CommandFailedException error)
         {
-            await RefuseAsync(context, StatusCodes.Status400BadRequest, error.Message);
+            await RejectAsync(context, StatusCodes.Status400BadRequest, error.Message);
         }
         catch (OperationCanceledException) when (!context.RequestAborted.IsCancellationRequested)
         {
-            await RefuseAsync(
+            await RejectAsync(
                 context,
                 StatusCodes.Status503ServiceUnavailable,
                 $"The run did not finish within {s_timeout.TotalMinutes} minutes. Choose fewer nodes or a shorter duration.");
@@ -135,7 +135,7 @@ internal sealed class ReplayServer : IAsyncDisposable
         }
     }
 
-    private static async Task RefuseAsync(HttpContext context, int status, string reason)
+    private static async Task RejectAsync(HttpContext context, int status, string reason)
     {
         context.Response.StatusCode = status;
         context.Response.ContentType = "text/plain; charset=utf-8";

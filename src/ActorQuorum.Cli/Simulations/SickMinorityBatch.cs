@@ -9,7 +9,7 @@ namespace ActorQuorum.Cli.Simulations;
 /// </summary>
 internal sealed class SickMinorityBatch(TextWriter? trace, SeedRange seeds) : SeedSweep(seeds)
 {
-    private readonly SortedDictionary<Sickness, int> _counts = [];
+    private readonly SortedDictionary<Degradation, int> _counts = [];
 
     /// <returns>The exit code.</returns>
     public int Report()
@@ -24,11 +24,11 @@ internal sealed class SickMinorityBatch(TextWriter? trace, SeedRange seeds) : Se
 
     protected override void Run(ulong seed)
     {
-        var run = new SickMinorityRun(new() { Seed = seed, Trace = trace });
+        var run = new DegradedMinorityRun(new() { Seed = seed, Trace = trace });
         run.Execute();
         lock (Gate)
         {
-            foreach (var sickness in run.Sicknesses) _counts[sickness] = _counts.GetValueOrDefault(sickness) + 1;
+            foreach (var sickness in run.Degradations) _counts[sickness] = _counts.GetValueOrDefault(sickness) + 1;
         }
     }
 }

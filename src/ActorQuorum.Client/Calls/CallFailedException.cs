@@ -11,13 +11,13 @@ internal enum CallFailure
     NotSent,
 
     /// <summary>The server rejected the request because it has no leader or is no longer a member. The request has no effect.</summary>
-    NotTaken,
+    NotAccepted,
 
     /// <summary>The server cannot serve the request at the moment. The request may still take effect.</summary>
     Unavailable,
 
     /// <summary>The request was sent, but no response arrived.</summary>
-    AnswerLost,
+    ResponseLost,
 
     /// <summary>
     /// The server does not accept this request at this address or from this machine. The request had no effect, and another endpoint
@@ -26,7 +26,7 @@ internal enum CallFailure
     WrongEndpoint,
 
     /// <summary>The server rejected the request. Other nodes would reject it too.</summary>
-    Refused,
+    Rejected,
 
     /// <summary>No endpoint accepted the request, so it had no effect.</summary>
     NoQuorum,
@@ -54,11 +54,11 @@ internal sealed class CallFailedException(CallFailure failure, string message, E
     public bool IsTemporary { get; init; }
 
     /// <summary>Whether retrying is pointless, because this endpoint would fail in the same way again.</summary>
-    public bool IsLasting { get; init; }
+    public bool IsPermanent { get; init; }
 
     public Status? Status => (InnerException as RpcException)?.Status;
 
-    public bool MayHaveEffect => Failure is CallFailure.Unavailable or CallFailure.AnswerLost;
+    public bool MayHaveEffect => Failure is CallFailure.Unavailable or CallFailure.ResponseLost;
 
     public ErrorCode Code => EtcdErrors.Read(Status?.Detail ?? Message);
 
@@ -66,7 +66,7 @@ internal sealed class CallFailedException(CallFailure failure, string message, E
     /// Whether the state machine itself rejected a write. That result is final, because the state machine first checks that no earlier
     /// attempt has succeeded.
     /// </summary>
-    public bool IsFromStateMachine => Failure == CallFailure.Refused && Status?.StatusCode switch
+    public bool IsFromStateMachine => Failure == CallFailure.Rejected && Status?.StatusCode switch
     {
         StatusCode.NotFound or StatusCode.OutOfRange or StatusCode.Aborted => true,
         StatusCode.FailedPrecondition => Code != ErrorCode.NeedsUpgrade,
@@ -80,7 +80,7 @@ internal sealed class CallFailedException(CallFailure failure, string message, E
     /// path to its own HTTP routes, so most HTTP statuses count too.
     /// </summary>
     public bool LacksMethod => Status?.StatusCode == StatusCode.Unimplemented || Code == ErrorCode.NeedsUpgrade
-        || ForeignResponse.GetHttpStatus(InnerException as RpcException) is < 500 and not (408 or 413 or 429)
+        || NonGrpcResponse.GetHttpStatus(InnerException as RpcException) is < 500 and not (408 or 413 or 429)
         || Causes.Exists(cause => cause.LacksMethod);
 
     /// <summary>The failures of the individual endpoints, if all have failed.</summary>
@@ -90,10 +90,10 @@ internal sealed class CallFailedException(CallFailure failure, string message, E
     /// Whether the failure is probably transient. A stopping node and a proxy without a node return the status Unavailable, whereas an
     /// internal error does not.
     /// </summary>
-    private bool MayEndSoon =>
+    private bool IsTransient =>
         Code != ErrorCode.NoCluster && (Failure != CallFailure.Unavailable || Status?.StatusCode == StatusCode.Unavailable);
 
-    public static CallFailedException UpgradeNeeded() => new(CallFailure.Refused, EtcdErrors.NeedsUpgrade) { Address = "the cluster" };
+    public static CallFailedException UpgradeNeeded() => new(CallFailure.Rejected, EtcdErrors.NeedsUpgrade) { Address = "the cluster" };
 
     /// <summary>
     /// Combines the failures of the last round of attempts. Where the deadline cut an endpoint's attempt short, that endpoint's rejection
@@ -101,7 +101,7 @@ internal sealed class CallFailedException(CallFailure failure, string message, E
     /// </summary>
     public static CallFailedException Combine(List<CallFailedException> failures, List<CallFailedException>? earlier) =>
         Combine(failures.ConvertAll(last => last.Status?.StatusCode == StatusCode.DeadlineExceeded
-            ? earlier?.Find(before => before.Address == last.Address && before.Failure == CallFailure.NotTaken) ?? last
+            ? earlier?.Find(before => before.Address == last.Address && before.Failure == CallFailure.NotAccepted) ?? last
             : last));
 
     /// <summary>Returns the error for a request that no endpoint has accepted.</summary>
@@ -109,9 +109,9 @@ internal sealed class CallFailedException(CallFailure failure, string message, E
         new(CallFailure.NoQuorum, string.Join("; ", failures.Select(e => $"{e.Address}: {e.Message}")))
         {
             Causes = failures,
-            IsUnreachable = failures.TrueForAll(e => e.Failure is CallFailure.NotSent or CallFailure.AnswerLost),
+            IsUnreachable = failures.TrueForAll(e => e.Failure is CallFailure.NotSent or CallFailure.ResponseLost),
             IsTlsError = failures.Exists(e => e.IsTlsError) && failures.TrueForAll(e => e.Failure == CallFailure.NotSent),
 
-            IsTemporary = failures.Exists(e => e.MayEndSoon) && !failures.Exists(e => e.IsLasting),
+            IsTemporary = failures.Exists(e => e.IsTransient) && !failures.Exists(e => e.IsPermanent),
         };
 }

@@ -18,11 +18,12 @@ internal sealed class Endpoint : IDisposable
     // A TLS node sends this error code to plaintext clients (RFC 9113 §7), and never reads their requests.
     private const long InadequateSecurity = 0xc;
 
-    private static readonly Metadata s_anyCluster = new() { { IChannel.ProbeHeader, "true" }, { ClusterMark.Header, ClusterMark.Any } };
+    private static readonly Metadata s_anyCluster =
+        new() { { IChannel.ProbeHeader, "true" }, { ClusterFingerprint.Header, ClusterFingerprint.Any } };
 
     private readonly Dialer _dialer;
     private readonly Func<IChannel> _openChannel;
-    private readonly Func<CallOptions, Task<bool>> _isStranger;
+    private readonly Func<CallOptions, Task<bool>> _isForeignNode;
     private readonly Lock _gate = new();
     private Link? _watchLink;
     private bool _isDisposed;
@@ -32,18 +33,18 @@ internal sealed class Endpoint : IDisposable
     /// Creates an endpoint without connecting. If <paramref name="tls"/> is null, TLS is used only for an https:// address.
     /// </summary>
     public Endpoint(
-        string address, Login? login = null, TlsClient? tls = null, TlsSettingNames? names = null, int? maxAnswerBytes = null,
+        string address, Login? login = null, TlsClient? tls = null, TlsSettingNames? names = null, int? maxResponseBytes = null,
         ChannelFactory? channels = null)
     {
         Address = address;
         Login = login;
-        _isStranger = IsStrangerAsync;
+        _isForeignNode = IsForeignNodeAsync;
         names ??= TlsSettingNames.Default;
         tls ??= EndpointAddress.IsTls(address) ? TlsClient.CreateDefault(names) : null;
         _dialer = new(new((tls is null ? "http://" : "https://") + EndpointAddress.HostAndPort(address)), tls, names);
         TokenSource? tokens = login is null ? null : GetTokenAsync;
-        MarkSource marks = () => Home?.Header;
-        _openChannel = () => channels?.Invoke(address, tokens, marks) ?? new HttpChannel(_dialer, tokens, maxAnswerBytes, marks);
+        ClusterHeaderSource marks = () => Home?.Header;
+        _openChannel = () => channels?.Invoke(address, tokens, marks) ?? new HttpChannel(_dialer, tokens, maxResponseBytes, marks);
         Link = new(_openChannel());
         Health = new(this);
         Small = new(Calls);
@@ -56,7 +57,7 @@ internal sealed class Endpoint : IDisposable
     public Login? Login { get; }
 
     /// <summary>When the client's certificate expires, if there is one.</summary>
-    public Expiry? CertificateExpiry => _dialer.Tls?.CertificateExpiry;
+    public ExpirySchedule? CertificateExpiry => _dialer.Tls?.CertificateExpiry;
 
     /// <summary>The timestamp of the endpoint's last failure, or 0 if it has responded since.</summary>
     public long FailedAt
@@ -69,7 +70,7 @@ internal sealed class Endpoint : IDisposable
     public HomeCluster? Home { get; set; }
 
     /// <summary>Called when a node of a foreign cluster has responded. It returns the error message.</summary>
-    public Func<string>? OnStranger { get; set; }
+    public Func<string>? OnForeignNode { get; set; }
 
     /// <summary>Whether the address has been removed from the client's settings.</summary>
     public bool IsRetired { get; private set; }
@@ -80,7 +81,7 @@ internal sealed class Endpoint : IDisposable
 
     public CallInvoker Calls => Link.Channel.Calls;
 
-    public SmallCalls Small { get; }
+    public SmallCallSender Small { get; }
 
     /// <summary>A second connection for watches, opened on first use, so that calls do not queue behind watch events.</summary>
     public Link WatchLink
@@ -100,7 +101,7 @@ internal sealed class Endpoint : IDisposable
     public async Task<T> CallAsync<T>(
         Func<Endpoint, CallOptions, AsyncUnaryCall<T>> start, TimeSpan timeout, CancellationToken cancellationToken = default)
     {
-        var logins = Login?.Count ?? 0;
+        var loginCount = Login?.Count ?? 0;
         try
         {
             using var call = start(this, new CallOptions(deadline: Scheduler.UtcNow + timeout, cancellationToken: cancellationToken));
@@ -109,13 +110,13 @@ internal sealed class Endpoint : IDisposable
         catch (RpcException e) when (e.StatusCode == StatusCode.DeadlineExceeded)
         {
             throw Link.Channel.HasEverConnected
-                ? CreateException(CallFailure.AnswerLost, $"no response in {Deadline.Format(timeout)}", e)
+                ? CreateException(CallFailure.ResponseLost, $"no response in {Deadline.Format(timeout)}", e)
                 : CreateException(CallFailure.NotSent, $"no connection in {Deadline.Format(timeout)}", e);
         }
         catch (RpcException e)
         {
             cancellationToken.ThrowIfCancellationRequested();
-            Login?.ResetIfRejected(e.Status.Detail, logins);
+            Login?.ResetIfRejected(e.Status.Detail, loginCount);
             throw TranslateException(e);
         }
     }
@@ -125,7 +126,7 @@ internal sealed class Endpoint : IDisposable
     public async Task StreamAsync<T>(
         Func<Endpoint, CallOptions, AsyncServerStreamingCall<T>> start, Func<T, ValueTask> handle, CancellationToken cancellationToken)
     {
-        var logins = Login?.Count ?? 0;
+        var loginCount = Login?.Count ?? 0;
         try
         {
             using var call = start(this, new CallOptions(cancellationToken: cancellationToken));
@@ -135,7 +136,7 @@ internal sealed class Endpoint : IDisposable
         catch (RpcException e)
         {
             cancellationToken.ThrowIfCancellationRequested();
-            Login?.ResetIfRejected(e.Status.Detail, logins);
+            Login?.ResetIfRejected(e.Status.Detail, loginCount);
             throw TranslateException(e);
         }
     }
@@ -153,13 +154,13 @@ internal sealed class Endpoint : IDisposable
     }
 
     /// <summary>Starts a call that identifies the node's cluster. It lists the members, which needs neither a login nor a leader.</summary>
-    public static AsyncUnaryCall<MemberListResponse> AskForCluster(Endpoint node, CallOptions options) =>
+    public static AsyncUnaryCall<MemberListResponse> StartClusterProbe(Endpoint node, CallOptions options) =>
         node.Calls.AsyncUnaryCall(EtcdMethods.MemberList, null, options.WithHeaders(s_anyCluster), new MemberListRequest());
 
     /// <summary>
     /// Starts a call that succeeds only if the node's cluster has a quorum. It lists the members linearizably, which needs no login.
     /// </summary>
-    public static AsyncUnaryCall<MemberListResponse> AskForQuorum(Endpoint node, CallOptions options) => node.Calls.AsyncUnaryCall(
+    public static AsyncUnaryCall<MemberListResponse> StartQuorumProbe(Endpoint node, CallOptions options) => node.Calls.AsyncUnaryCall(
         EtcdMethods.MemberList, null, options.WithHeaders(s_anyCluster), new MemberListRequest { Linearizable = true });
 
     /// <summary>Returns the rejection that a foreign node would have sent if it had checked the cluster ID in the request.</summary>
@@ -193,35 +194,35 @@ internal sealed class Endpoint : IDisposable
         { DebugException: LoginInterruptedException { InnerException: RpcException login } } => TranslateLoginFailure(login),
         { DebugException: { } error } => FindConnectFailure(error) is { } cause
             ? new(CallFailure.NotSent, cause.Message, e) { Address = Address, IsTlsError = cause.IsTlsError }
-            : CreateException(CallFailure.AnswerLost, (error.InnerException ?? error).Message, e),
-        _ when code == ErrorCode.OtherCluster => CreateException(CallFailure.NotTaken, OnStranger?.Invoke() ?? e.Status.Detail, e),
+            : CreateException(CallFailure.ResponseLost, (error.InnerException ?? error).Message, e),
+        _ when code == ErrorCode.OtherCluster => CreateException(CallFailure.NotAccepted, OnForeignNode?.Invoke() ?? e.Status.Detail, e),
         { StatusCode: StatusCode.Unavailable } status when code is ErrorCode.NoLeader or ErrorCode.NoCluster or ErrorCode.TryAgain =>
-            CreateException(CallFailure.NotTaken, status.Detail, e),
+            CreateException(CallFailure.NotAccepted, status.Detail, e),
         { StatusCode: StatusCode.Unavailable } => CreateException(CallFailure.Unavailable, GetMessage(e), e),
 
         // A web application responds to an unknown method with a web page, and would do so again.
-        { StatusCode: StatusCode.Cancelled } => new(CallFailure.AnswerLost, GetMessage(e), e)
+        { StatusCode: StatusCode.Cancelled } => new(CallFailure.ResponseLost, GetMessage(e), e)
         {
-            Address = Address, IsLasting = ForeignResponse.GetHttpStatus(e) is not null,
+            Address = Address, IsPermanent = NonGrpcResponse.GetHttpStatus(e) is not null,
         },
 
         // A denial that concerns the user has one of etcd's messages, so this one concerns the address or the machine.
-        { StatusCode: StatusCode.PermissionDenied } status when code == ErrorCode.NotOfEtcd =>
+        { StatusCode: StatusCode.PermissionDenied } status when code == ErrorCode.OtherActorQuorumError =>
             CreateException(CallFailure.WrongEndpoint, status.Detail, e),
-        var status when code == ErrorCode.Internal || ForeignResponse.GetHttpStatus(e) >= 500 =>
+        var status when code == ErrorCode.Internal || NonGrpcResponse.GetHttpStatus(e) >= 500 =>
             CreateException(CallFailure.Unavailable, status.Detail, e),
-        _ => CreateException(CallFailure.Refused, GetMessage(e), e),
+        _ => CreateException(CallFailure.Rejected, GetMessage(e), e),
     };
 
     private ValueTask<string?> GetTokenAsync(string method, bool isProbe, CancellationToken cancellationToken) =>
         !Login.IsNeededFor(method) ? default
         : isProbe ? new(Login!.Token)
-        : Login!.GetTokenAsync(Calls, _isStranger, cancellationToken);
+        : Login!.GetTokenAsync(Calls, _isForeignNode, cancellationToken);
 
-    private async Task<bool> IsStrangerAsync(CallOptions options)
+    private async Task<bool> IsForeignNodeAsync(CallOptions options)
     {
         if (Home?.Current is null) return false;
-        using var call = AskForCluster(this, options);
+        using var call = StartClusterProbe(this, options);
         await ((Task)call.ResponseAsync).AnyContext(ConfigureAwaitOptions.SuppressThrowing);
         return call.ResponseAsync.IsCompletedSuccessfully && Home.IsStranger((await call.ResponseAsync.AnyContext()).Header?.ClusterId);
     }
@@ -229,7 +230,7 @@ internal sealed class Endpoint : IDisposable
     /// <summary>A request is sent only after the login, so it had no effect even if the response to the login was lost.</summary>
     private CallFailedException TranslateLoginFailure(RpcException e) => TranslateException(e) switch
     {
-        { Failure: CallFailure.NotSent or CallFailure.NotTaken } failure => failure,
+        { Failure: CallFailure.NotSent or CallFailure.NotAccepted } failure => failure,
         var failure => CreateException(CallFailure.NotSent, $"the login failed: {failure.Message}", e),
     };
 
@@ -242,7 +243,7 @@ internal sealed class Endpoint : IDisposable
         for (; e is not null; e = e.InnerException)
         {
             if (e is NotConnectedException found) return found;
-            if (e is HttpProtocolException { ErrorCode: InadequateSecurity }) return new(_dialer.RefusalText, e, isTlsError: true);
+            if (e is HttpProtocolException { ErrorCode: InadequateSecurity }) return new(_dialer.RejectionHint, e, isTlsError: true);
         }
 
         return null;

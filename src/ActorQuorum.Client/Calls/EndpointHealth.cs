@@ -39,7 +39,7 @@ internal sealed class EndpointHealth(Endpoint endpoint)
     /// <summary>Whether the last check failed, and completed after <paramref name="timestamp"/>.</summary>
     public bool HasFailedSince(long timestamp) => Volatile.Read(ref _failures) > 0 && Volatile.Read(ref _checkedAt) > timestamp;
 
-    public void OnAnswerFrom(ulong member)
+    public void OnResponseFrom(ulong member)
     {
         if (!KnowsNode) Volatile.Write(ref _firstMember, member);
         else if (member != 0 && member != Volatile.Read(ref _firstMember)) _hasSeveralNodes = true;
@@ -48,7 +48,7 @@ internal sealed class EndpointHealth(Endpoint endpoint)
     /// <summary>Records a status, and returns whether its node can serve requests.</summary>
     public bool OnStatus(StatusResponse status)
     {
-        OnAnswerFrom(status.Header?.MemberId ?? 0);
+        OnResponseFrom(status.Header?.MemberId ?? 0);
         return status.Leader != 0 && !status.Errors.Any(EtcdErrors.IsStarting);
     }
 
@@ -75,7 +75,7 @@ internal sealed class EndpointHealth(Endpoint endpoint)
         _checkedAt = Scheduler.Time.GetTimestamp();
         if (isReady) return true;
         endpoint.Link.Replace(generation);
-        endpoint.Login?.PassOverSlowAttempt(endpoint.Calls);
+        endpoint.Login?.AbandonSlowAttempt(endpoint.Calls);
         return false;
     }
 
@@ -88,7 +88,7 @@ internal sealed class EndpointHealth(Endpoint endpoint)
         }
         catch (CallFailedException e)
         {
-            return e.Failure is CallFailure.Refused or CallFailure.WrongEndpoint;
+            return e.Failure is CallFailure.Rejected or CallFailure.WrongEndpoint;
         }
         catch (ObjectDisposedException)
         {

@@ -30,9 +30,9 @@ internal sealed class HomeCluster
     private readonly Lock _gate = new();
 
     /// <summary>When each cluster was first seen.</summary>
-    private readonly Dictionary<ClusterMark, long> _firstSeenAt = [];
+    private readonly Dictionary<ClusterFingerprint, long> _firstSeenAt = [];
     private CancellationTokenSource _ended = new();
-    private volatile ClusterStay _stay;
+    private volatile ClusterEpoch _stay;
     private volatile SeenCluster? _current;
     private volatile string? _header;
     private volatile string[]? _configured;
@@ -44,10 +44,10 @@ internal sealed class HomeCluster
     /// <summary>Null until a cluster is chosen. It lists all addresses at which the cluster has ever answered.</summary>
     public SeenCluster? Current => _current;
 
-    /// <summary>The value for <see cref="ClusterMark.Header"/>, or null.</summary>
+    /// <summary>The value for <see cref="ClusterFingerprint.Header"/>, or null.</summary>
     public string? Header => _header;
 
-    public ClusterStay Stay => _stay;
+    public ClusterEpoch Stay => _stay;
 
     /// <summary>Whether the client was logged in when the cluster last answered.</summary>
     public bool HasLogin { get; set; }
@@ -97,8 +97,8 @@ internal sealed class HomeCluster
             var chosen = SeenCluster.Choose(seen, configured);
             if ((isNew ? chosen : _current) is not { } home) return null;
 
-            var own = seen.Find(cluster => cluster.Mark.Fits(home.Mark));
-            var other = chosen?.Mark.Fits(home.Mark) == false ? chosen : null;
+            var own = seen.Find(cluster => cluster.Mark.Matches(home.Mark));
+            var other = chosen?.Mark.Matches(home.Mark) == false ? chosen : null;
             if (own is { IsServing: true }) OnServed();
             if (own is null or { IsServing: false }) OnOutage();
             if (_firstSeenAt.Count >= MaxRemembered) _firstSeenAt.Clear();
@@ -127,7 +127,7 @@ internal sealed class HomeCluster
     }
 
     /// <summary>Ends <paramref name="stay"/>, unless another session has already done so.</summary>
-    public void MoveTo(SeenCluster next, ClusterStay stay)
+    public void MoveTo(SeenCluster next, ClusterEpoch stay)
     {
         lock (_gate)
         {
@@ -142,7 +142,7 @@ internal sealed class HomeCluster
     }
 
     /// <summary>Ends <paramref name="stay"/> because the cluster has lost history that the client has seen.</summary>
-    public void OnRolledBack(ClusterStay stay)
+    public void OnRolledBack(ClusterEpoch stay)
     {
         lock (_gate)
         {

@@ -18,7 +18,7 @@ internal sealed class Login(string name, string password, TimeProvider time)
     // A login has its own deadline, because it serves all waiting calls. Each call stops waiting at its own deadline.
     private static readonly TimeSpan s_timeout = TimeSpan.FromMinutes(1);
 
-    private static readonly TimeSpan s_usualTime = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan s_slowLoginThreshold = TimeSpan.FromSeconds(1);
 
     private readonly Lock _gate = new();
 
@@ -45,7 +45,7 @@ internal sealed class Login(string name, string password, TimeProvider time)
     /// <summary>The number of successful logins.</summary>
     public long Count => Interlocked.Read(ref _count);
 
-    private IssuedToken? Valid => _issued is { } issued && time.GetElapsedTime(issued.Timestamp) < s_tokenLifetime ? issued : null;
+    private IssuedToken? UnexpiredToken => _issued is { } issued && time.GetElapsedTime(issued.Timestamp) < s_tokenLifetime ? issued : null;
 
     /// <summary>Returns a login with the same credentials and no token, for use with another cluster.</summary>
     public Login Copy() => new(_credentials.Name, _credentials.Password, time);
@@ -58,26 +58,26 @@ internal sealed class Login(string name, string password, TimeProvider time)
 
     /// <summary>Returns the token for the next call, or null if the cluster does not use authentication.</summary>
     /// <remarks>
-    /// If the login is rejected, <paramref name="isStranger"/> checks whether the node belongs to a foreign cluster, which is then reported
-    /// instead.
+    /// If the login is rejected, <paramref name="isForeignNode"/> checks whether the node belongs to a foreign cluster, which is then
+    /// reported instead.
     /// </remarks>
     /// <exception cref="RpcException">The login failed.</exception>
     public ValueTask<string?> GetTokenAsync(
-        CallInvoker calls, Func<CallOptions, Task<bool>> isStranger, CancellationToken cancellationToken)
+        CallInvoker calls, Func<CallOptions, Task<bool>> isForeignNode, CancellationToken cancellationToken)
     {
-        if (Valid is { } cached) return new(cached.Text);
+        if (UnexpiredToken is { } cached) return new(cached.Text);
         lock (_gate)
         {
-            if (Valid is { } fresh) return new(fresh.Text);
+            if (UnexpiredToken is { } fresh) return new(fresh.Text);
             if (!_pending.TryGetValue(calls, out var login))
-                _pending[calls] = login = new(Scheduler.Run(() => LogInAsync(calls, isStranger)), time.GetTimestamp());
+                _pending[calls] = login = new(Scheduler.Run(() => LogInAsync(calls, isForeignNode)), time.GetTimestamp());
             return new(login.Token.WaitAsync(cancellationToken));
         }
     }
 
     public AuthenticateRequest ReadCredentials()
     {
-        if (ReadOptions?.Invoke() is { User: { } user } now) _credentials = new() { Name = user, Password = now.Password ?? "" };
+        if (ReadOptions?.Invoke() is { User: { } user } current) _credentials = new() { Name = user, Password = current.Password ?? "" };
         return _credentials;
     }
 
@@ -92,7 +92,7 @@ internal sealed class Login(string name, string password, TimeProvider time)
         }
     }
 
-    public bool IsWaitingAt(CallInvoker calls)
+    public bool IsPendingOn(CallInvoker calls)
     {
         lock (_gate) return _pending.ContainsKey(calls);
     }
@@ -100,10 +100,10 @@ internal sealed class Login(string name, string password, TimeProvider time)
     /// <summary>
     /// Abandons a slow login that is in progress, which may be stuck on a hung node, so that the next call starts a new one.
     /// </summary>
-    public void PassOverSlowAttempt(CallInvoker calls)
+    public void AbandonSlowAttempt(CallInvoker calls)
     {
         lock (_gate)
-            if (_pending.TryGetValue(calls, out var login) && time.GetElapsedTime(login.StartedAt) >= s_usualTime)
+            if (_pending.TryGetValue(calls, out var login) && time.GetElapsedTime(login.StartedAt) >= s_slowLoginThreshold)
                 _pending.Remove(calls);
     }
 
@@ -119,12 +119,12 @@ internal sealed class Login(string name, string password, TimeProvider time)
         return true;
     }
 
-    private async Task<string?> LogInAsync(CallInvoker calls, Func<CallOptions, Task<bool>> isStranger)
+    private async Task<string?> LogInAsync(CallInvoker calls, Func<CallOptions, Task<bool>> isForeignNode)
     {
         Activity.Current = null;
         try
         {
-            var token = await AuthenticateAsync(calls, isStranger).AnyContext();
+            var token = await AuthenticateAsync(calls, isForeignNode).AnyContext();
             Adopt(token);
             return token;
         }
@@ -134,7 +134,7 @@ internal sealed class Login(string name, string password, TimeProvider time)
         }
     }
 
-    private async Task<string?> AuthenticateAsync(CallInvoker calls, Func<CallOptions, Task<bool>> isStranger)
+    private async Task<string?> AuthenticateAsync(CallInvoker calls, Func<CallOptions, Task<bool>> isForeignNode)
     {
         var options = new CallOptions(deadline: Scheduler.UtcNow + s_timeout);
         try
@@ -144,7 +144,7 @@ internal sealed class Login(string name, string password, TimeProvider time)
         }
         catch (RpcException e) when (e.StatusCode is StatusCode.FailedPrecondition or StatusCode.InvalidArgument)
         {
-            if (await isStranger(options).AnyContext()) throw Endpoint.OtherCluster();
+            if (await isForeignNode(options).AnyContext()) throw Endpoint.OtherCluster();
             if (e.StatusCode == StatusCode.InvalidArgument) throw;
             return null;
         }

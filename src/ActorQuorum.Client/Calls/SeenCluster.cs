@@ -3,7 +3,7 @@ using ActorQuorum.Etcd;
 namespace ActorQuorum.Client.Calls;
 
 /// <summary>A cluster, as the nodes at some of a client's addresses have described it.</summary>
-internal sealed record SeenCluster(ClusterMark Mark, string[] Addresses, ulong[] Members, ulong Term, uint FeatureLevel)
+internal sealed record SeenCluster(ClusterFingerprint Mark, string[] Addresses, ulong[] Members, ulong Term, uint FeatureLevel)
 {
     /// <summary>A restore, a recovery and a solo each skip at least this many terms.</summary>
     private const ulong SkippedTerms = 1_000_000_000;
@@ -19,7 +19,7 @@ internal sealed record SeenCluster(ClusterMark Mark, string[] Addresses, ulong[]
     public bool IsRestored => Term >= SkippedTerms;
 
     /// <summary>Whether the node is empty, and still waits for its cluster. It knows only its own settings.</summary>
-    public bool IsBlank => Term == 0 && Mark.Founding == 0;
+    public bool IsBlank => Term == 0 && Mark.BootstrapId == 0;
 
     /// <summary>Whether all nodes are known to report a stream's progress only after they have sent its events.</summary>
     public bool ReportsProgress => FeatureLevel >= MinLevelForProgress;
@@ -36,9 +36,9 @@ internal sealed record SeenCluster(ClusterMark Mark, string[] Addresses, ulong[]
     {
         if (!answers.TrueForAll(answer => answer.IsBlank)) answers = answers.FindAll(answer => !answer.IsBlank);
         List<SeenCluster> clusters = [];
-        foreach (var answer in answers.OrderBy(answer => answer.Mark.Founding == 0).ThenByDescending(answer => answer.Term))
+        foreach (var answer in answers.OrderBy(answer => answer.Mark.BootstrapId == 0).ThenByDescending(answer => answer.Term))
         {
-            var place = clusters.FindIndex(cluster => cluster.Mark.Fits(answer.Mark));
+            var place = clusters.FindIndex(cluster => cluster.Mark.Matches(answer.Mark));
             if (place < 0) clusters.Add(answer);
             else clusters[place] = clusters[place] with { Addresses = [.. clusters[place].Addresses, .. answer.Addresses] };
         }
@@ -67,7 +67,7 @@ internal sealed record SeenCluster(ClusterMark Mark, string[] Addresses, ulong[]
     /// </summary>
     public SeenCluster? FindRecovery(List<SeenCluster> seen)
     {
-        var others = seen.FindAll(other => !other.Mark.Fits(Mark));
+        var others = seen.FindAll(other => !other.Mark.Matches(Mark));
         var responds = others.Count < seen.Count;
         return others.Where(other => other.IsRestored && other.Term > Term && !(responds && SoloClusterId.Matches(other.Mark.Id)))
             .MaxBy(other => other.Term);
@@ -90,7 +90,7 @@ internal sealed record SeenCluster(ClusterMark Mark, string[] Addresses, ulong[]
     /// <summary>Takes a newer description of the same cluster, but keeps a complete mark and the addresses that are still in use.</summary>
     public SeenCluster UpdateFrom(SeenCluster newer, string[] inUse)
     {
-        var description = newer.Mark.Founding != 0 || Mark.Founding == 0 ? newer : this;
+        var description = newer.Mark.BootstrapId != 0 || Mark.BootstrapId == 0 ? newer : this;
         return description with { Addresses = [.. Addresses.Intersect(inUse).Union(newer.Addresses)] };
     }
 

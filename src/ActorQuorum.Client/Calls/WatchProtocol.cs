@@ -26,11 +26,11 @@ internal static class WatchProtocol
     /// <summary>
     /// Returns the error if a stream was rejected for a reason that no retry can fix, such as a wrong password. Otherwise returns null.
     /// </summary>
-    public static CallFailedException? FindRefusal(Endpoint endpoint, RpcException error)
+    public static CallFailedException? FindPermanentRejection(Endpoint endpoint, RpcException error)
     {
         if (endpoint.Login?.ResetIfRejected(error.Status.Detail) == true) return null;
-        var isLasting = error.StatusCode
+        var isPermanent = error.StatusCode
             is StatusCode.InvalidArgument or StatusCode.PermissionDenied or StatusCode.Unauthenticated or StatusCode.DataLoss;
-        return isLasting && endpoint.TranslateException(error) is { Failure: CallFailure.Refused } refusal ? refusal : null;
+        return isPermanent && endpoint.TranslateException(error) is { Failure: CallFailure.Rejected } rejection ? rejection : null;
     }
 }

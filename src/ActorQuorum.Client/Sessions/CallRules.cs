@@ -3,15 +3,15 @@ using ActorQuorum.Client.Calls;
 namespace ActorQuorum.Client.Sessions;
 
 /// <summary>When a request may be retried.</summary>
-internal enum Repetition
+internal enum RetryMode
 {
     /// <summary>After any temporary failure, because the request is a read or is idempotent.</summary>
-    Harmless,
+    Idempotent,
 
     /// <summary>
     /// Until the outcome is known, because the cluster deduplicates the write by its sequence number in the client's write session.
     /// </summary>
-    Numbered,
+    Deduplicated,
 
     /// <summary>Only if all earlier attempts are known to have had no effect.</summary>
     AfterNoEffect,
@@ -30,17 +30,17 @@ internal enum Supervision
     None,
 
     /// <summary>It fails over early if the endpoint is unhealthy and another one is healthy.</summary>
-    Moves,
+    FailsOver,
 
     /// <summary>
     /// It also hedges by sending copies of the request, which can reach another node behind the same address. The request must be small and
     /// cheap.
     /// </summary>
-    Copies,
+    Hedges,
 }
 
 /// <summary>The retry, timeout and routing policy of one call, which <see cref="CallRunner"/> and <see cref="Failover"/> follow.</summary>
-internal readonly record struct CallRules(Repetition Repetition, Deadline Deadline, Supervision Supervision = Supervision.None)
+internal readonly record struct CallRules(RetryMode RetryMode, Deadline Deadline, Supervision Supervision = Supervision.None)
 {
     /// <summary>Whether the call involves the leader, so that sending it there directly is faster than going through a follower.</summary>
     public bool NeedsLeader { get; init; }
@@ -66,11 +66,11 @@ internal readonly record struct CallRules(Repetition Repetition, Deadline Deadli
     public Endpoint? First { get; init; }
 
     public static CallRules Read(TimeSpan timeout, Supervision supervision = Supervision.None) =>
-        new(Repetition.Harmless, Deadline.After(timeout), supervision);
+        new(RetryMode.Idempotent, Deadline.After(timeout), supervision);
 
     public static CallRules Write(TimeSpan timeout, Supervision supervision) =>
-        new(Repetition.Numbered, Deadline.After(timeout), supervision) { NeedsLeader = true };
+        new(RetryMode.Deduplicated, Deadline.After(timeout), supervision) { NeedsLeader = true };
 
     /// <summary>The rules for a write that cannot be deduplicated, and is therefore retried only if it certainly had no effect.</summary>
-    public static CallRules WriteOnce(Deadline deadline) => new(Repetition.AfterNoEffect, deadline) { NeedsLeader = true };
+    public static CallRules WriteOnce(Deadline deadline) => new(RetryMode.AfterNoEffect, deadline) { NeedsLeader = true };
 }

@@ -16,7 +16,7 @@ namespace ActorQuorum.Client.Sessions;
 /// </summary>
 internal sealed class CallRunner(Session session)
 {
-    private readonly WriteNumbers _numbers = new(session);
+    private readonly WriteNumbers _writeNumbers = new(session);
 
     /// <summary>
     /// Sends a request, with retries and failover, until an endpoint responds. After a cancellation, a write may still take effect.
@@ -24,7 +24,7 @@ internal sealed class CallRunner(Session session)
     /// <exception cref="CallFailedException">A server returned an error, or none responded.</exception>
     public Task<T> CallAsync<T>(
         Func<Endpoint, CallOptions, AsyncUnaryCall<T>> start, CallRules rules, CancellationToken cancellationToken = default) =>
-        rules.Repetition == Repetition.Numbered
+        rules.RetryMode == RetryMode.Deduplicated
             ? WriteAsync(start, rules, number: null, cancellationToken)
             : RunAsync(start, rules, renumber: null, cancellationToken);
 
@@ -34,25 +34,25 @@ internal sealed class CallRunner(Session session)
     /// </summary>
     public async Task<ByteString> CallAsync(RawCall call, CallRules rules, CancellationToken cancellationToken)
     {
-        var isWrite = rules.Repetition == Repetition.Numbered;
+        var isWrite = rules.RetryMode == RetryMode.Deduplicated;
         var node = rules.IdempotencyKey is null && session.Responsive is { Small.HasStream: true } responsive ? responsive : null;
-        using var number = isWrite && node is not null ? _numbers.TryBegin() : null;
-        var begun = isWrite && number is null
+        using var number = isWrite && node is not null ? _writeNumbers.TryBegin() : null;
+        var startedCall = isWrite && number is null
             ? null
             : node?.Small.TryStream(call, number?.Bytes, rules.Deadline.Timeout, cancellationToken);
-        if (begun is not null)
+        if (startedCall is not null)
         {
-            using (begun.CancelWith(cancellationToken)) await begun.Task.AnyContext();
-            if (begun.Answer is { } answer && !session.Home.IsStranger(AnswerHeaders.FindClusterId(answer, rules)))
+            using (startedCall.CancelWith(cancellationToken)) await startedCall.Task.AnyContext();
+            if (startedCall.Response is { } response && !session.Home.IsStranger(ResponseHeaders.FindClusterId(response, rules)))
             {
-                session.OnAnswered(node!, rules.NeedsLeader);
-                return answer;
+                session.OnResponse(node!, rules.NeedsLeader);
+                return response;
             }
 
             rules = rules with { First = node };
         }
 
-        var start = Continue(call, begun);
+        var start = CreateAttemptStarter(call, startedCall);
         return await (isWrite ? WriteAsync(start, rules, number, cancellationToken) : CallAsync(start, rules, cancellationToken))
             .AnyContext();
     }
@@ -73,7 +73,7 @@ internal sealed class CallRunner(Session session)
 
         async Task<T> AttemptStreamAsync(Endpoint endpoint)
         {
-            var attempt = new StreamAttempt(endpoint, () => OnStreamWorks(endpoint, failover));
+            var attempt = new StreamAttempt(endpoint, () => OnStreamEstablished(endpoint, failover));
             try
             {
                 if (!rules.AdmitsItself) await session.AdmitAsync(endpoint, rules, cancellationToken).AnyContext();
@@ -87,17 +87,17 @@ internal sealed class CallRunner(Session session)
     }
 
     /// <summary>
-    /// Returns a function that starts an attempt. If the fast path has already started one (<paramref name="begun"/>), the first use awaits
-    /// that instead.
+    /// Returns a function that starts an attempt. If the fast path has already started one (<paramref name="startedCall"/>), the first use
+    /// awaits that instead.
     /// </summary>
-    private static Func<Endpoint, CallOptions, AsyncUnaryCall<ByteString>> Continue(RawCall call, OpenCall? begun) =>
-        (node, options) => node.Small.Start(call, Interlocked.Exchange(ref begun, null), options);
+    private static Func<Endpoint, CallOptions, AsyncUnaryCall<ByteString>> CreateAttemptStarter(RawCall call, PendingCall? startedCall) =>
+        (node, options) => node.Small.Start(call, Interlocked.Exchange(ref startedCall, null), options);
 
     private async Task<T> WriteAsync<T>(
         Func<Endpoint, CallOptions, AsyncUnaryCall<T>> start, CallRules rules, WriteSession.Write? number, CancellationToken token)
     {
-        number ??= await _numbers.BeginAsync(rules, token).AnyContext();
-        if (number is null) rules = rules with { Repetition = Repetition.AfterNoEffect, Supervision = Supervision.None };
+        number ??= await _writeNumbers.BeginAsync(rules, token).AnyContext();
+        if (number is null) rules = rules with { RetryMode = RetryMode.AfterNoEffect, Supervision = Supervision.None };
         try
         {
             return await RunAsync(number is null ? start : StartWithNumber, rules, RenumberAsync, token).AnyContext();
@@ -116,8 +116,8 @@ internal sealed class CallRunner(Session session)
 
         async Task RenumberAsync()
         {
-            _numbers.OnExpired(number!);
-            number = await _numbers.BeginAsync(rules, token).AnyContext() ?? throw CallFailedException.UpgradeNeeded();
+            _writeNumbers.OnExpired(number!);
+            number = await _writeNumbers.BeginAsync(rules, token).AnyContext() ?? throw CallFailedException.UpgradeNeeded();
         }
     }
 
@@ -144,12 +144,12 @@ internal sealed class CallRunner(Session session)
             while (true)
             {
                 // A write that may have taken effect in one cluster must not be retried after the client has switched to another.
-                if (failover.Unanswered is null) stay = session.Home.Stay;
-                else if (stay.HasEnded) throw failover.Unanswered;
-                session.FollowSettings();
+                if (failover.InDoubtFailure is null) stay = session.Home.Stay;
+                else if (stay.HasEnded) throw failover.InDoubtFailure;
+                session.RefreshEndpoints();
                 switch (failover.Next())
                 {
-                    case Step.Send(var endpoint):
+                    case FailoverStep.Send(var endpoint):
                         try
                         {
                             return await attempt(endpoint).AnyContext();
@@ -160,24 +160,24 @@ internal sealed class CallRunner(Session session)
                         }
 
                         break;
-                    case Step.Probe(var endpoint, var timeout):
+                    case FailoverStep.Probe(var endpoint, var timeout):
                         await ProbeAsync(failover, endpoint, timeout, cancellationToken).AnyContext();
                         break;
-                    case Step.Pause(var time):
+                    case FailoverStep.Pause(var time):
                         session.Outage = failover.Outage ?? session.Outage;
                         session.Home.OnOutage();
                         await Task.Delay(time, Scheduler.Time, cancellationToken).AnyContext();
                         break;
-                    case Step.Renumber:
+                    case FailoverStep.Renumber:
                         await renumber!().AnyContext();
                         break;
-                    case Step.GiveUp(var failure):
+                    case FailoverStep.GiveUp(var failure):
                         if (failure.Failure == CallFailure.NoQuorum) session.Outage = failure;
                         throw failure;
                 }
             }
         }
-        catch (ObjectDisposedException) when (failover.Unanswered is { } unanswered)
+        catch (ObjectDisposedException) when (failover.InDoubtFailure is { } unanswered)
         {
             throw unanswered;
         }
@@ -191,20 +191,21 @@ internal sealed class CallRunner(Session session)
         {
             // Skip the admission for an attempt that may already have begun, because a failure here would count as unsent.
             if (rules.First is null) await AdmitAsync(endpoint, rules, cancellationToken).AnyContext();
-            var answer = await (rules.Supervision == Supervision.None
+            var response = await (rules.Supervision == Supervision.None
                 ? endpoint.CallAsync(start, rules.Deadline.Remaining, cancellationToken)
                 : new SupervisedAttempt<T>(session, endpoint, start, rules).RunAsync(cancellationToken)).AnyContext();
-            if (session.Home.IsStranger(AnswerHeaders.FindClusterId(answer, rules))) throw AnswerHeaders.FromStranger(endpoint, rules);
-            session.OnAnswered(endpoint, rules.NeedsLeader);
-            return answer;
+            if (session.Home.IsStranger(ResponseHeaders.FindClusterId(response, rules)))
+                throw ResponseHeaders.FromForeignCluster(endpoint, rules);
+            session.OnResponse(endpoint, rules.NeedsLeader);
+            return response;
         }
-        catch (Exception e) when (e is not CallFailedException { Failure: CallFailure.Refused })
+        catch (Exception e) when (e is not CallFailedException { Failure: CallFailure.Rejected })
         {
             session.Demote(endpoint);
 
             // Check the endpoint's health here, because calls that fail quickly or have short deadlines end before they would check it.
             var wasSent = e is not CallFailedException { Failure: CallFailure.NotSent };
-            if (wasSent && (!session.HasRecentAnswer || e is CallFailedException)) _ = endpoint.Health.CheckAsync();
+            if (wasSent && (!session.HasRecentResponse || e is CallFailedException)) _ = endpoint.Health.CheckAsync();
             throw;
         }
     }
@@ -217,7 +218,7 @@ internal sealed class CallRunner(Session session)
     {
         var stay = session.Home.Stay;
         await session.AdmitAsync(endpoint, rules, cancellationToken).AnyContext();
-        if (stay.HasEnded) throw new CallFailedException(CallFailure.NotSent, ClusterStay.EndReason) { Address = endpoint.Address };
+        if (stay.HasEnded) throw new CallFailedException(CallFailure.NotSent, ClusterEpoch.EndReason) { Address = endpoint.Address };
     }
 
     private async Task ProbeAsync(Failover failover, Endpoint endpoint, TimeSpan timeout, CancellationToken cancellationToken)
@@ -228,14 +229,14 @@ internal sealed class CallRunner(Session session)
             var status = await endpoint.ReadStatusAsync(timeout, cancellationToken: cancellationToken).AnyContext();
             failover.OnProbed(endpoint, endpoint.Health.OnStatus(status) ? ProbeResult.Ready : ProbeResult.Leaderless, failure: null);
         }
-        catch (CallFailedException e) when (e.Failure is CallFailure.NotSent or CallFailure.AnswerLost)
+        catch (CallFailedException e) when (e.Failure is CallFailure.NotSent or CallFailure.ResponseLost)
         {
             session.Demote(endpoint);
 
             // Near the end of a request, the probe had too little time to justify replacing the connection.
             if (timeout >= Session.UsualProbeTimeout) endpoint.Link.Replace(generation);
-            var isLate = e.Status?.StatusCode == StatusCode.DeadlineExceeded;
-            failover.OnProbed(endpoint, isLate ? ProbeResult.TimedOut : ProbeResult.Unreachable, e);
+            var hasTimedOut = e.Status?.StatusCode == StatusCode.DeadlineExceeded;
+            failover.OnProbed(endpoint, hasTimedOut ? ProbeResult.TimedOut : ProbeResult.Unreachable, e);
         }
         catch (CallFailedException e) when (e.Code == ErrorCode.OtherCluster)
         {
@@ -246,7 +247,7 @@ internal sealed class CallRunner(Session session)
         catch (CallFailedException e)
         {
             // The node responds, and the call itself will report any rejection.
-            failover.OnProbed(endpoint, e.Failure == CallFailure.NotTaken ? ProbeResult.Leaderless : ProbeResult.Ready, failure: null);
+            failover.OnProbed(endpoint, e.Failure == CallFailure.NotAccepted ? ProbeResult.Leaderless : ProbeResult.Ready, failure: null);
         }
         catch (OperationCanceledException)
         {
@@ -255,10 +256,10 @@ internal sealed class CallRunner(Session session)
         }
     }
 
-    private void OnStreamWorks(Endpoint endpoint, Failover failover)
+    private void OnStreamEstablished(Endpoint endpoint, Failover failover)
     {
         failover.OnProgress();
         session.Outage = null;
-        if (session.IsSearching) session.OnAnswered(endpoint, needsLeader: false);
+        if (session.IsSearching) session.OnResponse(endpoint, needsLeader: false);
     }
 }

@@ -33,7 +33,7 @@ internal sealed class ClusterSurvey(Session session, HomeCluster home)
     /// gets no probe that would show its cluster.
     /// </summary>
     public bool MustAsk =>
-        (home.Current is not { } cluster || (cluster.Mark.Founding == 0 && session.Endpoints.Count == 1 && session.Responsive is null))
+        (home.Current is not { } cluster || (cluster.Mark.BootstrapId == 0 && session.Endpoints.Count == 1 && session.Responsive is null))
         && !WasRefused;
 
     /// <summary>Some servers and proxies refuse the list of members, at least before a login.</summary>
@@ -42,7 +42,7 @@ internal sealed class ClusterSurvey(Session session, HomeCluster home)
     public Endpoint Attach(Endpoint endpoint)
     {
         endpoint.Home = home;
-        endpoint.OnStranger = OnStranger;
+        endpoint.OnForeignNode = OnStranger;
         return endpoint;
     }
 
@@ -50,7 +50,7 @@ internal sealed class ClusterSurvey(Session session, HomeCluster home)
     /// <exception cref="CallFailedException">The endpoint must not get the call.</exception>
     public async Task AdmitAsync(Endpoint endpoint, CallRules rules, CancellationToken cancellationToken)
     {
-        if (rules.Repetition == Repetition.Stream) rules = rules with { Deadline = Deadline.After(s_timeoutForStreams) };
+        if (rules.RetryMode == RetryMode.Stream) rules = rules with { Deadline = Deadline.After(s_timeoutForStreams) };
         if (await TryAskAsync(endpoint, rules, cancellationToken).AnyContext() is not { } answer) return;
         if (home.Current is null)
         {
@@ -60,7 +60,7 @@ internal sealed class ClusterSurvey(Session session, HomeCluster home)
             await Start(answer, timeout).WaitAsync(cancellationToken).AnyContext();
         }
 
-        if (home.Current?.Mark.Fits(answer.Mark) != true) throw endpoint.TranslateException(Endpoint.OtherCluster());
+        if (home.Current?.Mark.Matches(answer.Mark) != true) throw endpoint.TranslateException(Endpoint.OtherCluster());
     }
 
     public void OnAnswered()
@@ -68,7 +68,7 @@ internal sealed class ClusterSurvey(Session session, HomeCluster home)
         if (home.Current is not { } cluster) return;
 
         // A new cluster raises its feature level after its first election.
-        var isNew = cluster.IsBlank || (cluster.Mark.Founding != 0 && !cluster.ReportsProgress);
+        var isNew = cluster.IsBlank || (cluster.Mark.BootstrapId != 0 && !cluster.ReportsProgress);
         var isInDoubt = isNew || home.IsUnlisted || home.Mismatch.Warning is not null || !cluster.HasMostOf(session.Endpoints.Count);
         StartAfter(isInDoubt ? s_periodInDoubt : s_period);
     }
@@ -78,7 +78,7 @@ internal sealed class ClusterSurvey(Session session, HomeCluster home)
     {
         if (home.Current is not { } cluster)
             return $"the endpoints belong to different clusters ({_seen}). Remove the wrong ones, or stop their nodes";
-        StartAfter(cluster.Mark.Founding == 0 ? s_trialPause : s_periodWithStranger);
+        StartAfter(cluster.Mark.BootstrapId == 0 ? s_trialPause : s_periodWithStranger);
         return $"this node belongs to another cluster{_obstacle}, and the client stays with cluster {cluster.Mark}. "
             + "If that cluster is permanently gone, restart the client";
     }
@@ -104,7 +104,7 @@ internal sealed class ClusterSurvey(Session session, HomeCluster home)
     private async Task<bool> IsServingAsync(SeenCluster cluster, TimeSpan timeout)
     {
         var checks = session.Endpoints.Where(endpoint => cluster.Addresses.Contains(endpoint.Address))
-            .Select(endpoint => AskAsync(endpoint, Endpoint.AskForQuorum, timeout));
+            .Select(endpoint => AskAsync(endpoint, Endpoint.StartQuorumProbe, timeout));
         return (await Task.WhenAll(checks).AnyContext()).Any(response => response is not null);
     }
 
@@ -112,17 +112,17 @@ internal sealed class ClusterSurvey(Session session, HomeCluster home)
     {
         try
         {
-            var question = new CallRules(Repetition.Harmless, rules.Deadline, Supervision.Copies);
-            var attempt = new SupervisedAttempt<MemberListResponse>(session, endpoint, Endpoint.AskForCluster, question);
+            var question = new CallRules(RetryMode.Idempotent, rules.Deadline, Supervision.Hedges);
+            var attempt = new SupervisedAttempt<MemberListResponse>(session, endpoint, Endpoint.StartClusterProbe, question);
             return SeenCluster.From(endpoint.Address, await attempt.RunAsync(cancellationToken).AnyContext());
         }
         catch (CallFailedException e)
-            when (e.Code != ErrorCode.OldToken && (e.Failure is CallFailure.Refused or CallFailure.WrongEndpoint || e.LacksMethod))
+            when (e.Code != ErrorCode.OldToken && (e.Failure is CallFailure.Rejected or CallFailure.WrongEndpoint || e.LacksMethod))
         {
             Volatile.Write(ref _refusedAt, Scheduler.Time.GetTimestamp());
             return null;
         }
-        catch (CallFailedException e) when (e.MayHaveEffect && rules.Repetition is Repetition.Numbered or Repetition.AfterNoEffect)
+        catch (CallFailedException e) when (e.MayHaveEffect && rules.RetryMode is RetryMode.Deduplicated or RetryMode.AfterNoEffect)
         {
             throw new CallFailedException(CallFailure.NotSent, e.Message, e.InnerException) { Address = e.Address };
         }
@@ -178,7 +178,7 @@ internal sealed class ClusterSurvey(Session session, HomeCluster home)
     {
         List<SeenCluster> answers = first is null ? [] : [first];
         var open = endpoints.Where(next => next.Address != first?.Addresses[0])
-            .Select(next => AskAsync(next, Endpoint.AskForCluster, timeout)).ToList();
+            .Select(next => AskAsync(next, Endpoint.StartClusterProbe, timeout)).ToList();
         while (open.Count > 0 && !IsChoiceClear(answers, endpoints.Count))
         {
             var asked = await Task.WhenAny(open).AnyContext();
@@ -200,7 +200,7 @@ internal sealed class ClusterSurvey(Session session, HomeCluster home)
 
         async Task<SeenCluster> CheckQuorumAsync(SeenCluster cluster)
         {
-            var isHome = home.Current?.Mark.Fits(cluster.Mark) == true;
+            var isHome = home.Current?.Mark.Matches(cluster.Mark) == true;
             var mayBeReplaced = isHome ? seen.Count > 1 : cluster.FindRecovery(seen) is not null;
             return mayBeReplaced ? cluster with { IsServing = await IsServingAsync(cluster, timeout).AnyContext() } : cluster;
         }
@@ -209,14 +209,14 @@ internal sealed class ClusterSurvey(Session session, HomeCluster home)
     /// <summary>Calls wait until the client has a whole mark, and a node that hangs must not delay them.</summary>
     private bool IsChoiceClear(List<SeenCluster> answers, int addresses) =>
         SeenCluster.Group(answers) is [var largest, ..] && largest.HasMostOf(addresses)
-        && (home.Current is not { Mark: var mark } || (mark.Founding == 0 && mark != largest.Mark && mark.Fits(largest.Mark)));
+        && (home.Current is not { Mark: var mark } || (mark.BootstrapId == 0 && mark != largest.Mark && mark.Matches(largest.Mark)));
 
     /// <summary>Returns why the client cannot keep its login in the other cluster, or null.</summary>
-    private static async Task<string?> TryLogInAsync(Endpoint endpoint, ClusterMark cluster)
+    private static async Task<string?> TryLogInAsync(Endpoint endpoint, ClusterFingerprint cluster)
     {
         try
         {
-            var headers = new Metadata { { ClusterMark.Header, cluster.ToString() } };
+            var headers = new Metadata { { ClusterFingerprint.Header, cluster.ToString() } };
             var request = endpoint.Login?.ReadCredentials() ?? new();
             await endpoint.CallAsync(
                 (node, options) => node.Calls.AsyncUnaryCall(EtcdMethods.Authenticate, null, options.WithHeaders(headers), request),

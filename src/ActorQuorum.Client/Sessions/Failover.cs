@@ -16,27 +16,28 @@ internal enum ProbeResult
 }
 
 /// <summary>The next action that a <see cref="Failover"/> requests from the <see cref="CallRunner"/>.</summary>
-internal abstract record Step
+internal abstract record FailoverStep
 {
-    public sealed record Send(Endpoint Endpoint) : Step;
+    public sealed record Send(Endpoint Endpoint) : FailoverStep;
 
     /// <summary>Request the endpoint's status first, because a paused node still accepts connections.</summary>
-    public sealed record Probe(Endpoint Endpoint, TimeSpan Timeout) : Step;
+    public sealed record Probe(Endpoint Endpoint, TimeSpan Timeout) : FailoverStep;
 
     /// <summary>Wait, because every endpoint has failed.</summary>
-    public sealed record Pause(TimeSpan Time) : Step;
+    public sealed record Pause(TimeSpan Time) : FailoverStep;
 
     /// <summary>
     /// Give the write a sequence number in a new write session, because the old session has expired and no attempt has had an effect.
     /// </summary>
-    public sealed record Renumber : Step;
+    public sealed record Renumber : FailoverStep;
 
-    public sealed record GiveUp(CallFailedException Failure) : Step;
+    public sealed record GiveUp(CallFailedException Failure) : FailoverStep;
 }
 
 /// <summary>
 /// The retry and failover policy of one call or stream: a state machine without I/O that decides which endpoint to try next, whether a
-/// retry is safe, and which error to report. The <see cref="CallRunner"/> performs each <see cref="Step"/> and feeds back the result.
+/// retry is safe, and which error to report. The <see cref="CallRunner"/> performs each <see cref="FailoverStep"/> and feeds back the
+/// result.
 /// </summary>
 /// <remarks>
 /// A round tries every endpoint, in up to three passes:
@@ -61,10 +62,10 @@ internal sealed class Failover(CallRules rules, IEndpointOrder session, TimeProv
     private int _attempts;
     private Round? _round;
     private Round? _previousRound;
-    private Backoff? _pauses;
+    private Backoff? _backoff;
     private Endpoint? _lastFailed;
     private CallFailedException? _lastFailure;
-    private CallFailedException? _final;
+    private CallFailedException? _finalFailure;
     private bool _hasProgressed;
     private bool _needsNumber;
     private bool _hasNewLogin;
@@ -77,12 +78,12 @@ internal sealed class Failover(CallRules rules, IEndpointOrder session, TimeProv
     }
 
     /// <summary>For a deduplicated write, the failure of an attempt that may have taken effect. Null if there was none.</summary>
-    public CallFailedException? Unanswered { get; private set; }
+    public CallFailedException? InDoubtFailure { get; private set; }
 
     /// <summary>Why all endpoints failed in the last complete round.</summary>
     public CallFailedException? Outage { get; private set; }
 
-    private bool IsStream => rules.Repetition == Repetition.Stream;
+    private bool IsStream => rules.RetryMode == RetryMode.Stream;
 
     private TimeSpan Elapsed => clock.GetElapsedTime(_startedAt);
 
@@ -94,25 +95,27 @@ internal sealed class Failover(CallRules rules, IEndpointOrder session, TimeProv
     /// </summary>
     private bool NeedsProbes => !rules.SkipsProbes && (IsStream || session.Count > 1);
 
-    public Step Next()
+    public FailoverStep Next()
     {
-        if (_final is not null) return new Step.GiveUp(_final);
-        if (Unanswered is not null && Elapsed >= Limit) return new Step.GiveUp(Conclude());
+        if (_finalFailure is not null) return new FailoverStep.GiveUp(_finalFailure);
+        if (InDoubtFailure is not null && Elapsed >= Limit) return new FailoverStep.GiveUp(CreateFinalFailure());
         if (_needsNumber)
         {
             _needsNumber = false;
-            return new Step.Renumber();
+            return new FailoverStep.Renumber();
         }
 
         if (_next is { } chosen) return Send(chosen);
-        if (_round is null && _previousRound is not null && !IsStream && Elapsed + (s_minRound / 2) > Limit && Unanswered is null)
-            return new Step.GiveUp(Conclude());
+        if (_round is null && _previousRound is not null && !IsStream && Elapsed + (s_minRound / 2) > Limit && InDoubtFailure is null)
+            return new FailoverStep.GiveUp(CreateFinalFailure());
 
         var round = _round ??= BeginRound();
         if (round.Waiting.Count == 0 && round.Pass == Pass.Quick) round.Begin(Pass.Slow, round.Slow);
         if (round.Waiting.Count == 0 && round.Pass == Pass.Slow) round.Begin(Pass.Leaderless, round.Leaderless);
         if (!round.Waiting.TryDequeue(out var endpoint)) return EndRound(round);
-        return NeedsProbes && round.Pass != Pass.Leaderless ? new Step.Probe(endpoint, GetProbeTimeout(round.Pass)) : Send(endpoint);
+        return NeedsProbes && round.Pass != Pass.Leaderless
+            ? new FailoverStep.Probe(endpoint, GetProbeTimeout(round.Pass))
+            : Send(endpoint);
     }
 
     public void OnProbed(Endpoint endpoint, ProbeResult result, CallFailedException? failure)
@@ -130,17 +133,17 @@ internal sealed class Failover(CallRules rules, IEndpointOrder session, TimeProv
     public void OnFailed(Endpoint endpoint, CallFailedException failure)
     {
         if (_hasProgressed) Restart();
-        if (CanMend(endpoint, failure))
+        if (CanRetrySameEndpoint(endpoint, failure))
         {
             _next = endpoint;
             return;
         }
 
-        if (rules.Repetition == Repetition.Numbered) _final = FindEndOfWrite(failure);
-        if (_final is not null) return;
+        if (rules.RetryMode == RetryMode.Deduplicated) _finalFailure = FindFinalWriteFailure(failure);
+        if (_finalFailure is not null) return;
 
-        if (rules.Repetition == Repetition.Numbered && failure.MayHaveEffect) Unanswered = failure;
-        if (Unanswered is null && !CanRepeat(failure)) _final = failure;
+        if (rules.RetryMode == RetryMode.Deduplicated && failure.MayHaveEffect) InDoubtFailure = failure;
+        if (InDoubtFailure is null && !CanRetry(failure)) _finalFailure = failure;
 
         // The first attempt can be made before any round has begun. The first round then omits that endpoint.
         _round ??= new(session.InOrder().Where(other => other != endpoint), startedAfter: TimeSpan.Zero);
@@ -148,39 +151,39 @@ internal sealed class Failover(CallRules rules, IEndpointOrder session, TimeProv
         Record(failure);
     }
 
-    private bool CanRepeat(CallFailedException failure) => failure.Failure switch
+    private bool CanRetry(CallFailedException failure) => failure.Failure switch
     {
-        CallFailure.NotSent or CallFailure.NotTaken => true,
+        CallFailure.NotSent or CallFailure.NotAccepted => true,
         CallFailure.WrongEndpoint => !IsStream,
-        CallFailure.Unavailable or CallFailure.AnswerLost => rules.Repetition != Repetition.AfterNoEffect,
+        CallFailure.Unavailable or CallFailure.ResponseLost => rules.RetryMode != RetryMode.AfterNoEffect,
         _ => false,
     };
 
     /// <summary>
     /// Whether the same node would accept the call after a new login, or with a sequence number from a new write session.
     /// </summary>
-    private bool CanMend(Endpoint endpoint, CallFailedException failure)
+    private bool CanRetrySameEndpoint(Endpoint endpoint, CallFailedException failure)
     {
-        var isRefusal = !IsStream && failure.Failure != CallFailure.AnswerLost;
-        _hasNewLogin = isRefusal && !_hasNewLogin && endpoint.Login is not null && EtcdErrors.NeedsLogin(failure.Message);
-        _needsNumber = isRefusal && rules.Repetition == Repetition.Numbered && failure.Code == ErrorCode.SessionExpired
-            && Unanswered is null;
+        var isRejection = !IsStream && failure.Failure != CallFailure.ResponseLost;
+        _hasNewLogin = isRejection && !_hasNewLogin && endpoint.Login is not null && EtcdErrors.NeedsLogin(failure.Message);
+        _needsNumber = isRejection && rules.RetryMode == RetryMode.Deduplicated && failure.Code == ErrorCode.SessionExpired
+            && InDoubtFailure is null;
         return _hasNewLogin || _needsNumber;
     }
 
-    private CallFailedException? FindEndOfWrite(CallFailedException failure) => failure switch
+    private CallFailedException? FindFinalWriteFailure(CallFailedException failure) => failure switch
     {
         // The write session has expired, so the cluster no longer knows whether an earlier attempt took effect.
-        { Code: ErrorCode.SessionExpired } => new(CallFailure.AnswerLost, failure.Message, failure) { Address = failure.Address },
+        { Code: ErrorCode.SessionExpired } => new(CallFailure.ResponseLost, failure.Message, failure) { Address = failure.Address },
 
         // A proxy without a route also appears to lack the method, but that does not prove that an earlier attempt had no effect.
-        { LacksMethod: true } when rules.IsNewMethod && (Unanswered is null || failure.Code == ErrorCode.NeedsUpgrade) =>
+        { LacksMethod: true } when rules.IsNewMethod && (InDoubtFailure is null || failure.Code == ErrorCode.NeedsUpgrade) =>
             CallFailedException.UpgradeNeeded(),
         { IsFromStateMachine: true } or { Code: ErrorCode.TookEffect } => failure,
         _ => null,
     };
 
-    private Step.Send Send(Endpoint endpoint)
+    private FailoverStep.Send Send(Endpoint endpoint)
     {
         _next = null;
         _attempts++;
@@ -198,7 +201,7 @@ internal sealed class Failover(CallRules rules, IEndpointOrder session, TimeProv
         _hasProgressed = false;
         _startedAt = clock.GetTimestamp();
         _round = null;
-        _pauses?.Reset();
+        _backoff?.Reset();
     }
 
     /// <summary>
@@ -215,28 +218,29 @@ internal sealed class Failover(CallRules rules, IEndpointOrder session, TimeProv
         return pass == Pass.Slow || share < session.ProbeTimeout ? share : session.ProbeTimeout;
     }
 
-    private Step EndRound(Round round)
+    private FailoverStep EndRound(Round round)
     {
         var earlierOutage = Outage;
-        if (!round.Failures.Exists(failure => failure.Failure is CallFailure.Refused or CallFailure.WrongEndpoint))
+        if (!round.Failures.Exists(failure => failure.Failure is CallFailure.Rejected or CallFailure.WrongEndpoint))
             Outage = CallFailedException.Combine(round.Failures);
         round.Earlier = _previousRound?.Failures;
         _previousRound = round;
         _round = null;
 
-        var pause = (_pauses ??= Backoff.Quick()).Next();
+        var pause = (_backoff ??= Backoff.Quick()).Next();
         var continues = IsStream ? Elapsed <= Limit
-            : Unanswered is not null ? Elapsed + (2 * pause) < Limit
-            : MayHelpToRepeat(round, earlierOutage) && HasTimeForRound(round, pause, isFirst: earlierOutage is null);
-        return continues ? new Step.Pause(pause) : new Step.GiveUp(Conclude());
+            : InDoubtFailure is not null ? Elapsed + (2 * pause) < Limit
+            : MayRetrySucceed(round, earlierOutage) && HasTimeForRound(round, pause, isFirst: earlierOutage is null);
+        return continues ? new FailoverStep.Pause(pause) : new FailoverStep.GiveUp(CreateFinalFailure());
     }
 
     /// <summary>
     /// Whether another round could succeed. A TLS error is retried once, because a node that stops during the handshake looks like
     /// mismatched TLS settings.
     /// </summary>
-    private bool MayHelpToRepeat(Round round, CallFailedException? earlierOutage) =>
-        !session.TriesOnce && round.Refusal is null && Outage!.IsTemporary && !(Outage.IsTlsError && earlierOutage is { IsTlsError: true });
+    private bool MayRetrySucceed(Round round, CallFailedException? earlierOutage) =>
+        !session.TriesOnce && round.Rejection is null && Outage!.IsTemporary
+            && !(Outage.IsTlsError && earlierOutage is { IsTlsError: true });
 
     /// <summary>
     /// Whether another round fits before the deadline. A round that is cut short would hide the cause, and could leave the outcome of a
@@ -249,13 +253,13 @@ internal sealed class Failover(CallRules rules, IEndpointOrder session, TimeProv
         return Elapsed + pause + expected + s_minRound <= Limit;
     }
 
-    private CallFailedException Conclude()
+    private CallFailedException CreateFinalFailure()
     {
-        if (Unanswered is null)
-            return _previousRound!.Refusal ?? CallFailedException.Combine(_previousRound.Failures, _previousRound.Earlier);
-        if (_attempts == 1 && _lastFailure == Unanswered) return Unanswered;
+        if (InDoubtFailure is null)
+            return _previousRound!.Rejection ?? CallFailedException.Combine(_previousRound.Failures, _previousRound.Earlier);
+        if (_attempts == 1 && _lastFailure == InDoubtFailure) return InDoubtFailure;
         var reason = $"no response within {Deadline.Format(Limit)}, despite retries (last error: {_lastFailure!.Message})";
-        return new(CallFailure.AnswerLost, reason, Unanswered) { Address = Unanswered.Address };
+        return new(CallFailure.ResponseLost, reason, InDoubtFailure) { Address = InDoubtFailure.Address };
     }
 
     private sealed class Round(IEnumerable<Endpoint> endpoints, TimeSpan startedAfter)
@@ -275,7 +279,7 @@ internal sealed class Failover(CallRules rules, IEndpointOrder session, TimeProv
         /// <summary>The failures of the previous round.</summary>
         public List<CallFailedException>? Earlier { get; set; }
 
-        public CallFailedException? Refusal => Failures.Find(failure => failure.Failure == CallFailure.WrongEndpoint);
+        public CallFailedException? Rejection => Failures.Find(failure => failure.Failure == CallFailure.WrongEndpoint);
 
         public void Begin(Pass pass, Queue<Endpoint> endpoints)
         {

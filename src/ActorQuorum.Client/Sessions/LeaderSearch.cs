@@ -17,17 +17,17 @@ internal sealed class LeaderSearch(Session session)
 
     private Endpoint? _leader;
     private long _searchedAt;
-    private int _fruitlessSearches;
+    private int _failedSearches;
     private bool _isSearching;
 
     /// <summary>The endpoint that was the leader at the last search, unless a call to it has failed since.</summary>
     public Endpoint? Leader => Volatile.Read(ref _leader) is { IsRetired: false } leader ? leader : null;
 
     /// <summary>Starts a search if one is due. It is called after an endpoint has responded to a request that needs the leader.</summary>
-    public void OnAnswered(Endpoint endpoint)
+    public void OnResponse(Endpoint endpoint)
     {
         // This client may be unable to reach the leader, so only the first few unsuccessful searches are repeated quickly.
-        var period = Leader is null && _fruitlessSearches < 3 ? s_periodWithoutLeader : s_period;
+        var period = Leader is null && _failedSearches < 3 ? s_periodWithoutLeader : s_period;
         var searchedAt = Volatile.Read(ref _searchedAt);
         if (searchedAt != 0 && Scheduler.Time.GetElapsedTime(searchedAt) < period) return;
         if (Interlocked.Exchange(ref _isSearching, true)) return;
@@ -59,7 +59,7 @@ internal sealed class LeaderSearch(Session session)
             break;
         }
 
-        _fruitlessSearches = found is null ? _fruitlessSearches + 1 : 0;
+        _failedSearches = found is null ? _failedSearches + 1 : 0;
         Volatile.Write(ref _leader, found);
         Volatile.Write(ref _searchedAt, Scheduler.Time.GetTimestamp());
         Volatile.Write(ref _isSearching, false);

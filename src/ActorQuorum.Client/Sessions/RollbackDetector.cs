@@ -9,11 +9,11 @@ using ActorQuorum.Stores;
 namespace ActorQuorum.Client.Sessions;
 
 /// <summary>The highest revision that a client had seen before it sent a request or opened a stream.</summary>
-internal readonly record struct RevisionFloor(ClusterStay Stay, long Revision);
+internal readonly record struct RevisionFloor(ClusterEpoch Stay, long Revision);
 
 /// <summary>
 /// Detects that the client's cluster has lost history that the client has seen, because its files or disks were restored. It then ends the
-/// current <see cref="ClusterStay"/> (the period in which the client follows one history of one cluster), so that watches, locks and local
+/// current <see cref="ClusterEpoch"/> (the period in which the client follows one history of one cluster), so that watches, locks and local
 /// copies react as they do to a restore from backup.
 /// </summary>
 /// <remarks>
@@ -48,7 +48,7 @@ internal sealed class RollbackDetector(Session session)
     }
 
     /// <summary>Whether the revision is so far ahead that it counts as seen only after <see cref="CheckAsync"/>.</summary>
-    public static bool MayFollowSkip(ClusterStay stay, long revision) =>
+    public static bool MayFollowSkip(ClusterEpoch stay, long revision) =>
         !stay.HasEnded && stay.SeenRevision > 0 && revision - stay.SeenRevision >= MinSkippedRevisions;
 
     /// <summary>Like <see cref="OnResponse"/>, but reports the rollback before it returns if the result alone proves one.</summary>
@@ -71,17 +71,17 @@ internal sealed class RollbackDetector(Session session)
     /// <paramref name="revision"/> as seen.
     /// </summary>
     /// <exception cref="CallFailedException">The cluster has not responded.</exception>
-    public async Task CheckAsync(ClusterStay stay, long revision, Deadline deadline, CancellationToken cancellationToken)
+    public async Task CheckAsync(ClusterEpoch stay, long revision, Deadline deadline, CancellationToken cancellationToken)
     {
         try
         {
             var request = new MemberListRequest { Linearizable = true, SeenRevision = stay.SeenRevision };
             var response = await session.Runner.CallAsync(
                 (node, options) => node.Calls.AsyncUnaryCall(EtcdMethods.MemberList, null, options, request),
-                new(Repetition.Harmless, deadline, Supervision.Copies), cancellationToken).AnyContext();
+                new(RetryMode.Idempotent, deadline, Supervision.Hedges), cancellationToken).AnyContext();
             if (response.IsRevisionLost) session.Home.OnRolledBack(stay);
         }
-        catch (CallFailedException e) when (e.Failure is CallFailure.Refused or CallFailure.WrongEndpoint || e.LacksMethod)
+        catch (CallFailedException e) when (e.Failure is CallFailure.Rejected or CallFailure.WrongEndpoint || e.LacksMethod)
         {
             // A proxy that does not forward this method must not make other requests fail.
             if (e.Code == ErrorCode.TooManyRequests) throw;
@@ -102,7 +102,7 @@ internal sealed class RollbackDetector(Session session)
             || (kind == CommandKind.Txn && TxnResponse.Parser.ParseFrom(result.Payload.Span).Responses.Count > 0);
     }
 
-    private async Task CheckInBackgroundAsync(ClusterStay stay, long revision)
+    private async Task CheckInBackgroundAsync(ClusterEpoch stay, long revision)
     {
         Activity.Current = null;
 

@@ -11,20 +11,20 @@ namespace ActorQuorum.Client.Sessions;
 internal sealed class Session : IEndpointOrder, IDisposable
 {
     /// <summary>Limits the hedged copies of slow calls in flight, so that hedging adds little load to an overloaded cluster.</summary>
-    private const int MaxCopies = 64;
+    private const int MaxHedgedCalls = 64;
 
     public static readonly TimeSpan UsualProbeTimeout = TimeSpan.FromSeconds(1);
 
     // Allows for the time that the server takes to hash the password.
     private static readonly TimeSpan s_probeTimeoutWithLogin = TimeSpan.FromSeconds(3);
 
-    private readonly LeaderSearch? _leaders;
+    private readonly LeaderSearch? _leaderSearch;
     private readonly ClusterSurvey _survey;
     private readonly SessionEndpoints _endpoints;
     private volatile Endpoint? _preferred;
     private volatile Endpoint? _lastUsed;
-    private long _answeredAt;
-    private int _copies;
+    private long _lastResponseAt;
+    private int _hedgedCalls;
 
     /// <summary>Creates a session without connecting.</summary>
     /// <param name="endpoints">The endpoints, in their initial order of preference.</param>
@@ -37,7 +37,7 @@ internal sealed class Session : IEndpointOrder, IDisposable
         Runner = new(this);
         Rollbacks = new(this);
         _survey = new(this, Home);
-        _leaders = prefersLeader ? new(this) : null;
+        _leaderSearch = prefersLeader ? new(this) : null;
         _endpoints = new(endpoints, source, _survey, Home);
     }
 
@@ -59,7 +59,7 @@ internal sealed class Session : IEndpointOrder, IDisposable
     public bool IsSearching => _preferred is null;
 
     /// <summary>The endpoint for the next request, if there was a response so recently that no probe is needed. Otherwise null.</summary>
-    public Endpoint? Responsive => HasRecentAnswer && _preferred is { IsRetired: false } preferred ? preferred : null;
+    public Endpoint? Responsive => HasRecentResponse && _preferred is { IsRetired: false } preferred ? preferred : null;
 
     /// <summary>Why all endpoints failed for a request or stream, or null if one has responded since.</summary>
     public CallFailedException? Outage { get; set; }
@@ -70,8 +70,8 @@ internal sealed class Session : IEndpointOrder, IDisposable
     {
         get
         {
-            var answeredAt = Volatile.Read(ref _answeredAt);
-            if (Outage is not null || Endpoints.All(endpoint => endpoint.Health.HasFailedSince(answeredAt)))
+            var lastResponseAt = Volatile.Read(ref _lastResponseAt);
+            if (Outage is not null || Endpoints.All(endpoint => endpoint.Health.HasFailedSince(lastResponseAt)))
                 return QuorumClientState.CutOff;
             return IsSearching ? QuorumClientState.Searching : QuorumClientState.Connected;
         }
@@ -81,7 +81,7 @@ internal sealed class Session : IEndpointOrder, IDisposable
 
     TimeSpan IEndpointOrder.ProbeTimeout => Endpoints[0].Login is null ? UsualProbeTimeout : s_probeTimeoutWithLogin;
 
-    public bool HasRecentAnswer => Scheduler.Time.GetElapsedTime(Volatile.Read(ref _answeredAt)) < UsualProbeTimeout;
+    public bool HasRecentResponse => Scheduler.Time.GetElapsedTime(Volatile.Read(ref _lastResponseAt)) < UsualProbeTimeout;
 
     /// <inheritdoc cref="ClusterSurvey.AdmitAsync"/>
     public Task AdmitAsync(Endpoint endpoint, CallRules rules, CancellationToken cancellationToken)
@@ -92,12 +92,12 @@ internal sealed class Session : IEndpointOrder, IDisposable
     }
 
     /// <summary>Records a response from the client's cluster, to a call or on a stream.</summary>
-    public void OnClusterAnswered(Endpoint endpoint, bool hasQuorum)
+    public void OnClusterResponse(Endpoint endpoint, bool hasQuorum)
     {
         Home.HasLogin = endpoint.Login is { IsInUse: true };
         if (hasQuorum) Home.OnServed();
         _survey.OnAnswered();
-        _endpoints.Follow();
+        _endpoints.Refresh();
     }
 
     /// <summary>
@@ -109,29 +109,29 @@ internal sealed class Session : IEndpointOrder, IDisposable
         return Endpoints.OrderBy(endpoint => endpoint == preferred ? -1 : endpoint.FailedAt);
     }
 
-    /// <summary>Reserves a slot for a hedged copy of a call. Release it with <see cref="EndCopy"/>.</summary>
-    public bool TryBeginCopy()
+    /// <summary>Reserves a slot for a hedged copy of a call. Release it with <see cref="EndHedge"/>.</summary>
+    public bool TryBeginHedge()
     {
-        if (Interlocked.Increment(ref _copies) <= MaxCopies) return true;
-        EndCopy();
+        if (Interlocked.Increment(ref _hedgedCalls) <= MaxHedgedCalls) return true;
+        EndHedge();
         return false;
     }
 
-    public void EndCopy() => Interlocked.Decrement(ref _copies);
+    public void EndHedge() => Interlocked.Decrement(ref _hedgedCalls);
 
     /// <summary>Records a successful call. If <paramref name="needsLeader"/> is set, this can start a search for the leader.</summary>
-    public void OnAnswered(Endpoint endpoint, bool needsLeader)
+    public void OnResponse(Endpoint endpoint, bool needsLeader)
     {
         endpoint.FailedAt = 0;
         Outage = null;
-        Volatile.Write(ref _answeredAt, Scheduler.Time.GetTimestamp());
+        Volatile.Write(ref _lastResponseAt, Scheduler.Time.GetTimestamp());
         _lastUsed = endpoint;
-        _preferred = _leaders?.Leader ?? endpoint;
-        if (needsLeader && Endpoints.Count > 1) _leaders?.OnAnswered(endpoint);
-        OnClusterAnswered(endpoint, needsLeader);
+        _preferred = _leaderSearch?.Leader ?? endpoint;
+        if (needsLeader && Endpoints.Count > 1) _leaderSearch?.OnResponse(endpoint);
+        OnClusterResponse(endpoint, needsLeader);
     }
 
-    public void FollowSettings() => _endpoints.Follow();
+    public void RefreshEndpoints() => _endpoints.Refresh();
 
     public void Dispose() => _endpoints.Dispose();
 
@@ -139,7 +139,7 @@ internal sealed class Session : IEndpointOrder, IDisposable
     public void Demote(Endpoint endpoint)
     {
         endpoint.FailedAt = Scheduler.Time.GetTimestamp();
-        _leaders?.OnFailed(endpoint);
+        _leaderSearch?.OnFailed(endpoint);
         if (_preferred == endpoint) _preferred = null;
     }
 }

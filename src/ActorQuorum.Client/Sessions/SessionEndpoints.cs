@@ -9,13 +9,14 @@ namespace ActorQuorum.Client.Sessions;
 internal sealed record EndpointSource(Func<QuorumClientOptions?> Read, Func<string, Endpoint> Open);
 
 /// <summary>Owns the endpoints of a <see cref="Session"/>, and opens and retires them as the configured addresses change.</summary>
-internal sealed class SessionEndpoints(IReadOnlyList<Endpoint> first, EndpointSource? source, ClusterSurvey survey, HomeCluster home)
+internal sealed class SessionEndpoints(
+    IReadOnlyList<Endpoint> initialEndpoints, EndpointSource? source, ClusterSurvey survey, HomeCluster home)
     : IDisposable
 {
     private static readonly TimeSpan s_period = TimeSpan.FromSeconds(1);
 
     private readonly Lock _gate = new();
-    private volatile Endpoint[] _all = [.. first.Select(survey.Attach)];
+    private volatile Endpoint[] _all = [.. initialEndpoints.Select(survey.Attach)];
     private long _readAt = Scheduler.Time.GetTimestamp();
     private bool _isDisposed;
 
@@ -25,7 +26,7 @@ internal sealed class SessionEndpoints(IReadOnlyList<Endpoint> first, EndpointSo
     /// Rereads the configured addresses, at most once a second. An invalid list is ignored, and calls in flight on a removed endpoint
     /// continue.
     /// </summary>
-    public void Follow()
+    public void Refresh()
     {
         var readAt = Volatile.Read(ref _readAt);
         if (source is null || Scheduler.Time.GetElapsedTime(readAt) < s_period) return;

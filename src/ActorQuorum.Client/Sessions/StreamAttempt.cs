@@ -7,11 +7,11 @@ namespace ActorQuorum.Client.Sessions;
 /// One attempt of a streaming call, such as a watch, on one endpoint. <see cref="CallRunner"/> passes it to the stream's code, which
 /// reports when the stream works, and replaces the attempt's connection when it ends.
 /// </summary>
-internal sealed class StreamAttempt(Endpoint endpoint, Action onWorks)
+internal sealed class StreamAttempt(Endpoint endpoint, Action onEstablished)
 {
     private Link _link = endpoint.Link;
     private int _generation = endpoint.Link.Generation;
-    private bool _works;
+    private bool _isEstablished;
 
     public Endpoint Endpoint => endpoint;
 
@@ -26,18 +26,18 @@ internal sealed class StreamAttempt(Endpoint endpoint, Action onWorks)
     /// <summary>Call this when the node has accepted the stream.</summary>
     public void OnProgress()
     {
-        if (!_works) onWorks();
-        _works = true;
+        if (!_isEstablished) onEstablished();
+        _isEstablished = true;
     }
 
     /// <summary>Replaces the attempt's connection, because a new one may reach a healthier node behind the same address.</summary>
     public void End()
     {
         _link.Replace(_generation);
-        if (endpoint.Login?.IsWaitingAt(endpoint.Calls) != true) return;
+        if (endpoint.Login?.IsPendingOn(endpoint.Calls) != true) return;
 
         // A login is pending on the connection for unary calls, so check that connection too.
         _ = endpoint.Health.CheckAsync();
-        endpoint.Login.PassOverSlowAttempt(endpoint.Calls);
+        endpoint.Login.AbandonSlowAttempt(endpoint.Calls);
     }
 }

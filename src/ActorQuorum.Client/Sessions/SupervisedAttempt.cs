@@ -25,27 +25,27 @@ internal sealed class SupervisedAttempt<T>(
     /// <summary>
     /// The number of hedged copies in flight. A further copy replaces the oldest, which may be stuck at the same node as the original.
     /// </summary>
-    private const int MaxCopies = 2;
+    private const int MaxHedges = 2;
 
     /// <summary>At an address that is not known to have several nodes, hedging starts only after this fraction of the timeout.</summary>
-    private const double DoubtfulCopyAfter = 0.2;
+    private const double UncertainHedgeFraction = 0.2;
 
     /// <summary>The time without a response after which the health checks and hedging begin.</summary>
-    private static readonly TimeSpan s_patience = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan s_supervisionDelay = TimeSpan.FromSeconds(1);
 
-    private static readonly TimeSpan s_minCopyPause = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan s_minHedgeInterval = TimeSpan.FromMilliseconds(500);
 
     private readonly int _generation = endpoint.Link.Generation;
     private readonly bool _knewNode = endpoint.Health.KnowsNode;
-    private readonly ClusterStay _stay = session.Home.Stay;
+    private readonly ClusterEpoch _stay = session.Home.Stay;
     private volatile AsyncUnaryCall<T>? _original;
     private volatile bool _hasPassedCheck;
-    private volatile bool _hasSentCopy;
+    private volatile bool _hasHedged;
 
     private bool IsResponseArriving => _original?.ResponseHeadersAsync.IsCompletedSuccessfully == true;
 
     /// <summary>A write that may have taken effect in one cluster must not be hedged after the client has switched to another.</summary>
-    private bool IsSafeToCopy => rules.Repetition == Repetition.Harmless || !_stay.HasEnded;
+    private bool IsSafeToHedge => rules.RetryMode == RetryMode.Idempotent || !_stay.HasEnded;
 
     /// <summary>Runs the attempt, and returns the first response.</summary>
     /// <exception cref="CallFailedException">The attempt has failed, or was abandoned in favour of another endpoint.</exception>
@@ -53,7 +53,8 @@ internal sealed class SupervisedAttempt<T>(
     {
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         var call = endpoint.CallAsync((node, options) => _original = start(node, options), rules.Deadline.Remaining, ended.Token);
-        await ((Task)call).WaitAsync(s_patience, Scheduler.Time, CancellationToken.None).AnyContext(ConfigureAwaitOptions.SuppressThrowing);
+        await ((Task)call).WaitAsync(s_supervisionDelay, Scheduler.Time, CancellationToken.None)
+            .AnyContext(ConfigureAwaitOptions.SuppressThrowing);
         try
         {
             return await (call.IsCompleted ? call : SuperviseAsync(call, ended)).AnyContext();
@@ -68,34 +69,34 @@ internal sealed class SupervisedAttempt<T>(
 
     private async Task<T> SuperviseAsync(Task<T> call, CancellationTokenSource ended)
     {
-        var decided = new TaskCompletionSource<T>(Scheduler.ContinueLater);
-        var helpers = Task.WhenAll(CheckAsync(decided, ended.Token), SendCopiesAsync(decided, ended.Token));
-        var first = await Task.WhenAny(call, decided.Task).AnyContext();
+        var outcome = new TaskCompletionSource<T>(Scheduler.ContinueLater);
+        var helpers = Task.WhenAll(CheckAsync(outcome, ended.Token), SendHedgesAsync(outcome, ended.Token));
+        var first = await Task.WhenAny(call, outcome.Task).AnyContext();
         await ended.SignalAsync().AnyContext();
         await Task.WhenAll(call, helpers).AnyContext(ConfigureAwaitOptions.SuppressThrowing);
         try
         {
             return await first.AnyContext();
         }
-        catch (Exception e) when (_hasSentCopy && rules.Repetition == Repetition.Numbered
+        catch (Exception e) when (_hasHedged && rules.RetryMode == RetryMode.Deduplicated
             && e is CallFailedException { IsFromStateMachine: false } or ObjectDisposedException)
         {
             // The outcome is unknown, because a hedged copy may have taken effect despite this error.
-            throw new CallFailedException(CallFailure.AnswerLost, e.Message, e) { Address = endpoint.Address };
+            throw new CallFailedException(CallFailure.ResponseLost, e.Message, e) { Address = endpoint.Address };
         }
     }
 
     /// <summary>Fails the attempt as soon as only other endpoints are healthy.</summary>
-    private async Task CheckAsync(TaskCompletionSource<T> decided, CancellationToken ended)
+    private async Task CheckAsync(TaskCompletionSource<T> outcome, CancellationToken ended)
     {
-        var pauses = Backoff.Quick();
-        while (!await IsAnotherBetterAsync().WaitAsync(ended).AnyContext())
-            await Task.Delay(_hasPassedCheck ? s_patience : pauses.Next(), Scheduler.Time, ended).AnyContext();
-        decided.TrySetException(
-            new CallFailedException(CallFailure.AnswerLost, "the node is unresponsive or has no leader") { Address = endpoint.Address });
+        var backoff = Backoff.Quick();
+        while (!await ShouldFailOverAsync().WaitAsync(ended).AnyContext())
+            await Task.Delay(_hasPassedCheck ? s_supervisionDelay : backoff.Next(), Scheduler.Time, ended).AnyContext();
+        outcome.TrySetException(
+            new CallFailedException(CallFailure.ResponseLost, "the node is unresponsive or has no leader") { Address = endpoint.Address });
     }
 
-    private async Task<bool> IsAnotherBetterAsync()
+    private async Task<bool> ShouldFailOverAsync()
     {
         _hasPassedCheck = await endpoint.Health.CheckAsync().AnyContext();
         if (_hasPassedCheck) return false;
@@ -103,22 +104,22 @@ internal sealed class SupervisedAttempt<T>(
         return (await Task.WhenAll(others).AnyContext()).Contains(true);
     }
 
-    private async Task SendCopiesAsync(TaskCompletionSource<T> decided, CancellationToken ended)
+    private async Task SendHedgesAsync(TaskCompletionSource<T> outcome, CancellationToken ended)
     {
-        if (rules.Supervision != Supervision.Copies) return;
+        if (rules.Supervision != Supervision.Hedges) return;
         Queue<CancellationTokenSource> copies = [];
         while (!ended.IsCancellationRequested)
         {
-            var pause = s_minCopyPause / 4;
-            if (IsSafeToCopy && !IsResponseArriving && MayReachAnotherNode() && session.TryBeginCopy())
+            var pause = s_minHedgeInterval / 4;
+            if (IsSafeToHedge && !IsResponseArriving && MayReachAnotherNode() && session.TryBeginHedge())
             {
-                if (copies.Count == MaxCopies) await EndAsync(copies.Dequeue()).AnyContext();
+                if (copies.Count == MaxHedges) await EndAsync(copies.Dequeue()).AnyContext();
                 var copy = new CancellationTokenSource();
                 copies.Enqueue(copy);
-                _ = SendCopyAsync(decided, copy.Token);
+                _ = SendHedgeAsync(outcome, copy.Token);
 
                 // Later copies get more time, in case the link is slow.
-                pause = TimeSpan.FromTicks(Math.Max(s_minCopyPause.Ticks, rules.Deadline.Elapsed.Ticks / 4));
+                pause = TimeSpan.FromTicks(Math.Max(s_minHedgeInterval.Ticks, rules.Deadline.Elapsed.Ticks / 4));
             }
 
             await Task.Delay(pause, Scheduler.Time, ended).AnyContext(ConfigureAwaitOptions.SuppressThrowing);
@@ -135,21 +136,21 @@ internal sealed class SupervisedAttempt<T>(
     private bool MayReachAnotherNode()
     {
         var isInDoubt = !_knewNode || _generation != endpoint.Link.Generation;
-        var hasWaited = rules.Deadline.Elapsed >= rules.Deadline.Timeout * DoubtfulCopyAfter;
+        var hasWaited = rules.Deadline.Elapsed >= rules.Deadline.Timeout * UncertainHedgeFraction;
         return endpoint.Health.HasSeveralNodes || (isInDoubt && hasWaited && _hasPassedCheck);
     }
 
-    private async Task SendCopyAsync(TaskCompletionSource<T> decided, CancellationToken cancellationToken)
+    private async Task SendHedgeAsync(TaskCompletionSource<T> outcome, CancellationToken cancellationToken)
     {
-        _hasSentCopy = true;
+        _hasHedged = true;
         try
         {
-            endpoint.Login?.PassOverSlowAttempt(endpoint.Calls);
-            decided.TrySetResult(await endpoint.CallAsync(start, rules.Deadline.Remaining, cancellationToken).AnyContext());
+            endpoint.Login?.AbandonSlowAttempt(endpoint.Calls);
+            outcome.TrySetResult(await endpoint.CallAsync(start, rules.Deadline.Remaining, cancellationToken).AnyContext());
         }
-        catch (CallFailedException e) when (e.Failure == CallFailure.Refused && !IsDueToOriginal(e))
+        catch (CallFailedException e) when (e.Failure == CallFailure.Rejected && !IsDueToOriginal(e))
         {
-            decided.TrySetException(e);
+            outcome.TrySetException(e);
         }
         catch (Exception e) when (e is CallFailedException or OperationCanceledException or ObjectDisposedException)
         {
@@ -157,7 +158,7 @@ internal sealed class SupervisedAttempt<T>(
         }
         finally
         {
-            session.EndCopy();
+            session.EndHedge();
         }
     }
 

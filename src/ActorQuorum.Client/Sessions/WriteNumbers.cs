@@ -15,42 +15,42 @@ internal sealed class WriteNumbers(Session session)
     /// <summary>
     /// How long to remember that a cluster has no write sessions. It is asked again afterwards, because it may have been upgraded.
     /// </summary>
-    private static readonly TimeSpan s_askAgainAfter = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan s_reprobeInterval = TimeSpan.FromSeconds(5);
 
-    private WriteSession? _numbers;
-    private long _refusedAt;
+    private WriteSession? _writeSession;
+    private long _unsupportedAt;
 
     /// <summary>Numbers a write if a write session is already open, and otherwise returns null.</summary>
-    public WriteSession.Write? TryBegin() => Volatile.Read(ref _numbers)?.Begin();
+    public WriteSession.Write? TryBegin() => Volatile.Read(ref _writeSession)?.Begin();
 
     /// <summary>Numbers a write, opening a write session if necessary. Returns null if the server has no write sessions.</summary>
     /// <exception cref="CallFailedException">A server returned an error, or none responded.</exception>
     public async ValueTask<WriteSession.Write?> BeginAsync(CallRules rules, CancellationToken cancellationToken)
     {
         var hasKey = rules.IdempotencyKey is not null;
-        var write = TryBegin() ?? (await OpenAsync(trustsRefusal: !hasKey, rules.Deadline, cancellationToken).AnyContext())?.Begin();
+        var write = TryBegin() ?? (await OpenAsync(usesCachedResult: !hasKey, rules.Deadline, cancellationToken).AnyContext())?.Begin();
 
         // A server without write sessions would silently ignore the idempotency key, and lacks the newer methods.
         return write is null && (hasKey || rules.IsNewMethod) ? throw CallFailedException.UpgradeNeeded() : write;
     }
 
-    public void OnExpired(WriteSession.Write write) => Interlocked.CompareExchange(ref _numbers, null, write.Session);
+    public void OnExpired(WriteSession.Write write) => Interlocked.CompareExchange(ref _writeSession, null, write.Session);
 
     /// <summary>Opens a write session, or returns null if the cluster does not support them.</summary>
-    private async Task<WriteSession?> OpenAsync(bool trustsRefusal, Deadline deadline, CancellationToken cancellationToken)
+    private async Task<WriteSession?> OpenAsync(bool usesCachedResult, Deadline deadline, CancellationToken cancellationToken)
     {
-        var refusedAt = Volatile.Read(ref _refusedAt);
-        if (trustsRefusal && refusedAt != 0 && Scheduler.Time.GetElapsedTime(refusedAt) < s_askAgainAfter) return null;
+        var unsupportedAt = Volatile.Read(ref _unsupportedAt);
+        if (usesCachedResult && unsupportedAt != 0 && Scheduler.Time.GetElapsedTime(unsupportedAt) < s_reprobeInterval) return null;
         try
         {
             var opened = await session.Runner.CallAsync(
                 static (node, options) => node.Calls.AsyncUnaryCall(EtcdMethods.OpenSession, null, options, new OpenSessionRequest()),
-                new(Repetition.Harmless, deadline, Supervision.Copies), cancellationToken).AnyContext();
+                new(RetryMode.Idempotent, deadline, Supervision.Hedges), cancellationToken).AnyContext();
             if (opened.Since > 0)
             {
                 // Concurrent callers share the session of the first one.
-                var numbers = new WriteSession(opened.Since);
-                return Interlocked.CompareExchange(ref _numbers, numbers, null) ?? numbers;
+                var writeSession = new WriteSession(opened.Since);
+                return Interlocked.CompareExchange(ref _writeSession, writeSession, null) ?? writeSession;
             }
         }
         catch (CallFailedException e) when (e.LacksMethod)
@@ -58,7 +58,7 @@ internal sealed class WriteNumbers(Session session)
             // The server is etcd, or an older release.
         }
 
-        Volatile.Write(ref _refusedAt, Scheduler.Time.GetTimestamp());
+        Volatile.Write(ref _unsupportedAt, Scheduler.Time.GetTimestamp());
         return null;
     }
 }

@@ -22,13 +22,13 @@ internal sealed class WriteSession(long since)
         var bytes = new byte[WriteNumber.SizeBytes];
         lock (_gate)
         {
-            var place = _unfinished.AddLast(_nextNumber++);
-            new WriteNumber(_id, place.Value, _unfinished.First!.Value, since).WriteTo(bytes);
-            return new(this, place, bytes);
+            var listNode = _unfinished.AddLast(_nextNumber++);
+            new WriteNumber(_id, listNode.Value, _unfinished.First!.Value, since).WriteTo(bytes);
+            return new(this, listNode, bytes);
         }
     }
 
-    internal sealed class Write(WriteSession session, LinkedListNode<long> place, byte[] bytes) : IDisposable
+    internal sealed class Write(WriteSession session, LinkedListNode<long> listNode, byte[] bytes) : IDisposable
     {
         public WriteSession Session => session;
 
@@ -37,7 +37,7 @@ internal sealed class WriteSession(long since)
 
         public void Dispose()
         {
-            lock (session._gate) place.List?.Remove(place);
+            lock (session._gate) listNode.List?.Remove(listNode);
         }
     }
 }

@@ -9,7 +9,7 @@ namespace ActorQuorum.Client.Streamed;
 
 /// <summary>
 /// Multiplexes many small reads and writes to one node over a single bidirectional gRPC stream (calls.proto), in batches, because each gRPC
-/// message costs much more than a call within it. <see cref="SmallCalls"/> opens it when calls overlap.
+/// message costs much more than a call within it. <see cref="SmallCallSender"/> opens it when calls overlap.
 /// </summary>
 /// <remarks>
 /// Batching uses no timer. Callers that get their responses in one batch usually send their next calls at once, so the sender waits briefly
@@ -38,18 +38,18 @@ internal sealed class CallStream(TimeSpan maxIdleTime)
     /// </summary>
     private static readonly TimeSpan s_maxAge = TimeSpan.FromMinutes(1);
 
-    private static readonly TimeSpan s_maxOpening = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan s_openTimeout = TimeSpan.FromSeconds(30);
 
     /// <summary>A call that takes longer is late, and its caller starts to supervise the node.</summary>
-    private static readonly TimeSpan s_usualTime = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan s_lateThreshold = TimeSpan.FromMilliseconds(100);
 
     private readonly Lock _gate = new();
-    private readonly Dictionary<long, OpenCall> _open = [];
-    private readonly Queue<OpenCall> _unsent = [];
+    private readonly Dictionary<long, PendingCall> _open = [];
+    private readonly Queue<PendingCall> _unsent = [];
     private readonly List<long> _cancelled = [];
     private readonly long _openedAt = Scheduler.Time.GetTimestamp();
     private ITimer? _timer;
-    private TaskCompletionSource? _news;
+    private TaskCompletionSource? _sendSignal;
     private DateTime _checkAt;
     private DateTime _lastCallAt = Scheduler.UtcNow;
     private long _lastId;
@@ -80,11 +80,11 @@ internal sealed class CallStream(TimeSpan maxIdleTime)
         try
         {
             using var stream = calls.AsyncDuplexStreamingCall(EtcdMethods.Exchange, null, default);
-            using var timer = _timer = Scheduler.Time.CreateTimer(_ => OnTimer(stream), null, s_maxOpening, Timeout.InfiniteTimeSpan);
+            using var timer = _timer = Scheduler.Time.CreateTimer(_ => OnTimer(stream), null, s_openTimeout, Timeout.InfiniteTimeSpan);
             if (!await stream.ResponseStream.MoveNext().AnyContext()) return false;
             if (HasProxy(stream.ResponseHeadersAsync)) _bytesLeft = MaxProxiedBytes;
             _isReady = true;
-            lock (_gate) CheckAt(Scheduler.UtcNow);
+            lock (_gate) ScheduleCheck(Scheduler.UtcNow);
             _ = SendAsync(stream.RequestStream);
             do Receive(stream.ResponseStream.Current);
             while (await stream.ResponseStream.MoveNext().AnyContext());
@@ -102,11 +102,11 @@ internal sealed class CallStream(TimeSpan maxIdleTime)
     }
 
     /// <summary>Queues a call, or returns null if the stream is not ready, is closing or is full.</summary>
-    public OpenCall? TryStart(CommandKind kind, ByteString request, ByteString number, TimeSpan timeout, CancellationToken token)
+    public PendingCall? TryStart(CommandKind kind, ByteString request, ByteString number, TimeSpan timeout, CancellationToken token)
     {
         if (!_isReady || token.IsCancellationRequested) return null;
         var now = Scheduler.UtcNow;
-        var call = new OpenCall(this, new() { Kind = (int)kind, Request = request, Number = number }, now, now + timeout);
+        var call = new PendingCall(this, new() { Kind = (int)kind, Request = request, Number = number }, now, now + timeout);
         lock (_gate)
         {
             if (_isClosing || _open.Count == MaxCalls) return null;
@@ -114,21 +114,21 @@ internal sealed class CallStream(TimeSpan maxIdleTime)
             _lastCallAt = now;
             _open.Add(_lastId, call);
             _unsent.Enqueue(call);
-            if (GetDueTime(call) < _checkAt) CheckAt(GetDueTime(call));
-            if (ShouldSend) Notify();
+            if (GetDueTime(call) < _checkAt) ScheduleCheck(GetDueTime(call));
+            if (ShouldSend) WakeSender();
         }
 
         return call;
     }
 
-    public void GiveUp(OpenCall call, Status status)
+    public void Abandon(PendingCall call, Status status)
     {
         lock (_gate)
         {
             if (call.HasEnded) return;
-            call.End(answer: null, new(status));
+            call.End(response: null, new(status));
             if (call.Message.Id <= _lastSentId) _cancelled.Add(call.Message.Id);
-            Notify();
+            WakeSender();
         }
     }
 
@@ -140,19 +140,19 @@ internal sealed class CallStream(TimeSpan maxIdleTime)
         lock (_gate)
         {
             _wokenCallers--;
-            if (ShouldSend) Notify();
+            if (ShouldSend) WakeSender();
         }
     }
 
     private static bool HasProxy(Task<Metadata> headers) =>
         headers.IsCompletedSuccessfully && headers.Result.GetValue("server") is not (null or "Kestrel");
 
-    private static DateTime GetDueTime(OpenCall call) =>
-        call.IsLate || call.Deadline - call.StartedAt < s_usualTime ? call.Deadline : call.StartedAt + s_usualTime;
+    private static DateTime GetDueTime(PendingCall call) =>
+        call.IsLate || call.Deadline - call.StartedAt < s_lateThreshold ? call.Deadline : call.StartedAt + s_lateThreshold;
 
-    private static RpcException ToException(StreamedAnswer answer) => new(
-        new((StatusCode)answer.Code, answer.Error),
-        answer.Reason.IsEmpty ? Metadata.Empty : new() { { EtcdErrors.ReasonTrailer, answer.Reason.ToByteArray() } });
+    private static RpcException ToException(StreamedAnswer response) => new(
+        new((StatusCode)response.Code, response.Error),
+        response.Reason.IsEmpty ? Metadata.Empty : new() { { EtcdErrors.ReasonTrailer, response.Reason.ToByteArray() } });
 
     private async Task SendAsync(IClientStreamWriter<CallBatch> requests)
     {
@@ -170,7 +170,7 @@ internal sealed class CallStream(TimeSpan maxIdleTime)
             {
                 _isClosing = true;
                 _cannotSend = true;
-                CheckAt(Scheduler.UtcNow + s_usualTime);
+                ScheduleCheck(Scheduler.UtcNow + s_lateThreshold);
             }
         }
     }
@@ -183,16 +183,16 @@ internal sealed class CallStream(TimeSpan maxIdleTime)
     {
         while (true)
         {
-            Task news;
+            Task sendSignal;
             lock (_gate)
             {
                 if (ShouldSend) return FillBatch();
                 if (_isClosing && _open.Count == 0) return null;
-                _news = new(Scheduler.ContinueLater);
-                news = _news.Task;
+                _sendSignal = new(Scheduler.ContinueLater);
+                sendSignal = _sendSignal.Task;
             }
 
-            await news.AnyContext();
+            await sendSignal.AnyContext();
         }
     }
 
@@ -203,7 +203,7 @@ internal sealed class CallStream(TimeSpan maxIdleTime)
         var now = Scheduler.UtcNow;
         for (var sizeBytes = 0; sizeBytes < FullMessageBytes && _unsent.TryDequeue(out var call);)
         {
-            if (call.Deadline <= now) call.End(answer: null, new(new(StatusCode.DeadlineExceeded, "")));
+            if (call.Deadline <= now) call.End(response: null, new(new(StatusCode.DeadlineExceeded, "")));
             if (call.HasEnded)
             {
                 _open.Remove(call.Message.Id);
@@ -225,18 +225,18 @@ internal sealed class CallStream(TimeSpan maxIdleTime)
     {
         lock (_gate)
         {
-            foreach (var answer in batch.Answers)
+            foreach (var response in batch.Answers)
             {
-                if (!_open.Remove(answer.Id, out var call)) continue;
+                if (!_open.Remove(response.Id, out var call)) continue;
 
                 // Close the stream if the next attempt needs another node or a new token.
-                _isClosing |= answer.Code != 0 && (answer.Code == (int)StatusCode.Unavailable || EtcdErrors.NeedsLogin(answer.Error));
-                if (answer.Code == 0) call.End(answer.IsDeclined ? null : answer.Response, error: null);
-                else call.End(answer: null, ToException(answer));
+                _isClosing |= response.Code != 0 && (response.Code == (int)StatusCode.Unavailable || EtcdErrors.NeedsLogin(response.Error));
+                if (response.Code == 0) call.End(response.IsDeclined ? null : response.Response, error: null);
+                else call.End(response: null, ToException(response));
             }
 
             if (batch.IgnoresFrom > 0) DeclineFrom(batch.IgnoresFrom);
-            if (_isClosing) Notify();
+            if (_isClosing) WakeSender();
         }
     }
 
@@ -246,7 +246,7 @@ internal sealed class CallStream(TimeSpan maxIdleTime)
         _unsent.Clear();
         foreach (var (id, call) in _open)
             if (id >= firstId && _open.Remove(id))
-                call.End(answer: null, error: null);
+                call.End(response: null, error: null);
     }
 
     /// <summary>
@@ -259,9 +259,9 @@ internal sealed class CallStream(TimeSpan maxIdleTime)
             _timer = null;
             DeclineFrom(_lastSentId + 1);
             var lost = new Status(StatusCode.Unavailable, failure.Message, failure);
-            foreach (var call in _open.Values) call.End(answer: null, new(lost));
+            foreach (var call in _open.Values) call.End(response: null, new(lost));
             _open.Clear();
-            Notify();
+            WakeSender();
         }
     }
 
@@ -271,9 +271,9 @@ internal sealed class CallStream(TimeSpan maxIdleTime)
     /// </summary>
     private void OnTimer(AsyncDuplexStreamingCall<CallBatch, AnswerBatch> stream)
     {
-        bool isUseless;
-        lock (_gate) isUseless = !_isReady || _cannotSend || (_isClosing && _open.Values.All(call => call.HasEnded));
-        if (isUseless) stream.Dispose();
+        bool shouldReset;
+        lock (_gate) shouldReset = !_isReady || _cannotSend || (_isClosing && _open.Values.All(call => call.HasEnded));
+        if (shouldReset) stream.Dispose();
         else Check();
     }
 
@@ -283,10 +283,10 @@ internal sealed class CallStream(TimeSpan maxIdleTime)
         lock (_gate)
         {
             var now = Scheduler.UtcNow;
-            var next = now + (_cannotSend ? s_usualTime : maxIdleTime);
+            var next = now + (_cannotSend ? s_lateThreshold : maxIdleTime);
             foreach (var call in _open.Values)
             {
-                if (call.Deadline <= now) GiveUp(call, new(StatusCode.DeadlineExceeded, ""));
+                if (call.Deadline <= now) Abandon(call, new(StatusCode.DeadlineExceeded, ""));
                 if (call.HasEnded) continue;
                 if (GetDueTime(call) <= now) call.MarkLate();
                 if (GetDueTime(call) < next) next = GetDueTime(call);
@@ -298,23 +298,23 @@ internal sealed class CallStream(TimeSpan maxIdleTime)
             {
                 // The stream accepts no more calls, and ends when the open ones have their responses.
                 _isClosing = true;
-                Notify();
+                WakeSender();
             }
 
-            CheckAt(next);
+            ScheduleCheck(next);
         }
     }
 
-    private void CheckAt(DateTime time)
+    private void ScheduleCheck(DateTime time)
     {
         _checkAt = time;
         var milliseconds = Math.Clamp(Math.Ceiling((time - Scheduler.UtcNow).TotalMilliseconds), 1, maxIdleTime.TotalMilliseconds);
         _timer?.Change(TimeSpan.FromMilliseconds(milliseconds), Timeout.InfiniteTimeSpan);
     }
 
-    private void Notify()
+    private void WakeSender()
     {
-        _news?.SetResult();
-        _news = null;
+        _sendSignal?.SetResult();
+        _sendSignal = null;
     }
 }

@@ -40,13 +40,15 @@ internal sealed class TracedGateway(IStoreGateway inner, Session session) : Gate
     {
         Command.TryDecode(request, out var kind, out _);
         var operation = kind.ToString();
-        KeyValuePair<string, object?>[] known = [new("db.system.name", "actorquorum"), new("db.operation.name", operation)];
-        var tags = new TagList(known);
+        KeyValuePair<string, object?>[] initialTags = [new("db.system.name", "actorquorum"), new("db.operation.name", operation)];
+        var tags = new TagList(initialTags);
 
         // Skip background lease requests, or each held lock would start a trace every two seconds.
-        var isUpkeep = Activity.Current is null
+        var isBackgroundLeaseRequest = Activity.Current is null
             && kind is CommandKind.LeaseKeepAlive or CommandKind.LeaseTimeToLive or CommandKind.LeaseKeys;
-        using var span = isUpkeep ? null : s_spans.StartActivity(operation, ActivityKind.Client, default(ActivityContext), known);
+        using var span = isBackgroundLeaseRequest
+            ? null
+            : s_spans.StartActivity(operation, ActivityKind.Client, default(ActivityContext), initialTags);
         var startedAt = Stopwatch.GetTimestamp();
         try
         {

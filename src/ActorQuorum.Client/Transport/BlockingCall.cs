@@ -16,14 +16,14 @@ namespace ActorQuorum.Client.Transport;
 internal static class BlockingCall
 {
     private const int FrameHeaderBytes = 9;
-    private const int MaxAnswerBytes = 4 << 20;
+    private const int MaxResponseBytes = 4 << 20;
     private const int MessageHeaderBytes = 5;
-    private const byte CallStream = 1;
+    private const byte CallStreamId = 1;
     private const byte InitialWindowSize = 4;
 
     // The flags of frames.
     private const byte EndStream = 1;
-    private const byte Acknowledges = 1;
+    private const byte Ack = 1;
     private const byte EndHeaders = 4;
     private const byte Padded = 8;
 
@@ -70,15 +70,15 @@ internal static class BlockingCall
             .. EncodeHeader("te", "trailers"),
             .. EncodeHeader("hasleader", "true"),
             .. call.Token is null ? [] : EncodeHeader("authorization", call.Token),
-            .. EncodeHeader(ClusterMark.Header, call.Cluster?.ToString() ?? ClusterMark.Any),
+            .. EncodeHeader(ClusterFingerprint.Header, call.Cluster?.ToString() ?? ClusterFingerprint.Any),
         ];
         return
         [
             .. "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"u8,
-            .. EncodeFrame(Frame.Settings, flags: 0, stream: 0, [0, InitialWindowSize, .. EncodeNumber(MaxAnswerBytes)]),
-            .. EncodeFrame(Frame.WindowUpdate, flags: 0, stream: 0, EncodeNumber(MaxAnswerBytes)),
-            .. EncodeFrame(Frame.Headers, EndHeaders, CallStream, headers),
-            .. EncodeFrame(Frame.Data, EndStream, CallStream, [0, .. EncodeNumber(call.Request.Length), .. call.Request]),
+            .. EncodeFrame(Frame.Settings, flags: 0, stream: 0, [0, InitialWindowSize, .. EncodeNumber(MaxResponseBytes)]),
+            .. EncodeFrame(Frame.WindowUpdate, flags: 0, stream: 0, EncodeNumber(MaxResponseBytes)),
+            .. EncodeFrame(Frame.Headers, EndHeaders, CallStreamId, headers),
+            .. EncodeFrame(Frame.Data, EndStream, CallStreamId, [0, .. EncodeNumber(call.Request.Length), .. call.Request]),
         ];
     }
 
@@ -115,10 +115,10 @@ internal static class BlockingCall
             var length = BinaryPrimitives.ReadUInt32BigEndian(header) >> 8;
             var type = (Frame)header[3];
             var flags = header[4];
-            if (body.Length + length > MaxAnswerBytes) throw new InvalidDataException();
+            if (body.Length + length > MaxResponseBytes) throw new InvalidDataException();
             var payload = new byte[length];
             stream.ReadExactly(payload);
-            if (type == Frame.Settings && flags != Acknowledges) stream.Write(EncodeFrame(Frame.Settings, Acknowledges, stream: 0, []));
+            if (type == Frame.Settings && flags != Ack) stream.Write(EncodeFrame(Frame.Settings, Ack, stream: 0, []));
             if (type == Frame.Data) body = [.. body, .. (flags & Padded) == 0 ? payload : payload[1..^payload[0]]];
             if (IsWholeMessage(body)) return body[MessageHeaderBytes..];
             if (type == Frame.Reset || (type is Frame.Data or Frame.Headers && (flags & EndStream) != 0)) return [];

@@ -12,8 +12,8 @@ namespace ActorQuorum.Client.Transport;
 /// How long to wait before sending requests anyway, because some proxies respond only after the first request.
 /// </param>
 /// <param name="onRead">Called with the number of bytes of each read.</param>
-/// <param name="createRefusal">Creates the exception for a rejected connection. It is thrown only if no request was sent.</param>
-internal sealed class ConfirmedStream(Stream inner, TimeSpan maxWait, Action<int> onRead, Func<Exception?, IOException> createRefusal)
+/// <param name="createRejection">Creates the exception for a rejected connection. It is thrown only if no request was sent.</param>
+internal sealed class ConfirmedStream(Stream inner, TimeSpan maxWait, Action<int> onRead, Func<Exception?, IOException> createRejection)
     : Stream
 {
     // RFC 9113 §4.1: a frame header starts with three bytes for the length and one for the type.
@@ -111,9 +111,9 @@ internal sealed class ConfirmedStream(Stream inner, TimeSpan maxWait, Action<int
         }
         catch (Exception e) when (e is IOException or ObjectDisposedException)
         {
-            throw createRefusal(e);
+            throw createRejection(e);
         }
 
-        if (!IsAccepted(response.Span)) throw createRefusal(null);
+        if (!IsAccepted(response.Span)) throw createRejection(null);
     }
 }

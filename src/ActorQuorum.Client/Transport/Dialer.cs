@@ -22,7 +22,7 @@ internal sealed class Dialer(Uri url, TlsClient? tls, TlsSettingNames names)
     public Func<string, CancellationToken, Task<IPAddress[]>> ResolveAsync { get; init; } = Dns.GetHostAddressesAsync;
 
     /// <summary>The probable reason why the server has closed a new connection, for error messages.</summary>
-    public string RefusalText => tls switch
+    public string RejectionHint => tls switch
     {
         null => $"it does not accept plaintext connections. If it needs TLS, use https:// or specify {names.Authority}",
         { HasCertificate: true } => $"it closed the connection. It may have rejected {names.Certificate}: see the node's log",
@@ -64,5 +64,6 @@ internal sealed class Dialer(Uri url, TlsClient? tls, TlsSettingNames names)
     /// <inheritdoc cref="ConfirmedStream"/>
     public Stream Confirm(Stream connection, Action<int> onRead) => new ConfirmedStream(
         connection, tls is null ? Timeout : s_tlsConfirmTimeout, onRead,
-        cause => new NotConnectedException(tls is null ? $"it has just stopped, or {RefusalText}" : RefusalText, cause, isTlsError: true));
+        cause =>
+            new NotConnectedException(tls is null ? $"it has just stopped, or {RejectionHint}" : RejectionHint, cause, isTlsError: true));
 }

@@ -14,24 +14,24 @@ internal sealed class HttpChannel : HttpMessageHandler, IChannel
 {
     private readonly Dialer _dialer;
     private readonly TokenSource? _tokens;
-    private readonly MarkSource? _marks;
+    private readonly ClusterHeaderSource? _marks;
     private readonly GrpcChannel _channel;
     private readonly Lock _gate = new();
     private HttpConnection? _current;
     private bool _isDisposed;
     private volatile bool _hasEverConnected;
-    private uint _dials;
+    private uint _dialCount;
     private long _receivedBytes;
 
     /// <remarks>
     /// By default, responses have no size limit, because the server has already executed the request when a large response arrives.
     /// </remarks>
-    public HttpChannel(Dialer dialer, TokenSource? tokens, int? maxAnswerBytes, MarkSource? marks = null)
+    public HttpChannel(Dialer dialer, TokenSource? tokens, int? maxResponseBytes, ClusterHeaderSource? marks = null)
     {
         _dialer = dialer;
         _tokens = tokens;
         _marks = marks;
-        _channel = GrpcChannel.ForAddress(dialer.Url, new() { HttpHandler = this, MaxReceiveMessageSize = maxAnswerBytes });
+        _channel = GrpcChannel.ForAddress(dialer.Url, new() { HttpHandler = this, MaxReceiveMessageSize = maxResponseBytes });
         Calls = _channel.CreateCallInvoker();
     }
 
@@ -59,7 +59,7 @@ internal sealed class HttpChannel : HttpMessageHandler, IChannel
 
     protected override async Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
     {
-        if (_marks?.Invoke() is { } mark) AddHeader(request, ClusterMark.Header, mark);
+        if (_marks?.Invoke() is { } mark) AddHeader(request, ClusterFingerprint.Header, mark);
         if (_tokens is not null)
         {
             var isProbe = request.Headers.NonValidated.Contains(IChannel.ProbeHeader);
@@ -74,8 +74,8 @@ internal sealed class HttpChannel : HttpMessageHandler, IChannel
         {
             var response = await connection.SendAsync(request, cancellationToken).ConfigureAwait(false);
             connection.OnResponse();
-            ForeignResponse.Mark(response);
-            if (!hasDeadline) connection.KeepFor(response);
+            NonGrpcResponse.ConvertToGrpcError(response);
+            if (!hasDeadline) connection.HoldUntilDisposed(response);
             return response;
         }
         finally
@@ -104,7 +104,7 @@ internal sealed class HttpChannel : HttpMessageHandler, IChannel
         {
             ObjectDisposedException.ThrowIf(_isDisposed, this);
             _current ??= CreateConnection();
-            _current.Use();
+            _current.AddReference();
             return _current;
         }
     }
@@ -137,7 +137,7 @@ internal sealed class HttpChannel : HttpMessageHandler, IChannel
     private async ValueTask<Stream> ConnectAsync(HttpConnection connection, CancellationToken cancellationToken)
     {
         connection.OnDial();
-        var stream = await _dialer.ConnectAsync(Interlocked.Increment(ref _dials) - 1, cancellationToken).ConfigureAwait(false);
+        var stream = await _dialer.ConnectAsync(Interlocked.Increment(ref _dialCount) - 1, cancellationToken).ConfigureAwait(false);
         connection.OnProgress();
         _hasEverConnected = true;
         return stream;

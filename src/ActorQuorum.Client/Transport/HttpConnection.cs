@@ -10,7 +10,7 @@ namespace ActorQuorum.Client.Transport;
 internal sealed class HttpConnection(SocketsHttpHandler handler) : HttpMessageInvoker(handler)
 {
     /// <summary>The channel holds one reference until it replaces this connection.</summary>
-    private int _uses = 1;
+    private int _referenceCount = 1;
     private long _progressAt = Scheduler.Time.GetTimestamp();
     private volatile bool _hasResponded;
 
@@ -31,30 +31,30 @@ internal sealed class HttpConnection(SocketsHttpHandler handler) : HttpMessageIn
         OnProgress();
     }
 
-    public void Use() => Interlocked.Increment(ref _uses);
+    public void AddReference() => Interlocked.Increment(ref _referenceCount);
 
     public void Release()
     {
-        if (Interlocked.Decrement(ref _uses) == 0) Dispose();
+        if (Interlocked.Decrement(ref _referenceCount) == 0) Dispose();
     }
 
     /// <summary>Adds a reference that is released when <paramref name="response"/> is disposed.</summary>
-    public void KeepFor(HttpResponseMessage response)
+    public void HoldUntilDisposed(HttpResponseMessage response)
     {
-        var content = new KeepingContent(response.Content.ReadAsStream(), this);
+        var content = new ConnectionHoldingContent(response.Content.ReadAsStream(), this);
         foreach (var (name, values) in response.Content.Headers.NonValidated) content.Headers.TryAddWithoutValidation(name, values);
-        Use();
+        AddReference();
         response.Content = content;
     }
 
-    private sealed class KeepingContent(Stream body, HttpConnection connection) : StreamContent(body)
+    private sealed class ConnectionHoldingContent(Stream body, HttpConnection connection) : StreamContent(body)
     {
-        private HttpConnection? _kept = connection;
+        private HttpConnection? _heldConnection = connection;
 
         protected override void Dispose(bool disposing)
         {
             base.Dispose(disposing);
-            Interlocked.Exchange(ref _kept, null)?.Release();
+            Interlocked.Exchange(ref _heldConnection, null)?.Release();
         }
     }
 }

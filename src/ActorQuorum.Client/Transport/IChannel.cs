@@ -8,13 +8,13 @@ namespace ActorQuorum.Client.Transport;
 internal delegate ValueTask<string?> TokenSource(string method, bool isProbe, CancellationToken cancellationToken);
 
 /// <summary>Opens a channel to an address. <paramref name="tokens"/> is null if the client has no user.</summary>
-internal delegate IChannel ChannelFactory(string address, TokenSource? tokens, MarkSource marks);
+internal delegate IChannel ChannelFactory(string address, TokenSource? tokens, ClusterHeaderSource marks);
 
 /// <summary>
 /// Returns the header value that identifies the client's cluster, or null. A channel adds it to each call that lacks it, so that nodes of
 /// other clusters reject the call.
 /// </summary>
-internal delegate string? MarkSource();
+internal delegate string? ClusterHeaderSource();
 
 /// <summary>
 /// Carries gRPC calls to one address, over one connection at a time. It is the only part of the client that the deterministic simulation
@@ -55,7 +55,7 @@ internal interface IChannel : IDisposable
 internal sealed record UrgentCall(string Method, byte[] Request, string? Token, uint DialNumber, TimeSpan Timeout, Action<byte[]?> Done)
 {
     /// <summary>The cluster that must handle the call. It is checked because a restored copy of the cluster has the same leases.</summary>
-    public ClusterMark? Cluster { get; init; }
+    public ClusterFingerprint? Cluster { get; init; }
 }
 
 /// <summary>A call was not sent, because there was no usable connection.</summary>

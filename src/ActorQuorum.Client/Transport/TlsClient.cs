@@ -36,7 +36,7 @@ internal sealed class TlsClient
 
     public bool HasCertificate => _certificate is not null;
 
-    public Expiry? CertificateExpiry => _certificate is null ? null : Expiry.Of(_certificate.Current);
+    public ExpirySchedule? CertificateExpiry => _certificate is null ? null : ExpirySchedule.Of(_certificate.Current);
 
     /// <summary>Uses the system trust store and no client certificate.</summary>
     public static TlsClient CreateDefault(TlsSettingNames names) => new(null, null, names);
@@ -52,7 +52,7 @@ internal sealed class TlsClient
         return new(
             authority is null
                 ? null
-                : Read(names.Authority, authority, path => CertificateFile.CreatePolicy(CertificateFile.ReadAuthorities(path))),
+                : Read(names.Authority, authority, path => CertificateFile.CreatePolicy(CertificateFile.ReadCaCertificates(path))),
             certificate is null
                 ? null
                 : Read(names.Certificate, certificate, path => CertificateFile.ReadWithPrivateKey(path, key, password), key),
@@ -82,9 +82,9 @@ internal sealed class TlsClient
     }
 
     /// <summary>
-    /// Creates the handshake options. <paramref name="onRefused"/> is called with the reason if the server's certificate is rejected.
+    /// Creates the handshake options. <paramref name="onRejected"/> is called with the reason if the server's certificate is rejected.
     /// </summary>
-    public SslClientAuthenticationOptions CreateOptions(string host, Action<string>? onRefused = null) => new()
+    public SslClientAuthenticationOptions CreateOptions(string host, Action<string>? onRejected = null) => new()
     {
         TargetHost = host,
         ApplicationProtocols = [SslApplicationProtocol.Http2],
@@ -93,7 +93,7 @@ internal sealed class TlsClient
         RemoteCertificateValidationCallback = (_, certificate, chain, errors) =>
         {
             var error = Validate(host, certificate, chain, errors);
-            if (error is not null) onRefused?.Invoke(error);
+            if (error is not null) onRejected?.Invoke(error);
             return error is null;
         },
     };

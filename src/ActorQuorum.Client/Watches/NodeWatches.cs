@@ -35,7 +35,7 @@ internal sealed class NodeWatches
     public WatchRequest Ping(WatchKind kind)
     {
         _unconfirmed.Enqueue(PingId);
-        return kind == WatchKind.Unbroken ? StreamPulse.StrictPing : StreamPulse.Ping;
+        return kind == WatchKind.FailFast ? WatchHeartbeat.StrictPing : WatchHeartbeat.Ping;
     }
 
     public WatchRequest Create(SharedWatch watch)
@@ -50,7 +50,7 @@ internal sealed class NodeWatches
                 WatchId = watch.Id,
                 Key = UnsafeByteOperations.UnsafeWrap(watch.Keys.Start),
                 RangeEnd = UnsafeByteOperations.UnsafeWrap(watch.Keys.RangeEnd),
-                StartRevision = watch.Next,
+                StartRevision = watch.NextRevision,
                 PrevKv = watch.Details.HasFlag(WatchDetails.PreviousValues),
                 Fragment = watch.Details.HasFlag(WatchDetails.Fragments),
                 ProgressNotify = true,
@@ -68,7 +68,7 @@ internal sealed class NodeWatches
         if (response.Created) _lastConfirmedId = Math.Max(_lastConfirmedId, id);
         if (id != AllWatches || response.Canceled) return id;
         foreach (var watch in _byId.Values.Where(watch => watch.Id <= _lastConfirmedId))
-            watch.Next = Math.Max(watch.Next, WatchProtocol.GetNextRevision(response));
+            watch.NextRevision = Math.Max(watch.NextRevision, WatchProtocol.GetNextRevision(response));
         return id;
     }
 

@@ -39,12 +39,12 @@ internal sealed class SharedWatch(KeyInterval keys, long fromRevision, WatchStre
     /// <summary>
     /// Identifies the cluster history that the watch's revisions belong to. The watch fails if that cluster is replaced or rolled back.
     /// </summary>
-    public required ClusterStay Stay { get; init; }
+    public required ClusterEpoch Stay { get; init; }
 
     public WatchStream Stream { get; set; } = stream;
 
     /// <summary>The first revision that has not been received.</summary>
-    public long Next { get; set; } = fromRevision;
+    public long NextRevision { get; set; } = fromRevision;
 
     /// <summary>The id on the stream's current connection, or zero if the node does not have this watch.</summary>
     public long Id { get; set; }
@@ -65,7 +65,7 @@ internal sealed class SharedWatch(KeyInterval keys, long fromRevision, WatchStre
     public bool TryAdd(WatchResponse response, WatchBuffers buffers)
     {
         var sizeBytes = (int)Math.Min(int.MaxValue, response.CalculateSize() + ((long)EventBytes * response.Events.Count));
-        var isFull = _unreadBytes + sizeBytes > buffers.MaxBytesOfOne || buffers.UsedBytes + sizeBytes > WatchBuffers.MaxBytes;
+        var isFull = _unreadBytes + sizeBytes > buffers.MaxBytesPerWatch || buffers.UsedBytes + sizeBytes > WatchBuffers.MaxBytes;
         if (HasUnread && isFull) return false;
         (_unread ??= new(1)).Enqueue((response, sizeBytes));
         _unreadBytes += sizeBytes;
@@ -118,7 +118,7 @@ internal sealed class WatchBuffers
     /// The buffer limit of one watch. A node keeps no history for a paused watch, so a reader that falls this far behind can be overtaken
     /// by a compaction.
     /// </summary>
-    public long MaxBytesOfOne { get; init; } = 16 << 20;
+    public long MaxBytesPerWatch { get; init; } = 16 << 20;
 
     /// <summary>Guards this object, the streams and their watches.</summary>
     public Lock Gate { get; } = new();

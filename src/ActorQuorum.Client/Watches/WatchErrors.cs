@@ -11,7 +11,7 @@ namespace ActorQuorum.Client.Watches;
 /// </summary>
 internal static class WatchErrors
 {
-    public static QuorumException Refused(Endpoint endpoint, KeyInterval keys, string reason, Exception? cause)
+    public static QuorumException Rejected(Endpoint endpoint, KeyInterval keys, string reason, Exception? cause)
     {
         if (EtcdErrors.Read(reason) == ErrorCode.TooManyRequests)
         {
@@ -21,8 +21,8 @@ internal static class WatchErrors
                 + "and to 400,000 per client. Raise that setting, or watch a prefix instead of single keys");
         }
 
-        cause ??= new CallFailedException(CallFailure.Refused, reason) { Address = endpoint.Address };
-        var explained = Denials.Explain(reason, endpoint.Login?.Name, $"watch {Denials.Describe(keys)}");
+        cause ??= new CallFailedException(CallFailure.Rejected, reason) { Address = endpoint.Address };
+        var explained = AuthErrorMessages.Explain(reason, endpoint.Login?.Name, $"watch {AuthErrorMessages.Describe(keys)}");
         return new(QuorumError.Refused, $"{endpoint.Address}: {explained}", cause);
     }
 
@@ -30,13 +30,13 @@ internal static class WatchErrors
         new(QuorumError.NoLeader, $"no node can resume the watch at revision {revision}; last error: {outage.Message}.", outage);
 
     public static CallFailedException Silent(Endpoint endpoint) =>
-        new(CallFailure.AnswerLost, "the node is not responding") { Address = endpoint.Address };
+        new(CallFailure.ResponseLost, "the node is not responding") { Address = endpoint.Address };
 
     /// <summary>Describes the end of a stream whose watches can resume.</summary>
     public static CallFailedException Interrupted(Endpoint endpoint, Exception? error)
     {
         var failure = error is RpcException ended ? endpoint.TranslateException(ended) : error as CallFailedException;
-        if (failure is { Failure: not (CallFailure.Refused or CallFailure.WrongEndpoint) }) return failure;
+        if (failure is { Failure: not (CallFailure.Rejected or CallFailure.WrongEndpoint) }) return failure;
         return new(CallFailure.Unavailable, failure?.Message ?? "the node ended the watch", error) { Address = endpoint.Address };
     }
 }

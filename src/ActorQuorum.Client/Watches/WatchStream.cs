@@ -20,7 +20,7 @@ namespace ActorQuorum.Client.Watches;
 /// keeps its existing watches, and a successor stream gets the new ones.</para>
 /// <para>Callers of the public methods must hold the lock of the <see cref="WatchBuffers"/>.</para>
 /// </remarks>
-internal sealed class WatchStream(Session session, WatchBuffers buffers, WatchKind kind, TimeSpan patience)
+internal sealed class WatchStream(Session session, WatchBuffers buffers, WatchKind kind, TimeSpan reconnectTimeout)
 {
     private const int MaxUnconfirmed = 1024;
 
@@ -29,22 +29,22 @@ internal sealed class WatchStream(Session session, WatchBuffers buffers, WatchKi
     /// </summary>
     private const int MaxSplitOffStreams = 64;
 
-    private static readonly WriteOptions s_moreFollow = new(WriteFlags.BufferHint);
+    private static readonly WriteOptions s_bufferedWrite = new(WriteFlags.BufferHint);
 
     private readonly HashSet<SharedWatch> _watches = [];
 
     // The following fields describe the current connection.
-    private readonly NodeWatches _atNode = new();
+    private readonly NodeWatches _nodeWatches = new();
     private readonly Queue<SharedWatch> _toCreate = new();
     private readonly Queue<long> _toCancel = new();
 
     private readonly ChangeSignal _hasRequests = new();
     private readonly ChangeSignal _hasCaughtUp = new();
-    private readonly StreamPulse _pulse = new(kind);
+    private readonly WatchHeartbeat _heartbeat = new(kind);
     private bool _isRunning;
 
     /// <summary>The fragmented watch, which cannot be paused, whose reader the stream is waiting for. Otherwise null.</summary>
-    private SharedWatch? _awaited;
+    private SharedWatch? _blockingWatch;
 
     /// <summary>Whether the stream accepts no new watches, and therefore closes with its last one.</summary>
     private bool _isSplitOff;
@@ -81,8 +81,8 @@ internal sealed class WatchStream(Session session, WatchBuffers buffers, WatchKi
 
     private void StopAwaiting(SharedWatch watch)
     {
-        if (_awaited != watch) return;
-        _awaited = null;
+        if (_blockingWatch != watch) return;
+        _blockingWatch = null;
         _hasCaughtUp.Set();
     }
 
@@ -102,7 +102,7 @@ internal sealed class WatchStream(Session session, WatchBuffers buffers, WatchKi
 
     private void CancelAtNode(SharedWatch watch)
     {
-        if (_atNode.Remove(watch)) _toCancel.Enqueue(watch.Id);
+        if (_nodeWatches.Remove(watch)) _toCancel.Enqueue(watch.Id);
         watch.Id = 0;
         _hasRequests.Set();
     }
@@ -116,7 +116,7 @@ internal sealed class WatchStream(Session session, WatchBuffers buffers, WatchKi
     private bool FailIfReplaced(SharedWatch watch)
     {
         if (!watch.Stay.HasEnded) return false;
-        Fail(watch, ClusterStay.CreateError(watch.Next));
+        Fail(watch, ClusterEpoch.CreateError(watch.NextRevision));
         return true;
     }
 
@@ -131,14 +131,14 @@ internal sealed class WatchStream(Session session, WatchBuffers buffers, WatchKi
         try
         {
             // The heartbeat detects a silent node, so the stream needs no probes.
-            var rules = new CallRules(Repetition.Stream, Deadline.After(patience)) { SkipsProbes = true, AdmitsItself = true };
+            var rules = new CallRules(RetryMode.Stream, Deadline.After(reconnectTimeout)) { SkipsProbes = true, AdmitsItself = true };
             await session.Runner.StreamAsync(AttemptAsync, rules, Scheduler.Time, CancellationToken.None).AnyContext();
         }
         catch (CallFailedException outage)
         {
             lock (buffers.Gate)
             {
-                FailAll(watch => WatchErrors.NotResumed(watch.Next, outage));
+                FailAll(watch => WatchErrors.NotResumed(watch.NextRevision, outage));
                 Stop();
             }
         }
@@ -152,7 +152,7 @@ internal sealed class WatchStream(Session session, WatchBuffers buffers, WatchKi
         var error = serving.Exception?.InnerException;
         lock (buffers.Gate)
         {
-            var wasSilent = _pulse.IsSilent;
+            var wasSilent = _heartbeat.IsSilent;
             HandleEnd(attempt.Endpoint, error);
             if (_watches.Count > 0)
                 throw wasSilent ? WatchErrors.Silent(attempt.Endpoint) : WatchErrors.Interrupted(attempt.Endpoint, error);
@@ -170,7 +170,7 @@ internal sealed class WatchStream(Session session, WatchBuffers buffers, WatchKi
     /// <summary>Reads responses until the connection fails or is no longer needed.</summary>
     private async Task ServeAsync(StreamAttempt attempt)
     {
-        await session.AdmitAsync(attempt.Endpoint, new(Repetition.Stream, default), CancellationToken.None).AnyContext();
+        await session.AdmitAsync(attempt.Endpoint, new(RetryMode.Stream, default), CancellationToken.None).AnyContext();
         var floor = session.Rollbacks.GetFloor();
         var stay = floor.Stay;
         var channel = attempt.UseWatchLink();
@@ -185,13 +185,13 @@ internal sealed class WatchStream(Session session, WatchBuffers buffers, WatchKi
             {
                 if (stay.HasEnded) return;
                 if (session.Home.IsStranger(call.ResponseStream.Current.Header?.ClusterId)) throw Endpoint.OtherCluster();
-                session.OnClusterAnswered(attempt.Endpoint, hasQuorum: false);
+                session.OnClusterResponse(attempt.Endpoint, hasQuorum: false);
                 session.Rollbacks.OnResponse(floor, call.ResponseStream.Current.Header?.Revision ?? 0);
                 attempt.OnProgress();
                 lock (buffers.Gate)
                     if (!TryHandle(attempt.Endpoint, call.ResponseStream.Current))
                         return;
-                while (Volatile.Read(ref _awaited) is not null) await _hasCaughtUp.WaitAsync(ended.Token).AnyContext();
+                while (Volatile.Read(ref _blockingWatch) is not null) await _hasCaughtUp.WaitAsync(ended.Token).AnyContext();
             }
         }
         finally
@@ -211,13 +211,13 @@ internal sealed class WatchStream(Session session, WatchBuffers buffers, WatchKi
     {
         for (var isSilent = false; !isSilent && !endpoint.IsRetired;)
         {
-            await Task.Delay(StreamPulse.Period, Scheduler.Time, ended.Token).AnyContext();
+            await Task.Delay(WatchHeartbeat.Period, Scheduler.Time, ended.Token).AnyContext();
             lock (buffers.Gate)
             {
-                if (_watches.Count == 0 || _awaited is not null) continue;
-                _pulse.OnTick(channel.ReceivedBytes, buffers.EventResponses);
+                if (_watches.Count == 0 || _blockingWatch is not null) continue;
+                _heartbeat.OnTick(channel.ReceivedBytes, buffers.EventResponses);
                 _hasRequests.Set();
-                isSilent = _pulse.IsSilent;
+                isSilent = _heartbeat.IsSilent;
             }
         }
 
@@ -230,7 +230,7 @@ internal sealed class WatchStream(Session session, WatchBuffers buffers, WatchKi
         {
             for (var i = 0; i < batch.Count; i++)
             {
-                requests.WriteOptions = i < batch.Count - 1 ? s_moreFollow : null;
+                requests.WriteOptions = i < batch.Count - 1 ? s_bufferedWrite : null;
                 await requests.WriteAsync(batch[i], CancellationToken.None).AnyContext();
             }
 
@@ -247,13 +247,13 @@ internal sealed class WatchStream(Session session, WatchBuffers buffers, WatchKi
         {
             if (_isSplitOff && _watches.Count == 0) return null;
             List<WatchRequest> batch = [];
-            if (_pulse.TryBeginPing()) batch.Add(_atNode.Ping(kind));
-            if (_pulse.TryAskForProgress()) batch.Add(new() { ProgressRequest = new() });
+            if (_heartbeat.TryBeginPing()) batch.Add(_nodeWatches.Ping(kind));
+            if (_heartbeat.TryAskForProgress()) batch.Add(new() { ProgressRequest = new() });
             while (batch.Count < MaxUnconfirmed && _toCancel.TryDequeue(out var id))
                 batch.Add(new() { CancelRequest = new() { WatchId = id } });
-            while (_atNode.Unconfirmed < MaxUnconfirmed && _toCreate.TryDequeue(out var watch))
+            while (_nodeWatches.Unconfirmed < MaxUnconfirmed && _toCreate.TryDequeue(out var watch))
                 if (_watches.Contains(watch) && !FailIfReplaced(watch))
-                    batch.Add(_atNode.Create(watch));
+                    batch.Add(_nodeWatches.Create(watch));
             return batch;
         }
     }
@@ -261,18 +261,18 @@ internal sealed class WatchStream(Session session, WatchBuffers buffers, WatchKi
     /// <summary>Dispatches a response to its watch. Returns false if the stream must reconnect with a new token.</summary>
     private bool TryHandle(Endpoint endpoint, WatchResponse response)
     {
-        var id = _atNode.OnResponse(response);
+        var id = _nodeWatches.OnResponse(response);
         if (id == NodeWatches.PingId && EtcdErrors.Read(response.CancelReason) == ErrorCode.NoLeader)
         {
-            _pulse.OnPongWithoutLeader();
+            _heartbeat.OnPongWithoutLeader();
             return true;
         }
 
-        _pulse.OnResponse(isPong: id == NodeWatches.PingId);
+        _heartbeat.OnResponse(isPong: id == NodeWatches.PingId);
         if (response.Events.Count > 0) buffers.EventResponses++;
-        if (response.Created && _atNode.Unconfirmed == MaxUnconfirmed / 2) _hasRequests.Set();
-        if (id == NodeWatches.PingId && session.Home.Current is { ReportsProgress: true }) _pulse.OnPong(response.Header.Revision);
-        if (_atNode.Find(id) is not { } watch) return true;
+        if (response.Created && _nodeWatches.Unconfirmed == MaxUnconfirmed / 2) _hasRequests.Set();
+        if (id == NodeWatches.PingId && session.Home.Current is { ReportsProgress: true }) _heartbeat.OnPong(response.Header.Revision);
+        if (_nodeWatches.Find(id) is not { } watch) return true;
         if (response.Canceled)
         {
             var reason = WatchProtocol.GetCancelReason(response);
@@ -283,19 +283,19 @@ internal sealed class WatchStream(Session session, WatchBuffers buffers, WatchKi
             }
 
             Fail(watch, response.CompactRevision > 0
-                ? WatchProtocol.Compacted(watch.Next, response)
-                : WatchErrors.Refused(endpoint, watch.Keys, reason, cause: null));
+                ? WatchProtocol.Compacted(watch.NextRevision, response)
+                : WatchErrors.Rejected(endpoint, watch.Keys, reason, cause: null));
         }
         else if (response.Created)
         {
             watch.HasRetriedLogin = false;
-            _pulse.OnWatchCreated();
+            _heartbeat.OnWatchCreated();
         }
         else if (response.Events.Count == 0 || watch.TryAdd(response, buffers))
         {
             // Never move backwards, because nodes of older releases can report progress for a revision before the last event.
-            watch.Next = Math.Max(watch.Next, WatchProtocol.GetNextRevision(response));
-            if (watch.HasUnread && watch.Details.HasFlag(WatchDetails.Fragments)) _awaited = watch;
+            watch.NextRevision = Math.Max(watch.NextRevision, WatchProtocol.GetNextRevision(response));
+            if (watch.HasUnread && watch.Details.HasFlag(WatchDetails.Fragments)) _blockingWatch = watch;
         }
         else
         {
@@ -317,7 +317,7 @@ internal sealed class WatchStream(Session session, WatchBuffers buffers, WatchKi
         {
             if (_isSplitOff || buffers.SplitOffStreams >= MaxSplitOffStreams) return false;
             SplitOff();
-            _successor = new(session, buffers, kind, patience);
+            _successor = new(session, buffers, kind, reconnectTimeout);
         }
 
         Resume(watch);
@@ -333,19 +333,19 @@ internal sealed class WatchStream(Session session, WatchBuffers buffers, WatchKi
     /// <summary>Fails the watches that cannot resume, and prepares the others for the next connection.</summary>
     private void HandleEnd(Endpoint endpoint, Exception? error)
     {
-        _awaited = null;
-        _atNode.Clear();
-        _pulse.OnEnded();
+        _blockingWatch = null;
+        _nodeWatches.Clear();
+        _heartbeat.OnEnded();
         if (error is ObjectDisposedException)
         {
             FailAll(_ => new ObjectDisposedException(nameof(QuorumClient)));
         }
-        else if (error is RpcException ended && WatchProtocol.FindRefusal(endpoint, ended) is { } refusal)
+        else if (error is RpcException ended && WatchProtocol.FindPermanentRejection(endpoint, ended) is { } rejection)
         {
-            if (ended.StatusCode == StatusCode.DataLoss && _watches.Count > 1) Split();
-            else FailAll(watch => WatchErrors.Refused(endpoint, watch.Keys, refusal.Message, refusal));
+            if (ended.StatusCode == StatusCode.DataLoss && _watches.Count > 1) Bisect();
+            else FailAll(watch => WatchErrors.Rejected(endpoint, watch.Keys, rejection.Message, rejection));
         }
-        else if (kind == WatchKind.Unbroken)
+        else if (kind == WatchKind.FailFast)
         {
             FailAll(_ => new QuorumException(QuorumError.NoLeader, $"the watch at {endpoint.Address} was interrupted", error));
         }
@@ -359,9 +359,9 @@ internal sealed class WatchStream(Session session, WatchBuffers buffers, WatchKi
     /// Moves half of the watches to a new stream. A lost value ends the stream without saying which watch it affects, so repeated bisection
     /// isolates that watch.
     /// </summary>
-    private void Split()
+    private void Bisect()
     {
-        var other = new WatchStream(session, buffers, kind, patience);
+        var other = new WatchStream(session, buffers, kind, reconnectTimeout);
         other.SplitOff();
         foreach (var watch in _watches.Take(_watches.Count / 2).ToList())
         {

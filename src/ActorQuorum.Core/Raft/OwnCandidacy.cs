@@ -23,7 +23,7 @@ internal sealed class OwnCandidacy(RaftOptions options)
     /// <summary>A response to a probe is valid for one election timeout, so a single lost probe does not matter.</summary>
     private const int ProbesPerTimeout = 3;
 
-    private readonly SortedDictionary<MemberId, TimeSpan> _answers = [];
+    private readonly SortedDictionary<MemberId, TimeSpan> _lastResponseAt = [];
     private TimeSpan _nextProbe;
     private int _deadlines;
 
@@ -41,7 +41,7 @@ internal sealed class OwnCandidacy(RaftOptions options)
         return true;
     }
 
-    public void RecordAnswer(MemberId member, TimeSpan now) => _answers[member] = now;
+    public void RecordResponse(MemberId member, TimeSpan now) => _lastResponseAt[member] = now;
 
     /// <summary>Returns the candidacy for the reply to a heartbeat, or null if the leader can assume the default one.</summary>
     public Candidacy? Describe(Heartbeat heartbeat, bool isFit, bool isSlow, TimeSpan now) =>
@@ -49,9 +49,9 @@ internal sealed class OwnCandidacy(RaftOptions options)
             ? null
             : new(options.Priority, isFit, Outranks(heartbeat) ? ListReached(now) : []);
 
-    private ImmutableArray<MemberId> ListReached(TimeSpan now) => [.. _answers.Keys.Where(member => Reaches(member, now))];
+    private ImmutableArray<MemberId> ListReached(TimeSpan now) => [.. _lastResponseAt.Keys.Where(member => Reaches(member, now))];
 
     private bool Outranks(Heartbeat heartbeat) => options.Priority > heartbeat.Priority;
 
-    private bool Reaches(MemberId member, TimeSpan now) => now - _answers[member] < options.ElectionTimeout;
+    private bool Reaches(MemberId member, TimeSpan now) => now - _lastResponseAt[member] < options.ElectionTimeout;
 }

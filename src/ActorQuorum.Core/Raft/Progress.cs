@@ -110,9 +110,9 @@ internal sealed class Progress(MemberId id, long session, long nextIndex, TimeSp
     /// </summary>
     public void ResetIncarnation(ulong incarnation, long lastIndex)
     {
-        var isFirstAnswer = Incarnation == 0;
+        var isFirstReply = Incarnation == 0;
         Incarnation = incarnation;
-        if (isFirstAnswer) return;
+        if (isFirstReply) return;
         CanVote = false;
         MatchIndex = SentCommitIndex = 0;
         NextIndex = lastIndex + 1;

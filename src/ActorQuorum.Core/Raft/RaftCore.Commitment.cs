@@ -15,7 +15,7 @@ internal sealed partial class RaftCore
         var index = _memberships.Latest.GetQuorumIndex(GetMatchIndex);
         if (index <= CommitIndex || _log.TermAt(index) != Term) return;
         Commit(index);
-        _diskPace.OnCommitted(index, _now);
+        _slowDiskDetector.OnCommitted(index, _now);
     }
 
     /// <summary>

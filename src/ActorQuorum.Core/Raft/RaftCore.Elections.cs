@@ -58,14 +58,14 @@ internal sealed partial class RaftCore
         ConfirmMove(request);
         if (HasActiveLeader && !request.IsTransfer)
         {
-            Answer(request, isGranted: false);
+            SendVoteReply(request, isGranted: false);
             return;
         }
 
         if (request.IsPreVote)
         {
             // A pre-vote is not binding, so neither the term nor the vote changes.
-            Answer(
+            SendVoteReply(
                 request,
                 CanVote && request.Term >= Term && !UsesOldIncarnation(request)
                     && _log.IsUpToDate(request.LastLogIndex, request.LastLogTerm));
@@ -80,7 +80,7 @@ internal sealed partial class RaftCore
             ResetElectionDeadline();
         }
 
-        Answer(request, isGranted);
+        SendVoteReply(request, isGranted);
     }
 
     /// <summary>
@@ -99,7 +99,7 @@ internal sealed partial class RaftCore
     private bool HasActiveLeader =>
         Role == Role.Leader || (!Leader.IsNone && _now - _leaderLastHeard < _options.ElectionTimeout);
 
-    private void Answer(RequestVote request, bool isGranted) =>
+    private void SendVoteReply(RequestVote request, bool isGranted) =>
         Send(new RequestVoteReply(
             _options.Group, Self, request.From, Term, _options.Incarnation, request.Term, isGranted, request.IsPreVote)
         {
@@ -117,7 +117,7 @@ internal sealed partial class RaftCore
             return;
         }
 
-        if (reply.IsPreVote && IsMember(reply.From)) _candidacy.RecordAnswer(reply.From, _now);
+        if (reply.IsPreVote && IsMember(reply.From)) _candidacy.RecordResponse(reply.From, _now);
         var expectedRole = reply.IsPreVote ? Role.PreCandidate : Role.Candidate;
         if (Role != expectedRole || reply.RequestTerm != Term) return;
 

@@ -23,7 +23,7 @@ internal sealed partial class RaftCore
         _leaderSince = _now;
         _transferTo = MemberId.None;
         _waitingSince.Clear();
-        _diskPace.Restart();
+        _slowDiskDetector.Restart();
         _heartbeatDeadline = _now + _options.Heartbeat;
         _quorumDeadline = _now + _options.ElectionTimeout;
 
@@ -39,8 +39,8 @@ internal sealed partial class RaftCore
     {
         if (Role != Role.Leader) return;
         _followers = [];
-        RefuseReads();
-        RefuseChanges();
+        RejectReads();
+        RejectPendingChanges();
         _transferTo = MemberId.None;
     }
 
@@ -98,7 +98,7 @@ internal sealed partial class RaftCore
         if (heartbeat.Term < Term)
         {
             // Reply with the current term, so that the stale leader steps down.
-            AnswerHeartbeat(heartbeat, round: 0);
+            SendHeartbeatReply(heartbeat, round: 0);
             return;
         }
 
@@ -109,7 +109,7 @@ internal sealed partial class RaftCore
 
         // Commit only entries verified by an AppendEntries from this leader. Later entries may conflict with its log.
         Commit(Math.Min(heartbeat.CommitIndex, _verifiedIndex));
-        if (heartbeat.Round != Heartbeat.CommitNotice) AnswerHeartbeat(heartbeat, heartbeat.Round);
+        if (heartbeat.Round != Heartbeat.CommitNotice) SendHeartbeatReply(heartbeat, heartbeat.Round);
 
         // Probe which voters are reachable, for leader priorities. A pre-vote serves as the probe, because it changes nothing (dissertation
         // §9.6) and every release replies to it. A rejection also proves the connection.
@@ -118,7 +118,7 @@ internal sealed partial class RaftCore
 
     private bool IsFitToLead => IsNodeFit && CanVote && CanCampaign && SlowDisk is null;
 
-    private void AnswerHeartbeat(Heartbeat heartbeat, long round) =>
+    private void SendHeartbeatReply(Heartbeat heartbeat, long round) =>
         Send(new HeartbeatReply(_options.Group, Self, heartbeat.From, Term, _options.Incarnation, round, CanVote && !_hasLostEntries)
         {
             Session = heartbeat.Session,

@@ -30,13 +30,13 @@ internal sealed partial class RaftCore
     {
         if (Role != Role.Leader || !_transferTo.IsNone)
         {
-            RefuseChange(request, MembershipRefusal.NotLeader, "this member is not the leader");
+            RejectChange(request, MembershipRefusal.NotLeader, "this member is not the leader");
             return;
         }
 
         if (!HasCommittedInTerm)
         {
-            RefuseChange(request, MembershipRefusal.NotReady, "the leader has just been elected");
+            RejectChange(request, MembershipRefusal.NotReady, "the leader has just been elected");
             return;
         }
 
@@ -45,14 +45,14 @@ internal sealed partial class RaftCore
             // If the change in progress is the leader's own, such as an automatic promotion, NotReady lets the request be retried, because
             // the caller could not foresee it.
             var refusal = _changeRequest is null ? MembershipRefusal.NotReady : MembershipRefusal.ChangeInProgress;
-            RefuseChange(request, refusal, "another membership change is in progress");
+            RejectChange(request, refusal, "another membership change is in progress");
             return;
         }
 
         var plan = PlanChange(request.Change);
         if (plan.Next is not { } next)
         {
-            RefuseChange(request, plan.Refusal, plan.Text);
+            RejectChange(request, plan.Refusal, plan.Text);
             return;
         }
 
@@ -66,7 +66,7 @@ internal sealed partial class RaftCore
     {
         var plan = MembershipPlan.For(_memberships.Latest, change, _log.LastIndex + 1);
         if (plan.Next is not { IsJoint: true } next) return plan;
-        if (change is PromoteMembers promote && RefuseIfLagging(promote.Members) is { } refusal) return refusal;
+        if (change is PromoteMembers promote && RejectIfLagging(promote.Members) is { } refusal) return refusal;
         if (HasHealthyMajority(next)) return plan;
 
         // A new leader has not heard from most members yet.
@@ -93,7 +93,7 @@ internal sealed partial class RaftCore
         _deferredChange = null;
         var plan = PlanChange(request.Change);
         if (plan.Next is { } next) BeginChange(request.RequestId, next);
-        else RefuseChange(request, plan.Refusal, plan.Text);
+        else RejectChange(request, plan.Refusal, plan.Text);
     }
 
     private void BeginChange(long requestId, Membership next)
@@ -131,12 +131,12 @@ internal sealed partial class RaftCore
             return;
         }
 
-        AnswerChange();
+        CompleteChange();
         if (!latest.IsVoter(Self)) LeaveCluster();
         else if (_transferTo.IsNone) AdvancePromotions();
     }
 
-    private void AnswerChange()
+    private void CompleteChange()
     {
         if (_changeRequest is not { } requestId) return;
         _changeRequest = null;
@@ -158,10 +158,10 @@ internal sealed partial class RaftCore
     /// Fails the pending changes when leadership is lost. The outcome of a change in progress is unknown, whereas a deferred change
     /// was never started.
     /// </summary>
-    private void RefuseChanges()
+    private void RejectPendingChanges()
     {
         if (_deferredChange is { } request)
-            RefuseChange(request, MembershipRefusal.NotLeader, "this member has transferred its leadership");
+            RejectChange(request, MembershipRefusal.NotLeader, "this member has transferred its leadership");
         if (_changeRequest is { } requestId)
         {
             _effects.ChangesRefused.Add(
@@ -172,7 +172,7 @@ internal sealed partial class RaftCore
         _changeRequest = null;
     }
 
-    private void RefuseChange(ChangeMembers request, MembershipRefusal refusal, string text) =>
+    private void RejectChange(ChangeMembers request, MembershipRefusal refusal, string text) =>
         _effects.ChangesRefused.Add(new(request.RequestId, refusal, text));
 
     /// <summary>

@@ -11,7 +11,7 @@ internal sealed partial class RaftCore
     /// <summary>
     /// If a promotion has no timeout, how long a member waits for the others that were added with it before it can be promoted alone.
     /// </summary>
-    private static readonly TimeSpan s_groupPatience = TimeSpan.FromMinutes(10);
+    private static readonly TimeSpan s_groupPromotionTimeout = TimeSpan.FromMinutes(10);
 
     private readonly SortedDictionary<long, TimeSpan> _waitingSince = [];
 
@@ -25,7 +25,7 @@ internal sealed partial class RaftCore
             if (!member.IsPending) continue;
             if (!_waitingSince.TryGetValue(member.Session, out var since)) _waitingSince[member.Session] = since = _now;
             var isForever = member.Timeout >= AttachMembers.Forever;
-            if (TryPromote(member, isAlone: isForever && _now - since >= s_groupPatience)) return;
+            if (TryPromote(member, isAlone: isForever && _now - since >= s_groupPromotionTimeout)) return;
             if (isForever || _now - since < member.Timeout) continue;
             CancelPromotion(member.Session);
             return;
@@ -57,7 +57,7 @@ internal sealed partial class RaftCore
         FindProgress(id) is { } follower && CountsForQuorum(follower) && IsReachable(follower)
         && follower.HasCaughtUp(_log.LastIndex, _now, _options.ElectionTimeout);
 
-    private MembershipPlan? RefuseIfLagging(ImmutableArray<MemberId> learners)
+    private MembershipPlan? RejectIfLagging(ImmutableArray<MemberId> learners)
     {
         foreach (var id in learners)
         {

@@ -104,7 +104,7 @@ internal sealed partial class RaftCore
         _memberships.Latest.GetQuorumIndex(id =>
             id == Self ? _round : FindProgress(id) is { } follower && CountsForQuorum(follower) ? follower.ConfirmedRound : 0);
 
-    private void RefuseReads()
+    private void RejectReads()
     {
         foreach (var id in _waitingReads) _effects.Refused.Add(new(id));
         foreach (var id in _roundReads) _effects.Refused.Add(new(id));

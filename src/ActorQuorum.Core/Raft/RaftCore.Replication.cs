@@ -94,7 +94,7 @@ internal sealed partial class RaftCore
         if (append.Term < Term)
         {
             // Raft §5.1: reject a stale term. The reply carries the current term, so the sender steps down.
-            RefuseAppend(append);
+            RejectAppend(append);
             return;
         }
 
@@ -105,7 +105,7 @@ internal sealed partial class RaftCore
         if (_installing is not null) return;
         if (!_log.Matches(append.PreviousIndex, append.PreviousTerm))
         {
-            RefuseAppend(append);
+            RejectAppend(append);
             return;
         }
 
@@ -149,7 +149,7 @@ internal sealed partial class RaftCore
     /// Rejects an AppendEntries, with a hint about the last index at which the logs may match. The leader can then backtrack a whole term
     /// at a time (Raft §5.3, "the protocol can be optimized").
     /// </summary>
-    private void RefuseAppend(AppendEntries append)
+    private void RejectAppend(AppendEntries append)
     {
         var hint = Math.Max(_log.BaseIndex, _log.LastPossibleMatch(append.PreviousIndex, append.PreviousTerm));
         Send(new AppendEntriesReply(
@@ -192,16 +192,16 @@ internal sealed partial class RaftCore
         }
         else
         {
-            OnAppendRefused(follower, reply);
+            OnAppendRejected(follower, reply);
         }
     }
 
-    private void OnAppendRefused(Progress follower, AppendEntriesReply refusal)
+    private void OnAppendRejected(Progress follower, AppendEntriesReply rejection)
     {
-        var isStale = follower.IsProbing ? refusal.MatchIndex != follower.NextIndex - 1 : refusal.MatchIndex <= follower.MatchIndex;
+        var isStale = follower.IsProbing ? rejection.MatchIndex != follower.NextIndex - 1 : rejection.MatchIndex <= follower.MatchIndex;
         if (isStale) return;
-        var possibleMatch = _log.LastPossibleMatch(refusal.HintIndex, refusal.HintTerm);
-        follower.BackOff(Math.Min(refusal.MatchIndex, possibleMatch + 1));
+        var possibleMatch = _log.LastPossibleMatch(rejection.HintIndex, rejection.HintTerm);
+        follower.BackOff(Math.Min(rejection.MatchIndex, possibleMatch + 1));
     }
 
     /// <summary>

@@ -53,8 +53,8 @@ internal sealed partial class RaftCore
     /// </summary>
     private void CheckDisk()
     {
-        if (WasRecentlyPaused) _diskPace.Restart();
-        if (_diskPace.CheckLeader(_now) || IsDiskHung) OnHandOver(_memberships.Latest);
+        if (WasRecentlyPaused) _slowDiskDetector.Restart();
+        if (_slowDiskDetector.CheckLeader(_now) || IsDiskHung) OnHandOver(_memberships.Latest);
     }
 
     private void CheckTransfer()

@@ -45,7 +45,7 @@ internal sealed partial class RaftCore
     /// <summary>
     /// The slow write with which this member delayed its clients as the leader, or null if its disk is fast or has recovered.
     /// </summary>
-    public SlowWrite? SlowDisk => _diskPace.Slow;
+    public SlowWrite? SlowDisk => _slowDiskDetector.Slow;
 
     /// <summary>The highest incarnation of this member that the leader knows. A new data directory needs a higher one.</summary>
     public ulong KnownIncarnation { get; private set; }

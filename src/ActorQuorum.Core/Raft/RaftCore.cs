@@ -20,7 +20,7 @@ internal sealed partial class RaftCore
     private readonly SplitMix64 _random;
     private readonly MembershipHistory _memberships;
     private readonly OwnCandidacy _candidacy;
-    private readonly DiskPace _diskPace = new();
+    private readonly SlowDiskDetector _slowDiskDetector = new();
     private readonly Effects _effects = new();
     private readonly LogCursor _applyCursor = new(MemberId.None);
     private readonly List<RaftMessage> _outbox = [];
@@ -91,7 +91,7 @@ internal sealed partial class RaftCore
     /// </summary>
     public bool IsNodeFit { get; set; } = true;
 
-    public ICoreWatcher? Watcher { get; set; }
+    public IRaftCoreObserver? Watcher { get; set; }
 
     public IReadOnlyList<Progress> Followers => _followers;
 
@@ -205,7 +205,7 @@ internal sealed partial class RaftCore
         if (_persistSequence == _durableSequence) _diskLastHeard = _now;
         _persistSequence++;
         if (_isStateChanged) _stateSequence = _persistSequence;
-        if (!entries.IsEmpty) _diskPace.OnWriteBegun(_persistSequence, _log.LastIndex, _now);
+        if (!entries.IsEmpty) _slowDiskDetector.OnWriteBegun(_persistSequence, _log.LastIndex, _now);
         _effects.Persist = new(
             _options.Group, _isStateChanged ? _state : null, truncateFrom, entries,
             _log.LastIndex, _log.Generation, _persistSequence, [.. _onceDurable]) { Base = logBase };
@@ -229,8 +229,8 @@ internal sealed partial class RaftCore
     {
         _durableSequence = Math.Max(_durableSequence, persisted.Sequence);
         _diskLastHeard = _now;
-        if (Role == Role.Leader && WasRecentlyPaused) _diskPace.Restart();
-        _diskPace.OnDurable(persisted.Sequence, _now);
+        if (Role == Role.Leader && WasRecentlyPaused) _slowDiskDetector.Restart();
+        _slowDiskDetector.OnDurable(persisted.Sequence, _now);
         _log.Acknowledge(persisted.LastIndex, persisted.Generation);
         AllowVoteByBinding();
         CountOwnVote();
@@ -253,9 +253,9 @@ internal sealed partial class RaftCore
         if (_installing is not null) return;
         var last = Math.Min(Math.Min(CommitIndex, _log.DurableIndex), AppliedIndex + _options.ApplyWindow);
         if (last <= _applyingIndex) return;
-        var roomBytes = _options.LogMemoryBytes - _log.SizeBetween(Math.Max(AppliedIndex, _log.BaseIndex), _applyingIndex);
-        if (roomBytes <= 0) return;
-        _effects.Apply = _applyCursor.Take(_log, _applyingIndex + 1, last, roomBytes, _effects.LogReads);
+        var availableBytes = _options.LogMemoryBytes - _log.SizeBetween(Math.Max(AppliedIndex, _log.BaseIndex), _applyingIndex);
+        if (availableBytes <= 0) return;
+        _effects.Apply = _applyCursor.Take(_log, _applyingIndex + 1, last, availableBytes, _effects.LogReads);
         _applyingIndex += _effects.Apply.Length;
     }
 }

@@ -29,9 +29,9 @@ internal sealed class Peer(VotingMember member, TimeSpan discoveredAt)
     public TimeSpan HeardAt { get; set; } = Never;
 
     /// <summary>When this node sent the most recent <see cref="Beat"/> that the peer has acknowledged.</summary>
-    public TimeSpan AnsweredAt { get; set; } = Never;
+    public TimeSpan AcknowledgedAt { get; set; } = Never;
 
-    /// <summary>Like <see cref="AnsweredAt"/>, but counts only acknowledgements sent while the peer followed this node.</summary>
+    /// <summary>Like <see cref="AcknowledgedAt"/>, but counts only acknowledgements sent while the peer followed this node.</summary>
     public TimeSpan FollowedAt { get; set; } = Never;
 
     /// <summary>The send time of the peer's latest message, by the peer's clock. The next beat to the peer echoes it.</summary>
@@ -60,7 +60,7 @@ internal sealed class Peer(VotingMember member, TimeSpan discoveredAt)
     /// <summary>How long to wait before gossiping the list of known nodes to this peer again.</summary>
     public TimeSpan ContactsPause { get; set; }
 
-    public TimeSpan RefusedAt { get; set; } = Never;
+    public TimeSpan RejectedAt { get; set; } = Never;
 
     public FormationId Formation => Last?.Epoch.Formation ?? FormationId.None;
 

@@ -8,11 +8,12 @@ namespace ActorQuorum.Core.Voting;
 internal sealed partial class VotingCore
 {
     /// <summary>
-    /// A peer that is silent for this many heartbeat intervals is sent beats only every <see cref="SlowBeats"/> intervals.
+    /// A peer that is silent for this many heartbeat intervals is sent beats only every <see cref="SilentPeerIntervalHeartbeats"/>
+    /// intervals.
     /// </summary>
-    private const int HeartbeatsPerSilentPeer = 25;
+    private const int SilenceThresholdHeartbeats = 25;
 
-    private const int SlowBeats = 5;
+    private const int SilentPeerIntervalHeartbeats = 5;
     private TimeSpan _nextBeat = Peer.Never;
     private TimeSpan _lastBeats = Peer.Never;
     private AnnouncedState _announced;
@@ -35,15 +36,15 @@ internal sealed partial class VotingCore
     private void OnBeat(Peer peer, Beat beat)
     {
         if (!IsPlausible(beat.Counter) || !IsPlausible(beat.Epoch.Counter) || !TryRecordMessage(peer, beat.Sequence, beat.SentAt)) return;
-        var isAnswer = beat.EchoedAt > TimeSpan.Zero && beat.EchoedAt <= _now;
-        if (isAnswer && beat.EchoedAt > peer.AnsweredAt) peer.AnsweredAt = beat.EchoedAt;
-        if (isAnswer && beat.EchoedAt > peer.FollowedAt && IsFollower(beat)) peer.FollowedAt = beat.EchoedAt;
+        var isAcknowledgement = beat.EchoedAt > TimeSpan.Zero && beat.EchoedAt <= _now;
+        if (isAcknowledgement && beat.EchoedAt > peer.AcknowledgedAt) peer.AcknowledgedAt = beat.EchoedAt;
+        if (isAcknowledgement && beat.EchoedAt > peer.FollowedAt && IsFollower(beat)) peer.FollowedAt = beat.EchoedAt;
         _seenCounter = Math.Max(_seenCounter, Math.Max(beat.Counter, beat.Epoch.Counter));
         if (!peer.IsLive || !beat.HasSameContentAs(peer.Last)) _isDirty = true;
         if (SwitchesFormation(peer, beat)) Report(new MemberLeft(peer.Member, beat.Epoch.Formation));
         peer.Last = beat;
-        if (peer.Id == _holder) OnMasterMessage(beat.Epoch, beat.ClaimState);
-        if (peer.Id == _holder && beat.ClaimState is ClaimState.Claiming or ClaimState.Acting) SendBeat(peer);
+        if (peer.Id == _epochOwner) OnMasterMessage(beat.Epoch, beat.ClaimState);
+        if (peer.Id == _epochOwner && beat.ClaimState is ClaimState.Claiming or ClaimState.Acting) SendBeat(peer);
         CompareContacts(peer, beat);
     }
 
@@ -76,10 +77,12 @@ internal sealed partial class VotingCore
         (_announced, _lastBeats, _isUrgent) = (CurrentAnnouncement, _now, false);
         foreach (var peer in _peers.Values)
         {
-            var isSilent = !peer.IsLive && _now - peer.ExpectedAt > HeartbeatsPerSilentPeer * _options.Heartbeat
-                && _now - peer.HeardAt > HeartbeatsPerSilentPeer * _options.Heartbeat;
-            var isAnswered = peer.Id == _holder && minPause > TimeSpan.Zero;
-            var pause = isSilent ? SlowBeats * _options.Heartbeat : isAnswered ? _options.Heartbeat * 1.5 : minPause;
+            var isSilent = !peer.IsLive && _now - peer.ExpectedAt > SilenceThresholdHeartbeats * _options.Heartbeat
+                && _now - peer.HeardAt > SilenceThresholdHeartbeats * _options.Heartbeat;
+            var getsImmediateReplies = peer.Id == _epochOwner && minPause > TimeSpan.Zero;
+            var pause = isSilent ? SilentPeerIntervalHeartbeats * _options.Heartbeat : getsImmediateReplies
+                ? _options.Heartbeat * 1.5
+                : minPause;
             if (_now - peer.SentAt >= pause && !_departed.ContainsKey(peer.Id)) SendBeat(peer);
         }
     }

@@ -17,7 +17,7 @@ internal sealed partial class VotingCore
     {
         var counter = NextCounter;
         if (counter >= MaxCounter) return;
-        var electors = VotesInFormation ? null : FoundingRoster(counter);
+        var electors = VotesInFormation ? null : CreateInitialRoster(counter);
         var formation = electors is null
             ? _epoch.Formation
             : new FormationId(Self.BirthMs + (long)(_now - _startedAt).TotalMilliseconds, _random.Next());
@@ -33,7 +33,7 @@ internal sealed partial class VotingCore
     /// Creates the roster of a new formation. It includes lost nodes, so the first master needs a majority of all nodes that it has ever
     /// been connected to.
     /// </summary>
-    private Roster FoundingRoster(long counter)
+    private Roster CreateInitialRoster(long counter)
     {
         var entries = ImmutableArray.CreateBuilder<RosterEntry>();
         entries.Add(new(Self, _sequence));
@@ -53,10 +53,10 @@ internal sealed partial class VotingCore
         }
 
         if (_claimState == ClaimState.Claiming && (_seenCounter > _epoch.Counter || _now - _claimedAt > 2 * _options.LostAfter))
-            GiveUpClaim();
+            AbandonClaim();
     }
 
-    private void GiveUpClaim()
+    private void AbandonClaim()
     {
         _claimState = ClaimState.Resigned;
         _isUrgent = _isDirty = true;
@@ -74,7 +74,7 @@ internal sealed partial class VotingCore
     /// Whether the beat's sender follows this node. A follower accepts no other master as long as it keeps hearing from this node.
     /// </summary>
     private bool IsFollower(Beat beat) =>
-        _holder == Self.Id && beat.Master == Self.Id && beat.Epoch.Formation == _epoch.Formation && beat.Epoch.Counter >= _tenureStart;
+        _epochOwner == Self.Id && beat.Master == Self.Id && beat.Epoch.Formation == _epoch.Formation && beat.Epoch.Counter >= _tenureStart;
 
     private void OnRosterUpdate(Peer peer, RosterUpdate update)
     {
@@ -93,10 +93,10 @@ internal sealed partial class VotingCore
             return;
         }
 
-        if (peer.Id == _holder && update.Epoch == _epoch) OnOwnMasterRoster(update);
-        else if (IsRemovedBy(update) && (!IsBound || peer.Id == _holder)) LeaveFormation();
+        if (peer.Id == _epochOwner && update.Epoch == _epoch) OnOwnMasterRoster(update);
+        else if (IsRemovedBy(update) && (!IsBound || peer.Id == _epochOwner)) LeaveFormation();
         else if (update.Epoch == _epoch && update.ClaimState == ClaimState.Acting && !IsBound) FollowWinner(peer, update);
-        else if (update.Epoch.Counter > _counter && (!IsBound || peer.Id == _holder)) ConsiderEpoch(peer, update);
+        else if (update.Epoch.Counter > _counter && (!IsBound || peer.Id == _epochOwner)) ConsiderEpoch(peer, update);
         SendBeat(peer);
     }
 
@@ -120,7 +120,7 @@ internal sealed partial class VotingCore
     /// <summary>Switches to the winner if two nodes claimed the same epoch and this node accepted the losing claim (Raft §5.2).</summary>
     private void FollowWinner(Peer peer, RosterUpdate update)
     {
-        _holder = peer.Id;
+        _epochOwner = peer.Id;
         _claimState = ClaimState.None;
         _isReleased = false;
         OnOwnMasterRoster(update);

@@ -12,7 +12,7 @@ internal sealed partial class VotingCore
     private static readonly TimeSpan s_forgetAfter = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan s_minRelease = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan s_evictAfter = TimeSpan.FromSeconds(3);
-    private static readonly TimeSpan s_repeatRefusal = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan s_rejectionInterval = TimeSpan.FromSeconds(1);
     private ulong _contactsHash;
     private TimeSpan _fullReportedAt = Peer.Never;
 
@@ -38,7 +38,7 @@ internal sealed partial class VotingCore
 
     private void ReportFull(VotingMember member)
     {
-        if (_now - _fullReportedAt < s_repeatRefusal) return;
+        if (_now - _fullReportedAt < s_rejectionInterval) return;
         _fullReportedAt = _now;
         Report(new MemberRefused(member, RefusalReason.Full, null));
     }
@@ -51,7 +51,7 @@ internal sealed partial class VotingCore
         Peer? oldest = null;
         foreach (var peer in _peers.Values)
         {
-            if (peer.WasLive || _now - peer.DiscoveredAt < s_evictAfter || _roster.Contains(peer.Id) || peer.Id == _holder) continue;
+            if (peer.WasLive || _now - peer.DiscoveredAt < s_evictAfter || _roster.Contains(peer.Id) || peer.Id == _epochOwner) continue;
             if (oldest is null || peer.DiscoveredAt < oldest.DiscoveredAt) oldest = peer;
         }
 
@@ -64,7 +64,7 @@ internal sealed partial class VotingCore
     {
         if (IsFull)
         {
-            var victim = _peers.Values.Where(peer => peer.Id != _holder && !roster.Contains(peer.Id))
+            var victim = _peers.Values.Where(peer => peer.Id != _epochOwner && !roster.Contains(peer.Id))
                 .OrderBy(peer => peer.IsLive).ThenBy(peer => peer.WasLive).ThenBy(peer => peer.DiscoveredAt).FirstOrDefault();
             if (victim is not null) Forget(victim.Id);
         }

@@ -23,7 +23,7 @@ internal sealed partial class VotingCore
         Resign(text);
         _leaving = new(
             new(reason, text), _now + _options.GoodbyeTimeout, isFree, [.. _peers.Values.Where(IsReachable).Select(peer => peer.Id)]);
-        _holder = MemberId.None;
+        _epochOwner = MemberId.None;
         UpdateRole(text);
         _isDirty = true;
         ContinueLeaving();
@@ -60,7 +60,7 @@ internal sealed partial class VotingCore
 
         // Keep counting the member toward majorities until its promise to follow its master expires. That master's lease may rely on it.
         RecordDeparture(new(peer.Member, _now, goodbye.IsFree || WasFollowingThisMaster(goodbye) ? _now : _now + PromisedTime));
-        if (peer.Id == _holder) _isReleased = true;
+        if (peer.Id == _epochOwner) _isReleased = true;
         _seenCounter = Math.Max(_seenCounter, goodbye.Counter);
         _isDirty = true;
         Report(new MemberDispatched(peer.Member));

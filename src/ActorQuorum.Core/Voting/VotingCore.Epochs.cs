@@ -12,7 +12,7 @@ internal sealed partial class VotingCore
     private VotingEpoch _persisting;
 
     /// <summary>The node that claimed the accepted epoch: its master or would-be master, which may be this node.</summary>
-    private MemberId _holder;
+    private MemberId _epochOwner;
     private ClaimState _claimState;
     private EpochClaim _previousClaim;
     private VotingEpoch _actingEpoch;
@@ -20,27 +20,27 @@ internal sealed partial class VotingCore
     private long _seenCounter;
     private long _epochSequence;
     private bool _isEpochDurable = true;
-    private TimeSpan _holderHeardAt = Peer.Never;
+    private TimeSpan _epochOwnerHeardAt = Peer.Never;
     private bool _isReleased;
 
     /// <summary>
     /// The claim to announce in beats. Until a new epoch is durable, the node keeps announcing the previous epoch. If the master has
     /// changed, the announcement no longer includes the previous master.
     /// </summary>
-    private EpochClaim AnnouncedClaim => _isEpochDurable ? new(_epoch, _holder, _claimState) : _previousClaim;
+    private EpochClaim AnnouncedClaim => _isEpochDurable ? new(_epoch, _epochOwner, _claimState) : _previousClaim;
 
     /// <summary>
     /// Whether this node has promised not to follow another master. Accepting an epoch binds the node until the epoch's owner resigns
     /// or has been silent for <see cref="VotingOptions.LostAfter"/>. This promise keeps two masters from acting at the same time.
     /// </summary>
-    private bool IsBound => !_holder.IsNone && _holder != Self.Id && !_isReleased && _now - _holderHeardAt < PromisedTime;
+    private bool IsBound => !_epochOwner.IsNone && _epochOwner != Self.Id && !_isReleased && _now - _epochOwnerHeardAt < PromisedTime;
 
     /// <summary>
     /// How long the promise to follow the master lasts after its last message. The master's setting applies if it is longer than this
     /// node's, because such a master also has a longer lease.
     /// </summary>
     private TimeSpan PromisedTime =>
-        _peers.TryGetValue(_holder, out var master) && master.Last is { } beat && beat.LostAfter > _options.LostAfter
+        _peers.TryGetValue(_epochOwner, out var master) && master.Last is { } beat && beat.LostAfter > _options.LostAfter
             ? beat.LostAfter
             : _options.LostAfter;
 
@@ -53,26 +53,26 @@ internal sealed partial class VotingCore
     private bool IsPlausible(long counter) =>
         counter >= 0 && counter < MaxCounter && counter <= Math.Max(_counter, _seenCounter) + MaxCounterLeap;
 
-    private void Accept(VotingEpoch epoch, MemberId holder, ClaimState claimState)
+    private void Accept(VotingEpoch epoch, MemberId epochOwner, ClaimState claimState)
     {
         Invariant.Check(epoch.Counter > _counter, $"epoch {epoch} was accepted after counter {_counter}");
         Invariant.Check(
-            _actingEpoch.IsNone || holder == Self.Id,
-            $"epoch {epoch} of {holder} was accepted while this node acts in {_actingEpoch}");
+            _actingEpoch.IsNone || epochOwner == Self.Id,
+            $"epoch {epoch} of {epochOwner} was accepted while this node acts in {_actingEpoch}");
         var claim = AnnouncedClaim;
-        var isSameHolder = claim.Master == holder && claim.Epoch.Formation == epoch.Formation;
-        _previousClaim = isSameHolder
+        var isSameOwner = claim.Master == epochOwner && claim.Epoch.Formation == epoch.Formation;
+        _previousClaim = isSameOwner
             ? claim
-            : claim with { Master = MemberId.None, ClaimState = _holder == Self.Id ? ClaimState.Resigned : ClaimState.None };
+            : claim with { Master = MemberId.None, ClaimState = _epochOwner == Self.Id ? ClaimState.Resigned : ClaimState.None };
         if (HasFormation && _epoch.Formation != epoch.Formation) RecordFormerFormation(_epoch.Formation);
         _epoch = epoch;
-        _holder = holder;
+        _epochOwner = epochOwner;
         _claimState = claimState;
         _counter = epoch.Counter;
         _seenCounter = Math.Max(_seenCounter, _counter);
         _isReleased = false;
         _joining = FormationId.None;
-        _holderHeardAt = _now;
+        _epochOwnerHeardAt = _now;
         _isEpochDurable = false;
         _isDirty = true;
         _persisting = epoch;
@@ -84,7 +84,7 @@ internal sealed partial class VotingCore
         if (_isEpochDurable || sequence != _epochSequence) return;
         _isEpochDurable = _isDirty = true;
         DurableEpoch = _persisting;
-        if (_leaving is null && _peers.TryGetValue(_holder, out var holder)) SendBeat(holder);
+        if (_leaving is null && _peers.TryGetValue(_epochOwner, out var epochOwner)) SendBeat(epochOwner);
     }
 
     /// <summary>Handles a message from the master whose epoch this node has accepted.</summary>
@@ -93,7 +93,7 @@ internal sealed partial class VotingCore
         if (claimState is ClaimState.Claiming or ClaimState.Acting)
         {
             if (epoch.Formation != _epoch.Formation) return;
-            _holderHeardAt = _now;
+            _epochOwnerHeardAt = _now;
             _formationHadMaster |= claimState == ClaimState.Acting;
         }
         else if (claimState == ClaimState.Resigned && epoch == _epoch)
@@ -109,7 +109,7 @@ internal sealed partial class VotingCore
         Invariant.Check(_actingEpoch.IsNone, $"formation {_epoch.Formation} was left while this node acts in it");
         RecordFormerFormation(_epoch.Formation);
         _epoch = VotingEpoch.None;
-        _holder = MemberId.None;
+        _epochOwner = MemberId.None;
         _claimState = ClaimState.None;
         _previousClaim = default;
         _roster = Roster.Empty;

@@ -40,9 +40,9 @@ internal sealed partial class VotingCore
     /// </summary>
     private bool IsLiveNow(Peer peer)
     {
-        if (peer.AnsweredAt == Peer.Never || _departed.ContainsKey(peer.Id)) return false;
+        if (peer.AcknowledgedAt == Peer.Never || _departed.ContainsKey(peer.Id)) return false;
         return GetSilence(peer) < _options.LostAfter
-            && _now - SilenceStart(peer, peer.AnsweredAt) < _options.LostAfter + (2 * _options.Heartbeat);
+            && _now - SilenceStart(peer, peer.AcknowledgedAt) < _options.LostAfter + (2 * _options.Heartbeat);
     }
 
     private void DetectLosses()
@@ -175,11 +175,11 @@ internal sealed partial class VotingCore
     {
         if (_participation == Participation.Abstaining && _now < _abstainUntil) return;
         var isOpen = HasFormation && _isEpochDurable && !IsActingNow && !IsBound && _claimState != ClaimState.Claiming
-            && !(_formationHadMaster && _roster.IsMajority(CanStillAnswer, IsExcluded));
+            && !(_formationHadMaster && _roster.IsMajority(MayStillRespond, IsExcluded));
         if (isOpen && _participation != Participation.Waiting) _openSince = _sequence + 1;
         _participation = isOpen ? Participation.Waiting : Participation.Ordinary;
     }
 
-    private bool CanStillAnswer(MemberId id) =>
+    private bool MayStillRespond(MemberId id) =>
         id == Self.Id || (_peers.TryGetValue(id, out var peer) && IsCounted(peer) && (peer.IsLive || IsExpected(peer)));
 }

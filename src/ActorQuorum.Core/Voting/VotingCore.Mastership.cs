@@ -65,7 +65,7 @@ internal sealed partial class VotingCore
     }
 
     /// <summary>Resigns once a majority has settled on another candidate, which can then claim the next epoch.</summary>
-    private void HandOver(MemberId winner)
+    private void ResignInFavourOf(MemberId winner)
     {
         if (winner.IsNone || winner == Self.Id || !IsSettled || _roster.IsChanging || _actingEpoch != _epoch) return;
         if (_peers.TryGetValue(winner, out var peer) && peer.IsLive
@@ -98,6 +98,6 @@ internal sealed partial class VotingCore
     private VotingEpoch _roleEpoch;
 
     private VotingMember? FollowedMaster() =>
-        _holder != Self.Id && IsBound && AnnouncedClaim.Master == _holder && _peers.TryGetValue(_holder, out var peer)
+        _epochOwner != Self.Id && IsBound && AnnouncedClaim.Master == _epochOwner && _peers.TryGetValue(_epochOwner, out var peer)
         && peer.ClaimsToAct && peer.Formation == AnnouncedClaim.Epoch.Formation ? peer.Member : null;
 }

@@ -13,7 +13,7 @@ internal sealed partial class VotingCore
         {
             if (peer.IsLive && peer.Member.Name == Self.Name && !_departed.ContainsKey(peer.Id)
                 && HasPriority(Self, AnnouncedClaim.Epoch, AnnouncedStamp, peer.Member, peer.Last!))
-                Refuse(peer, RefusalReason.NameTaken, Self);
+                Reject(peer, RefusalReason.NameTaken, Self);
         }
     }
 
@@ -48,20 +48,20 @@ internal sealed partial class VotingCore
     private bool HasBeenHeardSince(VotingMember holder, Peer newcomer) =>
         holder.Id == Self.Id || _peers[holder.Id].HeardAt >= newcomer.DiscoveredAt + (_options.LostAfter / 2);
 
-    private void Refuse(Peer peer, RefusalReason reason, VotingMember? holder)
+    private void Reject(Peer peer, RefusalReason reason, VotingMember? holder)
     {
-        if (_now - peer.RefusedAt < s_repeatRefusal) return;
-        peer.RefusedAt = _now;
+        if (_now - peer.RejectedAt < s_rejectionInterval) return;
+        peer.RejectedAt = _now;
         _effects.Messages.Add(new Refusal(Self.Id, peer.Id, reason, holder, peer.Last?.Epoch ?? VotingEpoch.None));
         Report(new MemberRefused(peer.Member, reason, holder));
     }
 
-    private void OnRefusal(Peer peer, Refusal refusal)
+    private void OnRejection(Peer peer, Refusal rejection)
     {
         // The rejection may be stale if this node has accepted another epoch since, for example by joining a formation.
-        if (refusal.SeenEpoch != AnnouncedClaim.Epoch) return;
-        if (refusal.Why == RefusalReason.Full) Report(new MemberRefused(Self, RefusalReason.Full, null));
-        if (refusal is not { Why: RefusalReason.NameTaken, Holder: { } holder } || holder.Id == Self.Id) return;
+        if (rejection.SeenEpoch != AnnouncedClaim.Epoch) return;
+        if (rejection.Why == RefusalReason.Full) Report(new MemberRefused(Self, RefusalReason.Full, null));
+        if (rejection is not { Why: RefusalReason.NameTaken, Holder: { } holder } || holder.Id == Self.Id) return;
         BeginLeaving(
             VotingStopReason.NameTaken,
             $"{peer.Member} rejected it, because a live node has the name {Self.Name}: {holder.Host}:{holder.Port}. "

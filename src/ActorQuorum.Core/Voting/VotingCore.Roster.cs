@@ -13,7 +13,7 @@ internal sealed partial class VotingCore
 
     private void MaintainRoster()
     {
-        if (_holder != Self.Id || !_isEpochDurable) return;
+        if (_epochOwner != Self.Id || !_isEpochDurable) return;
         if (IsActingNow)
         {
             RenewLease();
@@ -55,7 +55,7 @@ internal sealed partial class VotingCore
     /// </summary>
     private bool DropDeadNewcomers()
     {
-        var members = _roster.Members.RemoveAll(entry => entry.Id != Self.Id && !HasJoined(entry.Id) && !CanStillAnswer(entry.Id));
+        var members = _roster.Members.RemoveAll(entry => entry.Id != Self.Id && !HasJoined(entry.Id) && !MayStillRespond(entry.Id));
         if (members.Length == _roster.Members.Length) return false;
         _roster = _roster with { Stamp = NextStamp, Members = members };
         return true;
@@ -107,13 +107,13 @@ internal sealed partial class VotingCore
         {
             // Reject the peer only if the node that has its name is still sending, because that node may be the peer itself before a
             // restart.
-            if (HasBeenHeardSince(holder, peer)) Refuse(peer, RefusalReason.NameTaken, holder);
+            if (HasBeenHeardSince(holder, peer)) Reject(peer, RefusalReason.NameTaken, holder);
             return false;
         }
 
         if (members.Exists(entry => entry.Member.Name == peer.Member.Name && !_roster.Contains(entry.Id))) return false;
         if (members.Count < _options.MaxMembers) return true;
-        Refuse(peer, RefusalReason.Full, null);
+        Reject(peer, RefusalReason.Full, null);
         return false;
     }
 
@@ -145,7 +145,7 @@ internal sealed partial class VotingCore
 
     /// <summary>
     /// Whether a roster entry is obsolete and no longer counts, because the member has since joined another formation or sent a new join
-    /// request. Messages received before this node learned of the entry are ignored, because <see cref="FoundingRoster"/> deliberately
+    /// request. Messages received before this node learned of the entry are ignored, because <see cref="CreateInitialRoster"/> deliberately
     /// includes lost nodes, whatever they last announced.
     /// </summary>
     private bool IsObsolete(RosterEntry entry, Peer peer)

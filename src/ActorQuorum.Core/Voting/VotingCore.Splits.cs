@@ -15,13 +15,14 @@ internal sealed partial class VotingCore
 
     private void ResolveSplit(int undecided)
     {
-        if (undecided > 0 || _tally.Count < 2 || _now - _settledSince < SplitTimeout) return;
+        if (undecided > 0 || _votesByCandidate.Count < 2 || _now - _settledSince < SplitTimeout) return;
         if (!VotesInFormation && (_now - _startedAt < _options.Discovery || !OldestElectingFormation().IsNone)) return;
         var order = new CandidateOrder(AllUseSameMetric() ? _options.Metric : VotingMetric.EarliestBirth);
         var winner = _vote;
-        foreach (var (candidate, votes) in _tally)
+        foreach (var (candidate, votes) in _votesByCandidate)
         {
-            if (votes > _tally[winner] || (votes == _tally[winner] && order.Compare(FindMember(candidate), FindMember(winner)) < 0))
+            if (votes > _votesByCandidate[winner]
+                || (votes == _votesByCandidate[winner] && order.Compare(FindMember(candidate), FindMember(winner)) < 0))
                 winner = candidate;
         }
 
@@ -40,8 +41,8 @@ internal sealed partial class VotingCore
 
     private void LeaveSplit(MemberId winner)
     {
-        var cause = $"no node has a majority: {_tally[_vote]} voted like this node, "
-            + $"{_tally[winner]} for {FindMember(winner)?.Name ?? "another"}, and only the largest group stays.";
+        var cause = $"no node has a majority: {_votesByCandidate[_vote]} voted like this node, "
+            + $"{_votesByCandidate[winner]} for {FindMember(winner)?.Name ?? "another"}, and only the largest group stays.";
         if (_options.OnMinority == OnMinority.Stop)
         {
             BeginLeaving(VotingStopReason.NoMajority, $"It is dispatching because {cause}");

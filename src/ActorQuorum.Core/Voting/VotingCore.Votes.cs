@@ -9,7 +9,7 @@ namespace ActorQuorum.Core.Voting;
 internal sealed partial class VotingCore
 {
     private static readonly CandidateOrder s_byBirth = new(VotingMetric.EarliestBirth);
-    private readonly SortedDictionary<MemberId, int> _tally = [];
+    private readonly SortedDictionary<MemberId, int> _votesByCandidate = [];
     private MemberId _vote;
     private ulong _votesHash;
     private TimeSpan _settledSince;
@@ -26,7 +26,7 @@ internal sealed partial class VotingCore
         if (HasFormation) _vote = FindBestCandidate(_epoch.Formation);
         if (!_vote.IsNone || VotesInFormation) return;
         var seen = OldestElectingFormation();
-        _vote = seen.IsNone ? FindBestFounder() : FindBestCandidate(seen);
+        _vote = seen.IsNone ? FindBestInitialMaster() : FindBestCandidate(seen);
     }
 
     /// <summary>
@@ -54,7 +54,7 @@ internal sealed partial class VotingCore
         peer.IsLive && peer.Formation == formation && peer.Last!.Participation == Participation.Ordinary && peer.Last.Joining.IsNone
         && (formation != _epoch.Formation || _roster.Contains(peer.Id) || peer.Last.Stamp.CompareTo(_roster.Stamp) > 0);
 
-    private MemberId FindBestFounder()
+    private MemberId FindBestInitialMaster()
     {
         var best = Self;
         foreach (var peer in _peers.Values)
@@ -103,10 +103,10 @@ internal sealed partial class VotingCore
     {
         Tally(out var electors, out var silent, out var abstaining);
         var winner = MemberId.None;
-        foreach (var (candidate, votes) in _tally)
+        foreach (var (candidate, votes) in _votesByCandidate)
             if (HasMajority(candidate, votes, electors)) winner = candidate;
 
-        if (IsActingNow) HandOver(winner);
+        if (IsActingNow) ResignInFavourOf(winner);
         else if (_claimState == ClaimState.Claiming) PursueClaim();
         else if (IsBound || !_isEpochDurable || !_joining.IsNone) return;
         else if (winner == Self.Id && IsSettled && (VotesInFormation || _now - _startedAt >= _options.Discovery)) Claim();
@@ -126,10 +126,10 @@ internal sealed partial class VotingCore
     /// <summary>Counts the votes per candidate. A hash of all votes detects any change, which restarts the settling period.</summary>
     private void Tally(out int electors, out int silent, out int abstaining)
     {
-        _tally.Clear();
+        _votesByCandidate.Clear();
         (electors, silent, abstaining) = (1, 0, 0);
         var hash = Mix(Mix(0, Self.Id.Value), _vote.Value);
-        if (!_vote.IsNone) _tally[_vote] = 1;
+        if (!_vote.IsNone) _votesByCandidate[_vote] = 1;
         else abstaining++;
         foreach (var peer in _peers.Values)
         {
@@ -145,7 +145,7 @@ internal sealed partial class VotingCore
             var vote = peer.Last!.Vote;
             hash = Mix(hash, vote.Value);
             if (vote.IsNone) abstaining++;
-            else _tally[vote] = _tally.GetValueOrDefault(vote) + 1;
+            else _votesByCandidate[vote] = _votesByCandidate.GetValueOrDefault(vote) + 1;
         }
 
         if (hash == _votesHash) return;

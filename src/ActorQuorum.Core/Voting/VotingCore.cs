@@ -132,7 +132,7 @@ internal sealed partial class VotingCore
             case Beat beat: OnBeat(peer, beat); break;
             case RosterUpdate update: OnRosterUpdate(peer, update); break;
             case ContactList update: OnContactList(update); break;
-            case Refusal refusal: OnRefusal(peer, refusal); break;
+            case Refusal refusal: OnRejection(peer, refusal); break;
             default: throw new InvalidOperationException($"unknown message {message.GetType().Name}");
         }
     }

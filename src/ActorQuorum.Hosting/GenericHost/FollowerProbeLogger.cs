@@ -19,10 +19,10 @@ internal static class FollowerProbeLogger
         if (!RuntimeFeature.IsDynamicCodeSupported) return;
         var registered = new ServiceCollection().AddHealthChecks().Services.First(added => added.ServiceType == typeof(HealthCheckService));
         if (registered.ImplementationType is not { } service) return;
-        services.TryAddSingleton(typeof(ILogger<>).MakeGenericType(service), typeof(Lowering<>).MakeGenericType(service));
+        services.TryAddSingleton(typeof(ILogger<>).MakeGenericType(service), typeof(DowngradingLogger<>).MakeGenericType(service));
     }
 
-    private sealed class Lowering<T>(ILoggerFactory loggers) : ILogger<T>
+    private sealed class DowngradingLogger<T>(ILoggerFactory loggers) : ILogger<T>
     {
         private readonly ILogger _inner = loggers.CreateLogger<T>();
 

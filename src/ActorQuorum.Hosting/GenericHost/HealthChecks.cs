@@ -17,8 +17,9 @@ internal sealed class HostReadyCheck(HostedQuorum quorum, IServiceProvider servi
     {
         var result = await CheckQuorumAsync(context, cancellationToken).ConfigureAwait(false);
         if (result.Status != HealthStatus.Healthy) return result;
-        if (services.GetService<AddedClient>()?.Final.Home?.Mismatch.Warning is { } mismatch) return HealthCheckResult.Degraded(mismatch);
-        if (services.GetService<RefusedSettings>() is not { } refused) return result;
+        if (services.GetService<ClientRegistration>()?.EffectiveOptions.Home?.Mismatch.Warning is { } mismatch)
+            return HealthCheckResult.Degraded(mismatch);
+        if (services.GetService<RejectedSettings>() is not { } refused) return result;
         if (refused.Problem is { } problem) return HealthCheckResult.Degraded($"{problem} See the log.");
         if (refused.Options.IsEmpty) return result;
 

@@ -27,25 +27,25 @@ internal static class HostedLocks
     public static void Add(IServiceCollection services, Func<IServiceProvider, QuorumStore> store, QuorumLockOptions? options)
     {
         services.Remove(s_default);
-        services.TryAddSingleton(provider => new QuorumLocks(LogLosses(store(provider), provider), options));
+        services.TryAddSingleton(provider => new QuorumLocks(AttachLostLockLogger(store(provider), provider), options));
     }
 
     /// <summary>
     /// Makes <paramref name="store"/> log lost locks through the host's logger, and returns the store. The logger is resolved only when a
     /// lock is lost, because a logger provider can itself depend on the store.
     /// </summary>
-    public static QuorumStore LogLosses(QuorumStore store, IServiceProvider services)
+    public static QuorumStore AttachLostLockLogger(QuorumStore store, IServiceProvider services)
     {
         var fallback = store.LogLostLock;
         store.LogLostLock = (name, cause) =>
         {
-            if (FindLogger(services) is { } logger) LogLoss(logger, name, cause);
+            if (FindLogger(services) is { } logger) LogLostLock(logger, name, cause);
             else fallback(name, cause);
         };
         return store;
     }
 
-    public static void LogLoss(ILogger logger, string name, string cause) =>
+    public static void LogLostLock(ILogger logger, string name, string cause) =>
         logger.LogWarning("The lock {Lock} was lost: {Cause}", name, cause);
 
     private static ILogger<QuorumLocks>? FindLogger(IServiceProvider services)

@@ -42,21 +42,21 @@ internal sealed class HostedQuorum(IServiceCollection registrations, IServicePro
     public static void AddTo(IServiceCollection services) => services.TryAddSingleton(provider => new HostedQuorum(services, provider));
 
     /// <summary>Returns the host's client, or throws an exception that explains how to add one.</summary>
-    /// <param name="user">The name of the feature that needs the client, for the error message.</param>
-    public QuorumClient GetClient(string user) => services.GetService<QuorumClient>() ?? throw new InvalidOperationException(
-        $"{user} needs a client or a node. Add builder.AddQuorumClient(\"quorum\") or services.AddActorQuorum(...).");
+    /// <param name="featureName">The name of the feature that needs the client, for the error message.</param>
+    public QuorumClient GetClient(string featureName) => services.GetService<QuorumClient>() ?? throw new InvalidOperationException(
+        $"{featureName} needs a client or a node. Add builder.AddQuorumClient(\"quorum\") or services.AddActorQuorum(...).");
 
     /// <inheritdoc cref="GetClient"/>
     /// <summary>Returns the store of the embedded node, or else of the client.</summary>
-    /// <param name="user">The name of the feature that needs the store, for the error message.</param>
-    public QuorumStore GetStore(string user) => HostedLocks.LogLosses(
-        (services.GetService<IQuorumNode>() ?? Node) is { } node ? new(node) : GetClient(user).Store, services);
+    /// <param name="featureName">The name of the feature that needs the store, for the error message.</param>
+    public QuorumStore GetStore(string featureName) => HostedLocks.AttachLostLockLogger(
+        (services.GetService<IQuorumNode>() ?? Node) is { } node ? new(node) : GetClient(featureName).Store, services);
 }
 
 /// <summary>
 /// Records the options passed to <c>AddQuorumClient</c>, so that the configuration provider can connect before the host is built.
 /// </summary>
-internal sealed class AddedClient(QuorumClientOptions options)
+internal sealed class ClientRegistration(QuorumClientOptions options)
 {
     public QuorumClientOptions Options => options;
 
@@ -70,7 +70,7 @@ internal sealed class AddedClient(QuorumClientOptions options)
     /// The options for the built host. They differ from <see cref="Options"/> if a configuration source that was added later overrides the
     /// connection.
     /// </summary>
-    public QuorumClientOptions Final => field ??= Options.ReadAgain?.Invoke() is { } now && Differ(Options, now)
+    public QuorumClientOptions EffectiveOptions => field ??= Options.ReadAgain?.Invoke() is { } now && Differ(Options, now)
         ? now with { ReadAgain = Options.ReadAgain, Home = new() }
         : Options;
 
@@ -78,7 +78,7 @@ internal sealed class AddedClient(QuorumClientOptions options)
     public void AttachLogger(IServiceProvider services)
     {
         // The logger is resolved late, because a logging provider can depend on the client.
-        Final.Home!.Mismatch.Listener = warning =>
+        EffectiveOptions.Home!.Mismatch.Listener = warning =>
         {
             var log = services.GetService<ILogger<QuorumClient>>();
             if (warning is null) log?.LogInformation("The configured endpoints no longer lead to another cluster");
@@ -92,6 +92,6 @@ internal sealed class AddedClient(QuorumClientOptions options)
     public static bool Differ(QuorumClientOptions one, QuorumClientOptions other) =>
         $"{one}" != $"{other}" || one.Password != other.Password;
 
-    public static AddedClient? Find(IServiceCollection services) =>
-        services.FirstOrDefault(service => service.ServiceType == typeof(AddedClient))?.ImplementationInstance as AddedClient;
+    public static ClientRegistration? Find(IServiceCollection services) =>
+        services.FirstOrDefault(service => service.ServiceType == typeof(ClientRegistration))?.ImplementationInstance as ClientRegistration;
 }

@@ -17,24 +17,24 @@ namespace ActorQuorum.GenericHost;
 internal sealed class LeaderService<T> : BackgroundService, IHostedLifecycleService
     where T : class, IHostedService
 {
-    private static readonly TimeSpan s_firstPause = TimeSpan.FromSeconds(1);
-    private static readonly TimeSpan s_maxPause = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan s_initialBackoff = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan s_maxBackoff = TimeSpan.FromMinutes(1);
     private static readonly TimeSpan s_stopTimeout = TimeSpan.FromSeconds(5);
 
     /// <summary>The backoff delay from which a replica releases the lock. The third consecutive failure reaches it.</summary>
-    private static readonly TimeSpan s_stepAsideFrom = TimeSpan.FromSeconds(4);
+    private static readonly TimeSpan s_stepAsideThreshold = TimeSpan.FromSeconds(4);
 
     private readonly IServiceProvider _services;
     private readonly ILogger _log;
     private readonly TimeProvider _time;
     private readonly Func<Func<LeaderTerm, CancellationToken, Task>, CancellationToken, Task> _whileLeading;
-    private readonly string _self;
+    private readonly string _hostKind;
     private readonly bool _canStepAside;
 
     /// <summary>
     /// The initial backoff delay of the next term. After this replica has stepped aside, the backoff continues instead of starting again.
     /// </summary>
-    private TimeSpan _firstPauseOfTerm = s_firstPause;
+    private TimeSpan _nextTermBackoff = s_initialBackoff;
 
     public LeaderService(IServiceProvider services, string? lockName, QuorumLockOptions? options)
     {
@@ -45,14 +45,14 @@ internal sealed class LeaderService<T> : BackgroundService, IHostedLifecycleServ
         if (lockName is null && quorum.Node is { } node)
         {
             _whileLeading = (work, stop) => node.WhileLeadingAsync(work, QuorumLockOptions.DefaultMaxStall, stop);
-            _self = "node";
+            _hostKind = "node";
             return;
         }
 
         lockName ??= $"leaders/{services.GetService<IHostEnvironment>()?.ApplicationName}/{typeof(T)}";
         var held = services.GetRequiredService<HeldLeaderships>();
         _whileLeading = new LockLeadership(quorum.GetStore("AddLeaderHostedService"), lockName, options, held, _time, _log).RunAsync;
-        _self = "replica";
+        _hostKind = "replica";
         _canStepAside = true;
     }
 
@@ -75,12 +75,12 @@ internal sealed class LeaderService<T> : BackgroundService, IHostedLifecycleServ
 
     private async Task RunUntilDoneAsync(LeaderTerm term, CancellationToken leadershipToken)
     {
-        var pause = _firstPauseOfTerm;
-        _firstPauseOfTerm = s_firstPause;
+        var pause = _nextTermBackoff;
+        _nextTermBackoff = s_initialBackoff;
         while (true)
         {
             _log.LogInformation(
-                "{Service} is starting because this {Kind} is the leader in term {Term}", typeof(T).Name, _self, term.Number);
+                "{Service} is starting because this {Kind} is the leader in term {Term}", typeof(T).Name, _hostKind, term.Number);
             var startTime = _time.GetTimestamp();
             var error = await RunOnceAsync(term, leadershipToken).ConfigureAwait(false);
             if (error is null || leadershipToken.IsCancellationRequested)
@@ -92,12 +92,12 @@ internal sealed class LeaderService<T> : BackgroundService, IHostedLifecycleServ
                 return;
             }
 
-            if (_time.GetElapsedTime(startTime) > s_maxPause) pause = s_firstPause;
+            if (_time.GetElapsedTime(startTime) > s_maxBackoff) pause = s_initialBackoff;
             _log.LogError(error, "{Service} failed and will restart in {Pause} s", typeof(T).Name, pause.TotalSeconds);
-            var next = pause * 2 < s_maxPause ? pause * 2 : s_maxPause;
-            if (_canStepAside && pause >= s_stepAsideFrom)
+            var next = pause * 2 < s_maxBackoff ? pause * 2 : s_maxBackoff;
+            if (_canStepAside && pause >= s_stepAsideThreshold)
             {
-                _firstPauseOfTerm = next;
+                _nextTermBackoff = next;
                 throw new StepAsideException(pause);
             }
 
@@ -121,14 +121,14 @@ internal sealed class LeaderService<T> : BackgroundService, IHostedLifecycleServ
             catch when (service is BackgroundService { ExecuteTask: { } started })
             {
                 // The StartAsync override threw after base.StartAsync had already started the work.
-                await EndAsync(service, started).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                await StopAndWaitAsync(service, started).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
                 throw;
             }
 
             // Only a BackgroundService exposes its completion. Other services run until they are stopped.
             var work = (service as BackgroundService)?.ExecuteTask ?? Task.Delay(Timeout.InfiniteTimeSpan, leadershipToken);
             await work.WaitAsync(leadershipToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            await EndAsync(service, work).ConfigureAwait(false);
+            await StopAndWaitAsync(service, work).ConfigureAwait(false);
             await work.ConfigureAwait(false);
             return null;
         }
@@ -141,7 +141,7 @@ internal sealed class LeaderService<T> : BackgroundService, IHostedLifecycleServ
     }
 
     /// <summary>Stops the service and waits for its task to complete, so that the scope is not disposed while it is in use.</summary>
-    private async Task EndAsync(T service, Task work)
+    private async Task StopAndWaitAsync(T service, Task work)
     {
         try
         {

@@ -31,41 +31,41 @@ internal sealed class LockLeadership(
         var locks = new QuorumLocks(store, options);
         try
         {
-            await CompeteAsync(locks, work, stop).ConfigureAwait(false);
+            await CampaignAsync(locks, work, stop).ConfigureAwait(false);
         }
         finally
         {
-            await LeaveAsync(locks).ConfigureAwait(false);
+            await ReleaseAsync(locks).ConfigureAwait(false);
         }
     }
 
     /// <summary>
     /// Releases a lock or its lease, but waits only for a limited time. If the cluster is unavailable, the lease expires by itself.
     /// </summary>
-    private async Task LeaveAsync(IAsyncDisposable held) =>
+    private async Task ReleaseAsync(IAsyncDisposable held) =>
         await held.DisposeAsync().AsTask().WaitAsync(store.Leases.LeaveTimeout, Scheduler.Time)
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
 
-    private async Task CompeteAsync(QuorumLocks locks, Func<LeaderTerm, CancellationToken, Task> work, CancellationToken stop)
+    private async Task CampaignAsync(QuorumLocks locks, Func<LeaderTerm, CancellationToken, Task> work, CancellationToken stop)
     {
-        QuorumError? reported = null;
-        var pauses = Backoff.Patient();
+        QuorumError? lastLoggedError = null;
+        var backoff = Backoff.Patient();
         while (!stop.IsCancellationRequested)
         {
             try
             {
                 var held = await locks.AcquireAsync(name, stop).ConfigureAwait(false);
-                reported = null;
+                lastLoggedError = null;
                 var pause = await LeadAsync(held, work, stop).ConfigureAwait(false);
-                await LeaveAsync(held).ConfigureAwait(false);
+                await ReleaseAsync(held).ConfigureAwait(false);
                 await Task.Delay(pause, time, stop).ConfigureAwait(false);
             }
             catch (QuorumException error)
             {
-                if (error.Error != reported)
+                if (error.Error != lastLoggedError)
                     log.LogWarning("Cannot acquire the lock {Lock}, and will retry: {Reason}", name, error.Message);
-                reported = error.Error;
-                await pauses.PauseAsync(stop).ConfigureAwait(false);
+                lastLoggedError = error.Error;
+                await backoff.PauseAsync(stop).ConfigureAwait(false);
             }
             catch (OperationCanceledException) when (stop.IsCancellationRequested)
             {

@@ -23,7 +23,7 @@ public static class QuorumClientHostingExtensions
         ArgumentNullException.ThrowIfNull(builder);
         ArgumentException.ThrowIfNullOrEmpty(connection);
         var configuration = builder.Configuration;
-        Add(builder.Services, TestQuorum.Choose(() => Follow(() => Parse(configuration)), configuration), Parse);
+        Add(builder.Services, TestClusterOverride.ResolveOptions(() => ReadReloadable(() => Parse(configuration)), configuration), Parse);
         return builder;
 
         QuorumClientOptions Parse(IConfiguration from) => ReadText(from) is [_, ..] text
@@ -41,7 +41,7 @@ public static class QuorumClientHostingExtensions
     /// <param name="services">The service collection.</param>
     /// <param name="connectionString">See <see cref="QuorumClientOptions.Parse"/>.</param>
     public static IServiceCollection AddQuorumClient(this IServiceCollection services, string connectionString) =>
-        services.AddQuorumClient(TestQuorum.Choose(() => QuorumClientOptions.Parse(connectionString)));
+        services.AddQuorumClient(TestClusterOverride.ResolveOptions(() => QuorumClientOptions.Parse(connectionString)));
 
     /// <inheritdoc cref="AddQuorumClient(IServiceCollection, QuorumClientOptions)"
     /// path="/*[not(self::param)]"/>
@@ -50,7 +50,8 @@ public static class QuorumClientHostingExtensions
     public static IServiceCollection AddQuorumClient(this IServiceCollection services, IConfigurationSection section)
     {
         ArgumentNullException.ThrowIfNull(section);
-        return Add(services, TestQuorum.Choose(() => Follow(() => Read(section))), from => Read(from.GetSection(section.Path)));
+        return Add(services, TestClusterOverride.ResolveOptions(() => ReadReloadable(() => Read(section))),
+            from => Read(from.GetSection(section.Path)));
     }
 
     /// <summary>Adds <see cref="QuorumClient"/>, its <see cref="QuorumStore"/> and <see cref="QuorumLocks"/> as singletons.</summary>
@@ -60,27 +61,27 @@ public static class QuorumClientHostingExtensions
     /// <exception cref="ArgumentException">A setting is invalid.</exception>
     /// <exception cref="InvalidOperationException">A client was already added.</exception>
     public static IServiceCollection AddQuorumClient(this IServiceCollection services, QuorumClientOptions options) =>
-        Add(services, TestQuorum.Choose(() => options), read: null);
+        Add(services, TestClusterOverride.ResolveOptions(() => options), read: null);
 
     private static IServiceCollection Add(
         IServiceCollection services, QuorumClientOptions options, Func<IConfiguration, QuorumClientOptions>? read)
     {
         ArgumentNullException.ThrowIfNull(services);
-        if (AddedClient.Find(services) is not null)
+        if (ClientRegistration.Find(services) is not null)
             throw new InvalidOperationException("AddQuorumClient was already called. For another cluster, create a QuorumClient yourself.");
 
         // Create a throwaway client, so that an invalid address or certificate fails at registration instead of at first use.
         new QuorumClient(options).Dispose();
-        var added = new AddedClient(options with { Home = new() })
+        var registration = new ClientRegistration(options with { Home = new() })
         {
             ReadFrom = options.ReadAgain is null || read is null ? null : from => TryRead(() => read(from)),
         };
-        services.AddSingleton(added);
+        services.AddSingleton(registration);
         services.AddSingleton(provider =>
         {
-            added.AttachLogger(provider);
-            var client = new QuorumClient(added.Final);
-            HostedLocks.LogLosses(client.Store, provider);
+            registration.AttachLogger(provider);
+            var client = new QuorumClient(registration.EffectiveOptions);
+            HostedLocks.AttachLostLockLogger(client.Store, provider);
             return client;
         });
         HostedLocks.AddDefault(services);
@@ -102,7 +103,7 @@ public static class QuorumClientHostingExtensions
     /// Reads the options, and attaches a callback with which the client reads them again, so that the endpoints and the password can change
     /// at run time.
     /// </summary>
-    private static QuorumClientOptions Follow(Func<QuorumClientOptions> read) => read() with { ReadAgain = () => TryRead(read) };
+    private static QuorumClientOptions ReadReloadable(Func<QuorumClientOptions> read) => read() with { ReadAgain = () => TryRead(read) };
 
     private static QuorumClientOptions? TryRead(Func<QuorumClientOptions> read)
     {

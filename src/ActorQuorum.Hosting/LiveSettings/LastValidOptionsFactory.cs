@@ -13,11 +13,12 @@ namespace ActorQuorum.LiveSettings;
 /// </summary>
 internal sealed class LastValidOptionsFactory<
     [DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicParameterlessConstructor)] T>(
-    IEnumerable<IConfigureOptions<T>> setups, IEnumerable<IPostConfigureOptions<T>> finishers, IEnumerable<IValidateOptions<T>> validators,
-    RefusedSettings refused, ILogger<QuorumConfigurationProvider> log) : IOptionsFactory<T>
+    IEnumerable<IConfigureOptions<T>> setups, IEnumerable<IPostConfigureOptions<T>> postConfigures,
+    IEnumerable<IValidateOptions<T>> validators,
+    RejectedSettings rejected, ILogger<QuorumConfigurationProvider> log) : IOptionsFactory<T>
     where T : class
 {
-    private readonly OptionsFactory<T> _inner = new(setups, finishers, validators);
+    private readonly OptionsFactory<T> _inner = new(setups, postConfigures, validators);
     private readonly ConcurrentDictionary<string, T> _lastValid = [];
 
     public T Create(string name)
@@ -27,14 +28,14 @@ internal sealed class LastValidOptionsFactory<
         {
             var options = Bind(name);
             _lastValid[name] = options;
-            if (refused.Options.TryRemove(key, out _)) log.LogInformation("The settings for {Options} are valid again", typeof(T).Name);
+            if (rejected.Options.TryRemove(key, out _)) log.LogInformation("The settings for {Options} are valid again", typeof(T).Name);
             return options;
         }
         catch (Exception error) when (_lastValid.TryGetValue(name, out var last))
         {
-            if (refused.Options.GetValueOrDefault(key) != error.Message)
+            if (rejected.Options.GetValueOrDefault(key) != error.Message)
                 log.LogError("{Options} keeps its last valid values: {Reason}", typeof(T).Name, error.Message);
-            refused.Options[key] = error.Message;
+            rejected.Options[key] = error.Message;
             return last;
         }
     }
@@ -46,11 +47,11 @@ internal sealed class LastValidOptionsFactory<
     {
         try
         {
-            return BoundSection.Bind(() => _inner.Create(name));
+            return OptionsBindingContext.Bind(() => _inner.Create(name));
         }
         catch (InvalidOperationException)
         {
-            return BoundSection.Bind(() => _inner.Create(name));
+            return OptionsBindingContext.Bind(() => _inner.Create(name));
         }
     }
 }

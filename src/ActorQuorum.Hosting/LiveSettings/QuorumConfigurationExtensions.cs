@@ -45,12 +45,13 @@ public static class QuorumConfigurationExtensions
         ArgumentException.ThrowIfNullOrEmpty(prefix);
         var provider = new QuorumConfigurationProvider(AsFolder(prefix), json, optional, patience);
         var hasNode = builder.Services.Any(service => service.ServiceType.IsAssignableTo(typeof(IQuorumNode)));
-        var added = hasNode ? null : AddedClient.Find(builder.Services);
-        var replacement = TestQuorum.FindClient(builder.Configuration);
-        if (added is not null) provider.Connect = () => Own(new(replacement ?? added.Options));
+        var registration = hasNode ? null : ClientRegistration.Find(builder.Services);
+        var replacement = TestClusterOverride.FindClientOptions(builder.Configuration);
+        if (registration is not null) provider.Connect = () => WithOwnedClient(new(replacement ?? registration.Options));
         provider.Fallback = () =>
-            added?.ReadFrom is { } read && LateSources.Read(builder, read) is { } late && AddedClient.Differ(added.Options, late)
-                ? () => Own(new(late))
+            registration?.ReadFrom is { } read && ConfigurationPreviewBuilder.Read(builder, read) is { } late
+                && ClientRegistration.Differ(registration.Options, late)
+                ? () => WithOwnedClient(new(late))
                 : null;
         builder.Configuration.Add(provider);
         provider.Fallback = null;
@@ -58,33 +59,34 @@ public static class QuorumConfigurationExtensions
         // A source that is added later can override the connection string. Switch clusters immediately in that case, so that the
         // application's startup code does not keep reading the first cluster's settings.
         var sources = builder.Configuration.Sources.Count;
-        var used = added?.Options;
-        var following = ChangeToken.OnChange(builder.Configuration.GetReloadToken, () =>
+        var activeOptions = registration?.Options;
+        var reloadSubscription = ChangeToken.OnChange(builder.Configuration.GetReloadToken, () =>
         {
-            if (Interlocked.Exchange(ref sources, builder.Configuration.Sources.Count) != sources) FollowConnection();
+            if (Interlocked.Exchange(ref sources, builder.Configuration.Sources.Count) != sources) ReconnectIfChanged();
         });
         HostedQuorum.AddTo(builder.Services);
-        builder.Services.TryAddSingleton<RefusedSettings>();
+        builder.Services.TryAddSingleton<RejectedSettings>();
 
         // The host creates hosted services in registration order. Insert this one first, so that the others already see the settings that
         // it loads from an embedded node.
         builder.Services.Insert(0, ServiceDescriptor.Singleton<IHostedService>(services =>
         {
-            following.Dispose();
-            FollowConnection();
-            added?.AttachLogger(services);
+            reloadSubscription.Dispose();
+            ReconnectIfChanged();
+            registration?.AttachLogger(services);
             return new SettingsService(provider, services);
         }));
         return builder;
 
-        void FollowConnection()
+        void ReconnectIfChanged()
         {
-            if (added?.Options.ReadAgain?.Invoke() is not { } now || !AddedClient.Differ(used!, now)) return;
-            used = now;
-            provider.SwitchTo(() => Own(new(now with { ReadAgain = added.Options.ReadAgain })));
+            if (registration?.Options.ReadAgain?.Invoke() is not { } latestOptions
+                || !ClientRegistration.Differ(activeOptions!, latestOptions)) return;
+            activeOptions = latestOptions;
+            provider.SwitchTo(() => WithOwnedClient(new(latestOptions with { ReadAgain = registration.Options.ReadAgain })));
         }
 
-        static (QuorumStore, IDisposable) Own(QuorumClient client) => (client.Store, client);
+        static (QuorumStore, IDisposable) WithOwnedClient(QuorumClient client) => (client.Store, client);
     }
 
     /// <summary>Adds the keys under a prefix to a configuration without a host.</summary>
@@ -130,7 +132,7 @@ public static class QuorumConfigurationExtensions
         where TOptions : class
     {
         ArgumentNullException.ThrowIfNull(builder);
-        builder.Services.TryAddSingleton<RefusedSettings>();
+        builder.Services.TryAddSingleton<RejectedSettings>();
         builder.Services.TryAddSingleton<IOptionsFactory<TOptions>, LastValidOptionsFactory<TOptions>>();
         return builder.ValidateOnStart();
     }
@@ -153,7 +155,7 @@ public static class QuorumConfigurationExtensions
         return builder.KeepLastValid().Configure<IConfiguration>((options, configuration) =>
         {
             foreach (var provider in (configuration as IConfigurationRoot)?.Providers.OfType<QuorumConfigurationProvider>() ?? [])
-                provider.RequireBound(section.Replace('/', ':'), options, Activator.CreateInstance<TOptions>(), configuration);
+                provider.ValidateBinding(section.Replace('/', ':'), options, Activator.CreateInstance<TOptions>(), configuration);
         });
     }
 
@@ -172,7 +174,7 @@ public static class QuorumConfigurationExtensions
         {
             _provider = provider;
             provider.StartLogging(services.GetRequiredService<ILogger<QuorumConfigurationProvider>>());
-            services.GetRequiredService<RefusedSettings>().Follow(() => provider.Problem);
+            services.GetRequiredService<RejectedSettings>().AddProblemSource(() => provider.Problem);
             provider.Connect ??= () => (services.GetRequiredService<HostedQuorum>().GetStore(nameof(AddQuorumConfiguration)), null);
             provider.Start();
         }

@@ -18,28 +18,28 @@ namespace ActorQuorum.LiveSettings;
 /// The provider is also its own <see cref="IConfigurationSource"/>, so a builder that rebuilds its sources gets the same running instance.
 /// If the cluster is replaced by an empty one, the previous settings stay in use until their keys are restored.
 /// </remarks>
-internal sealed class QuorumConfigurationProvider(string prefix, JsonSettings json, bool isOptional, TimeSpan patience)
+internal sealed class QuorumConfigurationProvider(string prefix, JsonSettings json, bool isOptional, TimeSpan startupTimeout)
     : ConfigurationProvider, IConfigurationSource, IDisposable
 {
     /// <summary>How long <c>Reload</c> waits for the keys. A response that arrives later still updates the settings.</summary>
     private static readonly TimeSpan s_maxReload = TimeSpan.FromSeconds(2);
 
-    private readonly Lock _showing = new();
+    private readonly Lock _publishLock = new();
     private readonly int _prefixBytes = Bytes.FromString(prefix).Length;
     private SettingNames _names = new(json);
     private volatile ILogger _log = NullLogger.Instance;
     private volatile LocalCopy? _copy;
     private volatile HashSet<string> _warnings = [];
     private IDisposable? _client;
-    private int _users;
-    private IReadOnlyDictionary<Bytes, StoreEntry>? _shown;
+    private int _referenceCount;
+    private IReadOnlyDictionary<Bytes, StoreEntry>? _published;
     private QuorumStore? _store;
 
     /// <summary>Identifies the cluster that the published settings came from, in order to detect its replacement.</summary>
-    private ClusterStay? _source;
+    private ClusterEpoch? _sourceCluster;
 
     /// <summary>The entries of the previous cluster that its empty replacement does not have yet. They stay in use.</summary>
-    private volatile StoreEntry[] _lost = [];
+    private volatile StoreEntry[] _retainedEntries = [];
 
     /// <summary>
     /// Opens the store, and also returns the client if this provider must dispose it. The property is null until a host's embedded node is
@@ -55,7 +55,7 @@ internal sealed class QuorumConfigurationProvider(string prefix, JsonSettings js
     {
         get
         {
-            if (_lost is [var lost, ..])
+            if (_retainedEntries is [var lost, ..])
                 return $"The cluster was replaced, and lacks settings such as '{lost.Key}'. Restore them, or restart to discard them.";
             if (_names.HasRefusedDocument) return "A JSON document of the settings is invalid, so its new values are not in use.";
             return _copy?.Current.Problem is null ? null : $"The settings under '{prefix}' cannot be read, so they may be out of date.";
@@ -64,7 +64,7 @@ internal sealed class QuorumConfigurationProvider(string prefix, JsonSettings js
 
     public IConfigurationProvider Build(IConfigurationBuilder builder)
     {
-        Interlocked.Increment(ref _users);
+        Interlocked.Increment(ref _referenceCount);
         return this;
     }
 
@@ -73,7 +73,7 @@ internal sealed class QuorumConfigurationProvider(string prefix, JsonSettings js
     {
         // A change listener of this provider can call Reload while the lock is held, and must not wait then.
         if (_copy is not { } copy) Start();
-        else if (!_showing.IsHeldByCurrentThread && Scheduler.TryWait(Scheduler.Run(copy.ReadAgainAsync), s_maxReload)) Show(copy);
+        else if (!_publishLock.IsHeldByCurrentThread && Scheduler.TryWait(Scheduler.Run(copy.ReadAgainAsync), s_maxReload)) Publish(copy);
     }
 
     /// <summary>
@@ -82,10 +82,10 @@ internal sealed class QuorumConfigurationProvider(string prefix, JsonSettings js
     /// </summary>
     public override IEnumerable<string> GetChildKeys(IEnumerable<string> earlierKeys, string? parentPath)
     {
-        if (BoundSection.Is(parentPath)
-            && (_names.IsText(parentPath) || (_names.IsArrayInPlaceOfObject(parentPath) && !BoundSection.IsCollection)))
+        if (OptionsBindingContext.IsBoundSection(parentPath)
+            && (_names.IsText(parentPath) || (_names.IsArrayInPlaceOfObject(parentPath) && !OptionsBindingContext.IsCollection)))
         {
-            throw Misfit(parentPath, OptionsShape.AnObject);
+            throw CreateMismatchError(parentPath, OptionsShapeValidator.ExpectedObject);
         }
 
         return base.GetChildKeys(earlierKeys, parentPath);
@@ -94,11 +94,11 @@ internal sealed class QuorumConfigurationProvider(string prefix, JsonSettings js
     /// <summary>
     /// Throws if a stored setting has the wrong shape for <paramref name="options"/>, or if the binder has dropped a collection item.
     /// </summary>
-    public void RequireBound(string section, object options, object defaults, IConfiguration merged)
+    public void ValidateBinding(string section, object options, object defaults, IConfiguration merged)
     {
-        var shape = new OptionsShape(Data, _names, merged);
-        if (shape.FindMisfit(section, options.GetType()) is var (name, expected)) throw Misfit(name, expected);
-        if (new DroppedItems(shape, merged).Find(section, options.GetType(), options, defaults) is { } incomplete)
+        var shape = new OptionsShapeValidator(Data, _names, merged);
+        if (shape.FindMismatch(section, options.GetType()) is var (name, expected)) throw CreateMismatchError(name, expected);
+        if (new DroppedItemDetector(shape, merged).Find(section, options.GetType(), options, defaults) is { } incomplete)
         {
             throw new InvalidOperationException(
                 $"An item of '{prefix}{incomplete.Replace(':', '/')}' could not be bound. Check that no item is a duplicate, "
@@ -111,11 +111,11 @@ internal sealed class QuorumConfigurationProvider(string prefix, JsonSettings js
     {
         Stop();
         Connect = connect;
-        lock (_showing)
+        lock (_publishLock)
         {
             _names = new(json);
-            _shown = null;
-            _lost = [];
+            _published = null;
+            _retainedEntries = [];
             Data = new Dictionary<string, string?>(StringComparer.OrdinalIgnoreCase);
         }
 
@@ -134,8 +134,8 @@ internal sealed class QuorumConfigurationProvider(string prefix, JsonSettings js
         var copy = _copy = new(store, StoreRange.StartingWith(prefix));
         try
         {
-            Scheduler.Wait(() => copy.LoadAsync(patience));
-            Show(copy);
+            Scheduler.Wait(() => copy.LoadAsync(startupTimeout));
+            Publish(copy);
         }
         catch (QuorumException error) when (!isOptional)
         {
@@ -172,7 +172,7 @@ internal sealed class QuorumConfigurationProvider(string prefix, JsonSettings js
     /// </summary>
     public void Dispose()
     {
-        if (Interlocked.Decrement(ref _users) <= 0) Stop();
+        if (Interlocked.Decrement(ref _referenceCount) <= 0) Stop();
     }
 
     public void Stop()
@@ -184,7 +184,7 @@ internal sealed class QuorumConfigurationProvider(string prefix, JsonSettings js
 
     public override string ToString() => $"ActorQuorum '{prefix}'";
 
-    private InvalidOperationException Misfit(string name, string expected) =>
+    private InvalidOperationException CreateMismatchError(string name, string expected) =>
         new($"The key '{prefix}{name.Replace(':', '/')}' is not {expected}. Correct it, or delete it.");
 
     private async Task FollowAsync(LocalCopy copy)
@@ -196,7 +196,7 @@ internal sealed class QuorumConfigurationProvider(string prefix, JsonSettings js
             if (state.Problem is { } problem && !hadProblem) Warn(problem);
             if (state.IsCurrent && hadProblem) _log.LogInformation("The settings under {Prefix} are current again", prefix);
             hadProblem = state.Problem is not null;
-            Show(copy);
+            Publish(copy);
         }
     }
 
@@ -209,38 +209,39 @@ internal sealed class QuorumConfigurationProvider(string prefix, JsonSettings js
     /// Publishes the current state of <paramref name="copy"/>. The state is read inside the lock, so that an older state never overwrites a
     /// newer one.
     /// </summary>
-    private void Show(LocalCopy copy)
+    private void Publish(LocalCopy copy)
     {
-        lock (_showing)
+        lock (_publishLock)
             if (copy == _copy && copy.Current is { Revision: > 0 } state)
-                Show(state);
+                Publish(state);
     }
 
     /// <summary>
     /// Removes the retained entries that the new cluster has again, either as the same key or within a JSON document. A retained key would
     /// otherwise override the document's value.
     /// </summary>
-    private void DropReturned(LocalCopyState state)
+    private void DropRestoredEntries(LocalCopyState state)
     {
         var stored = new SettingNames(json).Read(state.Entries.Values, _prefixBytes, new HashSet<string>());
-        _lost = Array.FindAll(
-            _lost, entry => !state.Entries.ContainsKey(entry.Key) && !stored.ContainsKey(SettingNames.GetName(entry, _prefixBytes)));
+        _retainedEntries = Array.FindAll(
+            _retainedEntries, entry => !state.Entries.ContainsKey(entry.Key)
+                && !stored.ContainsKey(SettingNames.GetName(entry, _prefixBytes)));
     }
 
-    private void Show(LocalCopyState state)
+    private void Publish(LocalCopyState state)
     {
-        if (state.Entries.Count == 0 && _shown is { Count: > 0 } && _source is { HasEnded: true })
+        if (state.Entries.Count == 0 && _published is { Count: > 0 } && _sourceCluster is { HasEnded: true })
         {
-            _lost = [.. _lost, .. _shown.Values];
+            _retainedEntries = [.. _retainedEntries, .. _published.Values];
             _log.LogWarning("The settings stay as they are. {Reason}", Problem);
         }
 
-        if (state.IsCurrent) _source = _store?.Gateway.Stay;
-        if (state.Entries == _shown) return;
-        _shown = state.Entries;
+        if (state.IsCurrent) _sourceCluster = _store?.Gateway.Epoch;
+        if (state.Entries == _published) return;
+        _published = state.Entries;
         HashSet<string> warnings = [];
-        if (_lost.Length > 0) DropReturned(state);
-        Data = _names.Read(_lost.Concat(state.Entries.Values), _prefixBytes, warnings);
+        if (_retainedEntries.Length > 0) DropRestoredEntries(state);
+        Data = _names.Read(_retainedEntries.Concat(state.Entries.Values), _prefixBytes, warnings);
         foreach (var warning in warnings.Except(_warnings)) Warn(warning);
         _warnings = warnings;
         try

@@ -36,7 +36,7 @@ internal sealed record ExportedSnapshot(string PersistenceId, long SequenceNr, S
 /// <param name="Deleted">The last deleted event.</param>
 /// <param name="NeedsSnapshot">Whether a snapshot replaces the deleted events.</param>
 /// <param name="Checksum">The sum of <see cref="ExportedEvent.Checksum"/> over the ID's exported events.</param>
-internal sealed record ExportedRecord(string PersistenceId, EventMark Deleted, bool NeedsSnapshot, long Checksum)
+internal sealed record ExportedRecord(string PersistenceId, EventFingerprint Deleted, bool NeedsSnapshot, long Checksum)
     : ExportItem(PersistenceId);
 
 /// <summary>

@@ -26,12 +26,12 @@ namespace ActorQuorum.Journals.Exports;
 /// </remarks>
 internal sealed class JournalExport(JournalRouter router, SlicedSnapshots snapshots)
 {
-    private const int IdsAtOnce = 16;
+    private const int MaxConcurrentIds = 16;
     private const int MaxAttempts = 10;
-    private const string UnknownText = "this is the SHA-256 hash of a long persistence ID whose text is not stored. Export it by name";
+    private const string UnknownIdMessage = "this is the SHA-256 hash of a long persistence ID whose text is not stored. Export it by name";
 
     private readonly ChainReader _reader = new(router, isUrgent: false);
-    private readonly Dictionary<string, Progress> _ids = [];
+    private readonly Dictionary<string, IdProgress> _ids = [];
 
     /// <summary>
     /// The reason for each persistence ID that cannot be recovered, and therefore will not be recoverable after an import either.
@@ -47,7 +47,7 @@ internal sealed class JournalExport(JournalRouter router, SlicedSnapshots snapsh
             var unseen = events.Select(found => found.PersistenceId).Distinct().Where(id => !_ids.ContainsKey(id)).ToList();
             foreach (var id in unseen) _ids[id] = new();
             await Task.WhenAll(unseen.Select(id => BeginAsync(id, _ids[id], cancellationToken))).AnyContext();
-            foreach (var found in events.Where(found => _ids[found.PersistenceId].Expects(found)))
+            foreach (var found in events.Where(found => _ids[found.PersistenceId].ShouldExport(found)))
                 yield return _ids[found.PersistenceId].Add(found);
         }
 
@@ -55,7 +55,7 @@ internal sealed class JournalExport(JournalRouter router, SlicedSnapshots snapsh
             foreach (var id in page)
                 _ids.TryAdd(id, new());
         await AddIdsWithoutEventsAsync().AnyContext();
-        foreach (var ids in _ids.Chunk(IdsAtOnce))
+        foreach (var ids in _ids.Chunk(MaxConcurrentIds))
         {
             var reading = ids.Select(id => FinishAsync(id.Key, id.Value, cancellationToken).ToListAsync(cancellationToken).AsTask());
             foreach (var item in (await Task.WhenAll(reading).AnyContext()).SelectMany(items => items)) yield return item;
@@ -76,13 +76,13 @@ internal sealed class JournalExport(JournalRouter router, SlicedSnapshots snapsh
         {
             if (id.IsHashed && hashed.Contains(new(id.Memory))) continue;
             if ((id.Text ?? await FindLongIdAsync(id).AnyContext()) is { } text) _ids.TryAdd(text, new());
-            else Problems[Convert.ToHexStringLower(id.Span[1..])] = UnknownText;
+            else Problems[Convert.ToHexStringLower(id.Span[1..])] = UnknownIdMessage;
         }
     }
 
     private async Task<string?> FindLongIdAsync(KeyName id)
     {
-        var listed = await snapshots.Router.RunAsync(view => snapshots.ListLightAsync(view, id, SnapshotCriteria.All, default), default)
+        var listed = await snapshots.Router.RunAsync(view => snapshots.ListMetadataAsync(view, id, SnapshotCriteria.All, default), default)
             .AnyContext();
         return listed.Select(next => next.Manifest.LongId).FirstOrDefault(text => text.Length > 0);
     }
@@ -91,14 +91,14 @@ internal sealed class JournalExport(JournalRouter router, SlicedSnapshots snapsh
     /// Determines which cluster holds which of the ID's sequence numbers, because a restored cluster's index can list events that are no
     /// longer part of the ID's history.
     /// </summary>
-    private async Task BeginAsync(string persistenceId, Progress progress, CancellationToken cancellationToken)
+    private async Task BeginAsync(string persistenceId, IdProgress progress, CancellationToken cancellationToken)
     {
         var place = await FindAsync(persistenceId, cancellationToken).AnyContext();
         var chain = await _reader.FindChainAsync(place, 1, place.Record.Head, cancellationToken).AnyContext();
-        progress.Stretches = chain.Stretches.ConvertAll(next => (router.Current!.Map?.Find(next.Part.Name) ?? 0, next.First, next.Last));
+        progress.Stretches = chain.Ranges.ConvertAll(next => (router.Current!.Map?.Find(next.Part.Name) ?? 0, next.First, next.Last));
     }
 
-    private async Task<IdPlace> FindAsync(string persistenceId, CancellationToken cancellationToken)
+    private async Task<IdLocation> FindAsync(string persistenceId, CancellationToken cancellationToken)
     {
         var place = await _reader.FindAsync(KeyName.Of(persistenceId), cancellationToken).AnyContext();
         if (place.Record.Head < place.Record.ImportedTo) throw Fail(persistenceId, RecordErrors.Importing(place.Record));
@@ -110,35 +110,36 @@ internal sealed class JournalExport(JournalRouter router, SlicedSnapshots snapsh
     /// exported event.
     /// </summary>
     private async IAsyncEnumerable<ExportItem> FinishAsync(
-        string persistenceId, Progress progress, [EnumeratorCancellation] CancellationToken cancellationToken)
+        string persistenceId, IdProgress progress, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         var place = await FindAsync(persistenceId, cancellationToken).AnyContext();
         for (var attempt = 1; ; attempt++)
         {
             var record = place.Record;
-            var isSameLife = await _reader.HasAsync(place, progress.Last, cancellationToken).AnyContext();
+            var isSameHistory = await _reader.HasAsync(place, progress.Last, cancellationToken).AnyContext();
 
             // If the ID was erased and reused during the scan, the first and last exported events can be from different histories.
-            if (isSameLife && progress.FirstWriter != progress.Last.Writer)
-                isSameLife = await _reader.HasAsync(place, new(progress.First, progress.FirstWriter), cancellationToken).AnyContext();
-            if (isSameLife) isSameLife = await _reader.HasAsync(place, progress.SnapshotBasis, cancellationToken).AnyContext();
+            if (isSameHistory && progress.FirstWriter != progress.Last.Writer)
+                isSameHistory = await _reader.HasAsync(place, new(progress.First, progress.FirstWriter), cancellationToken).AnyContext();
+            if (isSameHistory) isSameHistory = await _reader.HasAsync(place, progress.SnapshotBasis, cancellationToken).AnyContext();
             var chain = await _reader.FindChainAsync(place, 1, record.Head, cancellationToken).AnyContext();
-            if ((!isSameLife && !chain.HasLoss) || attempt > MaxAttempts) throw Fail(persistenceId, RecordErrors.Changed());
+            if ((!isSameHistory && !chain.HasLoss) || attempt > MaxAttempts) throw Fail(persistenceId, RecordErrors.Changed());
             await foreach (var page in _reader.ReadAsync(place.Id, After(chain, progress.Last.SequenceNr), cancellationToken).AnyContext())
                 foreach (var next in page)
                     yield return progress.Add(new(FoundEvent.NoOffset, persistenceId, next));
             await foreach (var snapshot in ReadSnapshotsAsync(persistenceId, place, progress, cancellationToken).AnyContext())
                 yield return snapshot;
 
-            if (await HasReturnedAsync(place, chain, progress.GetMissingTo(record), cancellationToken).AnyContext())
+            if (await HasReappearedAsync(place, chain, progress.GetMissingTo(record), cancellationToken).AnyContext())
                 throw Fail(persistenceId, RecordErrors.Changed());
             var later = await FindAsync(persistenceId, cancellationToken).AnyContext();
-            var hasBegunAgain = later.Part.Name == place.Part.Name && record.Head > 0 && later.Record.CreatedAt != record.CreatedAt;
+            var wasRecreated = later.Part.Name == place.Part.Name && record.Head > 0 && later.Record.CreatedAt != record.CreatedAt;
 
             // Revisions of different clusters are not comparable, so after a move only the last event's writer reveals an erasure.
-            var hasOtherEnd = later.Part != place.Part && later.Record.Writer != record.Writer
+            var hasDifferentLastWriter = later.Part != place.Part && later.Record.Writer != record.Writer
                 && progress.Last.SequenceNr == record.Head && progress.Last.Writer != record.Writer && record.Writer != 0;
-            if (hasBegunAgain || hasOtherEnd || later.Record.Head < record.Head) throw Fail(persistenceId, RecordErrors.Changed());
+            if (wasRecreated || hasDifferentLastWriter || later.Record.Head < record.Head)
+                throw Fail(persistenceId, RecordErrors.Changed());
             var lacksSnapshot = record.NeedsSnapshot && progress.NewestSnapshot < record.DeletedTo;
             if (lacksSnapshot && await _reader.IsSnapshotDeletedAsync(place, cancellationToken).AnyContext())
             {
@@ -147,54 +148,57 @@ internal sealed class JournalExport(JournalRouter router, SlicedSnapshots snapsh
             }
 
             // A snapshot can hold state that no event has, so an actor that is replacing its snapshots must not be exported without any.
-            var isSaving = progress.HasMissedSnapshot || (progress.HasPassedSnapshot && later.Record != record);
+            var isReplacingSnapshots = progress.HasMissedSnapshot || (progress.HasNewerSnapshot && later.Record != record);
             var mayHaveSnapshot = later.Record != record || (progress.HasMissedSnapshot && attempt < MaxAttempts);
             var hasMoved = later.Part.Name != place.Part.Name;
-            var isOvertaken = hasMoved || later.Record.DeletedTo != record.DeletedTo || (lacksSnapshot && mayHaveSnapshot);
+            var isOutdated = hasMoved || later.Record.DeletedTo != record.DeletedTo || (lacksSnapshot && mayHaveSnapshot);
             place = later;
-            var lacksAll = isSaving && progress.Snapshots.Count == 0;
-            if (isOvertaken || (lacksAll && attempt < MaxAttempts)) continue;
-            if (lacksAll) Problems[persistenceId] = "its snapshots are incomplete, or keep changing. Stop its actor, and export it again";
+            var lacksAllSnapshots = isReplacingSnapshots && progress.Snapshots.Count == 0;
+            if (isOutdated || (lacksAllSnapshots && attempt < MaxAttempts)) continue;
+            if (lacksAllSnapshots)
+                Problems[persistenceId] = "its snapshots are incomplete, or keep changing. Stop its actor, and export it again";
             var missingTo = progress.GetMissingTo(record);
             if (chain.Problem is null && await FindLossAsync(place, record, progress, cancellationToken).AnyContext() is { } loss)
-                chain = new(chain.Stretches, missingTo, loss);
-            if (Describe(persistenceId, record, chain, progress) is { } last) yield return last;
+                chain = new(chain.Ranges, missingTo, loss);
+            if (CreateClosingItem(persistenceId, record, chain, progress) is { } last) yield return last;
             yield break;
         }
     }
 
-    private Task<QuorumException?> FindLossAsync(IdPlace place, IdRecord record, Progress progress, CancellationToken cancellationToken) =>
+    private Task<QuorumException?> FindLossAsync(
+        IdLocation place, IdRecord record, IdProgress progress, CancellationToken cancellationToken) =>
         progress.GetMissingTo(record) > Math.Max(record.DeletedTo, progress.NewestSnapshot)
-            ? DeleteNotes.FindLossAsync(place, snapshots.Router.Current, cancellationToken)
-            : DeleteNotes.FindMovedLossAsync(place, Math.Max(progress.NewestSnapshot, 0), snapshots.Router.Current, cancellationToken);
+            ? DeleteMarkers.FindLossAsync(place, snapshots.Router.Current, cancellationToken)
+            : DeleteMarkers.FindMovedLossAsync(place, Math.Max(progress.NewestSnapshot, 0), snapshots.Router.Current, cancellationToken);
 
     /// <summary>
     /// Whether an event that the scan found deleted exists again. A restore can bring the event back, and lose the snapshot that replaced
     /// it.
     /// </summary>
-    private async Task<bool> HasReturnedAsync(IdPlace place, EventChain chain, long sequenceNr, CancellationToken cancellationToken)
+    private async Task<bool> HasReappearedAsync(IdLocation place, EventChain chain, long sequenceNr, CancellationToken cancellationToken)
     {
         if (sequenceNr <= place.Record.DeletedTo) return false;
-        var holders = chain.Stretches.Where(next => next.First <= sequenceNr && sequenceNr <= next.Last);
-        var only = chain with { Stretches = [.. holders.Select(next => next with { First = sequenceNr, Last = sequenceNr })] };
+        var holders = chain.Ranges.Where(next => next.First <= sequenceNr && sequenceNr <= next.Last);
+        var only = chain with { Ranges = [.. holders.Select(next => next with { First = sequenceNr, Last = sequenceNr })] };
         return await _reader.ReadAsync(place.Id, only, cancellationToken).SelectMany(page => page).AnyAsync(cancellationToken).AnyContext();
     }
 
     private static EventChain After(EventChain chain, long sequenceNr) => chain with
     {
-        Stretches = chain.Stretches.ConvertAll(next => next with { First = Math.Max(next.First, sequenceNr + 1) }),
+        Ranges = chain.Ranges.ConvertAll(next => next with { First = Math.Max(next.First, sequenceNr + 1) }),
     };
 
     /// <summary>
     /// Returns the closing line of a persistence ID, which describes its deleted or lost events, or null if it needs none.
     /// </summary>
-    private ExportItem? Describe(string persistenceId, IdRecord record, EventChain chain, Progress progress)
+    private ExportItem? CreateClosingItem(string persistenceId, IdRecord record, EventChain chain, IdProgress progress)
     {
         if (chain.Problem is { } problem)
         {
-            var goneTo = Math.Max(chain.LostTo, progress.GetMissingTo(record));
+            var unavailableTo = Math.Max(chain.LostTo, progress.GetMissingTo(record));
             if (progress.NewestSnapshot >= chain.LostTo)
-                return new ExportedRecord(persistenceId, new(goneTo, Writer: 0), progress.NewestSnapshot >= goneTo, progress.Checksum);
+                return new ExportedRecord(
+                    persistenceId, new(unavailableTo, Writer: 0), progress.NewestSnapshot >= unavailableTo, progress.Checksum);
             return new ExportedLoss(persistenceId, Problems[persistenceId] = problem.Message);
         }
 
@@ -213,12 +217,12 @@ internal sealed class JournalExport(JournalRouter router, SlicedSnapshots snapsh
     /// Returns the snapshots that are not exported yet, except those that are newer than the record or belong to a different history.
     /// </summary>
     private async IAsyncEnumerable<ExportedSnapshot> ReadSnapshotsAsync(
-        string persistenceId, IdPlace place, Progress progress, [EnumeratorCancellation] CancellationToken cancellationToken)
+        string persistenceId, IdLocation place, IdProgress progress, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         var listed = await snapshots.Router.RunAsync(
-            view => snapshots.ListLightAsync(view, place.Id, SnapshotCriteria.All, cancellationToken), cancellationToken).AnyContext();
+            view => snapshots.ListMetadataAsync(view, place.Id, SnapshotCriteria.All, cancellationToken), cancellationToken).AnyContext();
         progress.HasMissedSnapshot = false;
-        progress.HasPassedSnapshot = listed.Exists(next => next.Manifest.Basis?.SequenceNr > place.Record.Head);
+        progress.HasNewerSnapshot = listed.Exists(next => next.Manifest.Basis?.SequenceNr > place.Record.Head);
         foreach (var next in listed.Where(next => !progress.Snapshots.Contains(next.SequenceNr)))
         {
             if (next.Manifest.Basis is { } basis && !await _reader.HasAsync(place, basis, cancellationToken).AnyContext()) continue;
@@ -235,7 +239,7 @@ internal sealed class JournalExport(JournalRouter router, SlicedSnapshots snapsh
     }
 
     /// <summary>What has been exported of one persistence ID so far.</summary>
-    private sealed class Progress
+    private sealed class IdProgress
     {
         public List<(int Cluster, long First, long Last)>? Stretches { get; set; }
 
@@ -243,13 +247,13 @@ internal sealed class JournalExport(JournalRouter router, SlicedSnapshots snapsh
 
         public int FirstWriter { get; private set; }
 
-        public EventMark Last { get; private set; }
+        public EventFingerprint Last { get; private set; }
 
         /// <summary>
         /// The last event that the exported snapshots include. If all events are deleted, it is the only way to detect that the ID was
         /// erased and reused.
         /// </summary>
-        public EventMark SnapshotBasis { get; set; }
+        public EventFingerprint SnapshotBasis { get; set; }
 
         public long Checksum { get; private set; }
 
@@ -259,7 +263,7 @@ internal sealed class JournalExport(JournalRouter router, SlicedSnapshots snapsh
         public bool HasMissedSnapshot { get; set; }
 
         /// <summary>Whether a snapshot was skipped because it is newer than the record that was read.</summary>
-        public bool HasPassedSnapshot { get; set; }
+        public bool HasNewerSnapshot { get; set; }
 
         public long NewestSnapshot => Snapshots.DefaultIfEmpty(-1).Max();
 
@@ -270,7 +274,7 @@ internal sealed class JournalExport(JournalRouter router, SlicedSnapshots snapsh
         public long GetMissingTo(IdRecord record) =>
             First == 0 || (Last.SequenceNr < record.Head && NewestSnapshot >= record.Head) ? record.Head : First - 1;
 
-        public bool Expects(FoundEvent found) => found.Event.SequenceNr is var number && number > Last.SequenceNr
+        public bool ShouldExport(FoundEvent found) => found.Event.SequenceNr is var number && number > Last.SequenceNr
             && Stretches!.Exists(next => next.Cluster == found.Cluster && number >= next.First && number <= next.Last);
 
         public ExportedEvent Add(FoundEvent found)

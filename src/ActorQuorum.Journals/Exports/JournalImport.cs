@@ -17,7 +17,7 @@ namespace ActorQuorum.Journals.Exports;
 /// <remarks>
 /// It reads the file up to three times, and keeps a small state per persistence ID in memory:
 /// <list type="number">
-/// <item>Validate the whole file with <see cref="ImportCheck"/>.</item>
+/// <item>Validate the whole file with <see cref="ImportValidator"/>.</item>
 /// <item>Stop the projections that could process an imported event twice, and flag those that would miss deleted events.</item>
 /// <item>Give each new ID a record with the sequence number that the import must reach, so that its actor cannot recover from a partial
 /// import.</item>
@@ -32,7 +32,7 @@ internal sealed class JournalImport(JournalRouter router, SlicedSnapshots snapsh
     private const int PageItems = 500;
     private const int PageBytes = 4 << 20;
     private const int OverheadBytes = 500;
-    private const int IdsAtOnce = 64;
+    private const int MaxConcurrentIds = 64;
 
     private readonly ChainReader _reader = new(router, isUrgent: false) { ToleratesHoles = true };
 
@@ -75,7 +75,7 @@ internal sealed class JournalImport(JournalRouter router, SlicedSnapshots snapsh
     /// <exception cref="InvalidLineException">A line is invalid, and nothing was stored.</exception>
     public async Task RunAsync(CancellationToken cancellationToken)
     {
-        var check = new ImportCheck(_reader);
+        var check = new ImportValidator(_reader);
         var events = 0L;
         foreach (var page in ReadPages())
         {
@@ -88,32 +88,33 @@ internal sealed class JournalImport(JournalRouter router, SlicedSnapshots snapsh
 
         // Every cluster lists the projections, so ask one that the import needs anyway. If there are none, no other cluster is needed.
         if (_ids.Values.FirstOrDefault(id => id.Last > id.Head) is { } growing
-            && await Registration.ListNamesAsync(growing.Place.Part, cancellationToken).AnyContext() is [_, ..])
+            && await ProjectionRegistration.ListNamesAsync(growing.Place.Part, cancellationToken).AnyContext() is [_, ..])
         {
             var admin = new ProjectionAdmin(router);
-            StoppedProjections = _ids.Values.All(id => id.IsOwn)
+            StoppedProjections = _ids.Values.All(id => id.HasOnlyImportedEvents)
                 ? await admin.StopForForeignImportAsync(check.NewTags, cancellationToken).AnyContext()
                 : await admin.StopForImportAsync(check.NewTags, cancellationToken).AnyContext();
         }
 
-        var fresh = _ids.Where(id => id.Value.Head == 0 && id.Value.Highest > 0).ToList();
-        var shortened = fresh.FindAll(id => id.Value.DeletedTo > 0 || id.Value.First?.Event.SequenceNr > 1).ConvertAll(id => id.Key);
-        if (shortened.Count > 0
-            && await Registration.ListNamesAsync(_ids[shortened[0]].Place.Part, cancellationToken).AnyContext() is [_, ..])
-            IncompleteProjections = await new ProjectionAdmin(router).MarkGapsAsync(shortened, cancellationToken).AnyContext();
-        foreach (var place in fresh.Select(id => id.Value.Place).DistinctBy(place => (place.Part, place.View.GetChain(place.Id).Count > 1)))
+        var newIds = _ids.Where(id => id.Value.Head == 0 && id.Value.Highest > 0).ToList();
+        var truncatedIds = newIds.FindAll(id => id.Value.DeletedTo > 0 || id.Value.First?.Event.SequenceNr > 1).ConvertAll(id => id.Key);
+        if (truncatedIds.Count > 0
+            && await ProjectionRegistration.ListNamesAsync(_ids[truncatedIds[0]].Place.Part, cancellationToken).AnyContext() is [_, ..])
+            IncompleteProjections = await new ProjectionAdmin(router).MarkGapsAsync(truncatedIds, cancellationToken).AnyContext();
+        foreach (var place in newIds.Select(id => id.Value.Place)
+            .DistinctBy(place => (place.Part, place.View.GetChain(place.Id).Count > 1)))
             await new RecordMover(router).SettleSliceAsync(place.Id, cancellationToken).AnyContext();
-        foreach (var ids in fresh.Chunk(IdsAtOnce))
+        foreach (var ids in newIds.Chunk(MaxConcurrentIds))
             await Task.WhenAll(ids.Select(id => BeginAsync(id.Key, id.Value, cancellationToken))).AnyContext();
         IncompleteIds.AddRange(_ids.Where(id => IsIncomplete(id.Value)).Select(id => id.Key));
 
         var writer = new SlicedWriter(router);
         foreach (var page in ReadPages()) await WriteEventsAsync(writer, [.. page.OfType<ExportedEvent>()], cancellationToken).AnyContext();
-        if (Imported + Skipped != events) throw HasChanged();
+        if (Imported + Skipped != events) throw CreateFileChangedError();
         foreach (var page in _ids.Values.Any(id => id.Snapshots.Count > 0) ? ReadPages() : [])
         {
             var ids = page.OfType<ExportedSnapshot>().GroupBy(next => next.PersistenceId);
-            Snapshots += (await Task.WhenAll(ids.Select(own => SaveAsync(own, cancellationToken))).AnyContext()).Sum();
+            Snapshots += (await Task.WhenAll(ids.Select(snapshotsOfId => SaveAsync(snapshotsOfId, cancellationToken))).AnyContext()).Sum();
         }
     }
 
@@ -123,9 +124,9 @@ internal sealed class JournalImport(JournalRouter router, SlicedSnapshots snapsh
         return id.HasGap || (missingTo > id.Place.Record.Head && !id.Snapshots.Exists(number => number >= missingTo));
     }
 
-    private QuorumException HasChanged() => new(QuorumError.Refused, $"{Source} has changed during the import. Run it again.");
+    private QuorumException CreateFileChangedError() => new(QuorumError.Refused, $"{Source} has changed during the import. Run it again.");
 
-    private static long Measure(ExportItem item) => OverheadBytes + (3L * item.PersistenceId.Length) + item switch
+    private static long EstimateSize(ExportItem item) => OverheadBytes + (3L * item.PersistenceId.Length) + item switch
     {
         ExportedEvent { Event: var next } => next.Payload.Bytes.Length + (3L * (next.Manifest.Length + next.Payload.Manifest.Length))
             + next.Tags.Sum(tag => KeyName.MaxBytes + (3L * tag.Length)),
@@ -140,7 +141,7 @@ internal sealed class JournalImport(JournalRouter router, SlicedSnapshots snapsh
         foreach (var item in read())
         {
             page.Add(item);
-            sizeBytes += Measure(item);
+            sizeBytes += EstimateSize(item);
             if (page.Count < PageItems && sizeBytes < PageBytes) continue;
             yield return page;
             page = [];
@@ -159,7 +160,7 @@ internal sealed class JournalImport(JournalRouter router, SlicedSnapshots snapsh
         var name = KeyName.Of(persistenceId);
         var record = new IdRecord(Head: id.DeletedTo, _writer) { ImportedTo = id.Highest }
             .Delete(id.DeletedTo, id.Record?.Deleted.Writer ?? 0, id.Record?.NeedsSnapshot == true);
-        var arrival = new IdArrival(persistenceId, name, record, IsImport: true);
+        var arrival = new StoreIdRecordStep(persistenceId, name, record, IsImport: true);
         var result = await router.RunAsync(view => view.GetOwner(name).TryChangeAsync(arrival, cancellationToken), cancellationToken)
             .AnyContext();
         if (result == ChangeResult.Outdated)
@@ -174,10 +175,10 @@ internal sealed class JournalImport(JournalRouter router, SlicedSnapshots snapsh
         OrderedDictionary<RecordWrite, ExportedEvent> writes = [];
         foreach (var next in page)
         {
-            if (!_ids.TryGetValue(next.PersistenceId, out var id)) throw HasChanged();
+            if (!_ids.TryGetValue(next.PersistenceId, out var id)) throw CreateFileChangedError();
             if (next.Event.SequenceNr <= id.Head) continue;
             var write = new RecordWrite(next.PersistenceId, id.Head, cancellationToken) { Writer = _writer, KnownWriter = id.Writer };
-            write.Add([next.Event], Measure(next));
+            write.Add([next.Event], EstimateSize(next));
             writes.Add(write, next);
             id.Head = next.Event.SequenceNr;
             id.Writer = _writer;
@@ -201,21 +202,21 @@ internal sealed class JournalImport(JournalRouter router, SlicedSnapshots snapsh
     /// Saves the snapshots of one persistence ID, and returns how many were stored. An ID that already had other events gets only the
     /// snapshots that match those events.
     /// </summary>
-    private async Task<int> SaveAsync(IEnumerable<ExportedSnapshot> own, CancellationToken cancellationToken)
+    private async Task<int> SaveAsync(IEnumerable<ExportedSnapshot> snapshotsOfId, CancellationToken cancellationToken)
     {
         var count = 0;
-        foreach (var (persistenceId, sequenceNr, whole) in own)
+        foreach (var (persistenceId, sequenceNr, whole) in snapshotsOfId)
         {
-            if (!_ids.TryGetValue(persistenceId, out var id)) throw HasChanged();
+            if (!_ids.TryGetValue(persistenceId, out var id)) throw CreateFileChangedError();
             var name = KeyName.Of(persistenceId);
             var place = await CheckAsync().AnyContext();
             var isConfirmed = whole.Basis is { Writer: not 0 } basis && basis.SequenceNr >= Math.Max(1, place.Record.DeletedTo)
                 && await _reader.ConfirmsAsync(place, basis, cancellationToken).AnyContext();
             var same = SnapshotCriteria.All with { MinSequenceNr = sequenceNr, MaxSequenceNr = sequenceNr };
             var stored = await snapshots.Router.RunAsync(
-                view => snapshots.ListLightAsync(view, name, same, cancellationToken), cancellationToken).AnyContext();
+                view => snapshots.ListMetadataAsync(view, name, same, cancellationToken), cancellationToken).AnyContext();
             var isStored = stored.Exists(listed => listed.Manifest.Timestamp == whole.Timestamp);
-            if (isStored || !id.Keeps(sequenceNr) || !(id.IsOwn || isConfirmed)) continue;
+            if (isStored || !id.ShouldImportSnapshot(sequenceNr) || !(id.HasOnlyImportedEvents || isConfirmed)) continue;
 
             // All snapshots of an actor without events have sequence number zero, so an older one would overwrite its current state.
             var hasNewer = stored.Exists(listed => listed.Manifest.Timestamp > whole.Timestamp);
@@ -229,17 +230,17 @@ internal sealed class JournalImport(JournalRouter router, SlicedSnapshots snapsh
             if (hasNewer && !id.IsEdited) continue;
 
             // An earlier import with the same number of events may have stored different ones.
-            if (!id.IsEdited && id.Place.Record.Head > 0 && whole.Basis is { } made && made.SequenceNr <= id.Highest
-                && !await _reader.HasAsync(place, made, cancellationToken).AnyContext())
+            if (!id.IsEdited && id.Place.Record.Head > 0 && whole.Basis is { } snapshotBasis && snapshotBasis.SequenceNr <= id.Highest
+                && !await _reader.HasAsync(place, snapshotBasis, cancellationToken).AnyContext())
                 continue;
-            var fitted = !isConfirmed && whole.Basis?.SequenceNr > id.Highest ? null : whole.Basis;
-            if (id.IsEdited && !isConfirmed && fitted is { } mark) fitted = mark with { Writer = 0 };
-            var manifest = whole with { Basis = fitted, Journal = router.Keys.Prefix, LongId = name.IsHashed ? persistenceId : "" };
+            var adjustedBasis = !isConfirmed && whole.Basis?.SequenceNr > id.Highest ? null : whole.Basis;
+            if (id.IsEdited && !isConfirmed && adjustedBasis is { } mark) adjustedBasis = mark with { Writer = 0 };
+            var manifest = whole with { Basis = adjustedBasis, Journal = router.Keys.Prefix, LongId = name.IsHashed ? persistenceId : "" };
             var saver = new SnapshotSaver(snapshots);
             await saver.SaveAsync(name, sequenceNr, manifest, actor: null, CheckAsync, cancellationToken).AnyContext();
             count++;
 
-            async Task<IdPlace> CheckAsync()
+            async Task<IdLocation> CheckAsync()
             {
                 var found = await _reader.FindAsync(name, cancellationToken).AnyContext();
                 var record = found.Record;

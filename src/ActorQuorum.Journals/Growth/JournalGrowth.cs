@@ -37,20 +37,22 @@ internal sealed class JournalGrowth(JournalRouter router)
     /// <param name="endpoints">
     /// The endpoints to record in the map, for applications that do not configure this cluster. May be empty.
     /// </param>
-    /// <param name="relieves">The cluster whose slices all move to the new one, or null to take an even share from every cluster.</param>
+    /// <param name="clusterToDrain">
+    /// The cluster whose slices all move to the new one, or null to take an even share from every cluster.
+    /// </param>
     /// <param name="cancellationToken">Cancels the operation.</param>
-    public async Task<JournalMap> AddAsync(string name, string endpoints, string? relieves, CancellationToken cancellationToken)
+    public async Task<JournalMap> AddAsync(string name, string endpoints, string? clusterToDrain, CancellationToken cancellationToken)
     {
-        if (!PersistenceKeys.IsName(name)) throw Refuse($"'{name}' is not a valid cluster name: {PersistenceKeys.NameRule}");
-        if (name == JournalMap.FirstName) throw Refuse($"'{name}' is reserved for the journal's original cluster. Choose another name");
-        RequireShort(endpoints);
-        RequireShort(FirstEndpoints);
+        if (!PersistenceKeys.IsName(name)) throw Reject($"'{name}' is not a valid cluster name: {PersistenceKeys.NameRule}");
+        if (name == JournalMap.FirstName) throw Reject($"'{name}' is reserved for the journal's original cluster. Choose another name");
+        ValidateEndpointsLength(endpoints);
+        ValidateEndpointsLength(FirstEndpoints);
         for (var step = 0; step < JournalRouter.MaxAttempts; step++)
         {
             var map = (await router.RequireAllAsync(cancellationToken).AnyContext()).Map;
             if (map?.NextMove is not null) await FinishMovesAsync(cancellationToken).AnyContext();
             else if (map?.Find(name) >= 0) return await SettleAsync(cancellationToken).AnyContext();
-            else await PlanAsync(map, new(0, name, endpoints), relieves, cancellationToken).AnyContext();
+            else await PlanAsync(map, new(0, name, endpoints), clusterToDrain, cancellationToken).AnyContext();
         }
 
         throw JournalRouter.TooManyChanges();
@@ -62,41 +64,43 @@ internal sealed class JournalGrowth(JournalRouter router)
     /// <param name="cancellationToken">Cancels the operation.</param>
     public async Task<JournalMap> AcceptAsync(string name, string? endpoints, CancellationToken cancellationToken)
     {
-        RequireShort(endpoints ?? "");
+        ValidateEndpointsLength(endpoints ?? "");
 
         // Read the map of every cluster, because any one of them may be the only one that knows of a seal.
-        var (view, failures) = await router.SurveyAsync(part => router.LearnAsync(part, cancellationToken), cancellationToken).AnyContext();
+        var (view, failures) = await router.PollAllAsync(part => router.RefreshMapAsync(part, cancellationToken), cancellationToken)
+            .AnyContext();
         if (Array.Find(failures, failure => failure is not null) is { } failed) throw failed;
         var map = view.Map
-            ?? throw Refuse($"the journal '{router.Keys.Prefix}' has no map here. If it had several clusters, connect to another one");
+            ?? throw Reject($"the journal '{router.Keys.Prefix}' has no map here. If it had several clusters, connect to another one");
         var number = FindCluster(map, name);
-        await CopyCheck.RequireNoCopyAsync(router, view, name, endpoints is not null || KnowsOriginal, cancellationToken).AnyContext();
-        var isReplacement = !await CopyCheck.IsServingAsync(view.Parts[number], cancellationToken).AnyContext();
+        await RestoredCopyGuard.RequireNoCopyAsync(router, view, name, endpoints is not null || KnowsOriginal, cancellationToken)
+            .AnyContext();
+        var isReplacement = !await RestoredCopyGuard.IsServingAsync(view.Parts[number], cancellationToken).AnyContext();
         await view.Parts[number].ChangeAsync(MapStep.Rejoin, map, cancellationToken).AnyContext();
-        if (await router.LearnAsync(view.Parts[number], cancellationToken).AnyContext() is null)
+        if (await router.RefreshMapAsync(view.Parts[number], cancellationToken).AnyContext() is null)
             throw ClusterErrors.ForeignData(view.Parts[number]);
 
         // A running application may know of a seal that no cluster has kept, so seal all planned moves before accepting writes.
         await FinishMovesAsync(cancellationToken).AnyContext();
         if (endpoints is not null && View.Map is { NextMove: null } settled && settled.Clusters[number].Endpoints != endpoints)
-            await DecideAsync(View.Parts[0], MapStep.Update, settled.WithEndpoints(number, endpoints), cancellationToken).AnyContext();
-        if (isReplacement) await OutdateFormerAsync(cancellationToken).AnyContext();
-        await DecideAsync(View.Parts[number], MapStep.Accept, View.Map!, cancellationToken).AnyContext();
+            await CommitStepAsync(View.Parts[0], MapStep.Update, settled.WithEndpoints(number, endpoints), cancellationToken).AnyContext();
+        if (isReplacement) await FenceReplacedClusterAsync(cancellationToken).AnyContext();
+        await CommitStepAsync(View.Parts[number], MapStep.Accept, View.Map!, cancellationToken).AnyContext();
         await router.VerifyAsync(View.Parts[number], cancellationToken).AnyContext();
-        return await SpreadAsync(cancellationToken).AnyContext();
+        return await BroadcastMapAsync(cancellationToken).AnyContext();
     }
 
-    private static QuorumException Refuse(string problem) => new(QuorumError.Refused, problem);
+    private static QuorumException Reject(string problem) => new(QuorumError.Refused, problem);
 
-    private static void RequireShort(string endpoints)
+    private static void ValidateEndpointsLength(string endpoints)
     {
         if (endpoints.Length > JournalMap.MaxEndpointsLength)
-            throw Refuse($"the endpoints of a cluster can have at most {JournalMap.MaxEndpointsLength} characters. Pass fewer");
+            throw Reject($"the endpoints of a cluster can have at most {JournalMap.MaxEndpointsLength} characters. Pass fewer");
     }
 
     private static int FindCluster(JournalMap map, string name) => map.Find(name) is >= 0 and var number
         ? number
-        : throw Refuse($"the journal has no cluster '{name}', only {string.Join(", ", map.Clusters.Select(next => $"'{next.Name}'"))}");
+        : throw Reject($"the journal has no cluster '{name}', only {string.Join(", ", map.Clusters.Select(next => $"'{next.Name}'"))}");
 
     private static long NewId() => (long)(Scheduler.NewId() | 1);
 
@@ -104,13 +108,14 @@ internal sealed class JournalGrowth(JournalRouter router)
     /// Validates the new cluster, and then performs the next missing step: creating the map, joining the new cluster, or planning the
     /// moves.
     /// </summary>
-    private async Task PlanAsync(JournalMap? stored, JournalCluster wanted, string? relieves, CancellationToken cancellationToken)
+    private async Task PlanAsync(JournalMap? stored, JournalCluster newCluster, string? clusterToDrain, CancellationToken cancellationToken)
     {
         var map = stored ?? JournalMap.Create(new(NewId(), JournalMap.FirstName, FirstEndpoints));
-        int? relieved = relieves is null ? null : FindCluster(map, relieves);
-        if (relieved is { } source && !map.GetSlicesOf(source).Any()) throw Refuse($"cluster '{relieves}' has no slices left to move");
-        if (map.Clusters.Length == JournalMap.MaxClusters) throw Refuse($"a journal can have at most {JournalMap.MaxClusters} clusters");
-        var added = router.Open(wanted with { Id = NewId() });
+        int? drainedCluster = clusterToDrain is null ? null : FindCluster(map, clusterToDrain);
+        if (drainedCluster is { } source && !map.GetSlicesOf(source).Any())
+            throw Reject($"cluster '{clusterToDrain}' has no slices left to move");
+        if (map.Clusters.Length == JournalMap.MaxClusters) throw Reject($"a journal can have at most {JournalMap.MaxClusters} clusters");
+        var added = router.Open(newCluster with { Id = NewId() });
         var hasData = await added.HasDataAsync(cancellationToken).AnyContext();
         var share = added.FindShare((await added.ReadShareAsync(added.Unqueued, cancellationToken).AnyContext()).Found);
 
@@ -119,7 +124,7 @@ internal sealed class JournalGrowth(JournalRouter router)
         if (share is null && hasData) throw ClusterErrors.ForeignData(added);
         if (share is not null && share.JournalId != map.JournalId) throw ClusterErrors.OtherJournal(added);
         if (share is not null && map.Find(share.Id) is >= 0 and var known)
-            throw Refuse($"the endpoints of '{wanted.Name}' lead to cluster '{map.Clusters[known].Name}'. Start a new cluster for it");
+            throw Reject($"the endpoints of '{newCluster.Name}' lead to cluster '{map.Clusters[known].Name}'. Start a new cluster for it");
         if (stored is null)
         {
             // This update changes nothing, but fails early if the feature level or the permissions are insufficient for the later steps.
@@ -134,10 +139,11 @@ internal sealed class JournalGrowth(JournalRouter router)
         {
             // An interrupted run may have joined the cluster before the map's version leapt ahead. Update it, or it would look replaced.
             if (map.Version - share.Version >= ReplacementCheck.Leap)
-                await router.Open(wanted with { Id = share.Id }).ChangeAsync(MapStep.Update, map, cancellationToken).AnyContext();
-            await Registration.CopyAllAsync(View.Parts[0], router.Open(wanted with { Id = share.Id }), cancellationToken).AnyContext();
-            var planned = map.Plan(wanted with { Id = share.Id }, relieved);
-            await DecideAsync(View.Parts[0], MapStep.Update, planned, cancellationToken).AnyContext();
+                await router.Open(newCluster with { Id = share.Id }).ChangeAsync(MapStep.Update, map, cancellationToken).AnyContext();
+            await ProjectionRegistration.CopyAllAsync(View.Parts[0], router.Open(newCluster with { Id = share.Id }), cancellationToken)
+                .AnyContext();
+            var planned = map.Plan(newCluster with { Id = share.Id }, drainedCluster);
+            await CommitStepAsync(View.Parts[0], MapStep.Update, planned, cancellationToken).AnyContext();
         }
     }
 
@@ -145,14 +151,14 @@ internal sealed class JournalGrowth(JournalRouter router)
     /// Fences the replaced cluster by advancing the map's version in two large leaps, so that it is recognized as outdated if it ever
     /// returns. If the first cluster was emptied too, it cannot commit the leaps until it has been accepted itself.
     /// </summary>
-    private async Task OutdateFormerAsync(CancellationToken cancellationToken)
+    private async Task FenceReplacedClusterAsync(CancellationToken cancellationToken)
     {
-        var map = await SpreadAsync(cancellationToken).AnyContext();
+        var map = await BroadcastMapAsync(cancellationToken).AnyContext();
         for (var skipped = 0L; skipped < ReplacementCheck.MissedVersions && map.NextMove is null; skipped += ReplacementCheck.Leap)
         {
             await View.Parts[0].ChangeAsync(MapStep.Update, map.SkipVersions(ReplacementCheck.Leap), cancellationToken).AnyContext();
-            await router.LearnAsync(View.Parts[0], cancellationToken).AnyContext();
-            map = await SpreadAsync(cancellationToken).AnyContext();
+            await router.RefreshMapAsync(View.Parts[0], cancellationToken).AnyContext();
+            map = await BroadcastMapAsync(cancellationToken).AnyContext();
         }
     }
 
@@ -162,8 +168,8 @@ internal sealed class JournalGrowth(JournalRouter router)
         {
             // Store the plan in the destination first, so that the seal can be repeated after a restore of the source.
             await view.Parts[move.To].ChangeAsync(MapStep.Update, view.Map, cancellationToken).AnyContext();
-            await DecideAsync(view.Parts[move.From], MapStep.Seal, view.Map, cancellationToken).AnyContext();
-            if (View == view) throw Refuse($"cluster '{view.Parts[move.From].Name}' has not sealed its slices. Run the command again");
+            await CommitStepAsync(view.Parts[move.From], MapStep.Seal, view.Map, cancellationToken).AnyContext();
+            if (View == view) throw Reject($"cluster '{view.Parts[move.From].Name}' has not sealed its slices. Run the command again");
             await View.Parts[move.To].ChangeAsync(MapStep.Update, View.Map!, cancellationToken).AnyContext();
         }
     }
@@ -172,20 +178,20 @@ internal sealed class JournalGrowth(JournalRouter router)
     /// Sends a step to the cluster that commits it, and adopts that cluster's resulting map, which may be the result of a concurrent
     /// process.
     /// </summary>
-    private async Task DecideAsync(JournalPart part, MapStep step, JournalMap map, CancellationToken cancellationToken)
+    private async Task CommitStepAsync(JournalPart part, MapStep step, JournalMap map, CancellationToken cancellationToken)
     {
         await part.ChangeAsync(step, map, cancellationToken).AnyContext();
-        _ = await router.LearnAsync(part, cancellationToken).AnyContext() ?? throw ClusterErrors.NoShare(part);
+        _ = await router.RefreshMapAsync(part, cancellationToken).AnyContext() ?? throw ClusterErrors.NoShare(part);
     }
 
     private async Task<JournalMap> SettleAsync(CancellationToken cancellationToken)
     {
-        var map = await SpreadAsync(cancellationToken).AnyContext();
+        var map = await BroadcastMapAsync(cancellationToken).AnyContext();
         await new RecordMover(router).SettleAsync(cancellationToken).AnyContext();
         return map;
     }
 
-    private async Task<JournalMap> SpreadAsync(CancellationToken cancellationToken)
+    private async Task<JournalMap> BroadcastMapAsync(CancellationToken cancellationToken)
     {
         var view = View;
         await Task.WhenAll(view.Parts.Select(part => part.ChangeAsync(MapStep.Update, view.Map!, cancellationToken))).AnyContext();

@@ -31,7 +31,7 @@ internal static class JournalSeparation
         if (share is null || await part.ReadMapAsync(cancellationToken).AnyContext() is not { } map) return true;
         var origin = $"{backup} {string.Join(' ', map.Clusters.Select(cluster => endpoints[cluster.Name]))}";
         var separate = map.WithClusters(map.Clusters.Select(next => new JournalCluster(NewId(next), next.Name, endpoints[next.Name])));
-        var step = new Separation(share.Id, separate.Clusters[map.Find(share.Id)].Id, separate);
+        var step = new DetachRestoredClusterStep(share.Id, separate.Clusters[map.Find(share.Id)].Id, separate);
         var result = await part.TryChangeAsync(step, cancellationToken).AnyContext();
         return result == ChangeResult.Outdated
             ? throw new QuorumException(QuorumError.Refused, "the cluster is not freshly restored, so it stays in its journal")

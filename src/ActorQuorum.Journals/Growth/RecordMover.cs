@@ -23,7 +23,7 @@ namespace ActorQuorum.Journals.Growth;
 internal sealed class RecordMover(JournalRouter router)
 {
     private const int PageIds = 256;
-    private const int IdsAtOnce = 64;
+    private const int MaxConcurrentIds = 64;
 
     private static readonly TimeSpan s_firstCheck = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan s_checkPeriod = TimeSpan.FromMinutes(2);
@@ -40,10 +40,10 @@ internal sealed class RecordMover(JournalRouter router)
     /// </summary>
     public async Task KeepSettledAsync(CancellationToken stop)
     {
-        var pauses = new Backoff(s_firstCheck, s_checkPeriod);
+        var backoff = new Backoff(s_firstCheck, s_checkPeriod);
         while (true)
         {
-            await pauses.PauseAsync(stop).AnyContext();
+            await backoff.PauseAsync(stop).AnyContext();
             if (stop.IsCancellationRequested) return;
 
             // Ignore failures, because the actors report a cluster's errors themselves.
@@ -73,45 +73,45 @@ internal sealed class RecordMover(JournalRouter router)
     /// </summary>
     public async Task<bool> TryMoveAsync(JournalView view, KeyName id, CancellationToken cancellationToken)
     {
-        var (place, snapshotClusters, newestSnapshot) = await FindInFormersAsync(view, id, cancellationToken).AnyContext();
+        var (place, snapshotClusters, newestSnapshot) = await FindInFormerOwnersAsync(view, id, cancellationToken).AnyContext();
         if (place is null && snapshotClusters == 0) return true;
         var (persistenceId, record) = place is { Record: { Head: > 0, IsErasing: false } }
-            ? await DescribeAsync(place, newestSnapshot, cancellationToken).AnyContext()
+            ? await BuildMovedRecordAsync(place, newestSnapshot, cancellationToken).AnyContext()
             : ("", place?.Record ?? IdRecord.None);
 
         // Record the detected deletes in the former cluster too, so that they survive a restore of the owner.
         if (place is { Record.IsErasing: false } && (!IsForWrite || record.DeletedTo != place.Record.DeletedTo))
         {
-            var found = new IdDelete(id, place.Record.CreatedAt, record.DeletedTo) { NeedsSnapshot = record.NeedsSnapshot };
+            var found = new DeleteEventsStep(id, place.Record.CreatedAt, record.DeletedTo) { NeedsSnapshot = record.NeedsSnapshot };
             var result = await place.Part.TryChangeAsync(found, cancellationToken).AnyContext();
             if (result is null) return false;
             if (result != ChangeResult.Done) throw new StaleRouteException();
         }
 
-        var arrival = new IdArrival(persistenceId, id, record with { SnapshotClusters = snapshotClusters }, IsImport: false);
+        var arrival = new StoreIdRecordStep(persistenceId, id, record with { SnapshotClusters = snapshotClusters }, IsImport: false);
         return await view.GetOwner(id).TryChangeAsync(arrival, cancellationToken).AnyContext() is not null;
     }
 
     /// <summary>
     /// Adds the earlier deletes to the record of a persistence ID that wrote to its new owner before its record was copied there.
     /// </summary>
-    public async Task<IdPlace> CompleteAsync(IdPlace place, CancellationToken cancellationToken)
+    public async Task<IdLocation> CompleteAsync(IdLocation place, CancellationToken cancellationToken)
     {
         var (view, part, id, record) = place;
         var isMoving = view.GetChain(id).Count > 1 && part.Share?.IsSettled(Slices.Of(id)) != true;
         if (!isMoving || !place.IsAtOwner || record.Earlier is not null) return place;
         var reads = await ConfirmedReads.OpenAsync(router, view, part, isUrgent: false, cancellationToken).AnyContext();
-        var (listed, _) = await reads.Reader.GetAsync(part.Keys.Id(id), cancellationToken).AnyContext();
-        if (Head.DecodeEarlier(listed) == 0 || !await TryMoveAsync(view, id, cancellationToken).AnyContext()) return place;
-        var now = await IdPlace.FindAsync(router, view, id, isUrgent: false, cancellationToken).AnyContext();
-        return now.Record.CreatedAt == record.CreatedAt ? now : throw new StaleRouteException();
+        var (idEntry, _) = await reads.Reader.GetAsync(part.Keys.Id(id), cancellationToken).AnyContext();
+        if (Head.DecodeEarlier(idEntry) == 0 || !await TryMoveAsync(view, id, cancellationToken).AnyContext()) return place;
+        var current = await IdLocation.FindAsync(router, view, id, isUrgent: false, cancellationToken).AnyContext();
+        return current.Record.CreatedAt == record.CreatedAt ? current : throw new StaleRouteException();
     }
 
     private Task<bool> SettleAsync(int cluster, CancellationToken cancellationToken) => router.RunAsync(
         async view =>
         {
             var owner = view.Parts[cluster];
-            await router.AgreeAsync(view, owner, cancellationToken).AnyContext();
+            await router.SyncMapAsync(view, owner, cancellationToken).AnyContext();
             var share = (await router.VerifyAsync(owner, cancellationToken).AnyContext())!;
             if (share.Version != view.Version) throw new StaleRouteException();
             var slices = view.Map!.GetSlicesOf(cluster).Where(slice => !share.IsSettled(slice)).ToHashSet();
@@ -131,7 +131,7 @@ internal sealed class RecordMover(JournalRouter router)
                 }
             }
 
-            var result = await owner.TryChangeAsync(new Settlement(view.Version, share.RaftId), cancellationToken).AnyContext();
+            var result = await owner.TryChangeAsync(new SettleSlicesStep(view.Version, share.RaftId), cancellationToken).AnyContext();
             return result == ChangeResult.Outdated ? throw new StaleRouteException() : result is not null;
         },
         cancellationToken);
@@ -139,7 +139,7 @@ internal sealed class RecordMover(JournalRouter router)
     /// <summary>Whether a cluster has IDs to move, but is below the feature level of records. No map has the probe's version.</summary>
     private async Task<bool> PreventsSettlementAsync(
         JournalView view, JournalPart former, HashSet<int> slices, CancellationToken cancellationToken) =>
-        await former.TryChangeAsync(new Settlement(Version: -1, RaftId: 0), cancellationToken).AnyContext() is null
+        await former.TryChangeAsync(new SettleSlicesStep(Version: -1, RaftId: 0), cancellationToken).AnyContext() is null
         && await ListIdsAsync(view, former, slices, cancellationToken).AnyAsync(ids => ids.Length > 0, cancellationToken).AnyContext();
 
     /// <summary>
@@ -153,8 +153,8 @@ internal sealed class RecordMover(JournalRouter router)
         }
         catch (InvalidDataException)
         {
-            var closed = new IdArrival("", id, IdRecord.None with { IsErasing = true }, IsImport: false);
-            return await view.GetOwner(id).TryChangeAsync(closed, cancellationToken).AnyContext() is not null;
+            var erasureRequired = new StoreIdRecordStep("", id, IdRecord.None with { IsErasing = true }, IsImport: false);
+            return await view.GetOwner(id).TryChangeAsync(erasureRequired, cancellationToken).AnyContext() is not null;
         }
     }
 
@@ -174,7 +174,7 @@ internal sealed class RecordMover(JournalRouter router)
         await foreach (var id in ids.AnyContext())
         {
             if (id.IsValid && slices.Contains(Slices.Of(id))) chunk.Add(id);
-            if (chunk.Count < IdsAtOnce) continue;
+            if (chunk.Count < MaxConcurrentIds) continue;
             yield return [.. chunk];
             chunk.Clear();
         }
@@ -182,10 +182,10 @@ internal sealed class RecordMover(JournalRouter router)
         yield return [.. chunk];
     }
 
-    private async Task<(IdPlace? Place, long SnapshotClusters, long NewestSnapshot)> FindInFormersAsync(
+    private async Task<(IdLocation? Place, long SnapshotClusters, long NewestSnapshot)> FindInFormerOwnersAsync(
         JournalView view, KeyName id, CancellationToken cancellationToken)
     {
-        IdPlace? place = null;
+        IdLocation? place = null;
         var clusters = 0L;
         var newest = 0L;
         foreach (var former in view.GetChain(id).Skip(1))
@@ -208,36 +208,37 @@ internal sealed class RecordMover(JournalRouter router)
     /// <summary>
     /// Builds the record for the new owner. Older releases did not record their deletes, so these are derived from the first stored event.
     /// </summary>
-    private async Task<(string PersistenceId, IdRecord Record)> DescribeAsync(
-        IdPlace place, long newestSnapshot, CancellationToken cancellationToken)
+    private async Task<(string PersistenceId, IdRecord Record)> BuildMovedRecordAsync(
+        IdLocation place, long newestSnapshot, CancellationToken cancellationToken)
     {
         var (view, part, id, record) = place;
         var reader = (await ConfirmedReads.OpenAsync(router, view, part, isUrgent: IsForWrite, cancellationToken).AnyContext()).Reader;
-        var (listed, _) = await reader.GetAsync(part.Keys.Id(id), cancellationToken).AnyContext();
-        var persistenceId = id.Text ?? (listed is null ? "" : new PackedReader(listed).Text());
-        if (record.IsSnapshotBeside)
+        var (idEntry, _) = await reader.GetAsync(part.Keys.Id(id), cancellationToken).AnyContext();
+        var persistenceId = id.Text ?? (idEntry is null ? "" : new PackedReader(idEntry).Text());
+        if (record.IsSnapshotColocated)
         {
             // The snapshot stays in the former cluster. If it is gone, a delete marker shows that a newer one has replaced it since the
             // move.
-            var (note, _) = await reader.GetAsync(part.Keys.Note(id), cancellationToken).AnyContext();
-            record = record with { IsSnapshotBeside = false, NeedsSnapshot = newestSnapshot >= record.DeletedTo || note is not null };
+            var (deleteMarker, _) = await reader.GetAsync(part.Keys.DeleteMarkerKey(id), cancellationToken).AnyContext();
+            record = record
+                with { IsSnapshotColocated = false, NeedsSnapshot = newestSnapshot >= record.DeletedTo || deleteMarker is not null };
         }
 
         // A cluster without records has only markers for its deletes, and a restore may have lost the snapshot that justified them.
         if (record is { DeletedTo: > 0, NeedsSnapshot: false }
-            && await DeleteNotes.FindLossAsync(view, id, cancellationToken).AnyContext() is not null)
+            && await DeleteMarkers.FindLossAsync(view, id, cancellationToken).AnyContext() is not null)
             record = record with { NeedsSnapshot = true };
         if (record.Earlier?.Head == record.Head) return (persistenceId, record);
 
         var (oldest, _) = await reader.RangeAsync(StoreReader.Request(part.Keys.Records(id, 0), 1), cancellationToken).AnyContext();
-        var beganHere = Head.DecodeEarlier(listed) == 0;
+        var beganHere = Head.DecodeEarlier(idEntry) == 0;
         var deletedTo = oldest.Kvs is [var first]
             ? (beganHere ? EventRecord.TryDecode(first, out _)?.Events[0].SequenceNr - 1 : null) ?? 0
             : record.Head;
         if (deletedTo > record.DeletedTo)
         {
             var needsSnapshot = newestSnapshot >= deletedTo
-                || await DeleteNotes.FindLossAsync(view, id, cancellationToken).AnyContext() is not null;
+                || await DeleteMarkers.FindLossAsync(view, id, cancellationToken).AnyContext() is not null;
             record = record.Delete(deletedTo, writer: 0, needsSnapshot);
         }
 

@@ -34,14 +34,14 @@ internal sealed class IdDeleter(JournalRouter router, string persistenceId, Inca
         async view =>
         {
             var (place, limit) = actor is null
-                ? (await IdPlace.FindAsync(router, view, _id, isUrgent: false, cancellationToken).AnyContext(), long.MaxValue)
+                ? (await IdLocation.FindAsync(router, view, _id, isUrgent: false, cancellationToken).AnyContext(), long.MaxValue)
                 : await actor.RequireForDeleteAsync(view, cancellationToken).AnyContext();
             place.RequireNotErasing();
             to = EventDeleter.Limit(Math.Min(to, limit), place.Record.Head, mayExceed);
             if (to <= 0) return true;
             if (!place.IsAtOwner && await new RecordMover(router).TryMoveAsync(view, _id, cancellationToken).AnyContext())
             {
-                await router.AgreeAsync(view, view.GetOwner(_id), cancellationToken).AnyContext();
+                await router.SyncMapAsync(view, view.GetOwner(_id), cancellationToken).AnyContext();
                 throw new StaleRouteException();
             }
 
@@ -51,41 +51,41 @@ internal sealed class IdDeleter(JournalRouter router, string persistenceId, Inca
         },
         cancellationToken);
 
-    private async Task DeleteAsync(IdPlace place, long to, CancellationToken cancellationToken)
+    private async Task DeleteAsync(IdLocation place, long to, CancellationToken cancellationToken)
     {
         var snapshot = actor?.Snapshot is { } known && known.SequenceNr >= to ? known : null;
-        var step = new IdDelete(_id, place.Record.CreatedAt, to)
+        var step = new DeleteEventsStep(_id, place.Record.CreatedAt, to)
         {
-            IsForOwner = true, Writer = await FindWriterAsync(place, to, cancellationToken).AnyContext(),
+            RequiresOwnership = true, Writer = await FindWriterAsync(place, to, cancellationToken).AnyContext(),
             NeedsSnapshot = snapshot is not null, ChecksSnapshot = snapshot?.IsIn(place.Part) == true,
         };
-        if (snapshot is not null && !step.ChecksSnapshot) await RequireAsync(snapshot, cancellationToken).AnyContext();
+        if (snapshot is not null && !step.ChecksSnapshot) await RequireSnapshotAsync(snapshot, cancellationToken).AnyContext();
 
         var chain = await EventChain.FindAsync(router, place, from: 1, to, isUrgent: false, cancellationToken).AnyContext();
-        var formers = chain.Stretches.FindAll(stretch => stretch.Part != place.View.GetOwner(_id));
-        var isRecorded = formers.Count > 0 && place.IsAtOwner && await TrySendAsync(place.Part, step, cancellationToken).AnyContext();
-        foreach (var (part, record, _, last) in formers)
+        var formerOwners = chain.Ranges.FindAll(stretch => stretch.Part != place.View.GetOwner(_id));
+        var isRecorded = formerOwners.Count > 0 && place.IsAtOwner && await TrySendAsync(place.Part, step, cancellationToken).AnyContext();
+        foreach (var (part, record, _, last) in formerOwners)
         {
             // An owner that cannot record the delete copies this record later, so require a snapshot only if one exists.
             var needsSnapshot = isRecorded || step.NeedsSnapshot;
-            var inFormer = new IdDelete(_id, record.CreatedAt, Math.Min(last, record.Head)) { NeedsSnapshot = needsSnapshot };
+            var inFormer = new DeleteEventsStep(_id, record.CreatedAt, Math.Min(last, record.Head)) { NeedsSnapshot = needsSnapshot };
             if (inFormer.To == to) inFormer = inFormer with { Writer = step.Writer };
             var hasRecord = isRecorded && await TrySendAsync(part, inFormer, cancellationToken).AnyContext();
-            if (!hasRecord && !await TryNoteAsync(place.View, part, cancellationToken).AnyContext()) continue;
+            if (!hasRecord && !await TryWriteMarkersAsync(place.View, part, cancellationToken).AnyContext()) continue;
             await DeleteInAsync(part, inFormer, isRecorded: true, cancellationToken).AnyContext();
         }
 
         if (!place.IsAtOwner) return;
         await DeleteInAsync(place.Part, step, isRecorded || to <= place.Record.DeletedTo, cancellationToken).AnyContext();
         if (!isRecorded || !(place.Record.Earlier?.Head <= to)) return;
-        var release = new IdRelease(_id, place.Record.CreatedAt) { HasNoEarlierEvents = true };
+        var release = new ReleaseDependenciesStep(_id, place.Record.CreatedAt) { HasNoEarlierEvents = true };
         await place.Part.TryChangeAsync(release, cancellationToken).AnyContext();
     }
 
     /// <summary>
     /// Finds the writer of the last deleted event, which the record keeps so that a snapshot from before an erasure cannot pass as a match.
     /// </summary>
-    private async Task<int> FindWriterAsync(IdPlace place, long to, CancellationToken cancellationToken)
+    private async Task<int> FindWriterAsync(IdLocation place, long to, CancellationToken cancellationToken)
     {
         if (actor?.FindBasis(to) is { Writer: not 0 } basis && basis.SequenceNr == to) return basis.Writer;
         var reader = new ChainReader(router, isUrgent: false) { ToleratesHoles = true };
@@ -95,9 +95,9 @@ internal sealed class IdDeleter(JournalRouter router, string persistenceId, Inca
         return writer;
     }
 
-    private async Task DeleteInAsync(JournalPart part, IdDelete step, bool isRecorded, CancellationToken cancellationToken)
+    private async Task DeleteInAsync(JournalPart part, DeleteEventsStep step, bool isRecorded, CancellationToken cancellationToken)
     {
-        var deleter = new EventDeleter(part.Other, router.Keys)
+        var deleter = new EventDeleter(part.NonUrgent, router.Keys)
         {
             TrySendWithRecord = (batch, trim) =>
             {
@@ -110,7 +110,7 @@ internal sealed class IdDeleter(JournalRouter router, string persistenceId, Inca
     }
 
     /// <summary>Sends a delete step. Returns false if the cluster is below the feature level that introduced records.</summary>
-    private async Task<bool> TrySendAsync(JournalPart part, IdDelete step, CancellationToken cancellationToken)
+    private async Task<bool> TrySendAsync(JournalPart part, DeleteEventsStep step, CancellationToken cancellationToken)
     {
         var result = await part.TryChangeAsync(step, cancellationToken).AnyContext();
         if (result == ChangeResult.Outdated) throw RecordErrors.Changed();
@@ -123,7 +123,7 @@ internal sealed class IdDeleter(JournalRouter router, string persistenceId, Inca
     /// Verifies that the snapshot still exists. If the actor itself has deleted or replaced it since this delete began, the delete is
     /// retried.
     /// </summary>
-    private async Task RequireAsync(KnownSnapshot snapshot, CancellationToken cancellationToken)
+    private async Task RequireSnapshotAsync(KnownSnapshot snapshot, CancellationToken cancellationToken)
     {
         try
         {
@@ -136,10 +136,10 @@ internal sealed class IdDeleter(JournalRouter router, string persistenceId, Inca
     }
 
     /// <summary>Writes the delete markers for a former owner. Returns false if that cluster has nothing to delete.</summary>
-    private async Task<bool> TryNoteAsync(JournalView view, JournalPart former, CancellationToken cancellationToken)
+    private async Task<bool> TryWriteMarkersAsync(JournalView view, JournalPart former, CancellationToken cancellationToken)
     {
-        var oldest = await new StoreReader(former.Other).FindFirstAsync(router.Keys.Records(_id, 0), cancellationToken).AnyContext();
-        if (oldest is not null) await DeleteNotes.WriteAsync(view, former, _id, cancellationToken).AnyContext();
+        var oldest = await new StoreReader(former.NonUrgent).FindFirstAsync(router.Keys.Records(_id, 0), cancellationToken).AnyContext();
+        if (oldest is not null) await DeleteMarkers.WriteAsync(view, former, _id, cancellationToken).AnyContext();
         return oldest is not null;
     }
 }

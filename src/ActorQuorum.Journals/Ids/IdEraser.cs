@@ -22,7 +22,7 @@ namespace ActorQuorum.Journals.Ids;
 /// </remarks>
 internal sealed class IdEraser(JournalRouter router, string persistenceId)
 {
-    private static readonly TimeSpan s_pollPause = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan s_pollInterval = TimeSpan.FromMilliseconds(500);
 
     private readonly KeyName _id = KeyName.Of(persistenceId);
     private readonly PersistenceKeys _keys = router.Keys;
@@ -34,7 +34,7 @@ internal sealed class IdEraser(JournalRouter router, string persistenceId)
     public JournalRouter? Snapshots { get; init; }
 
     /// <summary>Deletes the snapshots in a third-party snapshot store. It is called while the persistence ID cannot recover.</summary>
-    public Func<Task>? EraseElsewhereAsync { get; init; }
+    public Func<Task>? EraseExternalSnapshotsAsync { get; init; }
 
     /// <summary>Called with a cluster's name and the members that have not purged their files yet, whenever that list changes.</summary>
     public Action<string, IReadOnlyList<string>>? OnWaiting { get; init; }
@@ -44,7 +44,8 @@ internal sealed class IdEraser(JournalRouter router, string persistenceId)
     /// <param name="cancellationToken">Cancels the operation.</param>
     public async Task<ErasedId> EraseAsync(bool waitsForFiles, CancellationToken cancellationToken)
     {
-        var parts = await router.RunAsync(view => EraseBothAsync(view, waitsForFiles, cancellationToken), cancellationToken).AnyContext();
+        var parts = await router.RunAsync(view => EraseJournalAndSnapshotsAsync(view, waitsForFiles, cancellationToken), cancellationToken)
+            .AnyContext();
         var erasedAt = Scheduler.Time.GetUtcNow();
         if (waitsForFiles) await Task.WhenAll(parts.Select(part => PurgeAsync(part, cancellationToken))).AnyContext();
         return new()
@@ -54,7 +55,7 @@ internal sealed class IdEraser(JournalRouter router, string persistenceId)
         };
     }
 
-    private static QuorumException IsRunning(string change) =>
+    private static QuorumException CreateConcurrentChangeError(string change) =>
         new(QuorumError.Refused, $"the ID has {change} during the erasure. Stop its actor and any other erasure, and erase it again");
 
     /// <summary>
@@ -76,13 +77,15 @@ internal sealed class IdEraser(JournalRouter router, string persistenceId)
     /// Erases the snapshot store and the journal. If slices move meanwhile, both are erased again, because the ID may have been reused and
     /// saved a snapshot.
     /// </summary>
-    private async Task<List<JournalPart>> EraseBothAsync(JournalView view, bool searchesIndexes, CancellationToken cancellationToken)
+    private async Task<List<JournalPart>> EraseJournalAndSnapshotsAsync(
+        JournalView view, bool searchesIndexes, CancellationToken cancellationToken)
     {
         // Mark the records only once. A second marking could hit a reused ID, whose new snapshots would then be left behind.
-        var marked = await BeginAsync(view, cancellationToken).AnyContext();
+        var marked = await MarkAsErasingAsync(view, cancellationToken).AnyContext();
         if (Snapshots is not { } store) return await EraseAsync(view, marked, searchesIndexes, cancellationToken).AnyContext();
         var eraser = new IdEraser(store, persistenceId);
-        var parts = await store.RunAsync(own => eraser.EraseBothAsync(own, searchesIndexes: false, cancellationToken), cancellationToken)
+        var parts = await store.RunAsync(snapshotView => eraser.EraseJournalAndSnapshotsAsync(
+            snapshotView, searchesIndexes: false, cancellationToken), cancellationToken)
             .AnyContext();
         _snapshots += eraser._snapshots;
         return [.. await EraseAsync(view, marked, searchesIndexes, cancellationToken).AnyContext(), .. parts];
@@ -91,7 +94,7 @@ internal sealed class IdEraser(JournalRouter router, string persistenceId)
     /// <summary>
     /// Marks the records as being erased, starting with the owner's. Returns the clusters whose feature level supports the marking.
     /// </summary>
-    private async Task<HashSet<JournalPart>> BeginAsync(JournalView view, CancellationToken cancellationToken)
+    private async Task<HashSet<JournalPart>> MarkAsErasingAsync(JournalView view, CancellationToken cancellationToken)
     {
         var chain = view.GetChain(_id);
         foreach (var part in chain) await ConfirmAsync(view, part, cancellationToken).AnyContext();
@@ -99,7 +102,8 @@ internal sealed class IdEraser(JournalRouter router, string persistenceId)
         foreach (var part in chain) await _projections.WaitAsync(part, cancellationToken).AnyContext();
         HashSet<JournalPart> marked = [];
         foreach (var part in chain)
-            if (await part.TryChangeAsync(new IdErasure(_id, IsForOwner: part == chain[0]), cancellationToken).AnyContext() is not null)
+            if (await part.TryChangeAsync(new BeginErasureStep(_id, RequiresOwnership: part == chain[0]), cancellationToken)
+                .AnyContext() is not null)
                 marked.Add(part);
         foreach (var part in chain) await _projections.RecordOvertakenAsync(part, cancellationToken).AnyContext();
         return marked;
@@ -109,7 +113,7 @@ internal sealed class IdEraser(JournalRouter router, string persistenceId)
     private async Task<List<JournalPart>> EraseAsync(
         JournalView view, HashSet<JournalPart> marked, bool searchesIndexes, CancellationToken cancellationToken)
     {
-        if (EraseElsewhereAsync is { } erase) await erase().AnyContext();
+        if (EraseExternalSnapshotsAsync is { } erase) await erase().AnyContext();
         var chain = view.GetChain(_id).Reverse().ToList();
         foreach (var part in chain) await EraseAsync(part, marked.Contains(part), searchesIndexes, cancellationToken).AnyContext();
         await ConfirmAsync(view, chain[^1], cancellationToken).AnyContext();
@@ -124,7 +128,7 @@ internal sealed class IdEraser(JournalRouter router, string persistenceId)
         {
             try
             {
-                if (revision == 0) revision = RevisionAnswer.Read(await SendAsync().AnyContext());
+                if (revision == 0) revision = RevisionResponse.Read(await SendAsync().AnyContext());
                 var unfinished = JournalPurge.ReadReport((await SendAsync().AnyContext()).Span);
                 if (unfinished.Count == 0) return;
                 if (!unfinished.SequenceEqual(reported)) OnWaiting?.Invoke(part.Name, unfinished);
@@ -135,12 +139,13 @@ internal sealed class IdEraser(JournalRouter router, string persistenceId)
                 // Both commands are idempotent, so retry.
             }
 
-            await Task.Delay(s_pollPause, Scheduler.Time, cancellationToken).AnyContext();
+            await Task.Delay(s_pollInterval, Scheduler.Time, cancellationToken).AnyContext();
         }
 
         async Task<ReadOnlyMemory<byte>> SendAsync() =>
             await part.Unqueued.TrySendAsync(CommandKind.PurgeJournal, new JournalPurge(part.Keys, revision).Encode(), cancellationToken)
-                .AnyContext() ?? throw CommandSender.LacksClusters($"the ID is erased, but its data stays on disk: cluster '{part.Name}'");
+                .AnyContext()
+                    ?? throw CommandSender.MultiClusterUnsupported($"the ID is erased, but its data stays on disk: cluster '{part.Name}'");
     }
 
     private async Task ConfirmAsync(JournalView view, JournalPart part, CancellationToken cancellationToken)
@@ -165,16 +170,17 @@ internal sealed class IdEraser(JournalRouter router, string persistenceId)
         }
 
         async Task<(KeyValue? Head, long Revision)> ReadAsync() =>
-            await new StoreReader(part.Other).GetAsync(_keys.Head(_id), cancellationToken).AnyContext();
+            await new StoreReader(part.NonUrgent).GetAsync(_keys.Head(_id), cancellationToken).AnyContext();
     }
 
     private async Task EraseAsync(
         JournalPart part, (KeyValue? Head, long Revision) record, bool isMarked, bool searchesIndexes, CancellationToken cancellationToken)
     {
-        var reader = new StoreReader(part.Other);
-        var deleter = new EventDeleter(part.Other, _keys) { TrySendWithRecord = isMarked ? SendAsync : null };
+        var reader = new StoreReader(part.NonUrgent);
+        var deleter = new EventDeleter(part.NonUrgent, _keys) { TrySendWithRecord = isMarked ? SendAsync : null };
         var (head, revision) = record;
-        if (isMarked && head is not null && head.Value.Span is not [IdRecord.ErasingFormat, ..]) throw IsRunning("begun again");
+        if (isMarked && head is not null && head.Value.Span is not [IdRecord.ErasingFormat, ..])
+            throw CreateConcurrentChangeError("begun again");
         var unchanged = Txn.ModifiedAt(_keys.Head(_id), head?.ModRevision ?? 0);
         await EraseSnapshotsAsync(part, unchanged, cancellationToken).AnyContext();
         var (events, _) = await new JournalBrowser(reader, _keys).MeasureAsync('e', _id).AnyContext();
@@ -189,31 +195,32 @@ internal sealed class IdEraser(JournalRouter router, string persistenceId)
             searchesIndexes = true;
         }
 
-        await KeptEvents.EraseAsync(part, _id, revision, cancellationToken).AnyContext();
-        if (searchesIndexes) await new IndexSearch(part, _id).EraseAsync(revision, cancellationToken).AnyContext();
+        await RetainedEvents.EraseAsync(part, _id, revision, cancellationToken).AnyContext();
+        if (searchesIndexes) await new OrphanedIndexEntryEraser(part, _id).EraseAsync(revision, cancellationToken).AnyContext();
         var last = new TxnRequest
         {
             Compare = { unchanged },
             Success =
             {
-                Txn.Delete(_keys.Records(_id, 0)), Txn.Delete(_keys.Head(_id)), Txn.Delete(_keys.Id(_id)), Txn.Delete(_keys.Note(_id)),
+                Txn.Delete(_keys.Records(_id, 0)), Txn.Delete(_keys.Head(_id)), Txn.Delete(_keys.Id(_id)), Txn.Delete(
+                    _keys.DeleteMarkerKey(_id)),
             },
         };
         _events += events;
-        if (!(await part.Other.CommitAsync(last, cancellationToken).AnyContext()).Response.Succeeded)
-            throw IsRunning("stored more events");
+        if (!(await part.NonUrgent.CommitAsync(last, cancellationToken).AnyContext()).Response.Succeeded)
+            throw CreateConcurrentChangeError("stored more events");
 
         async Task<bool> SendAsync(DeleteBatch? batch, RecordTrim? trim)
         {
-            var step = new IdDelete(_id, CreatedAt: 0, IdDelete.Erasing) { Batch = batch, Trim = trim };
+            var step = new DeleteEventsStep(_id, CreatedAt: 0, DeleteEventsStep.Erasing) { Batch = batch, Trim = trim };
             var result = await part.TryChangeAsync(step, cancellationToken).AnyContext();
-            return result == ChangeResult.Done ? true : throw IsRunning("begun again");
+            return result == ChangeResult.Done ? true : throw CreateConcurrentChangeError("begun again");
         }
     }
 
     private async Task EraseSnapshotsAsync(JournalPart part, Compare unchanged, CancellationToken cancellationToken)
     {
-        var reader = new StoreReader(part.Other);
+        var reader = new StoreReader(part.NonUrgent);
         if ((await reader.GetAsync(_keys.Upload(_id), cancellationToken).AnyContext()).Entry is { } marker)
             await DeleteAsync(marker, FindUpload(marker, isMarker: true)).AnyContext();
         var manifests = PersistenceKeys.WithPrefix(_keys.Key('s', _id.Span));
@@ -233,8 +240,8 @@ internal sealed class IdEraser(JournalRouter router, string persistenceId)
                 Compare = { unchanged, Txn.ModifiedAt(stored.Key, stored.ModRevision) }, Success = { Txn.Delete(stored.Key) },
             };
             if (upload is { } chunked) txn.Success.Add(Txn.Delete(_keys.Chunks(chunked)));
-            if (!(await part.Other.CommitAsync(txn, cancellationToken).AnyContext()).Response.Succeeded)
-                throw IsRunning("changed a snapshot");
+            if (!(await part.NonUrgent.CommitAsync(txn, cancellationToken).AnyContext()).Response.Succeeded)
+                throw CreateConcurrentChangeError("changed a snapshot");
         }
     }
 }

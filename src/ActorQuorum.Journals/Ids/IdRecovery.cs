@@ -17,13 +17,13 @@ namespace ActorQuorum.Journals.Ids;
 internal sealed class IdRecovery
 {
     private readonly ChainReader _reader;
-    private readonly IdPlace _place;
+    private readonly IdLocation _place;
     private readonly Incarnation _actor;
 
     /// <summary>The snapshot's last event, while the replay still has to compare it with the stored event.</summary>
-    private EventMark? _unchecked;
+    private EventFingerprint? _unverifiedBasis;
 
-    private IdRecovery(ChainReader reader, IdPlace place, Incarnation actor)
+    private IdRecovery(ChainReader reader, IdLocation place, Incarnation actor)
     {
         _reader = reader;
         _place = place;
@@ -52,15 +52,15 @@ internal sealed class IdRecovery
         long from, long to, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         var record = _place.Record;
-        var start = Math.Max(Math.Min(from, _unchecked?.SequenceNr ?? from), record.DeletedTo + 1);
+        var start = Math.Max(Math.Min(from, _unverifiedBasis?.SequenceNr ?? from), record.DeletedTo + 1);
         var first = Math.Max(start, from);
-        var last = new EventMark(first - 1, Writer: 0);
+        var last = new EventFingerprint(first - 1, Writer: 0);
         var lacksStart = false;
         var hasGap = false;
         await foreach (var page in _reader.ReadAsync(_place, start, to, cancellationToken).AnyContext())
         {
-            if (_unchecked is { } basis && page.Exists(basis.Contradicts)) throw RecordErrors.ForeignSnapshot(basis.SequenceNr);
-            if (page.Exists(next => next.SequenceNr == _unchecked?.SequenceNr)) _unchecked = null;
+            if (_unverifiedBasis is { } basis && page.Exists(basis.Contradicts)) throw RecordErrors.ForeignSnapshot(basis.SequenceNr);
+            if (page.Exists(next => next.SequenceNr == _unverifiedBasis?.SequenceNr)) _unverifiedBasis = null;
             page.RemoveAll(next => next.SequenceNr < from);
             foreach (var next in page)
             {
@@ -76,14 +76,14 @@ internal sealed class IdRecovery
 
         // Contiguous events that end with the record's writer are known to match the record. Otherwise, read the record again to check that
         // the history has not changed during the replay.
-        var isProven = !hasGap && last.SequenceNr == to && (to < record.Head || record.Writer == last.Writer);
-        if (!isProven || _unchecked is not null)
+        var isVerified = !hasGap && last.SequenceNr == to && (to < record.Head || record.Writer == last.Writer);
+        if (!isVerified || _unverifiedBasis is not null)
         {
-            var now = await _reader.ReadAgainAsync(_place, first, cancellationToken).AnyContext() ?? throw RecordErrors.Changed();
-            if (_unchecked?.IsIn(now) == false) throw RecordErrors.ForeignSnapshot(_unchecked.Value.SequenceNr);
+            var currentRecord = await _reader.ReadAgainAsync(_place, first, cancellationToken).AnyContext() ?? throw RecordErrors.Changed();
+            if (_unverifiedBasis?.IsIn(currentRecord) == false) throw RecordErrors.ForeignSnapshot(_unverifiedBasis.Value.SequenceNr);
         }
 
-        if (lacksStart || last.SequenceNr < first) await CheckNotesAsync(first, cancellationToken).AnyContext();
+        if (lacksStart || last.SequenceNr < first) await CheckDeleteMarkersAsync(first, cancellationToken).AnyContext();
         _actor.OnReplayed(last);
     }
 
@@ -102,11 +102,11 @@ internal sealed class IdRecovery
         var record = _place.Record;
         var snapshot = _actor.Snapshot;
         if (record.Head < record.ImportedTo) throw RecordErrors.Importing(record);
-        var lacksSnapshot = record.NeedsSnapshot && _actor.HasSoughtSnapshot && (snapshot?.SequenceNr ?? 0) < record.DeletedTo;
+        var lacksSnapshot = record.NeedsSnapshot && _actor.HasRequestedSnapshot && (snapshot?.SequenceNr ?? 0) < record.DeletedTo;
         if (lacksSnapshot && !await _reader.IsSnapshotDeletedAsync(_place, cancellationToken).AnyContext())
             throw RecordErrors.MissingSnapshot(record.DeletedTo, _place.View.Map is null ? null : _place.View.GetOwner(_place.Id).Name);
         var snapshotAt = snapshot?.SequenceNr ?? 0;
-        var loss = await DeleteNotes.FindMovedLossAsync(_place, snapshotAt, _actor.SnapshotView, cancellationToken).AnyContext();
+        var loss = await DeleteMarkers.FindMovedLossAsync(_place, snapshotAt, _actor.SnapshotView, cancellationToken).AnyContext();
         if (loss is not null) throw loss;
         if (snapshot?.Basis is not { } basis) return;
 
@@ -115,7 +115,7 @@ internal sealed class IdRecovery
 
         // If events are replayed anyway, the replay compares the snapshot's last event without an extra request.
         var isReplayed = snapshot.SequenceNr < record.Head && basis.SequenceNr > (record.Earlier?.Head ?? 0);
-        if (basis.IsIn(record) is null && isReplayed) _unchecked = basis;
+        if (basis.IsIn(record) is null && isReplayed) _unverifiedBasis = basis;
         else if (!await _reader.HasAsync(_place, basis, cancellationToken).AnyContext())
             throw RecordErrors.ForeignSnapshot(snapshot.SequenceNr);
     }
@@ -123,10 +123,10 @@ internal sealed class IdRecovery
     /// <summary>
     /// Checks the delete markers when the first events are missing, because older releases delete events without updating the record.
     /// </summary>
-    private async Task CheckNotesAsync(long start, CancellationToken cancellationToken)
+    private async Task CheckDeleteMarkersAsync(long start, CancellationToken cancellationToken)
     {
         var chain = await _reader.FindChainAsync(_place, start, start, cancellationToken).AnyContext();
-        if (chain.Stretches is not [var oldest] || oldest.Part.Name == _place.View.GetOwner(_place.Id).Name) return;
-        if (await DeleteNotes.FindLossAsync(_place, _actor.SnapshotView, cancellationToken).AnyContext() is { } loss) throw loss;
+        if (chain.Ranges is not [var oldest] || oldest.Part.Name == _place.View.GetOwner(_place.Id).Name) return;
+        if (await DeleteMarkers.FindLossAsync(_place, _actor.SnapshotView, cancellationToken).AnyContext() is { } loss) throw loss;
     }
 }

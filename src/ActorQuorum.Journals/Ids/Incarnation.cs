@@ -13,9 +13,9 @@ namespace ActorQuorum.Journals.Ids;
 /// </summary>
 internal sealed class Incarnation(string persistenceId)
 {
-    private volatile Tip _tip = new(Head: 0, Writer: 0);
+    private volatile LastEvent _lastEvent = new(Head: 0, Writer: 0);
     private volatile int _ownWriter;
-    private EventMark _recovered;
+    private EventFingerprint _recovered;
 
     public string PersistenceId => persistenceId;
 
@@ -23,7 +23,7 @@ internal sealed class Incarnation(string persistenceId)
     public JournalRouter? Journal { get; private set; }
 
     /// <summary>Whether the actor has requested its latest snapshot, so that having none means that none exists.</summary>
-    public bool HasSoughtSnapshot { get; set; }
+    public bool HasRequestedSnapshot { get; set; }
 
     /// <summary>The clusters of the snapshot store, once the actor has queried it.</summary>
     public JournalView? SnapshotView { get; set; }
@@ -35,11 +35,11 @@ internal sealed class Incarnation(string persistenceId)
         set;
     }
 
-    public long Head => _tip.Head;
+    public long Head => _lastEvent.Head;
 
     public void OnRecovering(JournalRouter journal, IdRecord record)
     {
-        _tip = new(record.Head, record.Writer);
+        _lastEvent = new(record.Head, record.Writer);
 
         // A deleted event is not replayed, so take its writer from the record. Without a writer, a snapshot would also match a later
         // history of the same persistence ID.
@@ -48,7 +48,7 @@ internal sealed class Incarnation(string persistenceId)
     }
 
     /// <summary>Records the writer of the last recovered event, once the replay or the snapshot has revealed it.</summary>
-    public void OnReplayed(EventMark last)
+    public void OnReplayed(EventFingerprint last)
     {
         if (last.SequenceNr == _recovered.SequenceNr && last.Writer != 0) _recovered = last;
     }
@@ -58,43 +58,43 @@ internal sealed class Incarnation(string persistenceId)
     /// </summary>
     public async Task WriteAsync(SlicedWriter writer, RecordWrite write)
     {
-        write.KnownWriter = _tip.Writer;
+        write.KnownWriter = _lastEvent.Writer;
         _ownWriter = write.Writer;
         await writer.WriteAsync(write).AnyContext();
-        _tip = new(write.LastSequenceNr, write.Writer);
+        _lastEvent = new(write.LastSequenceNr, write.Writer);
     }
 
     /// <summary>
     /// Returns the last stored event that the actor's state at <paramref name="sequenceNr"/> includes. Its number can be lower, because
     /// rejected writes consume sequence numbers.
     /// </summary>
-    public EventMark FindBasis(long sequenceNr)
+    public EventFingerprint FindBasis(long sequenceNr)
     {
-        var head = Math.Min(sequenceNr, _tip.Head);
+        var head = Math.Min(sequenceNr, _lastEvent.Head);
         if (head > _recovered.SequenceNr) return new(head, _ownWriter);
         return head == _recovered.SequenceNr ? _recovered : new(head, Writer: 0);
     }
 
     /// <summary>Reads the persistence ID's record, and throws unless the stored events are still the ones that this actor knows.</summary>
-    public async Task<IdPlace> RequireCurrentAsync(JournalView? view, CancellationToken cancellationToken) =>
+    public async Task<IdLocation> RequireCurrentAsync(JournalView? view, CancellationToken cancellationToken) =>
         (await RequireAsync(view, mayBeContinued: false, cancellationToken).AnyContext()).Place;
 
     /// <summary>
     /// Like <see cref="RequireCurrentAsync"/>, but also accepts that a later incarnation has continued this actor's events, because an
     /// actor can request deletes and stop before they run. The delete must not go beyond the returned sequence number.
     /// </summary>
-    public Task<(IdPlace Place, long Limit)> RequireForDeleteAsync(JournalView? view, CancellationToken cancellationToken) =>
+    public Task<(IdLocation Place, long Limit)> RequireForDeleteAsync(JournalView? view, CancellationToken cancellationToken) =>
         RequireAsync(view, mayBeContinued: true, cancellationToken);
 
-    private async Task<(IdPlace Place, long Limit)> RequireAsync(
+    private async Task<(IdLocation Place, long Limit)> RequireAsync(
         JournalView? view, bool mayBeContinued, CancellationToken cancellationToken)
     {
         // Capture the last known event first, because one of the actor's writes can complete during the read.
-        var known = _tip;
+        var known = _lastEvent;
         var id = KeyName.Of(persistenceId);
         var place = await (view is null
-            ? IdPlace.FindAsync(Journal!, id, isUrgent: false, cancellationToken)
-            : IdPlace.FindAsync(Journal!, view, id, isUrgent: false, cancellationToken)).AnyContext();
+            ? IdLocation.FindAsync(Journal!, id, isUrgent: false, cancellationToken)
+            : IdLocation.FindAsync(Journal!, view, id, isUrgent: false, cancellationToken)).AnyContext();
         var stored = place.Record;
         var isOwn = stored.Writer == 0 || stored.Writer == known.Writer || stored.Writer == _ownWriter;
         if (isOwn && stored.Head >= known.Head && !stored.IsErasing) return (place, long.MaxValue);
@@ -104,5 +104,5 @@ internal sealed class Incarnation(string persistenceId)
         return isContinued ? (place, known.Head) : throw RecordErrors.Unexpected(stored, known.Head);
     }
 
-    private sealed record Tip(long Head, int Writer);
+    private sealed record LastEvent(long Head, int Writer);
 }

@@ -16,7 +16,7 @@ namespace ActorQuorum.Journals.Ids;
 /// <param name="CreatedAt">The create revision of the snapshot's key.</param>
 /// <param name="Basis">The last event that the snapshot includes, if that is known.</param>
 internal sealed record KnownSnapshot(
-    JournalRouter Router, int Cluster, long SequenceNr, DateTime Timestamp, long CreatedAt, EventMark? Basis)
+    JournalRouter Router, int Cluster, long SequenceNr, DateTime Timestamp, long CreatedAt, EventFingerprint? Basis)
 {
     /// <summary>The key prefix of the journal that contains <see cref="Basis"/>.</summary>
     public string Journal { get; init; } = "";

@@ -18,7 +18,7 @@ namespace ActorQuorum.Journals.Ids;
 /// </remarks>
 internal sealed class SlicedWriter(JournalRouter router, Sharing sharing = Sharing.Auto)
 {
-    private readonly ConcurrentDictionary<JournalPart, Lane> _lanes = [];
+    private readonly ConcurrentDictionary<JournalPart, ClusterPipeline> _pipelines = [];
 
     /// <summary>
     /// Stores a write, batched with those of other persistence IDs. The previous write of the same ID must have completed.
@@ -34,18 +34,18 @@ internal sealed class SlicedWriter(JournalRouter router, Sharing sharing = Shari
             attempt.Continues = owner == continued;
             try
             {
-                await GetLane(owner).Batcher.WriteAsync(attempt).AnyContext();
+                await GetPipeline(owner).Batcher.WriteAsync(attempt).AnyContext();
                 return;
             }
             catch (StaleRouteException redirect)
             {
-                attempt = write.Again();
-                if (await FollowAsync(view, attempt, redirect).AnyContext()) continued = owner;
+                attempt = write.CopyForRetry();
+                if (await FollowRedirectAsync(view, attempt, redirect).AnyContext()) continued = owner;
                 if (attempt.Task.IsCompleted) await attempt.Task.AnyContext();
             }
             finally
             {
-                if (attempt != write && attempt.Task.IsCompleted) write.EndLike(attempt);
+                if (attempt != write && attempt.Task.IsCompleted) write.CompleteFrom(attempt);
             }
         }
 
@@ -62,11 +62,11 @@ internal sealed class SlicedWriter(JournalRouter router, Sharing sharing = Shari
         while (WriteBatcher.TakeBatch(waiting) is { Count: > 0 } batch)
         {
             Dictionary<string, JournalPart> continued = [];
-            for (var attempts = 0; batch.FindAll(write => !write.Task.IsCompleted) is { Count: > 0 } rest; attempts++)
+            for (var attempts = 0; batch.FindAll(write => !write.Task.IsCompleted) is { Count: > 0 } pending; attempts++)
             {
                 if (attempts == JournalRouter.MaxAttempts) throw JournalRouter.TooManyChanges();
                 var view = await router.GetViewAsync(CancellationToken.None).AnyContext();
-                foreach (var group in rest.GroupBy(write => view.GetOwner(write.Id)))
+                foreach (var group in pending.GroupBy(write => view.GetOwner(write.Id)))
                     await CommitAsync(view, group.Key, [.. group], continued).AnyContext();
             }
 
@@ -74,7 +74,8 @@ internal sealed class SlicedWriter(JournalRouter router, Sharing sharing = Shari
         }
     }
 
-    private Lane GetLane(JournalPart part) => _lanes.GetOrAdd(part, static (part, sharing) => new(part, sharing), sharing);
+    private ClusterPipeline GetPipeline(JournalPart part) =>
+        _pipelines.GetOrAdd(part, static (part, sharing) => new(part, sharing), sharing);
 
     /// <summary>
     /// Commits one cluster's part of a batch, leaving redirected writes incomplete. If an ID's first write is redirected, its later writes
@@ -82,21 +83,21 @@ internal sealed class SlicedWriter(JournalRouter router, Sharing sharing = Shari
     /// </summary>
     private async Task CommitAsync(JournalView view, JournalPart owner, List<RecordWrite> writes, Dictionary<string, JournalPart> continued)
     {
-        var attempts = writes.ConvertAll(write => write.Again());
+        var attempts = writes.ConvertAll(write => write.CopyForRetry());
         foreach (var attempt in attempts.DistinctBy(attempt => attempt.PersistenceId))
             attempt.Continues = continued.GetValueOrDefault(attempt.PersistenceId) == owner;
-        await GetLane(owner).Committer.CommitAsync(attempts).AnyContext();
+        await GetPipeline(owner).Committer.CommitAsync(attempts).AnyContext();
         foreach (var pairs in writes.Zip(attempts).GroupBy(pair => pair.First.PersistenceId))
         {
             foreach (var (write, attempt) in pairs)
             {
                 if (attempt.Task.Exception?.InnerException is not StaleRouteException redirect)
                 {
-                    write.EndLike(attempt);
+                    write.CompleteFrom(attempt);
                     continue;
                 }
 
-                if (await FollowAsync(view, write, redirect).AnyContext()) continued[write.PersistenceId] = owner;
+                if (await FollowRedirectAsync(view, write, redirect).AnyContext()) continued[write.PersistenceId] = owner;
                 if (!write.Task.IsCompleted) break;
             }
         }
@@ -106,18 +107,18 @@ internal sealed class SlicedWriter(JournalRouter router, Sharing sharing = Shari
     /// Handles a redirect before the next attempt. Returns true if the write may continue from the ID's last event in the former owner. If
     /// that event is not the one that the writer knows, the write is rejected.
     /// </summary>
-    private async Task<bool> FollowAsync(JournalView view, RecordWrite write, StaleRouteException redirect)
+    private async Task<bool> FollowRedirectAsync(JournalView view, RecordWrite write, StaleRouteException redirect)
     {
         if (redirect.Result == AppendResult.OtherCluster && view == router.Current)
-            await GetLane(view.GetOwner(write.Id)).AgreeAsync(router, view).AnyContext();
+            await GetPipeline(view.GetOwner(write.Id)).AgreeAsync(router, view).AnyContext();
         if (redirect.Result != AppendResult.EarlierHead) return false;
         try
         {
-            var place = await IdPlace.FindAsync(router, view, write.Id, isUrgent: true, write.CancellationToken).AnyContext();
+            var place = await IdLocation.FindAsync(router, view, write.Id, isUrgent: true, write.CancellationToken).AnyContext();
             var earlier = place.Record;
             var isKnown = earlier.Head == write.KnownHighest && earlier.Head >= earlier.ImportedTo && !earlier.IsErasing
                 && (earlier.Writer == 0 || (write.KnownWriter ?? earlier.Writer) == earlier.Writer);
-            if (!isKnown) write.Refuse(earlier);
+            if (!isKnown) write.Reject(earlier);
             if (isKnown && !place.IsAtOwner && earlier.Writer != 0) await TryMoveAsync(view, write).AnyContext();
             return isKnown;
         }
@@ -144,13 +145,13 @@ internal sealed class SlicedWriter(JournalRouter router, Sharing sharing = Shari
     }
 
     /// <summary>The write pipeline of one cluster.</summary>
-    private sealed class Lane
+    private sealed class ClusterPipeline
     {
         private readonly Lock _gate = new();
         private readonly JournalPart _part;
-        private Task _agreeing = Task.CompletedTask;
+        private Task _mapSync = Task.CompletedTask;
 
-        public Lane(JournalPart part, Sharing sharing)
+        public ClusterPipeline(JournalPart part, Sharing sharing)
         {
             _part = part;
             Committer = new(part.Urgent, part.Keys, sharing) { ShareId = part.IsMapped ? part.Cluster.Id : null };
@@ -166,8 +167,8 @@ internal sealed class SlicedWriter(JournalRouter router, Sharing sharing = Shari
         {
             lock (_gate)
             {
-                if (_agreeing.IsCompleted) _agreeing = Scheduler.Run(() => router.AgreeAsync(view, _part, CancellationToken.None));
-                return _agreeing;
+                if (_mapSync.IsCompleted) _mapSync = Scheduler.Run(() => router.SyncMapAsync(view, _part, CancellationToken.None));
+                return _mapSync;
             }
         }
     }

@@ -17,19 +17,19 @@ internal sealed class BatchRunner(ProjectionPlan plan, SliceRange slices)
     private const int BatchesBeforeGrowth = 8;
 
     /// <summary>Only a warning, because a batch of one event cannot be split further, and version 0.11 allowed such a read.</summary>
-    private const string OwnRead =
+    private const string ReadAfterWriteWarning =
         "Its handler has read a key after writing it for the same stored event. That read has missed the write.";
 
     /// <summary>
     /// Only a warning, because the actor may be unrelated to the handler, and repeating a batch would repeat its external effects.
     /// </summary>
-    private const string ActorRead =
+    private const string ActorReadWarning =
         "An actor has read a key that an uncommitted batch writes. If the handler reads through that actor, set BatchSize to 1.";
 
     /// <summary>
     /// How long a conflicting transaction is retried. Workers that contend for the same key succeed well within this time.
     /// </summary>
-    private static readonly TimeSpan s_maxConflicts = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan s_conflictRetryTimeout = TimeSpan.FromSeconds(5);
 
     private static readonly AsyncLocal<RunningBatch?> s_current = new();
 
@@ -63,15 +63,15 @@ internal sealed class BatchRunner(ProjectionPlan plan, SliceRange slices)
         List<FoundEvent> events, WorkerOffsets offsets, List<JournalPosition> positions, CancellationToken abort)
     {
         var startedAt = Scheduler.Time.GetTimestamp();
-        var pauses = Backoff.Quick();
-        for (var attempt = 1; attempt <= 2 || Scheduler.Time.GetElapsedTime(startedAt) < s_maxConflicts; attempt++)
+        var backoff = Backoff.Quick();
+        for (var attempt = 1; attempt <= 2 || Scheduler.Time.GetElapsedTime(startedAt) < s_conflictRetryTimeout; attempt++)
         {
             var writes = new StoreTransaction();
-            var unseen = new UnseenWrites(writes, plan.IsInActor);
+            var unseen = new PendingWriteReadDetector(writes, plan.IsInActor);
             await unseen.ObserveAsync(plan.Store, () => HandleAsync(events, writes, abort)).AnyContext();
             if (unseen.IsFound && events.Count > 1) return Shrink(events);
-            if (unseen.IsFound) WarnOnce(OwnRead);
-            if (unseen.IsSuspected && events.Count > 1) WarnOnce(ActorRead);
+            if (unseen.IsFound) WarnOnce(ReadAfterWriteWarning);
+            if (unseen.IsSuspected && events.Count > 1) WarnOnce(ActorReadWarning);
             try
             {
                 if (await offsets.TryCommitAsync(writes, positions, abort).AnyContext()) return Grow();
@@ -81,7 +81,7 @@ internal sealed class BatchRunner(ProjectionPlan plan, SliceRange slices)
                 return Shrink(events);
             }
 
-            await Task.Delay(pauses.Next(), Scheduler.Time, abort).AnyContext();
+            await Task.Delay(backoff.Next(), Scheduler.Time, abort).AnyContext();
         }
 
         Shrink(events);

@@ -18,14 +18,14 @@ internal sealed class ErasedIdFilter(HashSet<long> hashes, bool isComplete)
     private const char Letter = 'f';
     private const int FirstPageKeys = 256;
 
-    public static async Task AddAsync(Registration stored, KeyName id, CancellationToken cancellationToken)
+    public static async Task AddAsync(ProjectionRegistration stored, KeyName id, CancellationToken cancellationToken)
     {
         var put = Txn.Put(stored.Part.Keys.Key(Letter, stored.Keys.Name.Span, Hash(id)), PackedWriter.Empty);
         try
         {
             // The state machine does not count the erasure of an unknown ID either.
             var txn = new TxnRequest { Compare = { Txn.Exists(stored.Part.Keys.Head(id)) }, Success = { put } };
-            await stored.Part.Other.CommitAsync(txn, cancellationToken).AnyContext();
+            await stored.Part.NonUrgent.CommitAsync(txn, cancellationToken).AnyContext();
         }
         catch (QuorumException e) when (e.Error == QuorumError.NoSpace)
         {
@@ -33,14 +33,14 @@ internal sealed class ErasedIdFilter(HashSet<long> hashes, bool isComplete)
         }
     }
 
-    public static Task ClearAsync(Registration stored, CancellationToken cancellationToken) =>
-        stored.Part.Other.CommitAsync(new TxnRequest { Success = { Txn.Delete(GetRange(stored)) } }, cancellationToken);
+    public static Task ClearAsync(ProjectionRegistration stored, CancellationToken cancellationToken) =>
+        stored.Part.NonUrgent.CommitAsync(new TxnRequest { Success = { Txn.Delete(GetRange(stored)) } }, cancellationToken);
 
-    public static async Task<ErasedIdFilter> ReadAsync(Registration stored, CancellationToken cancellationToken)
+    public static async Task<ErasedIdFilter> ReadAsync(ProjectionRegistration stored, CancellationToken cancellationToken)
     {
         HashSet<long> hashes = [];
         var erasures = stored.Begun.Erasures;
-        var reader = new StoreReader(stored.Part.Other);
+        var reader = new StoreReader(stored.Part.NonUrgent);
         await foreach (var page in reader.ReadPagesAsync(GetRange(stored), FirstPageKeys, cancellationToken).AnyContext())
         {
             hashes.UnionWith(page.Select(entry => PersistenceKeys.GetSequenceNr(entry.Key)));
@@ -56,6 +56,6 @@ internal sealed class ErasedIdFilter(HashSet<long> hashes, bool isComplete)
 
     private static long Hash(KeyName id) => BinaryPrimitives.ReadUInt32BigEndian(SHA256.HashData(id.Span));
 
-    private static KeyInterval GetRange(Registration stored) =>
+    private static KeyInterval GetRange(ProjectionRegistration stored) =>
         PersistenceKeys.WithPrefix(stored.Part.Keys.Key(Letter, stored.Keys.Name.Span));
 }

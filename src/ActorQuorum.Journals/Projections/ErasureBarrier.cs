@@ -19,13 +19,13 @@ internal sealed class ErasureBarrier(JournalRouter router, string persistenceId)
     /// <summary>Long enough for another replica to take over the workers of a crashed one.</summary>
     private static readonly TimeSpan s_maxWait = TimeSpan.FromSeconds(15);
 
-    private static readonly TimeSpan s_pollPause = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan s_pollInterval = TimeSpan.FromMilliseconds(100);
 
     private readonly KeyName _id = KeyName.Of(persistenceId);
     private readonly long _startedAt = Scheduler.Time.GetTimestamp();
 
     /// <summary>The batch whose handler has started this erasure, if any. Waiting for its projection would deadlock.</summary>
-    private readonly RunningBatch? _caller =
+    private readonly RunningBatch? _callingBatch =
         BatchRunner.Current?.Plan.Journal.Keys.Prefix == router.Keys.Prefix ? BatchRunner.Current : null;
 
     /// <summary>The names of the projections that had not handled all events when they were erased.</summary>
@@ -34,15 +34,15 @@ internal sealed class ErasureBarrier(JournalRouter router, string persistenceId)
     public async Task WaitAsync(JournalPart part, CancellationToken stop)
     {
         var projections = await FindLastOffsetsAsync(part, stop).AnyContext();
-        foreach (var (listed, last) in projections.Where(next => next.Last > 0 && next.Stored.Name != _caller?.Plan.Name))
+        foreach (var (listed, last) in projections.Where(next => next.Last > 0 && next.Stored.Name != _callingBatch?.Plan.Name))
         {
             while (Scheduler.Time.GetElapsedTime(_startedAt) < s_maxWait)
             {
-                var stored = await Registration.ReadAsync(part, listed.Name, stop).AnyContext();
+                var stored = await ProjectionRegistration.ReadAsync(part, listed.Name, stop).AnyContext();
                 var progress = await ProjectionProgress.ReadAsync(router, stored, stop).AnyContext();
                 if (stored.Halt != Halt.None || !progress.IsRunning || progress.AwaitsDecision || !progress.Slot.Needs(_id, last)) break;
                 if (RunningBatch.FindBlocked(router, stored.Name).Any(batch => batch.Contains(persistenceId, last))) break;
-                await Task.Delay(s_pollPause, Scheduler.Time, stop).AnyContext();
+                await Task.Delay(s_pollInterval, Scheduler.Time, stop).AnyContext();
             }
         }
 
@@ -54,27 +54,29 @@ internal sealed class ErasureBarrier(JournalRouter router, string persistenceId)
         foreach (var (stored, last) in await FindLastOffsetsAsync(part, stop).AnyContext())
         {
             if (last == 0) continue;
-            var batches = stored.Name == _caller?.Plan.Name ? [_caller] : RunningBatch.FindBlocked(router, stored.Name);
+            var batches = stored.Name == _callingBatch?.Plan.Name ? [_callingBatch] : RunningBatch.FindBlocked(router, stored.Name);
             var holder = batches.FirstOrDefault(batch => batch.Contains(persistenceId, last));
             if (holder is not null && await holder.TryMarkErasedAsync(part, persistenceId, last, stop).AnyContext()) continue;
             if (!(await ProjectionProgress.ReadAsync(router, stored, stop).AnyContext()).Slot.Needs(_id, last)) continue;
             Overtaken.Add(stored.Name);
-            await Registration.ChangeAsync(part, stored.Name, now => now with { Defects = now.Defects | Defects.MissedErasedEvents }, stop)
+            await ProjectionRegistration.ChangeAsync(
+                part, stored.Name, current => current with { Defects = current.Defects | Defects.MissedErasedEvents }, stop)
                 .AnyContext();
         }
     }
 
-    private static bool Matches(StoredEvent next, Registration stored) => stored.Slot.Tag is not { } tag || next.Tags.Contains(tag);
+    private static bool Matches(StoredEvent next, ProjectionRegistration stored) =>
+        stored.Slot.Tag is not { } tag || next.Tags.Contains(tag);
 
     /// <summary>Returns each projection with the offset of the ID's last event that its query selects, or zero if there is none.</summary>
-    private async Task<List<(Registration Stored, long Last)>> FindLastOffsetsAsync(JournalPart part, CancellationToken stop)
+    private async Task<List<(ProjectionRegistration Stored, long Last)>> FindLastOffsetsAsync(JournalPart part, CancellationToken stop)
     {
-        var projections = await Registration.ListAsync(part, stop).AnyContext();
+        var projections = await ProjectionRegistration.ListAsync(part, stop).AnyContext();
         if (projections.Count == 0) return [];
         var sequenceNrs = new long[projections.Count];
-        await foreach (var page in new EventReader(new(part.Other), part.Keys).ReadAsync(_id, 1, long.MaxValue, stop).AnyContext())
+        await foreach (var page in new EventReader(new(part.NonUrgent), part.Keys).ReadAsync(_id, 1, long.MaxValue, stop).AnyContext())
             foreach (var (i, stored) in projections.Index())
-                sequenceNrs[i] = page.FindLast(next => next.Damage is null && Matches(next, stored))?.SequenceNr ?? sequenceNrs[i];
+                sequenceNrs[i] = page.FindLast(next => next.Corruption is null && Matches(next, stored))?.SequenceNr ?? sequenceNrs[i];
         var offsets = await Task.WhenAll(projections.Select((stored, i) => FindOffsetAsync(stored, sequenceNrs[i], stop))).AnyContext();
         return [.. projections.Zip(offsets)];
     }
@@ -82,16 +84,16 @@ internal sealed class ErasureBarrier(JournalRouter router, string persistenceId)
     /// <summary>
     /// Returns an event's offset. If the actor has deleted the event, it searches the copies that are retained for the projection.
     /// </summary>
-    private async Task<long> FindOffsetAsync(Registration stored, long sequenceNr, CancellationToken stop)
+    private async Task<long> FindOffsetAsync(ProjectionRegistration stored, long sequenceNr, CancellationToken stop)
     {
-        var reader = new StoreReader(stored.Part.Other);
+        var reader = new StoreReader(stored.Part.NonUrgent);
         try
         {
             if (sequenceNr > 0 && await new EventReader(reader, router.Keys).FindOffsetAsync(_id, sequenceNr).AnyContext() is { } offset)
                 return offset;
-            var kept = new KeptEvents(stored.Part, stored.Name);
-            var last = await kept.FindLastAsync(_id, stop).AnyContext();
-            var copies = await kept.ReadAsync(reader, SliceRange.All, last - 1, last, stop).AnyContext();
+            var retained = new RetainedEvents(stored.Part, stored.Name);
+            var last = await retained.FindLastAsync(_id, stop).AnyContext();
+            var copies = await retained.ReadAsync(reader, SliceRange.All, last - 1, last, stop).AnyContext();
             return copies.FindLast(found => Matches(found.Event, stored)).Offset;
         }
         catch (InvalidDataException)

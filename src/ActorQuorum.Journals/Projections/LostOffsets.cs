@@ -41,7 +41,7 @@ internal sealed class LostOffsets(JournalRouter journal)
     private async Task<UnknownOffsetException?> FindAsync(int cluster, long offset, CancellationToken stop)
     {
         var part = journal.Current!.Parts[cluster];
-        var queries = new JournalQueries(part.Other, part.Keys, isLive: false)
+        var queries = new JournalQueries(part.NonUrgent, part.Keys, isLive: false)
         {
             CheckShare = (found, token) => journal.VerifyAsync(part, found, token),
         };

@@ -11,13 +11,13 @@ namespace ActorQuorum.Journals.Projections;
 /// <summary>The state of a projection as the application last reported it.</summary>
 /// <param name="Clusters">The projection's registration in each cluster.</param>
 /// <param name="Next">The oldest event that the projection has not handled, or null.</param>
-internal sealed record ProjectionReport(Registration[] Clusters, FoundEvent? Next);
+internal sealed record ProjectionReport(ProjectionRegistration[] Clusters, FoundEvent? Next);
 
 /// <summary>Implements <c>aq journal projections</c>: lists, stops, repositions and removes the projections of a journal.</summary>
 /// <remarks>
-/// It never touches a projection's offsets, which may be in another store. Instead, it updates the <see cref="Registration"/> in every
-/// cluster, and the application acts on that. A request to resume or reposition is called an order. Each operation needs all clusters, and
-/// is safe to retry.
+/// It never touches a projection's offsets, which may be in another store. Instead, it updates the <see cref="ProjectionRegistration"/> in
+/// every cluster, and the application acts on that. A request to resume or reposition is called an order. Each operation needs all
+/// clusters, and is safe to retry.
 /// </remarks>
 internal sealed class ProjectionAdmin(JournalRouter router)
 {
@@ -28,14 +28,15 @@ internal sealed class ProjectionAdmin(JournalRouter router)
     public async Task<List<string>> ListNamesAsync(CancellationToken cancellationToken)
     {
         var view = await router.RequireAllAsync(cancellationToken).AnyContext();
-        var names = await Task.WhenAll(view.Parts.Select(part => Registration.ListNamesAsync(part, cancellationToken))).AnyContext();
+        var names = await Task.WhenAll(view.Parts.Select(part => ProjectionRegistration.ListNamesAsync(part, cancellationToken)))
+            .AnyContext();
         return [.. names.SelectMany(own => own).Distinct().Order(StringComparer.Ordinal)];
     }
 
-    public async Task<Registration[]> ReadAsync(string name, CancellationToken cancellationToken)
+    public async Task<ProjectionRegistration[]> ReadAsync(string name, CancellationToken cancellationToken)
     {
         var view = await router.RequireAllAsync(cancellationToken).AnyContext();
-        return await Task.WhenAll(view.Parts.Select(part => Registration.ReadAsync(part, name, cancellationToken))).AnyContext();
+        return await Task.WhenAll(view.Parts.Select(part => ProjectionRegistration.ReadAsync(part, name, cancellationToken))).AnyContext();
     }
 
     public async Task<ProjectionReport> DescribeAsync(string name, CancellationToken cancellationToken)
@@ -48,7 +49,9 @@ internal sealed class ProjectionAdmin(JournalRouter router)
         return new(clusters, next.Count == 0 ? null : next.MinBy(found => found.Event.Timestamp));
     }
 
-    /// <summary>Asks the application to stop a projection. It confirms the stop by setting <see cref="Registration.IsIdle"/>.</summary>
+    /// <summary>
+    /// Asks the application to stop a projection. It confirms the stop by setting <see cref="ProjectionRegistration.IsIdle"/>.
+    /// </summary>
     public Task StopAsync(string name, CancellationToken cancellationToken) =>
         ChangeAsync(name, (stored, _) => Stop(stored, Halt.ByOperator), cancellationToken);
 
@@ -58,9 +61,9 @@ internal sealed class ProjectionAdmin(JournalRouter router)
         if (target is not null) await RequireIssuedAsync(target, cancellationToken).AnyContext();
         var order = (long)Scheduler.NewId();
         await ChangeAsync(name, Order, cancellationToken).AnyContext();
-        if (target == JournalPosition.Start) await ForgetErasuresAsync(name, cancellationToken).AnyContext();
+        if (target == JournalPosition.Start) await ClearErasureFiltersAsync(name, cancellationToken).AnyContext();
 
-        Registration Order(Registration stored, int cluster)
+        ProjectionRegistration Order(ProjectionRegistration stored, int cluster)
         {
             var next = stored with { Halt = Halt.None, Problem = "", IsIdle = false, OrderedIn = stored.RaftId };
 
@@ -75,7 +78,7 @@ internal sealed class ProjectionAdmin(JournalRouter router)
 
             // Keep the target of a pending order, because its operator may already have emptied the read model.
             if (target is null) return next with { Order = order, Target = stored.OrderedIn == stored.RaftId ? stored.Target : null };
-            var slot = next.Slot with { Passed = ProjectionSlot.At(target.GetOffset(cluster)) };
+            var slot = next.Slot with { Positions = ProjectionSlot.At(target.GetOffset(cluster)) };
             next = next with { Order = order, Target = target, Slot = slot, CopyErasures = 0 };
             return target == JournalPosition.Start ? next with { Begun = (stored.RaftId, stored.Account.Erasures), Skipped = [] } : next;
         }
@@ -85,7 +88,8 @@ internal sealed class ProjectionAdmin(JournalRouter router)
     public async Task<JournalPosition> FindEndAsync(CancellationToken cancellationToken)
     {
         var view = await router.RequireAllAsync(cancellationToken).AnyContext();
-        var ends = view.Parts.Select(part => new JournalQueries(part.Other, part.Keys, isLive: false).ReadOffsetsAsync(cancellationToken));
+        var ends = view.Parts.Select(
+            part => new JournalQueries(part.NonUrgent, part.Keys, isLive: false).ReadOffsetsAsync(cancellationToken));
         return new(SliceRange.All, PassedMoves: 0, [.. (await Task.WhenAll(ends).AnyContext()).Select(end => end.Issued.Last)]);
     }
 
@@ -97,7 +101,7 @@ internal sealed class ProjectionAdmin(JournalRouter router)
         var heads = PersistenceKeys.WithPrefix(router.Keys.Key('h'));
         foreach (var part in (await router.RequireAllAsync(cancellationToken).AnyContext()).Parts)
         {
-            await foreach (var page in new StoreReader(part.Other).ReadPagesAsync(heads, FirstPageIds, cancellationToken).AnyContext())
+            await foreach (var page in new StoreReader(part.NonUrgent).ReadPagesAsync(heads, FirstPageIds, cancellationToken).AnyContext())
                 if (page.Any(head => IdRecord.Decode(head).DeletedTo > 0))
                     return true;
         }
@@ -112,10 +116,11 @@ internal sealed class ProjectionAdmin(JournalRouter router)
             await foreach (var found in ReadUnhandledAsync(stored, cancellationToken).Take(MaxSearchedEvents).AnyContext())
             {
                 if (found.PersistenceId != persistenceId || found.Event.SequenceNr != sequenceNr) continue;
-                await Registration.ChangeAsync(stored.Part, name, Skip, cancellationToken).AnyContext();
+                await ProjectionRegistration.ChangeAsync(stored.Part, name, Skip, cancellationToken).AnyContext();
                 return;
 
-                Registration Skip(Registration now) => now with { Skipped = [.. now.Skipped.Union([found.Offset]).TakeLast(MaxSkipped)] };
+                ProjectionRegistration Skip(ProjectionRegistration current) =>
+                    current with { Skipped = [.. current.Skipped.Union([found.Offset]).TakeLast(MaxSkipped)] };
             }
         }
 
@@ -129,10 +134,10 @@ internal sealed class ProjectionAdmin(JournalRouter router)
     public async Task RemoveAsync(string name, CancellationToken cancellationToken)
     {
         await ChangeAsync(name, Remove, cancellationToken).AnyContext();
-        foreach (var part in router.Current!.Parts) await new KeptEvents(part, name).ReleaseAllAsync(cancellationToken).AnyContext();
-        await ForgetErasuresAsync(name, cancellationToken).AnyContext();
+        foreach (var part in router.Current!.Parts) await new RetainedEvents(part, name).ReleaseAllAsync(cancellationToken).AnyContext();
+        await ClearErasureFiltersAsync(name, cancellationToken).AnyContext();
 
-        static Registration Remove(Registration stored, int cluster) => stored with
+        static ProjectionRegistration Remove(ProjectionRegistration stored, int cluster) => stored with
         {
             Halt = Halt.Removed, OrderedIn = 0, OffsetsIn = 0, Begun = default, Slot = stored.Slot with { MaxKeptBytes = 0 },
         };
@@ -170,12 +175,13 @@ internal sealed class ProjectionAdmin(JournalRouter router)
         (stored, erased) => stored.CopyErasures > 0 && ids.Any(erased.MayContain), stored => stored with { AcceptedLosses = -1 },
         cancellationToken);
 
-    private static IEnumerable<string> SelectIds(IEnumerable<(string Id, string? Tag)> events, Registration stored) =>
-        events.Where(next => stored.MayHaveForgotten && next.Tag == stored.Slot.Tag).Select(next => next.Id);
+    private static IEnumerable<string> SelectIds(IEnumerable<(string Id, string? Tag)> events, ProjectionRegistration stored) =>
+        events.Where(next => stored.MayContainLostEvents && next.Tag == stored.Slot.Tag).Select(next => next.Id);
 
     /// <summary>Changes each projection that is affected in one of its clusters. Returns their names.</summary>
     private async Task<List<string>> ChangeAffectedAsync(
-        Func<Registration, ErasedIdFilter, bool> isAffected, Func<Registration, Registration> change, CancellationToken cancellationToken)
+        Func<ProjectionRegistration, ErasedIdFilter, bool> isAffected, Func<ProjectionRegistration, ProjectionRegistration> change,
+        CancellationToken cancellationToken)
     {
         List<string> changed = [];
         foreach (var name in await ListNamesAsync(cancellationToken).AnyContext())
@@ -185,7 +191,7 @@ internal sealed class ProjectionAdmin(JournalRouter router)
                 if (stored is not { Exists: true, Halt: not Halt.Removed }) continue;
                 var erased = await ErasedIdFilter.ReadAsync(stored, cancellationToken).AnyContext();
                 if (!isAffected(stored, erased)) continue;
-                await ChangeAsync(name, (now, _) => change(now), cancellationToken).AnyContext();
+                await ChangeAsync(name, (current, _) => change(current), cancellationToken).AnyContext();
                 changed.Add(name);
                 break;
             }
@@ -194,29 +200,30 @@ internal sealed class ProjectionAdmin(JournalRouter router)
         return changed;
     }
 
-    private async Task ForgetErasuresAsync(string name, CancellationToken cancellationToken)
+    private async Task ClearErasureFiltersAsync(string name, CancellationToken cancellationToken)
     {
         foreach (var stored in await ReadAsync(name, cancellationToken).AnyContext())
             await ErasedIdFilter.ClearAsync(stored, cancellationToken).AnyContext();
     }
 
     /// <summary>Marks a registration as stopped. A more serious reason is kept, so that an operator's stop does not hide it.</summary>
-    private static Registration Stop(Registration stored, Halt reason) => stored with
+    private static ProjectionRegistration Stop(ProjectionRegistration stored, Halt reason) => stored with
     {
         Halt = reason > stored.Halt ? reason : stored.Halt, IsIdle = stored.IsIdle && stored.Halt != Halt.None, Problem = "",
     };
 
     private static async IAsyncEnumerable<FoundEvent> ReadUnhandledAsync(
-        Registration stored, [EnumeratorCancellation] CancellationToken cancellationToken)
+        ProjectionRegistration stored, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         var (part, name, slot) = stored;
-        var queries = new JournalQueries(part.Other, part.Keys, isLive: false)
+        var queries = new JournalQueries(part.NonUrgent, part.Keys, isLive: false)
         {
-            Wants = entry => slot.Needs(entry.Id, entry.LastOffset),
-            ReadKept = (after, last, token) => new KeptEvents(part, name).ReadAsync(new(part.Other), SliceRange.All, after, last, token),
+            EntryFilter = entry => slot.Needs(entry.Id, entry.LastOffset),
+            ReadRetainedEvents = (after, last, token) => new RetainedEvents(part, name)
+                .ReadAsync(new(part.NonUrgent), SliceRange.All, after, last, token),
         };
         var (issued, _) = await queries.ReadOffsetsAsync(cancellationToken).AnyContext();
-        var start = slot.Passed.Min(slices => slices.Offset);
+        var start = slot.Positions.Min(slices => slices.Offset);
         if (!issued.Contains(start)) start = issued.FindEndBefore(start);
         await foreach (var page in queries.ByTagAsync(slot.Tag, start, cancellationToken).AnyContext())
             foreach (var found in page.Where(found => slot.Needs(KeyName.Of(found.PersistenceId), found.Offset)))
@@ -234,13 +241,14 @@ internal sealed class ProjectionAdmin(JournalRouter router)
             throw new QuorumException(QuorumError.Refused, "that is not an offset of the whole journal. Use one from `aq journal show`");
     }
 
-    private Task<bool> ChangeAsync(string name, Func<Registration, int, Registration> change, CancellationToken cancellationToken) =>
+    private Task<bool> ChangeAsync(
+        string name, Func<ProjectionRegistration, int, ProjectionRegistration> change, CancellationToken cancellationToken) =>
         router.RunAsync(
             async _ =>
             {
                 var view = await router.RequireAllAsync(cancellationToken).AnyContext();
                 foreach (var (cluster, part) in view.Parts.Index())
-                    await Registration.ChangeAsync(part, name, stored => change(stored, cluster), cancellationToken).AnyContext();
+                    await ProjectionRegistration.ChangeAsync(part, name, stored => change(stored, cluster), cancellationToken).AnyContext();
                 return await router.RequireAllAsync(cancellationToken).AnyContext() == view ? true : throw new StaleRouteException();
             },
             cancellationToken);

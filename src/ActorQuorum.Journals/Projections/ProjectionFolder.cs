@@ -29,7 +29,7 @@ internal sealed record ProcessClaim(string Id, List<SliceRange> Slices, string P
 /// The ID of the Raft cluster that stored the offsets, which a restore changes. Zero while an operator still has to choose the first
 /// position.
 /// </param>
-/// <param name="Order">The last <see cref="Registration.Order"/> that was carried out.</param>
+/// <param name="Order">The last <see cref="ProjectionRegistration.Order"/> that was carried out.</param>
 internal sealed record OffsetSource(string KeyPrefix, long RaftId, long Order)
 {
     /// <summary>
@@ -64,12 +64,12 @@ internal sealed class ProjectionFolder
     private const int MaxProblemLength = 2000;
     private const string QueryMarker = " query=";
 
-    private const string UnknownAfterRestore =
+    private const string NewAfterRestoreWarning =
         "It is new to a journal that was once restored. If it ran before that restore, rebuild its read model, which may contain lost "
         + "events.";
 
     /// <summary>Starts the subfolders of other journals that use the same projection name. It sorts after all other keys.</summary>
-    private const char OtherJournals = '~';
+    private const char OtherJournalMarker = '~';
 
     private readonly QuorumStore _store;
     private readonly List<StoreEntry> _entries;
@@ -93,7 +93,7 @@ internal sealed class ProjectionFolder
     public string ProcessPrefix => $"{Path}processes/";
 
     /// <summary>The range of all keys except the offsets.</summary>
-    public StoreRange Control => StoreRange.Between(ProcessPrefix, $"{SourceKey}\0");
+    public StoreRange CoordinationKeys => StoreRange.Between(ProcessPrefix, $"{SourceKey}\0");
 
     /// <summary>The ID of the Raft cluster that the keys were read from.</summary>
     public long RaftId { get; private init; }
@@ -106,14 +106,15 @@ internal sealed class ProjectionFolder
     public List<StoreEntry> Processes => [.. GetEntries(ProcessPrefix)];
 
     /// <summary>Whether every process has a claim. A process of version 0.11 works without one.</summary>
-    public bool HasOnlyClaims => Processes.TrueForAll(process => Claims.Exists(claim => ProcessPrefix + claim.Id == $"{process.Key}"));
+    public bool AllProcessesHaveClaims =>
+        Processes.TrueForAll(process => Claims.Exists(claim => ProcessPrefix + claim.Id == $"{process.Key}"));
 
     /// <summary>
     /// Whether a replica runs a release that is too old to follow a change of the query, or to preserve the record of such a change.
     /// </summary>
     public bool HasOlderReplica => Claims.Exists(claim => claim.QueryId.Length == 0);
 
-    public bool IsIdle => HasOnlyClaims && Claims.TrueForAll(claim => claim.Slices.Count == 0);
+    public bool IsIdle => AllProcessesHaveClaims && Claims.TrueForAll(claim => claim.Slices.Count == 0);
 
     /// <summary>How far the store's revision has advanced since the offsets were last written, or zero if there are none.</summary>
     public long RevisionsSinceOffsets =>
@@ -134,7 +135,7 @@ internal sealed class ProjectionFolder
         {
             var outer = await ReadAsync(plan.Store, $"{ProjectionPlan.Root}{plan.Name}/", stop).AnyContext();
             if (outer.Source?.KeyPrefix == keyPrefix) return outer;
-            var inner = await ReadAsync(plan.Store, $"{outer.Path}{OtherJournals}{keyPrefix}/", stop).AnyContext();
+            var inner = await ReadAsync(plan.Store, $"{outer.Path}{OtherJournalMarker}{keyPrefix}/", stop).AnyContext();
             if (inner.Source is not null) return inner;
             var isFirst = outer.Source is null && await outer.BelongsToAsync(plan, stop).AnyContext();
 
@@ -147,12 +148,12 @@ internal sealed class ProjectionFolder
     }
 
     /// <summary>Returns the folder of a registered projection, or null if its offsets are in another store.</summary>
-    public static async Task<ProjectionFolder?> FindAsync(QuorumStore store, Registration stored, CancellationToken stop)
+    public static async Task<ProjectionFolder?> FindAsync(QuorumStore store, ProjectionRegistration stored, CancellationToken stop)
     {
         var keyPrefix = stored.Part.Keys.Prefix;
         var folder = await ReadAsync(store, $"{ProjectionPlan.Root}{stored.Name}/", stop).AnyContext();
         if (folder.Source?.KeyPrefix != keyPrefix)
-            folder = await ReadAsync(store, $"{folder.Path}{OtherJournals}{keyPrefix}/", stop).AnyContext();
+            folder = await ReadAsync(store, $"{folder.Path}{OtherJournalMarker}{keyPrefix}/", stop).AnyContext();
         return stored.OffsetsIn != 0 && folder.Owns(stored) ? folder : null;
     }
 
@@ -168,7 +169,7 @@ internal sealed class ProjectionFolder
     public Task<ProjectionFolder> ReadAgainAsync(CancellationToken stop) => ReadAsync(_store, Path, stop);
 
     /// <summary>Whether a registration names no offset store yet, or names this store or the one that it was restored from.</summary>
-    public bool Owns(Registration stored) =>
+    public bool Owns(ProjectionRegistration stored) =>
         stored.OffsetsIn is var id && (id == 0 || id == RaftId || id == Source?.RaftId || id == Source?.FormerRaftId);
 
     /// <summary>Returns the stored positions, in the order of their slices.</summary>
@@ -176,8 +177,8 @@ internal sealed class ProjectionFolder
     public List<JournalPosition> ReadPositions() => WorkerOffsets.Read(OffsetPrefix, GetEntries(OffsetPrefix));
 
     /// <inheritdoc cref="ReadPositions"/>
-    public List<PassedSlices> ReadPassed(int cluster) =>
-        ReadPositions().ConvertAll(position => new PassedSlices(position.Slices.Last, position.GetOffset(cluster)));
+    public List<SliceRangeOffset> ReadPassed(int cluster) =>
+        ReadPositions().ConvertAll(position => new SliceRangeOffset(position.Slices.Last, position.GetOffset(cluster)));
 
     /// <summary>
     /// Stores the source and, optionally, one position for all slices. Returns false if the keys have changed since this snapshot.
@@ -191,7 +192,7 @@ internal sealed class ProjectionFolder
     }
 
     /// <summary>Whether exactly this claim is stored, and no process has joined since it was written.</summary>
-    public bool Has(ProcessClaim claim, long lease) => GetEntries(ClaimPrefix + claim.Id).Any(entry =>
+    public bool IsClaimCurrent(ProcessClaim claim, long lease) => GetEntries(ClaimPrefix + claim.Id).Any(entry =>
         entry.Lease == lease && entry.Value == Encode(claim) && Processes.TrueForAll(process => process.ModRevision < entry.ModRevision));
 
     /// <summary>
@@ -228,11 +229,11 @@ internal sealed class ProjectionFolder
     {
         foreach (var part in (await plan.Journal.RequireAllAsync(stop).AnyContext()).Parts)
         {
-            var stored = await Registration.ReadAsync(part, plan.Name, stop).AnyContext();
+            var stored = await ProjectionRegistration.ReadAsync(part, plan.Name, stop).AnyContext();
             if (stored.RaftId != RaftId) continue;
             var (issued, _) = await new JournalQueries(part.Unqueued, part.Keys, isLive: false).ReadOffsetsAsync(stop).AnyContext();
-            var wasRestored = issued.ClusterId == RaftId && issued.Eras.Count(era => era.Mark != 0) > 1;
-            if (wasRestored && !plan.ContinuesAfterRestore) plan.Failed?.Invoke(new(UnknownAfterRestore));
+            var wasRestored = issued.ClusterId == RaftId && issued.Eras.Count(era => era.Marker != 0) > 1;
+            if (wasRestored && !plan.ContinuesAfterRestore) plan.Failed?.Invoke(new(NewAfterRestoreWarning));
             if (issued.ClusterId != 0) return issued.ClusterId;
         }
 
@@ -267,8 +268,8 @@ internal sealed class ProjectionFolder
     /// </summary>
     private async Task<bool> TryCommitAsync(StoreTransaction writes, CancellationToken stop)
     {
-        var unchanged = Txn.ModifiedBefore(Txn.Wrap(Control.Interval.Start), _revision + 1);
-        unchanged.RangeEnd = Txn.Wrap(Control.Interval.RangeEnd);
+        var unchanged = Txn.ModifiedBefore(Txn.Wrap(CoordinationKeys.Interval.Start), _revision + 1);
+        unchanged.RangeEnd = Txn.Wrap(CoordinationKeys.Interval.RangeEnd);
         writes.Request.Compare.Add(unchanged);
         return (await _store.CommitAsync(writes.Request, stop).AnyContext()).Response.Succeeded;
     }

@@ -23,7 +23,7 @@ internal sealed record ProjectionPlan(
     public const long DefaultMaxKeptBytes = 64 << 20;
 
     /// <summary>How long a stopping worker may take to finish its batch before the handler's token is cancelled.</summary>
-    public static readonly TimeSpan Grace = TimeSpan.FromSeconds(20);
+    public static readonly TimeSpan StopGracePeriod = TimeSpan.FromSeconds(20);
 
     public int BatchSize { get; init; } = 32;
 

@@ -27,13 +27,13 @@ internal sealed class ProjectionProcess
     private static readonly TimeSpan s_period = TimeSpan.FromSeconds(1);
 
     private readonly ProjectionPlan _plan;
-    private readonly int _workers;
+    private readonly int _workerCount;
     private readonly TimeSpan _timeToLive;
     private readonly string _id = FormattableString.Invariant($"{Scheduler.NewId():x16}");
     private readonly ChangeSignal _changed = new();
-    private readonly TaskCompletionSource _begun = new(Scheduler.ContinueLater);
-    private readonly WorkerCrew _crew;
-    private readonly RollbackGuard _rollbacks;
+    private readonly TaskCompletionSource _started = new(Scheduler.ContinueLater);
+    private readonly ProjectionWorkerPool _workerPool;
+    private readonly RollbackGuard _rollbackGuard;
 
     /// <summary>When the current series of attempts to read the coordination keys began, or zero if the last attempt succeeded.</summary>
     private long _readingSince;
@@ -41,19 +41,19 @@ internal sealed class ProjectionProcess
     public ProjectionProcess(ProjectionPlan plan, int workers, TimeSpan timeToLive)
     {
         _plan = plan;
-        _workers = workers;
+        _workerCount = workers;
         _timeToLive = timeToLive;
-        _rollbacks = new(plan);
-        _crew = new(plan with { HandleAsync = _rollbacks.HandleAsync }, _changed.Set);
-        Status = new(plan, _crew, _id);
+        _rollbackGuard = new(plan);
+        _workerPool = new(plan with { HandleAsync = _rollbackGuard.HandleAsync }, _changed.Set);
+        Status = new(plan, _workerPool, _id);
     }
 
     public ProjectionStatus Status { get; }
 
     /// <summary>Completes after the first attempt to register the projection.</summary>
-    public Task Begun => _begun.Task;
+    public Task Started => _started.Task;
 
-    /// <summary>Whether the client cannot connect to any node, so that there is no point in waiting for <see cref="Begun"/>.</summary>
+    /// <summary>Whether the client cannot connect to any node, so that there is no point in waiting for <see cref="Started"/>.</summary>
     public bool IsClusterDown => _plan.Store.Gateway.Outage is { Cause: FailureCause.CannotConnect };
 
     /// <summary>Takes part in the projection until it is stopped.</summary>
@@ -62,14 +62,14 @@ internal sealed class ProjectionProcess
     public async Task RunAsync(CancellationToken stop, CancellationToken abort)
     {
         ProjectionFolder? folder = null;
-        for (var pauses = Backoff.Patient(); !stop.IsCancellationRequested; await pauses.PauseAsync(stop).AnyContext())
+        for (var backoff = Backoff.Patient(); !stop.IsCancellationRequested; await backoff.PauseAsync(stop).AnyContext())
             if (await TryAsync(async () => folder = await ProjectionFolder.OpenAsync(_plan, stop).AnyContext()).AnyContext())
                 break;
         if (folder is null) return;
-        _rollbacks.Start();
-        _rollbacks.WarnOfEarlierSkip(folder);
+        _rollbackGuard.Start();
+        _rollbackGuard.WarnOfEarlierSkip(folder);
         if (folder.HasOlderReplica) await WaitForOlderReplicasAsync(folder, stop).AnyContext();
-        var count = _workers.ToString(CultureInfo.InvariantCulture);
+        var count = _workerCount.ToString(CultureInfo.InvariantCulture);
         await new LeasedKey(_plan.Store, folder.ProcessPrefix + _id, count, _timeToLive, Scheduler.Time)
         {
             Failed = Status.OnFailed,
@@ -95,7 +95,7 @@ internal sealed class ProjectionProcess
         {
             var isKnown = await TryAsync(ReadAsync).AnyContext() && (!folder.HasOlderReplica || Status.Registrars[0].Latest is not null);
             if (isKnown && !Status.WaitsForOlderReplicas) return;
-            _begun.TrySetResult();
+            _started.TrySetResult();
             await Task.Delay(s_period, Scheduler.Time, stop).AnyContext(ConfigureAwaitOptions.SuppressThrowing);
         }
 
@@ -104,10 +104,10 @@ internal sealed class ProjectionProcess
             var clusters = (await _plan.Journal.GetViewAsync(stop).AnyContext()).Parts.Length;
             folder = await folder.ReadAgainAsync(stop).AnyContext();
             Status.OnRead(folder, clusters);
-            foreach (var registrar in Status.Registrars) registrar.Poll(folder, reports: false, stop);
+            foreach (var registrar in Status.Registrars) registrar.Poll(folder, isReporter: false, stop);
 
             // Wait only for the first cluster, which has the query, because the others may be down.
-            await Status.Registrars[0].Round.AnyContext();
+            await Status.Registrars[0].CurrentPoll.AnyContext();
         }
     }
 
@@ -118,42 +118,42 @@ internal sealed class ProjectionProcess
         var following = FollowAsync(folder, ended.Token);
         while (!ended.IsCancellationRequested)
         {
-            await TryAsync(() => StepAsync(folder, lease, ended.Token, lost)).AnyContext();
+            await TryAsync(() => ReconcileAsync(folder, lease, ended.Token, lost)).AnyContext();
             await _changed.WaitAsync(ended.Token).AnyContext(ConfigureAwaitOptions.SuppressThrowing);
         }
 
         Volatile.Write(ref _readingSince, 0);
         var problem = Status.OwnProblem?.StoredText is { } text and not ProjectionStatus.Starting ? text : "";
-        await _crew.StopAsync().AnyContext();
+        await _workerPool.StopAsync().AnyContext();
 
         // Resolve a rollback now. It has ended the lease, and the process could be restarted in the seconds until the next lease.
-        if (_rollbacks.IsPending) await TryAsync(() => _rollbacks.ResolveAsync(folder, stop)).AnyContext();
+        if (_rollbackGuard.IsPending) await TryAsync(() => _rollbackGuard.ResolveAsync(folder, stop)).AnyContext();
         await following.AnyContext(ConfigureAwaitOptions.SuppressThrowing);
         if (!lost.IsCancellationRequested) await LeaveAsync(folder, lease, problem).AnyContext(ConfigureAwaitOptions.SuppressThrowing);
     }
 
     private async Task FollowAsync(ProjectionFolder folder, CancellationToken stop)
     {
-        await using var control = new LocalCopy(_plan.Store, folder.Control);
+        await using var control = new LocalCopy(_plan.Store, folder.CoordinationKeys);
         await foreach (var _ in control.FollowAsync(stop).AnyContext()) _changed.Set();
     }
 
     /// <summary>
     /// One reconciliation step. It depends only on the stored keys, so it also repairs what a failed step has left behind.
     /// </summary>
-    private async Task StepAsync(ProjectionFolder folder, long lease, CancellationToken stop, CancellationToken lost)
+    private async Task ReconcileAsync(ProjectionFolder folder, long lease, CancellationToken stop, CancellationToken lost)
     {
         var clusters = (await _plan.Journal.GetViewAsync(stop).AnyContext()).Parts.Length;
-        if (_rollbacks.IsPending)
+        if (_rollbackGuard.IsPending)
         {
-            _crew.Keep([]);
-            await _rollbacks.ResolveAsync(folder, stop).AnyContext();
+            _workerPool.StopAllExcept([]);
+            await _rollbackGuard.ResolveAsync(folder, stop).AnyContext();
         }
 
         Interlocked.CompareExchange(ref _readingSince, Scheduler.Time.GetTimestamp(), 0);
         folder = await folder.ReadAgainAsync(stop).AnyContext();
         Volatile.Write(ref _readingSince, 0);
-        _rollbacks.OnRead(folder);
+        _rollbackGuard.OnRead(folder);
 
         // The source is missing if somebody has deleted all keys to start over, or if a restored backup predates it.
         var source = folder.Source ?? new(_plan.Journal.Keys.Prefix, Status.Source?.RaftId ?? folder.RaftId, Order: 0);
@@ -165,34 +165,36 @@ internal sealed class ProjectionProcess
         }
 
         Status.OnRead(folder, clusters);
-        var reports = (folder.Claims.FirstOrDefault()?.Id ?? _id) == _id;
-        foreach (var registrar in Status.Registrars) registrar.Poll(folder, reports, stop);
-        if (!Begun.IsCompleted && folder.IsConfirmedFor(_id)) _ = BeginAsync();
+        var isReporter = (folder.Claims.FirstOrDefault()?.Id ?? _id) == _id;
+        foreach (var registrar in Status.Registrars) registrar.Poll(folder, isReporter, stop);
+        if (!Started.IsCompleted && folder.IsConfirmedFor(_id)) _ = SignalStartedAsync();
 
-        var wanted = Status.MayWork ? Deal(folder) : [];
-        _crew.Keep(wanted);
-        List<SliceRange> taken = [.. _crew.Slices, .. folder.Claims.Where(claim => claim.Id != _id).SelectMany(claim => claim.Slices)];
+        var wanted = Status.MayWork ? AssignSlices(folder) : [];
+        _workerPool.StopAllExcept(wanted);
+        List<SliceRange> taken =
+            [.. _workerPool.Slices, .. folder.Claims.Where(claim => claim.Id != _id).SelectMany(claim => claim.Slices)];
         var free = wanted.FindAll(own => !taken.Exists(other => other.First <= own.Last && own.First <= other.Last));
         var problem = Status.OwnProblem?.StoredText ?? (free.Count > 0 ? ProjectionStatus.Starting : "");
-        var claim = new ProcessClaim(_id, [.. _crew.Slices, .. free], problem) { QueryId = _plan.QueryId };
-        if (free.Count == 0 && folder.Has(claim, lease)) return;
+        var claim = new ProcessClaim(_id, [.. _workerPool.Slices, .. free], problem) { QueryId = _plan.QueryId };
+        if (free.Count == 0 && folder.IsClaimCurrent(claim, lease)) return;
         if (!await folder.TryClaimAsync(claim, lease, stop).AnyContext()) return;
-        free.ForEach(own => _crew.Start(folder.OffsetPrefix, own, lease, read => _rollbacks.IsPending || Status.MustRestart(read), lost));
+        free.ForEach(
+            own => _workerPool.Start(folder.OffsetPrefix, own, lease, read => _rollbackGuard.IsPending || Status.MustRestart(read), lost));
     }
 
-    private async Task BeginAsync()
+    private async Task SignalStartedAsync()
     {
-        await Task.WhenAll(Status.Registrars.Select(registrar => registrar.Round)).AnyContext();
-        _begun.TrySetResult();
+        await Task.WhenAll(Status.Registrars.Select(registrar => registrar.CurrentPoll)).AnyContext();
+        _started.TrySetResult();
     }
 
-    private List<SliceRange> Deal(ProjectionFolder folder)
+    private List<SliceRange> AssignSlices(ProjectionFolder folder)
     {
         var all = folder.Processes;
-        var place = all.FindIndex(entry => $"{entry.Key}" == folder.ProcessPrefix + _id);
+        var processIndex = all.FindIndex(entry => $"{entry.Key}" == folder.ProcessPrefix + _id);
         var wanted = all.MaxBy(entry => entry.CreateRevision)?.Value.ToString();
-        if (!int.TryParse(wanted, CultureInfo.InvariantCulture, out var count) || count is < 1 or > MaxWorkers) count = _workers;
-        var own = Enumerable.Range(0, count).Where(worker => place >= 0 && worker % all.Count == place);
+        if (!int.TryParse(wanted, CultureInfo.InvariantCulture, out var count) || count is < 1 or > MaxWorkers) count = _workerCount;
+        var own = Enumerable.Range(0, count).Where(worker => processIndex >= 0 && worker % all.Count == processIndex);
         return [.. own.Select(worker => SliceRange.ForWorker(worker, count))];
     }
 
@@ -202,8 +204,8 @@ internal sealed class ProjectionProcess
         using var timeout = new CancellationTokenSource(_plan.Store.Leases.LeaveTimeout, Scheduler.Time);
         folder = await folder.ReadAgainAsync(timeout.Token).AnyContext();
         await folder.TryClaimAsync(new(_id, [], problem) { QueryId = _plan.QueryId }, lease, timeout.Token).AnyContext();
-        foreach (var registrar in Status.Registrars) registrar.Poll(folder, reports: true, timeout.Token);
-        await Task.WhenAll(Status.Registrars.Select(registrar => registrar.Round)).WaitAsync(timeout.Token).AnyContext();
+        foreach (var registrar in Status.Registrars) registrar.Poll(folder, isReporter: true, timeout.Token);
+        await Task.WhenAll(Status.Registrars.Select(registrar => registrar.CurrentPoll)).WaitAsync(timeout.Token).AnyContext();
     }
 
     private async Task<bool> TryAsync(Func<Task> step)

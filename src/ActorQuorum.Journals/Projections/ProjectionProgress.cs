@@ -21,7 +21,7 @@ internal sealed record ProjectionProgress(bool IsRunning, ProjectionSlot Slot)
     /// <param name="router">The journal, which must already have read its map.</param>
     /// <param name="stored">The projection's registration in the cluster.</param>
     /// <param name="stop">Cancels the read.</param>
-    public static async Task<ProjectionProgress> ReadAsync(JournalRouter router, Registration stored, CancellationToken stop)
+    public static async Task<ProjectionProgress> ReadAsync(JournalRouter router, ProjectionRegistration stored, CancellationToken stop)
     {
         var parts = router.Current!.Parts;
         try
@@ -31,7 +31,7 @@ internal sealed record ProjectionProgress(bool IsRunning, ProjectionSlot Slot)
                 var hasProcess = folder.Processes.Count > 0;
                 if (stored.HasOrder) return new(hasProcess, stored.Slot);
                 var cluster = parts.TakeWhile(part => part.Name != stored.Part.Name).Count();
-                var slot = stored.Slot with { Passed = folder.ReadPassed(cluster) };
+                var slot = stored.Slot with { Positions = folder.ReadPassed(cluster) };
                 return new(hasProcess, slot) { AwaitsDecision = folder.Source?.RaftId != folder.RaftId };
             }
         }
@@ -44,6 +44,6 @@ internal sealed record ProjectionProgress(bool IsRunning, ProjectionSlot Slot)
     }
 
     /// <summary>Whether deleted events are retained for a projection that no replica runs.</summary>
-    public static async Task<bool> IsAbandonedAsync(JournalRouter router, Registration stored, CancellationToken stop) =>
+    public static async Task<bool> IsAbandonedAsync(JournalRouter router, ProjectionRegistration stored, CancellationToken stop) =>
         stored.Account.KeptBytes > 0 && !(await ReadAsync(router, stored, stop).AnyContext()).IsRunning;
 }

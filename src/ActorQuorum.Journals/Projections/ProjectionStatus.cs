@@ -8,14 +8,14 @@ namespace ActorQuorum.Journals.Projections;
 /// run workers. It reports no problem only if every slice (hash partition of the persistence IDs) has a worker that keeps up, and that
 /// information is recent. Any thread can read it.
 /// </summary>
-internal sealed class ProjectionStatus(ProjectionPlan plan, WorkerCrew crew, string processId)
+internal sealed class ProjectionStatus(ProjectionPlan plan, ProjectionWorkerPool workerPool, string processId)
 {
     public const string Starting = "A worker is starting.";
     public const string CatchingUp = "A worker is catching up.";
 
     private static readonly TimeSpan s_maxAge = TimeSpan.FromSeconds(10);
 
-    private volatile Reading? _reading;
+    private volatile FolderReading? _reading;
     private volatile ProjectionProblem? _failure;
     private string? _logged;
     private bool _wasLate;
@@ -26,15 +26,16 @@ internal sealed class ProjectionStatus(ProjectionPlan plan, WorkerCrew crew, str
 
     public OffsetSource? Source => _reading?.Folder.Source;
 
-    public int Workers => crew.Workers.Count;
+    public int Workers => workerPool.Workers.Count;
 
     /// <summary>
     /// The largest lag of this process's workers, or the time for which some slices have had no worker, whichever is greater.
     /// </summary>
-    public TimeSpan Lag => crew.Workers.Select(worker => worker.Lag).Append(Vacancy).Max();
+    public TimeSpan Lag => workerPool.Workers.Select(worker => worker.Lag).Append(UnassignedDuration).Max();
 
     /// <summary>Whether the lag exceeds its limit, not counting workers that are still catching up after their start.</summary>
-    public bool IsLate => Vacancy > plan.MaxLag || crew.Workers.Any(worker => worker.Lag > plan.MaxLag && !worker.IsCatchingUp);
+    public bool IsLate =>
+        UnassignedDuration > plan.MaxLag || workerPool.Workers.Any(worker => worker.Lag > plan.MaxLag && !worker.IsCatchingUp);
 
     /// <summary>
     /// Whether this process may run workers. While a replica of an older release runs, a registration must first show that the query is
@@ -47,19 +48,21 @@ internal sealed class ProjectionStatus(ProjectionPlan plan, WorkerCrew crew, str
 
     /// <summary>The problem that this process publishes to the other processes and to the operator.</summary>
     public ProjectionProblem? OwnProblem => Halt
-        ?? crew.Workers.Select(worker => worker.Problem).FirstOrDefault(problem => problem is not null)
+        ?? workerPool.Workers.Select(worker => worker.Problem).FirstOrDefault(problem => problem is not null)
         ?? (Lag <= plan.MaxLag ? null
             : new ProjectionProblem(IsLate ? "A worker is further behind than MaxLag." : CatchingUp))
-        ?? (crew.Workers.All(worker => worker.KnowsLag) ? null : new ProjectionProblem(Starting));
+        ?? (workerPool.Workers.All(worker => worker.KnowsLag) ? null : new ProjectionProblem(Starting));
 
     public ProjectionProblem? Problem =>
-        Join(Halt, OtherStore, Defect, Waiting, Halt is null ? OwnProblem : null, Failure) ?? Unknown ?? OfOthers;
+        Combine(Halt, OtherStoreProblem, Defect, PendingOrderProblem, Halt is null ? OwnProblem : null, Failure) ?? StaleStateProblem
+            ?? OtherProcessProblem;
 
-    private IEnumerable<Registration> Registrations => Registrars.Select(registrar => registrar.Latest).OfType<Registration>();
+    private IEnumerable<ProjectionRegistration> Registrations =>
+        Registrars.Select(registrar => registrar.Latest).OfType<ProjectionRegistration>();
 
     private bool HasOrder => Registrations.Any(stored => stored.HasOrder);
 
-    private TimeSpan Vacancy => _reading?.VacantSince is { } since ? Scheduler.Time.GetElapsedTime(since) : TimeSpan.Zero;
+    private TimeSpan UnassignedDuration => _reading?.UnassignedSince is { } since ? Scheduler.Time.GetElapsedTime(since) : TimeSpan.Zero;
 
     private ProjectionProblem? Halt
     {
@@ -68,24 +71,24 @@ internal sealed class ProjectionStatus(ProjectionPlan plan, WorkerCrew crew, str
             var text = Registrations.Select(plan.Remedies.FindHalt).FirstOrDefault(halt => halt is not null);
             if (!HasOrder && _reading?.Folder is { Source: { } source } folder && source.RaftId != folder.RaftId)
                 text = source.RaftId == 0 ? plan.Remedies.SharedName : plan.Remedies.Restored;
-            return text is null ? OtherQuery : new(text) { NeedsDecision = true };
+            return text is null ? QueryMismatchProblem : new(text) { NeedsDecision = true };
         }
     }
 
-    private ProjectionProblem? OtherQuery => WaitsForOlderReplicas
+    private ProjectionProblem? QueryMismatchProblem => WaitsForOlderReplicas
         ? new("A replica with a different query waits until no replica has an older ActorQuorum version. Finish or revert the deploy.")
         : null;
 
     /// <summary>
     /// Reports that the name is registered for another offset store. The projection keeps running, because version 0.11 allowed that.
     /// </summary>
-    private ProjectionProblem? OtherStore =>
+    private ProjectionProblem? OtherStoreProblem =>
         _reading?.Folder is { } folder && !Registrations.All(folder.Owns) ? new(plan.Remedies.OtherStore) : null;
 
     private ProjectionProblem? Defect =>
         plan.Remedies.FindDefects([.. Registrations]) is { } text ? new(text) { NeedsDecision = true } : null;
 
-    private ProjectionProblem? Waiting => HasOrder
+    private ProjectionProblem? PendingOrderProblem => HasOrder
         ? new("It gets a new position once all its workers have stopped. If that command was interrupted, run it again.")
         : null;
 
@@ -93,17 +96,17 @@ internal sealed class ProjectionStatus(ProjectionPlan plan, WorkerCrew crew, str
         _failure ?? Registrars.Select(registrar => registrar.Problem).FirstOrDefault(problem => problem is not null);
 
     /// <summary>Reports stale information. A registrar polls only after the coordination keys were read, so its age covers both.</summary>
-    private ProjectionProblem? Unknown =>
+    private ProjectionProblem? StaleStateProblem =>
         _reading?.Folder.IsConfirmedFor(processId) != true || Registrars.Any(registrar => registrar.Age > s_maxAge)
             ? new("Its state is not known, because a cluster or a replica has not responded.")
-            : _reading.VacantSince is null ? null : new("Some slices are waiting for a worker.");
+            : _reading.UnassignedSince is null ? null : new("Some slices are waiting for a worker.");
 
-    private ProjectionProblem? OfOthers =>
+    private ProjectionProblem? OtherProcessProblem =>
         _reading?.Folder.Claims.Find(claim => claim.Id != processId && claim.Problem.Length > 0) is { } other
             ? new($"In another process: {other.Problem}")
-            : OfOlder;
+            : OlderProcessProblem;
 
-    private ProjectionProblem? OfOlder => _reading?.Folder.HasOnlyClaims == false
+    private ProjectionProblem? OlderProcessProblem => _reading?.Folder.AllProcessesHaveClaims == false
         ? new("Another process is starting, or has version 0.11 and so misses the events that actors delete.")
         : null;
 
@@ -111,16 +114,16 @@ internal sealed class ProjectionStatus(ProjectionPlan plan, WorkerCrew crew, str
     /// Whether a worker must discard the events that it read under the registration <paramref name="read"/>, because retained events were
     /// erased since.
     /// </summary>
-    public bool MustRestart(Registration read) => Registrations.Any(latest =>
+    public bool MustRestart(ProjectionRegistration read) => Registrations.Any(latest =>
         latest.RaftId == read.RaftId && latest.ModifiedAt > read.ModifiedAt && latest.CopyErasures != read.CopyErasures);
 
     public void OnRead(ProjectionFolder folder, int clusters)
     {
         while (Registrars.Count < clusters) Registrars = [.. Registrars, new(plan, Registrars.Count)];
         var claimed = folder.Claims.SelectMany(claim => claim.Slices).Sum(slices => slices.Last - slices.First + 1);
-        var isVacant = claimed < SliceRange.Count && folder.HasOnlyClaims;
+        var hasUnassignedSlices = claimed < SliceRange.Count && folder.AllProcessesHaveClaims;
         _hasOlderReplica = folder.HasOlderReplica;
-        _reading = new(folder, isVacant ? _reading?.VacantSince ?? Scheduler.Time.GetTimestamp() : null);
+        _reading = new(folder, hasUnassignedSlices ? _reading?.UnassignedSince ?? Scheduler.Time.GetTimestamp() : null);
     }
 
     public void OnSucceeded()
@@ -136,13 +139,13 @@ internal sealed class ProjectionStatus(ProjectionPlan plan, WorkerCrew crew, str
     }
 
     /// <summary>Combines problems so that none hides another, because an operator's decision accepts all of them.</summary>
-    private static ProjectionProblem? Join(params ProjectionProblem?[] problems) => problems.Aggregate((first, next) =>
+    private static ProjectionProblem? Combine(params ProjectionProblem?[] problems) => problems.Aggregate((first, next) =>
         first is null || next is null ? first ?? next : first with { Text = $"{first.Text} {next.Text}" });
 
     /// <summary>Logs the process's problem when it changes. The workers log their own errors.</summary>
     private void LogChange()
     {
-        var problem = Join(Halt, OtherStore, Defect, Failure);
+        var problem = Combine(Halt, OtherStoreProblem, Defect, Failure);
         if (problem is not null && problem.Text != _logged) plan.Failed?.Invoke(problem);
         _logged = problem?.Text;
         var isLate = IsLate && MayWork;
@@ -150,5 +153,5 @@ internal sealed class ProjectionStatus(ProjectionPlan plan, WorkerCrew crew, str
         _wasLate = isLate;
     }
 
-    private sealed record Reading(ProjectionFolder Folder, long? VacantSince);
+    private sealed record FolderReading(ProjectionFolder Folder, long? UnassignedSince);
 }

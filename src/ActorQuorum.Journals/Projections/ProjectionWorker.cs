@@ -14,15 +14,15 @@ namespace ActorQuorum.Journals.Projections;
 /// </summary>
 internal sealed class ProjectionWorker(ProjectionPlan plan, string offsetPrefix, SliceRange slices)
 {
-    private readonly Backoff _pauses = new(plan.MinBackoff, plan.MaxBackoff);
-    private readonly BatchRunner _batches = new(plan, slices);
-    private readonly LostOffsets _lost = new(plan.Journal);
+    private readonly Backoff _backoff = new(plan.MinBackoff, plan.MaxBackoff);
+    private readonly BatchRunner _batchRunner = new(plan, slices);
+    private readonly LostOffsets _lostOffsets = new(plan.Journal);
 
     /// <summary>The offsets of the events that an operator has chosen to skip, by cluster name.</summary>
     private readonly ConcurrentDictionary<string, IReadOnlyList<long>> _skipped = [];
 
     /// <summary>The first registration that the current query has read from each cluster, by cluster name.</summary>
-    private readonly ConcurrentDictionary<string, Registration> _registrations = [];
+    private readonly ConcurrentDictionary<string, ProjectionRegistration> _registrations = [];
 
     /// <summary>The UTC ticks of the oldest unhandled event, or of the last start or failure. Zero if the worker has caught up.</summary>
     private long _behindSince = Scheduler.UtcNow.Ticks;
@@ -34,7 +34,7 @@ internal sealed class ProjectionWorker(ProjectionPlan plan, string offsetPrefix,
     private List<FoundEvent> _batch = [];
 
     /// <inheritdoc cref="ProjectionStatus.MustRestart"/>
-    public Func<Registration, bool> MustRestart { get; init; } = _ => false;
+    public Func<ProjectionRegistration, bool> MustRestart { get; init; } = _ => false;
 
     /// <summary>The worker's last failure, or null if it has made progress since.</summary>
     public ProjectionProblem? Problem { get; private set; }
@@ -60,7 +60,7 @@ internal sealed class ProjectionWorker(ProjectionPlan plan, string offsetPrefix,
             {
                 _batch = [];
                 _registrations.Clear();
-                await _batches.Running.SettleAsync(isDropping: true, abort).AnyContext();
+                await _batchRunner.Running.ResolveMarkersAsync(isDropping: true, abort).AnyContext();
                 await WorkAsync(stop, abort).AnyContext();
             }
 #pragma warning disable CA1031 // The handler can throw anything.
@@ -72,12 +72,12 @@ internal sealed class ProjectionWorker(ProjectionPlan plan, string offsetPrefix,
                 if (e is not WorkerReplacedException) Report(e);
             }
 
-            await _pauses.PauseAsync(stop).AnyContext();
+            await _backoff.PauseAsync(stop).AnyContext();
         }
 
         // Use a new token, because an aborted batch has cancelled both of the others.
         using var timeout = new CancellationTokenSource(plan.Store.Leases.LeaveTimeout, Scheduler.Time);
-        await _batches.Running.SettleAsync(isDropping: true, timeout.Token).AnyContext(ConfigureAwaitOptions.SuppressThrowing);
+        await _batchRunner.Running.ResolveMarkersAsync(isDropping: true, timeout.Token).AnyContext(ConfigureAwaitOptions.SuppressThrowing);
     }
 
     private static string Describe(FoundEvent found) =>
@@ -92,10 +92,10 @@ internal sealed class ProjectionWorker(ProjectionPlan plan, string offsetPrefix,
             _ => $"It fails for {_batch.Count} events from {Describe(_batch[0])}",
         };
         var problem = ProjectionProblem.From(subject, error);
-        var place = _batch is [var first, ..] ? FormattableString.Invariant($"It fails from the offset {first.Offset}") : subject;
+        var storedSubject = _batch is [var first, ..] ? FormattableString.Invariant($"It fails from the offset {first.Offset}") : subject;
         Problem = _batch.Count == 0 && error is QuorumException
             ? problem
-            : problem with { StoredText = $"{place}: {error.GetType().Name}. See the application's log." };
+            : problem with { StoredText = $"{storedSubject}: {error.GetType().Name}. See the application's log." };
         plan.Failed?.Invoke(Problem);
     }
 
@@ -105,7 +105,7 @@ internal sealed class ProjectionWorker(ProjectionPlan plan, string offsetPrefix,
         var offsets = await WorkerOffsets.ClaimAsync(plan.Store, offsetPrefix, slices, abort).AnyContext();
         var queries = new SlicedQueries(plan.Journal, IsLive: true)
         {
-            Slices = slices, ReportsCatchingUp = true, PageEvents = plan.BatchSize, ReadKept = ReadKeptAsync,
+            Slices = slices, ReportsCatchingUp = true, PageEvents = plan.BatchSize, ReadKept = ReadRetainedAsync,
         };
         HashSet<(int Cluster, int Era)> checkedEras = [];
         try
@@ -119,8 +119,8 @@ internal sealed class ProjectionWorker(ProjectionPlan plan, string offsetPrefix,
                 // lost offset does not hide the events written after the restore.
                 foreach (var found in offsets.Positions.Count > 1 ? events : [])
                 {
-                    if (checkedEras.Add((found.Cluster, Epoch.GetMark(found.Offset)))
-                        && await _lost.FindAsync(offsets.Positions, found.Cluster, stop).AnyContext() is { } loss)
+                    if (checkedEras.Add((found.Cluster, Epoch.GetMarker(found.Offset)))
+                        && await _lostOffsets.FindAsync(offsets.Positions, found.Cluster, stop).AnyContext() is { } loss)
                         throw new UnknownOffsetException(loss.Message, loss.Offset, resumeOffset: 0) { Cluster = found.Cluster };
                 }
 
@@ -130,8 +130,8 @@ internal sealed class ProjectionWorker(ProjectionPlan plan, string offsetPrefix,
         catch (UnknownOffsetException unknown) when (_batch.Count == 0)
         {
             // The query may have been ahead of the stored offsets when the restore happened, so check those too.
-            if (plan.ContinuesAfterRestore) await _lost.RewindAsync(offsets, unknown.Cluster, stop).AnyContext();
-            if (await _lost.FindAsync(offsets.Positions, unknown.Cluster, stop).AnyContext() is { } loss)
+            if (plan.ContinuesAfterRestore) await _lostOffsets.RewindAsync(offsets, unknown.Cluster, stop).AnyContext();
+            if (await _lostOffsets.FindAsync(offsets.Positions, unknown.Cluster, stop).AnyContext() is { } loss)
                 throw new QuorumException(QuorumError.Refused, plan.Remedies.UnknownOffsets, loss);
             if (offsets.Start.Offsets.Length > plan.Journal.Current!.Parts.Length) throw;
         }
@@ -151,17 +151,17 @@ internal sealed class ProjectionWorker(ProjectionPlan plan, string offsetPrefix,
         {
             stop.ThrowIfCancellationRequested();
             if (_registrations.Values.Any(MustRestart)) throw new WorkerReplacedException();
-            var next = events.GetRange(done, Math.Min(_batches.Size, events.Count - done));
+            var next = events.GetRange(done, Math.Min(_batchRunner.Size, events.Count - done));
             Volatile.Write(ref _behindSince, Math.Clamp(next[0].Event.Timestamp, 1, Scheduler.UtcNow.Ticks));
             KnowsLag = true;
             _batch = next.FindAll(found => !offsets.HasHandled(found) && !IsSkipped(found));
             var positions = offsets.Advance(next[^1].Position ?? JournalPosition.After(next[^1].Offset));
-            if (!await _batches.TryRunAsync(_batch, offsets, positions, abort).AnyContext()) continue;
+            if (!await _batchRunner.TryRunAsync(_batch, offsets, positions, abort).AnyContext()) continue;
             done += next.Count;
             _batch = [];
-            await _batches.Running.SettleAsync(isDropping: false, abort).AnyContext();
+            await _batchRunner.Running.ResolveMarkersAsync(isDropping: false, abort).AnyContext();
             Problem = null;
-            _pauses.Reset();
+            _backoff.Reset();
             Volatile.Write(ref _progressedAt, Scheduler.Time.GetTimestamp());
         }
     }
@@ -173,14 +173,14 @@ internal sealed class ProjectionWorker(ProjectionPlan plan, string offsetPrefix,
     /// Checks the registration, and returns the deleted events that are retained for the projection. An import stops the projection before
     /// it stores events, and this check follows the query's read, so imported events never reach the handler unnoticed.
     /// </summary>
-    private async Task<List<FoundEvent>> ReadKeptAsync(JournalPart part, long after, long last, CancellationToken stop)
+    private async Task<List<FoundEvent>> ReadRetainedAsync(JournalPart part, long after, long last, CancellationToken stop)
     {
-        var reader = new StoreReader(part.Other, waitsForQuorum: true);
-        var stored = await Registration.ReadAsync(part, reader, plan.Name, stop).AnyContext();
+        var reader = new StoreReader(part.NonUrgent, waitsForQuorum: true);
+        var stored = await ProjectionRegistration.ReadAsync(part, reader, plan.Name, stop).AnyContext();
         if (stored.HasOrder || plan.Remedies.FindHalt(stored) is not null) throw new WorkerReplacedException();
         _registrations.TryAdd(part.Name, stored);
         _skipped[part.Name] = stored.Skipped;
         if (stored.Account.KeptBytes == 0) return [];
-        return await new KeptEvents(part, plan.Name).ReadAsync(reader, slices, after, last, stop).AnyContext();
+        return await new RetainedEvents(part, plan.Name).ReadAsync(reader, slices, after, last, stop).AnyContext();
     }
 }

@@ -4,8 +4,8 @@ using ActorQuorum.Scheduling;
 namespace ActorQuorum.Journals.Projections;
 
 /// <summary>
-/// Polls a projection's <see cref="Registration"/> (its state as stored in the journal) in one cluster. Each cluster has its own instance,
-/// so that a cluster that is down delays no other.
+/// Polls a projection's <see cref="ProjectionRegistration"/> (its state as stored in the journal) in one cluster. Each cluster has its own
+/// instance, so that a cluster that is down delays no other.
 /// </summary>
 /// <remarks>
 /// One process of the projection also acts as the reporter: it copies the current position and status into the registration, frees the
@@ -14,42 +14,42 @@ namespace ActorQuorum.Journals.Projections;
 /// </remarks>
 internal sealed class Registrar(ProjectionPlan plan, int cluster)
 {
-    private static readonly TimeSpan s_pauseAfterRefusal = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan s_pauseAfterRejection = TimeSpan.FromSeconds(10);
 
     private long _readAt;
-    private long? _refusedAt;
+    private long? _rejectedAt;
 
-    public Registration? Latest { get; private set; }
+    public ProjectionRegistration? Latest { get; private set; }
 
     public ProjectionProblem? Problem { get; private set; }
 
     /// <summary>The current or last poll. It does not throw.</summary>
-    public Task Round { get; private set; } = Task.CompletedTask;
+    public Task CurrentPoll { get; private set; } = Task.CompletedTask;
 
     /// <summary>The age of <see cref="Latest"/>.</summary>
     public TimeSpan Age => Latest is null ? TimeSpan.MaxValue : Scheduler.Time.GetElapsedTime(Volatile.Read(ref _readAt));
 
     /// <summary>Starts a poll, unless one is running or the cluster has recently rejected the registration.</summary>
-    public void Poll(ProjectionFolder folder, bool reports, CancellationToken stop)
+    public void Poll(ProjectionFolder folder, bool isReporter, CancellationToken stop)
     {
-        var isRefused = _refusedAt is { } time && Scheduler.Time.GetElapsedTime(time) < s_pauseAfterRefusal;
-        if (Round.IsCompleted && !isRefused) Round = RunAsync(folder, reports, stop);
+        var wasRejected = _rejectedAt is { } time && Scheduler.Time.GetElapsedTime(time) < s_pauseAfterRejection;
+        if (CurrentPoll.IsCompleted && !wasRejected) CurrentPoll = RunAsync(folder, isReporter, stop);
     }
 
-    private async Task RunAsync(ProjectionFolder folder, bool reports, CancellationToken stop)
+    private async Task RunAsync(ProjectionFolder folder, bool isReporter, CancellationToken stop)
     {
         try
         {
             var stored = await ReadAsync(stop).AnyContext();
-            if (reports && stored.HasOrder) await CarryOutAsync(folder, stop).AnyContext();
-            else if (reports || !stored.Exists)
+            if (isReporter && stored.HasOrder) await ExecuteOrderAsync(folder, stop).AnyContext();
+            else if (isReporter || !stored.Exists)
                 await ReportAsync(stored, await folder.ReadAgainAsync(stop).AnyContext(), stop).AnyContext();
             Problem = null;
         }
         catch (Exception e) when (e is QuorumException or InvalidDataException)
         {
             var isMissing = Latest is { Exists: false };
-            if (isMissing && e is QuorumException { IsTemporary: false }) _refusedAt = Scheduler.Time.GetTimestamp();
+            if (isMissing && e is QuorumException { IsTemporary: false }) _rejectedAt = Scheduler.Time.GetTimestamp();
             Problem = ProjectionProblem.From(isMissing ? "It can miss deleted events, as it is not registered" : "Its journal fails", e);
         }
         catch (Exception e) when (e is StaleRouteException or WorkerReplacedException or OperationCanceledException)
@@ -58,12 +58,12 @@ internal sealed class Registrar(ProjectionPlan plan, int cluster)
         }
     }
 
-    private async Task<Registration> ReadAsync(CancellationToken stop)
+    private async Task<ProjectionRegistration> ReadAsync(CancellationToken stop)
     {
         var startedAt = Scheduler.Time.GetTimestamp();
         var part = plan.Journal.Current!.Parts[cluster];
         await plan.Journal.VerifyAsync(part, stop).AnyContext();
-        var stored = await Registration.ReadAsync(part, plan.Name, stop).AnyContext();
+        var stored = await ProjectionRegistration.ReadAsync(part, plan.Name, stop).AnyContext();
         Volatile.Write(ref _readAt, startedAt);
         return Latest = stored;
     }
@@ -72,17 +72,17 @@ internal sealed class Registrar(ProjectionPlan plan, int cluster)
     /// Writes the position and status to the registration. <paramref name="folder"/> must have been read after <paramref name="stored"/>,
     /// because a position from before an order could free events that are needed again.
     /// </summary>
-    private async Task ReportAsync(Registration stored, ProjectionFolder folder, CancellationToken stop)
+    private async Task ReportAsync(ProjectionRegistration stored, ProjectionFolder folder, CancellationToken stop)
     {
         if (!folder.Owns(stored)) return;
         var passed = folder.ReadPassed(cluster);
         var next = stored with { IsIdle = folder.IsIdle, Problem = folder.Claims.Find(claim => claim.Problem.Length > 0)?.Problem ?? "" };
-        next = next.Settle(erased => !folder.Claims.Exists(claim => claim.Lease == erased.Lease), isCommitted: false);
+        next = next.ResolveErasedEvents(erased => !folder.Claims.Exists(claim => claim.Lease == erased.Lease), isCommitted: false);
         var ownsOffsets = folder.Source?.RaftId == folder.RaftId;
         if (stored.Halt != Halt.Removed)
         {
             var tag = stored.Slot.MaxKeptBytes > 0 ? stored.Slot.Tag : plan.Tag;
-            next = FollowQuery(next with { Slot = new(tag, plan.MaxKeptBytes, passed) }, folder);
+            next = ApplyQueryChange(next with { Slot = new(tag, plan.MaxKeptBytes, passed) }, folder);
             if (ownsOffsets) next = next with { OffsetsIn = folder.RaftId };
         }
 
@@ -94,14 +94,14 @@ internal sealed class Registrar(ProjectionPlan plan, int cluster)
             next = next with { Begun = (stored.RaftId, stored.Begun.Erasures) };
         await stored.TryReplaceAsync(next, stop).AnyContext();
         if (!stored.Exists || stored.Account.KeptBytes > 0)
-            await KeptEvents.ReleaseAsync(await ReadAsync(stop).AnyContext(), stop).AnyContext();
+            await RetainedEvents.ReleaseAsync(await ReadAsync(stop).AnyContext(), stop).AnyContext();
     }
 
     /// <summary>
     /// Records a change of the query's tag. While the replicas of a rolling deployment have different queries, all deleted events are
     /// retained.
     /// </summary>
-    private Registration FollowQuery(Registration stored, ProjectionFolder folder)
+    private ProjectionRegistration ApplyQueryChange(ProjectionRegistration stored, ProjectionFolder folder)
     {
         if (folder.HasOlderReplica) return stored;
         var isMixed = folder.Claims.Exists(claim => claim.QueryId != plan.QueryId);
@@ -113,10 +113,10 @@ internal sealed class Registrar(ProjectionPlan plan, int cluster)
     /// Carries out an operator's order once all clusters have it and all workers have stopped. <paramref name="folder"/> must have been
     /// read before the order, so that its write fails if a later order has been carried out meanwhile.
     /// </summary>
-    private async Task CarryOutAsync(ProjectionFolder folder, CancellationToken stop)
+    private async Task ExecuteOrderAsync(ProjectionFolder folder, CancellationToken stop)
     {
         var parts = plan.Journal.Current!.Parts;
-        var all = await Task.WhenAll(parts.Select(part => Registration.ReadAsync(part, plan.Name, stop))).AnyContext();
+        var all = await Task.WhenAll(parts.Select(part => ProjectionRegistration.ReadAsync(part, plan.Name, stop))).AnyContext();
         var own = all[cluster];
         if (own.OrderedIn != own.RaftId || all.Any(other => other.Order != own.Order || !folder.Owns(other))) return;
         if (folder.Source?.Order != own.Order)

@@ -51,7 +51,7 @@ internal readonly record struct Remedies(string Name, string KeyPrefix)
     public static string DescribeQuery(string? tag) => tag is null ? "all events" : $"the tag '{tag}'";
 
     /// <summary>Returns the reasons why the read model may be wrong that do not stop the projection, or null.</summary>
-    public string? FindDefects(IReadOnlyCollection<Registration> clusters)
+    public string? FindDefects(IReadOnlyCollection<ProjectionRegistration> clusters)
     {
         List<string> found = [];
         if (clusters.Any(stored => stored.HasGap)) found.Add(Gap);
@@ -65,7 +65,7 @@ internal readonly record struct Remedies(string Name, string KeyPrefix)
     /// Returns why the projection must stay stopped, or null if it may run once any pending order has been carried out. The result depends
     /// only on the registration, so all replicas agree.
     /// </summary>
-    public string? FindHalt(Registration stored) => stored switch
+    public string? FindHalt(ProjectionRegistration stored) => stored switch
     {
         { Halt: Halt.AfterImport } => $"It has stopped after an import, which can repeat events that it has handled. {StopAndDecide}.",
         { Halt: Halt.Removed } => $"It was removed, and can lack the events that were deleted since. {StopAndDecide}.",

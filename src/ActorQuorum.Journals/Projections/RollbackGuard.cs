@@ -22,12 +22,12 @@ internal sealed class RollbackGuard(ProjectionPlan plan)
     /// </summary>
     private const long MinSkippedRevisions = 500_000_000;
 
-    private const string StartedFromCopies =
+    private const string StartedFromCopiesWarning =
         "Its cluster has started from copied data directories since the offsets were last stored. If those files came from a backup, "
         + "rebuild the read model, because it may contain lost events. After a plain move, nothing is wrong.";
 
     /// <summary>The highest offset of each cluster that this process has passed to the handler or has found stored.</summary>
-    private readonly ConcurrentDictionary<int, long> _reached = [];
+    private readonly ConcurrentDictionary<int, long> _highestOffsets = [];
 
     /// <summary>Rollbacks that were detected up to this timestamp are resolved, or happened before this process began to work.</summary>
     private long _resolvedAt;
@@ -36,7 +36,7 @@ internal sealed class RollbackGuard(ProjectionPlan plan)
     public bool IsPending => DetectedAt > Volatile.Read(ref _resolvedAt);
 
     private long? DetectedAt =>
-        plan.Journal.Current?.Parts.Select(part => part.Unqueued).Append(plan.Store).Max(store => store.Gateway.Stay?.RolledBackAt);
+        plan.Journal.Current?.Parts.Select(part => part.Unqueued).Append(plan.Store).Max(store => store.Gateway.Epoch?.RolledBackAt);
 
     public void Start() => _resolvedAt = Scheduler.Time.GetTimestamp();
 
@@ -48,7 +48,7 @@ internal sealed class RollbackGuard(ProjectionPlan plan)
     {
         var isSameCluster = folder.Source?.RaftId == folder.RaftId;
         if (isSameCluster && !plan.ContinuesAfterRestore && folder.RevisionsSinceOffsets > MinSkippedRevisions)
-            plan.Failed?.Invoke(new(StartedFromCopies));
+            plan.Failed?.Invoke(new(StartedFromCopiesWarning));
     }
 
     /// <summary>Records the events' offsets, and passes the events to the projection's handler.</summary>
@@ -72,15 +72,16 @@ internal sealed class RollbackGuard(ProjectionPlan plan)
         var source = folder.Source ?? new(plan.Journal.Keys.Prefix, folder.RaftId, Order: 0);
         if (source.RaftId == folder.RaftId && !await HasProgressSurvivedAsync(folder, stop).AnyContext())
         {
-            foreach (var part in plan.Journal.Current!.Parts) await Registration.ChangeAsync(part, plan.Name, MarkLoss, stop).AnyContext();
+            foreach (var part in plan.Journal.Current!.Parts)
+                await ProjectionRegistration.ChangeAsync(part, plan.Name, MarkLoss, stop).AnyContext();
             if (!await folder.TrySetAsync(source.MoveTo(OffsetSource.RolledBack), position: null, stop).AnyContext()) return;
         }
 
-        _reached.Clear();
+        _highestOffsets.Clear();
         Volatile.Write(ref _resolvedAt, detectedAt);
 
         // An import could deliver the lost events again, unless the read model was rolled back together with them.
-        Registration MarkLoss(Registration stored) =>
+        ProjectionRegistration MarkLoss(ProjectionRegistration stored) =>
             plan.ContinuesAfterRestore && stored.RaftId == folder.RaftId ? stored : stored with { Begun = default };
     }
 
@@ -97,7 +98,7 @@ internal sealed class RollbackGuard(ProjectionPlan plan)
         }
     }
 
-    private void Record(int cluster, long offset) => _reached.AddOrUpdate(
+    private void Record(int cluster, long offset) => _highestOffsets.AddOrUpdate(
         cluster, static (_, next) => next, static (_, known, next) => Math.Max(known, next), offset);
 
     private async Task<bool> HasProgressSurvivedAsync(ProjectionFolder folder, CancellationToken stop)
@@ -105,13 +106,13 @@ internal sealed class RollbackGuard(ProjectionPlan plan)
         var stored = ReadOffsets(folder);
         foreach (var (cluster, part) in plan.Journal.Current!.Parts.Index())
         {
-            var reached = _reached.GetValueOrDefault(cluster);
+            var reached = _highestOffsets.GetValueOrDefault(cluster);
             if (reached == 0) continue;
             if (!stored.Exists(next => next.Cluster == cluster && next.Offset >= reached)) return false;
 
             // The event may have been deleted, but if exactly its offset is stored in the same cluster, the event was not lost, because the
             // offset was written later in the same log. A higher offset could be from after the rollback.
-            var isSameCluster = (await Registration.ReadAsync(part, plan.Name, stop).AnyContext()).RaftId == folder.RaftId;
+            var isSameCluster = (await ProjectionRegistration.ReadAsync(part, plan.Name, stop).AnyContext()).RaftId == folder.RaftId;
             if (stored.Contains((cluster, reached)) && isSameCluster) continue;
             var queries = new JournalQueries(part.Unqueued, part.Keys, isLive: false);
             if (!await queries.HasEventAsync(reached, stop).AnyContext()) return false;

@@ -11,14 +11,14 @@ namespace ActorQuorum.Journals.Projections;
 /// handler that is awaiting that erasure.
 /// </summary>
 /// <remarks>
-/// Instead of waiting, the erasure deletes the event and leaves a marker in the projection's <see cref="Registration"/>, because the batch
-/// then holds the only copy. The marker is removed when the batch is committed. If the batch is discarded or its lease expires, the marker
-/// becomes a defect that tells the operator that the read model has missed an event.
+/// Instead of waiting, the erasure deletes the event and leaves a marker in the projection's <see cref="ProjectionRegistration"/>, because
+/// the batch then holds the only copy. The marker is removed when the batch is committed. If the batch is discarded or its lease expires,
+/// the marker becomes a defect that tells the operator that the read model has missed an event.
 /// </remarks>
 internal sealed class RunningBatch(ProjectionPlan plan)
 {
     /// <summary>Keeps a registration within its size limit. Beyond it, an erasure reports that the projection has missed events.</summary>
-    private const int MaxNotes = 1000;
+    private const int MaxMarkers = 1000;
 
     /// <summary>An erasure waits this long for a batch, including its retries, before it assumes that the handler is blocked.</summary>
     private static readonly TimeSpan s_blockedAfter = TimeSpan.FromSeconds(1);
@@ -73,19 +73,19 @@ internal sealed class RunningBatch(ProjectionPlan plan)
             _erased[(id, offset)] = (part, IsCommitted: false);
         }
 
-        var note = new ErasedInBatch(plan.Lease, offset);
-        var isNoted = false;
-        await Registration.ChangeAsync(part, plan.Name, AddNote, stop).AnyContext();
-        if (isNoted && Contains(id, offset)) return true;
+        var marker = new ErasedInFlightEvent(plan.Lease, offset);
+        var isMarked = false;
+        await ProjectionRegistration.ChangeAsync(part, plan.Name, AddMarker, stop).AnyContext();
+        if (isMarked && Contains(id, offset)) return true;
 
         // The batch has ended meanwhile or the marker did not fit, so the caller decides from the projection's offsets.
-        await RemoveNoteAsync(part, offset, isCommitted: true, stop).AnyContext();
+        await RemoveMarkerAsync(part, offset, isCommitted: true, stop).AnyContext();
         return false;
 
-        Registration AddNote(Registration stored)
+        ProjectionRegistration AddMarker(ProjectionRegistration stored)
         {
-            isNoted = stored.ErasedInBatches.Count < MaxNotes;
-            return isNoted ? stored with { ErasedInBatches = [.. stored.ErasedInBatches.Union([note])] } : stored;
+            isMarked = stored.ErasedInBatches.Count < MaxMarkers;
+            return isMarked ? stored with { ErasedInBatches = [.. stored.ErasedInBatches.Union([marker])] } : stored;
         }
     }
 
@@ -94,15 +94,17 @@ internal sealed class RunningBatch(ProjectionPlan plan)
     /// Whether the worker is discarding the events that it has read, which turns the remaining markers into a defect.
     /// </param>
     /// <param name="abort">Cancels the operation.</param>
-    public async Task SettleAsync(bool isDropping, CancellationToken abort)
+    public async Task ResolveMarkersAsync(bool isDropping, CancellationToken abort)
     {
         foreach (var (key, (part, isCommitted)) in _erased.Where(erased => isDropping || erased.Value.IsCommitted).ToList())
         {
-            await RemoveNoteAsync(part, key.Offset, isCommitted, abort).AnyContext();
+            await RemoveMarkerAsync(part, key.Offset, isCommitted, abort).AnyContext();
             _erased.Remove(key);
         }
     }
 
-    private Task RemoveNoteAsync(JournalPart part, long offset, bool isCommitted, CancellationToken stop) => Registration.ChangeAsync(
-        part, plan.Name, stored => stored.Settle(note => note == new ErasedInBatch(plan.Lease, offset), isCommitted), stop);
+    private Task RemoveMarkerAsync(JournalPart part, long offset, bool isCommitted, CancellationToken stop) =>
+        ProjectionRegistration.ChangeAsync(
+        part, plan.Name, stored =>
+            stored.ResolveErasedEvents(marker => marker == new ErasedInFlightEvent(plan.Lease, offset), isCommitted), stop);
 }

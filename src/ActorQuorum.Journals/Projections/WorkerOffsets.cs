@@ -17,7 +17,7 @@ internal sealed class WorkerOffsets
     /// <summary>The number of keys that one transaction merges, which is below the limit of 128 conditions.</summary>
     private const int KeysPerStep = 100;
 
-    private const string Repair = "Set a position with `aq journal projections`.";
+    private const string RepairAdvice = "Set a position with `aq journal projections`.";
 
     private readonly QuorumStore _store;
     private readonly string _key;
@@ -45,7 +45,7 @@ internal sealed class WorkerOffsets
     public static async Task<WorkerOffsets> ClaimAsync(
         QuorumStore store, string prefix, SliceRange slices, CancellationToken cancellationToken)
     {
-        var pauses = Backoff.Quick();
+        var backoff = Backoff.Quick();
         while (true)
         {
             var range = StoreRange.StartingWith(prefix);
@@ -53,19 +53,19 @@ internal sealed class WorkerOffsets
             var stored = page.Entries.Select(entry => (entry.Key, entry.ModRevision, Positions: Parse(entry))).ToList();
             if (stored.Count == 0) stored.Add((GetKey(prefix, 0), 0, [JournalPosition.Start]));
             RequireAllSlices(prefix, [.. stored.SelectMany(key => key.Positions)]);
-            var taken = stored.Where(key => Cut(key.Positions, slices.First, slices.Last).Count > 0).Take(KeysPerStep).ToList();
-            List<JournalPosition> all = [.. taken.SelectMany(key => key.Positions)];
-            var own = Cut(all, slices.First, slices.Last);
-            var parts = new[] { Cut(all, 0, slices.First - 1), own, Cut(all, slices.Last + 1, SliceRange.Count) }
+            var overlapping = stored.Where(key => Restrict(key.Positions, slices.First, slices.Last).Count > 0).Take(KeysPerStep).ToList();
+            List<JournalPosition> all = [.. overlapping.SelectMany(key => key.Positions)];
+            var own = Restrict(all, slices.First, slices.Last);
+            var parts = new[] { Restrict(all, 0, slices.First - 1), own, Restrict(all, slices.Last + 1, SliceRange.Count) }
                 .Where(part => part.Count > 0).ToDictionary(part => (Bytes)GetKey(prefix, part[0].Slices.First));
 
             var transaction = new StoreTransaction();
-            foreach (var key in taken) transaction.WhenUnchanged(key.Key, key.ModRevision);
-            foreach (var key in taken.Where(key => !parts.ContainsKey(key.Key))) transaction.Delete(key.Key);
+            foreach (var key in overlapping) transaction.WhenUnchanged(key.Key, key.ModRevision);
+            foreach (var key in overlapping.Where(key => !parts.ContainsKey(key.Key))) transaction.Delete(key.Key);
             foreach (var (key, positions) in parts) transaction.Put(key, string.Join(' ', positions));
             var (isStored, revision) = await store.CommitAsync(transaction, cancellationToken).AnyContext();
             if (isStored && own[^1].Slices.Last == slices.Last) return new(store, GetKey(prefix, slices.First), revision, own);
-            if (!isStored) await Task.Delay(pauses.Next(), Scheduler.Time, cancellationToken).AnyContext();
+            if (!isStored) await Task.Delay(backoff.Next(), Scheduler.Time, cancellationToken).AnyContext();
         }
     }
 
@@ -124,18 +124,18 @@ internal sealed class WorkerOffsets
     private static List<JournalPosition> Parse(StoreEntry entry) =>
     [
         .. entry.Value.ToString().Split(' ', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries).Select(text =>
-            JournalPosition.Parse(text) ?? throw new InvalidDataException($"The key '{entry.Key}' has no offset. {Repair}")),
+            JournalPosition.Parse(text) ?? throw new InvalidDataException($"The key '{entry.Key}' has no offset. {RepairAdvice}")),
     ];
 
     private static void RequireAllSlices(string prefix, List<JournalPosition> positions)
     {
         var starts = positions.Select(position => position.Slices.First).Append(SliceRange.Count);
         if (starts.SequenceEqual(positions.Select(position => position.Slices.Last + 1).Prepend(0))) return;
-        throw new InvalidDataException($"The keys below '{prefix}' do not have each slice once. {Repair}");
+        throw new InvalidDataException($"The keys below '{prefix}' do not have each slice once. {RepairAdvice}");
     }
 
     /// <summary>Restricts the positions to the slices from <paramref name="first"/> to <paramref name="last"/>.</summary>
-    private static List<JournalPosition> Cut(List<JournalPosition> positions, int first, int last) =>
+    private static List<JournalPosition> Restrict(List<JournalPosition> positions, int first, int last) =>
     [
         .. positions.Where(position => position.Slices.Last >= first && position.Slices.First <= last).Select(position =>
             position with { Slices = new(Math.Max(first, position.Slices.First), Math.Min(last, position.Slices.Last)) }),

@@ -22,11 +22,11 @@ internal sealed class IndexMerge(
     JournalView view, JournalPosition start, Func<JournalPart, long, CancellationToken, IAsyncEnumerable<IEnumerable<FoundEvent>>> open,
     CancellationToken cancellationToken) : IAsyncDisposable
 {
-    private static readonly TimeSpan s_checkPatience = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan s_validationTimeout = TimeSpan.FromSeconds(1);
 
-    private readonly Feeds<IEnumerable<FoundEvent>> _feeds = new(cancellationToken, view.Outdated);
-    private readonly List<int> _waiting = view.FindClusters(start.Slices);
-    private readonly int _clusters = view.FindClusters(start.Slices).Count;
+    private readonly AsyncPageMerger<IEnumerable<FoundEvent>> _merger = new(cancellationToken, view.Outdated);
+    private readonly List<int> _unopenedClusters = view.FindClusters(start.Slices);
+    private readonly int _clusterCount = view.FindClusters(start.Slices).Count;
     private readonly HashSet<int> _caughtUp = [];
     private readonly List<SliceMove> _moves = view.Map is { } map ? [.. map.Moves.Take(map.SealedMoves)] : [];
 
@@ -41,11 +41,11 @@ internal sealed class IndexMerge(
     /// <summary>Whether to return an empty list each time a cluster runs out of events, once all clusters have caught up.</summary>
     public bool ReportsCatchingUp { get; init; }
 
-    /// <inheritdoc cref="Feeds{T}.IsOutdated"/>
-    public bool IsOutdated => _feeds.IsOutdated;
+    /// <inheritdoc cref="AsyncPageMerger{T}.IsOutdated"/>
+    public bool IsOutdated => _merger.IsOutdated;
 
     /// <summary>Whether a plain number suffices as the offset. Applications that were written for a single cluster rely on that.</summary>
-    private bool IsPlain => view.Map is null && Position.Slices == SliceRange.All;
+    private bool UsesPlainOffsets => view.Map is null && Position.Slices == SliceRange.All;
 
     /// <summary>
     /// Validates the starting offsets before any cluster returns events. A cluster that does not respond within a second is validated when
@@ -53,9 +53,9 @@ internal sealed class IndexMerge(
     /// </summary>
     public async Task RequireIssuedAsync(Func<JournalPart, long, Task> require)
     {
-        var clusters = _waiting.FindAll(cluster => Position.GetOffset(cluster) > 0);
+        var clusters = _unopenedClusters.FindAll(cluster => Position.GetOffset(cluster) > 0);
         var checks = clusters.ConvertAll(cluster => require(view.Parts[cluster], Position.GetOffset(cluster)));
-        await Task.WhenAll(checks).WaitAsync(s_checkPatience, Scheduler.Time).AnyContext(ConfigureAwaitOptions.SuppressThrowing);
+        await Task.WhenAll(checks).WaitAsync(s_validationTimeout, Scheduler.Time).AnyContext(ConfigureAwaitOptions.SuppressThrowing);
         foreach (var (cluster, check) in clusters.Zip(checks))
             if (check.Exception?.InnerException is UnknownOffsetException unknown)
                 throw Explain(unknown, cluster);
@@ -70,16 +70,16 @@ internal sealed class IndexMerge(
             if (await ReadPageAsync().AnyContext() is not { } page) return null;
             List<FoundEvent> events = [.. page];
             if (events.Count > 0) return Advance(events);
-            _caughtUp.Add(_feeds.Key);
-            if (ReportsCatchingUp && _caughtUp.Count == _clusters) return events;
+            _caughtUp.Add(_merger.Key);
+            if (ReportsCatchingUp && _caughtUp.Count == _clusterCount) return events;
         }
     }
 
-    public ValueTask DisposeAsync() => _feeds.DisposeAsync();
+    public ValueTask DisposeAsync() => _merger.DisposeAsync();
 
-    private bool Concerns(SliceMove move) => move.Slices.Any(Position.Slices.Contains);
+    private bool AffectsQuery(SliceMove move) => move.Slices.Any(Position.Slices.Contains);
 
-    private bool IsPassed(SliceMove move) => !move.LeavesData || !Concerns(move) || _caughtUp.Contains(move.From);
+    private bool IsPassed(SliceMove move) => !move.LeavesData || !AffectsQuery(move) || _caughtUp.Contains(move.From);
 
     /// <summary>
     /// Opens the clusters whose incoming moves have all been passed. All moves to a cluster precede those from it, so this cannot deadlock.
@@ -89,19 +89,20 @@ internal sealed class IndexMerge(
         var passed = Position.PassedMoves;
         while (passed < _moves.Count && IsPassed(_moves[passed])) passed++;
         if (passed > Position.PassedMoves) Position = Position with { PassedMoves = passed };
-        foreach (var cluster in _waiting.FindAll(cluster => !_moves.Skip(passed).Any(move => move.To == cluster && Concerns(move))))
+        foreach (var cluster in _unopenedClusters.FindAll(
+            cluster => !_moves.Skip(passed).Any(move => move.To == cluster && AffectsQuery(move))))
         {
-            _waiting.Remove(cluster);
-            _feeds.Add(cluster, token => open(view.Parts[cluster], Position.GetOffset(cluster), token));
+            _unopenedClusters.Remove(cluster);
+            _merger.Add(cluster, token => open(view.Parts[cluster], Position.GetOffset(cluster), token));
         }
     }
 
     private List<FoundEvent> Advance(List<FoundEvent> events)
     {
-        for (var i = IsPlain ? events.Count - 1 : 0; i < events.Count; i++)
+        for (var i = UsesPlainOffsets ? events.Count - 1 : 0; i < events.Count; i++)
         {
-            Position = Position.With(_feeds.Key, events[i].Offset);
-            if (!IsPlain) events[i] = events[i] with { Position = Position, Cluster = _feeds.Key };
+            Position = Position.With(_merger.Key, events[i].Offset);
+            if (!UsesPlainOffsets) events[i] = events[i] with { Position = Position, Cluster = _merger.Key };
         }
 
         HasReturned = true;
@@ -112,11 +113,11 @@ internal sealed class IndexMerge(
     {
         try
         {
-            return await _feeds.NextAsync().AnyContext();
+            return await _merger.NextAsync().AnyContext();
         }
-        catch (UnknownOffsetException unknown) when (!IsPlain)
+        catch (UnknownOffsetException unknown) when (!UsesPlainOffsets)
         {
-            throw Explain(unknown, _feeds.Key);
+            throw Explain(unknown, _merger.Key);
         }
     }
 

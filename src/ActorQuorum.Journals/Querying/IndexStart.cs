@@ -57,7 +57,7 @@ internal sealed class IndexStart(JournalView view, SliceRange slices, Func<Journ
         {
             await foreach (var page in open(view.Parts[cluster]).ByTagAsync(tag, 0, cancellationToken).AnyContext())
             {
-                var earlier = page.TakeWhile(found => found.Event.Timestamp < ticks && found.Event.Damage is null).ToList();
+                var earlier = page.TakeWhile(found => found.Event.Timestamp < ticks && found.Event.Corruption is null).ToList();
                 if (earlier is [.., var last]) position = position.With(cluster, last.Offset);
                 if (earlier.Count < page.Count()) break;
             }

@@ -54,5 +54,5 @@ internal sealed class SlicedBrowser(JournalRouter router)
         return (sizes.Sum(size => size.Count), sizes.Sum(size => size.SizeBytes));
     }
 
-    private JournalBrowser Open(JournalPart part) => new(new(part.Other), router.Keys);
+    private JournalBrowser Open(JournalPart part) => new(new(part.NonUrgent), router.Keys);
 }

@@ -13,7 +13,7 @@ namespace ActorQuorum.Journals.Querying;
 /// </summary>
 internal sealed record SlicedQueries(JournalRouter Router, bool IsLive)
 {
-    private const int MapChanges = -1;
+    private const int MapChangeKey = -1;
 
     /// <summary>The slices that are queried. The query for a single persistence ID ignores this.</summary>
     public SliceRange Slices { get; init; } = SliceRange.All;
@@ -27,28 +27,28 @@ internal sealed record SlicedQueries(JournalRouter Router, bool IsLive)
     /// <inheritdoc cref="JournalQueries.PageEvents"/>
     public int PageEvents { get; init; } = 1;
 
-    /// <inheritdoc cref="JournalQueries.ReadKept"/>
+    /// <inheritdoc cref="JournalQueries.ReadRetainedEvents"/>
     public Func<JournalPart, long, long, CancellationToken, Task<List<FoundEvent>>>? ReadKept { get; init; }
 
     public async IAsyncEnumerable<IEnumerable<FoundEvent>> ByPersistenceIdAsync(
         string persistenceId, long from, long to, [EnumeratorCancellation] CancellationToken cancellationToken = default)
     {
         await FindMapAsync(cancellationToken).AnyContext();
-        await using var watching = IsLive ? Router.Watch.Use() : null;
-        EventMark returned = default;
+        await using var mapSubscription = IsLive ? Router.MapMonitor.Subscribe() : null;
+        EventFingerprint lastReturned = default;
         while (from <= to)
         {
             var view = Router.Current!;
-            await using var feeds = new Feeds<IEnumerable<FoundEvent>>(cancellationToken, view.Outdated);
-            feeds.Add(0, token => ByPersistenceIdAsync(view, persistenceId, from, to, returned, token));
+            await using var feeds = new AsyncPageMerger<IEnumerable<FoundEvent>>(cancellationToken, view.Outdated);
+            feeds.Add(0, token => ByPersistenceIdAsync(view, persistenceId, from, to, lastReturned, token));
             IEnumerable<FoundEvent>? page = null;
             while (await TryAsync(async () => page = await feeds.NextAsync().AnyContext(), cancellationToken).AnyContext())
             {
                 if (feeds.IsOutdated) break;
                 if (page is null) yield break;
                 List<FoundEvent> events = [.. page];
-                if (events is [.., var last]) returned = new(last.Event.SequenceNr, last.Event.Writer);
-                from = Math.Max(from, returned.SequenceNr + 1);
+                if (events is [.., var last]) lastReturned = new(last.Event.SequenceNr, last.Event.Writer);
+                from = Math.Max(from, lastReturned.SequenceNr + 1);
                 yield return events;
             }
         }
@@ -59,8 +59,8 @@ internal sealed record SlicedQueries(JournalRouter Router, bool IsLive)
         string? tag, JournalPosition position, [EnumeratorCancellation] CancellationToken cancellationToken = default)
     {
         position = position.For(Slices);
-        await RepeatAsync(() => RequireKnownAsync(position, cancellationToken), cancellationToken).AnyContext();
-        await using var watching = IsLive ? Router.Watch.Use() : null;
+        await RetryAsync(() => RequireKnownAsync(position, cancellationToken), cancellationToken).AnyContext();
+        await using var mapSubscription = IsLive ? Router.MapMonitor.Subscribe() : null;
         for (var hasReturned = false; ;)
         {
             var view = Router.Current!;
@@ -81,7 +81,7 @@ internal sealed record SlicedQueries(JournalRouter Router, bool IsLive)
     /// Starts with the last <paramref name="count"/> events. Across several clusters, timestamps decide which events those are.
     /// </summary>
     public IAsyncEnumerable<IEnumerable<FoundEvent>> FromEndAsync(string? tag, int count) =>
-        FromFoundAsync(tag, (start, token) => start.FromEndAsync(tag, count, token));
+        FromComputedStartAsync(tag, (start, token) => start.FromEndAsync(tag, count, token));
 
     /// <summary>
     /// Starts with the first event whose timestamp is at least <paramref name="ticks"/>. Every later event is returned too, whatever its
@@ -90,8 +90,8 @@ internal sealed record SlicedQueries(JournalRouter Router, bool IsLive)
     public IAsyncEnumerable<IEnumerable<FoundEvent>> FromTimeAsync(string? tag, long ticks)
     {
         var hasBegun = false;
-        return FromFoundAsync(tag, (start, token) => start.AtAsync(tag, ticks, token))
-            .Select(page => page.Where(found => (hasBegun |= found.Event.Timestamp >= ticks) || found.Event.Damage is not null));
+        return FromComputedStartAsync(tag, (start, token) => start.AtAsync(tag, ticks, token))
+            .Select(page => page.Where(found => (hasBegun |= found.Event.Timestamp >= ticks) || found.Event.Corruption is not null));
     }
 
     /// <summary>
@@ -102,8 +102,8 @@ internal sealed record SlicedQueries(JournalRouter Router, bool IsLive)
         [EnumeratorCancellation] CancellationToken cancellationToken = default)
     {
         await FindMapAsync(cancellationToken).AnyContext();
-        await using var watching = IsLive ? Router.Watch.Use() : null;
-        await using var feeds = new Feeds<IEnumerable<string>>(cancellationToken, CancellationToken.None);
+        await using var mapSubscription = IsLive ? Router.MapMonitor.Subscribe() : null;
+        await using var feeds = new AsyncPageMerger<IEnumerable<string>>(cancellationToken, CancellationToken.None);
         Dictionary<int, JournalPart> opened = [];
         JournalView? known = null;
         while (true)
@@ -117,8 +117,8 @@ internal sealed record SlicedQueries(JournalRouter Router, bool IsLive)
     private static async IAsyncEnumerable<IEnumerable<string>> WaitForNewerAsync(
         JournalView view, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(view.Outdated, cancellationToken);
-        await Task.Delay(Timeout.InfiniteTimeSpan, Scheduler.Time, either.Token).AnyContext(ConfigureAwaitOptions.SuppressThrowing);
+        using var linked = CancellationTokenSource.CreateLinkedTokenSource(view.Outdated, cancellationToken);
+        await Task.Delay(Timeout.InfiniteTimeSpan, Scheduler.Time, linked.Token).AnyContext(ConfigureAwaitOptions.SuppressThrowing);
         cancellationToken.ThrowIfCancellationRequested();
         yield return [];
     }
@@ -126,17 +126,17 @@ internal sealed record SlicedQueries(JournalRouter Router, bool IsLive)
     private Task RequireIssuedAsync(JournalView view, IndexMerge merge, CancellationToken cancellationToken) => merge.RequireIssuedAsync(
         (part, offset) => (this with { IsLive = false }).Open(view, part).RequireIssuedAsync(offset, cancellationToken));
 
-    private void OpenNewClusters(JournalView view, Feeds<IEnumerable<string>> feeds, Dictionary<int, JournalPart> opened)
+    private void OpenNewClusters(JournalView view, AsyncPageMerger<IEnumerable<string>> feeds, Dictionary<int, JournalPart> opened)
     {
-        if (IsLive) feeds.Add(MapChanges, token => WaitForNewerAsync(view, token));
+        if (IsLive) feeds.Add(MapChangeKey, token => WaitForNewerAsync(view, token));
         foreach (var cluster in view.FindClusters(Slices))
         {
             var part = view.Parts[cluster];
             if (opened.TryAdd(cluster, part))
             {
-                var queries = new JournalQueries(part.Other, Router.Keys, IsLive)
+                var queries = new JournalQueries(part.NonUrgent, Router.Keys, IsLive)
                 {
-                    Slices = Slices, CheckShare = (found, token) => RepeatAsync(() => Router.VerifyAsync(part, found, token), token),
+                    Slices = Slices, CheckShare = (found, token) => RetryAsync(() => Router.VerifyAsync(part, found, token), token),
                 };
                 feeds.Add(cluster, queries.PersistenceIdsAsync);
             }
@@ -147,18 +147,19 @@ internal sealed record SlicedQueries(JournalRouter Router, bool IsLive)
         }
     }
 
-    private JournalQueries Open(JournalView view, JournalPart part, bool? isLive = null) => new(part.Other, Router.Keys, isLive ?? IsLive)
+    private JournalQueries Open(JournalView view, JournalPart part, bool? isLive = null) =>
+        new(part.NonUrgent, Router.Keys, isLive ?? IsLive)
     {
         Slices = Slices,
         ReportsCatchingUp = isLive is null,
         PageEvents = PageEvents,
-        ReadKept = ReadKept is { } read ? (after, last, token) => read(part, after, last, token) : null,
-        SharedEnd = isLive ?? IsLive ? part.SharedEnd : null,
-        CheckShare = (found, token) => RepeatAsync(() => Router.ConfirmAsync(view, part, found, token), token),
+        ReadRetainedEvents = ReadKept is { } read ? (after, last, token) => read(part, after, last, token) : null,
+        SharedMetadataRead = isLive ?? IsLive ? part.SharedMetadataRead : null,
+        CheckShare = (found, token) => RetryAsync(() => Router.ConfirmAsync(view, part, found, token), token),
     };
 
     private async IAsyncEnumerable<IEnumerable<FoundEvent>> ByPersistenceIdAsync(
-        JournalView view, string persistenceId, long from, long to, EventMark returned,
+        JournalView view, string persistenceId, long from, long to, EventFingerprint lastReturned,
         [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         var id = KeyName.Of(persistenceId);
@@ -168,12 +169,12 @@ internal sealed record SlicedQueries(JournalRouter Router, bool IsLive)
             var reader = new ChainReader(Router, isUrgent: false) { ToleratesHoles = ToleratesHoles };
             var place = await reader.FindAsync(id, cancellationToken).AnyContext();
             // Accepting a restored cluster changes the map, which restarts the query here. Check that the last returned event has survived.
-            if (IsLive && !await reader.HasAsync(place, returned, cancellationToken).AnyContext())
+            if (IsLive && !await reader.HasAsync(place, lastReturned, cancellationToken).AnyContext())
             {
                 throw new UnknownOffsetException(
-                    $"'{persistenceId}' was erased or restored, so it may now have other events up to number {returned.SequenceNr}. "
+                    $"'{persistenceId}' was erased or restored, so it may now have other events up to number {lastReturned.SequenceNr}. "
                     + "Read it from the start.",
-                    returned.SequenceNr, resumeOffset: 0);
+                    lastReturned.SequenceNr, resumeOffset: 0);
             }
 
             var highest = place.Record.Head;
@@ -187,12 +188,12 @@ internal sealed record SlicedQueries(JournalRouter Router, bool IsLive)
         await foreach (var page in owner.ByPersistenceIdAsync(persistenceId, from, to, cancellationToken).AnyContext()) yield return page;
     }
 
-    private async IAsyncEnumerable<IEnumerable<FoundEvent>> FromFoundAsync(
+    private async IAsyncEnumerable<IEnumerable<FoundEvent>> FromComputedStartAsync(
         string? tag, Func<IndexStart, CancellationToken, Task<JournalPosition>> find,
         [EnumeratorCancellation] CancellationToken cancellationToken = default)
     {
         var start = JournalPosition.Start;
-        await RepeatAsync(FindAsync, cancellationToken).AnyContext();
+        await RetryAsync(FindAsync, cancellationToken).AnyContext();
         await foreach (var page in ByTagAsync(tag, start, cancellationToken).AnyContext()) yield return page;
 
         async Task FindAsync() => start = await Router.RunAsync(
@@ -227,9 +228,9 @@ internal sealed record SlicedQueries(JournalRouter Router, bool IsLive)
     }
 
     private Task FindMapAsync(CancellationToken cancellationToken) =>
-        RepeatAsync(() => Router.GetViewAsync(cancellationToken).AsTask(), cancellationToken);
+        RetryAsync(() => Router.GetViewAsync(cancellationToken).AsTask(), cancellationToken);
 
-    private async Task RepeatAsync(Func<Task> step, CancellationToken cancellationToken)
+    private async Task RetryAsync(Func<Task> step, CancellationToken cancellationToken)
     {
         while (!await TryAsync(step, cancellationToken).AnyContext()) cancellationToken.ThrowIfCancellationRequested();
     }

@@ -17,8 +17,8 @@ internal sealed class ChainReader(JournalRouter router, bool isUrgent)
     /// <summary>In a recovery, the sequence number of the actor's snapshot, or zero without one. Null for other readers.</summary>
     public long? SnapshotAt { get; init; }
 
-    public Task<IdPlace> FindAsync(KeyName id, CancellationToken cancellationToken) =>
-        IdPlace.FindAsync(router, id, isUrgent, cancellationToken);
+    public Task<IdLocation> FindAsync(KeyName id, CancellationToken cancellationToken) =>
+        IdLocation.FindAsync(router, id, isUrgent, cancellationToken);
 
     public async Task<long> ReadHighestAsync(string persistenceId, CancellationToken cancellationToken) =>
         (await FindAsync(KeyName.Of(persistenceId), cancellationToken).AnyContext()).RequireNotErasing().Record.Head;
@@ -39,16 +39,16 @@ internal sealed class ChainReader(JournalRouter router, bool isUrgent)
     /// Returns the events between two inclusive sequence numbers, given the ID's record that the caller has already read.
     /// </summary>
     public async IAsyncEnumerable<List<StoredEvent>> ReadAsync(
-        IdPlace place, long from, long to, [EnumeratorCancellation] CancellationToken cancellationToken)
+        IdLocation place, long from, long to, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         var chain = await FindChainAsync(place, from, to, cancellationToken).AnyContext();
-        while (FindObstacle(chain) is { } problem && !ToleratesHoles)
+        while (FindBlockingProblem(chain) is { } problem && !ToleratesHoles)
         {
             // A delete between the reads of two clusters looks like data loss, so read the record again to tell them apart.
-            var now = await FindAsync(place.Id, cancellationToken).AnyContext();
-            if (HasSameEvents(place.Record, now.Record, from)) throw problem;
-            if (SnapshotAt is not null || now.Record.DeletedTo < chain.LostTo) throw RecordErrors.Changed();
-            from = now.Record.DeletedTo + 1;
+            var latestRecord = await FindAsync(place.Id, cancellationToken).AnyContext();
+            if (HasSameEvents(place.Record, latestRecord.Record, from)) throw problem;
+            if (SnapshotAt is not null || latestRecord.Record.DeletedTo < chain.LostTo) throw RecordErrors.Changed();
+            from = latestRecord.Record.DeletedTo + 1;
             chain = await FindChainAsync(place, from, to, cancellationToken).AnyContext();
         }
 
@@ -58,7 +58,7 @@ internal sealed class ChainReader(JournalRouter router, bool isUrgent)
     public async IAsyncEnumerable<List<StoredEvent>> ReadAsync(
         KeyName id, EventChain chain, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
-        foreach (var (part, _, first, last) in chain.Stretches)
+        foreach (var (part, _, first, last) in chain.Ranges)
         {
             await foreach (var page in GetReader(part).ReadAsync(id, first, last, cancellationToken).AnyContext()) yield return page;
 
@@ -71,7 +71,7 @@ internal sealed class ChainReader(JournalRouter router, bool isUrgent)
     /// Finds which clusters hold the undeleted events in a range. The record stays valid if the map changes meanwhile, because events never
     /// move.
     /// </summary>
-    public Task<EventChain> FindChainAsync(IdPlace place, long from, long to, CancellationToken cancellationToken) => router.RunAsync(
+    public Task<EventChain> FindChainAsync(IdLocation place, long from, long to, CancellationToken cancellationToken) => router.RunAsync(
         view =>
         {
             var current = place with { View = view, Part = view.Parts[place.View.Parts.IndexOf(place.Part)] };
@@ -83,22 +83,22 @@ internal sealed class ChainReader(JournalRouter router, bool isUrgent)
     /// Reads the ID's record again. Returns null if the last writer has changed, or if events from <paramref name="from"/> on have been
     /// deleted or lost.
     /// </summary>
-    public async Task<IdRecord?> ReadAgainAsync(IdPlace place, long from, CancellationToken cancellationToken)
+    public async Task<IdRecord?> ReadAgainAsync(IdLocation place, long from, CancellationToken cancellationToken)
     {
-        var (_, part, _, now) = await FindAsync(place.Id, cancellationToken).AnyContext();
+        var (_, part, _, latestRecord) = await FindAsync(place.Id, cancellationToken).AnyContext();
 
         // If the ID has written to a new cluster meanwhile, the record there can lack an earlier delete.
-        if (part.Name != place.Part.Name && now.Head != place.Record.Head) return null;
-        return HasSameEvents(place.Record, now, from) ? now : null;
+        if (part.Name != place.Part.Name && latestRecord.Head != place.Record.Head) return null;
+        return HasSameEvents(place.Record, latestRecord, from) ? latestRecord : null;
     }
 
     /// <summary>
     /// Whether the snapshot that replaced the deleted events was deleted on purpose. That is the case if it is missing from the same
     /// cluster as the record, because a restore could not lose it alone.
     /// </summary>
-    public async Task<bool> IsSnapshotDeletedAsync(IdPlace place, CancellationToken cancellationToken)
+    public async Task<bool> IsSnapshotDeletedAsync(IdLocation place, CancellationToken cancellationToken)
     {
-        if (!place.Record.IsSnapshotBeside || !place.IsAtOwner) return false;
+        if (!place.Record.IsSnapshotColocated || !place.IsAtOwner) return false;
         var replacements = place.Part.Keys.Snapshots(place.Id, place.Record.DeletedTo);
         var found = await router.RunAsync(
             async view =>
@@ -115,7 +115,7 @@ internal sealed class ChainReader(JournalRouter router, bool isUrgent)
     /// Whether the ID's history is consistent with the event <paramref name="wanted"/>. It reads the stored event only if the record alone
     /// cannot decide.
     /// </summary>
-    public async Task<bool> HasAsync(IdPlace place, EventMark wanted, CancellationToken cancellationToken)
+    public async Task<bool> HasAsync(IdLocation place, EventFingerprint wanted, CancellationToken cancellationToken)
     {
         if (wanted.IsIn(place.Record) is { } known) return known;
         var chain = await FindChainAsync(place, wanted.SequenceNr, wanted.SequenceNr, cancellationToken).AnyContext();
@@ -123,8 +123,8 @@ internal sealed class ChainReader(JournalRouter router, bool isUrgent)
         if (chain.Problem is not null)
         {
             // The event may just have been deleted. Also, the record of a moved ID can lack the writer that would have confirmed the event.
-            var now = await ReadAgainAsync(place, wanted.SequenceNr + 1, cancellationToken).AnyContext();
-            if (now?.DeletedTo == wanted.SequenceNr) return wanted.IsIn(now) == true;
+            var latestRecord = await ReadAgainAsync(place, wanted.SequenceNr + 1, cancellationToken).AnyContext();
+            if (latestRecord?.DeletedTo == wanted.SequenceNr) return wanted.IsIn(latestRecord) == true;
             return place.Record.Earlier is { Writer: 0 } earlier && earlier.Head == wanted.SequenceNr;
         }
 
@@ -146,7 +146,7 @@ internal sealed class ChainReader(JournalRouter router, bool isUrgent)
     /// Like <see cref="HasAsync"/>, but requires positive evidence, so it returns false for a deleted event whose writer was not recorded,
     /// as after a delete by version 0.11 or up to a gap.
     /// </summary>
-    public async Task<bool> ConfirmsAsync(IdPlace place, EventMark wanted, CancellationToken cancellationToken)
+    public async Task<bool> ConfirmsAsync(IdLocation place, EventFingerprint wanted, CancellationToken cancellationToken)
     {
         var stored = place.Record;
         if (stored.DeletedTo < wanted.SequenceNr)
@@ -162,18 +162,19 @@ internal sealed class ChainReader(JournalRouter router, bool isUrgent)
     }
 
     /// <summary>Returns the offset of an event within its cluster, or null if the event is deleted or corrupt.</summary>
-    public async Task<long?> FindOffsetAsync(IdPlace place, long sequenceNr) =>
-        await FindChainAsync(place, sequenceNr, sequenceNr, CancellationToken.None).AnyContext() is { Stretches: [var only] }
+    public async Task<long?> FindOffsetAsync(IdLocation place, long sequenceNr) =>
+        await FindChainAsync(place, sequenceNr, sequenceNr, CancellationToken.None).AnyContext() is { Ranges: [var only] }
             ? await GetReader(only.Part).FindOffsetAsync(place.Id, sequenceNr).AnyContext()
             : null;
 
-    private static bool HasSameEvents(IdRecord before, IdRecord now, long from)
+    private static bool HasSameEvents(IdRecord before, IdRecord latestRecord, long from)
     {
-        var hasLostSome = now.IsErasing || now.Head < before.Head || (now.DeletedTo != before.DeletedTo && now.DeletedTo >= from);
-        return !hasLostSome && now.Writer == before.Writer;
+        var hasLostSome = latestRecord.IsErasing || latestRecord.Head < before.Head
+            || (latestRecord.DeletedTo != before.DeletedTo && latestRecord.DeletedTo >= from);
+        return !hasLostSome && latestRecord.Writer == before.Writer;
     }
 
-    private QuorumException? FindObstacle(EventChain chain) => chain.HasLoss || SnapshotAt < chain.LostTo ? chain.Problem : null;
+    private QuorumException? FindBlockingProblem(EventChain chain) => chain.HasLoss || SnapshotAt < chain.LostTo ? chain.Problem : null;
 
     private EventReader GetReader(JournalPart part) => new(new(part.GetStore(isUrgent)), router.Keys);
 }

@@ -64,13 +64,13 @@ internal sealed class ConfirmedReads
     private async Task<(RangeResponse Response, long Revision)> SendAsync(RangeRequest request, CancellationToken cancellationToken)
     {
         var share = Share!;
-        var isChecked = share.Settled is not null;
-        if (isChecked) request.Revision = share.Token;
-        var answer = await _store.RangeAsync(request, cancellationToken).AnyContext();
+        var isCheckedByCluster = share.Settled is not null;
+        if (isCheckedByCluster) request.Revision = share.Token;
+        var result = await _store.RangeAsync(request, cancellationToken).AnyContext();
 
         // A restored cluster has the same share but a different Raft cluster ID.
-        if (isChecked && _part.GetRaftId(answer.Response) == share.RaftId) return answer;
+        if (isCheckedByCluster && _part.GetRaftId(result.Response) == share.RaftId) return result;
         var current = await ReadShareAsync(_router, _part, _store, cancellationToken).AnyContext();
-        return !isChecked && current?.Token == share.Token ? answer : throw new StaleRouteException();
+        return !isCheckedByCluster && current?.Token == share.Token ? result : throw new StaleRouteException();
     }
 }

@@ -4,19 +4,19 @@ using ActorQuorum.StateMachine.Appends;
 namespace ActorQuorum.Journals.Slicing;
 
 /// <summary>The events of a persistence ID that one cluster holds, between two inclusive sequence numbers.</summary>
-internal readonly record struct Stretch(JournalPart Part, IdRecord Record, long First, long Last);
+internal readonly record struct EventRange(JournalPart Part, IdRecord Record, long First, long Last);
 
 /// <summary>Where the events of a persistence ID are stored after it has moved between clusters.</summary>
 /// <remarks>
 /// The ID's record in each cluster names the previous cluster and the last event that it must have. <see cref="FindAsync"/> follows these
 /// links backwards from the newest record, and checks each one, which reveals events that a restore has lost.
 /// </remarks>
-/// <param name="Stretches">
+/// <param name="Ranges">
 /// The range of events in each cluster, oldest first. The search stops at a cluster that has lost all its events.
 /// </param>
 /// <param name="LostTo">The sequence number of the last lost event, or zero.</param>
 /// <param name="Problem">Why replaying the events would give a wrong state, or null.</param>
-internal sealed record EventChain(List<Stretch> Stretches, long LostTo = 0, QuorumException? Problem = null)
+internal sealed record EventChain(List<EventRange> Ranges, long LostTo = 0, QuorumException? Problem = null)
 {
     /// <summary>
     /// A former cluster's record with a delete that the next cluster does not know of yet. That is normal during a move, and is a problem
@@ -31,38 +31,38 @@ internal sealed record EventChain(List<Stretch> Stretches, long LostTo = 0, Quor
     /// has some of them.
     /// </summary>
     public static async Task<EventChain> FindAsync(
-        JournalRouter router, IdPlace place, long from, long to, bool isUrgent, CancellationToken cancellationToken)
+        JournalRouter router, IdLocation place, long from, long to, bool isUrgent, CancellationToken cancellationToken)
     {
         var (view, part, id, record) = place;
-        var formers = new Queue<JournalPart>(view.GetChain(id).SkipWhile(next => next != place.Part).Skip(1));
+        var formerOwners = new Queue<JournalPart>(view.GetChain(id).SkipWhile(next => next != place.Part).Skip(1));
         var chain = new EventChain([]);
         var knownDeletedTo = from - 1;
         while (from <= to)
         {
             knownDeletedTo = Math.Max(knownDeletedTo, record.DeletedTo);
-            var hasArrived = record.Earlier is not null;
-            var earlier = record.Earlier ?? (formers.Count > 0 ? await ReadListedAsync().AnyContext() : null);
+            var wasRecordMoved = record.Earlier is not null;
+            var earlier = record.Earlier ?? (formerOwners.Count > 0 ? await ReadListedAsync().AnyContext() : null);
             var earlierHead = earlier?.Head ?? 0;
-            if (earlierHead < to) chain.Stretches.Insert(0, new(part, record, Math.Max(from, earlierHead + 1), to));
+            if (earlierHead < to) chain.Ranges.Insert(0, new(part, record, Math.Max(from, earlierHead + 1), to));
             to = Math.Min(to, earlierHead);
             if (from > to || earlier!.Cluster == EarlierEvents.Nowhere) break;
-            var asked = await FollowAsync(earlier).AnyContext();
-            if (!earlier.AreIn(record))
+            var consulted = await ReadPreviousRecordAsync(earlier).AnyContext();
+            if (!earlier.Matches(record))
             {
                 // A cluster that was restored to an earlier point of the same history still has the first events.
-                var isBehind = record.Head < earlier.Head && (earlier with { Head = record.Head, Writer = 0 }).AreIn(record);
-                var hole = ClusterErrors.Hole(asked, isBehind ? Math.Max(from, record.Head + 1) : from, to);
-                if (!chain.HasLoss) chain = new(chain.Stretches, Math.Max(chain.LostTo, to), hole);
+                var isBehind = record.Head < earlier.Head && (earlier with { Head = record.Head, Writer = 0 }).Matches(record);
+                var hole = ClusterErrors.Hole(consulted, isBehind ? Math.Max(from, record.Head + 1) : from, to);
+                if (!chain.HasLoss) chain = new(chain.Ranges, Math.Max(chain.LostTo, to), hole);
                 if (!isBehind || record.Head == 0) break;
             }
             else if (record.NeedsSnapshot && record.DeletedTo > knownDeletedTo && !chain.HasLoss)
             {
                 // Any later owner of the ID could have lost the snapshot that replaced the deleted events.
                 var suspects = view.GetChain(id).TakeWhile(next => next != part);
-                var problem = hasArrived
+                var problem = wasRecordMoved
                     ? ClusterErrors.LostReplacement(suspects, part)
                     : RecordErrors.MissingSnapshot(record.DeletedTo, place.View.GetOwner(place.Id).Name);
-                chain = new(chain.Stretches, record.DeletedTo, problem) { UnmovedRecord = hasArrived ? null : record };
+                chain = new(chain.Ranges, record.DeletedTo, problem) { UnmovedRecord = wasRecordMoved ? null : record };
             }
         }
 
@@ -78,20 +78,20 @@ internal sealed record EventChain(List<Stretch> Stretches, long LostTo = 0, Quor
             return new(EarlierEvents.Anywhere, Head.DecodeEarlier(listed));
         }
 
-        async Task<List<JournalPart>> FollowAsync(EarlierEvents earlier)
+        async Task<List<JournalPart>> ReadPreviousRecordAsync(EarlierEvents earlier)
         {
-            List<JournalPart> asked = [];
+            List<JournalPart> consulted = [];
             record = IdRecord.None;
-            while (record is { Head: 0, IsErasing: false } && formers.TryDequeue(out var former))
+            while (record is { Head: 0, IsErasing: false } && formerOwners.TryDequeue(out var former))
             {
                 if (earlier.Cluster != EarlierEvents.Anywhere && earlier.Cluster != view.Parts.IndexOf(former)) continue;
                 part = former;
-                asked.Add(part);
+                consulted.Add(part);
                 var reads = await ConfirmedReads.OpenAsync(router, view, part, isUrgent, cancellationToken).AnyContext();
                 record = await reads.ReadRecordAsync(id, cancellationToken).AnyContext();
             }
 
-            return asked.Count > 0 ? asked : [part];
+            return consulted.Count > 0 ? consulted : [part];
         }
     }
 }

@@ -13,7 +13,7 @@ namespace ActorQuorum.Journals.Slicing;
 /// </summary>
 internal sealed class JournalPart
 {
-    private readonly ClusterLinks _links;
+    private readonly ClusterConnections _links;
     private readonly Func<JournalPart, Task> _onMisrouted;
 
     /// <summary>Creates the client. It connects on first use.</summary>
@@ -21,9 +21,9 @@ internal sealed class JournalPart
     /// <param name="cluster">The cluster.</param>
     /// <param name="isMapped">False for the only cluster of a journal that has no map.</param>
     /// <param name="onMisrouted">Refreshes the map after the cluster has rejected a request as misrouted.</param>
-    /// <param name="onUnanswered">Called when the cluster does not respond.</param>
+    /// <param name="onNoResponse">Called when the cluster does not respond.</param>
     public JournalPart(
-        JournalRouter router, JournalCluster cluster, bool isMapped, Func<JournalPart, Task> onMisrouted, Action onUnanswered)
+        JournalRouter router, JournalCluster cluster, bool isMapped, Func<JournalPart, Task> onMisrouted, Action onNoResponse)
     {
         _links = router.Links;
         _onMisrouted = onMisrouted;
@@ -32,13 +32,14 @@ internal sealed class JournalPart
         IsMapped = isMapped;
         Replacement = new(router, this);
         Urgent = Open(isUrgent: true);
-        Other = Open(isUrgent: false);
+        NonUrgent = Open(isUrgent: false);
         Unqueued = Open(isUrgent: null);
 
-        QuorumStore Open(bool? isUrgent) => new(new PartGateway(cluster.Name, isMapped, () => Connect(isUrgent), () => onMisrouted(this))
+        QuorumStore Open(bool? isUrgent) =>
+            new(new JournalClusterGateway(cluster.Name, isMapped, () => Connect(isUrgent), () => onMisrouted(this))
         {
             Outage = isMapped && isUrgent == true ? new(() => ReadShareAsync(Unqueued!, CancellationToken.None)) : null,
-            Unanswered = onUnanswered,
+            OnNoResponse = onNoResponse,
             Replacement = isMapped && isUrgent is not null ? Replacement : null,
         });
     }
@@ -57,10 +58,10 @@ internal sealed class JournalPart
     public QuorumStore Urgent { get; }
 
     /// <summary>The store for all other queued requests, such as queries, snapshots and deletes.</summary>
-    public QuorumStore Other { get; }
+    public QuorumStore NonUrgent { get; }
 
     /// <summary>Coalesces the reads of the journal's metadata, which every live query repeats after each change.</summary>
-    public SharedRead SharedEnd => field ??= new(Other, JournalQueries.GetEnd(Keys));
+    public CoalescedRead SharedMetadataRead => field ??= new(NonUrgent, JournalQueries.GetMetadataRange(Keys));
 
     /// <summary>The store for health checks and changes of the map, which must not wait behind a burst of requests.</summary>
     public QuorumStore Unqueued { get; }
@@ -68,7 +69,7 @@ internal sealed class JournalPart
     /// <summary>The share that the router has last verified, or null.</summary>
     public JournalShare? Share { get; set; }
 
-    public QuorumStore GetStore(bool isUrgent) => isUrgent ? Urgent : Other;
+    public QuorumStore GetStore(bool isUrgent) => isUrgent ? Urgent : NonUrgent;
 
     public async Task<(RangeResponse Found, long Revision)> ReadShareAsync(QuorumStore store, CancellationToken cancellationToken) =>
         await store.RangeAsync(new RangeRequest { Key = Keys.Share }, cancellationToken).AnyContext();
@@ -94,7 +95,7 @@ internal sealed class JournalPart
     {
         var request = new MapChange(Keys, step, Cluster.Id, map).Encode();
         if (await Unqueued.TrySendAsync(Commands.CommandKind.MapJournal, request, cancellationToken).AnyContext() is null)
-            throw CommandSender.LacksClusters($"cluster '{Name}'");
+            throw CommandSender.MultiClusterUnsupported($"cluster '{Name}'");
     }
 
     /// <summary>
@@ -105,9 +106,9 @@ internal sealed class JournalPart
     public async Task<ChangeResult?> TryChangeAsync(IJournalStep step, CancellationToken cancellationToken)
     {
         var request = new JournalChange(Keys, IsMapped ? Cluster.Id : 0, step).Encode();
-        if (await Other.TrySendAsync(Commands.CommandKind.ChangeJournal, request, cancellationToken).AnyContext() is not { } answer)
+        if (await NonUrgent.TrySendAsync(Commands.CommandKind.ChangeJournal, request, cancellationToken).AnyContext() is not { } response)
             return null;
-        if ((ChangeResult)answer.Span[0] != ChangeResult.OtherCluster) return (ChangeResult)answer.Span[0];
+        if ((ChangeResult)response.Span[0] != ChangeResult.OtherCluster) return (ChangeResult)response.Span[0];
         await _onMisrouted(this).AnyContext();
         throw new StaleRouteException();
     }

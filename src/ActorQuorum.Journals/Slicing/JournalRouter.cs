@@ -19,19 +19,19 @@ internal sealed class JournalRouter
     /// </summary>
     public const int MaxAttempts = 4 * JournalMap.MaxClusters;
 
-    private static readonly TimeSpan s_lookAroundDelay = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan s_mapRefreshDelay = TimeSpan.FromSeconds(1);
 
     private readonly Lock _gate = new();
-    private readonly ClusterLinks _links;
+    private readonly ClusterConnections _links;
     private volatile JournalView? _view;
     private Task? _searching;
-    private bool _isLookingAround;
+    private bool _isRefreshingMap;
 
-    public JournalRouter(ClusterLinks links, PersistenceKeys keys)
+    public JournalRouter(ClusterConnections links, PersistenceKeys keys)
     {
         _links = links;
         Keys = keys;
-        Watch = new(this);
+        MapMonitor = new(this);
 
         // With a single configured cluster, nothing needs to be read first, because it rejects unrouted requests once a map exists.
         if (links.Names.SequenceEqual([JournalMap.FirstName])) _view = CreateUnmapped();
@@ -39,15 +39,15 @@ internal sealed class JournalRouter
 
     public PersistenceKeys Keys { get; }
 
-    public MapWatch Watch { get; }
+    public JournalMapMonitor MapMonitor { get; }
 
     /// <summary>
     /// Whether to also follow the map of a restored cluster, or of another cluster if the first has none. Such a map could lead to a
     /// different journal, or from a copy to its original, so only the tools that show and accept clusters set this.
     /// </summary>
-    public bool TakesAnyMap { get; init; }
+    public bool AcceptsAnyMap { get; init; }
 
-    public ClusterLinks Links => _links;
+    public ClusterConnections Links => _links;
 
     /// <summary>The cached map with its clusters, or null until the initial lookup has finished.</summary>
     public JournalView? Current => _view;
@@ -109,14 +109,14 @@ internal sealed class JournalRouter
         {
             var share = part.FindShare(found);
             var isRestored = share is not null && share.RaftId != part.GetRaftId(found);
-            await LearnAsync(part, share, takesMap: !isRestored || TakesAnyMap, cancellationToken).AnyContext();
-            if (isRestored && (part.IsMapped || !TakesAnyMap)) throw ClusterErrors.Restored(part);
+            await RefreshMapAsync(part, share, adoptsMap: !isRestored || AcceptsAnyMap, cancellationToken).AnyContext();
+            if (isRestored && (part.IsMapped || !AcceptsAnyMap)) throw ClusterErrors.Restored(part);
             if (await part.Replacement.IsReplacedAsync(share, cancellationToken).AnyContext()) throw ClusterErrors.Replaced(part);
             return part.IsMapped ? part.Share = share ?? throw ClusterErrors.NoShare(part) : share;
         }
         catch (QuorumException e) when (e.Error == QuorumError.Refused)
         {
-            LookAround();
+            ScheduleMapRefresh();
             throw;
         }
     }
@@ -125,25 +125,25 @@ internal sealed class JournalRouter
     /// Synchronizes the map with a cluster: adopts the cluster's map if it is newer, and sends it the map of <paramref name="view"/> if it
     /// is older.
     /// </summary>
-    public async Task AgreeAsync(JournalView view, JournalPart part, CancellationToken cancellationToken)
+    public async Task SyncMapAsync(JournalView view, JournalPart part, CancellationToken cancellationToken)
     {
         var share = await VerifyAsync(part, cancellationToken).AnyContext();
         if (share?.Version < view.Version) await part.ChangeAsync(MapStep.Update, view.Map!, cancellationToken).AnyContext();
     }
 
     /// <summary>Like <see cref="VerifyAsync(JournalPart, CancellationToken)"/>, but does not reject a restored or empty cluster.</summary>
-    public async Task<JournalShare?> LearnAsync(JournalPart part, CancellationToken cancellationToken)
+    public async Task<JournalShare?> RefreshMapAsync(JournalPart part, CancellationToken cancellationToken)
     {
         var (found, _) = await part.ReadShareAsync(part.Unqueued, cancellationToken).AnyContext();
-        return await LearnAsync(part, part.FindShare(found), takesMap: true, cancellationToken).AnyContext();
+        return await RefreshMapAsync(part, part.FindShare(found), adoptsMap: true, cancellationToken).AnyContext();
     }
 
     /// <summary>
     /// Sends a request to all clusters concurrently, and repeats that until none has revealed a newer map. Returns each cluster's error, by
     /// cluster number.
     /// </summary>
-    public async Task<(JournalView View, QuorumException?[] Failures)> SurveyAsync(
-        Func<JournalPart, Task> ask, CancellationToken cancellationToken)
+    public async Task<(JournalView View, QuorumException?[] Failures)> PollAllAsync(
+        Func<JournalPart, Task> request, CancellationToken cancellationToken)
     {
         while (true)
         {
@@ -156,7 +156,7 @@ internal sealed class JournalRouter
         {
             try
             {
-                await ask(part).AnyContext();
+                await request(part).AnyContext();
                 return null;
             }
             catch (QuorumException e)
@@ -169,12 +169,12 @@ internal sealed class JournalRouter
     /// <summary>Verifies all clusters, and returns the newest map. Throws if any cluster cannot be used.</summary>
     public async Task<JournalView> RequireAllAsync(CancellationToken cancellationToken)
     {
-        var (view, failures) = await SurveyAsync(part => VerifyAsync(part, cancellationToken), cancellationToken).AnyContext();
+        var (view, failures) = await PollAllAsync(part => VerifyAsync(part, cancellationToken), cancellationToken).AnyContext();
         return Array.Find(failures, failure => failure is not null) is { } first ? throw first : view;
     }
 
     /// <summary>Creates the client for a cluster, which need not be in the map.</summary>
-    public JournalPart Open(JournalCluster cluster) => new(this, cluster, isMapped: true, OnMisroutedAsync, LookAround);
+    public JournalPart Open(JournalCluster cluster) => new(this, cluster, isMapped: true, OnMisroutedAsync, ScheduleMapRefresh);
 
     /// <summary>Replaces the cached map if <paramref name="map"/> is newer.</summary>
     public Task AdoptAsync(JournalMap map)
@@ -187,36 +187,37 @@ internal sealed class JournalRouter
             _view = new(map, [.. map.Clusters.Select(next => previous?.Parts.FirstOrDefault(part => part.Cluster == next) ?? Open(next))]);
         }
 
-        return previous?.EndAsync() ?? Task.CompletedTask;
+        return previous?.MarkOutdatedAsync() ?? Task.CompletedTask;
     }
 
     private Task<JournalShare?> OnMisroutedAsync(JournalPart part) => VerifyAsync(part, CancellationToken.None);
 
     private JournalView CreateUnmapped() =>
-        new(null, [new(this, new(0, JournalMap.FirstName, ""), isMapped: false, OnMisroutedAsync, LookAround)]);
+        new(null, [new(this, new(0, JournalMap.FirstName, ""), isMapped: false, OnMisroutedAsync, ScheduleMapRefresh)]);
 
     /// <summary>
     /// Polls all clusters for a newer map in the background, unless a poll is already running. A failing cluster may have moved to other
     /// endpoints.
     /// </summary>
-    private void LookAround()
+    private void ScheduleMapRefresh()
     {
-        if (_view is not { Map: not null } view || Interlocked.Exchange(ref _isLookingAround, true)) return;
+        if (_view is not { Map: not null } view || Interlocked.Exchange(ref _isRefreshingMap, true)) return;
         _ = Scheduler.Run(async () =>
         {
-            await Task.Delay(s_lookAroundDelay, Scheduler.Time).AnyContext();
-            Task asking = Task.WhenAll(view.Parts.Select(part => VerifyAsync(part, CancellationToken.None)));
-            await asking.AnyContext(ConfigureAwaitOptions.SuppressThrowing);
-            Volatile.Write(ref _isLookingAround, false);
+            await Task.Delay(s_mapRefreshDelay, Scheduler.Time).AnyContext();
+            Task polling = Task.WhenAll(view.Parts.Select(part => VerifyAsync(part, CancellationToken.None)));
+            await polling.AnyContext(ConfigureAwaitOptions.SuppressThrowing);
+            Volatile.Write(ref _isRefreshingMap, false);
         });
     }
 
-    private async Task<JournalShare?> LearnAsync(JournalPart part, JournalShare? share, bool takesMap, CancellationToken cancellationToken)
+    private async Task<JournalShare?> RefreshMapAsync(
+        JournalPart part, JournalShare? share, bool adoptsMap, CancellationToken cancellationToken)
     {
         if (share is null) return null;
         var known = _view!.Map;
         if (known is not null && share.JournalId != known.JournalId) throw ClusterErrors.OtherJournal(part);
-        if (takesMap && share.Version > (known?.Version ?? 0))
+        if (adoptsMap && share.Version > (known?.Version ?? 0))
         {
             var map = await part.ReadMapAsync(cancellationToken).AnyContext();
             await AdoptAsync(map?.JournalId == share.JournalId ? map : throw ClusterErrors.NoShare(part)).AnyContext();
@@ -241,7 +242,7 @@ internal sealed class JournalRouter
     private async Task SearchAsync()
     {
         List<JournalPart> named = [.. _links.Names.Select(name => Open(new(0, name, "")))];
-        if (await MapSearch.FindAsync(named, TakesAnyMap).AnyContext() is { } map) await AdoptAsync(map).AnyContext();
+        if (await MapSearch.FindAsync(named, AcceptsAnyMap).AnyContext() is { } map) await AdoptAsync(map).AnyContext();
         else _view = CreateUnmapped();
     }
 }

@@ -36,5 +36,5 @@ internal sealed class JournalView(JournalMap? map, ImmutableArray<JournalPart> p
     public List<int> FindClusters(SliceRange slices) =>
         map is null ? [0] : [.. Enumerable.Range(slices.First, slices.Last - slices.First + 1).SelectMany(map.GetChain).Distinct().Order()];
 
-    public Task EndAsync() => _outdated.SignalAsync();
+    public Task MarkOutdatedAsync() => _outdated.SignalAsync();
 }

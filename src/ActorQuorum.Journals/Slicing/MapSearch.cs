@@ -15,46 +15,46 @@ internal static class MapSearch
 
     /// <summary>Returns the newest map, or null for a journal on a single cluster.</summary>
     /// <param name="parts">The configured clusters.</param>
-    /// <param name="takesAnyMap">See <see cref="JournalRouter.TakesAnyMap"/>.</param>
-    public static async Task<JournalMap?> FindAsync(List<JournalPart> parts, bool takesAnyMap)
+    /// <param name="acceptsAnyMap">See <see cref="JournalRouter.AcceptsAnyMap"/>.</param>
+    public static async Task<JournalMap?> FindAsync(List<JournalPart> parts, bool acceptsAnyMap)
     {
-        var reads = parts.ConvertAll(part => ReadAsync(part, takesAnyMap));
+        var reads = parts.ConvertAll(part => ReadAsync(part, acceptsAnyMap));
         var waiting = reads.ToList();
         while (waiting.Count > 0 && !reads.Exists(HasMap)) waiting.Remove(await Task.WhenAny(waiting).AnyContext());
         await ((Task)Task.WhenAll(waiting)).WaitAsync(s_grace, Scheduler.Time).AnyContext(ConfigureAwaitOptions.SuppressThrowing);
-        List<Answer> answers = [];
-        foreach (var read in reads.Where(read => read.IsCompleted)) answers.Add(await read.AnyContext());
-        if (answers.Find(answer => answer.Map is not null) is not { Map: { } map })
+        List<ClusterResult> results = [];
+        foreach (var read in reads.Where(read => read.IsCompleted)) results.Add(await read.AnyContext());
+        if (results.Find(result => result.Map is not null) is not { Map: { } map })
         {
-            if (answers.Find(answer => answer.Failure is not null) is { Failure: { } failure }) throw failure;
-            return answers.Find(answer => answer.HasStrayData) is { } stray ? throw ClusterErrors.ForeignData(stray.Part) : null;
+            if (results.Find(result => result.Failure is not null) is { Failure: { } failure }) throw failure;
+            return results.Find(result => result.HasStrayData) is { } stray ? throw ClusterErrors.ForeignData(stray.Part) : null;
         }
 
         // The first cluster gets its map before the others, but its response can be older than theirs, so read it again if it had none.
-        if (answers.Find(answer => answer is { Part.Name: JournalMap.FirstName, Failure: null }) is { } first)
+        if (results.Find(result => result is { Part.Name: JournalMap.FirstName, Failure: null }) is { } first)
         {
             var own = first.Map ?? await first.Part.ReadMapAsync(CancellationToken.None).AnyContext();
-            map = own ?? (takesAnyMap ? map : throw ClusterErrors.NoShare(first.Part));
+            map = own ?? (acceptsAnyMap ? map : throw ClusterErrors.NoShare(first.Part));
         }
 
-        return answers.Find(answer => answer.Map is { } other && other.JournalId != map.JournalId) is { } foreign
+        return results.Find(result => result.Map is { } other && other.JournalId != map.JournalId) is { } foreign
             ? throw ClusterErrors.OtherJournal(foreign.Part)
-            : answers.Select(answer => answer.Map ?? map).MaxBy(found => found.Version);
+            : results.Select(result => result.Map ?? map).MaxBy(found => found.Version);
 
-        static bool HasMap(Task<Answer> read) => read is { IsCompletedSuccessfully: true, Result.Map: not null };
+        static bool HasMap(Task<ClusterResult> read) => read is { IsCompletedSuccessfully: true, Result.Map: not null };
     }
 
     /// <summary>
     /// Reads one cluster. It checks for data before it reads the map, because a joining cluster gets its map before any data, so data
     /// without a map is then certainly foreign.
     /// </summary>
-    private static async Task<Answer> ReadAsync(JournalPart part, bool takesAnyMap)
+    private static async Task<ClusterResult> ReadAsync(JournalPart part, bool acceptsAnyMap)
     {
         try
         {
             var hasData = part.Name != JournalMap.FirstName && await part.HasDataAsync(CancellationToken.None).AnyContext();
             var map = await part.ReadMapAsync(CancellationToken.None).AnyContext();
-            if (map is null || takesAnyMap) return new(part, map, hasData, Failure: null);
+            if (map is null || acceptsAnyMap) return new(part, map, hasData, Failure: null);
             var (found, _) = await part.ReadShareAsync(part.Unqueued, CancellationToken.None).AnyContext();
             if (part.FindShare(found)?.RaftId != part.GetRaftId(found)) throw ClusterErrors.Restored(part);
             return new(part, map, hasData, Failure: null);
@@ -65,5 +65,5 @@ internal static class MapSearch
         }
     }
 
-    private sealed record Answer(JournalPart Part, JournalMap? Map, bool HasStrayData, QuorumException? Failure);
+    private sealed record ClusterResult(JournalPart Part, JournalMap? Map, bool HasStrayData, QuorumException? Failure);
 }

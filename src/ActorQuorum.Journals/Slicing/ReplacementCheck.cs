@@ -35,8 +35,8 @@ internal sealed class ReplacementCheck(JournalRouter router, JournalPart part)
     private static readonly TimeSpan s_grace = TimeSpan.FromSeconds(1);
 
     private readonly Lock _gate = new();
-    private long? _answeredAt;
-    private Task _asking = Task.CompletedTask;
+    private long? _lastResponseAt;
+    private Task _polling = Task.CompletedTask;
 
     /// <summary>
     /// Whether the cluster that returned <paramref name="share"/> (its slice assignment and map version) has been replaced.
@@ -48,18 +48,19 @@ internal sealed class ReplacementCheck(JournalRouter router, JournalPart part)
 
         // Read the share again, because it may have been read before the leaps.
         var (found, _) = await part.ReadShareAsync(part.Unqueued, cancellationToken).AnyContext();
-        return part.FindShare(found) is { } now && now.RaftId == part.GetRaftId(found) && version - now.Version >= MinMissedVersions;
+        return part.FindShare(found) is { } current && current.RaftId == part.GetRaftId(found)
+            && version - current.Version >= MinMissedVersions;
     }
 
     /// <summary>
     /// Runs after each response, not before the request, because a request can wait through a whole outage. It sends nothing extra while
     /// the cluster responds regularly.
     /// </summary>
-    public async Task OnAnsweredAsync(bool isWrite)
+    public async Task OnResponseAsync(bool isWrite)
     {
         // A restore works on a single cluster, without a map of the others.
         if (router.Current?.Map is null) return;
-        await AskAfterSilenceAsync().AnyContext();
+        await PollAfterSilenceAsync().AnyContext();
         if (router.Current!.Version - (part.Share?.Version ?? 0) < MinMissedVersions) return;
         try
         {
@@ -71,24 +72,24 @@ internal sealed class ReplacementCheck(JournalRouter router, JournalPart part)
         }
     }
 
-    private Task AskAfterSilenceAsync()
+    private Task PollAfterSilenceAsync()
     {
         var time = Scheduler.Time;
         lock (_gate)
         {
-            if (_answeredAt is not { } last || time.GetElapsedTime(last) >= s_silence) _asking = AskOthersAsync();
-            _answeredAt = time.GetTimestamp();
-            return _asking;
+            if (_lastResponseAt is not { } last || time.GetElapsedTime(last) >= s_silence) _polling = PollOtherClustersAsync();
+            _lastResponseAt = time.GetTimestamp();
+            return _polling;
         }
     }
 
-    private async Task AskOthersAsync()
+    private async Task PollOtherClustersAsync()
     {
-        var asking = Task.WhenAll(router.Current!.Parts.Where(other => other.Name != part.Name).Select(AskAsync));
-        await asking.WaitAsync(s_grace, Scheduler.Time).AnyContext(ConfigureAwaitOptions.SuppressThrowing);
+        var polling = Task.WhenAll(router.Current!.Parts.Where(other => other.Name != part.Name).Select(PollAsync));
+        await polling.WaitAsync(s_grace, Scheduler.Time).AnyContext(ConfigureAwaitOptions.SuppressThrowing);
     }
 
-    private async Task AskAsync(JournalPart other)
+    private async Task PollAsync(JournalPart other)
     {
         try
         {

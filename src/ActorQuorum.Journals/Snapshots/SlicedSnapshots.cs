@@ -40,7 +40,7 @@ internal sealed class SlicedSnapshots(JournalRouter router, int chunkBytes, Func
         {
             var found = await LoadAsync(view, actor.PersistenceId, criteria, cancellationToken).AnyContext();
             actor.Snapshot = found?.Snapshot;
-            actor.HasSoughtSnapshot = criteria == SnapshotCriteria.All;
+            actor.HasRequestedSnapshot = criteria == SnapshotCriteria.All;
             actor.SnapshotView = view;
             return found;
         },
@@ -52,20 +52,20 @@ internal sealed class SlicedSnapshots(JournalRouter router, int chunkBytes, Func
         [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         var chain = view.GetChain(id);
-        var clusters = -1L;
+        var clusterMask = -1L;
         foreach (var part in chain)
         {
-            if ((clusters & (1L << view.Parts.IndexOf(part))) == 0) continue;
+            if ((clusterMask & (1L << view.Parts.IndexOf(part))) == 0) continue;
             var reads = await ConfirmedReads.OpenAsync(router, view, part, isUrgent, cancellationToken).AnyContext();
             await foreach (var listed in Open(part).ListAsync(reads.Reader, id, criteria, cancellationToken).AnyContext())
                 yield return listed;
-            if (clusters == -1 && part != chain[^1] && reads.IsSettled(id))
-                clusters = (await reads.ReadRecordAsync(id, cancellationToken).AnyContext()).SnapshotClusters;
+            if (clusterMask == -1 && part != chain[^1] && reads.IsSettled(id))
+                clusterMask = (await reads.ReadRecordAsync(id, cancellationToken).AnyContext()).SnapshotClusters;
         }
     }
 
     /// <summary>Lists the matching snapshots without their payloads, so that they all fit in memory.</summary>
-    public async Task<List<ListedSnapshot>> ListLightAsync(
+    public async Task<List<ListedSnapshot>> ListMetadataAsync(
         JournalView view, KeyName id, SnapshotCriteria criteria, CancellationToken cancellationToken)
     {
         List<ListedSnapshot> found = [];
@@ -126,7 +126,8 @@ internal sealed class SlicedSnapshots(JournalRouter router, int chunkBytes, Func
             var place = (await reader.FindAsync(id, cancellationToken).AnyContext()).RequireNotErasing();
 
             // A delayed save can have put an older snapshot into a newer cluster.
-            var isTooOld = place.Record is { NeedsSnapshot: true, IsSnapshotBeside: false } && listed.SequenceNr < place.Record.DeletedTo;
+            var isTooOld = place.Record is { NeedsSnapshot: true, IsSnapshotColocated: false }
+                && listed.SequenceNr < place.Record.DeletedTo;
             if (isTooOld && criteria == SnapshotCriteria.All) continue;
             if (isBesideRecord || place.Record.Head == 0) return listed;
             if (await reader.HasAsync(place, basis, cancellationToken).AnyContext()) return listed;

@@ -24,26 +24,26 @@ internal sealed class SnapshotDeleter(SlicedSnapshots snapshots, string persiste
     public Task DeleteAsync(SnapshotCriteria criteria, CancellationToken cancellationToken) => _router.RunAsync(
         async view =>
         {
-            var doomed = await snapshots.ListLightAsync(view, _id, criteria, cancellationToken).AnyContext();
-            var kept = FindKept(criteria);
-            var takesNewest = doomed.Exists(listed => listed.SequenceNr >= (kept?.SequenceNr ?? 0));
+            var toDelete = await snapshots.ListMetadataAsync(view, _id, criteria, cancellationToken).AnyContext();
+            var surviving = FindSurvivingSnapshot(criteria);
+            var deletesNewest = toDelete.Exists(listed => listed.SequenceNr >= (surviving?.SequenceNr ?? 0));
 
             // A restore of one cluster can lose the events behind a snapshot in another, so verify the actor's state in that case too.
-            var spansClusters = kept is not null && doomed.Exists(listed => !kept.IsIn(listed.Part));
-            if ((takesNewest || spansClusters) && actor?.Journal is not null)
+            var spansClusters = surviving is not null && toDelete.Exists(listed => !surviving.IsIn(listed.Part));
+            if ((deletesNewest || spansClusters) && actor?.Journal is not null)
             {
                 var (_, limit) = await actor.RequireForDeleteAsync(view: null, cancellationToken).AnyContext();
                 criteria = criteria with { MaxSequenceNr = Math.Min(criteria.MaxSequenceNr, limit) };
-                doomed.RemoveAll(listed => listed.SequenceNr > limit);
+                toDelete.RemoveAll(listed => listed.SequenceNr > limit);
             }
 
-            if (kept is null) actor?.Snapshot = null;
-            if (actor is null) doomed.ForEach(listed => snapshots.Deleted.Add(persistenceId, listed.SequenceNr, listed.CreatedAt));
-            if (takesNewest) await ReleaseAsync(view, doomed, criteria, cancellationToken).AnyContext();
+            if (surviving is null) actor?.Snapshot = null;
+            if (actor is null) toDelete.ForEach(listed => snapshots.Deleted.Add(persistenceId, listed.SequenceNr, listed.CreatedAt));
+            if (deletesNewest) await ClearSnapshotRequirementAsync(view, toDelete, criteria, cancellationToken).AnyContext();
 
             // Delete in the oldest cluster first, so that an interruption does not make an older snapshot the latest.
-            foreach (var cluster in doomed.GroupBy(listed => listed.Part).Reverse())
-                await DeleteInAsync(view, cluster.Key, cluster, kept, cancellationToken).AnyContext();
+            foreach (var cluster in toDelete.GroupBy(listed => listed.Part).Reverse())
+                await DeleteInAsync(view, cluster.Key, cluster, surviving, cancellationToken).AnyContext();
 
             return true;
         },
@@ -53,30 +53,33 @@ internal sealed class SnapshotDeleter(SlicedSnapshots snapshots, string persiste
     /// Returns the actor's current snapshot if this delete leaves it in place. Otherwise it returns null, and no delete of events may run
     /// concurrently.
     /// </summary>
-    public KnownSnapshot? FindKept(SnapshotCriteria criteria) =>
+    public KnownSnapshot? FindSurvivingSnapshot(SnapshotCriteria criteria) =>
         actor?.Snapshot is { } known && !criteria.Matches(known.SequenceNr, known.Timestamp) ? known : null;
 
     private async Task DeleteInAsync(
-        JournalView view, JournalPart part, IEnumerable<ListedSnapshot> doomed, KnownSnapshot? kept, CancellationToken cancellationToken)
+        JournalView view, JournalPart part, IEnumerable<ListedSnapshot> toDelete, KnownSnapshot? surviving,
+        CancellationToken cancellationToken)
     {
         var owner = view.GetOwner(_id);
         var isSettled = owner.Share?.IsSettled(Slices.Of(_id)) == true;
-        var condition = kept?.IsIn(part) == true ? Txn.CreatedAt(part.Keys.Snapshot(_id, kept.SequenceNr), kept.CreatedAt) : null;
-        if (kept is not null && condition is null) await kept.RequireAsync(_id, cancellationToken).AnyContext();
+        var condition = surviving?.IsIn(part) == true
+            ? Txn.CreatedAt(part.Keys.Snapshot(_id, surviving.SequenceNr), surviving.CreatedAt)
+            : null;
+        if (surviving is not null && condition is null) await surviving.RequireAsync(_id, cancellationToken).AnyContext();
         var hasOwnPrefix = actor?.Journal is { } journal && journal.Keys.Prefix != part.Keys.Prefix;
         if (part != owner && (!isSettled || hasOwnPrefix || await IsSnapshotBesideAsync(view, part, cancellationToken).AnyContext()))
-            await DeleteNotes.WriteAsync(view, part, _id, cancellationToken).AnyContext();
-        foreach (var listed in doomed)
+            await DeleteMarkers.WriteAsync(view, part, _id, cancellationToken).AnyContext();
+        foreach (var listed in toDelete)
         {
             var isDeleted = await snapshots.Open(part).TryDeleteAsync(_id, listed, condition, cancellationToken).AnyContext();
-            if (!isDeleted && kept is not null) await kept.RequireAsync(_id, cancellationToken).AnyContext();
+            if (!isDeleted && surviving is not null) await surviving.RequireAsync(_id, cancellationToken).AnyContext();
         }
 
         if (part == owner || !isSettled) return;
-        var place = await IdPlace.FindAsync(_router, view, _id, isUrgent: false, cancellationToken).AnyContext();
+        var place = await IdLocation.FindAsync(_router, view, _id, isUrgent: false, cancellationToken).AnyContext();
         var reads = await ConfirmedReads.OpenAsync(_router, view, part, isUrgent: false, cancellationToken).AnyContext();
         if (await reads.Reader.FindFirstAsync(part.Keys.Snapshots(_id, 0), cancellationToken).AnyContext() is not null) return;
-        var release = new IdRelease(_id, place.Record.CreatedAt) { EmptiedClusters = 1L << view.Parts.IndexOf(part) };
+        var release = new ReleaseDependenciesStep(_id, place.Record.CreatedAt) { EmptiedClusters = 1L << view.Parts.IndexOf(part) };
         await owner.TryChangeAsync(release, cancellationToken).AnyContext();
     }
 
@@ -87,13 +90,13 @@ internal sealed class SnapshotDeleter(SlicedSnapshots snapshots, string persiste
     private async Task<bool> IsSnapshotBesideAsync(JournalView view, JournalPart former, CancellationToken cancellationToken)
     {
         var reads = await ConfirmedReads.OpenAsync(_router, view, former, isUrgent: false, cancellationToken).AnyContext();
-        return (await reads.ReadRecordAsync(_id, cancellationToken).AnyContext()).IsSnapshotBeside;
+        return (await reads.ReadRecordAsync(_id, cancellationToken).AnyContext()).IsSnapshotColocated;
     }
 
     /// <summary>
     /// Returns a former owner's record that requires a snapshot, if the ID has written to its new owner before that record was copied.
     /// </summary>
-    private async Task<IdRecord?> FindUnmovedAsync(JournalRouter journal, IdPlace place, CancellationToken cancellationToken)
+    private async Task<IdRecord?> FindUnmovedAsync(JournalRouter journal, IdLocation place, CancellationToken cancellationToken)
     {
         if (place.Record.Earlier is not null || place.Part.Share?.IsSettled(Slices.Of(_id)) != false) return null;
         var reader = new ChainReader(journal, isUrgent: false);
@@ -103,19 +106,19 @@ internal sealed class SnapshotDeleter(SlicedSnapshots snapshots, string persiste
     /// <summary>
     /// Clears the record's need for a snapshot if this delete removes all snapshots that replace the ID's deleted events.
     /// </summary>
-    private async Task ReleaseAsync(
-        JournalView view, List<ListedSnapshot> doomed, SnapshotCriteria criteria, CancellationToken cancellationToken)
+    private async Task ClearSnapshotRequirementAsync(
+        JournalView view, List<ListedSnapshot> toDelete, SnapshotCriteria criteria, CancellationToken cancellationToken)
     {
-        if (doomed.MaxBy(listed => listed.SequenceNr) is not { } newest) return;
+        if (toDelete.MaxBy(listed => listed.SequenceNr) is not { } newest) return;
         var journal = actor?.Journal ?? (newest.Manifest.Basis is null ? _router : snapshots.GetJournal(newest.Manifest.Journal));
-        var place = await IdPlace.FindAsync(journal, _id, isUrgent: false, cancellationToken).AnyContext();
+        var place = await IdLocation.FindAsync(journal, _id, isUrgent: false, cancellationToken).AnyContext();
         place = await new RecordMover(journal).CompleteAsync(place, cancellationToken).AnyContext();
         var unmoved = await FindUnmovedAsync(journal, place, cancellationToken).AnyContext();
         var record = unmoved ?? place.Record;
         var deletedTo = record.DeletedTo;
         if (!record.NeedsSnapshot || newest.SequenceNr < deletedTo) return;
         var replacing = SnapshotCriteria.All with { MinSequenceNr = deletedTo };
-        var replacements = await snapshots.ListLightAsync(view, _id, replacing, cancellationToken).AnyContext();
+        var replacements = await snapshots.ListMetadataAsync(view, _id, replacing, cancellationToken).AnyContext();
         if (replacements.Exists(listed => !criteria.Matches(listed.SequenceNr, listed.Manifest.Timestamp))) return;
 
         // Repeat, because the slice can move again while its records are being copied.
@@ -123,7 +126,7 @@ internal sealed class SnapshotDeleter(SlicedSnapshots snapshots, string persiste
         while (!place.IsAtOwner && settled.Add(place.View.GetOwner(_id).Name))
         {
             await new RecordMover(journal).SettleSliceAsync(_id, cancellationToken).AnyContext();
-            place = await IdPlace.FindAsync(journal, _id, isUrgent: false, cancellationToken).AnyContext();
+            place = await IdLocation.FindAsync(journal, _id, isUrgent: false, cancellationToken).AnyContext();
         }
 
         if (!place.IsAtOwner || (unmoved is not null && place.Record.DeletedTo < deletedTo))
@@ -133,7 +136,7 @@ internal sealed class SnapshotDeleter(SlicedSnapshots snapshots, string persiste
                 "the actor could not recover without its last snapshot, because a cluster runs version 0.10. Upgrade it, and delete again");
         }
 
-        var release = new IdRelease(_id, place.Record.CreatedAt) { UnneededAt = deletedTo };
+        var release = new ReleaseDependenciesStep(_id, place.Record.CreatedAt) { SnapshotUnneededAt = deletedTo };
         await place.Part.TryChangeAsync(release, cancellationToken).AnyContext();
     }
 }

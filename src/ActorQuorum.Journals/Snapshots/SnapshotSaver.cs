@@ -32,7 +32,7 @@ internal sealed class SnapshotSaver(SlicedSnapshots snapshots)
         };
         return SaveAsync(id, sequenceNr, manifest, actor, CheckAsync, cancellationToken);
 
-        async Task<IdPlace> CheckAsync()
+        async Task<IdLocation> CheckAsync()
         {
             // If the actor has no events, only its previous snapshot can show that the ID has not been erased.
             if (actor.Head == 0 && actor.Snapshot is { } previous) await previous.RequireAsync(id, cancellationToken).AnyContext();
@@ -48,12 +48,12 @@ internal sealed class SnapshotSaver(SlicedSnapshots snapshots)
     /// <param name="check">Reads the ID's record, and throws unless the snapshot matches it. Null skips the check.</param>
     /// <param name="cancellationToken">Cancels the operation.</param>
     public Task SaveAsync(
-        KeyName id, long sequenceNr, SnapshotManifest whole, Incarnation? actor, Func<Task<IdPlace>>? check,
+        KeyName id, long sequenceNr, SnapshotManifest whole, Incarnation? actor, Func<Task<IdLocation>>? check,
         CancellationToken cancellationToken) => _router.RunAsync(
         async view =>
         {
             var owner = view.GetOwner(id);
-            if (owner.IsMapped) await _router.AgreeAsync(view, owner, cancellationToken).AnyContext();
+            if (owner.IsMapped) await _router.SyncMapAsync(view, owner, cancellationToken).AnyContext();
             var place = check is null ? null : await check().AnyContext();
             var isBesideRecord = place?.Part == owner;
             var conditions = isBesideRecord ? GetConditions(place!, actor?.Snapshot) : [];
@@ -71,20 +71,20 @@ internal sealed class SnapshotSaver(SlicedSnapshots snapshots)
     /// <summary>
     /// Requires that the ID's record has not been recreated, has not lost events and is not being erased. Concurrent appends are allowed.
     /// </summary>
-    private static List<Compare> GetConditions(IdPlace place, KnownSnapshot? previous)
+    private static List<Compare> GetConditions(IdLocation place, KnownSnapshot? previous)
     {
         var (_, part, id, record) = place;
         var head = part.Keys.Head(id);
         if (record.Head == 0)
             return previous?.IsIn(part) == true ? [Txn.CreatedAt(part.Keys.Snapshot(id, previous.SequenceNr), previous.CreatedAt)] : [];
-        return [Txn.CreatedAt(head, record.CreatedAt), Txn.HasHeadFrom(head, record.Head), Txn.HasHeadTo(head, long.MaxValue - 1)];
+        return [Txn.CreatedAt(head, record.CreatedAt), Txn.HasHeadAtLeast(head, record.Head), Txn.HasHeadAtMost(head, long.MaxValue - 1)];
     }
 
     /// <summary>
     /// Repeats the check after the save, because no transaction spans two clusters, and deletes the new snapshot if the ID was erased
     /// meanwhile.
     /// </summary>
-    private async Task CheckAgainAsync(JournalPart owner, KeyName id, long sequenceNr, long? createdAt, Func<Task<IdPlace>> check)
+    private async Task CheckAgainAsync(JournalPart owner, KeyName id, long sequenceNr, long? createdAt, Func<Task<IdLocation>> check)
     {
         try
         {
@@ -93,8 +93,8 @@ internal sealed class SnapshotSaver(SlicedSnapshots snapshots)
         catch (QuorumException e) when (e.Error == QuorumError.Refused && createdAt is not null)
         {
             var stored = snapshots.Open(owner);
-            var own = SnapshotCriteria.All with { MinSequenceNr = sequenceNr, MaxSequenceNr = sequenceNr };
-            await foreach (var listed in stored.ListAsync(new(owner.Other), id, own, CancellationToken.None).AnyContext())
+            var justSaved = SnapshotCriteria.All with { MinSequenceNr = sequenceNr, MaxSequenceNr = sequenceNr };
+            await foreach (var listed in stored.ListAsync(new(owner.NonUrgent), id, justSaved, CancellationToken.None).AnyContext())
                 if (listed.ModifiedAt == createdAt)
                     await stored.TryDeleteAsync(id, listed, condition: null, CancellationToken.None).AnyContext();
             throw;

@@ -34,9 +34,9 @@ internal sealed class SnapshotUploads(QuorumStore store, PersistenceKeys keys, i
         if ((await _reader.GetAsync(key, cancellationToken).AnyContext()).Entry is { } unfinished)
             await DiscardAsync(unfinished, cancellationToken).AnyContext();
         var revision = 0L;
-        for (var (number, rest) = (0, bytes.AsMemory()); !rest.IsEmpty; number++)
+        for (var (number, remaining) = (0, bytes.AsMemory()); !remaining.IsEmpty; number++)
         {
-            var chunk = rest[..Math.Min(chunkBytes, rest.Length)];
+            var chunk = remaining[..Math.Min(chunkBytes, remaining.Length)];
             var txn = new TxnRequest
             {
                 Compare = { Txn.ModifiedAt(key, revision), conditions },
@@ -44,7 +44,7 @@ internal sealed class SnapshotUploads(QuorumStore store, PersistenceKeys keys, i
             };
             (var response, revision) = await store.CommitAsync(txn, cancellationToken).AnyContext();
             if (!response.Succeeded) throw Interrupted();
-            rest = rest[chunk.Length..];
+            remaining = remaining[chunk.Length..];
         }
 
         return revision;

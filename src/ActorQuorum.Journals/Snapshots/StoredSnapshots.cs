@@ -18,7 +18,7 @@ internal sealed class StoredSnapshots(JournalPart part, int chunkBytes)
 {
     private readonly PersistenceKeys _keys = part.Keys;
 
-    public SnapshotUploads Uploads { get; } = new(part.Other, part.Keys, chunkBytes);
+    public SnapshotUploads Uploads { get; } = new(part.NonUrgent, part.Keys, chunkBytes);
 
     /// <summary>Saves a snapshot, and returns the create revision of its key, or null if a condition is false.</summary>
     /// <remarks>
@@ -41,8 +41,8 @@ internal sealed class StoredSnapshots(JournalPart part, int chunkBytes)
         long? createdAt = null;
         try
         {
-            var marked = await Uploads.WriteAsync(id, upload, bytes, isMember, cancellationToken).AnyContext();
-            txn.Compare.Add(Txn.ModifiedAt(_keys.Upload(id), marked));
+            var markerRevision = await Uploads.WriteAsync(id, upload, bytes, isMember, cancellationToken).AnyContext();
+            txn.Compare.Add(Txn.ModifiedAt(_keys.Upload(id), markerRevision));
             txn.Success.Add(Txn.Delete(_keys.Upload(id)));
             var manifest = whole with { Payload = whole.Payload with { Bytes = [] }, Upload = upload, ChunkedBytes = bytes.Length };
             createdAt = await TryPublishAsync(txn, id, sequenceNr, manifest, check, cancellationToken).AnyContext();
@@ -88,7 +88,8 @@ internal sealed class StoredSnapshots(JournalPart part, int chunkBytes)
     /// </summary>
     public async Task<SnapshotManifest?> ReadWholeAsync(KeyName id, ListedSnapshot listed, CancellationToken cancellationToken)
     {
-        var (entry, _) = await new StoreReader(part.Other).GetAsync(_keys.Snapshot(id, listed.SequenceNr), cancellationToken).AnyContext();
+        var (entry, _) = await new StoreReader(part.NonUrgent).GetAsync(_keys.Snapshot(id, listed.SequenceNr), cancellationToken)
+            .AnyContext();
         if (entry is null) return null;
         var manifest = SnapshotManifest.Decode(entry);
         if (manifest.Basis != listed.Manifest.Basis) return null;
@@ -103,7 +104,7 @@ internal sealed class StoredSnapshots(JournalPart part, int chunkBytes)
         var txn = new TxnRequest { Compare = { Txn.ModifiedAt(key, listed.ModifiedAt) }, Success = { Txn.Delete(key) } };
         if (condition is not null) txn.Compare.Add(condition);
         if (listed.Manifest.Upload is { } upload) txn.Success.Add(Txn.Delete(_keys.Chunks(upload)));
-        return (await part.Other.CommitAsync(txn, cancellationToken).AnyContext()).Response.Succeeded;
+        return (await part.NonUrgent.CommitAsync(txn, cancellationToken).AnyContext()).Response.Succeeded;
     }
 
     /// <summary>
@@ -116,7 +117,7 @@ internal sealed class StoredSnapshots(JournalPart part, int chunkBytes)
         var key = _keys.Snapshot(id, sequenceNr);
         steps.Success.Add(Txn.Put(key, manifest.Encode()));
         if (await TryCommitAsync(replaced: null).AnyContext() is { } createdAt) return createdAt;
-        var (existing, _) = await new StoreReader(part.Other).GetAsync(key, cancellationToken).AnyContext();
+        var (existing, _) = await new StoreReader(part.NonUrgent).GetAsync(key, cancellationToken).AnyContext();
         if (existing is null) return null;
         if (check is not null) await check().AnyContext();
         return await TryCommitAsync(existing).AnyContext();
@@ -127,7 +128,7 @@ internal sealed class StoredSnapshots(JournalPart part, int chunkBytes)
             txn.Compare.Add(Txn.ModifiedAt(key, replaced?.ModRevision ?? 0));
             if (replaced is not null && SnapshotManifest.Decode(replaced).Upload is { } upload)
                 txn.Success.Add(Txn.Delete(_keys.Chunks(upload)));
-            var (response, revision) = await part.Other.CommitAsync(txn, cancellationToken).AnyContext();
+            var (response, revision) = await part.NonUrgent.CommitAsync(txn, cancellationToken).AnyContext();
             return response.Succeeded ? replaced?.CreateRevision ?? revision : null;
         }
     }

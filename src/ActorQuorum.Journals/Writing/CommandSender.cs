@@ -14,7 +14,7 @@ namespace ActorQuorum.Journals.Writing;
 /// </summary>
 internal static class CommandSender
 {
-    public static QuorumException LacksClusters(string cluster = "the cluster") => new(
+    public static QuorumException MultiClusterUnsupported(string cluster = "the cluster") => new(
         QuorumError.UpgradeNeeded,
         $"{cluster} is below feature level {FeatureLevel.JournalClusters}. Run version 0.10 or later on all its members");
 
@@ -25,7 +25,7 @@ internal static class CommandSender
         try
         {
             var result = await store.SendAsync(kind, request.Written, cancellationToken).AnyContext();
-            if (result.Code == Refusal.UnknownCommand.Code) return null;
+            if (result.Code == Rejection.UnknownCommand.Code) return null;
 
             // An older release rejects a newer form of a known command as malformed. The cluster's name can precede that error.
             var isMalformed = EtcdErrors.Mentions(result.Error, ErrorCode.Malformed);

@@ -61,15 +61,15 @@ internal sealed class EventDeleter(QuorumStore store, PersistenceKeys keys)
                 }
 
                 // The empty tag stands for the record itself. It comes last, because a retried delete needs the record to find its tags.
-                var own = GetEntries(entry, record, [.. record.GetTags().Select(KeyName.Of), default]);
+                var recordEntries = GetEntries(entry, record, [.. record.GetTags().Select(KeyName.Of), default]);
                 sizeBytes += entry.Value.Length;
-                if (deletes.Entries.Count + own.Count > EntriesPerDelete || sizeBytes > RecordBytesPerDelete)
+                if (deletes.Entries.Count + recordEntries.Count > EntriesPerDelete || sizeBytes > RecordBytesPerDelete)
                 {
                     await FlushAsync(deletes, cancellationToken).AnyContext();
                     sizeBytes = entry.Value.Length;
                 }
 
-                deletes.Entries.AddRange(own);
+                deletes.Entries.AddRange(recordEntries);
             }
         }
 
@@ -99,7 +99,8 @@ internal sealed class EventDeleter(QuorumStore store, PersistenceKeys keys)
         if (await store.TrySendAsync(CommandKind.DeleteEvents, deletes.Encode(), cancellationToken).AnyContext() is not null) return;
         var records = deletes.Entries.Where(entry => entry.Tag.Span.IsEmpty).Select(entry => keys.Record(deletes.Id, entry.LastSequenceNr));
         var all = records.Concat(deletes.Entries.Select(entry => Txn.Wrap(deletes.GetKey(entry))));
-        await store.CommitAsync(new TxnRequest { Success = { Txn.Fit([.. all.Select(Txn.Delete)]) } }, cancellationToken).AnyContext();
+        await store.CommitAsync(new TxnRequest { Success = { Txn.NestIfNeeded([.. all.Select(Txn.Delete)]) } }, cancellationToken)
+            .AnyContext();
     }
 
     /// <summary>Deletes the first events of a record, and the index entries of the tags that only they have.</summary>

@@ -15,12 +15,12 @@ namespace ActorQuorum.Journals.Writing;
 internal sealed class RecordCommitter(QuorumStore store, PersistenceKeys keys, Sharing sharing = Sharing.Auto)
 {
     private const int UsualRecordBytes = 256;
-    private static readonly TimeSpan s_askAgainAfter = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan s_reprobeInterval = TimeSpan.FromSeconds(1);
 
     private readonly TxnCommitter _transactions = new(store, keys);
 
     /// <summary>When the cluster last rejected the form of each feature level, starting with <see cref="FeatureLevel.Appends"/>.</summary>
-    private readonly long[] _refusedAt = new long[FeatureLevel.IdRecords - FeatureLevel.Appends + 1];
+    private readonly long[] _rejectedAt = new long[FeatureLevel.IdRecords - FeatureLevel.Appends + 1];
 
     /// <inheritdoc cref="AppendBatch.ShareId"/>
     public long? ShareId { get; init; }
@@ -30,11 +30,12 @@ internal sealed class RecordCommitter(QuorumStore store, PersistenceKeys keys, S
     {
         try
         {
-            if (await TryAppendAsync(writes).AnyContext() is not { } refused) return await CommitInTransactionsAsync(writes).AnyContext();
+            if (await TryAppendAsync(writes).AnyContext() is not { } resultCodes)
+                return await CommitInTransactionsAsync(writes).AnyContext();
             List<Task> conflicts = [];
             for (var i = 0; i < writes.Count; i++)
             {
-                var result = (AppendResult)refused.Span[i];
+                var result = (AppendResult)resultCodes.Span[i];
                 if (result == AppendResult.Stored) writes[i].TrySetResult();
                 else if (result == AppendResult.Conflict) conflicts.Add(FailAsync(writes[i]));
                 else writes[i].TrySetException(new StaleRouteException(result));
@@ -67,8 +68,8 @@ internal sealed class RecordCommitter(QuorumStore store, PersistenceKeys keys, S
         return [.. writes.Skip(done).Where(write => !write.Task.IsCompleted)];
     }
 
-    private static bool IsRecent(ref long refusedAt) =>
-        Volatile.Read(ref refusedAt) is not 0 and var at && Scheduler.Time.GetElapsedTime(at) < s_askAgainAfter;
+    private static bool IsRecent(ref long rejectedAt) =>
+        Volatile.Read(ref rejectedAt) is not 0 and var at && Scheduler.Time.GetElapsedTime(at) < s_reprobeInterval;
 
     /// <summary>
     /// Returns one result byte per write, or null if the cluster supports no form of the append. The newest form goes first, because it
@@ -78,11 +79,11 @@ internal sealed class RecordCommitter(QuorumStore store, PersistenceKeys keys, S
     {
         for (var level = FeatureLevel.IdRecords; level >= FeatureLevel.Appends; level--)
         {
-            var isLastChance = ShareId is not null && level == FeatureLevel.JournalClusters;
-            if (!isLastChance && IsRecent(ref _refusedAt[level - FeatureLevel.Appends])) continue;
+            var isOldestUsableForm = ShareId is not null && level == FeatureLevel.JournalClusters;
+            if (!isOldestUsableForm && IsRecent(ref _rejectedAt[level - FeatureLevel.Appends])) continue;
             if (await SendAsync(writes, level).AnyContext() is { } results) return results;
-            if (isLastChance) throw CommandSender.LacksClusters();
-            Volatile.Write(ref _refusedAt[level - FeatureLevel.Appends], Scheduler.Time.GetTimestamp());
+            if (isOldestUsableForm) throw CommandSender.MultiClusterUnsupported();
+            Volatile.Write(ref _rejectedAt[level - FeatureLevel.Appends], Scheduler.Time.GetTimestamp());
         }
 
         return null;
@@ -96,7 +97,7 @@ internal sealed class RecordCommitter(QuorumStore store, PersistenceKeys keys, S
         {
             write.AddTo(request, scratch);
             if (ShareId is not null) request.Number(write.Continues ? 1 : 0);
-            if (level >= FeatureLevel.IdRecords) AppendBatch.WriteWriters(request, write.Writer, write.KnownWriter);
+            if (level >= FeatureLevel.IdRecords) AppendBatch.WriteFingerprints(request, write.Writer, write.KnownWriter);
         }
 
         return store.TrySendAsync(CommandKind.Append, request, CancellationToken.None);
@@ -105,7 +106,7 @@ internal sealed class RecordCommitter(QuorumStore store, PersistenceKeys keys, S
     private async Task FailAsync(RecordWrite write)
     {
         var (head, _) = await new StoreReader(store).GetAsync(keys.Head(write.Id), CancellationToken.None).AnyContext();
-        write.Refuse(IdRecord.Decode(head));
+        write.Reject(IdRecord.Decode(head));
     }
 
     private async Task<Exception?> CommitInTransactionsAsync(List<RecordWrite> writes)

@@ -36,7 +36,7 @@ internal sealed class RecordWrite(string persistenceId, long knownHighest, Cance
     /// <summary>The stored head that caused this write to be rejected, or null.</summary>
     public long? ConflictingHead { get; private set; }
 
-    /// <inheritdoc cref="AppendRecord.Continues"/>
+    /// <inheritdoc cref="AppendRecord.IsContinuation"/>
     public bool Continues { get; set; }
 
     /// <inheritdoc cref="AppendRecord.KnownWriter"/>
@@ -63,7 +63,7 @@ internal sealed class RecordWrite(string persistenceId, long knownHighest, Cance
         SizeBytes += sizeBytes;
     }
 
-    public void Refuse(IdRecord stored)
+    public void Reject(IdRecord stored)
     {
         ConflictingHead = stored.IsErasing ? long.MaxValue : stored.Head;
         TrySetException(RecordErrors.Unexpected(stored, knownHighest));
@@ -73,10 +73,10 @@ internal sealed class RecordWrite(string persistenceId, long knownHighest, Cance
     public RecordWrite AsFirst() => Copy(highest: 0);
 
     /// <summary>Returns a copy of this write for another attempt.</summary>
-    public RecordWrite Again() => Copy(knownHighest);
+    public RecordWrite CopyForRetry() => Copy(knownHighest);
 
     /// <summary>Completes this write with the outcome of its last attempt.</summary>
-    public void EndLike(RecordWrite attempt)
+    public void CompleteFrom(RecordWrite attempt)
     {
         ConflictingHead = attempt.ConflictingHead;
         TrySetFromTask(attempt.Task);
@@ -91,7 +91,8 @@ internal sealed class RecordWrite(string persistenceId, long knownHighest, Cance
     {
         var record = new EventRecord(epoch.Number, Id.IsHashed ? persistenceId : "", _events);
         var (head, last, indexValue) = (keys.Head(Id), record.LastSequenceNr, epoch.EncodeIndexValue(lastPosition));
-        txn.Compare.Add(IsFirst ? [Txn.ModifiedAt(head, 0)] : [Txn.HasHeadFrom(head, knownHighest), Txn.HasHeadTo(head, knownHighest)]);
+        txn.Compare.Add(
+            IsFirst ? [Txn.ModifiedAt(head, 0)] : [Txn.HasHeadAtLeast(head, knownHighest), Txn.HasHeadAtMost(head, knownHighest)]);
         puts.Add(Txn.Put(head, Head.Encode(last)));
         puts.Add(Txn.Put(keys.Record(Id, last), record.Encode()));
         puts.Add(Txn.Put(keys.IndexKey(null, epoch.Number, Id, last), indexValue));

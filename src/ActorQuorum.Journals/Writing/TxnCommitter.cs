@@ -50,7 +50,7 @@ internal sealed class TxnCommitter(QuorumStore store, PersistenceKeys keys)
     private async Task ResolveConflictAsync(RecordWrite write)
     {
         var (head, _) = await _reader.GetAsync(keys.Head(write.Id), CancellationToken.None).AnyContext();
-        write.Refuse(IdRecord.Decode(head));
+        write.Reject(IdRecord.Decode(head));
     }
 
     /// <summary>Returns false if the highest sequence number of a persistence ID was not the expected one.</summary>
@@ -99,7 +99,7 @@ internal sealed class TxnCommitter(QuorumStore store, PersistenceKeys keys)
         List<RequestOp> puts = [Txn.Put(keys.LastWrite, PackedWriter.Empty)];
         var position = -1;
         foreach (var write in writes) write.AddTo(txn, puts, keys, epoch, position += write.EventCount);
-        txn.Success.Add(Txn.Fit(puts));
+        txn.Success.Add(Txn.NestIfNeeded(puts));
         return txn;
     }
 }

@@ -22,7 +22,7 @@ internal sealed class WriteBatcher(RecordCommitter committer)
     private int _senders;
 
     /// <summary>Whether the queue is long enough that another concurrent append is worth its fixed cost.</summary>
-    private bool IsLong => _queue.Count >= LongQueue || _queuedBytes >= MaxBatchBytes;
+    private bool IsQueueLong => _queue.Count >= LongQueue || _queuedBytes >= MaxBatchBytes;
 
     /// <summary>Dequeues as many writes as fit in one append, and at least one if any is waiting.</summary>
     public static List<RecordWrite> TakeBatch(Queue<RecordWrite> waiting)
@@ -48,7 +48,7 @@ internal sealed class WriteBatcher(RecordCommitter committer)
                 throw new QuorumException(QuorumError.Overloaded, $"{MaxQueuedBytes >> 20} MiB of events are waiting. Reduce the load");
             _queue.Enqueue(write);
             _queuedBytes += write.SizeBytes;
-            if (_senders == MaxSenders || (_senders > 0 && !IsLong)) return write.Task;
+            if (_senders == MaxSenders || (_senders > 0 && !IsQueueLong)) return write.Task;
             _senders++;
         }
 
@@ -77,7 +77,7 @@ internal sealed class WriteBatcher(RecordCommitter committer)
     {
         lock (_queue)
         {
-            if (_queue.Count == 0 || (_senders > 1 && !IsLong))
+            if (_queue.Count == 0 || (_senders > 1 && !IsQueueLong))
             {
                 _senders--;
                 return null;

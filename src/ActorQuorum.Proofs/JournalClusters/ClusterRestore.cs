@@ -53,7 +53,7 @@ internal sealed class ClusterRestore(ClusterSet clusters, EventLedger ledger)
     private async Task CheckAsync(JournalProgram program)
     {
         var tool = program.CreateRouter(namesAll: true, isTolerant: true);
-        var (view, _) = await tool.SurveyAsync(part => tool.LearnAsync(part, default), default);
+        var (view, _) = await tool.PollAllAsync(part => tool.RefreshMapAsync(part, default), default);
         foreach (var id in ledger.Ids.Where(id => view.GetOwner(KeyName.Of(id)).Name == Name))
         {
             var reader = new ChainReader(tool, isUrgent: true);
@@ -85,7 +85,7 @@ internal sealed class ClusterRestore(ClusterSet clusters, EventLedger ledger)
         List<long> numbers = [0];
         try
         {
-            var recovery = await IdRecovery.BeginAsync(router, new(id) { HasSoughtSnapshot = true }, default);
+            var recovery = await IdRecovery.BeginAsync(router, new(id) { HasRequestedSnapshot = true }, default);
             var highest = recovery.Head;
             await foreach (var page in recovery.ReplayAsync(1, highest, default))
                 numbers.AddRange(page.Select(next => next.SequenceNr));

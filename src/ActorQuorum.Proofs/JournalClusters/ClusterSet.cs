@@ -26,7 +26,7 @@ internal sealed class ClusterSet
 
     private readonly Dictionary<int, SimulatedNode> _restored = [];
     private readonly List<ProgramProcess> _started = [];
-    private int _stops;
+    private int _stopCount;
 
     public ClusterSet(SimulationOptions options)
     {
@@ -57,13 +57,13 @@ internal sealed class ClusterSet
     public void Start(string name, Func<JournalProgram, Func<Task>> begin)
     {
         // A program that crashed shortly before StopPrograms is restarted afterwards, and must then do nothing.
-        var stops = _stops;
-        Programs.Start(name, (program, _) => stops == _stops ? RepeatAsync(program, begin) : Task.CompletedTask);
+        var stops = _stopCount;
+        Programs.Start(name, (program, _) => stops == _stopCount ? RepeatAsync(program, begin) : Task.CompletedTask);
     }
 
     public void StopPrograms()
     {
-        _stops++;
+        _stopCount++;
         foreach (var program in _started.Where(program => !program.Process.IsStopped)) program.Process.Crash();
     }
 
@@ -109,22 +109,22 @@ internal sealed class ClusterSet
         /// <summary>
         /// Simulates a misconfiguration: while this is not zero, each endpoint leads to the cluster that many positions further on.
         /// </summary>
-        public int Swap { get; set; }
+        public int EndpointShift { get; set; }
 
         public QuorumStore Open(string name) => new(new Endpoint(() => Connect(Array.IndexOf(clusters.Names, name))));
 
         /// <summary>Creates a router for the simulated journal.</summary>
         /// <param name="namesAll">Whether all clusters are configured. Otherwise the router finds them in the journal's map.</param>
-        /// <param name="isTolerant">See <see cref="JournalRouter.TakesAnyMap"/>.</param>
+        /// <param name="isTolerant">See <see cref="JournalRouter.AcceptsAnyMap"/>.</param>
         public JournalRouter CreateRouter(bool namesAll, bool isTolerant = false)
         {
             var named = clusters.Names.Take(namesAll ? clusters.Names.Length : 1).ToDictionary(name => name, Open);
-            return new(new(named, cluster => Open(cluster.Endpoints)), Keys) { TakesAnyMap = isTolerant };
+            return new(new(named, cluster => Open(cluster.Endpoints)), Keys) { AcceptsAnyMap = isTolerant };
         }
 
         private IStoreGateway Connect(int wanted)
         {
-            var cluster = (wanted + Swap) % clusters.All.Length;
+            var cluster = (wanted + EndpointShift) % clusters.All.Length;
             var node = clusters._restored.GetValueOrDefault(cluster);
             if (!_gateways.TryGetValue((cluster, node), out var gateway))
                 gateway = _gateways[(cluster, node)] = clusters.Programs.Connect(program, clusters.All[cluster], node).Gateway;

@@ -57,7 +57,7 @@ internal sealed class EventLedger(ClusterSet clusters)
     }
 
     /// <summary>Records an event that was written or read, and checks that no different event has the same sequence number.</summary>
-    public void Learn(string id, StoredEvent next) => Require(
+    public void Observe(string id, StoredEvent next) => Require(
         _serials.TryAdd((id, next.SequenceNr), next.Timestamp) || _serials[(id, next.SequenceNr)] == next.Timestamp,
         "OneEventPerSequenceNumber", $"'{id}' has two different events with number {next.SequenceNr}");
 
@@ -89,7 +89,7 @@ internal sealed class EventLedger(ClusterSet clusters)
             foreach (var next in page)
             {
                 RequireNoHole(id, previous, next.SequenceNr);
-                Learn(id, next);
+                Observe(id, next);
                 previous = next.SequenceNr;
             }
         }

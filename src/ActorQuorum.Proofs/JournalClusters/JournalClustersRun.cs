@@ -31,7 +31,7 @@ internal sealed class JournalClustersRun
         FaultKind.SlowDisk, FaultKind.HandOver, FaultKind.CleanStop, FaultKind.WallClock,
     ];
 
-    private static readonly TimeSpan s_maxPatience = TimeSpan.FromMilliseconds(400);
+    private static readonly TimeSpan s_maxCancelDelay = TimeSpan.FromMilliseconds(400);
     private static readonly TimeSpan s_maxOperatorPause = TimeSpan.FromSeconds(3);
     private static readonly TimeSpan s_pollPeriod = TimeSpan.FromMilliseconds(100);
 
@@ -40,7 +40,7 @@ internal sealed class JournalClustersRun
     private readonly EventLedger _ledger;
     private readonly SlicedWriters _writers;
     private readonly SlicedProjections _projections;
-    private readonly Erasures? _erasures;
+    private readonly ErasureWorkload? _erasures;
     private readonly ClusterRestore _restore;
     private readonly HashSet<string> _added = [];
     private JournalMap? _map;
@@ -79,7 +79,7 @@ internal sealed class JournalClustersRun
         _clusters.Programs.EndFaults();
         nemeses.ForEach(nemesis => nemesis.Stop());
         Settle();
-        _clusters.Programs.Host.ThrowIfLeft();
+        _clusters.Programs.Host.ThrowIfRanOnOtherThread();
     }
 
     private async Task GrowAsync(JournalProgram program, TimeSpan growsAt)
@@ -87,13 +87,13 @@ internal sealed class JournalClustersRun
         var missing = _clusters.Names.Skip(1).Except(_added).ToList();
         if (missing.Count == 0 || _clusters.All[0].Now < growsAt) return;
         var name = missing[(int)_clusters.Random.Below(missing.Count)];
-        var relieves = _clusters.Random.Below(6) == 0 ? _clusters.Names[_clusters.Random.Below(_clusters.Names.Length)] : null;
-        using var patience = new CancellationTokenSource(Timeout.InfiniteTimeSpan, program.Process.Time);
-        if (_clusters.Programs.HasFaults) patience.CancelAfter(_clusters.Random.Between(TimeSpan.Zero, s_maxPatience));
+        var sourceCluster = _clusters.Random.Below(6) == 0 ? _clusters.Names[_clusters.Random.Below(_clusters.Names.Length)] : null;
+        using var cancellation = new CancellationTokenSource(Timeout.InfiniteTimeSpan, program.Process.Time);
+        if (_clusters.Programs.HasFaults) cancellation.CancelAfter(_clusters.Random.Between(TimeSpan.Zero, s_maxCancelDelay));
         try
         {
             var growth = new JournalGrowth(program.CreateRouter(namesAll: true)) { FirstEndpoints = JournalMap.FirstName };
-            _map = await growth.AddAsync(name, endpoints: name, relieves, patience.Token);
+            _map = await growth.AddAsync(name, endpoints: name, sourceCluster, cancellation.Token);
             _added.Add(name);
         }
         catch (OperationCanceledException)
@@ -119,13 +119,13 @@ internal sealed class JournalClustersRun
         RunUntil(() => _restore.IsDone ? null : "the restored cluster is not accepted");
     }
 
-    private void RunUntil(Func<string?> findObstacle)
+    private void RunUntil(Func<string?> findUnmetCondition)
     {
         var cluster = _clusters.All[0];
         var end = cluster.Now + TimeSpan.FromSeconds(SettleSeconds);
-        while (findObstacle() is { } obstacle)
+        while (findUnmetCondition() is { } obstacle)
         {
-            _clusters.Programs.Host.ThrowIfLeft();
+            _clusters.Programs.Host.ThrowIfRanOnOtherThread();
             if (cluster.Now > end) throw new GuaranteeViolationException("Liveness", $"after {SettleSeconds} virtual seconds, {obstacle}");
             cluster.RunFor(s_pollPeriod);
         }

@@ -92,7 +92,7 @@ internal sealed class SlicedProjections(ClusterSet clusters, EventLedger ledger)
     private void Add(Projection projection, FoundEvent found)
     {
         var key = (found.PersistenceId, found.Event.SequenceNr);
-        ledger.Learn(key.PersistenceId, found.Event);
+        ledger.Observe(key.PersistenceId, found.Event);
         var isInOrder = !projection.Seen.Any(seen => seen.Id == key.PersistenceId && seen.SequenceNr >= key.SequenceNr);
         Require(isInOrder, "ProjectionsMissNothing", $"{projection.Name} gets {key} again, or out of order");
         Require(projection.Wants(key.PersistenceId, hasTag: true), "ProjectionsMissNothing", $"{projection.Name} gets the foreign {key}");

@@ -22,12 +22,12 @@ internal sealed class SlicedWriters(ClusterSet clusters, EventLedger ledger)
 
     public void Start()
     {
-        clusters.Start("writer 1", program => Begin(program, canSwap: false));
-        clusters.Start("writer 2", program => Begin(program, canSwap: true));
-        clusters.Start("old writer", BeginOld);
+        clusters.Start("writer 1", program => CreateWriterStep(program, canSwap: false));
+        clusters.Start("writer 2", program => CreateWriterStep(program, canSwap: true));
+        clusters.Start("old writer", CreateLegacyWriterStep);
     }
 
-    private Func<Task> Begin(JournalProgram program, bool canSwap)
+    private Func<Task> CreateWriterStep(JournalProgram program, bool canSwap)
     {
         var router = program.CreateRouter(namesAll: clusters.Random.Below(2) == 0);
         var writer = new SlicedWriter(router, (Sharing)clusters.Random.Below(3));
@@ -35,7 +35,7 @@ internal sealed class SlicedWriters(ClusterSet clusters, EventLedger ledger)
         return async () =>
         {
             if (IsStopping) return;
-            program.Swap = canSwap && router.Current?.Map is not null && clusters.Random.Below(6) == 0 ? 1 : 0;
+            program.EndpointShift = canSwap && router.Current?.Map is not null && clusters.Random.Below(6) == 0 ? 1 : 0;
             var ids = ledger.Ids.Where(_ => clusters.Random.Below(3) == 0).ToList();
             await Task.WhenAll(ids.Select(id => RequireServedAsync(program, () => WriteAsync(router, writer, heads, id))));
         };
@@ -53,7 +53,7 @@ internal sealed class SlicedWriters(ClusterSet clusters, EventLedger ledger)
         catch (QuorumException e) when (e.Error == QuorumError.Refused)
         {
             var isConflict = e.Message.StartsWith("another writer", StringComparison.Ordinal);
-            Require(isConflict || program.Swap != 0, "MovesFailNoRequest", $"{e.Message}");
+            Require(isConflict || program.EndpointShift != 0, "MovesFailNoRequest", $"{e.Message}");
         }
     }
 
@@ -86,7 +86,7 @@ internal sealed class SlicedWriters(ClusterSet clusters, EventLedger ledger)
     /// <summary>
     /// Creates a writer that emulates earlier releases, which use the single-cluster classes directly and know nothing of routing.
     /// </summary>
-    private Func<Task> BeginOld(JournalProgram program)
+    private Func<Task> CreateLegacyWriterStep(JournalProgram program)
     {
         var store = program.Open(JournalMap.FirstName);
         var reader = new EventReader(new(store), Keys);
@@ -114,7 +114,7 @@ internal sealed class SlicedWriters(ClusterSet clusters, EventLedger ledger)
 
     private long Acknowledge(string id, StoredEvent[] events)
     {
-        Array.ForEach(events, next => ledger.Learn(id, next));
+        Array.ForEach(events, next => ledger.Observe(id, next));
         Acknowledged++;
         return events[^1].SequenceNr;
     }

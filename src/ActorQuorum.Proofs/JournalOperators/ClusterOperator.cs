@@ -12,7 +12,7 @@ namespace ActorQuorum.Proofs.JournalOperators;
 /// <c>first</c> to a time before that cluster had a map, and it never restores a single cluster if the newest version of the map would be
 /// lost.
 /// </remarks>
-internal sealed class ClusterOperator(Site site)
+internal sealed class ClusterOperator(OperatorRunContext site)
 {
     private static readonly string[] s_names = ["b", "c", "d"];
 
@@ -21,7 +21,7 @@ internal sealed class ClusterOperator(Site site)
     private readonly HashSet<string> _moved = [];
 
     /// <summary>A quarter of the seeds never restore, so that every acknowledged write must survive in those runs.</summary>
-    private readonly bool _restores = site.Random.Below(4) > 0;
+    private readonly bool _allowsRestores = site.Random.Below(4) > 0;
 
     private string? _adding;
 
@@ -29,7 +29,7 @@ internal sealed class ClusterOperator(Site site)
 
     public int Copies { get; private set; }
 
-    private BareNetwork Network => site.Network;
+    private FakeClusterNetwork Network => site.Network;
 
     public Task ActAsync() => site.Random.Below(10) switch
     {
@@ -60,7 +60,7 @@ internal sealed class ClusterOperator(Site site)
         var router = Network.Route(keys, site.Addresses, takesAnyMap: true);
         if (!((await router.GetViewAsync(default)).Map?.Find(name) >= 0)) return;
         var endpoints = _moved.Contains(name) ? site.Addresses[name] : null;
-        await site.InterruptAsync(token => new JournalGrowth(router).AcceptAsync(name, endpoints, token));
+        await site.RunInterruptiblyAsync(token => new JournalGrowth(router).AcceptAsync(name, endpoints, token));
     }
 
     private async Task GrowAsync()
@@ -73,9 +73,9 @@ internal sealed class ClusterOperator(Site site)
         // The snapshot store may have its own routing map, which can assign slices differently from the journal's map.
         foreach (var router in site.Connect().Routers)
         {
-            var relieves = name == s_names[0] && site.Random.Below(3) == 0 ? JournalMap.FirstName : null;
+            var sourceCluster = name == s_names[0] && site.Random.Below(3) == 0 ? JournalMap.FirstName : null;
             var growth = new JournalGrowth(router) { FirstEndpoints = JournalMap.FirstName };
-            await site.InterruptAsync(token => growth.AddAsync(name, site.Addresses[name], relieves, token));
+            await site.RunInterruptiblyAsync(token => growth.AddAsync(name, site.Addresses[name], sourceCluster, token));
         }
 
         _adding = null;
@@ -91,7 +91,7 @@ internal sealed class ClusterOperator(Site site)
 
     private async Task RestoreAsync()
     {
-        if (!_restores || _backups.Count == 0 || _adding is not null) return;
+        if (!_allowsRestores || _backups.Count == 0 || _adding is not null) return;
         var (name, log, versions) = site.Choose(_backups);
         var others = site.Addresses.Where(other => other.Key != name).Select(other => GetVersions(Network.Clusters[other.Value])).ToList();
         var current = GetVersions(Network.Clusters[site.Addresses[name]]);
@@ -146,7 +146,7 @@ internal sealed class ClusterOperator(Site site)
         foreach (var address in addresses.Values) Network.Clusters.Remove(address);
     }
 
-    private long[] GetVersions(BareCluster cluster) => Array.ConvertAll(site.Keys, keys => cluster.FindShare(keys)?.Version ?? 0);
+    private long[] GetVersions(FakeCluster cluster) => Array.ConvertAll(site.Keys, keys => cluster.FindShare(keys)?.Version ?? 0);
 
     /// <summary>A backup of one cluster, with the version of the routing map for each key prefix.</summary>
     private sealed record Backup(string Name, ReadOnlyMemory<byte>[] Log, long[] Versions);

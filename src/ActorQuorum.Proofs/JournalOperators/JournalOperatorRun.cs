@@ -20,11 +20,11 @@ internal sealed class JournalOperatorRun
 
     private static readonly TimeSpan s_actorPause = TimeSpan.FromMilliseconds(120);
     private static readonly TimeSpan s_operatorPause = TimeSpan.FromMilliseconds(600);
-    private static readonly TimeSpan s_maxEnd = TimeSpan.FromSeconds(200);
+    private static readonly TimeSpan s_maxShutdownTime = TimeSpan.FromSeconds(200);
 
     private readonly SimulationOptions _options;
-    private readonly Site _site;
-    private readonly IdOperator _ids;
+    private readonly OperatorRunContext _context;
+    private readonly PersistenceIdOperator _ids;
     private readonly ClusterOperator _clusters;
     private readonly ProjectionChecks _projections;
 
@@ -32,44 +32,44 @@ internal sealed class JournalOperatorRun
     public JournalOperatorRun(SimulationOptions options)
     {
         _options = options;
-        _site = new(options);
-        _site.Clock.WriteTraceTo(options.Trace);
-        _ids = new(_site);
-        _clusters = new(_site);
-        _projections = new(_site);
+        _context = new(options);
+        _context.Clock.WriteTraceTo(options.Trace);
+        _ids = new(_context);
+        _clusters = new(_context);
+        _projections = new(_context);
     }
 
-    public ulong TraceHash => _site.Clock.TraceHash;
+    public ulong TraceHash => _context.Clock.TraceHash;
 
     public OperatorCounts Counts => new(
-        _site.Ledger.Events, _site.Ledger.Recoveries, _ids.Erasures, _ids.Imports, _clusters.Moves, _site.Ledger.Restores,
+        _context.Ledger.Events, _context.Ledger.Recoveries, _ids.Erasures, _ids.Imports, _clusters.Moves, _context.Ledger.Restores,
         _clusters.Copies);
 
     /// <exception cref="GuaranteeViolationException">The journal violated a guarantee.</exception>
     public void Execute()
     {
-        _site.Network.HasFaults = false;
-        _site.Start("registration", _projections.ReportAsync);
+        _context.Network.HasFaults = false;
+        _context.Start("registration", _projections.ReportAsync);
         RunToEnd();
-        _site.Network.HasFaults = true;
-        _site.Repeat("reporter", s_operatorPause, _projections.ReportAsync);
+        _context.Network.HasFaults = true;
+        _context.Repeat("reporter", s_operatorPause, _projections.ReportAsync);
         for (var process = 1; process <= 2; process++)
         {
-            var program = _site.Connect();
-            foreach (var id in _site.Ids) StartActor($"actor {process} of '{id}'", program, id, isRare: process == 2);
-            _site.Repeat($"workers {process}", s_actorPause, _projections.RunWorkersAsync);
+            var program = _context.Connect();
+            foreach (var id in _context.Ids) StartActor($"actor {process} of '{id}'", program, id, isRare: process == 2);
+            _context.Repeat($"workers {process}", s_actorPause, _projections.RunWorkersAsync);
         }
 
-        _site.Repeat("projection by hand", s_actorPause, _projections.RunByHandAsync);
-        _site.Repeat("operator of ids", s_operatorPause * (1 + _site.Random.Below(4)), _ids.ActAsync);
-        _site.Repeat("operator of clusters", s_operatorPause, _clusters.ActAsync);
-        _site.Clock.RunFor(_options.Duration);
-        _site.IsEnding = true;
-        _site.Network.HasFaults = false;
+        _context.Repeat("projection by hand", s_actorPause, _projections.RunManualProjectionAsync);
+        _context.Repeat("operator of ids", s_operatorPause * (1 + _context.Random.Below(4)), _ids.ActAsync);
+        _context.Repeat("operator of clusters", s_operatorPause, _clusters.ActAsync);
+        _context.Clock.RunFor(_options.Duration);
+        _context.IsEnding = true;
+        _context.Network.HasFaults = false;
         RunToEnd();
-        _site.Start("the end", EndAsync);
+        _context.Start("the end", EndAsync);
         RunToEnd();
-        _site.ThrowIfLeft();
+        _context.ThrowIfLeft();
     }
 
     /// <summary>
@@ -79,30 +79,30 @@ internal sealed class JournalOperatorRun
     private void StartActor(string name, PluginProcess program, string id, bool isRare)
     {
         SimulatedActor? actor = null;
-        _site.Repeat(name, isRare ? 10 * s_actorPause : s_actorPause, async () =>
+        _context.Repeat(name, isRare ? 10 * s_actorPause : s_actorPause, async () =>
         {
-            var expectation = _site.Ledger.Expect(id);
-            if (actor is not { } running || _site.Random.Below(8) == 0)
+            var expectation = _context.Ledger.Expect(id);
+            if (actor is not { } running || _context.Random.Below(8) == 0)
             {
                 actor = null;
                 actor = await SimulatedActor.RecoverAsync(program, id);
-                _site.Trace($"{name} recovers [{string.Join(' ', actor.State)}]");
-                _site.Ledger.Check(expectation, actor.State, "a recovery");
+                _context.Trace($"{name} recovers [{string.Join(' ', actor.State)}]");
+                _context.Ledger.Check(expectation, actor.State, "a recovery");
             }
-            else if (running.State.Length > 0 && _site.Random.Below(4) == 0)
+            else if (running.State.Length > 0 && _context.Random.Below(4) == 0)
             {
-                await running.SnapshotAsync(_site.Random.Below(3) == 0 ? null : (int)_site.Random.Below(3));
-                _site.Trace($"{name} has saved a snapshot at {running.State.Length}");
+                await running.SnapshotAsync(_context.Random.Below(3) == 0 ? null : (int)_context.Random.Below(3));
+                _context.Trace($"{name} has saved a snapshot at {running.State.Length}");
             }
             else
             {
-                var next = _site.Ledger.Extend(running.State);
-                if (_site.Random.Below(3) == 0) next = _site.Ledger.Extend(next);
+                var next = _context.Ledger.Extend(running.State);
+                if (_context.Random.Below(3) == 0) next = _context.Ledger.Extend(next);
                 actor = null;
                 await running.PersistAsync(next);
                 actor = running;
-                _site.Trace($"{name} has stored {next[^1]} as event {next.Length}");
-                _site.Ledger.OnAcknowledged(expectation, next);
+                _context.Trace($"{name} has stored {next[^1]} as event {next.Length}");
+                _context.Ledger.OnAcknowledged(expectation, next);
             }
         });
     }
@@ -110,10 +110,10 @@ internal sealed class JournalOperatorRun
     private async Task EndAsync()
     {
         await _clusters.FinishAsync();
-        foreach (var id in _site.Ids)
+        foreach (var id in _context.Ids)
         {
-            if (await _site.TryAsync("the last recovery", () => UseAsync(id))) continue;
-            var hasReason = _site.Ledger.Restores > 0 || _ids.Unfinished.Contains(id);
+            if (await _context.TryAsync("the last recovery", () => UseAsync(id))) continue;
+            var hasReason = _context.Ledger.Restores > 0 || _ids.Unfinished.Contains(id);
             Require(hasReason, "RecoveriesWork", $"'{id}' cannot recover, without a restore or an interrupted command");
             await _ids.EraseAsync(id);
             await UseAsync(id);
@@ -123,26 +123,27 @@ internal sealed class JournalOperatorRun
         {
             Require(round < MaxRounds, "ProjectionsMissNothing", $"{missing}");
             await _projections.ReportAsync();
-            await Task.WhenAll(_projections.RunWorkersAsync(), _site.TryAsync("projection by hand", _projections.RunByHandAsync));
+            await Task.WhenAll(
+                _projections.RunWorkersAsync(), _context.TryAsync("projection by hand", _projections.RunManualProjectionAsync));
         }
     }
 
     private async Task UseAsync(string id)
     {
-        var expectation = _site.Ledger.Expect(id);
-        var actor = await SimulatedActor.RecoverAsync(_site.Connect(), id);
-        _site.Ledger.Check(expectation, actor.State, "the last recovery");
-        await actor.PersistAsync(_site.Ledger.Extend(actor.State));
+        var expectation = _context.Ledger.Expect(id);
+        var actor = await SimulatedActor.RecoverAsync(_context.Connect(), id);
+        _context.Ledger.Check(expectation, actor.State, "the last recovery");
+        await actor.PersistAsync(_context.Ledger.Extend(actor.State));
     }
 
     private void RunToEnd()
     {
-        var end = _site.Clock.Now + s_maxEnd;
+        var end = _context.Clock.Now + s_maxShutdownTime;
         do
         {
-            _site.Clock.RunFor(s_actorPause);
-            Require(_site.Clock.Now < end, "Liveness", $"{_site.Running} programs do not end");
+            _context.Clock.RunFor(s_actorPause);
+            Require(_context.Clock.Now < end, "Liveness", $"{_context.Running} programs do not end");
         }
-        while (_site.Running > 0);
+        while (_context.Running > 0);
     }
 }

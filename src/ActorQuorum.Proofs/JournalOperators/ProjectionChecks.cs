@@ -18,19 +18,19 @@ internal sealed class ProjectionChecks
 {
     private const string Results = "results";
     private const string Offsets = $"{ProjectionPlan.Root}sum/offsets/";
-    private const int HandBatch = 5;
+    private const int ManualBatchSize = 5;
 
-    private static readonly TimeSpan s_maxLife = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan s_maxRunTime = TimeSpan.FromSeconds(2);
 
-    private readonly Site _site;
+    private readonly OperatorRunContext _context;
     private readonly QuorumStore _store;
-    private readonly HashSet<string> _seenByHand = [];
-    private string _handOffset = "0";
+    private readonly HashSet<string> _manualSeen = [];
+    private string _manualOffset = "0";
     private bool _mustRebuild;
 
-    public ProjectionChecks(Site site)
+    public ProjectionChecks(OperatorRunContext site)
     {
-        _site = site;
+        _context = site;
         site.Network.Clusters[Results] = site.Network.Create();
         _store = site.Network.Open(Results);
     }
@@ -47,8 +47,8 @@ internal sealed class ProjectionChecks
         for (var cluster = 0; cluster < all.Length; cluster++)
         {
             var registrar = new Registrar(plan, cluster);
-            registrar.Poll(await ProjectionFolder.OpenAsync(plan, default), reports: true, default);
-            await registrar.Round;
+            registrar.Poll(await ProjectionFolder.OpenAsync(plan, default), isReporter: true, default);
+            await registrar.CurrentPoll;
         }
     }
 
@@ -56,48 +56,48 @@ internal sealed class ProjectionChecks
     {
         if (_mustRebuild) await RebuildAsync();
         var plan = CreatePlan();
-        var count = 1 + (int)_site.Random.Below(4);
-        var workers = Enumerable.Range(0, count).Where(_ => _site.IsEnding || _site.Random.Below(4) > 0)
+        var count = 1 + (int)_context.Random.Below(4);
+        var workers = Enumerable.Range(0, count).Where(_ => _context.IsEnding || _context.Random.Below(4) > 0)
             .Select(worker => new ProjectionWorker(plan, Offsets, SliceRange.ForWorker(worker, count))).ToList();
-        var life = _site.IsEnding ? s_maxLife : _site.Random.Between(TimeSpan.Zero, s_maxLife);
-        using var stop = new CancellationTokenSource(life, Scheduler.Time);
+        var runTime = _context.IsEnding ? s_maxRunTime : _context.Random.Between(TimeSpan.Zero, s_maxRunTime);
+        using var stop = new CancellationTokenSource(runTime, Scheduler.Time);
         await Task.WhenAll(workers.Select(worker => worker.RunAsync(stop.Token, stop.Token)));
     }
 
-    public async Task RunByHandAsync()
+    public async Task RunManualProjectionAsync()
     {
-        var queries = new SlicedQueries(_site.Connect().Journal, IsLive: !_site.IsEnding);
-        using var stop = new CancellationTokenSource(_site.IsEnding ? Timeout.InfiniteTimeSpan : s_maxLife, Scheduler.Time);
+        var queries = new SlicedQueries(_context.Connect().Journal, IsLive: !_context.IsEnding);
+        using var stop = new CancellationTokenSource(_context.IsEnding ? Timeout.InfiniteTimeSpan : s_maxRunTime, Scheduler.Time);
         List<FoundEvent> batch = [];
         var hasEvents = false;
         try
         {
-            await foreach (var page in queries.ByTagAsync(null, JournalPosition.Parse(_handOffset)!, stop.Token))
+            await foreach (var page in queries.ByTagAsync(null, JournalPosition.Parse(_manualOffset)!, stop.Token))
             {
                 hasEvents = true;
                 batch.AddRange(page);
-                while (batch.Count >= HandBatch) Store(HandBatch);
+                while (batch.Count >= ManualBatchSize) Store(ManualBatchSize);
             }
 
             if (batch.Count > 0) Store(batch.Count);
         }
         catch (UnknownOffsetException unknown) when (!hasEvents)
         {
-            _handOffset = unknown.ResumeText ?? "0";
-            if (unknown.ResumeText is null) _seenByHand.Clear();
+            _manualOffset = unknown.ResumeText ?? "0";
+            if (unknown.ResumeText is null) _manualSeen.Clear();
         }
         catch (UnknownOffsetException unknown) when (unknown is { ResumeOffset: 0, ResumeText: { } text })
         {
             var resume = JournalPosition.Parse(text)!;
             var skipsEvent = batch.Exists(found => found.Offset <= resume.GetOffset(found.Cluster));
             Require(!skipsEvent, "ProjectionsMissNothing", $"the advice to continue from {text} skips an event that is not stored");
-            _handOffset = text;
+            _manualOffset = text;
         }
 
         void Store(int count)
         {
-            _seenByHand.UnionWith(batch.Take(count).Select(GetName));
-            _handOffset = batch[count - 1].OffsetText;
+            _manualSeen.UnionWith(batch.Take(count).Select(GetName));
+            _manualOffset = batch[count - 1].OffsetText;
             batch.RemoveRange(0, count);
         }
     }
@@ -108,28 +108,28 @@ internal sealed class ProjectionChecks
         var results = await _store.ReadAllAsync(StoreRange.StartingWith(Results)).ToListAsync();
 
         // Duplicates are allowed after a restore, because it can bring back events that an earlier restore lost.
-        var repeated = _site.Ledger.Restores > 0 ? null : results.Find(entry => entry.Version > 1);
+        var repeated = _context.Ledger.Restores > 0 ? null : results.Find(entry => entry.Version > 1);
         Require(repeated is null, "ProjectionsCountOnce", $"the runner has stored {repeated?.Key} twice");
         var seen = results.Select(entry => entry.Key.ToString()).ToHashSet();
-        await foreach (var page in new SlicedQueries(_site.Connect().Journal, IsLive: false).ByTagAsync(null, JournalPosition.Start))
+        await foreach (var page in new SlicedQueries(_context.Connect().Journal, IsLive: false).ByTagAsync(null, JournalPosition.Start))
         {
-            foreach (var name in page.Where(found => !_site.Ledger.Returned.Contains(GetSerial(found))).Select(GetName))
+            foreach (var name in page.Where(found => !_context.Ledger.Resurrected.Contains(GetSerial(found))).Select(GetName))
             {
                 if (!seen.Contains(name)) return $"the runner lacks {name}";
-                if (!_seenByHand.Contains(name)) return $"the projection by hand lacks {name}";
+                if (!_manualSeen.Contains(name)) return $"the projection by hand lacks {name}";
             }
         }
 
-        if (_site.Ledger.Restores > 0) return null;
+        if (_context.Ledger.Restores > 0) return null;
         var serials = seen.Select(name => int.Parse(name.Split('/')[^1], CultureInfo.InvariantCulture));
-        if (_site.Ledger.Untouched.Except(serials).ToList() is [var deleted, ..]) return $"the runner lacks the deleted event {deleted}";
-        var registrations = await new ProjectionAdmin(_site.Connect().Journal).ReadAsync("sum", default);
+        if (_context.Ledger.Untouched.Except(serials).ToList() is [var deleted, ..]) return $"the runner lacks the deleted event {deleted}";
+        var registrations = await new ProjectionAdmin(_context.Connect().Journal).ReadAsync("sum", default);
         return registrations.Any(stored => stored.Account.KeptBytes > 0) ? "handled events are still kept" : null;
     }
 
-    private ProjectionPlan CreatePlan() => new("sum", _site.Connect().Journal, _store, Tag: null, HandleAsync)
+    private ProjectionPlan CreatePlan() => new("sum", _context.Connect().Journal, _store, Tag: null, HandleAsync)
     {
-        BatchSize = 1 + (int)_site.Random.Below(4), ContinuesAfterRestore = true, MaxBackoff = TimeSpan.FromMilliseconds(400),
+        BatchSize = 1 + (int)_context.Random.Below(4), ContinuesAfterRestore = true, MaxBackoff = TimeSpan.FromMilliseconds(400),
         Failed = OnFailed,
     };
 
@@ -140,7 +140,8 @@ internal sealed class ProjectionChecks
 
     private Task HandleAsync(SliceRange slices, IReadOnlyList<FoundEvent> events, StoreTransaction writes, CancellationToken stop)
     {
-        if (!_site.IsEnding && _site.Random.Below(20) == 0) throw new QuorumException(QuorumError.ProcessorFailed, "the handler fails");
+        if (!_context.IsEnding && _context.Random.Below(20) == 0)
+            throw new QuorumException(QuorumError.ProcessorFailed, "the handler fails");
         foreach (var found in events) writes.Put(GetName(found), "");
         return Task.CompletedTask;
     }
@@ -149,14 +150,14 @@ internal sealed class ProjectionChecks
     {
         var error = problem.Cause!;
         Require(error is QuorumException or UnknownOffsetException, "NoUnexpectedError", $"a worker has failed: {error}");
-        _site.Trace($"a worker fails: {problem.Text}");
+        _context.Trace($"a worker fails: {problem.Text}");
         _mustRebuild |= error.InnerException is UnknownOffsetException;
     }
 
     /// <summary>Deletes the read model together with the offsets, which also fences the workers that are still running.</summary>
     private async Task RebuildAsync()
     {
-        Require(_site.Ledger.Restores > 0, "ProjectionsMissNothing", $"the runner asks for a rebuild without a restore");
+        Require(_context.Ledger.Restores > 0, "ProjectionsMissNothing", $"the runner asks for a rebuild without a restore");
         _mustRebuild = false;
         await _store.DeleteAsync(StoreRange.All);
     }

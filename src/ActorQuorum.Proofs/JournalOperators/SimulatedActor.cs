@@ -43,7 +43,7 @@ internal sealed class SimulatedActor
             actor.State = [.. actor.State, .. page.Select(ReadSerial)];
         return actor;
 
-        static int ReadSerial(StoredEvent next) => next.Damage is { } damage ? throw damage : BitConverter.ToInt32(next.Payload.Bytes);
+        static int ReadSerial(StoredEvent next) => next.Corruption is { } damage ? throw damage : BitConverter.ToInt32(next.Payload.Bytes);
     }
 
     /// <summary>Persists, in one atomic write, the events by which <paramref name="next"/> extends the current state.</summary>

@@ -19,12 +19,12 @@ internal sealed class StateLedger
     /// <summary>
     /// A counter that increases at each restore and at the start and end of each import, since these can bring back or lose any event.
     /// </summary>
-    public int Upheavals { get; private set; }
+    public int RewriteEpoch { get; private set; }
 
     public int Restores { get; private set; }
 
     /// <summary>The events that a restore brought back. A projection may have passed their offsets while they were missing.</summary>
-    public HashSet<int> Returned { get; } = [];
+    public HashSet<int> Resurrected { get; } = [];
 
     /// <summary>The acknowledged events that no operator command has affected since, although their actors may have deleted them.</summary>
     public IEnumerable<int> Untouched => _ids.Values.SelectMany(id => id.Untouched);
@@ -41,7 +41,7 @@ internal sealed class StateLedger
     }
 
     /// <summary>Captures what a request that starts at this moment may rely on.</summary>
-    public Expectation Expect(string id) => new(id, Get(id).Acknowledged, [.. Get(id).Erased], Get(id).Disturbances, Upheavals);
+    public Expectation Expect(string id) => new(id, Get(id).Acknowledged, [.. Get(id).Erased], Get(id).Disturbances, RewriteEpoch);
 
     public void OnAcknowledged(Expectation before, int[] state)
     {
@@ -56,7 +56,7 @@ internal sealed class StateLedger
         Require(state.Length == 0 || state.SequenceEqual(_states[state[^1]]), "StatesAreTrue", $"{text}, which no actor has had");
         var isLatest = !IsUndisturbed(before) || state.AsSpan().StartsWith(before.Acknowledged);
         Require(isLatest, "StatesAreTheLatest", $"{text}, but [{string.Join(' ', before.Acknowledged)}] was acknowledged");
-        var isErased = state.Length > 0 && before.Erased.Contains(state[0]) && before.Upheavals == Upheavals;
+        var isErased = state.Length > 0 && before.Erased.Contains(state[0]) && before.RewriteEpoch == RewriteEpoch;
         Require(!isErased, "ErasedStatesStayGone", $"{text}, which was erased");
     }
 
@@ -64,15 +64,15 @@ internal sealed class StateLedger
     public Action BeginErasure(string id)
     {
         var known = Get(id);
-        var upheavals = Upheavals;
+        var startEpoch = RewriteEpoch;
 
         // Only an acknowledged incarnation counts as erased, because an in-flight first event can be stored after the erasure and start a
         // new one.
-        var life = known.Acknowledged.Take(1).ToList();
+        var incarnation = known.Acknowledged.Take(1).ToList();
         Disturb(known);
         return () =>
         {
-            if (upheavals == Upheavals && known.Imports == 0) known.Erased.UnionWith(life);
+            if (startEpoch == RewriteEpoch && known.Imports == 0) known.Erased.UnionWith(incarnation);
         };
     }
 
@@ -93,19 +93,19 @@ internal sealed class StateLedger
         void Change(int step)
         {
             Disturb(known);
-            known.Busy += step;
+            known.RunningCommands += step;
             if (!isImport) return;
             known.Imports += step;
             known.Erased.Clear();
-            Upheavals++;
+            RewriteEpoch++;
         }
     }
 
     public void OnRestore(IEnumerable<int> returned)
     {
-        Returned.UnionWith(returned);
+        Resurrected.UnionWith(returned);
         Restores++;
-        Upheavals++;
+        RewriteEpoch++;
         foreach (var known in _ids.Values)
         {
             Disturb(known);
@@ -121,7 +121,7 @@ internal sealed class StateLedger
     }
 
     private bool IsUndisturbed(Expectation before) =>
-        Get(before.Id) is { Busy: 0 } known && known.Disturbances == before.Disturbances && Upheavals == before.Upheavals;
+        Get(before.Id) is { RunningCommands: 0 } known && known.Disturbances == before.Disturbances && RewriteEpoch == before.RewriteEpoch;
 
     private Id Get(string id) => _ids.TryGetValue(id, out var known) ? known : _ids[id] = new();
 
@@ -134,7 +134,7 @@ internal sealed class StateLedger
 
         public int Disturbances { get; set; }
 
-        public int Busy { get; set; }
+        public int RunningCommands { get; set; }
 
         public List<int> Untouched { get; } = [];
 
@@ -143,4 +143,4 @@ internal sealed class StateLedger
 }
 
 /// <summary>What the model knew about a persistence ID when a request started, against which the request's result is checked.</summary>
-internal sealed record Expectation(string Id, int[] Acknowledged, int[] Erased, int Disturbances, int Upheavals);
+internal sealed record Expectation(string Id, int[] Acknowledged, int[] Erased, int Disturbances, int RewriteEpoch);

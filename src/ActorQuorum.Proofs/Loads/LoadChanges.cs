@@ -72,7 +72,7 @@ internal sealed class LoadChanges(CommittedIsDurable committed)
                 Delete(DeleteRangeRequest.Parser.ParseFrom(request.Span));
                 break;
             case CommandKind.Txn:
-                ApplyTxn(request.Span.StartsWith(TxnFields.WideMark) ? request[TxnFields.WideMark.Length..] : request);
+                ApplyTxn(request.Span.StartsWith(TxnFields.WidePrefix) ? request[TxnFields.WidePrefix.Length..] : request);
                 break;
             case CommandKind.LeaseRevoke:
                 EndLeases([LeaseRevokeRequest.Parser.ParseFrom(request.Span).ID]);

@@ -97,14 +97,14 @@ internal sealed class LoadGenerator(LoadShape shape, int writer)
     private LoadOperation.Write NextNestedTransaction()
     {
         var put = NextPut(lease: 0);
-        var roomBytes = shape.Scale.PayloadBytes - shape.KeyBytes - shape.ValueBytes;
+        var availableBytes = shape.Scale.PayloadBytes - shape.KeyBytes - shape.ValueBytes;
         var chainLength = (int)_random.Below(MaxNestedChain);
         var txn = new TxnRequest();
         for (var level = 0; level < chainLength; level++) txn = Nest(txn, 1);
 
         // The operation limit applies to the sum of the widths along one nesting path, plus the put.
         var maxWidth = (LoadShape.UsualTxnOperations - MaxNestedChain - 1) / 3;
-        var width = Math.Min(maxWidth, (int)Math.Cbrt((double)roomBytes / (NestedLevelBytes * (chainLength + 3))));
+        var width = Math.Min(maxWidth, (int)Math.Cbrt((double)availableBytes / (NestedLevelBytes * (chainLength + 3))));
         txn = Nest(Nest(Nest(txn, width), width), width);
         txn.Success.Add(new RequestOp { RequestPut = put });
         return new(txn);

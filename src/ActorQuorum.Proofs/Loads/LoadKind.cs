@@ -51,7 +51,7 @@ internal enum DeleteStyle
 /// An optional adverse condition in a resource-pressure test, in addition to the write load. Each <see cref="LoadShape"/> enables only a
 /// few.
 /// </summary>
-internal enum Hardship
+internal enum AdverseCondition
 {
     /// <summary>Watchers start at old revisions. With real processes, clients also scan all keys.</summary>
     PastWatchers,

@@ -92,7 +92,7 @@ internal sealed class LoadSender(ProgramProcess program, ProgramClient client)
         if (result.Error == EtcdErrors.NoSpace) throw new QuorumException(QuorumError.NoSpace, result.Error);
 
         // A write that was retried after a crash has taken effect, even if its result is no longer stored.
-        if (result.Error == Refusal.AnswerNotKept.Error) return;
+        if (result.Error == Rejection.ResponseNotKept.Error) return;
 
         // These errors are expected: a lease can expire before its put arrives, and a retried grant, revocation or compaction may already
         // have been applied.

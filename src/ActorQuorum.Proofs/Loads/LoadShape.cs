@@ -19,7 +19,7 @@ internal sealed record LoadShape
     public const int UsualTxnOperations = 128;
 
     private const int WideTxnOperations = 500;
-    private const int SeedsPerHardship = 4;
+    private const int SeedsPerCondition = 4;
 
     public required ulong Seed { get; init; }
 
@@ -28,7 +28,7 @@ internal sealed record LoadShape
     /// <summary>The write pattern of each writer. A writer has one request in flight at a time.</summary>
     public required ImmutableArray<LoadKind> Writers { get; init; }
 
-    public required ImmutableArray<Hardship> Hardships { get; init; }
+    public required ImmutableArray<AdverseCondition> AdverseConditions { get; init; }
 
     public required int KeyBytes { get; init; }
 
@@ -56,11 +56,11 @@ internal sealed record LoadShape
     /// <summary>The value that the nodes need for <c>server.max-txn-ops</c>.</summary>
     public int MaxTxnOperations => Math.Max(UsualTxnOperations, PutsPerRequest);
 
-    public static LoadShape Draw(ulong seed, LoadScale scale)
+    public static LoadShape CreateRandom(ulong seed, LoadScale scale)
     {
         var random = new SplitMix64(seed ^ 0x10AD_54A9);
-        var keyBytes = DrawKeyBytes(random, scale);
-        var valueBytes = DrawValueBytes(random, scale.PayloadBytes - keyBytes);
+        var keyBytes = PickKeyBytes(random, scale);
+        var valueBytes = PickValueBytes(random, scale.PayloadBytes - keyBytes);
         var fittingPuts = Math.Max(1, scale.PayloadBytes / (keyBytes + valueBytes + LoadKeys.OperationOverheadBytes));
         return new()
         {
@@ -68,19 +68,19 @@ internal sealed record LoadShape
             Scale = scale,
             KeyBytes = keyBytes,
             ValueBytes = valueBytes,
-            Writers = DrawWriters(random),
-            Hardships = [.. Enum.GetValues<Hardship>().Where(_ => random.Below(SeedsPerHardship) == 0)],
+            Writers = PickWriters(random),
+            AdverseConditions = [.. Enum.GetValues<AdverseCondition>().Where(_ => random.Below(SeedsPerCondition) == 0)],
             HasCommonPrefix = random.Below(3) == 0,
             KeyCount = Pick(random, 8, 128, 1000, 10_000),
             PutsPerRequest = Math.Min(fittingPuts, Pick(random, 1, 16, UsualTxnOperations, UsualTxnOperations, WideTxnOperations)),
             Deletes = Pick(random, Enum.GetValues<DeleteStyle>()),
             RevokesLeases = random.Below(2) == 0,
             KeepsSomeKeys = random.Below(4) == 0,
-            DiskBytes = Spread(random, scale.MinDiskBytes, scale.MaxDiskBytes),
+            DiskBytes = PickLogUniform(random, scale.MinDiskBytes, scale.MaxDiskBytes),
         };
     }
 
-    public bool Has(Hardship hardship) => Hardships.Contains(hardship);
+    public bool Has(AdverseCondition condition) => AdverseConditions.Contains(condition);
 
     public override string ToString()
     {
@@ -88,12 +88,12 @@ internal sealed record LoadShape
         var keys = HasCommonPrefix ? "keys with a common prefix" : "random keys";
         var leases = RevokesLeases ? "revoked" : "expire";
         var rest = KeepsSomeKeys ? "some keys stay" : "no keys stay";
-        var hardships = Hardships.IsEmpty ? "no hardship" : string.Join(", ", Hardships);
+        var hardships = AdverseConditions.IsEmpty ? "no hardship" : string.Join(", ", AdverseConditions);
         return $"{writers}; {keys} of {KeyBytes} bytes, values of {ValueBytes} bytes, {PutsPerRequest} in a request, sets of {KeyCount}; "
             + $"deletes: {Deletes}, large leases {leases}, {rest}; disks of {DiskBytes} bytes; {hardships}";
     }
 
-    private static ImmutableArray<LoadKind> DrawWriters(SplitMix64 random)
+    private static ImmutableArray<LoadKind> PickWriters(SplitMix64 random)
     {
         // List the kinds that fill a disk twice, so that they are picked more often.
         LoadKind[] kinds = [.. Enum.GetValues<LoadKind>(), LoadKind.Fill, LoadKind.LargeLease, LoadKind.Overwrite];
@@ -101,27 +101,27 @@ internal sealed record LoadShape
         return random.Below(3) == 0 ? writers.Add(Pick(random, kinds)) : writers;
     }
 
-    private static int DrawKeyBytes(SplitMix64 random, LoadScale scale) => random.Below(5) switch
+    private static int PickKeyBytes(SplitMix64 random, LoadScale scale) => random.Below(5) switch
     {
-        0 or 1 => (int)Spread(random, MinKeyBytes, 100),
-        2 or 3 => (int)Spread(random, 100, Math.Min(1100, scale.PayloadBytes / 2)),
-        _ => (int)Spread(random, scale.PayloadBytes / 32, scale.PayloadBytes - 1),
+        0 or 1 => (int)PickLogUniform(random, MinKeyBytes, 100),
+        2 or 3 => (int)PickLogUniform(random, 100, Math.Min(1100, scale.PayloadBytes / 2)),
+        _ => (int)PickLogUniform(random, scale.PayloadBytes / 32, scale.PayloadBytes - 1),
     };
 
-    private static int DrawValueBytes(SplitMix64 random, int maxBytes)
+    private static int PickValueBytes(SplitMix64 random, int maxBytes)
     {
         var bytes = random.Below(6) switch
         {
             0 or 1 or 2 => 1,
-            3 => Spread(random, 2, 64),
-            4 => Spread(random, 65, 2000),
-            _ => Spread(random, (maxBytes / 16) + 1, maxBytes),
+            3 => PickLogUniform(random, 2, 64),
+            4 => PickLogUniform(random, 65, 2000),
+            _ => PickLogUniform(random, (maxBytes / 16) + 1, maxBytes),
         };
         return (int)Math.Min(bytes, maxBytes);
     }
 
     /// <summary>Picks a number from a roughly log-uniform distribution, in which each doubling of the range is equally likely.</summary>
-    private static long Spread(SplitMix64 random, long min, long max)
+    private static long PickLogUniform(SplitMix64 random, long min, long max)
     {
         var doublings = (long)Math.Ceiling(Math.Log2((double)max / min));
         var lowest = min << (int)random.Below(doublings);

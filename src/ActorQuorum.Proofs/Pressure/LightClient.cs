@@ -26,14 +26,15 @@ internal sealed class LightClient(PressureContext context)
         CommandKind.Range,
         new RangeRequest { Key = ByteString.CopyFromUtf8(LoadKeys.Prefix), RangeEnd = ByteString.CopyFromUtf8("load0"), Limit = 3 });
 
-    private readonly bool _isTimed = context.Shape.Hardships.All(hardship => hardship is Hardship.PastWatchers or Hardship.SlowMerges);
+    private readonly bool _checksLatency = context.Shape.AdverseConditions.All(
+        hardship => hardship is AdverseCondition.PastWatchers or AdverseCondition.SlowMerges);
 
-    public void Start(int turn = 0)
+    public void Start(int iteration = 0)
     {
-        var node = context.Cluster.Nodes[turn % context.Cluster.Nodes.Count];
+        var node = context.Cluster.Nodes[iteration % context.Cluster.Nodes.Count];
         if (node.IsRunning) CheckSteps(node);
-        if (_isTimed) CheckWait(node);
-        context.After(s_period, () => Start(turn + 1));
+        if (_checksLatency) CheckLatency(node);
+        context.After(s_period, () => Start(iteration + 1));
     }
 
     private void CheckSteps(SimulatedNode node)
@@ -48,13 +49,13 @@ internal sealed class LightClient(PressureContext context)
         {
             context.Report(Guarantee, $"a range of three keys takes more than {MaxSteps} steps on {node.Name}");
         }
-        catch (ValueUnavailableException) when (node.Values.WasDamaged)
+        catch (ValueUnavailableException) when (node.Values.WasCorrupted)
         {
             // Injected corruption may fail a read. Other checks verify that it is repaired.
         }
     }
 
-    private void CheckWait(SimulatedNode node)
+    private void CheckLatency(SimulatedNode node)
     {
         var sentAt = context.Now;
         var read = context.Cluster.Get(node, "light");

@@ -18,7 +18,7 @@ internal sealed class LoadWriters(PressureContext context, PressureFaults faults
     private static readonly TimeSpan s_minPause = TimeSpan.FromMilliseconds(4);
 
     /// <summary>How long the leader may take to learn of a change in another member's free space.</summary>
-    private static readonly TimeSpan s_noticeTime = TimeSpan.FromSeconds(7);
+    private static readonly TimeSpan s_propagationDelay = TimeSpan.FromSeconds(7);
 
     /// <summary>The bytes per second that all writers together try to store.</summary>
     private readonly double _rateBytes = 2 * PressureSettings.SegmentBytes << (int)context.Random.Below(RateDoublings);
@@ -121,7 +121,7 @@ internal sealed class LoadWriters(PressureContext context, PressureFaults faults
         {
             LastFailure = failure.Message;
             if (failure.Error == QuorumError.TooLarge) throw new GuaranteeViolationException("ValidRequestsSucceed", failure.Message);
-            if (failure.Error == QuorumError.NoSpace) OnRefused(operation, sentAt);
+            if (failure.Error == QuorumError.NoSpace) OnRejected(operation, sentAt);
             return false;
         }
     }
@@ -140,12 +140,12 @@ internal sealed class LoadWriters(PressureContext context, PressureFaults faults
         });
     }
 
-    private void OnRefused(LoadOperation operation, TimeSpan sentAt)
+    private void OnRejected(LoadOperation operation, TimeSpan sentAt)
     {
-        context.RefusedAt = context.Now;
+        context.RejectedAt = context.Now;
         if (FreesSpace(operation))
         {
-            var isExcused = faults.SqueezedAt >= sentAt - s_noticeTime;
+            var isExcused = faults.LowSpaceAt >= sentAt - s_propagationDelay;
             if (!isExcused) context.Report("FreeingNeedsNoSpace", $"a request that frees space is refused: {LastFailure}");
             return;
         }

@@ -14,23 +14,23 @@ internal sealed class LockUsers(PressureContext context, PressureFaults faults)
     private static readonly TimeSpan s_pause = TimeSpan.FromSeconds(1);
 
     /// <summary>How long lock failures are tolerated after a fault, because the client may be connected to the affected member.</summary>
-    private static readonly TimeSpan s_excusedTime = 2 * s_timeToLive;
+    private static readonly TimeSpan s_faultGracePeriod = 2 * s_timeToLive;
 
     private bool _isStopping;
 
     public bool IsHolding { get; private set; }
 
-    public bool IsTaking { get; private set; }
+    public bool IsAcquiring { get; private set; }
 
-    private bool IsDisturbed => faults.DisturbedAt > context.Now - s_excusedTime;
+    private bool IsDisturbed => faults.DisturbedAt > context.Now - s_faultGracePeriod;
 
     public void Start()
     {
         context.Programs.Start("lock holder", HoldAsync);
-        context.Programs.Start("lock taker", TakeLocksAsync);
+        context.Programs.Start("lock taker", AcquireLocksAsync);
     }
 
-    public void StopTaking() => _isStopping = true;
+    public void StopAcquiring() => _isStopping = true;
 
     private static QuorumLocks CreateLocks(ProgramProcess program, ProgramClient client) =>
         new(client.Store, new() { TimeToLive = s_timeToLive, Holder = program.Name, Time = program.Time });
@@ -45,24 +45,24 @@ internal sealed class LockUsers(PressureContext context, PressureFaults faults)
         if (!IsDisturbed) context.Report("HoldersKeepTheirLeases", $"a holder has lost its lock, although all members are healthy");
     }
 
-    private async Task TakeLocksAsync(ProgramProcess program, ProgramClient client)
+    private async Task AcquireLocksAsync(ProgramProcess program, ProgramClient client)
     {
-        IsTaking = true;
+        IsAcquiring = true;
         for (var number = 1; !_isStopping; number++)
         {
             var startedAt = context.Now;
-            var failure = await TryTakeAsync(program, client, $"taken-{number}");
-            var isSpaceShort = context.RefusedAt > startedAt - s_timeToLive;
+            var failure = await TryAcquireAsync(program, client, $"taken-{number}");
+            var isSpaceShort = context.RejectedAt > startedAt - s_timeToLive;
             if (failure is null) context.Count(PressureEvent.NewLock);
             else if (!IsDisturbed && !isSpaceShort) context.Report("LocksPassABacklog", $"a free lock cannot be taken: {failure}");
             await Task.Delay(s_pause, program.Time);
         }
 
-        IsTaking = false;
+        IsAcquiring = false;
     }
 
     /// <summary>Acquires and releases a lock. Returns null on success, or else the reason for the failure.</summary>
-    private async Task<string?> TryTakeAsync(ProgramProcess program, ProgramClient client, string name)
+    private async Task<string?> TryAcquireAsync(ProgramProcess program, ProgramClient client, string name)
     {
         await using var locks = CreateLocks(program, client);
         using var timeout = new CancellationTokenSource(s_timeToLive, program.Time);
@@ -73,7 +73,7 @@ internal sealed class LockUsers(PressureContext context, PressureFaults faults)
         }
         catch (QuorumException failure)
         {
-            if (failure.Error == QuorumError.NoSpace) context.RefusedAt = context.Now;
+            if (failure.Error == QuorumError.NoSpace) context.RejectedAt = context.Now;
             return failure.Message;
         }
         catch (OperationCanceledException)

@@ -59,18 +59,18 @@ internal sealed class PastWatchers(PressureContext context)
 
     private WatchState ReadOnce(SimulatedNode node, Watch watch, string prefix)
     {
-        var first = watch.Next;
+        var first = watch.NextRevision;
         try
         {
             List<KeyVersion> changes = [];
             var state = watch.Read(changes, 1 + (int)context.Random.Below(MaxChangesPerRead), long.MaxValue);
             if (state == WatchState.Compacted) CheckCompacted(node, watch);
-            else Compare(node, changes.ConvertAll(Describe), first, watch.Next, prefix);
+            else Compare(node, changes.ConvertAll(Describe), first, watch.NextRevision, prefix);
             return state;
         }
         catch (ValueUnavailableException failure)
         {
-            var hasReason = failure.Problem == ValueProblem.Damaged ? node.Values.WasDamaged : first <= node.CompactedRevision;
+            var hasReason = failure.Problem == ValueProblem.Corrupt ? node.Values.WasCorrupted : first <= node.CompactedRevision;
             if (!hasReason) context.Report(Guarantee, $"a watch from {first} on {node.Name} fails: {failure.Message}");
             return WatchState.Closed;
         }
@@ -80,8 +80,9 @@ internal sealed class PastWatchers(PressureContext context)
     {
         _committed.CatchUp();
         context.Count(PressureEvent.CompactedWatch);
-        if (watch.Next >= _committed.CompactedRevision)
-            context.Report(Guarantee, $"{node.Name} ends a watch at {watch.Next}, but only {_committed.CompactedRevision} is compacted");
+        if (watch.NextRevision >= _committed.CompactedRevision)
+            context.Report(
+                Guarantee, $"{node.Name} ends a watch at {watch.NextRevision}, but only {_committed.CompactedRevision} is compacted");
     }
 
     private void Compare(SimulatedNode node, List<LoadChange> actual, long first, long end, string prefix)

@@ -28,7 +28,7 @@ internal sealed class PressureContext(SimulatedCluster cluster, LoadShape shape)
     public Dictionary<PressureEvent, long> Counts { get; } = [];
 
     /// <summary>When a write was last rejected for lack of space.</summary>
-    public TimeSpan? RefusedAt { get; set; }
+    public TimeSpan? RejectedAt { get; set; }
 
     public void Count(PressureEvent reached, long count = 1) => Counts[reached] = Counts.GetValueOrDefault(reached) + count;
 

@@ -20,7 +20,7 @@ internal sealed class PressureFaults(PressureContext context, bool cutsAtDiskCal
 
     private static readonly TimeSpan s_samplePeriod = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan s_maxWaitForCall = TimeSpan.FromSeconds(2);
-    private static readonly DiskLatency s_slowUpkeep = new(TimeSpan.FromMilliseconds(2), TimeSpan.FromMilliseconds(20));
+    private static readonly DiskLatency s_slowMaintenance = new(TimeSpan.FromMilliseconds(2), TimeSpan.FromMilliseconds(20));
     private static readonly long[] s_leftBytes = [Reserve / 8, Reserve / 2, Reserve, 2 * Reserve, 4 * Reserve];
 
     private readonly SimulatedCluster _cluster = context.Cluster;
@@ -43,7 +43,7 @@ internal sealed class PressureFaults(PressureContext context, bool cutsAtDiskCal
     public TimeSpan? DisturbedAt { get; private set; }
 
     /// <summary>The last time at which a shared disk had less than a quarter of its reserve free while no majority was healthy.</summary>
-    public TimeSpan? SqueezedAt { get; private set; }
+    public TimeSpan? LowSpaceAt { get; private set; }
 
     /// <summary>The last time at which one member was down and a second was down or almost out of space.</summary>
     public TimeSpan? LackedMajorityAt { get; private set; }
@@ -56,12 +56,12 @@ internal sealed class PressureFaults(PressureContext context, bool cutsAtDiskCal
 
     public void Start()
     {
-        if (_shape.Has(Hardship.SlowUpkeepDisk)) SetUpkeepLatency(s_slowUpkeep);
-        if (_shape.Has(Hardship.SlowLink))
+        if (_shape.Has(AdverseCondition.SlowUpkeepDisk)) SetMaintenanceLatency(s_slowMaintenance);
+        if (_shape.Has(AdverseCondition.SlowLink))
             _cluster.Network.SlowMember = (_victim.Id, PressureSettings.SegmentBytes << (int)context.Random.Below(3));
-        if (_shape.Has(Hardship.SharedDisk)) Schedule(ShareDisks);
-        if (_shape.Has(Hardship.Crashes)) Schedule(Crash);
-        if (_shape.Has(Hardship.IndexDamage)) Schedule(DamageIndex);
+        if (_shape.Has(AdverseCondition.SharedDisk)) Schedule(ShareDisks);
+        if (_shape.Has(AdverseCondition.Crashes)) Schedule(Crash);
+        if (_shape.Has(AdverseCondition.IndexDamage)) Schedule(CorruptIndex);
         SampleRegularly();
     }
 
@@ -69,7 +69,7 @@ internal sealed class PressureFaults(PressureContext context, bool cutsAtDiskCal
     {
         _hasEnded = true;
         _cluster.TraceFault($"the faults end");
-        SetUpkeepLatency(null);
+        SetMaintenanceLatency(null);
         _cluster.Network.SlowMember = null;
         ReleaseDisks();
         foreach (var node in _cluster.Nodes) Restart(node);
@@ -78,16 +78,16 @@ internal sealed class PressureFaults(PressureContext context, bool cutsAtDiskCal
     private static bool IsIndexFile((string Path, int Length) file) =>
         file.Length > 0 && Path.GetExtension(file.Path) == ValueFiles.IndexSuffix;
 
-    private TimeSpan DrawSeconds(double min, double max) => context.Random.Between(TimeSpan.FromSeconds(min), TimeSpan.FromSeconds(max));
+    private TimeSpan PickSeconds(double min, double max) => context.Random.Between(TimeSpan.FromSeconds(min), TimeSpan.FromSeconds(max));
 
-    private void Schedule(Action fault) => context.After(DrawSeconds(0.5, 5), () =>
+    private void Schedule(Action fault) => context.After(PickSeconds(0.5, 5), () =>
     {
         if (!_hasEnded) fault();
     });
 
-    private void SetUpkeepLatency(DiskLatency? latency)
+    private void SetMaintenanceLatency(DiskLatency? latency)
     {
-        foreach (var node in _cluster.Nodes) node.Machine.UpkeepLatency = latency;
+        foreach (var node in _cluster.Nodes) node.Machine.MaintenanceLatency = latency;
     }
 
     private void SampleRegularly()
@@ -100,12 +100,12 @@ internal sealed class PressureFaults(PressureContext context, bool cutsAtDiskCal
     private void Sample()
     {
         var down = _cluster.Nodes.Count(node => !node.IsRunning);
-        var squeezed = _sharing.Count(node => node.IsRunning && node.Disk.GetFreeBytes("") < Reserve / 4);
-        var isVictimWeak = _cluster.Network.SlowMember is not null || _victim.Values.WasDamaged;
+        var lowOnSpace = _sharing.Count(node => node.IsRunning && node.Disk.GetFreeBytes("") < Reserve / 4);
+        var isVictimWeak = _cluster.Network.SlowMember is not null || _victim.Values.WasCorrupted;
         if (down > 0 || isVictimWeak || _sharing.Count > 1) DisturbedAt = context.Now;
-        var sick = _cluster.Nodes.Count(node => !node.IsRunning || IsShared(node) || (isVictimWeak && node == _victim));
-        if (sick > 1 && _sharing.Any(node => node.Disk.GetFreeBytes("") < Reserve / 4)) SqueezedAt = context.Now;
-        if (down > 0 && down + squeezed > 1) LackedMajorityAt = context.Now;
+        var unhealthy = _cluster.Nodes.Count(node => !node.IsRunning || IsShared(node) || (isVictimWeak && node == _victim));
+        if (unhealthy > 1 && _sharing.Any(node => node.Disk.GetFreeBytes("") < Reserve / 4)) LowSpaceAt = context.Now;
+        if (down > 0 && down + lowOnSpace > 1) LackedMajorityAt = context.Now;
     }
 
     /// <summary>
@@ -132,7 +132,7 @@ internal sealed class PressureFaults(PressureContext context, bool cutsAtDiskCal
 
         context.Count(PressureEvent.SharedDisk);
         Sample();
-        context.After(DrawSeconds(2, 8), () =>
+        context.After(PickSeconds(2, 8), () =>
         {
             ReleaseDisks();
             Schedule(ShareDisks);
@@ -153,7 +153,7 @@ internal sealed class PressureFaults(PressureContext context, bool cutsAtDiskCal
 
     private void Crash()
     {
-        var hasVictim = _shape.Has(Hardship.SlowLink) || _shape.Has(Hardship.IndexDamage);
+        var hasVictim = _shape.Has(AdverseCondition.SlowLink) || _shape.Has(AdverseCondition.IndexDamage);
         var node = hasVictim ? _victim : _cluster.Nodes[(int)context.Random.Below(_cluster.Nodes.Count)];
         if (cutsAtDiskCalls) CrashAtDiskCall(node);
         else CrashNow(node);
@@ -165,7 +165,7 @@ internal sealed class PressureFaults(PressureContext context, bool cutsAtDiskCal
     private void CrashAtDiskCall(SimulatedNode node)
     {
         var isWaiting = true;
-        PowerCuts.Aim(_cluster, _cutRandom, node, () => isWaiting && !_hasEnded && AreAllRunning, () =>
+        PowerCuts.SchedulePowerCut(_cluster, _cutRandom, node, () => isWaiting && !_hasEnded && AreAllRunning, () =>
         {
             isWaiting = false;
             _unpowered = node;
@@ -194,7 +194,7 @@ internal sealed class PressureFaults(PressureContext context, bool cutsAtDiskCal
             Sample();
         }
 
-        context.After(DrawSeconds(0, 4), () =>
+        context.After(PickSeconds(0, 4), () =>
         {
             if (!IsShared(node)) Restart(node);
             Schedule(Crash);
@@ -214,19 +214,19 @@ internal sealed class PressureFaults(PressureContext context, bool cutsAtDiskCal
         }
     }
 
-    private void DamageIndex()
+    private void CorruptIndex()
     {
         var files = _victim.Disk.FilesUnder(_victim.ValueDirectory).Where(IsIndexFile).ToList();
         if (files.Count == 0)
         {
-            Schedule(DamageIndex);
+            Schedule(CorruptIndex);
             return;
         }
 
         var (path, length) = files[(int)context.Random.Below(files.Count)];
         _cluster.TraceFault($"a bit of {path} flips on {_victim.Name}");
         _victim.Disk.FlipBit(path, context.Random.Below(length), (int)context.Random.Below(8));
-        _victim.Values.RecordDamage(path);
+        _victim.Values.RecordCorruption(path);
         context.Count(PressureEvent.DamagedIndex);
         Sample();
     }

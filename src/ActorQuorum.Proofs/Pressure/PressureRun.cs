@@ -31,7 +31,7 @@ internal sealed class PressureRun
     private readonly LoadWriters _writers;
     private readonly LockUsers _locks;
     private readonly PastWatchers _watchers;
-    private readonly DiskAccounts _accounts;
+    private readonly DiskAccountingChecks _diskChecks;
     private readonly TimeSpan _settleTime;
 
     /// <summary>
@@ -39,7 +39,7 @@ internal sealed class PressureRun
     /// </summary>
     public PressureRun(SimulationOptions options)
     {
-        Shape = LoadShape.Draw(options.Seed, PressureSettings.Scale);
+        Shape = LoadShape.CreateRandom(options.Seed, PressureSettings.Scale);
         Cluster = new(3, options.Seed, node => PressureSettings.Configure(node, Shape));
         Cluster.WriteTraceTo(options.Trace);
         Cluster.Invariants.Snapshots.SampleBytes = PressureSettings.SegmentBytes / 4;
@@ -49,7 +49,7 @@ internal sealed class PressureRun
         _writers = new(_context, _faults);
         _locks = new(_context, _faults);
         _watchers = new(_context);
-        _accounts = new(_context, _faults);
+        _diskChecks = new(_context, _faults);
         _settleTime = PressureSettings.GetSettleTime(Shape);
     }
 
@@ -68,8 +68,8 @@ internal sealed class PressureRun
             Load();
             CleanUp();
             Recover();
-            _accounts.CheckWrittenBytes(_writers.AcceptedBytes);
-            _context.Programs.Host.ThrowIfLeft();
+            _diskChecks.CheckWrittenBytes(_writers.AcceptedBytes);
+            _context.Programs.Host.ThrowIfRanOnOtherThread();
         }
         catch (GuaranteeViolationException violation)
         {
@@ -88,7 +88,7 @@ internal sealed class PressureRun
 
     private void Start()
     {
-        _accounts.WatchForOverflows();
+        _diskChecks.WatchForOverflows();
         Cluster.RunUntil(
             () => Cluster.Nodes.All(node => node.Level == FeatureLevel.Current && node.Actors!.Replica.Disk!.LimitBytes < long.MaxValue),
             "every member knows the feature level and the size of its disk", StartSeconds);
@@ -97,7 +97,7 @@ internal sealed class PressureRun
         Cluster.RunUntil(() => _locks.IsHolding, "the empty store grants a lock");
         new LightClient(_context).Start();
         _faults.Start();
-        if (Shape.Has(Hardship.PastWatchers)) _watchers.Start();
+        if (Shape.Has(AdverseCondition.PastWatchers)) _watchers.Start();
     }
 
     private void Load()
@@ -108,11 +108,11 @@ internal sealed class PressureRun
             s_maxLoadTime);
         if (IsFull()) OnFull();
         _writers.StopLoad();
-        _locks.StopTaking();
-        Require(() => _writers.IsIdle && !_locks.IsTaking, "Liveness", "the writers wait for an answer");
+        _locks.StopAcquiring();
+        Require(() => _writers.IsIdle && !_locks.IsAcquiring, "Liveness", "the writers wait for an answer");
 
         // Half of the runs wait for background maintenance here. The others start deleting while it still has a backlog.
-        if (_context.Random.Below(2) == 0) _accounts.CheckWhenIdle(within: s_maxLoadTime);
+        if (_context.Random.Below(2) == 0) _diskChecks.CheckWhenIdle(within: s_maxLoadTime);
     }
 
     private bool IsFull() => Cluster.Now - _writers.FullSince >= s_fullTime;
@@ -149,8 +149,8 @@ internal sealed class PressureRun
         _writers.StartPuts();
         Require(() => _writers.IsIdle, "PutsWorkAgain", "puts fail after the delete and a compaction");
         Cluster.RunUntilConverged(_settleTime.TotalSeconds);
-        Cluster.RunUntilValuesAreSound(_settleTime.TotalSeconds);
-        if (!_accounts.CheckWhenIdle(_settleTime)) _context.Report("UpkeepEnds", $"the files of an idle store keep changing");
+        Cluster.RunUntilValueFilesAreHealthy(_settleTime.TotalSeconds);
+        if (!_diskChecks.CheckWhenIdle(_settleTime)) _context.Report("UpkeepEnds", $"the files of an idle store keep changing");
         Cluster.RunUntilConverged(_settleTime.TotalSeconds);
         var digests = Cluster.Nodes.Where(node => node.IsRunning).Select(node => $"{node.Digest} at {node.Revision}").Distinct().ToList();
         if (digests.Count > 1) _context.Report("SameState", $"the members have the states {string.Join(", ", digests)}");

@@ -45,7 +45,7 @@ internal static class PressureSettings
             CacheSizeBytes = SegmentBytes,
             LogMemoryBytes = SegmentBytes / 8,
             MaintenanceRateBytes = GetMaintenanceRateBytes(shape),
-            CheckInterval = shape.Has(Hardship.IndexDamage) ? TimeSpan.FromSeconds(10) : null,
+            CheckInterval = shape.Has(AdverseCondition.IndexDamage) ? TimeSpan.FromSeconds(10) : null,
         },
     };
 
@@ -56,5 +56,6 @@ internal static class PressureSettings
     public static TimeSpan GetSettleTime(LoadShape shape) =>
         TimeSpan.FromSeconds(SettleSeconds + (SettlePasses * shape.DiskBytes / GetMaintenanceRateBytes(shape)));
 
-    private static long GetMaintenanceRateBytes(LoadShape shape) => shape.Has(Hardship.SlowMerges) ? SegmentBytes / 4 : 8 * SegmentBytes;
+    private static long GetMaintenanceRateBytes(LoadShape shape) =>
+        shape.Has(AdverseCondition.SlowMerges) ? SegmentBytes / 4 : 8 * SegmentBytes;
 }

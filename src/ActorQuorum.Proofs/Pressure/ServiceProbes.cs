@@ -32,23 +32,23 @@ internal sealed class ServiceProbes(PressureContext context, PressureFaults faul
         Start(new("ReadsAreServed", "read", node => _cluster.Get(node, MissingKey), () => faults.LackedMajorityAt));
 
         // Delete a missing key, which creates no revision, so that the run's compaction is still at the latest revision.
-        Start(new("DeletesAreServed", "delete", node => _cluster.Delete(node, MissingKey), () => faults.SqueezedAt));
+        Start(new("DeletesAreServed", "delete", node => _cluster.Delete(node, MissingKey), () => faults.LowSpaceAt));
     }
 
     private void Start(Probe probe)
     {
         probe.ServedAt = context.Now;
-        Send(probe, turn: 0);
+        Send(probe, iteration: 0);
     }
 
-    private void Send(Probe probe, int turn)
+    private void Send(Probe probe, int iteration)
     {
         var now = context.Now;
         var maxWait = faults.CrashedAt > probe.ServedAt - s_electionTime ? s_maxWait + s_electionTime : s_maxWait;
         var isExcused = probe.GetExcusedAt() > now - s_maxWait - s_electionTime;
         if (now - probe.ServedAt > maxWait && !isExcused)
             context.Report(probe.Guarantee, $"no {probe.Name} of the last {maxWait.TotalSeconds} s has succeeded: {probe.LastFailure}");
-        var request = probe.Send(_cluster.Nodes[turn % _cluster.Nodes.Count]);
+        var request = probe.Send(_cluster.Nodes[iteration % _cluster.Nodes.Count]);
         request.Completed = () =>
         {
             probe.LastFailure = request.Message ?? request.Result!.Error ?? "no answer";
@@ -56,7 +56,7 @@ internal sealed class ServiceProbes(PressureContext context, PressureFaults faul
             if (now > probe.ServedAt) probe.ServedAt = now;
             probe.Check?.Invoke(result);
         };
-        context.After(s_period, () => Send(probe, turn + 1));
+        context.After(s_period, () => Send(probe, iteration + 1));
     }
 
     private void CheckLease(CommandResult result)

@@ -4,8 +4,8 @@ using ActorQuorum.TestKit.Cluster;
 namespace ActorQuorum.Proofs.SickMinorities;
 
 /// <summary>
-/// Checks in a <see cref="SickMinorityRun"/> that a drained member (one that stopped serving clients because it was unhealthy) catches up
-/// before it serves again. It must have applied every entry that any member had applied four seconds earlier.
+/// Checks in a <see cref="DegradedMinorityRun"/> that a drained member (one that stopped serving clients because it was unhealthy) catches
+/// up before it serves again. It must have applied every entry that any member had applied four seconds earlier.
 /// </summary>
 internal sealed class ReturnMonitor(SimulatedCluster cluster)
 {
@@ -25,7 +25,7 @@ internal sealed class ReturnMonitor(SimulatedCluster cluster)
         var views = cluster.Nodes.Where(node => node.IsRunning).Select(node => node.Actors!.View).ToList();
         _samples.Enqueue((cluster.Now, views.Max(view => view.State.AppliedIndex)));
         while (cluster.Now - _samples.Peek().Time > s_maxLag) _requiredIndex = _samples.Dequeue().AppliedIndex;
-        var early = views.Find(view => _drained.Contains(view) && view.Withdrawal is null && view.State.AppliedIndex < _requiredIndex);
+        var early = views.Find(view => _drained.Contains(view) && view.DrainReason is null && view.State.AppliedIndex < _requiredIndex);
         _drained = views.FindAll(view => view.Problems.Find(ProblemKind.Withdrawn) is not null);
         return early is null
             ? null

@@ -13,7 +13,7 @@ internal sealed class BulkOutput(IDuplexPipe transport, ConnectionMemory memory)
     private int _unflushedBytes;
 
     /// <summary>The unused part of the current buffer.</summary>
-    private int _roomBytes;
+    private int _availableBytes;
 
     public PipeReader Input { get; } = transport.Input;
 
@@ -25,12 +25,12 @@ internal sealed class BulkOutput(IDuplexPipe transport, ConnectionMemory memory)
 
     public override Memory<byte> GetMemory(int sizeHint = 0)
     {
-        var needsBuffer = _roomBytes < Math.Max(1, sizeHint);
+        var needsBuffer = _availableBytes < Math.Max(1, sizeHint);
         if (needsBuffer && _unflushedBytes >= ConnectionMemory.BlockBytes && memory.IsFast)
             sizeHint = Math.Max(sizeHint, SlowClientGuard.LargeBlockBytes);
-        var room = _output.GetMemory(sizeHint);
-        _roomBytes = room.Length;
-        return room;
+        var buffer = _output.GetMemory(sizeHint);
+        _availableBytes = buffer.Length;
+        return buffer;
     }
 
     public override Span<byte> GetSpan(int sizeHint = 0) => GetMemory(sizeHint).Span;
@@ -38,14 +38,14 @@ internal sealed class BulkOutput(IDuplexPipe transport, ConnectionMemory memory)
     public override void Advance(int bytes)
     {
         _output.Advance(bytes);
-        _roomBytes -= bytes;
+        _availableBytes -= bytes;
         _unflushedBytes += bytes;
     }
 
     public override ValueTask<FlushResult> FlushAsync(CancellationToken cancellationToken = default)
     {
         _unflushedBytes = 0;
-        _roomBytes = 0;
+        _availableBytes = 0;
         return _output.FlushAsync(cancellationToken);
     }
 

@@ -8,14 +8,14 @@ namespace ActorQuorum.Server.Buffers;
 
 /// <summary>
 /// The memory pool that Kestrel uses for the streams of one connection, which charges every buffer to the shared
-/// <see cref="ConnectionAccount"/>. Accounting happens here because Kestrel keeps unread requests and unsent responses in these buffers,
+/// <see cref="ConnectionBudget"/>. Accounting happens here because Kestrel keeps unread requests and unsent responses in these buffers,
 /// even after a call has ended.
 /// </summary>
-/// <param name="account">The budget that all connections share.</param>
+/// <param name="connectionBudget">The budget that all connections share.</param>
 /// <param name="abort">
 /// Closes the connection when it is evicted. It receives the size of the connection's buffers, and runs on the thread pool.
 /// </param>
-internal sealed class ConnectionMemory(ConnectionAccount account, Action<long> abort) : MemoryPool<byte>, IMemoryPoolFeature
+internal sealed class ConnectionMemory(ConnectionBudget connectionBudget, Action<long> abort) : MemoryPool<byte>, IMemoryPoolFeature
 {
     public const int BlockBytes = 4 << 10;
 
@@ -33,10 +33,10 @@ internal sealed class ConnectionMemory(ConnectionAccount account, Action<long> a
     /// <summary>A connection that buffers more than this gets only small blocks, however fast it is.</summary>
     private const int MaxFastBytes = 4 << 20;
 
-    private static readonly TimeSpan s_pacePeriod = TimeSpan.FromSeconds(1);
-    private static readonly BlockPool s_small = new(blocks: 1, HeapAccount.Process.TotalBytes / 128, minKept: 256, maxKept: 8192);
+    private static readonly TimeSpan s_ratePeriod = TimeSpan.FromSeconds(1);
+    private static readonly BlockPool s_small = new(blocks: 1, HeapBudget.Process.TotalBytes / 128, minKept: 256, maxKept: 8192);
     private static readonly BlockPool s_large =
-        new(SlowClientGuard.LargeBlockBytes / BlockBytes, HeapAccount.Process.TotalBytes / 512, minKept: 1, maxKept: 128);
+        new(SlowClientGuard.LargeBlockBytes / BlockBytes, HeapBudget.Process.TotalBytes / 512, minKept: 1, maxKept: 128);
 
     private int _blocks;
     private long _chargedBytes;
@@ -52,12 +52,13 @@ internal sealed class ConnectionMemory(ConnectionAccount account, Action<long> a
     public long ChargedBytes => Math.Max(0, Volatile.Read(ref _chargedBytes));
 
     /// <summary>Whether the connection holds buffers and has not returned any for the grace period.</summary>
-    public bool IsStalled => ChargedBytes > 0 && account.Time.GetElapsedTime(Volatile.Read(ref _progressAt)) >= ClientWaits.Grace;
+    public bool IsStalled =>
+        ChargedBytes > 0 && connectionBudget.Time.GetElapsedTime(Volatile.Read(ref _progressAt)) >= StalledClientTracker.Grace;
 
     /// <inheritdoc cref="ClientCall.IsFast"/>
     public bool IsFast =>
-        _fastAt != 0 && account.Time.GetElapsedTime(_fastAt) < s_pacePeriod && ChargedBytes <= MaxFastBytes
-        && account.Budget.TakenBytes + MaxFastBytes < account.Budget.LimitBytes / 4;
+        _fastAt != 0 && connectionBudget.Time.GetElapsedTime(_fastAt) < s_ratePeriod && ChargedBytes <= MaxFastBytes
+        && connectionBudget.Budget.ReservedBytes + MaxFastBytes < connectionBudget.Budget.LimitBytes / 4;
 
     MemoryPool<byte> IMemoryPoolFeature.MemoryPool => this;
 
@@ -82,8 +83,8 @@ internal sealed class ConnectionMemory(ConnectionAccount account, Action<long> a
         Count(-blocks);
         _periodBlocks += blocks;
         if (_periodBlocks < FastBlocks) return;
-        var now = account.Time.GetTimestamp();
-        if (_periodStart != 0 && account.Time.GetElapsedTime(_periodStart, now) < s_pacePeriod) _fastAt = now;
+        var now = connectionBudget.Time.GetTimestamp();
+        if (_periodStart != 0 && connectionBudget.Time.GetElapsedTime(_periodStart, now) < s_ratePeriod) _fastAt = now;
         _periodStart = now;
         _periodBlocks = 0;
     }
@@ -100,7 +101,7 @@ internal sealed class ConnectionMemory(ConnectionAccount account, Action<long> a
     private long Release()
     {
         var chargedBytes = Interlocked.Exchange(ref _chargedBytes, Closed);
-        if (chargedBytes != Closed) account.Remove(this, chargedBytes);
+        if (chargedBytes != Closed) connectionBudget.Remove(this, chargedBytes);
         return chargedBytes;
     }
 
@@ -110,13 +111,13 @@ internal sealed class ConnectionMemory(ConnectionAccount account, Action<long> a
     private void Count(int addedBlocks)
     {
         Interlocked.Add(ref _blocks, addedBlocks);
-        if (addedBlocks < 0 && ChargedBytes > 0) Volatile.Write(ref _progressAt, account.Time.GetTimestamp());
+        if (addedBlocks < 0 && ChargedBytes > 0) Volatile.Write(ref _progressAt, connectionBudget.Time.GetTimestamp());
         while (Volatile.Read(ref _chargedBytes) is not Closed and var charged)
         {
             var needed = (long)Math.Max(0, Volatile.Read(ref _blocks) - 1) / StepBlocks * StepBytes;
             if (needed == charged) return;
-            if (charged == 0) Volatile.Write(ref _progressAt, account.Time.GetTimestamp());
-            if (needed > charged && !account.TryTake(needed - charged))
+            if (charged == 0) Volatile.Write(ref _progressAt, connectionBudget.Time.GetTimestamp());
+            if (needed > charged && !connectionBudget.TryReserve(needed - charged))
             {
                 Evict();
                 return;
@@ -124,7 +125,7 @@ internal sealed class ConnectionMemory(ConnectionAccount account, Action<long> a
 
             var isUpdated = Interlocked.CompareExchange(ref _chargedBytes, needed, charged) == charged;
             // Return the surplus after a successful decrease, or undo the reservation after an increase that lost the race.
-            if (isUpdated == needed < charged) account.Budget.Return(Math.Abs(needed - charged));
+            if (isUpdated == needed < charged) connectionBudget.Budget.Return(Math.Abs(needed - charged));
         }
     }
 

@@ -18,10 +18,10 @@ internal sealed class PingBatching(IDuplexPipe transport, TimeProvider time) : P
 
     private readonly PipeWriter _output = transport.Output;
     private readonly Lock _gate = new();
-    private Memory<byte> _room;
+    private Memory<byte> _buffer;
     private long _unflushedBytes;
-    private bool _beginsWithAnswer;
-    private long? _answeredAt;
+    private bool _beginsWithAck;
+    private long? _lastAckAt;
     private ITimer? _timer;
     private bool _isTimerRunning;
 
@@ -39,20 +39,20 @@ internal sealed class PingBatching(IDuplexPipe transport, TimeProvider time) : P
     public override long UnflushedBytes => _unflushedBytes;
 
     /// <summary>The header of a PING frame with the flag ACK (RFC 9113 §6.7).</summary>
-    private static ReadOnlySpan<byte> AnswerHeader => [0, 0, 8, 6, 1, 0, 0, 0, 0];
+    private static ReadOnlySpan<byte> AckHeader => [0, 0, 8, 6, 1, 0, 0, 0, 0];
 
     public override Memory<byte> GetMemory(int sizeHint = 0)
     {
         EndWait();
-        _room = _output.GetMemory(sizeHint);
-        return _room;
+        _buffer = _output.GetMemory(sizeHint);
+        return _buffer;
     }
 
     public override Span<byte> GetSpan(int sizeHint = 0) => GetMemory(sizeHint).Span;
 
     public override void Advance(int bytes)
     {
-        if (_unflushedBytes == 0) _beginsWithAnswer = _room.Span.StartsWith(AnswerHeader);
+        if (_unflushedBytes == 0) _beginsWithAck = _buffer.Span.StartsWith(AckHeader);
         _unflushedBytes += bytes;
         _output.Advance(bytes);
     }
@@ -60,8 +60,8 @@ internal sealed class PingBatching(IDuplexPipe transport, TimeProvider time) : P
     public override ValueTask<FlushResult> FlushAsync(CancellationToken cancellationToken = default)
     {
         EndWait();
-        _room = default;
-        if (_beginsWithAnswer && _unflushedBytes == FrameBytes && TryBeginWait()) return default;
+        _buffer = default;
+        if (_beginsWithAck && _unflushedBytes == FrameBytes && TryBeginWait()) return default;
         _unflushedBytes = 0;
         return _output.FlushAsync(cancellationToken);
     }
@@ -82,13 +82,13 @@ internal sealed class PingBatching(IDuplexPipe transport, TimeProvider time) : P
 
     private bool TryBeginWait()
     {
-        var isFrequent = _answeredAt is { } previous && time.GetElapsedTime(previous) < MaxDelay;
-        _answeredAt = time.GetTimestamp();
+        var isFrequent = _lastAckAt is { } previous && time.GetElapsedTime(previous) < MaxDelay;
+        _lastAckAt = time.GetTimestamp();
         if (!isFrequent) return false;
 
         // Never delay the following flush, even if the timer flushes first, so that Kestrel still gets backpressure from a client that does
         // not read.
-        _beginsWithAnswer = false;
+        _beginsWithAck = false;
         lock (_gate)
         {
             _isWaiting = true;

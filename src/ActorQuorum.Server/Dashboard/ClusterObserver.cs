@@ -16,13 +16,13 @@ internal sealed class ClusterObserver
     private readonly Dictionary<MemberId, ObservedMember> _members = [];
 
     /// <summary>Adds the result of a poll, and returns the updated overview.</summary>
-    public ClusterOverview Observe(NodeStatus status, ClusterSurvey survey, TimeSpan now)
+    public ClusterOverview Observe(NodeStatus status, ClusterStatusPoll poll, TimeSpan now)
     {
         List<ObservedMember> members = [];
-        foreach (var surveyed in survey.Members)
+        foreach (var polled in poll.Members)
         {
-            if (!_members.TryGetValue(surveyed.Member.Id, out var member)) member = new() { Info = surveyed.Member };
-            member.Add(surveyed, now);
+            if (!_members.TryGetValue(polled.Member.Id, out var member)) member = new() { Info = polled.Member };
+            member.Add(polled, now);
             members.Add(member);
         }
 

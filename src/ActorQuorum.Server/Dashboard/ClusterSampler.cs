@@ -22,9 +22,9 @@ internal sealed class ClusterSampler
     private long _lastLedTerm;
 
     /// <summary>Returns the sample for the interval since the previous poll, or null if there was no recent poll.</summary>
-    public HistorySample? Add(NodeStatus status, long keys, ClusterSurvey survey, TimeSpan now)
+    public HistorySample? Add(NodeStatus status, long keys, ClusterStatusPoll poll, TimeSpan now)
     {
-        var current = survey.Members.Where(each => each.Summary is not null).ToDictionary(each => each.Member.Id, each => each.Summary!);
+        var current = poll.Members.Where(each => each.Summary is not null).ToDictionary(each => each.Member.Id, each => each.Summary!);
         var (previous, period) = (_previous, now - _previousAt);
         (_previous, _previousAt) = (current, now);
         if (!(period <= s_maxPeriod) || !current.TryGetValue(status.Self.Id, out var self)) return null;

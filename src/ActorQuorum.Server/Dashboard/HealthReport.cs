@@ -50,7 +50,7 @@ internal sealed class HealthReport
     private static Notice ToNotice(MemberProblem problem)
     {
         var kind = problem.GetKind();
-        var isOutage = kind.RefusesWrites() || kind is ProblemKind.NoQuorum or ProblemKind.NoLeader or ProblemKind.Removed;
+        var isOutage = kind.RejectsWrites() || kind is ProblemKind.NoQuorum or ProblemKind.NoLeader or ProblemKind.Removed;
         return new() { Severity = isOutage ? Health.Bad : Health.Impaired, Problem = problem.Description, Remedy = problem.Remedy };
     }
 

@@ -10,11 +10,11 @@ internal sealed class HistoryRecorder : IDisposable
 {
     private readonly CancellationTokenSource _stopping = new();
 
-    public HistoryRecorder(IQuorumNode node, IServedNode surveys, ClusterHistory history, TimeProvider time)
+    public HistoryRecorder(IQuorumNode node, IServedNode servedNode, ClusterHistory history, TimeProvider time)
     {
         // Do not capture the execution context, because the server may be created during a request, whose context would then stay alive.
         var stopping = _stopping.Token;
-        using (ExecutionContext.SuppressFlow()) _ = Task.Run(() => RunAsync(node, surveys, history, time, stopping));
+        using (ExecutionContext.SuppressFlow()) _ = Task.Run(() => RunAsync(node, servedNode, history, time, stopping));
     }
 
     public void Dispose()
@@ -25,15 +25,15 @@ internal sealed class HistoryRecorder : IDisposable
     }
 
     private static async Task RunAsync(
-        IQuorumNode node, IServedNode surveys, ClusterHistory history, TimeProvider time, CancellationToken stopping)
+        IQuorumNode node, IServedNode servedNode, ClusterHistory history, TimeProvider time, CancellationToken stopping)
     {
         var sampler = new ClusterSampler();
         while (!stopping.IsCancellationRequested && !node.Completion.IsCompleted)
         {
             try
             {
-                var survey = await surveys.SurveyAsync(CancellationToken.None);
-                if (sampler.Add(node.Status, surveys.KeyCount, survey, history.Now) is { } sample) history.Add(sample);
+                var poll = await servedNode.PollMembersAsync(CancellationToken.None);
+                if (sampler.Add(node.Status, servedNode.KeyCount, poll, history.Now) is { } sample) history.Add(sample);
             }
             catch (QuorumException)
             {

@@ -49,10 +49,10 @@ internal sealed class ObservedMember
     /// <summary>A histogram of recent write durations. Only the leader records writes.</summary>
     public IReadOnlyList<long> Writes => GetRecentCounts(summary => summary.WriteDurations);
 
-    public void Add(SurveyedMember surveyed, TimeSpan now)
+    public void Add(PolledMember polled, TimeSpan now)
     {
-        (Info, _isConnected, SupportedLevel) = (surveyed.Member, surveyed.IsConnected, surveyed.SupportedLevel);
-        if (surveyed.Summary is { } summary)
+        (Info, _isConnected, SupportedLevel) = (polled.Member, polled.IsConnected, polled.SupportedLevel);
+        if (polled.Summary is { } summary)
         {
             // A restart resets the member's counters, so discard the earlier samples.
             if (summary.Uptime <= Summary?.Uptime) _summaries.Clear();

@@ -8,7 +8,7 @@ namespace ActorQuorum.Server.Dashboard;
 /// Polls all members once per second and publishes the resulting cluster overview to every open dashboard stream, so that more viewers
 /// cause no more polls. It is idle while there are no readers.
 /// </summary>
-internal sealed class OverviewFeed(IQuorumNode node, IServedNode surveys, ClusterHistory history, bool isEmbedded, TimeProvider time)
+internal sealed class OverviewFeed(IQuorumNode node, IServedNode servedNode, ClusterHistory history, bool isEmbedded, TimeProvider time)
 {
     private static readonly TimeSpan s_period = TimeSpan.FromSeconds(1);
 
@@ -62,9 +62,9 @@ internal sealed class OverviewFeed(IQuorumNode node, IServedNode surveys, Cluste
             Exception? failure = null;
             try
             {
-                var survey = await surveys.SurveyAsync(CancellationToken.None);
-                overview = observer.Observe(node.Status, survey, history.Now);
-                (overview.ClusterName, overview.Embedded) = (surveys.ClusterName, isEmbedded);
+                var poll = await servedNode.PollMembersAsync(CancellationToken.None);
+                overview = observer.Observe(node.Status, poll, history.Now);
+                (overview.ClusterName, overview.Embedded) = (servedNode.ClusterName, isEmbedded);
             }
 #pragma warning disable CA1031 // All readers get the exception.
             catch (Exception error)

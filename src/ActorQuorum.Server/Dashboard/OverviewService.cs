@@ -20,9 +20,9 @@ internal sealed class OverviewService : Overview.OverviewBase, IDisposable
     public OverviewService(IQuorumNode node, CallAccess access, TimeProvider time, bool isEmbedded)
     {
         (_access, _history) = (access, new(time));
-        if (IServedNode.Of(node) is not { } surveys) return;
-        _feed = new(node, surveys, _history, isEmbedded, time);
-        _recorder = new(node, surveys, _history, time);
+        if (IServedNode.Of(node) is not { } servedNode) return;
+        _feed = new(node, servedNode, _history, isEmbedded, time);
+        _recorder = new(node, servedNode, _history, time);
     }
 
     public override async Task Watch(

@@ -46,7 +46,7 @@ internal sealed class HostedApi : IDisposable
     private readonly TaskCompletionSource _stopped = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     // One instance per node, shared if the host maps both the API and the web page.
-    private static readonly ConditionalWeakTable<QuorumStart, HostedApi> s_apis = [];
+    private static readonly ConditionalWeakTable<LazyNodeStarter, HostedApi> s_apis = [];
 
     /// <summary>The API itself is created once the host has started, or on the first request if that comes earlier.</summary>
     private HostedApi(IServiceProvider hostServices, NodeOptions options)
@@ -77,7 +77,7 @@ internal sealed class HostedApi : IDisposable
     public static IEnumerable<string> PagePaths => MonitorPages.Paths;
 
     /// <exception cref="InvalidOperationException">No node is registered, or it has settings that need a standalone server.</exception>
-    public static HostedApi GetOrCreate(IServiceProvider hostServices) => hostServices.GetService<QuorumStart>() is { } start
+    public static HostedApi GetOrCreate(IServiceProvider hostServices) => hostServices.GetService<LazyNodeStarter>() is { } start
         ? s_apis.GetValue(start, _ => new(hostServices, start.Options))
         : throw new InvalidOperationException(
             "There is no node to serve: call builder.Services.AddActorQuorum(builder.Configuration) first.");

@@ -5,7 +5,7 @@ using Microsoft.Extensions.Logging;
 namespace ActorQuorum.Server.Endpoints;
 
 /// <summary>Runs an <see cref="EtcdServer"/> in a generic host. It starts after the node, and drains before the node stops.</summary>
-internal sealed class HostedServer(QuorumStart start, ILoggerFactory loggers) : IHostedLifecycleService, IAsyncDisposable, IDisposable
+internal sealed class HostedServer(LazyNodeStarter start, ILoggerFactory loggers) : IHostedLifecycleService, IAsyncDisposable, IDisposable
 {
     private EtcdServer? _server;
 

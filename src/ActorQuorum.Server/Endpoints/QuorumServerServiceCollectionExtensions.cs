@@ -19,7 +19,7 @@ public static class QuorumServerServiceCollectionExtensions
     {
         ArgumentNullException.ThrowIfNull(services);
         services.TryAddSingleton(provider => new HostedServer(
-            provider.GetService<QuorumStart>()
+            provider.GetService<LazyNodeStarter>()
                 ?? throw new InvalidOperationException("There is no node to serve: call AddActorQuorum(builder.Configuration) too."),
             provider.GetRequiredService<ILoggerFactory>()));
         return services.AddHostedService(provider => provider.GetRequiredService<HostedServer>());

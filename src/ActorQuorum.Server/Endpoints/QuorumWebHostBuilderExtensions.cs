@@ -27,18 +27,19 @@ public static class QuorumWebHostBuilderExtensions
     {
         ArgumentNullException.ThrowIfNull(builder);
         var served = Task.Run(() => ServedTestNode.StartAsync(node)).GetAwaiter().GetResult();
-        var endAnnouncement = TestQuorum.Announce(served.Address);
-        return builder.UseSetting(TestQuorum.Setting, served.Address).ConfigureServices(services =>
+        var endAnnouncement = TestClusterOverride.Redirect(served.Address);
+        return builder.UseSetting(TestClusterOverride.Setting, served.Address).ConfigureServices(services =>
         {
             endAnnouncement();
 
             // Register the server first, so that the container creates it first and disposes it last.
             services.Insert(0, ServiceDescriptor.Singleton<IHostedService>(_ => served));
-            services.RemoveAll<QuorumClient>().AddSingleton(_ => new QuorumClient(TestQuorum.CreateClient(served.Address)));
-            if (services.FirstOrDefault(service => service.ServiceType == typeof(QuorumStart)) is not { } embedded) return;
+            services.RemoveAll<QuorumClient>().AddSingleton(_ => new QuorumClient(TestClusterOverride.CreateClientOptions(served.Address)));
+            if (services.FirstOrDefault(service => service.ServiceType == typeof(LazyNodeStarter)) is not { } embedded) return;
             if (node is not null)
                 throw new InvalidOperationException("This application embeds its own node, so do not pass a node to UseInMemoryQuorum.");
-            services.Replace(ServiceDescriptor.Singleton(provider => ((QuorumStart)embedded.ImplementationFactory!(provider)).InMemory()));
+            services.Replace(
+                ServiceDescriptor.Singleton(provider => ((LazyNodeStarter)embedded.ImplementationFactory!(provider)).InMemory()));
         });
     }
 

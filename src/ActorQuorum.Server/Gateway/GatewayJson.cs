@@ -23,10 +23,10 @@ internal static class GatewayJson
     /// <exception cref="RpcException">The text is not a message of this type, or the memory budget cannot cover parsing it.</exception>
     public static IMessage Read(ReadOnlySpan<byte> json, MessageDescriptor type, MemoryBudget budget)
     {
-        json = Base64Spelling.Normalize(json, type);
-        var values = json.Length > LargeValues.MinBytes ? new LargeValues() : null;
+        json = Base64Normalizer.Normalize(json, type);
+        var values = json.Length > LargeValueExtractor.MinBytes ? new LargeValueExtractor() : null;
         if (values is not null) json = values.Extract(json);
-        json = LongNumbers.Quote(json, type);
+        json = LargeIntegerQuoter.Quote(json, type);
         using var memory = RequestMemory.ReserveWork(JsonParserMemory.Estimate(json), budget);
         var text = json.Trim(" \t\r\n"u8).IsEmpty ? "{}" : Encoding.UTF8.GetString(json);
         try

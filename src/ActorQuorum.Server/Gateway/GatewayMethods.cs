@@ -15,10 +15,10 @@ using Grpc.Core;
 namespace ActorQuorum.Server.Gateway;
 
 /// <summary>Invokes a gRPC service method in-process. A unary method reads one request and writes one response.</summary>
-internal delegate Task GatewayCall(IAsyncStreamReader<IMessage> requests, IServerStreamWriter<IMessage> answers, ClientCall context);
+internal delegate Task GatewayCall(IAsyncStreamReader<IMessage> requests, IServerStreamWriter<IMessage> responses, ClientCall context);
 
 /// <summary>A service method that the JSON gateway can invoke, with its schema and its metrics.</summary>
-internal sealed record GatewayMethod(MethodDescriptor Descriptor, GatewayCall CallAsync, MethodTally Tally)
+internal sealed record GatewayMethod(MethodDescriptor Descriptor, GatewayCall CallAsync, MethodMetrics Metrics)
 {
     public bool IsStream => Descriptor.IsClientStreaming || Descriptor.IsServerStreaming;
 }
@@ -41,27 +41,27 @@ internal sealed class GatewayMethods(CallHandler calls) : ServiceBinderBase
 
     public override void AddMethod<TRequest, TResponse>(
         Method<TRequest, TResponse> method, UnaryServerMethod<TRequest, TResponse>? handler) =>
-        Add(method, async (requests, answers, context) =>
+        Add(method, async (requests, responses, context) =>
         {
             var request = await requests.MoveNext(context.CancellationToken) ? requests.Current : throw MissingRequest();
-            var answer = await calls.HandleAsync(Convert(request, method.RequestMarshaller), context, handler!);
-            await answers.WriteAsync(Convert(answer, method));
+            var response = await calls.HandleAsync(Convert(request, method.RequestMarshaller), context, handler!);
+            await responses.WriteAsync(Convert(response, method));
         });
 
     public override void AddMethod<TRequest, TResponse>(
         Method<TRequest, TResponse> method, ServerStreamingServerMethod<TRequest, TResponse>? handler) =>
-        Add(method, async (requests, answers, context) =>
+        Add(method, async (requests, responses, context) =>
         {
             var request = await requests.MoveNext(context.CancellationToken) ? requests.Current : throw MissingRequest();
             await calls.HandleAsync(
-                Convert(request, method.RequestMarshaller), new ResponseWriter<TRequest, TResponse>(answers, method), context, handler!);
+                Convert(request, method.RequestMarshaller), new ResponseWriter<TRequest, TResponse>(responses, method), context, handler!);
         });
 
     public override void AddMethod<TRequest, TResponse>(
         Method<TRequest, TResponse> method, DuplexStreamingServerMethod<TRequest, TResponse>? handler) =>
-        Add(method, (requests, answers, context) => calls.HandleAsync(
+        Add(method, (requests, responses, context) => calls.HandleAsync(
             new CancellableRequests<TRequest>(new RequestReader<TRequest>(requests, method.RequestMarshaller)),
-            new ResponseWriter<TRequest, TResponse>(answers, method), context, handler!));
+            new ResponseWriter<TRequest, TResponse>(responses, method), context, handler!));
 
     private static RpcException MissingRequest() => new(new Status(StatusCode.InvalidArgument, "EOF"));
 
@@ -80,16 +80,16 @@ internal sealed class GatewayMethods(CallHandler calls) : ServiceBinderBase
         where T : class =>
         message as T ?? marshaller.ContextualDeserializer(new MessageReader(message.ToByteArray()));
 
-    private static IMessage Convert<TRequest, TResponse>(TResponse answer, Method<TRequest, TResponse> method)
+    private static IMessage Convert<TRequest, TResponse>(TResponse response, Method<TRequest, TResponse> method)
         where TResponse : class
     {
-        if (answer is IMessage message)
+        if (response is IMessage message)
         {
             return message;
         }
 
         var bytes = new MessageWriter();
-        method.ResponseMarshaller.ContextualSerializer(answer, bytes);
+        method.ResponseMarshaller.ContextualSerializer(response, bytes);
         return s_descriptors[method.FullName].OutputType.Parser.ParseFrom(bytes.Written);
     }
 

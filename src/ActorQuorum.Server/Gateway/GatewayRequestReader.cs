@@ -22,11 +22,11 @@ internal sealed class GatewayRequestReader(PipeReader body, MessageDescriptor ty
     // The reader state is saved, so that an incomplete document is not parsed from the start again.
     private JsonReaderState _state = s_start;
     private long _measuredBytes;
-    private long _takenBytes;
+    private long _reservedBytes;
 
     public IMessage Current { get; private set; } = null!;
 
-    public MethodTally? Tally { get; init; }
+    public MethodMetrics? Metrics { get; init; }
 
     public async Task<bool> MoveNext(CancellationToken cancellationToken)
     {
@@ -40,12 +40,12 @@ internal sealed class GatewayRequestReader(PipeReader body, MessageDescriptor ty
                 throw new Status(StatusCode.ResourceExhausted, detail).ToException();
             }
 
-            if (read.Buffer.Length > _takenBytes && !TryTake(read.Buffer.Length)) throw ErrorTable.TooManyRequests.ToException();
+            if (read.Buffer.Length > _reservedBytes && !TryTake(read.Buffer.Length)) throw ErrorTable.TooManyRequests.ToException();
             if (length > 0)
             {
                 var document = read.Buffer.Slice(0, length);
                 Current = GatewayJson.Read(document.ToArray(), type, budget);
-                Tally?.RecordReceived(Current.CalculateSize());
+                Metrics?.RecordReceived(Current.CalculateSize());
                 body.AdvanceTo(document.End);
                 Dispose();
                 return true;
@@ -62,14 +62,14 @@ internal sealed class GatewayRequestReader(PipeReader body, MessageDescriptor ty
     /// <summary>Returns the reserved memory to the budget. Also called after each document.</summary>
     public void Dispose()
     {
-        budget.Return(_takenBytes);
-        _takenBytes = 0;
+        budget.Return(_reservedBytes);
+        _reservedBytes = 0;
     }
 
     private bool TryTake(long sizeBytes)
     {
-        if (!budget.TryTake(sizeBytes - _takenBytes)) return false;
-        _takenBytes = sizeBytes;
+        if (!budget.TryReserve(sizeBytes - _reservedBytes)) return false;
+        _reservedBytes = sizeBytes;
         return true;
     }
 

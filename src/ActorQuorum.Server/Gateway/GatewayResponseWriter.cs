@@ -17,10 +17,10 @@ namespace ActorQuorum.Server.Gateway;
 /// Writes the responses of a streaming JSON gateway call as etcd 3.5 does: one <c>{"result":…}</c> line per message, and <c>{"error":…}</c>
 /// for an error.
 /// </summary>
-internal sealed class GatewayResponseWriter(HttpResponse response, SlowClientGuard clients, MemoryBudget budget, MethodTally tally)
+internal sealed class GatewayResponseWriter(HttpResponse response, SlowClientGuard clients, MemoryBudget budget, MethodMetrics metrics)
     : IServerStreamWriter<IMessage>
 {
-    private const int MaxFreeLineBytes = 4 << 10;
+    private const int MaxUnchargedLineBytes = 4 << 10;
 
     public WriteOptions? WriteOptions { get; set; }
 
@@ -28,7 +28,7 @@ internal sealed class GatewayResponseWriter(HttpResponse response, SlowClientGua
 
     public async Task WriteAsync(IMessage message)
     {
-        tally.RecordSent(message.CalculateSize());
+        metrics.RecordSent(message.CalculateSize());
         var line = new MemoryStream();
         line.Write("{\"result\":"u8);
         GatewayJson.Write(message, line);
@@ -36,8 +36,8 @@ internal sealed class GatewayResponseWriter(HttpResponse response, SlowClientGua
 
         // Small lines are not charged to the memory budget. Neither are backups, which are limited in number and must not fail because
         // other clients have used the memory.
-        var isCharged = line.Capacity > MaxFreeLineBytes && message is not SnapshotResponse;
-        if (isCharged && !budget.TryTakeRequest(line.Capacity)) throw ErrorTable.TooManyRequests.ToException();
+        var isCharged = line.Capacity > MaxUnchargedLineBytes && message is not SnapshotResponse;
+        if (isCharged && !budget.TryReserveRequest(line.Capacity)) throw ErrorTable.TooManyRequests.ToException();
         using var memory = isCharged ? new MemoryReservation(budget, line.Capacity) : null;
         await WriteAsync(line.GetBuffer().AsMemory(0, (int)line.Length), memory);
     }

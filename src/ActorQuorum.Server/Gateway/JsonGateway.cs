@@ -28,14 +28,14 @@ internal sealed class JsonGateway(
     private const int LargeBodyBytes = 128 << 10;
 
     // Limits how many large bodies are parsed concurrently, to one per 256 MiB of heap.
-    private static readonly SemaphoreSlim s_largeParsers = new((int)Math.Clamp(HeapAccount.Process.TotalBytes >> 28, 1, 64));
+    private static readonly SemaphoreSlim s_largeParsers = new((int)Math.Clamp(HeapBudget.Process.TotalBytes >> 28, 1, 64));
 
     /// <summary>Whether a path has a gateway prefix, even if no route matches it.</summary>
     public static bool Owns(string path) =>
         path.StartsWith(GatewayRoutes.Prefix, StringComparison.Ordinal)
         || path.StartsWith(GatewayRoutes.LegacyPrefix, StringComparison.Ordinal);
 
-    public async Task AnswerAsync(HttpContext context)
+    public async Task RespondAsync(HttpContext context)
     {
         if (GatewayRoutes.Find(context.Request.Path.Value!) is not { } path || !methods.TryFind(path, out var method))
         {
@@ -51,7 +51,7 @@ internal sealed class JsonGateway(
 
         var startedAt = Stopwatch.GetTimestamp();
         var code = StatusCode.Internal;
-        instruments.RecordStart(method.Tally);
+        instruments.RecordStart(method.Metrics);
         try
         {
             code = await CallAsync(context, path, method);
@@ -82,7 +82,7 @@ internal sealed class JsonGateway(
         }
 
         using var memory = method.IsStream ? node.Streams.TryOpen(HttpCall.Of(context))
-            : budget.TryTake(MemoryBudget.CallBytes) ? new MemoryReservation(budget, MemoryBudget.CallBytes)
+            : budget.TryReserve(MemoryBudget.CallBytes) ? new MemoryReservation(budget, MemoryBudget.CallBytes)
             : null;
         return await (memory is null ? FailAsync(context, ErrorTable.TooManyRequests) : CallAsync(context, path, method, timeout));
     }
@@ -100,11 +100,11 @@ internal sealed class JsonGateway(
 
     private async Task<StatusCode> CallAsync(HttpContext context, GatewayMethod method, ClientCall call)
     {
-        var exchange = new SingleExchange(call, method.Tally);
-        var (code, reply) = await AnswerAsync(context, method, call, exchange);
+        var exchange = new UnaryExchange(call, method.Metrics);
+        var (code, reply) = await RespondAsync(context, method, call, exchange);
         reply.WriteHeaders(context.Response);
         if (code != StatusCode.OK || exchange.Rest.IsEmpty) await node.Clients.WriteAsync(call, reply.Body);
-        else await WriteLongAsync(context, exchange.Answer!, exchange.Rest);
+        else await WriteLongAsync(context, exchange.Response!, exchange.Rest);
         return code;
     }
 
@@ -125,8 +125,8 @@ internal sealed class JsonGateway(
         }
     }
 
-    private async Task<(StatusCode Code, HttpReply Reply)> AnswerAsync(
-        HttpContext context, GatewayMethod method, ClientCall call, SingleExchange exchange)
+    private async Task<(StatusCode Code, HttpReply Reply)> RespondAsync(
+        HttpContext context, GatewayMethod method, ClientCall call, UnaryExchange exchange)
     {
         using var body = new HttpBody(messageLimitBytes * JsonBytesPerByte, budget, time);
         try
@@ -136,7 +136,7 @@ internal sealed class JsonGateway(
             // Check the deadline explicitly, because the cancellation timer can fire late on a busy machine.
             if (DateTime.UtcNow >= call.Deadline) throw ErrorTable.JsonDeadlineExceeded.ToException();
             await method.CallAsync(exchange, exchange, call);
-            return (StatusCode.OK, ToReply(exchange.Answer!));
+            return (StatusCode.OK, ToReply(exchange.Response!));
         }
         catch (RpcException error)
         {
@@ -167,26 +167,26 @@ internal sealed class JsonGateway(
             rate.MinDataRate = null;
         }
 
-        var answers = new GatewayResponseWriter(context.Response, node.Clients, budget, method.Tally);
-        call.JsonStream = new(method.Tally.RecordSent, answers.Chunks);
+        var responses = new GatewayResponseWriter(context.Response, node.Clients, budget, method.Metrics);
+        call.JsonStream = new(method.Metrics.RecordSent, responses.Chunks);
         try
         {
             using var requests =
                 new GatewayRequestReader(context.Request.BodyReader, method.Descriptor.InputType, StreamDocumentBytes, budget)
                 {
-                    Tally = method.Tally,
+                    Metrics = method.Metrics,
                 };
-            await method.CallAsync(requests, answers, call);
+            await method.CallAsync(requests, responses, call);
             return StatusCode.OK;
         }
         catch (RpcException error)
         {
-            await answers.WriteErrorAsync(error.Status, error.GetReason());
+            await responses.WriteErrorAsync(error.Status, error.GetReason());
             return error.StatusCode;
         }
         finally
         {
-            await answers.CompleteAsync();
+            await responses.CompleteAsync();
         }
     }
 
@@ -201,7 +201,7 @@ internal sealed class JsonGateway(
 
         var message = await ParseAsync(body, method, cancellationToken);
         var size = message.CalculateSize();
-        method.Tally.RecordReceived(size);
+        method.Metrics.RecordReceived(size);
         return size <= messageLimitBytes
             ? message
             : throw new Status(StatusCode.ResourceExhausted, $"grpc: received message larger than max ({size} vs. {messageLimitBytes})")
@@ -225,10 +225,10 @@ internal sealed class JsonGateway(
         }
     }
 
-    private static HttpReply ToReply(IMessage answer)
+    private static HttpReply ToReply(IMessage response)
     {
         var json = new MemoryStream();
-        GatewayJson.Write(answer, json);
+        GatewayJson.Write(response, json);
         return HttpReply.JsonBytes(json.GetBuffer().AsMemory(0, (int)json.Length));
     }
 
@@ -239,14 +239,14 @@ internal sealed class JsonGateway(
     }
 
     /// <summary>Presents a unary call as a stream of one request and one response.</summary>
-    private sealed class SingleExchange(ClientCall call, MethodTally tally)
+    private sealed class UnaryExchange(ClientCall call, MethodMetrics metrics)
         : IAsyncStreamReader<IMessage>, IServerStreamWriter<IMessage>
     {
         private bool _isRead;
 
-        public IMessage? Answer { get; private set; }
+        public IMessage? Response { get; private set; }
 
-        /// <summary>The protobuf-encoded remainder of a large response, whose fields follow those of <see cref="Answer"/>.</summary>
+        /// <summary>The protobuf-encoded remainder of a large response, whose fields follow those of <see cref="Response"/>.</summary>
         public ReadOnlyMemory<byte> Rest { get; private set; }
 
         public IMessage Current { get; set; } = null!;
@@ -262,8 +262,8 @@ internal sealed class JsonGateway(
 
         public Task WriteAsync(IMessage message)
         {
-            (Answer, Rest) = (message, call.LongAnswer ?? default);
-            tally.RecordSent(message.CalculateSize() + Rest.Length);
+            (Response, Rest) = (message, call.LargeResponse ?? default);
+            metrics.RecordSent(message.CalculateSize() + Rest.Length);
             return Task.CompletedTask;
         }
     }

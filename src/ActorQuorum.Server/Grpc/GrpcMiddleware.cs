@@ -30,7 +30,7 @@ internal sealed class GrpcMiddleware(
         HttpProtocol.IsHttp2(request.Protocol) && request.ContentType?.StartsWith(ContentType, StringComparison.OrdinalIgnoreCase) == true;
 
     /// <summary>Sends a gRPC Trailers-Only response: the status is in the headers, and there is no body.</summary>
-    public static void Refuse(HttpResponse response, Status status, Metadata? trailers = null)
+    public static void Reject(HttpResponse response, Status status, Metadata? trailers = null)
     {
         response.ContentType = ContentType;
         response.Headers[StatusHeader] = ((int)status.StatusCode).ToString(CultureInfo.InvariantCulture);
@@ -39,15 +39,15 @@ internal sealed class GrpcMiddleware(
             response.Headers[trailer.Key] = trailer.IsBinary ? Convert.ToBase64String(trailer.ValueBytes) : trailer.Value;
     }
 
-    public void RefuseUnknownMethod(HttpContext context, bool isServiceKnown)
+    public void RejectUnknownMethod(HttpContext context, bool isServiceKnown)
     {
-        Refuse(context.Response, new(StatusCode.Unimplemented, isServiceKnown ? "Method is unimplemented." : "Service is unimplemented."));
+        Reject(context.Response, new(StatusCode.Unimplemented, isServiceKnown ? "Method is unimplemented." : "Service is unimplemented."));
         instruments.RecordCall(ServerInstruments.Grpc, method: null, StatusCode.Unimplemented, Stopwatch.GetTimestamp());
     }
 
     public Task InvokeAsync(HttpContext context, GrpcRoute route)
     {
-        instruments.RecordStart(route.Tally);
+        instruments.RecordStart(route.Metrics);
         return ContinueAsync(context, route, Stopwatch.GetTimestamp());
     }
 
@@ -57,51 +57,52 @@ internal sealed class GrpcMiddleware(
         var call = HttpCall.Of(context);
         var isUnary = route.Method.Type == MethodType.Unary;
         MemoryReservation? stream = null;
-        QuietReset? reset = null;
-        var takenBytes = 0;
+        ResetTolerantReader? reset = null;
+        var reservedBytes = 0;
         var code = StatusCode.Internal;
         var timeBefore = Stopwatch.GetElapsedTime(startedAt);
         var admittedFrom = time.GetTimestamp();
         try
         {
-            var refusal = Status.DefaultSuccess;
+            var rejection = Status.DefaultSuccess;
             var isStarting = node.Startup.IsStarting;
             if (!isStarting && node.Leader.ShouldReject(call))
             {
-                refusal = ErrorTable.NoLeader;
+                rejection = ErrorTable.NoLeader;
             }
             else if (isUnary)
             {
-                (takenBytes, refusal) = await limits.AdmitAsync(context.Request.BodyReader, context, context.RequestAborted);
-                if (refusal.StatusCode == StatusCode.OK && RequestLimits.IsGzip(context))
+                (reservedBytes, rejection) = await limits.AdmitAsync(context.Request.BodyReader, context, context.RequestAborted);
+                if (rejection.StatusCode == StatusCode.OK && RequestLimits.IsGzip(context))
                 {
-                    (var unpackedBytes, refusal) = await limits.AdmitUnpackedAsync(context.Request.BodyReader, context.RequestAborted);
-                    takenBytes += unpackedBytes;
+                    (var decompressedBytes, rejection) = await limits.AdmitDecompressedAsync(
+                        context.Request.BodyReader, context.RequestAborted);
+                    reservedBytes += decompressedBytes;
                 }
             }
             else
             {
                 stream = node.Streams.TryOpen(call);
-                refusal = stream is null ? ErrorTable.TooManyRequests : Status.DefaultSuccess;
+                rejection = stream is null ? ErrorTable.TooManyRequests : Status.DefaultSuccess;
             }
 
-            if ((!isUnary || route.IsLogin) && refusal.Equals(ErrorTable.TooManyRequests)) refusal = ErrorTable.TryAgain(refusal);
-            if (isStarting && refusal.StatusCode == StatusCode.OK) refusal = await node.Handler.WaitForStartAsync(call, route.Method);
+            if ((!isUnary || route.IsLogin) && rejection.Equals(ErrorTable.TooManyRequests)) rejection = ErrorTable.TryAgain(rejection);
+            if (isStarting && rejection.StatusCode == StatusCode.OK) rejection = await node.Handler.WaitForStartAsync(call, route.Method);
             var elapsed = timeBefore + time.GetElapsedTime(admittedFrom);
-            if (refusal.StatusCode == StatusCode.OK && !GrpcTimeout.TryReduce(context.Request.Headers, elapsed))
-                refusal = ErrorTable.DeadlineExceeded;
-            if (refusal.StatusCode != StatusCode.OK)
+            if (rejection.StatusCode == StatusCode.OK && !GrpcTimeout.TryReduce(context.Request.Headers, elapsed))
+                rejection = ErrorTable.DeadlineExceeded;
+            if (rejection.StatusCode != StatusCode.OK)
             {
-                Refuse(context.Response, refusal);
+                Reject(context.Response, rejection);
             }
             else if (isUnary)
             {
                 await route.HandleAsync(context);
-                if (call.LongAnswer is { } rest) await node.Clients.WriteAsync(call, rest);
+                if (call.LargeResponse is { } rest) await node.Clients.WriteAsync(call, rest);
             }
             else
             {
-                if (route.IsKeepAlive) reset = QuietReset.Install(context);
+                if (route.IsKeepAlive) reset = ResetTolerantReader.Install(context);
                 await using var supervision = node.Leader.Supervise(call);
                 await route.HandleAsync(context);
             }
@@ -113,7 +114,7 @@ internal sealed class GrpcMiddleware(
                 // Parsing also fails if the client resets the stream, in which case this read throws.
                 var body = context.Request.BodyReader;
                 if (body.TryRead(out var read)) body.AdvanceTo(read.Buffer.Start);
-                Refuse(context.Response, ErrorTable.InvalidMessage);
+                Reject(context.Response, ErrorTable.InvalidMessage);
             }
 
             code = reset is { WasReset: true } ? StatusCode.Cancelled : GetStatusCode(context);
@@ -121,11 +122,11 @@ internal sealed class GrpcMiddleware(
         catch (Exception error) when (error.IsClientDisconnect(context))
         {
             code = StatusCode.Cancelled;
-            if (!context.Response.HasStarted) Refuse(context.Response, ErrorTable.Cancelled);
+            if (!context.Response.HasStarted) Reject(context.Response, ErrorTable.Cancelled);
         }
         finally
         {
-            budget.Return(takenBytes);
+            budget.Return(reservedBytes);
             stream?.Dispose();
             instruments.RecordCall(ServerInstruments.Grpc, route.Method.FullName, code, startedAt, !isUnary);
             if (isUnary) node.SlowRequests.OnEnd(route.Method.FullName, call, code, startedAt);

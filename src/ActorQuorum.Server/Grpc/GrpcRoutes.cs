@@ -11,7 +11,7 @@ using Microsoft.AspNetCore.Routing;
 namespace ActorQuorum.Server.Grpc;
 
 /// <summary>A gRPC method and the handler that Grpc.AspNetCore built for it.</summary>
-internal sealed record GrpcRoute(IMethod Method, RequestDelegate HandleAsync, MethodTally Tally)
+internal sealed record GrpcRoute(IMethod Method, RequestDelegate HandleAsync, MethodMetrics Metrics)
 {
     public bool IsLogin { get; } = CallAccess.IsLogin(Method);
 
@@ -36,8 +36,8 @@ internal sealed class GrpcRoutes
         foreach (var endpoint in builder.DataSources.SelectMany(source => source.Endpoints))
         {
             var method = endpoint.Metadata.GetRequiredMetadata<GrpcMethodMetadata>().Method;
-            var tally = endpoint.Metadata.GetMetadata<MethodTally>() ?? new(method);
-            _routes.Add(method.FullName, new(method, endpoint.RequestDelegate!, tally));
+            var metrics = endpoint.Metadata.GetMetadata<MethodMetrics>() ?? new(method);
+            _routes.Add(method.FullName, new(method, endpoint.RequestDelegate!, metrics));
         }
     }
 

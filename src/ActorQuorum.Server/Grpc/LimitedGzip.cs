@@ -20,9 +20,9 @@ internal sealed class LimitedGzip(int limitBytes) : ICompressionProvider
     private const int PieceBytes = 4096;
 
     /// <summary>The sentinel text. It is repetitive, so that its compressed form does not contain it literally.</summary>
-    private static readonly byte[] s_end = [.. "end end end end end end end end end end end end "u8];
+    private static readonly byte[] s_sentinel = [.. "end end end end end end end end end end end end "u8];
 
-    private static readonly byte[] s_packedEnd = Pack(s_end);
+    private static readonly byte[] s_compressedSentinel = Compress(s_sentinel);
 
     public string EncodingName => Name;
 
@@ -34,12 +34,12 @@ internal sealed class LimitedGzip(int limitBytes) : ICompressionProvider
     /// <exception cref="RpcException">The message is too large, incomplete or corrupt.</exception>
     public Stream CreateDecompressionStream(Stream stream)
     {
-        var packed = new MemoryStream();
-        stream.CopyTo(packed);
-        if (packed.Length == 0) return packed;
+        var compressed = new MemoryStream();
+        stream.CopyTo(compressed);
+        if (compressed.Length == 0) return compressed;
         var message = new MemoryStream();
-        var sizeBytes = Unpack(packed, message) - s_end.Length;
-        if (sizeBytes < 0 || !message.GetBuffer().AsSpan(sizeBytes).StartsWith(s_end)) throw Incomplete;
+        var sizeBytes = Decompress(compressed, message) - s_sentinel.Length;
+        if (sizeBytes < 0 || !message.GetBuffer().AsSpan(sizeBytes).StartsWith(s_sentinel)) throw Incomplete;
         message.SetLength(sizeBytes);
         message.Position = 0;
         return message;
@@ -49,24 +49,24 @@ internal sealed class LimitedGzip(int limitBytes) : ICompressionProvider
     /// <exception cref="RpcException">The message is too large or corrupt.</exception>
     public int Measure(ReadOnlySequence<byte> message)
     {
-        var packed = new MemoryStream((int)message.Length + s_packedEnd.Length);
-        foreach (var segment in message) packed.Write(segment.Span);
-        return Unpack(packed, Stream.Null);
+        var compressed = new MemoryStream((int)message.Length + s_compressedSentinel.Length);
+        foreach (var segment in message) compressed.Write(segment.Span);
+        return Decompress(compressed, Stream.Null);
     }
 
-    private static byte[] Pack(byte[] text)
+    private static byte[] Compress(byte[] text)
     {
-        var packed = new MemoryStream();
-        using (var gzip = new GZipStream(packed, CompressionLevel.SmallestSize)) gzip.Write(text);
-        return packed.ToArray();
+        var compressed = new MemoryStream();
+        using (var gzip = new GZipStream(compressed, CompressionLevel.SmallestSize)) gzip.Write(text);
+        return compressed.ToArray();
     }
 
     /// <summary>Appends the sentinel, decompresses, and returns the size of the output including the sentinel.</summary>
-    private int Unpack(MemoryStream packed, Stream output)
+    private int Decompress(MemoryStream compressed, Stream output)
     {
-        packed.Write(s_packedEnd);
-        packed.Position = 0;
-        using var gzip = new GZipStream(packed, CompressionMode.Decompress);
+        compressed.Write(s_compressedSentinel);
+        compressed.Position = 0;
+        using var gzip = new GZipStream(compressed, CompressionMode.Decompress);
         Span<byte> piece = stackalloc byte[PieceBytes];
         var sizeBytes = 0;
         try
@@ -74,7 +74,7 @@ internal sealed class LimitedGzip(int limitBytes) : ICompressionProvider
             while (gzip.Read(piece) is > 0 and var length)
             {
                 sizeBytes += length;
-                if (sizeBytes - s_end.Length > limitBytes)
+                if (sizeBytes - s_sentinel.Length > limitBytes)
                     throw new RpcException(new(StatusCode.ResourceExhausted, $"grpc: received message larger than max ({limitBytes})"));
                 output.Write(piece[..length]);
             }

@@ -14,28 +14,28 @@ internal static class MeasuredMethod
     [ThreadStatic]
     private static MeasuredContext? s_context;
 
-    public static Method<TRequest, TResponse> Create<TRequest, TResponse>(Method<TRequest, TResponse> method, MethodTally tally)
+    public static Method<TRequest, TResponse> Create<TRequest, TResponse>(Method<TRequest, TResponse> method, MethodMetrics metrics)
     {
-        var (requests, answers) = (method.RequestMarshaller, method.ResponseMarshaller);
+        var (requests, responses) = (method.RequestMarshaller, method.ResponseMarshaller);
         var parser = new RequestParser<TRequest>(requests);
         return new(
             method.Type, method.ServiceName, method.Name,
-            new(requests.ContextualSerializer, Read), new(Write, answers.ContextualDeserializer));
+            new(requests.ContextualSerializer, Read), new(Write, responses.ContextualDeserializer));
 
         TRequest Read(DeserializationContext context)
         {
-            tally.RecordReceived(context.PayloadLength);
+            metrics.RecordReceived(context.PayloadLength);
             return parser.Parse(context);
         }
 
-        void Write(TResponse answer, SerializationContext context)
+        void Write(TResponse response, SerializationContext context)
         {
             var measured = s_context ??= new();
             (measured.Inner, measured.SizeBytes) = (context, 0);
             try
             {
-                answers.ContextualSerializer(answer, measured);
-                tally.RecordSent(measured.SizeBytes);
+                responses.ContextualSerializer(response, measured);
+                metrics.RecordSent(measured.SizeBytes);
             }
             finally
             {

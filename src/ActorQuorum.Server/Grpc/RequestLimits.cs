@@ -64,7 +64,7 @@ internal sealed class RequestLimits(int messageLimitBytes, MemoryBudget budget, 
     /// <summary>
     /// Like <see cref="AdmitAsync"/>, but reserves the additional memory that an admitted gzip message needs when it is decompressed.
     /// </summary>
-    public async ValueTask<(int TakenBytes, Status Refusal)> AdmitUnpackedAsync(PipeReader body, CancellationToken cancellationToken)
+    public async ValueTask<(int TakenBytes, Status Refusal)> AdmitDecompressedAsync(PipeReader body, CancellationToken cancellationToken)
     {
         var read = await body.ReadAsync(cancellationToken);
         var bytes = read.Buffer;
@@ -72,11 +72,13 @@ internal sealed class RequestLimits(int messageLimitBytes, MemoryBudget budget, 
         {
             if (bytes.FirstSpan[0] == 0) return (0, Status.DefaultSuccess);
             var sizeBytes = new LimitedGzip(messageLimitBytes).Measure(bytes.Slice(FrameHeaderBytes));
-            return budget.TryTakeRequest(sizeBytes) ? (sizeBytes, Status.DefaultSuccess) : (0, RequestMemory.GetRefusal(sizeBytes, budget));
+            return budget.TryReserveRequest(sizeBytes)
+                ? (sizeBytes, Status.DefaultSuccess)
+                : (0, RequestMemory.GetRejection(sizeBytes, budget));
         }
-        catch (RpcException refusal)
+        catch (RpcException rejection)
         {
-            return (0, refusal.Status);
+            return (0, rejection.Status);
         }
         finally
         {
@@ -86,19 +88,19 @@ internal sealed class RequestLimits(int messageLimitBytes, MemoryBudget budget, 
 
     public static bool IsGzip(HttpContext? call) => call is not null && call.Request.Headers.GrpcEncoding == LimitedGzip.Name;
 
-    private static int FrameBytes(int takenBytes) => FrameHeaderBytes + takenBytes - MemoryBudget.CallBytes;
+    private static int FrameBytes(int reservedBytes) => FrameHeaderBytes + reservedBytes - MemoryBudget.CallBytes;
 
     /// <summary>Waits for the end of the body. Slow clients time out, so that they cannot hold memory that other calls need.</summary>
     private async ValueTask<(int TakenBytes, Status Refusal)> ReceiveAsync(
-        PipeReader body, int takenBytes, CancellationToken cancellationToken)
+        PipeReader body, int reservedBytes, CancellationToken cancellationToken)
     {
-        var (memory, isAdmitted) = (new MemoryReservation(budget, takenBytes), false);
+        var (memory, isAdmitted) = (new MemoryReservation(budget, reservedBytes), false);
         try
         {
-            var status = await ReadToEndAsync(body, memory, FrameBytes(takenBytes), cancellationToken);
+            var status = await ReadToEndAsync(body, memory, FrameBytes(reservedBytes), cancellationToken);
             if (memory.SizeBytes == 0) status = RequestBodyTimeout.Reclaimed;
             isAdmitted = status.StatusCode == StatusCode.OK;
-            return (isAdmitted ? takenBytes : 0, status);
+            return (isAdmitted ? reservedBytes : 0, status);
         }
         finally
         {
@@ -110,7 +112,7 @@ internal sealed class RequestLimits(int messageLimitBytes, MemoryBudget budget, 
         PipeReader body, MemoryReservation memory, int frameBytes, CancellationToken cancellationToken)
     {
         using var timeout = new RequestBodyTimeout(time, cancellationToken);
-        if (frameBytes > MemoryBudget.SmallBytes) timeout.Offer(memory);
+        if (frameBytes > MemoryBudget.SmallBytes) timeout.AllowReclaim(memory);
         try
         {
             while (true)
@@ -125,7 +127,7 @@ internal sealed class RequestLimits(int messageLimitBytes, MemoryBudget budget, 
         }
         catch (OperationCanceledException) when (timeout.HasExpired)
         {
-            return RequestBodyTimeout.Refusal;
+            return RequestBodyTimeout.Rejection;
         }
     }
 
@@ -145,6 +147,8 @@ internal sealed class RequestLimits(int messageLimitBytes, MemoryBudget budget, 
             return (0, new Status(
                 StatusCode.ResourceExhausted, $"grpc: received message larger than max ({length} vs. {messageLimitBytes})"));
         var sizeBytes = (int)length + MemoryBudget.CallBytes;
-        return budget.TryTakeRequest(sizeBytes) ? (sizeBytes, Status.DefaultSuccess) : (0, RequestMemory.GetRefusal(sizeBytes, budget));
+        return budget.TryReserveRequest(sizeBytes)
+            ? (sizeBytes, Status.DefaultSuccess)
+            : (0, RequestMemory.GetRejection(sizeBytes, budget));
     }
 }

@@ -29,23 +29,23 @@ internal sealed class ServiceMethods<TService>(TService service, Action<ServiceB
             Method<TRequest, TResponse> method, ServerStreamingServerMethod<TRequest, TResponse>? handler) =>
             context.AddServerStreamingMethod(
                 Measure(method, out var metadata), metadata,
-                (_, request, answers, call) => calls.HandleAsync(request, answers, Begin(call), handler!));
+                (_, request, responses, call) => calls.HandleAsync(request, responses, Begin(call), handler!));
 
         public override void AddMethod<TRequest, TResponse>(
             Method<TRequest, TResponse> method, DuplexStreamingServerMethod<TRequest, TResponse>? handler) =>
             context.AddDuplexStreamingMethod(
                 Measure(method, out var metadata), metadata,
-                (_, requests, answers, call) =>
-                    calls.HandleAsync(new CancellableRequests<TRequest>(requests), answers, Begin(call), handler!));
+                (_, requests, responses, call) =>
+                    calls.HandleAsync(new CancellableRequests<TRequest>(requests), responses, Begin(call), handler!));
 
         private static ClientCall Begin(ServerCallContext grpc) =>
             HttpCall.Of(grpc.GetHttpContext()).Begin(grpc.Method, grpc.Deadline, grpc.CancellationToken);
 
         private static Method<TRequest, TResponse> Measure<TRequest, TResponse>(Method<TRequest, TResponse> method, out object[] metadata)
         {
-            var tally = new MethodTally(method);
-            metadata = [new HttpMethodMetadata(["POST"]), tally];
-            return MeasuredMethod.Create(method, tally);
+            var metrics = new MethodMetrics(method);
+            metadata = [new HttpMethodMetadata(["POST"]), metrics];
+            return MeasuredMethod.Create(method, metrics);
         }
     }
 }

@@ -28,7 +28,7 @@ internal sealed class HealthService(HealthProbes probes, CallDrain drain, TimePr
     /// The trailer that says why the cluster rejects writes, in UTF-8. The node stays ready, because clients must be able to send the
     /// deletes that free space.
     /// </summary>
-    public const string RefusalTrailer = "actorquorum-refusal-bin";
+    public const string RejectionTrailer = "actorquorum-refusal-bin";
 
     /// <summary>Clients limit the size of trailers, typically to 8 KiB.</summary>
     private const int MaxNoticeBytes = 3000;
@@ -41,7 +41,7 @@ internal sealed class HealthService(HealthProbes probes, CallDrain drain, TimePr
         context.AddUnaryMethod(Describe(MethodType.Unary, "Check"), metadata, (_, request, call) => CheckAsync(request.Service, call));
         context.AddServerStreamingMethod(
             Describe(MethodType.ServerStreaming, "Watch"), metadata,
-            (_, request, answers, call) => WatchAsync(request.Service, answers, call));
+            (_, request, responses, call) => WatchAsync(request.Service, responses, call));
     }
 
     private static Method<HealthCheckRequest, HealthCheckResponse> Describe(MethodType type, string name) => new(
@@ -55,16 +55,16 @@ internal sealed class HealthService(HealthProbes probes, CallDrain drain, TimePr
         if (status == ServingStatus.ServiceUnknown)
             throw new RpcException(new(StatusCode.NotFound, $"unknown service: use {Liveness}, {Readiness} or the empty name"));
         if (problem is not null) call.ResponseTrailers.Add(ProblemTrailer, Encoding.UTF8.GetBytes(problem));
-        if (probes.Problems.FirstOrDefault(each => each.GetKind().RefusesWrites()) is { } refusal)
-            call.ResponseTrailers.Add(RefusalTrailer, Encoding.UTF8.GetBytes(refusal.ToString()));
-        var room = MaxNoticeBytes;
+        if (probes.Problems.FirstOrDefault(each => each.GetKind().RejectsWrites()) is { } rejection)
+            call.ResponseTrailers.Add(RejectionTrailer, Encoding.UTF8.GetBytes(rejection.ToString()));
+        var remainingBytes = MaxNoticeBytes;
         foreach (var notice in probes.Problems.Select(notice => Encoding.UTF8.GetBytes(notice.ToString())))
-            if ((room -= notice.Length) >= 0)
+            if ((remainingBytes -= notice.Length) >= 0)
                 call.ResponseTrailers.Add(NoticeTrailer, notice);
         return new() { Status = status };
     }
 
-    private async Task WatchAsync(string service, IServerStreamWriter<HealthCheckResponse> answers, ServerCallContext call)
+    private async Task WatchAsync(string service, IServerStreamWriter<HealthCheckResponse> responses, ServerCallContext call)
     {
         // Detach from the request's token, because a shutdown cancels it, and gRPC would then not write the final status.
         var ended = call.CancellationToken;
@@ -74,7 +74,7 @@ internal sealed class HealthService(HealthProbes probes, CallDrain drain, TimePr
         {
             var isStopping = drain.Begun.IsCompleted;
             var (status, _) = await GetStatusAsync(service, ended);
-            if (status != sent) await answers.WriteAsync(new() { Status = sent = status }, CancellationToken.None);
+            if (status != sent) await responses.WriteAsync(new() { Status = sent = status }, CancellationToken.None);
             if (isStopping && ended.IsCancellationRequested) return;
             var pause = Task.Delay(s_watchPeriod, time, ended);
             await Task.WhenAny(pause, isStopping ? pause : drain.Begun);

@@ -40,7 +40,7 @@ internal sealed class HttpBody(int limitBytes, MemoryBudget budget, TimeProvider
             }
             catch (OperationCanceledException) when (timeout is { HasExpired: true })
             {
-                status = RequestBodyTimeout.Refusal;
+                status = RequestBodyTimeout.Rejection;
             }
         }
 
@@ -55,7 +55,8 @@ internal sealed class HttpBody(int limitBytes, MemoryBudget budget, TimeProvider
     {
         var sizeBytes = Bytes.Count((byte)'{') * ObjectBytes;
         if (sizeBytes <= SmallBytes) return Status.DefaultSuccess;
-        if (!budget.TryTakeRequest(sizeBytes)) return RequestMemory.GetRefusal(_bytes.Length + sizeBytes + MemoryBudget.CallBytes, budget);
+        if (!budget.TryReserveRequest(sizeBytes))
+            return RequestMemory.GetRejection(_bytes.Length + sizeBytes + MemoryBudget.CallBytes, budget);
         _objects = new(budget, sizeBytes);
         return Status.DefaultSuccess;
     }
@@ -73,7 +74,7 @@ internal sealed class HttpBody(int limitBytes, MemoryBudget budget, TimeProvider
     {
         while (true)
         {
-            timeout?.Offer(_text);
+            timeout?.AllowReclaim(_text);
             var result = await reader.ReadAsync(timeout?.Token ?? cancellationToken);
             var chunk = result.Buffer;
             var status = EnsureCapacity(_filledBytes + chunk.Length);
@@ -107,9 +108,9 @@ internal sealed class HttpBody(int limitBytes, MemoryBudget budget, TimeProvider
         }
 
         var size = (int)Math.Min(limitBytes, Math.Max(requiredBytes, Math.Max(SmallBytes, 2L * _filledBytes)));
-        if (!budget.TryTakeRequest(size))
+        if (!budget.TryReserveRequest(size))
         {
-            return RequestMemory.GetRefusal(requiredBytes + MemoryBudget.CallBytes, budget);
+            return RequestMemory.GetRejection(requiredBytes + MemoryBudget.CallBytes, budget);
         }
 
         Array.Resize(ref _bytes, size);

@@ -45,7 +45,7 @@ internal sealed class HttpCall(HttpContext http) : ClientCall
 
     public override StringValues GetHeader(string name) => http.Request.Headers[name];
 
-    public override void KeepUntilEnd(IDisposable resource) => http.Response.RegisterForDispose(resource);
+    public override void RegisterForDispose(IDisposable resource) => http.Response.RegisterForDispose(resource);
 
     public override IDisposable? ExemptBuffers(long sizeBytes) => ConnectionMemory.Exempt(http, sizeBytes);
 

@@ -8,20 +8,20 @@ namespace ActorQuorum.Server.Http;
 internal sealed class RequestBodyTimeout : IDisposable
 {
     private readonly CancellationTokenSource _timeout = new();
-    private readonly Patience _patience;
+    private readonly ClientTimeout _timer;
     private readonly CancellationTokenSource _cancellation;
     private readonly TimeProvider _time;
-    private ClientWaits.Wait? _wait;
+    private StalledClientTracker.Wait? _wait;
     private long _nextBytes = SlowClientGuard.ChunkBytes;
 
     public RequestBodyTimeout(TimeProvider time, CancellationToken cancellationToken)
     {
         _time = time;
-        _patience = new(time, SlowClientGuard.Timeout, Expire);
+        _timer = new(time, SlowClientGuard.Timeout, Expire);
         _cancellation = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, _timeout.Token);
     }
 
-    public static Status Refusal { get; } = new(
+    public static Status Rejection { get; } = new(
         StatusCode.Cancelled,
         $"actorquorum: the request arrived too slowly: "
         + $"less than {SlowClientGuard.ChunkBytes >> 10} KiB in {SlowClientGuard.Timeout.TotalSeconds} s");
@@ -37,7 +37,7 @@ internal sealed class RequestBodyTimeout : IDisposable
     /// <summary>
     /// Allows the budget to reclaim the body's memory if the sender stalls, in which case this timeout expires immediately.
     /// </summary>
-    public void Offer(MemoryReservation? memory)
+    public void AllowReclaim(MemoryReservation? memory)
     {
         if (memory is null || memory == _wait?.Memory) return;
         _wait?.Dispose();
@@ -50,14 +50,14 @@ internal sealed class RequestBodyTimeout : IDisposable
     {
         if (totalBytes < _nextBytes) return;
         _nextBytes = totalBytes + SlowClientGuard.ChunkBytes;
-        _patience.Restart();
+        _timer.Restart();
         _wait?.ReportProgress();
     }
 
     public void Dispose()
     {
         _wait?.Dispose();
-        _patience.Dispose();
+        _timer.Dispose();
         _cancellation.Dispose();
         _timeout.Dispose();
     }

@@ -21,7 +21,7 @@ internal sealed class ResponseChunks(HttpResponse response) : IMessageFraming
 
     public void Begin(long sizeBytes)
     {
-        AbortIfCut();
+        AbortIfTruncated();
 
         // This header tells Kestrel that the application frames the chunks.
         if (!_hasBegun) response.Headers.TransferEncoding = "chunked";
@@ -39,13 +39,13 @@ internal sealed class ResponseChunks(HttpResponse response) : IMessageFraming
     /// <summary>Writes the terminating chunk. Returns true if the caller must flush it, because Kestrel will not.</summary>
     public bool Complete()
     {
-        AbortIfCut();
+        AbortIfTruncated();
         if (_hasBegun) response.BodyWriter.Write("0\r\n\r\n"u8);
         return _hasBegun;
     }
 
     /// <summary>Aborts the connection if the previous chunk was left incomplete, because nothing valid can follow it.</summary>
-    private void AbortIfCut()
+    private void AbortIfTruncated()
     {
         if (_isWithinChunk) response.HttpContext.Abort();
     }

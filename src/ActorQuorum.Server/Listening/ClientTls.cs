@@ -25,14 +25,14 @@ internal sealed class ClientTls : IDisposable
     private static readonly List<SslApplicationProtocol> s_protocols = [SslApplicationProtocol.Http2, SslApplicationProtocol.Http11];
 
     private readonly ServerTlsOptions _options;
-    private readonly RefusedConnectionLog _refusalLog;
+    private readonly RejectedConnectionLogger _rejectionLogger;
     private readonly ILogger _log;
 
     /// <exception cref="IOException">A file cannot be used.</exception>
-    public ClientTls(ServerTlsOptions options, RefusedConnectionLog refusalLog, ILogger log, TimeProvider time)
+    public ClientTls(ServerTlsOptions options, RejectedConnectionLogger rejectionLogger, ILogger log, TimeProvider time)
     {
         _options = options;
-        _refusalLog = refusalLog;
+        _rejectionLogger = rejectionLogger;
         _log = log;
         if (CertificateRules.FindProblem(options.AllowedHostNames) is { } wrongHost)
             throw new IOException($"server.tls.allowed-hostnames {wrongHost}");
@@ -92,7 +92,7 @@ internal sealed class ClientTls : IDisposable
         {
             // Any exception is possible, because a certificate can be malformed in many ways.
             var kind = validationError is null ? "handshake" : validationError[..KindLength];
-            _refusalLog.Add(connection, kind, validationError ?? DescribeFailure(cause));
+            _rejectionLogger.Add(connection, kind, validationError ?? DescribeFailure(cause));
             await stream.DisposeAsync();
             return null;
         }
@@ -115,9 +115,9 @@ internal sealed class ClientTls : IDisposable
             if (files.Rules.CheckRevocation(presentedChain) is not null) return false;
             if (presented.RawDataMemory.Span.SequenceEqual(files.Certificate.TargetCertificate.RawDataMemory.Span)) return true;
             if (Node?.Certificates?.Peers is not { } peers) return errors == SslPolicyErrors.None && HasMemberHost(presented);
-            var verdict = peers.Loaded.JudgeMember(presented, chain);
+            var verdict = peers.Loaded.ValidateMember(presented, chain);
             memberChain = verdict.Chain;
-            return verdict.Refusal is null && (presented.ListsHosts() || HasPeerHost(presented));
+            return verdict.Rejection is null && (presented.ListsHosts() || HasPeerHost(presented));
         }
     }
 
@@ -133,7 +133,7 @@ internal sealed class ClientTls : IDisposable
 
     private void Close(ConnectionContext connection, string reason)
     {
-        _refusalLog.Add(connection, reason[..KindLength], reason);
+        _rejectionLogger.Add(connection, reason[..KindLength], reason);
         connection.Abort(new ConnectionAbortedException("The client's certificate is rejected."));
     }
 
@@ -147,12 +147,12 @@ internal sealed class ClientTls : IDisposable
                 : null;
         }
 
-        var refusal = errors.HasFlag(SslPolicyErrors.RemoteCertificateChainErrors)
+        var rejection = errors.HasFlag(SslPolicyErrors.RemoteCertificateChainErrors)
             ? CertificateFile.Explain(
                 presented, chain, "its certificate is not valid for client authentication",
                 "its certificate is not signed by a CA in server.tls.authority")
             : rules.Check(presented, chain);
-        return refusal is null ? null : $"{refusal}: {presented.Subject}";
+        return rejection is null ? null : $"{rejection}: {presented.Subject}";
     }
 
     private static string DescribeFailure(Exception cause)

@@ -12,10 +12,10 @@ internal static class ConnectionLimit
     public const int MinConnections = 8;
 
     /// <summary>Returns the effective limit, and logs a warning if it is below the configured limit.</summary>
-    public static int Find(int configured, DescriptorAccount descriptors, ILogger log)
+    public static int Find(int configured, FileDescriptorBudget descriptors, ILogger log)
     {
         descriptors.Count();
-        var connections = Math.Min(configured, Math.Max(MinConnections, descriptors.RoomForClients));
+        var connections = Math.Min(configured, Math.Max(MinConnections, descriptors.AvailableForClients));
         if (connections < configured)
             log.LogWarning(
                 "This process can open {Files} files, so it accepts {Connections} connections from clients instead of {Configured}. "

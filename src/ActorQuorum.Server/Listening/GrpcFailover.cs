@@ -20,22 +20,22 @@ namespace ActorQuorum.Server.Listening;
 /// connect.
 /// </summary>
 /// <remarks>
-/// Go and .NET clients get an error from <see cref="WithdrawalGate"/> instead, because they share their libraries with etcdctl, the
+/// Go and .NET clients get an error from <see cref="DrainGate"/> instead, because they share their libraries with etcdctl, the
 /// kubelet's probes and aq. An empty SETTINGS frame is not used as a fingerprint, because Go sends one too.
 /// </remarks>
-internal sealed class GrpcFailover(IServedNode? node, RefusedConnectionLog refusalLog, TimeProvider time)
+internal sealed class GrpcFailover(IServedNode? node, RejectedConnectionLogger rejectionLogger, TimeProvider time)
 {
     private const int MaxClients = 10_000;
     private const int RefusedStream = 7;
 
-    private static readonly TimeSpan s_refusalPeriod = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan s_blockPeriod = TimeSpan.FromMinutes(1);
     private static readonly TimeSpan s_settingsTimeout = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan s_requestTimeout = TimeSpan.FromMilliseconds(100);
 
     private readonly Lock _gate = new();
-    private readonly Dictionary<Client, long> _refusedAt = [];
+    private readonly Dictionary<Client, long> _blockedAt = [];
 
-    private NodeProblem? Cause => node?.View?.Withdrawal;
+    private NodeProblem? DrainReason => node?.View?.DrainReason;
 
     /// <summary>Passes an HTTP/2 connection on to Kestrel, unless its client must use another member.</summary>
     public async Task ServeAsync(ConnectionContext connection, ConnectionDelegate next)
@@ -47,10 +47,10 @@ internal sealed class GrpcFailover(IServedNode? node, RefusedConnectionLog refus
             // Do not block a proxy, which also carries operators' calls. Unlike gRPC, a proxy sends its request without waiting for the
             // handshake.
             var client = new Client(remote.Address, connection.LocalEndPoint, settings);
-            if (Cause is not null && IsRefused(client)
+            if (DrainReason is not null && IsBlocked(client)
                 && !(await ClientPreface.PeekAsync(input, static seen => seen.HasRequest, s_requestTimeout)).HasRequest)
             {
-                refusalLog.Add(connection, "drained", "this member is drained or removed, so the gRPC client must use another member");
+                rejectionLogger.Add(connection, "drained", "this member is drained or removed, so the gRPC client must use another member");
                 return;
             }
 
@@ -69,9 +69,9 @@ internal sealed class GrpcFailover(IServedNode? node, RefusedConnectionLog refus
     public Task FilterAsync(HttpContext context, RequestDelegate next)
     {
         if (context.Features[typeof(KnownConnection)] is not KnownConnection connection) return next(context);
-        if (Cause is not null && MustFailOver(context.Request))
+        if (DrainReason is not null && MustFailOver(context.Request))
         {
-            Remember(connection.Client);
+            Block(connection.Client);
             connection.Output.GoAway();
         }
 
@@ -93,18 +93,18 @@ internal sealed class GrpcFailover(IServedNode? node, RefusedConnectionLog refus
         return isOtherGrpc && (needsUsers || CallAccess.IsDataCall(method));
     }
 
-    private bool IsRefused(Client client)
+    private bool IsBlocked(Client client)
     {
-        lock (_gate) return _refusedAt.TryGetValue(client, out var refusedAt) && time.GetElapsedTime(refusedAt) < s_refusalPeriod;
+        lock (_gate) return _blockedAt.TryGetValue(client, out var blockedAt) && time.GetElapsedTime(blockedAt) < s_blockPeriod;
     }
 
-    private void Remember(Client client)
+    private void Block(Client client)
     {
         lock (_gate)
         {
             // Clearing is safe, because a forgotten client is recorded again at its next data call.
-            if (_refusedAt.Count >= MaxClients) _refusedAt.Clear();
-            _refusedAt[client] = time.GetTimestamp();
+            if (_blockedAt.Count >= MaxClients) _blockedAt.Clear();
+            _blockedAt[client] = time.GetTimestamp();
         }
     }
 

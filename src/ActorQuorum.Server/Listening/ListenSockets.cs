@@ -74,8 +74,8 @@ internal sealed class ListenSockets
         CreateBoundListenSocket = Create,
 
         // Kestrel's defaults are too much for thousands of connections.
-        MaxReadBufferSize = HeapAccount.Process.SocketBufferBytes,
-        MaxWriteBufferSize = HeapAccount.Process.SocketBufferBytes,
+        MaxReadBufferSize = HeapBudget.Process.SocketBufferBytes,
+        MaxWriteBufferSize = HeapBudget.Process.SocketBufferBytes,
 
         // Saves one system call per read, at the cost of a 4 KiB buffer for each idle connection.
         WaitForDataBeforeAllocatingBuffer = false,

@@ -37,11 +37,12 @@ internal sealed class PortListener : IDisposable
 
     private readonly KestrelServerOptions _options;
     private readonly KestrelServer _kestrel;
-    private readonly RefusedConnectionLog _refusalLog;
+    private readonly RejectedConnectionLogger _rejectionLogger;
     private readonly ClientTls? _tls;
     private readonly List<(ListenAddress Address, IPEndPoint EndPoint)> _addresses = [];
 
-    public PortListener(LimitOptions limits, int maxConnections, ClientTls? tls, RefusedConnectionLog refusalLog, ILoggerFactory loggers)
+    public PortListener(LimitOptions limits, int maxConnections, ClientTls? tls, RejectedConnectionLogger rejectionLogger,
+        ILoggerFactory loggers)
     {
         _options = new() { AddServerHeader = false, RequestHeaderEncodingSelector = AuthorityEncoding.ForHeader };
 
@@ -54,10 +55,10 @@ internal sealed class PortListener : IDisposable
         var transport = new SocketTransportFactory(Options.Create(Sockets.CreateOptions()), loggers);
 
         // A connection is charged to the memory budget only once its protocol is known, so this cap also bounds the memory of the others.
-        maxConnections = (int)Math.Min(maxConnections, HeapAccount.Process.TotalBytes / 4 / ConnectionAccount.Process.ConnectionBytes);
-        _refusalLog = refusalLog;
+        maxConnections = (int)Math.Min(maxConnections, HeapBudget.Process.TotalBytes / 4 / ConnectionBudget.Process.ConnectionBytes);
+        _rejectionLogger = rejectionLogger;
         _tls = tls;
-        Port = new(transport, tls, refusalLog, maxConnections, s_firstLineTimeout, TimeProvider.System);
+        Port = new(transport, tls, rejectionLogger, maxConnections, s_firstLineTimeout, TimeProvider.System);
         _kestrel = new(Options.Create(_options), Port, loggers);
     }
 
@@ -68,7 +69,7 @@ internal sealed class PortListener : IDisposable
     /// <summary>
     /// The memory budget for connections. Null for a monitoring port, whose few connections must work even when the budget is exhausted.
     /// </summary>
-    public ConnectionAccount? Memory { get; init; } = ConnectionAccount.Process;
+    public ConnectionBudget? Memory { get; init; } = ConnectionBudget.Process;
 
     /// <summary>Makes gRPC clients fail over when this member is drained. Null if the port serves no data calls.</summary>
     public GrpcFailover? Failover { get; init; }
@@ -130,13 +131,13 @@ internal sealed class PortListener : IDisposable
     {
         using var memory = Memory?.TryOpen(bufferBytes =>
         {
-            _refusalLog.Add(connection, "buffers",
+            _rejectionLogger.Add(connection, "buffers",
                 $"it had {bufferBytes >> 10} KiB of unread data, and other connections needed the memory");
             connection.Abort(new("The connection holds memory that other connections need."));
         });
         if (Memory is not null && memory is null)
         {
-            _refusalLog.Add(
+            _rejectionLogger.Add(
                 connection, "memory",
                 "the memory for connections is exhausted: let clients share connections, or give the process more memory");
             return;

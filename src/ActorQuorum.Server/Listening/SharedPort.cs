@@ -17,7 +17,7 @@ namespace ActorQuorum.Server.Listening;
 /// the new connection is closed.
 /// </remarks>
 internal sealed class SharedPort(
-    IConnectionListenerFactory sockets, ClientTls? tls, RefusedConnectionLog refusalLog, int maxConnections,
+    IConnectionListenerFactory sockets, ClientTls? tls, RejectedConnectionLogger rejectionLogger, int maxConnections,
     TimeSpan firstLineTimeout, TimeProvider time)
     : IConnectionListenerFactory, IDisposable
 {
@@ -37,7 +37,7 @@ internal sealed class SharedPort(
     private volatile bool _isDraining;
     private int _connections;
 
-    public DescriptorAccount Descriptors { get; init; } = DescriptorAccount.Process;
+    public FileDescriptorBudget Descriptors { get; init; } = FileDescriptorBudget.Process;
 
     public int Connections => Volatile.Read(ref _connections);
 
@@ -89,16 +89,17 @@ internal sealed class SharedPort(
                 await PollingThread.LeaveAsync();
                 Descriptors.AddConnection();
                 Descriptors.Count();
-                var isAffordable = Descriptors.RoomForClients >= 0 || Connections < ConnectionLimit.MinConnections;
-                if (isAffordable || Connections >= maxConnections || _silent.TryCloseOldest())
+                var hasDescriptors = Descriptors.AvailableForClients >= 0 || Connections < ConnectionLimit.MinConnections;
+                if (hasDescriptors || Connections >= maxConnections || _silent.TryCloseOldest())
                 {
                     _ = DispatchAsync(connection);
                     continue;
                 }
 
                 // Await the close, so that the descriptor is free before the next connection is accepted.
-                refusalLog.Add(connection, "descriptors", "the process has too few file descriptors left: raise the limit (ulimit -n)");
-                await RefuseAsync(connection);
+                rejectionLogger.Add(
+                    connection, "descriptors", "the process has too few file descriptors left: raise the limit (ulimit -n)");
+                await RejectAsync(connection);
             }
         }
         catch (OperationCanceledException)
@@ -155,12 +156,12 @@ internal sealed class SharedPort(
         finally
         {
             if (isAccepted) closed.UnsafeRegister(static port => ((SharedPort)port!).ReleaseSlot(), this);
-            else await RefuseAsync(connection);
+            else await RejectAsync(connection);
         }
     }
 
     /// <summary>Closes the socket, and only then releases its slot. The socket can stay open after the client has disconnected.</summary>
-    private async Task RefuseAsync(ConnectionContext connection)
+    private async Task RejectAsync(ConnectionContext connection)
     {
         try
         {
@@ -214,7 +215,7 @@ internal sealed class SharedPort(
                     : (connection, protocol == ClientProtocol.Http2);
             }
 
-            refusalLog.Add(connection, "protocol", tls is null
+            rejectionLogger.Add(connection, "protocol", tls is null
                 ? "it uses TLS, but this port does not: use http://, or set server.tls.certificate"
                 : "it does not use TLS, but this port requires it: use https://");
             await connection.Transport.Output.WriteAsync(

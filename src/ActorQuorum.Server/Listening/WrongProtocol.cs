@@ -24,13 +24,13 @@ internal static class WrongProtocol
 
     private static byte[] Http2(ReadOnlySpan<byte> reason)
     {
-        var answer = new byte[FrameHeaderBytes + FrameHeaderBytes + 8 + reason.Length];
-        answer[3] = Settings;
-        var goAway = answer.AsSpan(FrameHeaderBytes);
+        var response = new byte[FrameHeaderBytes + FrameHeaderBytes + 8 + reason.Length];
+        response[3] = Settings;
+        var goAway = response.AsSpan(FrameHeaderBytes);
         goAway[2] = (byte)(8 + reason.Length);
         goAway[3] = GoAway;
         BinaryPrimitives.WriteInt32BigEndian(goAway[(FrameHeaderBytes + 4)..], InadequateSecurity);
         reason.CopyTo(goAway[(FrameHeaderBytes + 8)..]);
-        return answer;
+        return response;
     }
 }

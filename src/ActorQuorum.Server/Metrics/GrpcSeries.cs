@@ -17,19 +17,22 @@ internal static class GrpcSeries
     ];
 
     /// <param name="families">
-    /// The collected metrics. Collect them before <paramref name="tallies"/> is read, so that no call is counted as ended but not started.
+    /// The collected metrics. Collect them before <paramref name="methodMetrics"/> is read, so that no call is counted as ended but not
+    /// started.
     /// </param>
-    /// <param name="tallies">The counters of the methods that clients have called.</param>
-    public static IEnumerable<MetricFamilySnapshot> Derive(IReadOnlyList<MetricFamilySnapshot> families, IEnumerable<MethodTally> tallies)
+    /// <param name="methodMetrics">The counters of the methods that clients have called.</param>
+    public static IEnumerable<MetricFamilySnapshot> Derive(
+        IReadOnlyList<MetricFamilySnapshot> families, IEnumerable<MethodMetrics> methodMetrics)
     {
-        var started = tallies.ToLookup(tally => new MethodName(tally.Method.ServiceName, tally.Method.Name, tally.Method.Type));
+        var started = methodMetrics.ToLookup(
+            metrics => new MethodName(metrics.Method.ServiceName, metrics.Method.Name, metrics.Method.Type));
         var methods = started.Select(group => group.Key).Union(s_dashboardMethods)
             .OrderBy(key => key.Path, StringComparer.Ordinal).ToList();
         var ended = GroupByMethod(families, ServerInstruments.RequestsName);
         var durations = GroupByMethod(families, ServerInstruments.DurationsName);
         yield return MetricFamilySnapshot.Counter(
             "grpc_server_started", $"Calls that have started, over gRPC or JSON. Tags: {MethodTags}.",
-            methods.Select(method => MetricSeriesSnapshot.Of(started[method].Sum(tally => tally.Started), method.Tags)));
+            methods.Select(method => MetricSeriesSnapshot.Of(started[method].Sum(metrics => metrics.Started), method.Tags)));
 
         // Every code starts at zero, because rate() misses the first increase of a series that did not exist before.
         yield return MetricFamilySnapshot.Counter(
@@ -39,7 +42,7 @@ internal static class GrpcSeries
             "grpc_server_handling", "s", $"Duration of unary calls, except the blocking calls Lock and Campaign. Tags: {MethodTags}.",
             MetricKind.Histogram, DurationBuckets.Seconds,
             [.. from method in methods
-                where !method.Waits
+                where !method.IsBlocking
                 from series in durations[method.Path]
                 select series with { Tags = method.Tags }]);
     }
@@ -57,7 +60,7 @@ internal static class GrpcSeries
         public string Path => $"/{Service}/{Name}";
 
         /// <summary>Whether a call waits for other clients. Its duration would trigger etcd's alert for slow requests.</summary>
-        public bool Waits => Path is "/v3lockpb.Lock/Lock" or "/v3electionpb.Election/Campaign";
+        public bool IsBlocking => Path is "/v3lockpb.Lock/Lock" or "/v3electionpb.Election/Campaign";
 
         public KeyValuePair<string, object?>[] Tags =>
             [new("grpc_method", Name), new("grpc_service", Service), new("grpc_type", TypeLabel)];

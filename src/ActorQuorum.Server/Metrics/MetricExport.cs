@@ -24,7 +24,7 @@ internal sealed class MetricExport : IDisposable
             Derive = families =>
             [
                 .. EtcdSeries.Derive(families, node.Status.Members), .. GrpcSeries.Derive(families, Instruments.Methods),
-                .. ProcessSeries.Measure(DescriptorAccount.Process),
+                .. ProcessSeries.Measure(FileDescriptorBudget.Process),
             ],
         };
         _export = options.Otlp is { } otlp ? new OtlpExport(node, name, otlp) : null;

@@ -10,7 +10,7 @@ internal static class ProcessSeries
     // Read once, because Linux derives the start time from the current time, so that it would vary and look like a restart.
     private static readonly Lazy<double> s_startSeconds = new(ReadStartSeconds);
 
-    public static IEnumerable<MetricFamilySnapshot> Measure(DescriptorAccount descriptors)
+    public static IEnumerable<MetricFamilySnapshot> Measure(FileDescriptorBudget descriptors)
     {
         yield return MetricFamilySnapshot.Counter(
             "process_cpu_seconds", "CPU time of the whole process, in user and kernel mode.",

@@ -67,9 +67,10 @@ internal sealed class AuthService(IQuorumNode node, CallAccess access, PasswordQ
     {
         var (auth, header) = await ReadAsync(context);
         var caller = access.GetCaller(context);
-        if (AccessRules.CheckRoot(auth, caller) is { } refusal && (caller.User != request.Name || auth.FindUser(caller, out _) is not null))
-            throw refusal.ToException();
-        var user = auth.Users.GetValueOrDefault(request.Name) ?? throw AuthRefusal.UserNotFound.ToException();
+        if (AccessRules.CheckRoot(auth, caller) is { } rejection
+            && (caller.User != request.Name || auth.FindUser(caller, out _) is not null))
+            throw rejection.ToException();
+        var user = auth.Users.GetValueOrDefault(request.Name) ?? throw AuthRejection.UserNotFound.ToException();
         return new() { Header = header, Roles = { user.Roles } };
     }
 
@@ -107,10 +108,10 @@ internal sealed class AuthService(IQuorumNode node, CallAccess access, PasswordQ
     {
         var (auth, header) = await ReadAsync(context);
         var caller = access.GetCaller(context);
-        if (AccessRules.CheckRoot(auth, caller) is { } refusal
+        if (AccessRules.CheckRoot(auth, caller) is { } rejection
             && (auth.FindUser(caller, out var user) is not null || !user.Roles.Contains(request.Role)))
-            throw refusal.ToException();
-        var role = auth.Roles.GetValueOrDefault(request.Role) ?? throw AuthRefusal.RoleNotFound.ToException();
+            throw rejection.ToException();
+        var role = auth.Roles.GetValueOrDefault(request.Role) ?? throw AuthRejection.RoleNotFound.ToException();
         var permissions = role.Name == AuthRole.Root ? [new(KeyAccess.ReadWrite, new(default, new byte[1]))] : role.Permissions;
         return new() { Header = header, Perm = { permissions.Select(ToWire) } };
     }
@@ -171,19 +172,19 @@ internal sealed class AuthService(IQuorumNode node, CallAccess access, PasswordQ
         // If the node has no leader or is drained, use its local state, so that operators can still log in and repair the cluster. A node
         // that is still replaying its log cannot do this, because it has not loaded the users yet.
         var knowsUsers = access.State != AuthState.Locked;
-        var hasWithdrawn = IServedNode.Of(node)?.View?.Withdrawal is not null && access.State.IsEnabled;
-        var isLocal = (node.Status.Leader.IsNone || hasWithdrawn) && knowsUsers;
+        var isDrained = IServedNode.Of(node)?.View?.DrainReason is not null && access.State.IsEnabled;
+        var isLocal = (node.Status.Leader.IsNone || isDrained) && knowsUsers;
         var (auth, header) = isLocal ? (access.State, node.Header()) : await ReadAsync(context);
-        if (!auth.IsEnabled) throw AuthRefusal.NotEnabled.ToException();
+        if (!auth.IsEnabled) throw AuthRejection.NotEnabled.ToException();
 
         var user = auth.Users.GetValueOrDefault(request.Name);
         var isCorrect = await passwords.RunAsync(() => _verified.Matches(user, request.Password), context.CancellationToken);
 
         // A drained member may have missed a password change, so let the client retry on another member.
-        if (hasWithdrawn && !isCorrect) throw ErrorTable.TryAgain(ErrorTable.NoLeader).ToException();
+        if (isDrained && !isCorrect) throw ErrorTable.TryAgain(ErrorTable.NoLeader).ToException();
         return isCorrect && user is not null
             ? new AuthenticateResponse { Header = header, Token = access.Tokens.Issue(auth, user) }
-            : throw AuthRefusal.LoginFailed.ToException();
+            : throw AuthRejection.LoginFailed.ToException();
     }
 
     private async Task<ByteString> HashAsync(string password, ServerCallContext context, ReadOnlyMemory<byte> current = default) =>

@@ -91,7 +91,7 @@ internal sealed class CallAccess(
     /// Determines which auth errors are provisional because the node is starting. Read it before checking a call, because the node can
     /// catch up between the check and the response.
     /// </summary>
-    public EarlyRefusals EarlyRefusals => new(IsStarting ? State : null);
+    public StartupRejections StartupRejections => new(IsStarting ? State : null);
 
     /// <summary>
     /// Whether authentication may be enabled although the local state says otherwise, because the node has not yet caught up with a leader.
@@ -183,7 +183,7 @@ internal sealed class CallAccess(
     /// <summary>Checks whether the user of a call may read all keys of an interval, for example to watch them.</summary>
     /// <returns>The reason for a rejection, or null if the read is permitted.</returns>
     /// <exception cref="RpcException">The token is invalid.</exception>
-    public Refusal? CheckRead(ServerCallContext context, KeyInterval keys)
+    public Rejection? CheckRead(ServerCallContext context, KeyInterval keys)
     {
         var auth = State;
         return AccessRules.CheckKeys(auth, GetCaller(auth, context), KeyAccess.Read, keys);
@@ -201,23 +201,23 @@ internal sealed class CallAccess(
     /// Rechecks an open stream before it sends more data. A stream survives the expiry of its token, but not a password change or the loss
     /// of its permission.
     /// </summary>
-    /// <param name="opener">The user at the start of the stream, or null if authentication was disabled then.</param>
+    /// <param name="initialUser">The user at the start of the stream, or null if authentication was disabled then.</param>
     /// <param name="keys">The keys that the stream reads.</param>
     /// <exception cref="RpcException">The stream may no longer read these keys.</exception>
-    public void CheckStream(AuthUser? opener, KeyInterval keys)
+    public void CheckStream(AuthUser? initialUser, KeyInterval keys)
     {
         var auth = State;
         if (!auth.IsEnabled) return;
-        if (opener is null) throw s_needsNewLogin.ToException();
-        if (!auth.Users.TryGetValue(opener.Name, out var user)) throw AuthRefusal.BadToken.ToException();
-        if (!user.PasswordHash.Span.SequenceEqual(opener.PasswordHash.Span)) throw s_needsNewLogin.ToException();
+        if (initialUser is null) throw s_needsNewLogin.ToException();
+        if (!auth.Users.TryGetValue(initialUser.Name, out var user)) throw AuthRejection.BadToken.ToException();
+        if (!user.PasswordHash.Span.SequenceEqual(initialUser.PasswordHash.Span)) throw s_needsNewLogin.ToException();
         if (!auth.Permits(user, KeyAccess.Read, keys))
-            throw IsStarting ? EarlyRefusals.Starting.ToException() : AuthRefusal.Denied.ToException();
+            throw IsStarting ? StartupRejections.Starting.ToException() : AuthRejection.Denied.ToException();
     }
 
-    public static void ThrowIf(Refusal? refusal)
+    public static void ThrowIf(Rejection? rejection)
     {
-        if (refusal is not null) throw refusal.ToException();
+        if (rejection is not null) throw rejection.ToException();
     }
 
     private static Rule GetRule(object? request, string method)
@@ -286,19 +286,19 @@ internal sealed class CallAccess(
 
     private Caller Authenticate(AuthState auth, ClientCall call)
     {
-        if (FindToken(call) is not { } token) return GetCertifiedCaller(auth, call);
+        if (FindToken(call) is not { } token) return GetCertificateCaller(auth, call);
         if (Tokens.Find(auth, token) is { } caller) return caller;
         if (AuthTokens.ReadUser(token) is { } name && !auth.Users.ContainsKey(name) && !IsStarting)
             audit?.OnUnknownUser(name, "token", call.Client);
-        throw AuthRefusal.BadToken.ToException();
+        throw AuthRejection.BadToken.ToException();
     }
 
     /// <summary>Returns the user named in the client certificate. As in etcd, this applies only to calls without a token.</summary>
-    private Caller GetCertifiedCaller(AuthState auth, ClientCall call)
+    private Caller GetCertificateCaller(AuthState auth, ClientCall call)
     {
         if (call.Certificate is not { } certificate) return default;
         if (auth.Users.TryGetValue(certificate.Name, out var user)) return user.ToCaller();
         if (!IsStarting) audit?.OnUnknownUser(certificate.Name, "certificate", call.Client);
-        throw AuthRefusal.Denied.ToException();
+        throw AuthRejection.Denied.ToException();
     }
 }

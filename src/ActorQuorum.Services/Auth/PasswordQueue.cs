@@ -16,7 +16,7 @@ internal sealed class PasswordQueue
 
     private static readonly TimeSpan s_maxWait = TimeSpan.FromSeconds(30);
 
-    private readonly ExpensiveWork _hashing = new(Math.Max(1, Environment.ProcessorCount / 2));
+    private readonly LongRunningWorkLimiter _hashing = new(Math.Max(1, Environment.ProcessorCount / 2));
     private int _count;
 
     /// <summary>Waits for a free slot, and runs <paramref name="work"/>.</summary>

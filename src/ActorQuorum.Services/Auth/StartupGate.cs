@@ -20,7 +20,7 @@ internal sealed class StartupGate : IDisposable
     private static readonly TimeSpan s_checkPeriod = TimeSpan.FromMilliseconds(50);
 
     private readonly IQuorumNode _node;
-    private readonly IServedNode? _auth;
+    private readonly IServedNode? _served;
     private readonly TimeSpan _requestTimeout;
     private readonly TimeProvider _time;
     private readonly TaskCompletionSource _started = new(Scheduler.ContinueLater);
@@ -28,7 +28,7 @@ internal sealed class StartupGate : IDisposable
 
     public StartupGate(IQuorumNode node, TimeSpan requestTimeout, TimeProvider time)
     {
-        (_node, _auth, _requestTimeout, _time) = (node, IServedNode.Of(node), requestTimeout, time);
+        (_node, _served, _requestTimeout, _time) = (node, IServedNode.Of(node), requestTimeout, time);
         if (HasStarted()) return;
         _timer = time.CreateTimer(_ => CheckLater(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
         CheckLater();
@@ -40,10 +40,10 @@ internal sealed class StartupGate : IDisposable
     public bool IsStarting => !HasStarted() || IsReplaying;
 
     /// <summary>Whether the log has changes to users or roles that the node has not reapplied yet.</summary>
-    public bool IsReplaying => _auth is { IsReplayingAuth: true };
+    public bool IsReplaying => _served is { IsReplayingAuth: true };
 
     /// <inheritdoc cref="IServedNode.Starting"/>
-    public string? Progress => _auth?.Starting;
+    public string? Progress => _served?.Starting;
 
     /// <summary>
     /// Delays a data call, other than a serializable read, while the node reports startup <see cref="Progress"/>. It times out before the

@@ -32,7 +32,7 @@ internal sealed class StreamBudgets
     public MemoryReservation? TryOpen(ClientCall call)
     {
         var budget = _access.NeedsLogin(call) ? _anonymous : _all;
-        if (!budget.TryTake(MemoryBudget.StreamBytes)) return null;
+        if (!budget.TryReserve(MemoryBudget.StreamBytes)) return null;
         return call.Memory = new(budget, MemoryBudget.StreamBytes);
     }
 }

@@ -20,7 +20,7 @@ internal enum Interruption
 internal sealed class CallErrors(SlowClientGuard clients, ILogger log)
 {
     /// <summary>Returns the error to send for a failed call. If the client has stopped reading, it is also disconnected.</summary>
-    public RpcException ToRefusal(Exception error, ClientCall call)
+    public RpcException ToRpcException(Exception error, ClientCall call)
     {
         if (error is StalledClientException stalled)
         {
@@ -28,25 +28,25 @@ internal sealed class CallErrors(SlowClientGuard clients, ILogger log)
             return ErrorTable.Cancelled.ToException();
         }
 
-        if (call.IsSentAway) return ErrorTable.ToStatus(QuorumError.Stopped).ToException();
+        if (call.IsCanceledByDrain) return ErrorTable.ToStatus(QuorumError.Stopped).ToException();
         var interruption = call.HasLostLeader ? Interruption.ByLostLeader
             : call.Aborted.IsCancellationRequested ? Interruption.ByClient
             : call.CancellationToken.IsCancellationRequested ? Interruption.ByDeadline
             : Interruption.None;
-        return ToRefusal(error, call.Method, interruption, call.IsJson);
+        return ToRpcException(error, call.Method, interruption, call.IsJson);
     }
 
-    public RpcException ToRefusal(Exception error, string method, Interruption interruption, bool isJson = false) =>
+    public RpcException ToRpcException(Exception error, string method, Interruption interruption, bool isJson = false) =>
         error as RpcException ?? ToStatus(error, method, interruption, isJson).ToException(error);
 
     private Status ToStatus(Exception error, string method, Interruption interruption, bool isJson)
     {
-        if (error is QuorumException refusal)
+        if (error is QuorumException rejection)
         {
             // As in etcd, the Lock and Election services return the store's error message with the code Unknown.
-            return refusal.Error == QuorumError.Refused && method.StartsWith("/v3", StringComparison.Ordinal)
-                ? new(StatusCode.Unknown, refusal.Message)
-                : ErrorTable.ToStatus(refusal.Error);
+            return rejection.Error == QuorumError.Refused && method.StartsWith("/v3", StringComparison.Ordinal)
+                ? new(StatusCode.Unknown, rejection.Message)
+                : ErrorTable.ToStatus(rejection.Error);
         }
 
         // A cancelled call can throw any exception, for example when it writes to a closed connection.

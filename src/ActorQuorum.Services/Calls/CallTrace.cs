@@ -24,25 +24,25 @@ internal sealed class CallTrace(ClientCall call) : Requester
 
     public int RequestBytes { get; set; }
 
-    public int AnswerBytes { get; set; }
+    public int ResponseBytes { get; set; }
 
     /// <summary>The timestamp at which the whole request had arrived, or zero before that.</summary>
     public long ReceivedAt { get; private set; }
 
     /// <summary>The timestamp at which the response or error was known, or zero before that.</summary>
-    public long AnsweredAt { get; private set; }
+    public long RespondedAt { get; private set; }
 
     public void OnReceived() => ReceivedAt = Stopwatch.GetTimestamp();
 
-    public void OnAnswered() => AnsweredAt = Stopwatch.GetTimestamp();
+    public void OnResponded() => RespondedAt = Stopwatch.GetTimestamp();
 
     public void Reset()
     {
         User = Keys = null;
         Command = default;
-        RequestBytes = AnswerBytes = 0;
-        ReceivedAt = AnsweredAt = 0;
-        Queued = Worked = TimeSpan.Zero;
+        RequestBytes = ResponseBytes = 0;
+        ReceivedAt = RespondedAt = 0;
+        QueueTime = RunTime = TimeSpan.Zero;
     }
 }
 

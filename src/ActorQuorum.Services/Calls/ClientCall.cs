@@ -59,7 +59,7 @@ internal abstract class ClientCall : ServerCallContext
     /// The remaining bytes of a large response, which are written in pieces after the message and bypass gRPC and the JSON formatter to
     /// avoid a copy. If this is set, even to an empty value, the call stays open until the client has read the response.
     /// </summary>
-    public ReadOnlyMemory<byte>? LongAnswer { get; set; }
+    public ReadOnlyMemory<byte>? LargeResponse { get; set; }
 
     /// <summary>Whether the stream was cancelled because the node has no leader.</summary>
     public bool HasLostLeader { get; set; }
@@ -67,7 +67,7 @@ internal abstract class ClientCall : ServerCallContext
     /// <summary>
     /// Whether the call was canceled because the node is draining. The client then gets the same error as from a stopped node.
     /// </summary>
-    public bool IsSentAway { get; set; }
+    public bool IsCanceledByDrain { get; set; }
 
     /// <summary>Whether the request has reached its handler.</summary>
     public bool HasBegun => _cancellation is not null;
@@ -107,7 +107,7 @@ internal abstract class ClientCall : ServerCallContext
     public abstract StringValues GetHeader(string name);
 
     /// <summary>Disposes a resource when the client has read the response.</summary>
-    public abstract void KeepUntilEnd(IDisposable resource);
+    public abstract void RegisterForDispose(IDisposable resource);
 
     /// <summary>Stops charging the connection for buffers that the call has reserved itself, until the result is disposed.</summary>
     public abstract IDisposable? ExemptBuffers(long sizeBytes);
@@ -144,9 +144,9 @@ internal abstract class ClientCall : ServerCallContext
         IsJson = false;
         JsonStream = null;
         Memory = null;
-        LongAnswer = null;
+        LargeResponse = null;
         HasLostLeader = false;
-        IsSentAway = false;
+        IsCanceledByDrain = false;
         Trace.Reset();
     }
 

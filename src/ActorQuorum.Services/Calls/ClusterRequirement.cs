@@ -7,7 +7,7 @@ namespace ActorQuorum.Server.Calls;
 
 /// <summary>
 /// Rejects a call that is meant for a different cluster, before it has any effect. ActorQuorum's client sends the identity of the cluster
-/// that it expects (cluster ID and bootstrap ID) in the <see cref="ClusterMark.Header"/> header, because an address can be reused by
+/// that it expects (cluster ID and bootstrap ID) in the <see cref="ClusterFingerprint.Header"/> header, because an address can be reused by
 /// another cluster.
 /// </summary>
 internal sealed class ClusterRequirement(IQuorumNode node)
@@ -20,12 +20,12 @@ internal sealed class ClusterRequirement(IQuorumNode node)
     /// </summary>
     public bool ShouldReject(ClientCall call)
     {
-        var header = call.GetHeader(ClusterMark.Header);
-        if (header.Count == 0 || header == ClusterMark.Any || _served?.View is not { } view) return false;
-        if (!ClusterMark.TryParse(header.ToString(), out var wanted) || wanted.Id != view.ClusterId) return true;
+        var header = call.GetHeader(ClusterFingerprint.Header);
+        if (header.Count == 0 || header == ClusterFingerprint.Any || _served?.View is not { } view) return false;
+        if (!ClusterFingerprint.TryParse(header.ToString(), out var wanted) || wanted.Id != view.ClusterId) return true;
         var core = view.Core;
-        var hasNoRecordOfFounders = core is { CanVote: true, Founding: 0 };
-        return wanted.Founding != core.Founding && !hasNoRecordOfFounders;
+        var hasNoBootstrapId = core is { CanVote: true, Founding: 0 };
+        return wanted.BootstrapId != core.Founding && !hasNoBootstrapId;
     }
 
     /// <exception cref="RpcException">The call is meant for another cluster, or the node cannot tell yet.</exception>

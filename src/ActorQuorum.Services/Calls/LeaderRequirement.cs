@@ -17,12 +17,12 @@ internal sealed class LeaderRequirement(IQuorumNode node, TimeProvider time)
     private static readonly TimeSpan s_period = TimeSpan.FromSeconds(1);
 
     /// <summary>
-    /// Whether the node is drained, in which case <see cref="WithdrawalGate"/> rejects the call with an error that more clients retry.
+    /// Whether the node is drained, in which case <see cref="DrainGate"/> rejects the call with an error that more clients retry.
     /// </summary>
-    private bool HasWithdrawn => IServedNode.Of(node)?.View?.Withdrawal is not null;
+    private bool IsDrained => IServedNode.Of(node)?.View?.DrainReason is not null;
 
     /// <summary>Whether the request must fail because there is no leader.</summary>
-    public bool ShouldReject(ClientCall call) => RequiresLeader(call) && node.Status.IsCutOff && !HasWithdrawn;
+    public bool ShouldReject(ClientCall call) => RequiresLeader(call) && node.Status.IsCutOff && !IsDrained;
 
     /// <summary>Cancels a stream when its client requires a leader and the node has none for three seconds.</summary>
     /// <returns>A handle that stops the monitoring when disposed, or null if the client does not require a leader.</returns>

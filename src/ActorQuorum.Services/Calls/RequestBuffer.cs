@@ -13,16 +13,16 @@ internal static class RequestBuffer
     private const int LargeBytes = 16 << 10;
 
     /// <summary>The headroom of a large message: enough for a write number, the longest idempotency key and a 128-byte user name.</summary>
-    private const int LargeRoomBytes = 448;
+    private const int LargeHeadroomBytes = 448;
 
     public static byte[] Create(in ReadOnlySequence<byte> message)
     {
-        var roomBytes = message.Length < LargeBytes ? Command.PrefixBytes : LargeRoomBytes;
-        var buffer = GC.AllocateUninitializedArray<byte>(roomBytes + (int)message.Length);
-        message.CopyTo(buffer.AsSpan(roomBytes));
+        var headroomBytes = message.Length < LargeBytes ? Command.PrefixBytes : LargeHeadroomBytes;
+        var buffer = GC.AllocateUninitializedArray<byte>(headroomBytes + (int)message.Length);
+        message.CopyTo(buffer.AsSpan(headroomBytes));
         return buffer;
     }
 
     public static ReadOnlyMemory<byte> GetMessage(byte[] buffer) =>
-        buffer.AsMemory(buffer.Length < LargeRoomBytes + LargeBytes ? Command.PrefixBytes : LargeRoomBytes);
+        buffer.AsMemory(buffer.Length < LargeHeadroomBytes + LargeBytes ? Command.PrefixBytes : LargeHeadroomBytes);
 }

@@ -11,7 +11,7 @@ internal static class RequestMemory
     /// Returns the error for a request whose memory could not be reserved: retryable if the budget is only busy, and final if the request
     /// can never fit.
     /// </summary>
-    public static Status GetRefusal(long sizeBytes, MemoryBudget budget) =>
+    public static Status GetRejection(long sizeBytes, MemoryBudget budget) =>
         sizeBytes <= Math.Max(budget.MaxRequestBytes, MemoryBudget.SmallBytes) ? ErrorTable.TooManyRequests : new(
             StatusCode.InvalidArgument,
             $"actorquorum: the request needs {sizeBytes} bytes, but this member has memory for {budget.MaxRequestBytes}; "
@@ -22,6 +22,6 @@ internal static class RequestMemory
     public static MemoryReservation? ReserveWork(long sizeBytes, MemoryBudget budget)
     {
         if (sizeBytes <= MemoryBudget.SmallBytes) return null;
-        return budget.TryTakeRequest(sizeBytes) ? new(budget, sizeBytes) : throw GetRefusal(sizeBytes, budget).ToException();
+        return budget.TryReserveRequest(sizeBytes) ? new(budget, sizeBytes) : throw GetRejection(sizeBytes, budget).ToException();
     }
 }

@@ -27,7 +27,7 @@ internal sealed class SlowClientGuard(TimeProvider time, ILogger log)
     private readonly LogThrottle _warnings = new(time, s_warningPeriod);
 
     /// <summary>How much is written before the server waits for the client. It is less than a chunk if the heap is small.</summary>
-    public static int PieceBytes { get; } = HeapAccount.Process.SocketBufferBytes / 2;
+    public static int PieceBytes { get; } = HeapBudget.Process.SocketBufferBytes / 2;
 
     /// <summary>Waits for a flush, during which the budget may reclaim <paramref name="memory"/> for other clients.</summary>
     /// <exception cref="StalledClientException">The client has stopped reading.</exception>
@@ -38,7 +38,7 @@ internal sealed class SlowClientGuard(TimeProvider time, ILogger log)
         var flushing = flush.AsTask();
         var expired = new TaskCompletionSource(Scheduler.ContinueLater);
         using (var wait = memory?.Budget.Waits.Begin(memory, time, flushing))
-        using (new Patience(time, Timeout * Math.Max(1, sizeBytes / ChunkBytes), () => expired.TrySetResult()))
+        using (new ClientTimeout(time, Timeout * Math.Max(1, sizeBytes / ChunkBytes), () => expired.TrySetResult()))
             await Task.WhenAny(flushing, expired.Task, wait?.Reclaimed ?? expired.Task);
         if (expired.Task.IsCompleted && !flushing.IsCompleted)
             throw new StalledClientException($"it read less than {ChunkBytes >> 10} KiB in {Timeout.TotalSeconds} s");
@@ -52,9 +52,9 @@ internal sealed class SlowClientGuard(TimeProvider time, ILogger log)
     {
         while (!bytes.IsEmpty)
         {
-            var room = writer.GetSpan(Math.Min(bytes.Length, LargeBlockBytes / 4));
-            var length = Math.Min(bytes.Length, room.Length);
-            bytes[..length].CopyTo(room);
+            var buffer = writer.GetSpan(Math.Min(bytes.Length, LargeBlockBytes / 4));
+            var length = Math.Min(bytes.Length, buffer.Length);
+            bytes[..length].CopyTo(buffer);
             writer.Advance(length);
             bytes = bytes[length..];
         }

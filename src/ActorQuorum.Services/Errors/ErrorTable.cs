@@ -39,7 +39,7 @@ internal static class ErrorTable
     public static Status Cancelled => new(StatusCode.Cancelled, "context canceled");
 
     /// <summary>The request cannot be parsed as the method's message type.</summary>
-    public static Status InvalidMessage => new(StatusCode.Internal, Refusal.MalformedMessage.Error);
+    public static Status InvalidMessage => new(StatusCode.Internal, Rejection.MalformedMessage.Error);
 
     /// <summary>The server has a bug. The client gets no details.</summary>
     public static Status InternalError => new(StatusCode.Internal, "actorquorum: internal error; see the server log for details");
@@ -83,7 +83,8 @@ internal static class ErrorTable
 
     public static RpcException ToException(this Status status) => new(status, status.Detail);
 
-    public static RpcException ToException(this Refusal refusal) => new Status((StatusCode)refusal.Code, refusal.Error).ToException();
+    public static RpcException ToException(this Rejection rejection) =>
+        new Status((StatusCode)rejection.Code, rejection.Error).ToException();
 
     /// <exception cref="RpcException">The store rejected the command.</exception>
     public static CommandResult OrThrow(this CommandResult result) =>

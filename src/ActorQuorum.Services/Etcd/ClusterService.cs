@@ -86,9 +86,9 @@ internal sealed class ClusterService(IQuorumNode node, CallAccess access, bool? 
         {
             return AdvertisedAddresses.ForChange(contact, node.Status.Members, updated);
         }
-        catch (ArgumentException refused)
+        catch (ArgumentException rejection)
         {
-            throw new Status(StatusCode.InvalidArgument, $"actorquorum: {refused.Message}").ToException();
+            throw new Status(StatusCode.InvalidArgument, $"actorquorum: {rejection.Message}").ToException();
         }
     }
 
@@ -111,9 +111,9 @@ internal sealed class ClusterService(IQuorumNode node, CallAccess access, bool? 
         {
             return [.. ToWire(await change(membership), context)];
         }
-        catch (QuorumException refused) when (refused.Error == QuorumError.Refused)
+        catch (QuorumException rejection) when (rejection.Error == QuorumError.Refused)
         {
-            throw new Status(StatusCode.InvalidArgument, $"actorquorum: {refused.Message}").ToException();
+            throw new Status(StatusCode.InvalidArgument, $"actorquorum: {rejection.Message}").ToException();
         }
     }
 }

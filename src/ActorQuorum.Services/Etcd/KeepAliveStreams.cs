@@ -15,9 +15,9 @@ namespace ActorQuorum.Server.Etcd;
 /// <param name="spare">The memory budget for streams with many pending renewals.</param>
 /// <param name="maxRenewals">The limit on concurrent renewals across all streams, so that they cannot crowd out other calls.</param>
 /// <param name="clients">Aborts the stream of a client that does not read.</param>
-/// <param name="withdrawal">Cancels the stream when the node drains.</param>
+/// <param name="drainGate">Cancels the stream when the node drains.</param>
 #pragma warning disable CA1001 // A SemaphoreSlim needs no disposal unless its wait handle is used.
-internal sealed class KeepAliveStreams(MemoryBudget spare, int maxRenewals, SlowClientGuard clients, WithdrawalGate withdrawal)
+internal sealed class KeepAliveStreams(MemoryBudget spare, int maxRenewals, SlowClientGuard clients, DrainGate drainGate)
 #pragma warning restore CA1001
 {
     /// <summary>The maximum number of pending renewals per stream. At this limit, no further requests are read.</summary>
@@ -41,7 +41,7 @@ internal sealed class KeepAliveStreams(MemoryBudget spare, int maxRenewals, Slow
         IAsyncStreamReader<LeaseKeepAliveRequest> requests, IServerStreamWriter<LeaseKeepAliveResponse> responses,
         ServerCallContext context, Renew renew)
     {
-        using var cancellation = withdrawal.Link(ClientCall.Of(context));
+        using var cancellation = drainGate.Link(ClientCall.Of(context));
         using var slots = new SemaphoreSlim(MinPending);
         var memory = spare.CreateShare(divisor: 1);
         var pending = Channel.CreateBounded<Pending>(
@@ -55,11 +55,11 @@ internal sealed class KeepAliveStreams(MemoryBudget spare, int maxRenewals, Slow
             // The reading task completes the channel, also after a cancellation.
             while (await pending.Reader.WaitToReadAsync(CancellationToken.None) && pending.Reader.TryRead(out var first))
             {
-                var (answer, hasSlot) = first;
-                await responses.WriteAsync(await answer);
+                var (response, hasSlot) = first;
+                await responses.WriteAsync(await response);
                 if (hasSlot) slots.Release();
                 else memory.Return(KeepAliveBytes);
-                if (++unflushed < MaxUnflushed && pending.Reader.TryPeek(out var next) && next.Answer.IsCompleted) continue;
+                if (++unflushed < MaxUnflushed && pending.Reader.TryPeek(out var next) && next.Response.IsCompleted) continue;
                 unflushed = 0;
                 if (!await clients.WriteAsync(ClientCall.Of(context), rest: default)) return;
             }
@@ -77,11 +77,11 @@ internal sealed class KeepAliveStreams(MemoryBudget spare, int maxRenewals, Slow
             {
                 while (await requests.MoveNext(cancellationToken))
                 {
-                    var needsSlot = slots.CurrentCount > 0 || !memory.TryTakeSpare(KeepAliveBytes);
+                    var needsSlot = slots.CurrentCount > 0 || !memory.TryReserveOptional(KeepAliveBytes);
                     if (needsSlot) await slots.WaitAsync(cancellationToken);
                     await _renewals.WaitAsync(cancellationToken);
-                    var answer = RenewAsync(renew, requests.Current.ID, cancellationToken);
-                    await pending.Writer.WriteAsync(new(answer, needsSlot), cancellationToken);
+                    var response = RenewAsync(renew, requests.Current.ID, cancellationToken);
+                    await pending.Writer.WriteAsync(new(response, needsSlot), cancellationToken);
                 }
 
                 pending.Writer.Complete();
@@ -110,5 +110,5 @@ internal sealed class KeepAliveStreams(MemoryBudget spare, int maxRenewals, Slow
         }
     }
 
-    private readonly record struct Pending(Task<LeaseKeepAliveResponse> Answer, bool HasSlot);
+    private readonly record struct Pending(Task<LeaseKeepAliveResponse> Response, bool HasSlot);
 }

@@ -7,9 +7,9 @@ namespace ActorQuorum.Server.Etcd;
 
 /// <summary>
 /// A KV service response: a header, followed by the payload that the store has already encoded. The marshaller writes only the first
-/// <c>WrittenBytes</c> of the payload, and the rest is sent as a <see cref="ClientCall.LongAnswer"/>.
+/// <c>WrittenBytes</c> of the payload, and the rest is sent as a <see cref="ClientCall.LargeResponse"/>.
 /// </summary>
-internal sealed record StoreAnswer(AnswerHeader Header, ReadOnlyMemory<byte> Payload, int WrittenBytes);
+internal sealed record StoreResponse(ResponseHeaderValue Header, ReadOnlyMemory<byte> Payload, int WrittenBytes);
 
 /// <summary>
 /// A base class for etcd's KV service that works on raw bytes. Requests go to the log as the client sent them, and responses come
@@ -20,7 +20,7 @@ internal abstract class KeyValueBase
     private const string Service = "etcdserverpb.KV";
 
     private static readonly Marshaller<byte[]> s_requests = new(static (_, _) => throw new NotSupportedException(), ReadRequest);
-    private static readonly Marshaller<StoreAnswer> s_answers = new(WriteAnswer, static _ => throw new NotSupportedException());
+    private static readonly Marshaller<StoreResponse> s_responses = new(WriteResponse, static _ => throw new NotSupportedException());
 
     /// <summary>The service's methods, whose gRPC names equal these enum names.</summary>
     private static readonly CommandKind[] s_methods =
@@ -30,25 +30,25 @@ internal abstract class KeyValueBase
     {
         foreach (var kind in s_methods)
             binder.AddMethod(
-                new Method<byte[], StoreAnswer>(MethodType.Unary, Service, kind.ToString(), s_requests, s_answers),
+                new Method<byte[], StoreResponse>(MethodType.Unary, Service, kind.ToString(), s_requests, s_responses),
                 (byte[] request, ServerCallContext context) => service.CallAsync(kind, request, context));
     }
 
     /// <summary>Returns the command kind of a KV method, or null for a method of another service.</summary>
     public static CommandKind? GetKind(IMethod method) => method.ServiceName == Service ? Enum.Parse<CommandKind>(method.Name) : null;
 
-    protected abstract Task<StoreAnswer> CallAsync(CommandKind kind, byte[] message, ServerCallContext context);
+    protected abstract Task<StoreResponse> CallAsync(CommandKind kind, byte[] message, ServerCallContext context);
 
     private static byte[] ReadRequest(DeserializationContext context) => RequestBuffer.Create(context.PayloadAsReadOnlySequence());
 
-    private static void WriteAnswer(StoreAnswer answer, SerializationContext context)
+    private static void WriteResponse(StoreResponse response, SerializationContext context)
     {
-        var headerBytes = answer.Header.FieldSize;
-        context.SetPayloadLength(headerBytes + answer.Payload.Length);
+        var headerBytes = response.Header.FieldSize;
+        context.SetPayloadLength(headerBytes + response.Payload.Length);
         var writer = context.GetBufferWriter();
-        answer.Header.WriteField(writer.GetSpan(headerBytes)[..headerBytes]);
+        response.Header.WriteField(writer.GetSpan(headerBytes)[..headerBytes]);
         writer.Advance(headerBytes);
-        writer.Write(answer.Payload.Span[..answer.WrittenBytes]);
+        writer.Write(response.Payload.Span[..response.WrittenBytes]);
         context.Complete();
     }
 }

@@ -28,9 +28,9 @@ internal sealed record AuditedRemoval(AuditEvent Action, string? User);
 /// <summary>
 /// Implements etcd's KV service: Range, Put, DeleteRange, Txn and Compact. A call has three steps, which the fast paths also invoke
 /// directly: <c>Prepare</c> validates the request, so that invalid ones never reach the Raft log; <see cref="SendAsync"/> submits it to the
-/// node; and <see cref="AnswerAsync"/> builds the response. Each step throws to reject the call.
+/// node; and <see cref="CreateResponseAsync"/> builds the response. Each step throws to reject the call.
 /// </summary>
-internal sealed class KeyValueService(IQuorumNode node, CallAccess access, int requestLimitBytes, AnswerMemory memory, AuditLog audit)
+internal sealed class KeyValueService(IQuorumNode node, CallAccess access, int requestLimitBytes, ResponseMemory memory, AuditLog audit)
     : KeyValueBase
 {
     private readonly IServedNode? _batched = node as IServedNode;
@@ -47,7 +47,7 @@ internal sealed class KeyValueService(IQuorumNode node, CallAccess access, int r
         var read = Validate(kind, ref message, out var removal);
         var caller = access.GetCaller(call);
         var bytes = Command.Prepend(message, kind, caller);
-        LogText.Note(bytes, call.Trace);
+        LogText.SaveInTrace(bytes, call.Trace);
         Check(bytes, read, caller);
         return new(read is null ? WriteMetadata.Wrap(bytes, call) : bytes, read, call.IsJson)
         {
@@ -82,24 +82,24 @@ internal sealed class KeyValueService(IQuorumNode node, CallAccess access, int r
     /// <summary>
     /// Builds the response and reserves its memory. It completes synchronously, unless a query must wait for memory and be retried.
     /// </summary>
-    public ValueTask<StoreAnswer> AnswerAsync(
+    public ValueTask<StoreResponse> CreateResponseAsync(
         in StoreRequest request, CommandResult result, ClientCall call, CancellationToken cancellationToken) =>
-        TryAnswer(request, result, call) is { } answer ? new(answer) : RepeatAsync(request, call, cancellationToken);
+        TryCreateResponse(request, result, call) is { } response ? new(response) : RetryQueryAsync(request, call, cancellationToken);
 
-    public AnswerHeader CreateHeader(CommandResult result) => AnswerHeader.Create(node, result.Revision);
+    public ResponseHeaderValue CreateHeader(CommandResult result) => ResponseHeaderValue.Create(node, result.Revision);
 
-    protected override async Task<StoreAnswer> CallAsync(CommandKind kind, byte[] message, ServerCallContext context)
+    protected override async Task<StoreResponse> CallAsync(CommandKind kind, byte[] message, ServerCallContext context)
     {
         var call = ClientCall.Of(context);
         var cancellationToken = call.CancellationToken;
         var request = Prepare(kind, message, call);
-        return await AnswerAsync(request, await SendAsync(request, cancellationToken), call, cancellationToken);
+        return await CreateResponseAsync(request, await SendAsync(request, cancellationToken), call, cancellationToken);
     }
 
     private static Memory<byte> MarkAsWide(ReadOnlyMemory<byte> txn)
     {
-        var marked = Headroom.Extend(txn, TxnFields.WideMark.Length);
-        TxnFields.WideMark.CopyTo(marked.Span);
+        var marked = Headroom.Extend(txn, TxnFields.WidePrefix.Length);
+        TxnFields.WidePrefix.CopyTo(marked.Span);
         return marked;
     }
 
@@ -158,28 +158,28 @@ internal sealed class KeyValueService(IQuorumNode node, CallAccess access, int r
     private void CheckConflicts(TxnFields txn)
     {
         using var reservation = RequestMemory.ReserveWork(txn.ConflictCheckBytes, memory.Budget);
-        if (txn.HasConflict()) throw Refusal.DuplicateKey.ToException();
+        if (txn.HasConflict()) throw Rejection.DuplicateKey.ToException();
     }
 
-    private async ValueTask<StoreAnswer> RepeatAsync(StoreRequest query, ClientCall call, CancellationToken cancellationToken)
+    private async ValueTask<StoreResponse> RetryQueryAsync(StoreRequest query, ClientCall call, CancellationToken cancellationToken)
     {
         for (var attempt = 1; await memory.WaitForStalledAsync(attempt, cancellationToken); attempt++)
-            if (TryAnswer(query, await SendAsync(query, cancellationToken), call) is { } answer)
-                return answer;
-        throw Refusal.NoMemory.ToException();
+            if (TryCreateResponse(query, await SendAsync(query, cancellationToken), call) is { } response)
+                return response;
+        throw Rejection.NoMemory.ToException();
     }
 
     /// <summary>Builds the response, or returns null if there is currently no memory for a query's result.</summary>
-    private StoreAnswer? TryAnswer(in StoreRequest request, CommandResult result, ClientCall call)
+    private StoreResponse? TryCreateResponse(in StoreRequest request, CommandResult result, ClientCall call)
     {
-        if (request.Read is not null && result.Error == Refusal.NoMemory.Error) return null;
-        if (EarlyRefusals.HasIgnoredCertificate(result.Error, call)) throw ErrorTable.NoLeader.ToException();
+        if (request.Read is not null && result.Error == Rejection.NoMemory.Error) return null;
+        if (StartupRejections.HasIgnoredCertificate(result.Error, call)) throw ErrorTable.NoLeader.ToException();
         var payload = result.OrThrow().Payload;
-        call.Trace.AnswerBytes = payload.Length;
+        call.Trace.ResponseBytes = payload.Length;
         if (memory.TryReserve(payload, call) is not { } writtenBytes)
         {
-            var refusal = request.Read is null ? Refusal.AnswerLost : memory.GetRefusal(payload.Length);
-            return refusal == Refusal.NoMemory ? null : throw refusal.ToException();
+            var rejection = request.Read is null ? Rejection.ResponseLost : memory.GetRejection(payload.Length);
+            return rejection == Rejection.NoMemory ? null : throw rejection.ToException();
         }
 
         // gRPC needs the whole payload to announce its length, whereas the JSON gateway parses only the part that is written here.

@@ -16,7 +16,7 @@ namespace ActorQuorum.Server.Etcd;
 /// Implements etcd's Lease service. Grants and revocations go through the Raft log, while keep-alives and TTL queries are forwarded to the
 /// leader, which tracks expiry.
 /// </summary>
-internal sealed class LeaseService(IQuorumNode node, CallAccess access, AnswerMemory memory, KeepAliveStreams keepAlives)
+internal sealed class LeaseService(IQuorumNode node, CallAccess access, ResponseMemory memory, KeepAliveStreams keepAlives)
     : Wire.Lease.LeaseBase
 {
     public override async Task<LeaseGrantResponse> LeaseGrant(LeaseGrantRequest request, ServerCallContext context)
@@ -24,9 +24,9 @@ internal sealed class LeaseService(IQuorumNode node, CallAccess access, AnswerMe
         var id = request.ID == 0 ? QuorumLeases.NewLeaseId() : request.ID;
         var command = WriteMetadata.Wrap(LeaseRequests.Grant(id, request.TTL, access.GetCaller(context)), context);
         var result = await node.ProposeAsync(command, context.CancellationToken);
-        var answer = LeaseGrantResponse.Parser.ParseFrom(result.OrThrow().Payload.Span);
-        answer.Header = node.HeaderAt(result.Revision);
-        return answer;
+        var response = LeaseGrantResponse.Parser.ParseFrom(result.OrThrow().Payload.Span);
+        response.Header = node.HeaderAt(result.Revision);
+        return response;
     }
 
     public override async Task<LeaseRevokeResponse> LeaseRevoke(LeaseRevokeRequest request, ServerCallContext context)
@@ -59,21 +59,21 @@ internal sealed class LeaseService(IQuorumNode node, CallAccess access, AnswerMe
             ? await QueryAsync(LeaseRequests.Keys(request.ID, caller), context.CancellationToken)
             : time;
         if (time is null || keys is null) return new() { Header = node.Header(), ID = request.ID, TTL = -1 };
-        memory.Reserve(keys.Payload.Length, context, Refusal.NoMemory, AnswerMemory.ListCopies);
-        var answer = LeaseTimeToLiveResponse.Parser.ParseFrom(time.Payload.Span);
-        answer.Header = node.HeaderAt(keys.Revision);
-        if (request.Keys) answer.MergeFrom(keys.Payload.Span);
-        return answer;
+        memory.Reserve(keys.Payload.Length, context, Rejection.NoMemory, ResponseMemory.ListCopies);
+        var response = LeaseTimeToLiveResponse.Parser.ParseFrom(time.Payload.Span);
+        response.Header = node.HeaderAt(keys.Revision);
+        if (request.Keys) response.MergeFrom(keys.Payload.Span);
+        return response;
     }
 
     public override async Task<LeaseLeasesResponse> LeaseLeases(LeaseLeasesRequest request, ServerCallContext context)
     {
         var result = await node.QueryAsync(
             LeaseRequests.All(access.GetCaller(context)), Consistency.Linearizable, context.CancellationToken);
-        memory.Reserve(result.OrThrow().Payload.Length, context, Refusal.NoMemory, AnswerMemory.ListCopies);
-        var answer = LeaseLeasesResponse.Parser.ParseFrom(result.Payload.Span);
-        answer.Header = node.HeaderAt(result.Revision);
-        return answer;
+        memory.Reserve(result.OrThrow().Payload.Length, context, Rejection.NoMemory, ResponseMemory.ListCopies);
+        var response = LeaseLeasesResponse.Parser.ParseFrom(result.Payload.Span);
+        response.Header = node.HeaderAt(result.Revision);
+        return response;
     }
 
     /// <summary>Renews a lease. As in etcd, the response has a TTL of zero if the lease does not exist.</summary>
@@ -89,7 +89,7 @@ internal sealed class LeaseService(IQuorumNode node, CallAccess access, AnswerMe
         var result = await QueryAsync(LeaseRequests.KeepAlive(id, caller), cancellationToken);
         return result is null
             ? new() { Header = node.Header(), ID = id }
-            : new() { Header = node.HeaderAt(result.Revision), ID = id, TTL = LeaseAnswers.Read(result.Payload).TtlSeconds };
+            : new() { Header = node.HeaderAt(result.Revision), ID = id, TTL = LeaseResponses.Read(result.Payload).TtlSeconds };
     }
 
     /// <summary>Returns null if the lease does not exist.</summary>

@@ -114,9 +114,9 @@ internal sealed class MaintenanceService(IQuorumNode node, CallAccess access, Ti
         {
             await SnapshotStream.SendAsync(export, node.Header(), responseStream, time, context.CancellationToken);
         }
-        catch (QuorumException damage) when (damage.Error == QuorumError.Refused)
+        catch (QuorumException corruption) when (corruption.Error == QuorumError.Refused)
         {
-            throw new Status(StatusCode.DataLoss, $"actorquorum: {damage.Message}").ToException();
+            throw new Status(StatusCode.DataLoss, $"actorquorum: {corruption.Message}").ToException();
         }
     }
 

@@ -18,7 +18,7 @@ namespace ActorQuorum.Server.Etcd;
 /// The gRPC service for writes that etcd's API lacks: it opens write sessions (which deduplicate retries), executes the Akka.Persistence
 /// journal's commands, and calls processors (user-defined command handlers that run on the leader).
 /// </summary>
-internal sealed class WriteService(IQuorumNode node, CallAccess access, AnswerMemory memory) : Wire.Writes.WritesBase
+internal sealed class WriteService(IQuorumNode node, CallAccess access, ResponseMemory memory) : Wire.Writes.WritesBase
 {
     public override async Task<OpenSessionResponse> OpenSession(OpenSessionRequest request, ServerCallContext context)
     {
@@ -53,9 +53,9 @@ internal sealed class WriteService(IQuorumNode node, CallAccess access, AnswerMe
 
     private async Task<JournalResponse> WriteAsync(CommandKind kind, JournalRequest request, ServerCallContext context)
     {
-        if (JournalCommands.ReadKeys(kind, request.Batch.Memory) is null) throw Refusal.MalformedMessage.ToException();
+        if (JournalCommands.ReadKeys(kind, request.Batch.Memory) is null) throw Rejection.MalformedMessage.ToException();
         var command = WriteMetadata.Wrap(Command.Encode(kind, request.Batch.Span, access.GetCaller(context)), context);
-        LogText.Note(command, ClientCall.Of(context).Trace);
+        LogText.SaveInTrace(command, ClientCall.Of(context).Trace);
         var result = await node.ProposeAsync(command, context.CancellationToken);
         return new() { Refused = UnsafeByteOperations.UnsafeWrap(result.OrThrow().Payload) };
     }
@@ -69,7 +69,7 @@ internal sealed class WriteService(IQuorumNode node, CallAccess access, AnswerMe
         try
         {
             var payload = (await node.ProposeAsync(command, context.CancellationToken)).OrThrow().Payload;
-            memory.Reserve(payload.Length, context, Refusal.AnswerLost);
+            memory.Reserve(payload.Length, context, Rejection.ResponseLost);
             return new() { Result = UnsafeByteOperations.UnsafeWrap(payload) };
         }
         catch (QuorumException e) when (e.Error == QuorumError.UnknownProcessor)

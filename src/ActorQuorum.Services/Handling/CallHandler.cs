@@ -12,7 +12,7 @@ namespace ActorQuorum.Server.Handling;
 /// drained, authorizes them, delays them while the node starts, writes the audit log, and maps exceptions to gRPC statuses.
 /// </summary>
 internal sealed class CallHandler(
-    CallAccess access, StartupGate startup, LeaderRequirement leader, WithdrawalGate withdrawal, CallErrors errors, AuditLog audit)
+    CallAccess access, StartupGate startup, LeaderRequirement leader, DrainGate drainGate, CallErrors errors, AuditLog audit)
 {
     /// <summary>
     /// Waits briefly for a starting node before a call that it might otherwise reject. Returns an error if the call requires a leader and
@@ -23,7 +23,7 @@ internal sealed class CallHandler(
         if (leader.ShouldReject(call) || (startup.IsReplaying && CallAccess.IsDataCall(method.FullName)))
             await startup.WaitAsync(call.Aborted);
         if (!leader.ShouldReject(call)) return Status.DefaultSuccess;
-        return method.Type == MethodType.Unary && !CallAccess.IsLogin(method) ? ErrorTable.NoLeader : EarlyRefusals.Starting;
+        return method.Type == MethodType.Unary && !CallAccess.IsLogin(method) ? ErrorTable.NoLeader : StartupRejections.Starting;
     }
 
     public async Task<TResponse> HandleAsync<TRequest, TResponse>(
@@ -31,59 +31,61 @@ internal sealed class CallHandler(
         where TRequest : class
         where TResponse : class
     {
-        var early = access.EarlyRefusals;
+        var startupRejections = access.StartupRejections;
         try
         {
             call.Trace.OnReceived();
-            withdrawal.Check(call, isStream: false);
-            using var supervision = SlowRequestLog.IsWaitingCall(call.Method) ? withdrawal.Supervise(call) : null;
+            drainGate.Check(call, isStream: false);
+            using var supervision = SlowRequestLogger.IsBlockingCall(call.Method) ? drainGate.Supervise(call) : null;
             access.Check(request, call);
             if (startup.Progress is not null) await startup.WaitForReplayAsync(request, call);
-            var answer = await service(request, call);
-            if (AuditEvent.Of(request, call.Method) is { } action) audit.OnSuccess(action, call, AuditEvent.DescribeOutcome(answer));
-            return answer;
+            var response = await service(request, call);
+            if (AuditEvent.Of(request, call.Method) is { } action) audit.OnSuccess(action, call, AuditEvent.DescribeOutcome(response));
+            return response;
         }
-        catch (RpcException refusal) when (
-            early.Includes(refusal.Status) || EarlyRefusals.HasIgnoredCertificate(refusal.Status.Detail, call))
+        catch (RpcException rejection) when (
+            startupRejections.IsProvisional(rejection.Status) || StartupRejections.HasIgnoredCertificate(rejection.Status.Detail, call))
         {
-            throw (startup.Progress is { } progress ? ErrorTable.Starting(progress) : EarlyRefusals.GetReplacement(request)).ToException();
+            throw (startup.Progress is { } progress ? ErrorTable.Starting(progress) : StartupRejections.GetReplacement(request))
+                .ToException();
         }
         catch (Exception error)
         {
-            throw Refuse(error, request, call);
+            throw Reject(error, request, call);
         }
         finally
         {
-            call.Trace.OnAnswered();
+            call.Trace.OnResponded();
         }
     }
 
     public Task HandleAsync<TRequest, TResponse>(
-        TRequest request, IServerStreamWriter<TResponse> answers, ClientCall call, ServerStreamingServerMethod<TRequest, TResponse> service)
+        TRequest request, IServerStreamWriter<TResponse> responses, ClientCall call,
+        ServerStreamingServerMethod<TRequest, TResponse> service)
         where TRequest : class
-        where TResponse : class => HandleStreamAsync(request, call, () => service(request, answers, call));
+        where TResponse : class => HandleStreamAsync(request, call, () => service(request, responses, call));
 
     public Task HandleAsync<TRequest, TResponse>(
-        IAsyncStreamReader<TRequest> requests, IServerStreamWriter<TResponse> answers, ClientCall call,
+        IAsyncStreamReader<TRequest> requests, IServerStreamWriter<TResponse> responses, ClientCall call,
         DuplexStreamingServerMethod<TRequest, TResponse> service)
         where TRequest : class
-        where TResponse : class => HandleStreamAsync(request: null, call, () => service(requests, answers, call));
+        where TResponse : class => HandleStreamAsync(request: null, call, () => service(requests, responses, call));
 
     /// <summary>Maps the exception of a failed call to its gRPC error, and reports the failure to the audit log.</summary>
-    public RpcException Refuse(Exception error, object? request, ClientCall call)
+    public RpcException Reject(Exception error, object? request, ClientCall call)
     {
-        var refusal = errors.ToRefusal(error, call);
-        audit.OnFailure(request, call, refusal.Status);
-        return refusal;
+        var rejection = errors.ToRpcException(error, call);
+        audit.OnFailure(request, call, rejection.Status);
+        return rejection;
     }
 
     private async Task HandleStreamAsync(object? request, ClientCall call, Func<Task> serve)
     {
-        var early = access.EarlyRefusals;
+        var startupRejections = access.StartupRejections;
         try
         {
-            withdrawal.Check(call, isStream: true);
-            using var supervision = withdrawal.Supervise(call);
+            drainGate.Check(call, isStream: true);
+            using var supervision = drainGate.Supervise(call);
             access.Check(request, call);
             var action = AuditEvent.Of(request, call.Method);
             if (action is not null) audit.OnSuccess(action, call, "begun");
@@ -91,12 +93,12 @@ internal sealed class CallHandler(
             if (action is not null) audit.OnSuccess(action, call);
 
             // A service may return normally after it was canceled, so report the reason here.
-            if (call.IsSentAway) throw ErrorTable.ToStatus(QuorumError.Stopped).ToException();
+            if (call.IsCanceledByDrain) throw ErrorTable.ToStatus(QuorumError.Stopped).ToException();
             if (call.HasLostLeader) throw ErrorTable.NoLeader.ToException();
         }
-        catch (RpcException refusal) when (early.Includes(refusal.Status))
+        catch (RpcException rejection) when (startupRejections.IsProvisional(rejection.Status))
         {
-            throw EarlyRefusals.Starting.ToException();
+            throw StartupRejections.Starting.ToException();
         }
         catch (InvalidProtocolBufferException) when (request is null)
         {
@@ -104,7 +106,7 @@ internal sealed class CallHandler(
         }
         catch (Exception error)
         {
-            throw Refuse(error, request, call);
+            throw Reject(error, request, call);
         }
     }
 }

@@ -18,7 +18,7 @@ namespace ActorQuorum.Server.Locks;
 /// </summary>
 /// <remarks>If an election has no candidate, the oldest key below its name is reported as the leader, as in etcd.</remarks>
 internal sealed class ElectionService(
-    IQuorumNode node, CallAccess access, AnswerMemory memory, SlowClientGuard clients, Func<ServerCallContext, CandidateCall> createCall)
+    IQuorumNode node, CallAccess access, ResponseMemory memory, SlowClientGuard clients, Func<ServerCallContext, LockWaiterCall> createCall)
     : Election.ElectionBase
 {
     private static readonly Status s_notLeader = new(StatusCode.Unknown, "election: not leader");
@@ -32,7 +32,7 @@ internal sealed class ElectionService(
         var joined = await call.JoinAsync(request.Name, lease, request.Value, token);
         var leader = new LeaderKey
         {
-            Name = request.Name, Key = joined.Candidate.Key, Rev = joined.Candidate.CreateRevision, Lease = lease,
+            Name = request.Name, Key = joined.Waiter.Key, Rev = joined.Waiter.CreateRevision, Lease = lease,
         };
         if (joined.HasOtherValue) await ChangeAsync(call.Store, leader, lease, request.Value, token);
         await call.WaitAsync(joined, s_notLeader, token);
@@ -48,10 +48,10 @@ internal sealed class ElectionService(
 
     public override async Task<LeaderResponse> Leader(LeaderRequest request, ServerCallContext context)
     {
-        var search = new CandidateSearch(createCall(context).Store);
+        var search = new LockQueueScanner(createCall(context).Store);
         var (first, otherKey, revision) = await search.FindFirstAsync(request.Name, context.CancellationToken);
         var leader = first ?? otherKey ?? throw s_noLeader.ToException();
-        memory.Reserve(leader.CalculateSize(), context, Refusal.NoMemory);
+        memory.Reserve(leader.CalculateSize(), context, Rejection.NoMemory);
         return new() { Header = node.HeaderAt(revision), Kv = leader };
     }
 
@@ -78,7 +78,7 @@ internal sealed class ElectionService(
     public override async Task<ResignResponse> Resign(ResignRequest request, ServerCallContext context)
     {
         var (store, leader) = (createCall(context).Store, request.Leader ?? throw s_noLeaderKey.ToException());
-        var (_, revision) = await store.CommitAsync(Candidate.Leave(leader.Key, leader.Rev), context.CancellationToken);
+        var (_, revision) = await store.CommitAsync(LockWaiter.Leave(leader.Key, leader.Rev), context.CancellationToken);
         return new() { Header = node.HeaderAt(revision) };
     }
 
@@ -91,14 +91,14 @@ internal sealed class ElectionService(
     {
         var token = context.CancellationToken;
         var (key, isCandidate, revision) = await SendLeaderAsync(store, name, responseStream, context);
-        var keys = isCandidate ? new KeyInterval(key!.Memory, default) : Candidate.AllKeys(name);
+        var keys = isCandidate ? new KeyInterval(key!.Memory, default) : LockWaiter.AllKeys(name);
         await foreach (var changes in store.WatchAsync(keys, revision + 1, token))
         {
             access.CheckStream(user, keys);
             if (key is null) return;
             foreach (var change in changes.Changes)
             {
-                if (isCandidate != CandidateKey.Matches(name, change.Key.Span, change.Entry?.Lease ?? 0)) return;
+                if (isCandidate != LockWaiterKey.Matches(name, change.Key.Span, change.Entry?.Lease ?? 0)) return;
                 if (!change.Key.Span.SequenceEqual(key.Span)) continue;
                 if (change.Entry is not { } entry) return;
                 await SendAsync(new() { Header = node.HeaderAt(changes.Revision), Kv = entry.ToMessage() }, responseStream, context);
@@ -110,7 +110,7 @@ internal sealed class ElectionService(
     private async Task<(ByteString? Key, bool IsCandidate, long Revision)> SendLeaderAsync(
         QuorumStore store, ByteString name, IServerStreamWriter<LeaderResponse> responseStream, ServerCallContext context)
     {
-        var (first, otherKey, revision) = await new CandidateSearch(store).FindFirstAsync(name, context.CancellationToken);
+        var (first, otherKey, revision) = await new LockQueueScanner(store).FindFirstAsync(name, context.CancellationToken);
         if ((first ?? otherKey) is not { } leader) return (null, false, revision);
         await SendAsync(new() { Header = node.HeaderAt(revision), Kv = leader }, responseStream, context);
         return (leader.Key, first is not null, revision);
@@ -118,7 +118,7 @@ internal sealed class ElectionService(
 
     private async Task SendAsync(LeaderResponse response, IServerStreamWriter<LeaderResponse> responseStream, ServerCallContext context)
     {
-        using var reservation = memory.Take(response.CalculateSize(), context, Refusal.NoMemory);
+        using var reservation = memory.Take(response.CalculateSize(), context, Rejection.NoMemory);
         var call = ClientCall.Of(context);
         using var exemption = call.ExemptBuffers(reservation?.SizeBytes ?? 0);
         await responseStream.WriteAsync(response);
@@ -128,7 +128,7 @@ internal sealed class ElectionService(
     private static async Task<long> ChangeAsync(
         QuorumStore store, LeaderKey leader, long lease, ByteString value, CancellationToken cancellationToken)
     {
-        var (change, revision) = await store.CommitAsync(Candidate.Change(leader.Key, leader.Rev, lease, value), cancellationToken);
+        var (change, revision) = await store.CommitAsync(LockWaiter.Change(leader.Key, leader.Rev, lease, value), cancellationToken);
         return change.Succeeded ? revision : throw s_notLeader.ToException();
     }
 }

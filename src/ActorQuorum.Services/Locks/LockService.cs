@@ -11,7 +11,7 @@ namespace ActorQuorum.Server.Locks;
 /// Implements etcd's Lock service. <c>Lock</c> creates a key under the lock's name, attached to a lease, and blocks until that key is the
 /// oldest. <c>Unlock</c> deletes the key.
 /// </summary>
-internal sealed class LockService(IQuorumNode node, Func<ServerCallContext, CandidateCall> createCall) : Wire.Lock.LockBase
+internal sealed class LockService(IQuorumNode node, Func<ServerCallContext, LockWaiterCall> createCall) : Wire.Lock.LockBase
 {
     private static readonly Status s_expired = new(StatusCode.Unknown, "mutex: session is expired");
 
@@ -21,7 +21,7 @@ internal sealed class LockService(IQuorumNode node, Func<ServerCallContext, Cand
         var lease = await call.GetLeaseAsync(request.Lease, token);
         var joined = await call.JoinAsync(request.Name, lease, ByteString.Empty, token);
         var revision = await call.WaitAsync(joined, s_expired, token);
-        return new() { Header = node.HeaderAt(revision), Key = joined.Candidate.Key };
+        return new() { Header = node.HeaderAt(revision), Key = joined.Waiter.Key };
     }
 
     public override async Task<UnlockResponse> Unlock(UnlockRequest request, ServerCallContext context)

@@ -29,7 +29,7 @@ internal sealed class ServerInstruments : IDisposable
     private readonly Meter _meter;
     private readonly Counter<long> _requests;
     private readonly Histogram<double> _durations;
-    private readonly ConcurrentQueue<MethodTally> _methods = [];
+    private readonly ConcurrentQueue<MethodMetrics> _methods = [];
 
     public ServerInstruments(object scope, string node, MemoryBudget budget)
     {
@@ -41,7 +41,7 @@ internal sealed class ServerInstruments : IDisposable
             DurationsName, "s", "Time from a unary call's request headers until its response is ready. Tags: method.", tags: null,
             new InstrumentAdvice<double> { HistogramBucketBoundaries = DurationBuckets.Seconds });
         _meter.CreateObservableGauge(
-            "actorquorum.server.request.memory", () => budget.TakenBytes, "By",
+            "actorquorum.server.request.memory", () => budget.ReservedBytes, "By",
             "Memory used by client requests and unread responses. At most limits.client-memory.");
         _meter.CreateObservableCounter(
             "actorquorum.server.received", () => _methods.Sum(method => method.ReceivedBytes), "By",
@@ -52,7 +52,7 @@ internal sealed class ServerInstruments : IDisposable
     }
 
     /// <summary>The methods that clients have called. A method appears once for each API.</summary>
-    public IEnumerable<MethodTally> Methods => _methods;
+    public IEnumerable<MethodMetrics> Methods => _methods;
 
     public static string GetLabel(StatusCode code) => s_codes[(int)code];
 
@@ -63,7 +63,7 @@ internal sealed class ServerInstruments : IDisposable
     /// Records the start of a call. It must be followed by <see cref="RecordCall"/>, because dashboards compute the open streams as started
     /// minus completed calls.
     /// </summary>
-    public void RecordStart(MethodTally method)
+    public void RecordStart(MethodMetrics method)
     {
         if (method.RecordStart()) _methods.Enqueue(method);
     }

@@ -37,23 +37,23 @@ internal sealed record AuditEvent(string Action, string Subject)
         AlarmRequest { Action: AlarmRequest.Types.AlarmAction.Activate } alarm => new("alarm-raise", Describe(alarm)),
         AlarmRequest { Action: AlarmRequest.Types.AlarmAction.Deactivate } alarm => new("alarm-disarm", Describe(alarm)),
         GiveUpRequest { All: true } => new("give-up", "all lost keys"),
-        GiveUpRequest { Keys.Count: > 0 } giveUp => new("give-up", $"lost keys {List(giveUp.Keys)}"),
+        GiveUpRequest { Keys.Count: > 0 } discard => new("give-up", $"lost keys {List(discard.Keys)}"),
         SnapshotRequest => new("backup", "all data"),
         JournalRequest journal => OfJournal(journal.Batch.Memory, method),
         _ => null,
     };
 
     /// <summary>Describes the outcome of a successful call, with any details that only the response contains.</summary>
-    public static string DescribeOutcome(object? answer) => answer switch
+    public static string DescribeOutcome(object? response) => response switch
     {
-        GiveUpResponse givenUp => $"done for {givenUp.Keys.Count} versions",
+        GiveUpResponse discarded => $"done for {discarded.Keys.Count} versions",
         MemberAddResponse { Member: { } member } => $"done, as {Members([member.ID])}",
         _ => "done",
     };
 
     private static AuditEvent? OfJournal(ReadOnlyMemory<byte> request, string method) => method.AsSpan(method.LastIndexOf('/') + 1) switch
     {
-        nameof(CommandKind.ChangeJournal) when JournalChange.Read(request) is { Step: IdErasure erasure } change =>
+        nameof(CommandKind.ChangeJournal) when JournalChange.Read(request) is { Step: BeginErasureStep erasure } change =>
             new("journal-erase", $"journal {LogText.Quote(change.Keys.Prefix)}, {Describe(erasure.Id)}"),
         nameof(CommandKind.PurgeJournal) when JournalPurge.Read(request) is { Revision: 0 } =>
             new("journal-purge", LogText.DescribeKeys(CommandKind.PurgeJournal, request)),

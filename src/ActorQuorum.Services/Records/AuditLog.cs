@@ -15,8 +15,8 @@ internal sealed class AuditLog : IDisposable
     private const int MaxKindsPerMinute = 100;
 
     private readonly ILogger _log;
-    private readonly FloodSummary _failures;
-    private readonly FloodSummary _removals;
+    private readonly LogFloodLimiter _failures;
+    private readonly LogFloodLimiter _removals;
 
     public AuditLog(ILogger log, TimeProvider time)
     {
@@ -55,13 +55,13 @@ internal sealed class AuditLog : IDisposable
         OnFailure(new("access", $"{LogText.OfMethod(method)} {keys}".TrimEnd()), "denied", user, client);
 
     /// <summary>Records a token or certificate for a user who does not exist.</summary>
-    public void OnUnknownUser(string user, string proof, IPEndPoint? client) =>
-        OnFailure(new("login", $"user {LogText.Quote(user)}"), $"its {proof} is for a user who does not exist", user, client);
+    public void OnUnknownUser(string user, string credentialKind, IPEndPoint? client) =>
+        OnFailure(new("login", $"user {LogText.Quote(user)}"), $"its {credentialKind} is for a user who does not exist", user, client);
 
     /// <summary>Records a <see cref="BulkRemoval"/>.</summary>
     public void OnRemoval(AuditEvent action, string outcome, string? user, IPEndPoint? client)
     {
-        if (_log.IsEnabled(LogLevel.Information) && _removals.Admits(GetKind(action, outcome, user, client), action.Subject))
+        if (_log.IsEnabled(LogLevel.Information) && _removals.ShouldLog(GetKind(action, outcome, user, client), action.Subject))
             Write(LogLevel.Information, action, outcome, user, client);
     }
 
@@ -83,7 +83,7 @@ internal sealed class AuditLog : IDisposable
     {
         if (!_log.IsEnabled(LogLevel.Warning)) return;
         var kind = GetKind(action, outcome, user, client);
-        if (_failures.Admits(kind, action.Subject)) Write(LogLevel.Warning, action, outcome, user, client);
+        if (_failures.ShouldLog(kind, action.Subject)) Write(LogLevel.Warning, action, outcome, user, client);
     }
 
     private void Write(LogLevel level, AuditEvent action, string outcome, string? user, IPEndPoint? client) => _log.Log(

@@ -44,7 +44,7 @@ internal static class LogText
     /// Saves a command's size and keys in the trace for later logging. A small command is kept as it is, and described only if it is
     /// actually logged.
     /// </summary>
-    public static void Note(ReadOnlyMemory<byte> command, CallTrace trace)
+    public static void SaveInTrace(ReadOnlyMemory<byte> command, CallTrace trace)
     {
         trace.RequestBytes = command.Length;
         if (command.Length <= MemoryBudget.SmallBytes) trace.Command = command;

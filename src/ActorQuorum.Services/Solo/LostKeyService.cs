@@ -19,11 +19,11 @@ internal sealed class LostKeyService(IQuorumNode node) : Wire.LostKeys.LostKeysB
             throw new Status(StatusCode.Unimplemented, "actorquorum: this kind of node has no value files").ToException();
         var names = request.Keys.ToHashSet(StringComparer.Ordinal);
         var result = request.All || names.Count > 0
-            ? await lost.GiveUpAsync(request.All ? null : names, request.WithoutAbsent, context.CancellationToken)
+            ? await lost.DiscardAsync(request.All ? null : names, request.WithoutAbsent, context.CancellationToken)
             : ListFirst(lost);
         var response = new GiveUpResponse
         {
-            More = result.HasMore, RefusedIndex = result.RefusedIndex, OldestRevision = lost.OldestRevision,
+            More = result.HasMore, RefusedIndex = result.RejectedIndex, OldestRevision = lost.OldestRevision,
         };
         response.Keys.AddRange(result.Keys.Select(key => new GiveUpResponse.Types.Key
         {
@@ -33,9 +33,9 @@ internal sealed class LostKeyService(IQuorumNode node) : Wire.LostKeys.LostKeysB
         return response;
     }
 
-    private static GivenUp ListFirst(Node.LostKeys lost)
+    private static DiscardResult ListFirst(Node.LostKeys lost)
     {
         var keys = lost.List();
-        return new([.. keys.Take(GiveUpCommand.MaxValues)], 0, keys.Count > GiveUpCommand.MaxValues);
+        return new([.. keys.Take(DiscardValuesCommand.MaxValues)], 0, keys.Count > DiscardValuesCommand.MaxValues);
     }
 }

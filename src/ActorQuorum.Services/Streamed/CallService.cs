@@ -16,7 +16,7 @@ namespace ActorQuorum.Server.Streamed;
 /// closes the stream, and the client falls back to unary calls.
 /// </summary>
 internal sealed class CallService(
-    StreamedCalls calls, CallAccess access, StartupGate startup, WithdrawalGate withdrawal, MemoryBudget budget, SlowClientGuard clients,
+    StreamedCallExecutor calls, CallAccess access, StartupGate startup, DrainGate drainGate, MemoryBudget budget, SlowClientGuard clients,
     CancellationToken stopping) : Etcd.Wire.Calls.CallsBase
 {
     public const string Method = "/actorquorum.v1.Calls/Exchange";
@@ -28,9 +28,9 @@ internal sealed class CallService(
     {
         var call = ClientCall.Of(context);
         if (FindCaller(call) is null) return;
-        var open = new OpenCalls(calls, budget, new(call.Client));
+        var open = new InFlightCalls(calls, budget, new(call.Client));
         using var reads = CancellationTokenSource.CreateLinkedTokenSource(context.CancellationToken, stopping);
-        using var abort = context.CancellationToken.UnsafeRegister(static open => ((OpenCalls)open!).Abandon(), open);
+        using var abort = context.CancellationToken.UnsafeRegister(static open => ((InFlightCalls)open!).Abandon(), open);
 
         // Do not flow the execution context, because actors may run on the reader's thread and must not inherit this request's trace and
         // log scopes.
@@ -40,7 +40,7 @@ internal sealed class CallService(
         responseStream.WriteOptions = s_bufferHint;
         try
         {
-            for (var batch = new AnswerBatch(); batch is not null; batch = await open.TakeAnswersAsync())
+            for (var batch = new AnswerBatch(); batch is not null; batch = await open.TakeResponsesAsync())
             {
                 foreach (var piece in Split(batch, SlowClientGuard.PieceBytes))
                 {
@@ -67,7 +67,7 @@ internal sealed class CallService(
     {
         var piece = new AnswerBatch();
         var sizeBytes = 0;
-        foreach (var answer in batch.Answers)
+        foreach (var response in batch.Answers)
         {
             if (sizeBytes >= pieceBytes)
             {
@@ -76,22 +76,22 @@ internal sealed class CallService(
                 sizeBytes = 0;
             }
 
-            piece.Answers.Add(answer);
-            sizeBytes += answer.CalculateSize();
+            piece.Answers.Add(response);
+            sizeBytes += response.CalculateSize();
         }
 
         piece.IgnoresFrom = batch.IgnoresFrom;
         yield return piece;
     }
 
-    private static void Start(CallBatch calls, OpenCalls open, in Caller caller)
+    private static void Start(CallBatch calls, InFlightCalls open, in Caller caller)
     {
         using var batch = ThreadBatch.Begin();
         foreach (var call in calls.Calls) open.Start(call, caller);
         foreach (var id in calls.Cancelled) open.Cancel(id);
     }
 
-    private async Task ReadAsync(IAsyncStreamReader<CallBatch> requests, OpenCalls open, ClientCall call, CancellationToken stop)
+    private async Task ReadAsync(IAsyncStreamReader<CallBatch> requests, InFlightCalls open, ClientCall call, CancellationToken stop)
     {
         try
         {
@@ -116,7 +116,7 @@ internal sealed class CallService(
     /// <summary>Returns the caller's identity, or null if the stream must close so that the client falls back to unary calls.</summary>
     private Caller? FindCaller(ClientCall call) =>
         stopping.IsCancellationRequested || startup.IsStarting || startup.Progress is not null || access.NeedsLogin(call)
-        || access.Cluster.ShouldReject(call) || withdrawal.IsClosed
+        || access.Cluster.ShouldReject(call) || drainGate.IsClosed
             ? null
             : access.GetCaller(call);
 }

@@ -36,7 +36,7 @@ internal sealed class EncodedBatch : IDisposable
     /// A dummy response header (<c>watch_id = 1</c>) that primes the JSON transcoder, because the JSON of the events is the same after any
     /// header.
     /// </summary>
-    private static ReadOnlySpan<byte> AnyHead => [0x10, 0x01];
+    private static ReadOnlySpan<byte> DummyHeader => [0x10, 0x01];
 
     /// <summary>Reads and encodes a batch. This can take long, and wait for the disk.</summary>
     /// <param name="watch">A copy of the watch, whose position this method advances.</param>
@@ -73,21 +73,21 @@ internal sealed class EncodedBatch : IDisposable
         ReadMeter.SpendBytes(item.SizeBytes);
         if (json is null)
         {
-            EventAnswer.Write(item.Change, item.Previous, buffer.GetSpan(item.SizeBytes)[..item.SizeBytes]);
+            WatchEventEncoder.Write(item.Change, item.Previous, buffer.GetSpan(item.SizeBytes)[..item.SizeBytes]);
             buffer.Advance(item.SizeBytes);
             return;
         }
 
-        var field = EventAnswer.Encode(item.Change, item.Previous);
+        var field = WatchEventEncoder.Encode(item.Change, item.Previous);
         for (var offset = 0; offset < field.Length;) json.Write(field, ref offset, buffer, JsonPieceBytes);
     }
 
     private bool TryFill(StreamWatch watch, bool isJson, WatchServiceOptions options)
     {
-        var first = watch.Changes.Next;
+        var first = watch.Changes.NextRevision;
         List<KeyVersion> changes = [];
         State = watch.ReadBatch(changes);
-        Next = watch.Changes.Next;
+        Next = watch.Changes.NextRevision;
 
         // End the batch before a very large revision, so that this revision starts a batch that all watches can share, whatever their
         // earlier positions.
@@ -105,7 +105,7 @@ internal sealed class EncodedBatch : IDisposable
             var buffer = new EventBuffer(options.SpareMemory);
             _responses.Add(new(buffer, 0));
             var json = isJson ? new JsonTranscoder(WatchResponse.Descriptor) : null;
-            json?.Measure(AnyHead);
+            json?.Measure(DummyHeader);
             var sizeBytes = 0L;
             do
             {

@@ -14,7 +14,7 @@ internal sealed class EventBuffer(MemoryBudget memory) : IBufferWriter<byte>, ID
     private const int SegmentBytes = 64 << 10;
 
     private readonly List<ArraySegment<byte>> _segments = [];
-    private long _takenBytes;
+    private long _reservedBytes;
 
     public IReadOnlyList<ArraySegment<byte>> Segments => _segments;
 
@@ -41,16 +41,16 @@ internal sealed class EventBuffer(MemoryBudget memory) : IBufferWriter<byte>, ID
     {
         foreach (var segment in _segments) BufferPool.Return(segment.Array!);
         _segments.Clear();
-        memory.Return(_takenBytes);
-        _takenBytes = 0;
+        memory.Return(_reservedBytes);
+        _reservedBytes = 0;
     }
 
     private void AddSegment(int minBytes)
     {
         // The pool rounds up to a power of two.
         var sizeBytes = (int)BitOperations.RoundUpToPowerOf2((uint)Math.Max(minBytes, Length == 0 ? FirstSegmentBytes : SegmentBytes));
-        if (!memory.TryTakeSpare(sizeBytes)) throw new InsufficientMemoryException();
-        _takenBytes += sizeBytes;
+        if (!memory.TryReserveOptional(sizeBytes)) throw new InsufficientMemoryException();
+        _reservedBytes += sizeBytes;
         _segments.Add(new(BufferPool.Rent(sizeBytes), 0, 0));
     }
 }

@@ -8,7 +8,7 @@ namespace ActorQuorum.Server.Watches;
 /// <summary>A change to a key, with the key's previous version if the watch requested it (<c>prev_kv</c>).</summary>
 internal readonly record struct WatchEvent(KeyVersion Change, KeyVersion? Previous)
 {
-    public int SizeBytes { get; } = (int)EventAnswer.GetSize(Change, Previous);
+    public int SizeBytes { get; } = (int)WatchEventEncoder.GetSize(Change, Previous);
 }
 
 /// <summary>
@@ -27,7 +27,7 @@ internal sealed class EventEncoder
     /// The changes whose values turned out to be corrupt in the middle of a response, where no error can be sent. The next attempt reads
     /// them before it starts a response, so that the client gets the error.
     /// </summary>
-    public IReadOnlySet<KeyVersion>? Suspects { get; set; }
+    public IReadOnlySet<KeyVersion>? SuspectedCorrupt { get; set; }
 
     /// <summary>Returns the bytes of an event if they are still in memory.</summary>
     public byte[]? Find(in WatchEvent item) => item.SizeBytes > MaxCachedBytes
@@ -36,12 +36,12 @@ internal sealed class EventEncoder
 
     /// <summary>
     /// Encodes an event, which can read its value from disk. The result is not cached if a value was unavailable because disk reads were
-    /// disallowed (see <see cref="DiskReads.TryWithout"/>).
+    /// disallowed (see <see cref="DiskReads.TryReadFromCache"/>).
     /// </summary>
     public byte[] Encode(in WatchEvent item)
     {
         if (Find(item) is { } found) return found;
-        var field = EventAnswer.Encode(item.Change, item.Previous);
+        var field = WatchEventEncoder.Encode(item.Change, item.Previous);
         if (DiskReads.HasMissed) return field;
         if (item.SizeBytes > MaxCachedBytes) GetTable(item).AddOrUpdate(item.Change, new(field));
         else Volatile.Write(ref GetSlot(item), new(item, field));

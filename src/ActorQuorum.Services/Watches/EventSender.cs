@@ -20,7 +20,8 @@ namespace ActorQuorum.Server.Watches;
 /// not keep its events loaded.
 /// </remarks>
 internal sealed class EventSender(
-    WatchOutput output, EventEncoder encoder, ValueReader reader, WatchServiceOptions options, TimeProvider time, ReadTurn turn)
+    WatchOutput output, EventEncoder encoder, ValueReader reader, WatchServiceOptions options, TimeProvider time,
+    ReadSchedulingOptions scheduling)
 {
     // The most bytes that field names add to an event in JSON.
     private const int JsonEventBytes = 256;
@@ -38,12 +39,12 @@ internal sealed class EventSender(
     /// False if nothing was sent because memory is short or the events were compacted. The caller must then wait and read them again.
     /// </returns>
     /// <exception cref="QuorumException">A response would be too large.</exception>
-    public async ValueTask<bool> SendAsync(StreamWatch watch, AnswerHeader header, IEnumerable<WatchEvent> events)
+    public async ValueTask<bool> SendAsync(StreamWatch watch, ResponseHeaderValue header, IEnumerable<WatchEvent> events)
     {
         _hasBegun = false;
         try
         {
-            if (encoder.Suspects is { } suspects && !await TryCheckAsync(events, suspects)) return false;
+            if (encoder.SuspectedCorrupt is { } suspects && !await TryCheckAsync(events, suspects)) return false;
             using var sizing = events.GetEnumerator();
             using var writing = events.GetEnumerator();
             using var measuring = output.Gateway?.Chunks is null ? null : events.GetEnumerator();
@@ -59,24 +60,26 @@ internal sealed class EventSender(
                 while (hasMore && !(watch.WantsFragments && sizeBytes + sizing.Current.SizeBytes > options.FragmentBytes));
 
                 ThrowIfTooLarge(sizeBytes);
-                var answer = new WatchAnswer(header, watch.Id) { IsFragment = hasMore, LaterBytes = (int)sizeBytes };
-                if (measuring is not null) answer = await TryMeasureJsonAsync(answer, measuring, count);
-                if (answer is null || !await TrySendAsync(answer, writing, count)) return false;
+                var response = new EncodedWatchResponse(header, watch.Id) { IsFragment = hasMore, TrailingEventBytes = (int)sizeBytes };
+                if (measuring is not null) response = await TryMeasureJsonAsync(response, measuring, count);
+                if (response is null || !await TrySendAsync(response, writing, count)) return false;
             }
 
             return true;
         }
         catch (ValueUnavailableException failure) when (!_hasBegun)
         {
-            if (failure is { Problem: ValueProblem.Damaged, Value: null }) throw ValueReader.IndexDamaged(failure);
-            return failure.Problem == ValueProblem.Gone ? false : throw new RpcException(new(StatusCode.DataLoss, Refusal.ValueLost.Error));
+            if (failure is { Problem: ValueProblem.Corrupt, Value: null }) throw ValueReader.IndexCorruptError(failure);
+            return failure.Problem == ValueProblem.Deleted
+                ? false
+                : throw new RpcException(new(StatusCode.DataLoss, Rejection.ValueLost.Error));
         }
         catch (Exception failure) when (_hasBegun && failure is ValueUnavailableException or QuorumException)
         {
             // An error status cannot follow a partial message, so abort the stream. The client resumes its watch, and then gets the real
             // error.
-            if (failure is ValueUnavailableException { Problem: ValueProblem.Damaged })
-                encoder.Suspects = _piece.Select(item => item.Change).ToHashSet<KeyVersion>(StoredValue.Identity);
+            if (failure is ValueUnavailableException { Problem: ValueProblem.Corrupt })
+                encoder.SuspectedCorrupt = _piece.Select(item => item.Change).ToHashSet<KeyVersion>(StoredValue.Identity);
             throw new StalledClientException($"the rest of its events cannot be read: {failure.Message}");
         }
         finally
@@ -90,10 +93,10 @@ internal sealed class EventSender(
     public async ValueTask WaitForMemoryAsync()
     {
         await output.FlushAsync();
-        await Task.Delay(s_memoryRetryDelay, time, turn.CancellationToken);
+        await Task.Delay(s_memoryRetryDelay, time, scheduling.CancellationToken);
     }
 
-    private static ValueUnavailableException Compacted() => new(ValueProblem.Gone, null, "They have been compacted.");
+    private static ValueUnavailableException Compacted() => new(ValueProblem.Deleted, null, "They have been compacted.");
 
     private void ThrowIfTooLarge(long sizeBytes)
     {
@@ -123,10 +126,11 @@ internal sealed class EventSender(
     /// Computes the JSON length of a response, which an HTTP chunk needs up front, by converting its events an extra time. Returns null if
     /// memory is short.
     /// </summary>
-    private async ValueTask<WatchAnswer?> TryMeasureJsonAsync(WatchAnswer answer, IEnumerator<WatchEvent> events, int count)
+    private async ValueTask<EncodedWatchResponse?> TryMeasureJsonAsync(
+        EncodedWatchResponse response, IEnumerator<WatchEvent> events, int count)
     {
         var json = new JsonTranscoder(WatchResponse.Descriptor);
-        var jsonBytes = json.Measure(answer.EncodeHead());
+        var jsonBytes = json.Measure(response.EncodeHead());
         for (; count > 0; count -= _piece.Count)
         {
             TakePiece(events, count);
@@ -136,7 +140,7 @@ internal sealed class EventSender(
             if (count > StreamWatch.MaxListed) await Task.Yield();
         }
 
-        return answer with { JsonBytes = jsonBytes + json.EndBytes };
+        return response with { JsonBytes = jsonBytes + json.EndBytes };
     }
 
     /// <summary>Loads the current piece. If memory is short, it returns false before a response has begun, and otherwise waits.</summary>
@@ -152,11 +156,11 @@ internal sealed class EventSender(
     }
 
     /// <summary>Sends one response, whose <paramref name="count"/> events begin with the current one.</summary>
-    private async ValueTask<bool> TrySendAsync(WatchAnswer answer, IEnumerator<WatchEvent> events, int count)
+    private async ValueTask<bool> TrySendAsync(EncodedWatchResponse response, IEnumerator<WatchEvent> events, int count)
     {
-        for (var restBytes = answer.LaterBytes; count > 0;)
+        for (var restBytes = response.TrailingEventBytes; count > 0;)
         {
-            var (isFirst, sizeBytes) = (restBytes == answer.LaterBytes, TakePiece(events, count));
+            var (isFirst, sizeBytes) = (restBytes == response.TrailingEventBytes, TakePiece(events, count));
             (count, restBytes) = (count - _piece.Count, restBytes - sizeBytes);
 
             // A compaction since the size was computed has removed previous versions.
@@ -164,7 +168,7 @@ internal sealed class EventSender(
             if (!await WaitForLoadAsync()) return false;
             _hasBegun = true;
             var isWhole = isFirst && count == 0 && sizeBytes <= output.PieceBytes && output.Gateway is null;
-            if (isFirst) await output.WriteAsync(isWhole ? answer with { Events = _fields!, LaterBytes = 0 } : answer);
+            if (isFirst) await output.WriteAsync(isWhole ? response with { Events = _fields!, TrailingEventBytes = 0 } : response);
             if (sizeBytes > output.PieceBytes) await WriteLargeAsync(sizeBytes);
             else if (!isWhole) _fields!.ForEach(field => output.Write(field));
             _fields = null;
@@ -202,7 +206,7 @@ internal sealed class EventSender(
         {
             for (var offset = 0; (offset = output.WritePiece(_fields![0], offset)) < sizeBytes;)
             {
-                isKept = isKept || options.SpareMemory.TryTakeSpare(sizeBytes);
+                isKept = isKept || options.SpareMemory.TryReserveOptional(sizeBytes);
                 if (!isKept) _fields = null;
                 await output.FlushAsync();
                 while (_fields is null && !await TryLoadAsync()) await WaitForMemoryAsync();
@@ -217,26 +221,26 @@ internal sealed class EventSender(
     /// <summary>Encodes the piece. Returns false if there is no memory for it now.</summary>
     private async ValueTask<bool> TryLoadAsync()
     {
-        var (memory, takenBytes) = (options.EventMemory, 0L);
+        var (memory, reservedBytes) = (options.EventMemory, 0L);
         if (_piece is [{ SizeBytes: > MemoryBudget.SmallBytes } large])
         {
             if ((_fields = encoder.Find(large) is { } shared ? [shared] : null) is not null) return true;
 
             // Events cannot be dropped, so cap the reservation at a size that the budget can grant.
-            takenBytes = Math.Min(large.SizeBytes, memory.LimitBytes / 4);
-            if (!memory.TryTakeRequest(takenBytes)) return false;
+            reservedBytes = Math.Min(large.SizeBytes, memory.LimitBytes / 4);
+            if (!memory.TryReserveRequest(reservedBytes)) return false;
             memory.RecordArrays(large.SizeBytes, count: 1);
         }
 
         try
         {
             // The reading thread gets a copy, because it can outlive a cancelled call.
-            _fields = await reader.RunAsync((encoder, events: _piece.ToArray()), static piece => Encode(piece), turn);
+            _fields = await reader.RunAsync((encoder, events: _piece.ToArray()), static piece => Encode(piece), scheduling);
             return true;
         }
         finally
         {
-            if (takenBytes > 0) memory.Return(takenBytes);
+            if (reservedBytes > 0) memory.Return(reservedBytes);
         }
     }
 

@@ -40,10 +40,10 @@ internal sealed class SharedBatches(WatchServiceOptions options, TimeProvider ti
     /// <param name="hub">The store of the watch.</param>
     /// <param name="watch">The watch.</param>
     /// <param name="isJson">Whether its stream uses the JSON gateway.</param>
-    /// <param name="turn">
+    /// <param name="scheduling">
     /// The scheduling options for a new read. Its cancellation token is ignored, because other watches may join the read.
     /// </param>
-    public Use Join(WatchHub hub, StreamWatch watch, bool isJson, ReadTurn turn)
+    public SharedBatchHandle Join(WatchHub hub, StreamWatch watch, bool isJson, ReadSchedulingOptions scheduling)
     {
         var key = GetKey(hub, watch, isJson);
         Entry? entry;
@@ -59,7 +59,7 @@ internal sealed class SharedBatches(WatchServiceOptions options, TimeProvider ti
             _entries[key] = entry = new(key) { Users = 2 };
         }
 
-        _ = ReadAsync(entry, watch.Copy(), turn with { CancellationToken = CancellationToken.None });
+        _ = ReadAsync(entry, watch.Copy(), scheduling with { CancellationToken = CancellationToken.None });
         return new(this, entry);
     }
 
@@ -70,9 +70,9 @@ internal sealed class SharedBatches(WatchServiceOptions options, TimeProvider ti
     }
 
     private static Key GetKey(WatchHub hub, StreamWatch watch, bool isJson) =>
-        new(hub, watch.Changes.Next, watch.Changes.Options, watch.WantsFragments, isJson);
+        new(hub, watch.Changes.NextRevision, watch.Changes.Options, watch.WantsFragments, isJson);
 
-    private async Task ReadAsync(Entry entry, StreamWatch origin, ReadTurn turn)
+    private async Task ReadAsync(Entry entry, StreamWatch origin, ReadSchedulingOptions scheduling)
     {
         EncodedBatch? Read(StreamWatch watch) =>
             Volatile.Read(ref entry.Users) == 1 ? null : EncodedBatch.TryRead(watch.Copy(), entry.Key.IsJson, options);
@@ -81,8 +81,8 @@ internal sealed class SharedBatches(WatchServiceOptions options, TimeProvider ti
         {
             Interlocked.Increment(ref _readCount);
             var reader = entry.Key.Hub.Reader;
-            var batch = await reader.RunOnThreadAsync(origin, Read, turn);
-            if (batch is null && DropIdle(TimeSpan.Zero)) batch = await reader.RunOnThreadAsync(origin, Read, turn);
+            var batch = await reader.RunOnThreadAsync(origin, Read, scheduling);
+            if (batch is null && DropIdle(TimeSpan.Zero)) batch = await reader.RunOnThreadAsync(origin, Read, scheduling);
             entry.Batch.SetResult(batch);
         }
         catch (ValueUnavailableException)
@@ -147,7 +147,7 @@ internal sealed class SharedBatches(WatchServiceOptions options, TimeProvider ti
         if (_entries.GetValueOrDefault(entry.Key) == entry) _entries.Remove(entry.Key);
     }
 
-    internal readonly struct Use(SharedBatches owner, Entry entry) : IDisposable
+    internal readonly struct SharedBatchHandle(SharedBatches owner, Entry entry) : IDisposable
     {
         /// <summary>The batch, or null if the watch must read its events separately.</summary>
         public Task<EncodedBatch?> Batch => entry.Batch.Task;

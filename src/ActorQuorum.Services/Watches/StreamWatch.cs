@@ -69,22 +69,22 @@ internal sealed class StreamWatch(long id)
     /// Reads the changes of a shared batch into an empty list. For a very large revision, the list gets only the first changes.
     /// </summary>
     public WatchState ReadBatch(List<KeyVersion> changes) =>
-        Shorten(changes, Changes.Read(changes, s_sharedLimits.MaxChanges, s_sharedLimits.MaxBytes, s_sharedLimits.MaxListed));
+        Truncate(changes, Changes.Read(changes, s_sharedLimits.MaxChanges, s_sharedLimits.MaxBytes, s_sharedLimits.MaxListed));
 
     /// <summary>Tries to read a small batch inline. Returns null if the read is long, needs the disk or returns too much data.</summary>
-    public WatchState? TryReadAtOnce(List<KeyVersion> changes)
+    public WatchState? TryReadInline(List<KeyVersion> changes)
     {
-        var first = Changes.Next;
-        if (Changes.TryReadAtOnce(changes, s_limits) is not { } state) return null;
-        if (state != WatchState.Behind || changes.Count < MinSharedChanges) return Shorten(changes, state);
-        Changes.Next = first;
+        var first = Changes.NextRevision;
+        if (Changes.TryReadInline(changes, s_limits) is not { } state) return null;
+        if (state != WatchState.Behind || changes.Count < MinSharedChanges) return Truncate(changes, state);
+        Changes.NextRevision = first;
         changes.Clear();
         return null;
     }
 
     /// <summary>Like <see cref="ReadBatch"/>, but a long read continues on another thread.</summary>
-    public async ValueTask<WatchState> ReadBatchAsync(List<KeyVersion> changes, ReadTurn turn) =>
-        Shorten(changes, await Changes.ReadAsync(changes, s_limits, turn));
+    public async ValueTask<WatchState> ReadBatchAsync(List<KeyVersion> changes, ReadSchedulingOptions scheduling) =>
+        Truncate(changes, await Changes.ReadAsync(changes, s_limits, scheduling));
 
     /// <summary>Returns all events of a batch.</summary>
     public IEnumerable<WatchEvent> GetEvents(List<KeyVersion> changes)
@@ -97,7 +97,7 @@ internal sealed class StreamWatch(long id)
     /// Truncates a batch at a revision boundary, so that it exceeds <see cref="MaxBatchValueBytes"/> or fills its list only if it is a
     /// single revision. Previous values count too, because they may have to be loaded from disk.
     /// </summary>
-    private WatchState Shorten(List<KeyVersion> changes, WatchState state)
+    private WatchState Truncate(List<KeyVersion> changes, WatchState state)
     {
         var (sizeBytes, revisionStart) = (0L, 0);
         for (var i = 0; i < changes.Count; i++)
@@ -105,7 +105,7 @@ internal sealed class StreamWatch(long id)
             if (changes[i].ModRevision != changes[revisionStart].ModRevision) revisionStart = i;
             sizeBytes += changes[i].ValueLength + (GetPrevious(changes[i])?.ValueLength ?? 0);
             if ((sizeBytes <= MaxBatchValueBytes && i + 1 < MaxListed) || revisionStart == 0) continue;
-            Changes.Next = changes[revisionStart].ModRevision;
+            Changes.NextRevision = changes[revisionStart].ModRevision;
             changes.RemoveRange(revisionStart, changes.Count - revisionStart);
             return WatchState.Behind;
         }

@@ -21,10 +21,12 @@ internal abstract class WatchBase
     private static readonly Marshaller<WatchRequest> s_requests = new(
         static (_, _) => throw new NotSupportedException(), static context => Parse(context.PayloadAsNewBuffer()));
 
-    private static readonly Marshaller<WatchAnswer> s_answers = new(WatchAnswer.Write, static _ => throw new NotSupportedException());
+    private static readonly Marshaller<EncodedWatchResponse> s_responses =
+        new(EncodedWatchResponse.Write, static _ => throw new NotSupportedException());
 
     public static void BindService(ServiceBinderBase binder, WatchBase service) => binder.AddMethod(
-        new Method<WatchRequest, WatchAnswer>(MethodType.DuplexStreaming, "etcdserverpb.Watch", nameof(Watch), s_requests, s_answers),
+        new Method<WatchRequest, EncodedWatchResponse>(
+            MethodType.DuplexStreaming, "etcdserverpb.Watch", nameof(Watch), s_requests, s_responses),
         service.Watch);
 
     /// <exception cref="RpcException">The request has too many fields.</exception>
@@ -34,5 +36,5 @@ internal abstract class WatchBase
         : s_parser.ParseFrom(request);
 
     public abstract Task Watch(
-        IAsyncStreamReader<WatchRequest> requests, IServerStreamWriter<WatchAnswer> answers, ServerCallContext context);
+        IAsyncStreamReader<WatchRequest> requests, IServerStreamWriter<EncodedWatchResponse> responses, ServerCallContext context);
 }

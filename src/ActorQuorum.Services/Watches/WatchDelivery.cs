@@ -17,14 +17,14 @@ namespace ActorQuorum.Server.Watches;
 /// </list>
 /// </remarks>
 internal sealed class WatchDelivery(
-    WatchHub hub, SharedBatches batches, EventSender sender, WatchOutput output, TimeProvider time, ReadTurn turn)
+    WatchHub hub, SharedBatches batches, EventSender sender, WatchOutput output, TimeProvider time, ReadSchedulingOptions scheduling)
 {
     private const int MaxRetainedChanges = 64;
 
     private readonly List<KeyVersion> _changes = [];
 
     /// <summary>Creates the header of a response with events up to a revision.</summary>
-    public required Func<long, AnswerHeader> Header { get; init; }
+    public required Func<long, ResponseHeaderValue> Header { get; init; }
 
     /// <inheritdoc cref="WatchStream.CheckAccess"/>
     public Action<StreamWatch>? CheckAccess { get; init; }
@@ -32,14 +32,14 @@ internal sealed class WatchDelivery(
     /// <summary>Sends one batch, and returns the state of the watch after it.</summary>
     public async ValueTask<WatchState> SendNextAsync(StreamWatch watch)
     {
-        var next = watch.Changes.Next;
+        var next = watch.Changes.NextRevision;
         var isFarBehind = hub.Source.History.Revision - next > StreamWatch.MaxChanges;
         try
         {
             // Skip the inline attempt if the batch is known to be long, because a failed attempt wastes up to a millisecond of a shared
             // thread.
             var isLong = isFarBehind || watch.IsCatchingUp || batches.Has(hub, watch, isJson: output.Gateway is not null);
-            var state = !isLong && watch.TryReadAtOnce(_changes) is { } read
+            var state = !isLong && watch.TryReadInline(_changes) is { } read
                 ? await SendListedAsync(watch, next, read)
                 : await SendLongAsync(watch, isFarBehind);
             if (state != WatchState.UpToDate) return state;
@@ -56,7 +56,7 @@ internal sealed class WatchDelivery(
 
     private async ValueTask<WatchState> SendLongAsync(StreamWatch watch, bool isFarBehind)
     {
-        var next = watch.Changes.Next;
+        var next = watch.Changes.NextRevision;
         if (watch.IsLive && !isFarBehind)
         {
             watch.IsLive = false;
@@ -64,28 +64,28 @@ internal sealed class WatchDelivery(
         }
 
         // A watch that is far behind has many batches to read, so schedule it as a long read, which does not delay short requests.
-        var ownTurn = turn with { Steps = isFarBehind ? ReadLanes.ShortSteps + 1 : 0 };
-        return watch.Changes.FindEnd() ?? await TrySendSharedAsync(watch, ownTurn)
-            ?? await SendListedAsync(watch, next, await watch.ReadBatchAsync(_changes, ownTurn));
+        var readScheduling = scheduling with { Steps = isFarBehind ? ReadScheduler.ShortSteps + 1 : 0 };
+        return watch.Changes.GetTerminalState() ?? await TrySendSharedAsync(watch, readScheduling)
+            ?? await SendListedAsync(watch, next, await watch.ReadBatchAsync(_changes, readScheduling));
     }
 
     /// <summary>Returns null if there is no shared batch.</summary>
-    private async ValueTask<WatchState?> TrySendSharedAsync(StreamWatch watch, ReadTurn ownTurn)
+    private async ValueTask<WatchState?> TrySendSharedAsync(StreamWatch watch, ReadSchedulingOptions readScheduling)
     {
         watch.IsCatchingUp = false;
-        using var use = batches.Join(hub, watch, isJson: output.Gateway is not null, ownTurn);
+        using var handle = batches.Join(hub, watch, isJson: output.Gateway is not null, readScheduling);
 
         // Flush first, so that the events of the stream's other watches do not wait for this read.
-        if (!use.Batch.IsCompleted) await output.FlushAsync();
-        if (await use.Batch.WaitAsync(turn.CancellationToken) is not { } batch) return null;
-        if (watch.Changes.FindEnd() is { } end) return end;
+        if (!handle.Batch.IsCompleted) await output.FlushAsync();
+        if (await handle.Batch.WaitAsync(scheduling.CancellationToken) is not { } batch) return null;
+        if (watch.Changes.GetTerminalState() is { } end) return end;
         CheckAccess?.Invoke(watch);
-        watch.Changes.Next = batch.Next;
+        watch.Changes.NextRevision = batch.Next;
         watch.IsCatchingUp = batch.State == WatchState.Behind;
         for (var at = 0; at < batch.Responses.Count; at++)
         {
             watch.IsQuiet = false;
-            var head = new WatchAnswer(Header(batch.Next - 1), watch.Id) { IsFragment = at < batch.Responses.Count - 1 };
+            var head = new EncodedWatchResponse(Header(batch.Next - 1), watch.Id) { IsFragment = at < batch.Responses.Count - 1 };
             await output.SendAsync(head, batch.Responses[at]);
         }
 
@@ -102,7 +102,7 @@ internal sealed class WatchDelivery(
         // The changes of a very large revision are read while they are sent, possibly from SSTables, so that needs a thread that may block.
         var sending = _changes.Count < StreamWatch.MaxListed ? SendAsync(watch) : SendOnThreadAsync(watch);
         if (await sending) return state;
-        watch.Changes.Next = first;
+        watch.Changes.NextRevision = first;
         ClearChanges();
         await sender.WaitForMemoryAsync();
         return WatchState.Behind;
@@ -113,7 +113,7 @@ internal sealed class WatchDelivery(
     private ValueTask<bool> SendAsync(StreamWatch watch)
     {
         watch.IsQuiet = false;
-        return sender.SendAsync(watch, Header(watch.Changes.Next - 1), watch.GetEvents(_changes));
+        return sender.SendAsync(watch, Header(watch.Changes.NextRevision - 1), watch.GetEvents(_changes));
     }
 
     /// <summary>Drops the references to the versions that were read, so that they can be garbage collected.</summary>

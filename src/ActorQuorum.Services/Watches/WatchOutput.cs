@@ -14,7 +14,7 @@ namespace ActorQuorum.Server.Watches;
 /// </summary>
 internal sealed class WatchOutput
 {
-    private readonly IServerStreamWriter<WatchAnswer> _answers;
+    private readonly IServerStreamWriter<EncodedWatchResponse> _responses;
     private readonly PipeWriter _body;
     private readonly TimeProvider _time;
     private readonly CancellationToken _cancellationToken;
@@ -22,11 +22,12 @@ internal sealed class WatchOutput
     private int _unflushedBytes;
     private bool _hasLargePieces;
 
-    /// <summary><paramref name="answers"/> must write to <paramref name="body"/>, which this class flushes itself.</summary>
-    public WatchOutput(IServerStreamWriter<WatchAnswer> answers, PipeWriter body, TimeProvider time, CancellationToken cancellationToken)
+    /// <summary><paramref name="responses"/> must write to <paramref name="body"/>, which this class flushes itself.</summary>
+    public WatchOutput(
+        IServerStreamWriter<EncodedWatchResponse> responses, PipeWriter body, TimeProvider time, CancellationToken cancellationToken)
     {
-        answers.WriteOptions = new(WriteFlags.BufferHint);
-        (_answers, _body, _time, _cancellationToken) = (answers, body, time, cancellationToken);
+        responses.WriteOptions = new(WriteFlags.BufferHint);
+        (_responses, _body, _time, _cancellationToken) = (responses, body, time, cancellationToken);
     }
 
     /// <summary>Set if the stream uses the JSON gateway.</summary>
@@ -47,16 +48,16 @@ internal sealed class WatchOutput
     private static ReadOnlySpan<byte> JsonEnd => "}\n"u8;
 
     /// <summary>Writes a small response. Several are flushed together.</summary>
-    public async ValueTask SendAsync(WatchAnswer answer)
+    public async ValueTask SendAsync(EncodedWatchResponse response)
     {
-        await WriteAsync(answer);
+        await WriteAsync(response);
         if (IsFull) await FlushAsync();
     }
 
     /// <summary>Writes a response whose events are already in the format of this stream.</summary>
-    public async ValueTask SendAsync(WatchAnswer head, EncodedEvents events)
+    public async ValueTask SendAsync(EncodedWatchResponse head, EncodedEvents events)
     {
-        head = head with { LaterBytes = events.SizeBytes };
+        head = head with { TrailingEventBytes = events.SizeBytes };
         if (Gateway is not null)
             head = head with { JsonBytes = new JsonTranscoder(WatchResponse.Descriptor).Measure(head.EncodeHead()) + events.Bytes.Length };
         await WriteAsync(head);
@@ -75,20 +76,22 @@ internal sealed class WatchOutput
         if (IsFull) await FlushAsync();
     }
 
-    /// <summary>Begins a response. Write its <see cref="WatchAnswer.LaterBytes"/> next, and then call <see cref="End"/>.</summary>
-    public Task WriteAsync(WatchAnswer answer)
+    /// <summary>
+    /// Begins a response. Write its <see cref="EncodedWatchResponse.TrailingEventBytes"/> next, and then call <see cref="End"/>.
+    /// </summary>
+    public Task WriteAsync(EncodedWatchResponse response)
     {
-        if (Gateway is null || answer.LaterBytes == 0)
+        if (Gateway is null || response.TrailingEventBytes == 0)
         {
-            _unflushedBytes += answer.SizeBytes - answer.LaterBytes;
-            return _answers.WriteAsync(answer);
+            _unflushedBytes += response.SizeBytes - response.TrailingEventBytes;
+            return _responses.WriteAsync(response);
         }
 
-        Gateway.RecordSent(answer.SizeBytes);
+        Gateway.RecordSent(response.SizeBytes);
         _json = new(WatchResponse.Descriptor);
-        Gateway.Chunks?.Begin(JsonStart.Length + answer.JsonBytes + JsonEnd.Length);
+        Gateway.Chunks?.Begin(JsonStart.Length + response.JsonBytes + JsonEnd.Length);
         _body.Write(JsonStart);
-        Write(answer.EncodeHead());
+        Write(response.EncodeHead());
         return Task.CompletedTask;
     }
 

@@ -22,7 +22,7 @@ internal sealed class WatchService(
     private readonly EventEncoder _events = new();
 
     public override async Task Watch(
-        IAsyncStreamReader<WatchRequest> requests, IServerStreamWriter<WatchAnswer> answers, ServerCallContext context)
+        IAsyncStreamReader<WatchRequest> requests, IServerStreamWriter<EncodedWatchResponse> responses, ServerCallContext context)
     {
         if (IServedNode.Of(node) is not { } watched)
             throw new RpcException(new Status(StatusCode.Unimplemented, "actorquorum: this kind of node does not support watches"));
@@ -35,7 +35,7 @@ internal sealed class WatchService(
             Requester = new StreamClient(call.Client),
         };
         using var cancellation = CancellationTokenSource.CreateLinkedTokenSource(context.CancellationToken);
-        var output = new WatchOutput(answers, call.Body, time, cancellation.Token)
+        var output = new WatchOutput(responses, call.Body, time, cancellation.Token)
         {
             Gateway = call.JsonStream, Memory = call.Memory, Call = call,
         };
@@ -55,17 +55,17 @@ internal sealed class WatchService(
     private string? GetAccessError(ServerCallContext context, KeyInterval keys, ref AuthUser? user)
     {
         if (access.MayHaveMissedAuth) throw ErrorTable.TryAgain(ErrorTable.NoLeader).ToException();
-        var early = access.EarlyRefusals;
+        var startupRejections = access.StartupRejections;
         try
         {
             CallAccess.ThrowIf(access.CheckRead(context, keys));
             user ??= access.FindUser(context);
             return null;
         }
-        catch (RpcException error) when (early.Includes(error.Status))
+        catch (RpcException error) when (startupRejections.IsProvisional(error.Status))
         {
             // Fail the whole stream instead of canceling the watch, because clients retry a failed stream.
-            throw EarlyRefusals.Starting.ToException();
+            throw StartupRejections.Starting.ToException();
         }
         catch (RpcException error)
         {

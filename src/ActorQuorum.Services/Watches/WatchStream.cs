@@ -89,7 +89,7 @@ internal sealed class WatchStream : IDisposable
         _work.Writer.TryWrite(async () =>
         {
             _requestSlots.Release(slots);
-            await (isBehind ? RefuseAsync(EtcdErrors.NoLeader) : HandleAsync(request));
+            await (isBehind ? RejectAsync(EtcdErrors.NoLeader) : HandleAsync(request));
         });
     }
 
@@ -136,10 +136,10 @@ internal sealed class WatchStream : IDisposable
         KeyInterval keys = new(request.Key.IsEmpty ? s_lowestKey : request.Key.Memory, request.RangeEnd.Memory);
         var sizeBytes = WatchBytes + keys.Start.Length + keys.RangeEnd.Length;
         var reason = Validate(request, keys);
-        if (reason is null && !_options.WatchMemory.TryTake(sizeBytes)) reason = ErrorTable.TooManyRequests.Detail;
+        if (reason is null && !_options.WatchMemory.TryReserve(sizeBytes)) reason = ErrorTable.TooManyRequests.Detail;
         if (reason is not null)
         {
-            await RefuseAsync(reason);
+            await RejectAsync(reason);
             return;
         }
 
@@ -164,19 +164,20 @@ internal sealed class WatchStream : IDisposable
 
         // The header's revision must not be later than the start of the watch, because a client that reconnects before the first
         // event resumes from that revision.
-        var revision = request.StartRevision == 0 ? watch.Changes.Next - 1 : _hub.Source.History.Revision;
+        var revision = request.StartRevision == 0 ? watch.Changes.NextRevision - 1 : _hub.Source.History.Revision;
         await _output.SendAsync(new(Header(revision), watch.Id) { IsCreated = true });
         _work.Writer.TryWrite(watch.Read);
     }
 
-    private ValueTask RefuseAsync(string reason) => _output.SendAsync(
-        new(Header(_hub.Source.History.Revision), WatchAnswer.NoWatch) { IsCreated = true, IsCanceled = true, CancelReason = reason });
+    private ValueTask RejectAsync(string reason) => _output.SendAsync(
+        new(Header(_hub.Source.History.Revision), EncodedWatchResponse.NoWatch) { IsCreated = true, IsCanceled = true,
+            CancelReason = reason });
 
     private string? Validate(WatchCreateRequest request, KeyInterval keys)
     {
         // ActorQuorum's client sends this deliberately invalid request as a ping, to learn whether the node still has a leader.
         if (request.StartRevision < 0 && request.Key == request.RangeEnd && _node.Status.IsCutOff) return EtcdErrors.NoLeader;
-        if (request.StartRevision < 0) return Refusal.Compacted.Error;
+        if (request.StartRevision < 0) return Rejection.Compacted.Error;
         if (_getAccessError(keys) is { } reason) return reason;
         if (_watches.Count >= _options.MaxWatches) return ErrorTable.TooManyRequests.Detail;
         if (!keys.IsSingle && !keys.IsOpen && keys.IsBeyond(keys.Start.Span)) return "mvcc: watcher range is empty";
@@ -282,14 +283,14 @@ internal sealed class WatchStream : IDisposable
         }
 
         if (minRevision < _minProgress) _isProgressRequested = true;
-        else if (_watches.Count > 0) await _output.SendAsync(new(Header(minRevision), WatchAnswer.NoWatch));
+        else if (_watches.Count > 0) await _output.SendAsync(new(Header(minRevision), EncodedWatchResponse.NoWatch));
     }
 
     /// <summary>Returns the revision up to which all events were sent, or null if the watch begins in the future.</summary>
     private long? GetProgress(StreamWatch watch)
     {
-        var revision = _hub.GetProgress(watch.Changes) ?? Math.Min(watch.Changes.Next - 1, _hub.Source.History.Revision);
-        return watch.Changes.Next - 1 <= revision ? revision : null;
+        var revision = _hub.GetProgress(watch.Changes) ?? Math.Min(watch.Changes.NextRevision - 1, _hub.Source.History.Revision);
+        return watch.Changes.NextRevision - 1 <= revision ? revision : null;
     }
 
     /// <summary>Runs an action periodically on the sender task. The next period starts when the action completes.</summary>
@@ -306,9 +307,9 @@ internal sealed class WatchStream : IDisposable
         _timers.Add(timer);
     }
 
-    private AnswerHeader Header(long revision)
+    private ResponseHeaderValue Header(long revision)
     {
         _minProgress = Math.Max(_minProgress, revision);
-        return AnswerHeader.Create(_node.Status, revision);
+        return ResponseHeaderValue.Create(_node.Status, revision);
     }
 }

@@ -40,7 +40,7 @@ internal sealed class ActorNetwork(Simulation simulation, Action<string> fail)
         (message is ActorSelectionMessage selected ? selected.Message : message).GetType().Name;
 
     private static void Deliver(SimulatedSystem target, ActorPath to, object message, IActorRef? sender) =>
-        target.Resolve(to).Tell(message, sender is null or AnswerRef ? sender : target.Resolve(sender.Path));
+        target.Resolve(to).Tell(message, sender is null or ReplyCollectorRef ? sender : target.Resolve(sender.Path));
 
     private void Deliver(string source, SimulatedSystem target, ActorPath to, object message, IActorRef? sender)
     {

@@ -15,7 +15,7 @@ public sealed partial class ActorSimulation
 
     internal void TraceFault(string fault) => Core.Trace.Add(Now, TraceKind.Fault, fault);
 
-    internal void Forget(string system) =>
+    internal void ForgetMailboxesOf(string system) =>
         _suspendedMailboxes.RemoveAll(mailbox => AkkaInternals.FindPath(mailbox)?.Address.System == system);
 
     /// <summary>Returns whether a mailbox or timer may be scheduled. Only the simulation's thread may schedule work.</summary>

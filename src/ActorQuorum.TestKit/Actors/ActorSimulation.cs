@@ -145,12 +145,12 @@ public sealed partial class ActorSimulation
     public T Ask<T>(IActorRef actor, object question, TimeSpan? within = null)
     {
         ArgumentNullException.ThrowIfNull(question);
-        var receiver = new AnswerRef();
+        var receiver = new ReplyCollectorRef();
         actor.Tell(question, receiver);
-        RunUntil(() => receiver.Answer is not null, within, $"{actor.Path} replies to {question.GetType().Name}");
-        return receiver.Answer is T answer
+        RunUntil(() => receiver.Reply is not null, within, $"{actor.Path} replies to {question.GetType().Name}");
+        return receiver.Reply is T answer
             ? answer
-            : throw CreateFailure($"{actor.Path} replied with {receiver.Answer}, which is not a {typeof(T).Name}");
+            : throw CreateFailure($"{actor.Path} replied with {receiver.Reply}, which is not a {typeof(T).Name}");
     }
 
     /// <summary>Cuts the network between these systems and all others. Systems on the same side can still reach each other.</summary>

@@ -53,7 +53,7 @@ public sealed class SimulatedSystem
         if (!IsRunning) return;
         _simulation.TraceFault($"{Name} crashes");
         Process!.Crash();
-        _simulation.Forget(Name);
+        _simulation.ForgetMailboxesOf(Name);
     }
 
     /// <summary>Starts the system again with an empty state and the same start function. A running system crashes first.</summary>

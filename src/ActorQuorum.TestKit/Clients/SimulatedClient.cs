@@ -12,12 +12,12 @@ namespace ActorQuorum.TestKit.Clients;
 internal sealed class SimulatedClient(
     SimulatedCluster cluster, SplitMix64 random, int number, TimeSpan meanPause, List<Operation<KeyValueInput, KeyValueOutput>> history)
 {
-    private const int Keys = 5;
+    private const int KeyCount = 5;
     private const int MaxPaddedLength = 80;
     private const double TimeoutSeconds = 3;
     private const double ShortTimeoutSeconds = 0.3;
-    private readonly string?[] _lastSeen = new string?[Keys];
-    private int _values;
+    private readonly string?[] _lastSeen = new string?[KeyCount];
+    private int _valueCount;
 
     /// <summary>
     /// A node that has left the cluster to run standalone (solo mode) and receives all requests, or null to use all nodes of the cluster.
@@ -34,9 +34,9 @@ internal sealed class SimulatedClient(
 
     public bool IsBusy { get; private set; }
 
-    public void Start() => cluster.Simulation.After(random.Between(TimeSpan.Zero, meanPause * 2), Next);
+    public void Start() => cluster.Simulation.After(random.Between(TimeSpan.Zero, meanPause * 2), SendNextRequest);
 
-    private void Next()
+    private void SendNextRequest()
     {
         if (IsStopped) return;
         var node = SoloNode ?? ChooseNode();
@@ -46,7 +46,7 @@ internal sealed class SimulatedClient(
             return;
         }
 
-        var key = (int)random.Below(Keys);
+        var key = (int)random.Below(KeyCount);
         var input = CreateRandomInput($"{Prefix}k{key}", _lastSeen[key]);
         var calledAt = cluster.Now;
         IsBusy = true;
@@ -80,7 +80,7 @@ internal sealed class SimulatedClient(
         _ => KeyValueInput.CompareAndSet(key, lastSeen, NextValue()),
     };
 
-    private string NextValue() => $"{Prefix}{number}.{++_values}".PadRight(PadsValues ? (int)random.Below(MaxPaddedLength) : 0, '-');
+    private string NextValue() => $"{Prefix}{number}.{++_valueCount}".PadRight(PadsValues ? (int)random.Below(MaxPaddedLength) : 0, '-');
 
     private SimulatedRequest Send(SimulatedNode node, KeyValueInput input) => input.Kind switch
     {
@@ -102,7 +102,7 @@ internal sealed class SimulatedClient(
             var output = ToOutput(input, result);
             if (input.Kind == KeyValueOperation.Get) _lastSeen[key] = output.Value;
             history.Add(new(number, input, output, calledAt.Ticks, cluster.Now.Ticks));
-            CountAnswer(node);
+            CountResponse(node);
         }
         else if (request.Error == QuorumError.OutcomeUnknown && input.Kind != KeyValueOperation.Get)
         {
@@ -117,7 +117,7 @@ internal sealed class SimulatedClient(
         Start();
     }
 
-    private void CountAnswer(SimulatedNode node)
+    private void CountResponse(SimulatedNode node)
     {
         if (SoloNode is not null)
         {
@@ -131,9 +131,9 @@ internal sealed class SimulatedClient(
 
     private static KeyValueOutput ToOutput(KeyValueInput input, CommandResult result) => input.Kind switch
     {
-        KeyValueOperation.Get => KeyValueOutput.Got(StoredText.ReadValue(result)),
+        KeyValueOperation.Get => KeyValueOutput.Got(StringCommands.ReadValue(result)),
         KeyValueOperation.Put => KeyValueOutput.Done,
-        KeyValueOperation.Delete => new(StoredText.HasDeleted(result)),
-        _ => new(StoredText.HasSucceeded(result)),
+        KeyValueOperation.Delete => new(StringCommands.HasDeleted(result)),
+        _ => new(StringCommands.HasSucceeded(result)),
     };
 }

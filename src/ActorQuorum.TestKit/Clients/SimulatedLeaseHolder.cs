@@ -19,7 +19,7 @@ internal sealed class SimulatedLeaseHolder(SimulatedCluster cluster, SplitMix64 
 
     private static readonly TimeSpan s_probePeriod = TimeSpan.FromMilliseconds(50);
 
-    private long _id = number;
+    private long _leaseId = number;
     private string _key = "";
     private long _ttlSeconds;
     private bool _isKeyWritten;
@@ -27,13 +27,13 @@ internal sealed class SimulatedLeaseHolder(SimulatedCluster cluster, SplitMix64 
 
     public override void Start() => After(Random.Between(TimeSpan.Zero, Pause * 2), () =>
     {
-        _id += IdStep;
+        _leaseId += IdStep;
 
         // Each lease has its own key, because an earlier put with an unknown outcome can still take effect.
-        _key = $"{KeyPrefix}{_id}";
+        _key = $"{KeyPrefix}{_leaseId}";
         (_ttlSeconds, _isKeyWritten, _validUntil) = (MinTtlSeconds + Random.Below(TtlChoices), false, default);
         var sentAt = Cluster.Now;
-        Send(node => Cluster.GrantLease(node, _id, _ttlSeconds, TimeoutSeconds), granted =>
+        Send(node => Cluster.GrantLease(node, _leaseId, _ttlSeconds, TimeoutSeconds), granted =>
         {
             if (granted.Result is not { IsSuccess: true })
             {
@@ -42,18 +42,18 @@ internal sealed class SimulatedLeaseHolder(SimulatedCluster cluster, SplitMix64 
             }
 
             Cluster.Coverage.LeasesGranted++;
-            _validUntil = Cluster.Invariants.Leases.RecordRenewal(_id, sentAt, _ttlSeconds);
+            _validUntil = Cluster.Invariants.Leases.RecordRenewal(_leaseId, sentAt, _ttlSeconds);
             Put();
         });
     });
 
-    private void Put() => Send(node => Cluster.Put(node, _key, $"{_id}", TimeoutSeconds, _id), put =>
+    private void Put() => Send(node => Cluster.Put(node, _key, $"{_leaseId}", TimeoutSeconds, _leaseId), put =>
     {
         _isKeyWritten = put.Result is { IsSuccess: true };
-        Continue();
+        ScheduleNextAction();
     });
 
-    private void Continue() => After(Random.Between(Pause / 10, TimeSpan.FromSeconds(_ttlSeconds) / 2), () =>
+    private void ScheduleNextAction() => After(Random.Between(Pause / 10, TimeSpan.FromSeconds(_ttlSeconds) / 2), () =>
     {
         switch (Random.Below(16))
         {
@@ -74,19 +74,19 @@ internal sealed class SimulatedLeaseHolder(SimulatedCluster cluster, SplitMix64 
             {
                 Cluster.Coverage.KeepAlives++;
                 checkMajority!();
-                _validUntil = Cluster.Invariants.Leases.RecordRenewal(_id, sentAt, LeaseAnswers.Read(result.Payload).TtlSeconds);
-                Continue();
+                _validUntil = Cluster.Invariants.Leases.RecordRenewal(_leaseId, sentAt, LeaseResponses.Read(result.Payload).TtlSeconds);
+                ScheduleNextAction();
             }
             else if (renewed.Result is null)
             {
-                Continue();
+                ScheduleNextAction();
             }
             else
             {
-                Require(Cluster.Now >= _validUntil, $"lease {_id} does not exist, but lasts until {_validUntil.TotalSeconds:F3} s");
+                Require(Cluster.Now >= _validUntil, $"lease {_leaseId} does not exist, but lasts until {_validUntil.TotalSeconds:F3} s");
                 Send(node => Cluster.Get(node, _key, timeoutSeconds: TimeoutSeconds), read =>
                 {
-                    Require(read.Result is null || read.Value is null, $"{_key} exists, but lease {_id} does not");
+                    Require(read.Result is null || read.Value is null, $"{_key} exists, but lease {_leaseId} does not");
                     Start();
                 });
             }
@@ -95,7 +95,7 @@ internal sealed class SimulatedLeaseHolder(SimulatedCluster cluster, SplitMix64 
         SimulatedRequest KeepAlive(SimulatedNode node)
         {
             checkMajority = Cluster.Invariants.Renewals.Expect(node);
-            return Cluster.KeepAlive(node, _id, TimeoutSeconds);
+            return Cluster.KeepAlive(node, _leaseId, TimeoutSeconds);
         }
     }
 
@@ -105,7 +105,7 @@ internal sealed class SimulatedLeaseHolder(SimulatedCluster cluster, SplitMix64 
     /// </summary>
     private void Revoke()
     {
-        var id = _id;
+        var id = _leaseId;
         var hasEnded = false;
         var renewedAt = TimeSpan.Zero;
         After(s_probePeriod, Probe);
@@ -133,8 +133,8 @@ internal sealed class SimulatedLeaseHolder(SimulatedCluster cluster, SplitMix64 
     {
         var isHeld = _isKeyWritten && read.Result is not null && Cluster.Now < _validUntil;
         Require(
-            !isHeld || read.Value == $"{_id}",
-            $"{_key} has the value {read.Value ?? "null"}, but lease {_id} lasts until {_validUntil.TotalSeconds:F3} s");
-        Continue();
+            !isHeld || read.Value == $"{_leaseId}",
+            $"{_key} has the value {read.Value ?? "null"}, but lease {_leaseId} lasts until {_validUntil.TotalSeconds:F3} s");
+        ScheduleNextAction();
     });
 }

@@ -84,7 +84,7 @@ internal sealed class SimulatedWatcher
         if (watch == _watch && _node!.Actors == _actors) Read(watch);
     });
 
-    private void Read(Watch watch, bool mayHold = true)
+    private void Read(Watch watch, bool mayDelay = true)
     {
         _changes.Clear();
         WatchState state;
@@ -92,7 +92,7 @@ internal sealed class SimulatedWatcher
         {
             state = watch.Read(_changes, 1 + (int)_random.Below(MaxChanges), long.MaxValue);
         }
-        catch (ValueUnavailableException failure) when (failure.Problem == ValueProblem.Damaged)
+        catch (ValueUnavailableException failure) when (failure.Problem == ValueProblem.Corrupt)
         {
             _reconnectAt = _cluster.Now;
             return;
@@ -101,12 +101,12 @@ internal sealed class SimulatedWatcher
         if (state == WatchState.Closed) return;
         if (state == WatchState.Compacted)
         {
-            Restart(watch);
+            RestartAfterCompaction(watch);
             return;
         }
 
-        if (mayHold && !_isCatchingUp && _changes.Count > 0 && _cluster.SlowReads is { } slow && slow.Random.Below(4) == 0)
-            slow.Continue(_node!, () => DeliverHeld(watch, state, slow));
+        if (mayDelay && !_isCatchingUp && _changes.Count > 0 && _cluster.SlowReads is { } slow && slow.Random.Below(4) == 0)
+            slow.ContinueLater(_node!, () => DeliverAfterSlowRead(watch, state, slow));
         else
             Deliver(watch, state);
     }
@@ -115,15 +115,15 @@ internal sealed class SimulatedWatcher
     /// Delivers changes after a simulated slow read. If compaction has freed their values in the meantime, this reads the changes again, as
     /// the production watch service does. The second attempt must succeed.
     /// </summary>
-    private void DeliverHeld(Watch watch, WatchState state, SlowReads slow)
+    private void DeliverAfterSlowRead(Watch watch, WatchState state, SlowReads slow)
     {
         if (watch != _watch) return;
-        slow.Reached.SlowEvents++;
-        if (Load(watch) is { Problem: ValueProblem.Gone } failure)
+        slow.Coverage.SlowEvents++;
+        if (TryLoadValues(watch) is { Problem: ValueProblem.Deleted } failure)
         {
             slow.Check(_node!, failure);
-            watch.Next = _changes[0].ModRevision;
-            Read(watch, mayHold: false);
+            watch.NextRevision = _changes[0].ModRevision;
+            Read(watch, mayDelay: false);
         }
         else
         {
@@ -133,9 +133,9 @@ internal sealed class SimulatedWatcher
 
     private void Deliver(Watch watch, WatchState state)
     {
-        if (Load(watch) is { } failure)
+        if (TryLoadValues(watch) is { } failure)
         {
-            if (failure.Problem != ValueProblem.Damaged) throw CreateViolation($"needs a value that has been freed");
+            if (failure.Problem != ValueProblem.Corrupt) throw CreateViolation($"needs a value that has been freed");
 
             // The watch must resume, possibly on another member.
             _reconnectAt = _cluster.Now;
@@ -143,15 +143,16 @@ internal sealed class SimulatedWatcher
         }
 
         foreach (var change in _changes) Verify(change, watch);
-        if (FindUndelivered(watch.Next) is { } missed) throw CreateViolation($"missed {missed}, and continues at revision {watch.Next}");
-        _nextRevision = watch.Next;
+        if (FindUndelivered(watch.NextRevision) is { } missed)
+            throw CreateViolation($"missed {missed}, and continues at revision {watch.NextRevision}");
+        _nextRevision = watch.NextRevision;
         if (state == WatchState.Behind) ReadLater(watch);
         else if (_random.Below(2) == 0) Wait(watch);
         else _cluster.Simulation.After(_random.Between(TimeSpan.Zero, s_maxGap), () => Wait(watch));
     }
 
     /// <summary>Loads the values of the pending changes, and returns the exception if one is unavailable, or null on success.</summary>
-    private ValueUnavailableException? Load(Watch watch)
+    private ValueUnavailableException? TryLoadValues(Watch watch)
     {
         try
         {
@@ -183,10 +184,10 @@ internal sealed class SimulatedWatcher
     }
 
     /// <summary>Recovers from a compaction by skipping the lost changes and watching again from the compacted revision.</summary>
-    private void Restart(Watch watch)
+    private void RestartAfterCompaction(Watch watch)
     {
-        if (watch.Next >= watch.CompactedRevision)
-            throw CreateViolation($"was ended at revision {watch.Next}, but the compacted revision is {watch.CompactedRevision}");
+        if (watch.NextRevision >= watch.CompactedRevision)
+            throw CreateViolation($"was ended at revision {watch.NextRevision}, but the compacted revision is {watch.CompactedRevision}");
         _nextRevision = watch.CompactedRevision;
         while (_delivered < _committed.All.Count && _committed.All[_delivered].Revision < _nextRevision) _delivered++;
         _cluster.Coverage.WatchesCompacted++;

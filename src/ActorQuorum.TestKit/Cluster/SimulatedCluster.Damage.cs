@@ -8,18 +8,18 @@ public sealed partial class SimulatedCluster
 {
     private static readonly TimeSpan s_repairTime = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan s_valueCheckPeriod = TimeSpan.FromMilliseconds(250);
-    private readonly SortedSet<string> _damagedKeys = new(StringComparer.Ordinal);
+    private readonly SortedSet<string> _corruptKeys = new(StringComparer.Ordinal);
 
     /// <summary>The number of nodes that have deleted their data, and have not started again yet.</summary>
     internal int RepairsInProgress { get; private set; }
 
     /// <summary>Whether the members have different values because of flipped bits.</summary>
-    internal bool HasDamage
+    internal bool HasCorruption
     {
         get
         {
-            var members = _damagedKeys.Count == 0 ? [] : Members;
-            return _damagedKeys.Any(key => members.Select(node => node.ReadChecksum(key)).Distinct().Count() > 1);
+            var members = _corruptKeys.Count == 0 ? [] : Members;
+            return _corruptKeys.Any(key => members.Select(node => node.ReadChecksum(key)).Distinct().Count() > 1);
         }
     }
 
@@ -32,7 +32,7 @@ public sealed partial class SimulatedCluster
         TraceFault($"a bit of {key} flips on {node.Name}");
         node.FlipBit(key);
         _invariants.Recorder?.FaultInjected("flip-bit", node);
-        _damagedKeys.Add(key);
+        _corruptKeys.Add(key);
         Coverage.FlippedBits++;
     }
 
@@ -40,7 +40,7 @@ public sealed partial class SimulatedCluster
     /// Runs until each member can read all its live values, and has reclaimed most of the disk space of its obsolete values.
     /// </summary>
     /// <exception cref="TimeoutException">A member did not reach that state in time.</exception>
-    internal void RunUntilValuesAreSound(double withinSeconds)
+    internal void RunUntilValueFilesAreHealthy(double withinSeconds)
     {
         // The check reads all values, so it is too slow for every step.
         var deadline = Now + TimeSpan.FromSeconds(withinSeconds);
@@ -58,7 +58,7 @@ public sealed partial class SimulatedCluster
         _simulation.After(TimeSpan.Zero, () =>
         {
             if (node.Actors != actors) return;
-            if (!HasDamage && node.Machine.KnownIncarnation == 0)
+            if (!HasCorruption && node.Machine.KnownIncarnation == 0)
                 throw new GuaranteeViolationException("OnlyDamageIsRepaired", $"{node.Name} discarded an undamaged state");
             Crash(node, CrashMode.ProcessOnly);
             FillDisk(node, long.MaxValue);

@@ -53,28 +53,28 @@ public sealed partial class SimulatedCluster
     /// <param name="newcomers">The nodes to add.</param>
     /// <returns>The request. Run the cluster until it completes.</returns>
     public SimulatedRequest Attach(SimulatedNode asked, params SimulatedNode[] newcomers) =>
-        Change(asked, new AttachMembers(ToNewcomers(newcomers), s_timeout));
+        RequestMembershipChange(asked, new AttachMembers(ToNewcomers(newcomers), s_timeout));
 
     /// <summary>Sends a request to add learners.</summary>
     /// <param name="asked">The node that receives the request.</param>
     /// <param name="newcomers">The nodes to add.</param>
     /// <returns>The request. Run the cluster until it completes.</returns>
     public SimulatedRequest AttachLearners(SimulatedNode asked, params SimulatedNode[] newcomers) =>
-        Change(asked, new AddLearners(ToNewcomers(newcomers)));
+        RequestMembershipChange(asked, new AddLearners(ToNewcomers(newcomers)));
 
     /// <summary>Sends a request to turn learners into voters.</summary>
     /// <param name="asked">The node that receives the request.</param>
     /// <param name="learners">The learners.</param>
     /// <returns>The request. Run the cluster until it completes.</returns>
     public SimulatedRequest Promote(SimulatedNode asked, params SimulatedNode[] learners) =>
-        Change(asked, new PromoteMembers([.. learners.Select(node => node.Id)]));
+        RequestMembershipChange(asked, new PromoteMembers([.. learners.Select(node => node.Id)]));
 
     /// <summary>Sends a request to remove members.</summary>
     /// <param name="asked">The node that receives the request.</param>
     /// <param name="members">The members.</param>
     /// <returns>The request. Run the cluster until it completes.</returns>
     public SimulatedRequest Detach(SimulatedNode asked, params SimulatedNode[] members) =>
-        Change(asked, new DetachMembers([.. members.Select(node => node.Id)]));
+        RequestMembershipChange(asked, new DetachMembers([.. members.Select(node => node.Id)]));
 
     /// <summary>Runs until a membership change request completes.</summary>
     /// <param name="change">The change.</param>
@@ -100,15 +100,15 @@ public sealed partial class SimulatedCluster
     /// Whether the cluster can survive the loss of another disk: all members are running and can vote, none has corrupt data, and no
     /// membership change is in progress. If the membership has never changed, every node counts as a member.
     /// </summary>
-    internal bool MayLoseDisk => HasHealthyMembers && !_nodes.Exists(node => node.Values.HasDamage);
+    internal bool CanSurviveDiskLoss => HasHealthyMembers && !_nodes.Exists(node => node.Values.HasCorruption);
 
-    /// <summary>Like <see cref="MayLoseDisk"/>, but ignores corrupt value files.</summary>
+    /// <summary>Like <see cref="CanSurviveDiskLoss"/>, but ignores corrupt value files.</summary>
     internal bool HasHealthyMembers
     {
         get
         {
             var hasChanged = Coverage.Changes > 0 && _nodes.Exists(node => node.Identity.IsJoining || node.IsOutOfService);
-            if (HasDamage || Members.Any(IsOutdated) || _nodes.Exists(node => node.HasLostFiles)) return false;
+            if (HasCorruption || Members.Any(IsOutdated) || _nodes.Exists(node => node.HasLostFiles)) return false;
             if (!hasChanged) return _nodes.TrueForAll(node => node.IsRunning && node.CanVote);
             return Leader is { } leader && IsSettled && leader.Core.Membership.Voters.Length > 2
                 && leader.Core.Membership.Members.All(
@@ -123,10 +123,10 @@ public sealed partial class SimulatedCluster
     internal void PrepareToJoin(SimulatedNode node) =>
         node.JoinAs(_nodes[0].Identity.ClusterId, [.. _nodes.Select(other => other.Identity.Self)]);
 
-    internal SimulatedRequest Change(SimulatedNode node, MembershipChange change, double timeoutSeconds = 5)
+    internal SimulatedRequest RequestMembershipChange(SimulatedNode node, MembershipChange change, double timeoutSeconds = 5)
     {
         TraceFault($"{node.Name} is asked for {change.GetType().Name}");
-        return Ask(node, RequestKind.Change, Consistency.Serializable, change.Encode(), timeoutSeconds);
+        return SubmitRequest(node, RequestKind.Change, Consistency.Serializable, change.Encode(), timeoutSeconds);
     }
 
     internal static ImmutableArray<Newcomer> ToNewcomers(IEnumerable<SimulatedNode> nodes) =>

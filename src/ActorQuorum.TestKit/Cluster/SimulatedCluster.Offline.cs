@@ -8,7 +8,7 @@ namespace ActorQuorum.TestKit.Cluster;
 // --force-new-cluster), restoring a backup, and reset. A solo node is the only node of the resulting new cluster.
 public sealed partial class SimulatedCluster
 {
-    private readonly List<ClusterHistory> _decisions;
+    private readonly List<ClusterHistory> _clusterHistories;
     private readonly List<SimulatedNode> _soloNodes = [];
 
     /// <summary>A restored node that has taken over the addresses of all nodes, or null.</summary>
@@ -67,7 +67,7 @@ public sealed partial class SimulatedCluster
     /// Only the configurations of current members count, because a removed node keeps a configuration that the cluster no longer uses.
     /// </remarks>
     internal bool IsOutdated(SimulatedNode node) =>
-        node.HasForgottenEntries || Members.Any(other => other.Core.Membership.GetIncarnation(node.Id) > node.Incarnation);
+        node.HasLostEntriesInRollback || Members.Any(other => other.Core.Membership.GetIncarnation(node.Id) > node.Incarnation);
 
     /// <summary>
     /// Clears a stopped node's log, term and vote and gives its data directory a new identity, as the <c>reset</c> command does.
@@ -95,10 +95,10 @@ public sealed partial class SimulatedCluster
         var invariants = soloNode.Invariants;
 
         // The bootstrap entries are exempt from the check, because two nodes that go solo at the same time can write identical ones.
-        var decisions = new ClusterHistory(invariants.Committed, invariants.Committed.Entries.Count + OfflineNodeStore.FoundingEntries);
-        _decisions.Add(decisions);
+        var history = new ClusterHistory(invariants.Committed, invariants.Committed.Entries.Count + OfflineNodeStore.BootstrapEntries);
+        _clusterHistories.Add(history);
         invariants.Add(new NumbersNeverGoBack(this));
-        invariants.Add(new ClustersStaySeparate(_decisions, decisions));
+        invariants.Add(new ClustersStaySeparate(_clusterHistories, history));
     }
 
     private static void RequireStopped(SimulatedNode node)
@@ -112,7 +112,7 @@ public sealed partial class SimulatedCluster
     {
         if (node.SoloNode is not null)
             throw new InvalidOperationException($"{node.Name} has left its cluster; reset the node that MakeSolo returned");
-        if (node.OriginalNode is { } home && home.SoloNode != node)
+        if (node.OriginalNode is { } original && original.SoloNode != node)
             throw new InvalidOperationException($"{node.Name} has already returned to its cluster");
     }
 }

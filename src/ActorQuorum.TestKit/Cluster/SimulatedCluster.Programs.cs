@@ -156,7 +156,7 @@ public sealed partial class SimulatedCluster
 
     private void OnProcessorFailed(string name, Exception error)
     {
-        if (_userHost is { IsStrict: true } host) host.OnSupervised(error, $"the processor '{name}'", isOfUser: true);
+        if (_userHost is { IsStrict: true } host) host.OnSwallowedException(error, $"the processor '{name}'", isUserError: true);
     }
 
     private void BeginFault(SimulatedProgram program, string fault, string detail = "")

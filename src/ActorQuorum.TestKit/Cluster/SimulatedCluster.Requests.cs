@@ -24,7 +24,7 @@ public sealed partial class SimulatedCluster
     /// <param name="lease">The id of the lease to attach the key to; 0 for none.</param>
     /// <returns>The request. Run the cluster until it completes.</returns>
     public SimulatedRequest Put(SimulatedNode node, string key, string value, double timeoutSeconds = 5, long lease = 0) =>
-        Ask(node, RequestKind.Command, Consistency.Linearizable, StoredText.Put(key, value, lease), timeoutSeconds);
+        SubmitRequest(node, RequestKind.Command, Consistency.Linearizable, StringCommands.Put(key, value, lease), timeoutSeconds);
 
     /// <summary>Sends a request to delete a key.</summary>
     /// <param name="node">The node that receives the request.</param>
@@ -32,7 +32,7 @@ public sealed partial class SimulatedCluster
     /// <param name="timeoutSeconds">The timeout in virtual seconds.</param>
     /// <returns>The request. Run the cluster until it completes.</returns>
     public SimulatedRequest Delete(SimulatedNode node, string key, double timeoutSeconds = 5) =>
-        Ask(node, RequestKind.Command, Consistency.Linearizable, StoredText.Delete(key), timeoutSeconds);
+        SubmitRequest(node, RequestKind.Command, Consistency.Linearizable, StringCommands.Delete(key), timeoutSeconds);
 
     /// <summary>Sends a request to set a key if it has the expected value.</summary>
     /// <param name="node">The node that receives the request.</param>
@@ -42,7 +42,8 @@ public sealed partial class SimulatedCluster
     /// <param name="timeoutSeconds">The timeout in virtual seconds.</param>
     /// <returns>The request. Run the cluster until it completes.</returns>
     public SimulatedRequest CompareAndSet(SimulatedNode node, string key, string? expected, string value, double timeoutSeconds = 5) =>
-        Ask(node, RequestKind.Command, Consistency.Linearizable, StoredText.CompareAndSet(key, expected, value), timeoutSeconds);
+        SubmitRequest(node, RequestKind.Command, Consistency.Linearizable, StringCommands.CompareAndSet(key, expected, value),
+            timeoutSeconds);
 
     /// <summary>Sends a command to a processor (a user's command handler that runs on the leader).</summary>
     /// <param name="node">The node that receives the request.</param>
@@ -51,7 +52,7 @@ public sealed partial class SimulatedCluster
     /// <param name="timeoutSeconds">The timeout in virtual seconds.</param>
     /// <returns>The request. Run the cluster until it completes. The response contains the handler's result.</returns>
     public SimulatedRequest Enqueue(SimulatedNode node, string processor, Bytes payload, double timeoutSeconds = 5) =>
-        Ask(node, RequestKind.Command, Consistency.Linearizable, ProcessFields.Encode(processor, payload.Span), timeoutSeconds);
+        SubmitRequest(node, RequestKind.Command, Consistency.Linearizable, ProcessFields.Encode(processor, payload.Span), timeoutSeconds);
 
     /// <summary>Sends a request to compact the store's history.</summary>
     /// <param name="node">The node that receives the request.</param>
@@ -59,7 +60,7 @@ public sealed partial class SimulatedCluster
     /// <param name="timeoutSeconds">The timeout in virtual seconds.</param>
     /// <returns>The request. Run the cluster until it completes.</returns>
     public SimulatedRequest Compact(SimulatedNode node, long revision, double timeoutSeconds = 5) =>
-        Ask(node, RequestKind.Command, Consistency.Linearizable, StoredText.Compact(revision), timeoutSeconds);
+        SubmitRequest(node, RequestKind.Command, Consistency.Linearizable, StringCommands.Compact(revision), timeoutSeconds);
 
     /// <summary>Sends a request to read a key.</summary>
     /// <param name="node">The node that receives the request.</param>
@@ -69,7 +70,7 @@ public sealed partial class SimulatedCluster
     /// <returns>The request. Run the cluster until it completes.</returns>
     public SimulatedRequest Get(
         SimulatedNode node, string key, Consistency consistency = Consistency.Linearizable, double timeoutSeconds = 5) =>
-        Ask(node, RequestKind.Query, consistency, StoredText.Get(key), timeoutSeconds);
+        SubmitRequest(node, RequestKind.Query, consistency, StringCommands.Get(key), timeoutSeconds);
 
     /// <summary>Fails the pending requests to nodes that have stopped or restarted. Their outcome is reported as unknown.</summary>
     internal void FailDisconnectedRequests()
@@ -80,7 +81,7 @@ public sealed partial class SimulatedCluster
 
     internal long LatestRevision => _nodes.Where(node => node.IsRunning).Select(node => node.Revision).DefaultIfEmpty().Max();
 
-    private SimulatedRequest Ask(
+    private SimulatedRequest SubmitRequest(
         SimulatedNode node, RequestKind kind, Consistency consistency, ReadOnlyMemory<byte> payload, double timeoutSeconds)
     {
         ArgumentNullException.ThrowIfNull(node);
@@ -88,14 +89,14 @@ public sealed partial class SimulatedCluster
         // Everything that any node has applied is committed, so a linearizable response must have at least that revision. A solo node,
         // which has left to form its own cluster, is compared only with its own revision, as is every node once a test allows forked
         // histories.
-        var latest = node.OriginalNode is null && !_invariants.AllowsForks ? LatestRevision : node.IsRunning ? node.Revision : 0;
+        var minRevision = node.OriginalNode is null && !_invariants.AllowsForks ? LatestRevision : node.IsRunning ? node.Revision : 0;
         Request? sent = null;
-        var request = new SimulatedRequest(node, payload, consistency == Consistency.Linearizable ? latest : 0)
+        var request = new SimulatedRequest(node, payload, consistency == Consistency.Linearizable ? minRevision : 0)
         {
             IsWrite = kind == RequestKind.Command,
             SlowReads = SlowReads,
             Submit = reply => node.Actors!.Submit(sent = new(kind, consistency, payload, TimeSpan.FromSeconds(timeoutSeconds), reply)),
-            Withdraw = () => node.Actors!.Cancel(sent!),
+            CancelOnNode = () => node.Actors!.Cancel(sent!),
         };
         _requests.Add(request);
         if (node.IsRunning) request.Submit(request.ReplyTo);

@@ -69,7 +69,7 @@ public sealed partial class SimulatedCluster
         where TEvent : IClusterEvent
     {
         ArgumentNullException.ThrowIfNull(subscriber);
-        Network.Subscriptions.Add(subscriber, happened => Matches(happened, filter));
+        Network.Subscriptions.Add(subscriber, clusterEvent => Matches(clusterEvent, filter));
     }
 
     /// <summary>Ends all subscriptions of an actor.</summary>
@@ -84,6 +84,6 @@ public sealed partial class SimulatedCluster
     /// <param name="system">The test's actor system, or null to stop. A node's name is the source of its lines.</param>
     public void LogTo(ActorSystem? system) => Log.System = system;
 
-    private static bool Matches<TEvent>(IClusterEvent happened, Func<TEvent, bool>? filter) =>
-        happened is TEvent typed && filter?.Invoke(typed) != false;
+    private static bool Matches<TEvent>(IClusterEvent clusterEvent, Func<TEvent, bool>? filter) =>
+        clusterEvent is TEvent typed && filter?.Invoke(typed) != false;
 }

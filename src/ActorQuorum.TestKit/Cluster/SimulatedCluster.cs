@@ -65,8 +65,8 @@ public sealed partial class SimulatedCluster
             EncodesMessages = new SplitMix64(seed ^ 0xE4C0_DE55).Below(SeedsPerEncoding) == 0,
             IsCommitted = _invariants.Writes.IsCommitted,
         };
-        _decisions = [new(_invariants.Committed)];
-        _invariants.Add(new ClustersStaySeparate(_decisions, _decisions[0]));
+        _clusterHistories = [new(_invariants.Committed)];
+        _invariants.Add(new ClustersStaySeparate(_clusterHistories, _clusterHistories[0]));
         MemberContact[] members = [.. founders ?? Enumerable.Range(1, nodes).Select(CreateContact)];
         _createNode = (member, all) =>
         {
@@ -179,7 +179,7 @@ public sealed partial class SimulatedCluster
         '\n',
         _nodes.Select(node => node.SoloNode is { } soloNode ? $"{Describe(soloNode)}, solo" : Describe(node))
             .Concat(_programs.Select(program => program.Describe()))
-            .Concat(_testProgram?.Current.Story.Open.Any() == true ? [_testProgram.Describe()] : [])
+            .Concat(_testProgram?.Current.Calls.PendingOperations.Any() == true ? [_testProgram.Describe()] : [])
             .Concat(Warnings.Select(warning => $"warning: {warning}")));
 
     /// <inheritdoc cref="Simulation.RunUntil"/>
@@ -193,7 +193,7 @@ public sealed partial class SimulatedCluster
         _simulation.ThreadId = Environment.CurrentManagedThreadId;
         var text = FormattableString.Invariant(what);
         _simulation.Trace.Add(Now, TraceKind.Fault, text);
-        _simulation.Timeline.Note(Now, StoryKind.Note, "test", text);
+        _simulation.Timeline.Note(Now, TimelineEntryKind.Note, "test", text);
     }
 
     private static MemberContact CreateContact(int number) => new($"n{number}", $"n{number}:1", $"n{number}:2");

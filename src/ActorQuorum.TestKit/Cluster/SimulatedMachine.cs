@@ -10,7 +10,7 @@ namespace ActorQuorum.TestKit.Cluster;
 internal sealed class SimulatedMachine(Simulation simulation)
 {
     private const string LogThread = "disk";
-    private const string UpkeepThread = "snapshot-disk";
+    private const string MaintenanceThread = "snapshot-disk";
 
     private TimeSpan _logHangsUntil;
     private TimeSpan _diskHangsUntil;
@@ -26,7 +26,7 @@ internal sealed class SimulatedMachine(Simulation simulation)
     /// <summary>
     /// The disk latency for background maintenance (snapshots, LSM compaction and checksum verification), or null to use the log's latency.
     /// </summary>
-    public DiskLatency? UpkeepLatency { get; set; }
+    public DiskLatency? MaintenanceLatency { get; set; }
 
     public bool HasChangedWallClock { get; private set; }
 
@@ -66,7 +66,7 @@ internal sealed class SimulatedMachine(Simulation simulation)
 
     public DiskLatency GetLatency(string thread, DiskLatency normal)
     {
-        var latency = thread == UpkeepThread ? UpkeepLatency ?? normal : normal;
+        var latency = thread == MaintenanceThread ? MaintenanceLatency ?? normal : normal;
         var hang = (thread == LogThread ? _logHangsUntil : _diskHangsUntil) - simulation.Now;
         return hang > TimeSpan.Zero ? new(latency.Min + hang, latency.Max + hang) : latency;
     }

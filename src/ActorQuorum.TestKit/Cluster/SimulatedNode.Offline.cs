@@ -19,7 +19,7 @@ public sealed partial class SimulatedNode
     private int _era;
 
     /// <summary>The last durable index before an older copy replaced the data directory; otherwise zero.</summary>
-    private long _forgottenIndex;
+    private long _indexBeforeRollback;
 
     /// <summary>Whether files were deleted under the running node, and its disk has not been replaced yet.</summary>
     internal bool HasLostFiles { get; set; }
@@ -31,7 +31,7 @@ public sealed partial class SimulatedNode
     internal bool HasCopiedFiles { get; set; }
 
     /// <summary>Whether the node lacks entries that it had stored before its data directory was rolled back to a stale copy.</summary>
-    internal bool HasForgottenEntries => DurableIndex < _forgottenIndex;
+    internal bool HasLostEntriesInRollback => DurableIndex < _indexBeforeRollback;
 
     /// <summary>The id of the cluster stored on the node's disk; zero before the first start.</summary>
     internal ulong ClusterId => _storage?.ClusterId ?? 0;
@@ -48,7 +48,7 @@ public sealed partial class SimulatedNode
         _invariants.Wiped(this);
         using (var offlineStore = OfflineNodeStore.Open(Disk, _options)) offlineStore.Reset(Machine.NewIncarnation);
         RecordedLog = null;
-        (_era, _forgottenIndex, IsOnOldCopy) = (_era + 1, 0, false);
+        (_era, _indexBeforeRollback, IsOnOldCopy) = (_era + 1, 0, false);
     }
 
     /// <summary>
@@ -56,7 +56,7 @@ public sealed partial class SimulatedNode
     /// </summary>
     private void ReplaceDirectory(ulong knownIncarnation)
     {
-        if (!HasForgottenEntries && Incarnation >= Machine.HighestIncarnation)
+        if (!HasLostEntriesInRollback && Incarnation >= Machine.HighestIncarnation)
             throw new GuaranteeViolationException("OnlyDamageIsRepaired", $"{Name} gives up an intact data directory");
         Machine.KnownIncarnation = knownIncarnation;
         RepairRequested?.Invoke(this);
@@ -69,7 +69,7 @@ public sealed partial class SimulatedNode
         var lastIndex = DurableIndex;
         WipeDisk();
         Disk = SimulatedDisk.Restore(_simulation.Random.Next(), copy.Files);
-        (_era, _forgottenIndex, IsOnOldCopy) = (copy.Era, lastIndex, true);
+        (_era, _indexBeforeRollback, IsOnOldCopy) = (copy.Era, lastIndex, true);
     }
 
     /// <summary>Restores a backup on a new disk, and returns the node of the new cluster. This node is left with an empty disk.</summary>
@@ -81,7 +81,7 @@ public sealed partial class SimulatedNode
         var disk = SimulatedDisk.Restore(_simulation.Random.Next(), new Dictionary<string, byte[]> { [path] = backup });
         var (head, _) = new SnapshotRestore(disk, _options, Machine.NewIncarnation).RestoreAlone(
             disk.OpenRead(path), path, _simulation.Random.Next, Machine.Clock.GetUtcNow());
-        return Leave(disk, era: 1, [.. committed.Take((int)head.Index)]);
+        return MoveToSoloCluster(disk, era: 1, [.. committed.Take((int)head.Index)]);
     }
 
     /// <summary>Returns a solo node's disk, which has been reset, to its counterpart in the original cluster.</summary>
@@ -104,10 +104,10 @@ public sealed partial class SimulatedNode
             offlineStore.MakeSolo(offlineStore.Read(), Machine.NewIncarnation, _simulation.Random.Next, Machine.Clock.GetUtcNow());
 
         // All entries on the disk count as committed in the new cluster, even if the old cluster never commits some of them.
-        return Leave(Disk, _era + 1, [.. committed.Take((int)baseIndex), .. storedEntries.Select(entry => (entry, term))]);
+        return MoveToSoloCluster(Disk, _era + 1, [.. committed.Take((int)baseIndex), .. storedEntries.Select(entry => (entry, term))]);
     }
 
-    private SimulatedNode Leave(SimulatedDisk disk, int era, IReadOnlyList<(Entry Entry, long InTerm)> history)
+    private SimulatedNode MoveToSoloCluster(SimulatedDisk disk, int era, IReadOnlyList<(Entry Entry, long InTerm)> history)
     {
         List<SimulatedNode> soloCluster = [];
         var invariants = new InvariantSet(_simulation, soloCluster, history);

@@ -107,7 +107,7 @@ public sealed partial class SimulatedNode
     public bool CanVote => Core.CanVote;
 
     /// <summary>The keys and values in the node's store. The node must be running.</summary>
-    public IReadOnlyDictionary<string, string> Content => StoredText.ReadContent(Store);
+    public IReadOnlyDictionary<string, string> Content => StringCommands.ReadContent(Store);
 
     /// <summary>The ids of the leases in the node's store. The node must be running.</summary>
     public IReadOnlyList<long> Leases => [.. View.Keys.Leases.All.Select(lease => lease.Id)];
@@ -171,7 +171,7 @@ public sealed partial class SimulatedNode
     internal bool IsOutOfService { get; set; }
 
     /// <summary>The keys that faults have corrupted on this node, bypassing the log.</summary>
-    internal HashSet<string> ChangedKeys { get; } = [];
+    internal HashSet<string> CorruptedKeys { get; } = [];
 
     internal int Number { get; }
 
@@ -193,7 +193,7 @@ public sealed partial class SimulatedNode
     internal bool IsDurable => _options.Storage == StorageKind.Disk;
 
     /// <summary>Whether the cluster has registered the node's current data directory, which a node needs before it may vote.</summary>
-    internal bool IsDiskBound => RecordedLog?.State.Proven == true;
+    internal bool IsDirectoryRegistered => RecordedLog?.State.Proven == true;
 
     /// <summary>Whether the node has a process, including one that has failed and has not been cleaned up yet.</summary>
     internal bool HasProcess => Actors is not null;
@@ -241,7 +241,7 @@ public sealed partial class SimulatedNode
         catch (NewerFormatException) when (InstalledRelease == SimulatedReleases.Older)
         {
             // The data is too new for the older release, so upgrade the node, as the error message tells an operator to do.
-            _invariants.Features.FoundTooOld(this, InstalledRelease);
+            _invariants.Features.OnReleaseTooOld(this, InstalledRelease);
             InstalledRelease = SimulatedReleases.Newer;
             StartProcess();
         }
@@ -262,9 +262,9 @@ public sealed partial class SimulatedNode
         };
         store.Watches.Run = compare => process.After(s_wakeDelay, compare);
         Disk.MaxOpenFiles = StorageKeepsItsDescriptors.Limit;
-        Identity = OwnIdentity.Find(Disk, _options);
+        Identity = NodeIdentityResolver.Find(Disk, _options);
         var storage = LiveStorage.Open(Disk, _options, Identity, Machine.NewIncarnation, store);
-        storage.Values?.Files.Discarding += number => Values.RecordDamage(storage.Values.Files.GetPath(number));
+        storage.Values?.Files.Discarding += number => Values.RecordCorruption(storage.Values.Files.GetPath(number));
         SimulatedReleases.CloseIfNewer(storage, InstalledRelease);
         var log = new RecordedLog(storage.Log, storage.Durable, storage.ReadEntries(storage.Durable.Base.Index), () => _simulation.Now)
         {
@@ -290,7 +290,7 @@ public sealed partial class SimulatedNode
         };
         Actors = new(process.CreateContext(_options.Limits.TurnMessages, thread => Machine.GetLatency(thread, DiskLatency)), setup);
         storage.ForgetCommands();
-        Actors.Core.Watcher = new CoreWatcher(this, _invariants, _network.Subscriptions);
+        Actors.Core.Watcher = new InvariantCoreObserver(this, _invariants, _network.Subscriptions);
         process.Stepped = () =>
         {
             HasCopiedFiles = HasCopiedFiles && Actors?.Core.IsCopy != false;
@@ -342,7 +342,7 @@ public sealed partial class SimulatedNode
         _invariants.Wiped(this);
         Disk = new(_simulation.Random.Next());
         RecordedLog = null;
-        (_era, _forgottenIndex, IsOnOldCopy) = (0, 0, false);
+        (_era, _indexBeforeRollback, IsOnOldCopy) = (0, 0, false);
     }
 
     /// <summary>
@@ -355,23 +355,23 @@ public sealed partial class SimulatedNode
     }
 
     /// <summary>Changes the store without a log entry, to test that the invariants detect the change.</summary>
-    internal void Forge(string key)
+    internal void PutBypassingLog(string key)
     {
-        ChangedKeys.Add(key);
-        Store.Apply(0, StoredText.Put(key, "forged"));
+        CorruptedKeys.Add(key);
+        Store.Apply(0, StringCommands.Put(key, "forged"));
     }
 
     internal void FlipBit(string key)
     {
-        ChangedKeys.Add(key);
-        DamagedValue.FlipBit(Store, key);
+        CorruptedKeys.Add(key);
+        MemoryCorruption.FlipBit(Store, key);
     }
 
     /// <summary>Returns the newest value of a key directly from the store's index, or null.</summary>
-    internal string? Read(string key) => DamagedValue.Read(Store, key);
+    internal string? Read(string key) => MemoryCorruption.Read(Store, key);
 
     /// <summary>Returns the checksum of a key's newest value, or null. It never reads the disk.</summary>
-    internal uint? ReadChecksum(string key) => DamagedValue.ReadChecksum(Store, key);
+    internal uint? ReadChecksum(string key) => MemoryCorruption.ReadChecksum(Store, key);
 
     /// <summary>Returns an entry of the Raft log. An entry that was evicted from memory is taken from <see cref="RecordedLog"/>.</summary>
     internal Entry GetEntry(long index) => index >= Core.Log.FirstLoadedIndex ? Core.Log[index] : RecordedLog![index];

@@ -13,7 +13,7 @@ namespace ActorQuorum.TestKit.Cluster;
 /// </summary>
 public sealed partial class SimulatedProgram
 {
-    private const int MaxDescribed = 10;
+    private const int MaxDescribedOperations = 10;
 
     private readonly UserHost _host;
     private readonly Func<ProgramContext, Task>? _main;
@@ -55,14 +55,14 @@ public sealed partial class SimulatedProgram
     /// <returns>The result.</returns>
     /// <exception cref="TimeoutException">The code did not complete in time.</exception>
     public T Run<T>(Func<ProgramContext, Task<T>> work, double withinSeconds = 60) =>
-        RunUntilEnded(work, withinSeconds).GetAwaiter().GetResult();
+        RunUntilCompleted(work, withinSeconds).GetAwaiter().GetResult();
 
     /// <summary>Runs async code in this process, and advances virtual time until the code completes.</summary>
     /// <param name="work">The code. If it throws, the exception is rethrown to the caller.</param>
     /// <param name="withinSeconds">The timeout in virtual seconds.</param>
     /// <exception cref="TimeoutException">The code did not complete in time.</exception>
     public void Run(Func<ProgramContext, Task> work, double withinSeconds = 60) =>
-        RunUntilEnded(work, withinSeconds).GetAwaiter().GetResult();
+        RunUntilCompleted(work, withinSeconds).GetAwaiter().GetResult();
 
     /// <inheritdoc/>
     public override string ToString() => Name;
@@ -78,7 +78,8 @@ public sealed partial class SimulatedProgram
     internal string Describe() =>
         !IsRunning ? $"{Name} stopped"
         : _host.Cluster.Now < Process.PausedUntil ? $"{Name} paused"
-        : _process.Story.Open.Any() ? $"{Name} {string.Join(", and ", _process.Story.Open.Take(MaxDescribed))}"
+        : _process.Calls.PendingOperations.Any()
+            ? $"{Name} {string.Join(", and ", _process.Calls.PendingOperations.Take(MaxDescribedOperations))}"
         : IsCompleted ? $"{Name} completed"
         : $"{Name} awaits a task";
 
@@ -101,7 +102,7 @@ public sealed partial class SimulatedProgram
         }
     }
 
-    private TTask RunUntilEnded<TTask>(Func<ProgramContext, TTask> work, double withinSeconds)
+    private TTask RunUntilCompleted<TTask>(Func<ProgramContext, TTask> work, double withinSeconds)
         where TTask : Task
     {
         ArgumentNullException.ThrowIfNull(work);

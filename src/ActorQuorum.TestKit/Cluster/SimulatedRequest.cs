@@ -15,7 +15,7 @@ public sealed class SimulatedRequest
     /// <summary>
     /// Limits a simulated slow read to 2^10 ms, about one second. Longer delays would make lock holders lose their leases too often.
     /// </summary>
-    private const int RequestDoublings = 11;
+    private const int SlowReadDelayDoublings = 11;
 
     private readonly ReadOnlyMemory<byte> _payload;
     private readonly SimulatedNode _node;
@@ -40,7 +40,7 @@ public sealed class SimulatedRequest
     /// <summary>Sends the request to its node.</summary>
     internal Action<IReplyTo> Submit { get; init; } = static _ => { };
 
-    internal Action? Withdraw { get; init; }
+    internal Action? CancelOnNode { get; init; }
 
     internal Action? Completed { get; set; }
 
@@ -57,7 +57,7 @@ public sealed class SimulatedRequest
     public string? Message { get; private set; }
 
     /// <summary>The value that a read returned, or null.</summary>
-    public string? Value => _result is null ? null : StoredText.ReadValue(_result);
+    public string? Value => _result is null ? null : StringCommands.ReadValue(_result);
 
     internal IReplyTo ReplyTo => new Reply(this);
 
@@ -73,7 +73,7 @@ public sealed class SimulatedRequest
     {
         FailIfDisconnected();
         if (IsEnded) return;
-        Withdraw?.Invoke();
+        CancelOnNode?.Invoke();
         Fail(QuorumError.OutcomeUnknown, "the caller has given up");
     }
 
@@ -84,7 +84,7 @@ public sealed class SimulatedRequest
         Core.Invariant.Check(_result is null, "a request was answered twice");
 
         // The revision of an UnknownCommand rejection is not checked, because the node produces it without reading its state.
-        if (result.Revision < _minRevision && result.Code != Refusal.UnknownCommand.Code)
+        if (result.Revision < _minRevision && result.Code != Rejection.UnknownCommand.Code)
         {
             throw new GuaranteeViolationException(
                 "AnswerIsFresh",
@@ -107,9 +107,9 @@ public sealed class SimulatedRequest
         CommandResult? result;
         try
         {
-            result = mayWait ? view.Query(_payload) : DiskReads.TryWithout(_payload, query => view.Query(query));
+            result = mayWait ? view.Query(_payload) : DiskReads.TryReadFromCache(_payload, query => view.Query(query));
         }
-        catch (ValueUnavailableException failure) when (failure.Problem == ValueProblem.Damaged)
+        catch (ValueUnavailableException failure) when (failure.Problem == ValueProblem.Corrupt)
         {
             // A real node waits for the value on another thread, until the request times out.
             Fail(QuorumError.TimedOut, failure.Message);
@@ -118,7 +118,7 @@ public sealed class SimulatedRequest
         catch (ValueUnavailableException failure) when (SlowReads is not null || view.Index.HasFiles)
         {
             SlowReads?.Check(_node, failure);
-            SlowReads?.Reached.SlowRequests += 1;
+            SlowReads?.Coverage.SlowRequests += 1;
             Submit(ReplyTo);
             return;
         }
@@ -129,8 +129,8 @@ public sealed class SimulatedRequest
             return;
         }
 
-        SlowReads!.Reached.SlowRequests++;
-        SlowReads.Continue(_node, () => Read(view, mayWait: true), FailIfDisconnected, RequestDoublings);
+        SlowReads!.Coverage.SlowRequests++;
+        SlowReads.ContinueLater(_node, () => Read(view, mayWait: true), FailIfDisconnected, SlowReadDelayDoublings);
     }
 
     private void Fail(QuorumError error, string message)
@@ -143,9 +143,9 @@ public sealed class SimulatedRequest
 
     private sealed class Reply(SimulatedRequest request) : IReplyTo
     {
-        public void Answer(CommandResult result) => request.Answer(result);
+        public void Respond(CommandResult result) => request.Answer(result);
 
-        public void AnswerFrom(KeyValueView view) => request.Read(view, mayWait: request.SlowReads is null);
+        public void RespondFrom(KeyValueView view) => request.Read(view, mayWait: request.SlowReads is null);
 
         public void Fail(QuorumError error, string message) => request.Fail(error, message);
     }

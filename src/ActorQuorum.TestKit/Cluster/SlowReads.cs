@@ -17,10 +17,10 @@ internal sealed class SlowReads(SimulatedCluster cluster, SplitMix64 random)
 
     public SplitMix64 Random => random;
 
-    public ClientCounts Reached => cluster.ClientCoverage;
+    public ClientCounts Coverage => cluster.ClientCoverage;
 
     /// <summary>Continues a read later. If the node's process has ended by then, calls <paramref name="onEnded"/> instead.</summary>
-    public void Continue(SimulatedNode node, Action read, Action? onEnded = null, int doublings = DelayDoublings)
+    public void ContinueLater(SimulatedNode node, Action read, Action? onEnded = null, int doublings = DelayDoublings)
     {
         var actors = node.Actors;
         var delay = random.Between(TimeSpan.Zero, TimeSpan.FromMilliseconds(1 << (int)random.Below(doublings)));
@@ -34,9 +34,9 @@ internal sealed class SlowReads(SimulatedCluster cluster, SplitMix64 random)
     public void Check(SimulatedNode node, ValueUnavailableException failure)
     {
         // Failures due to corruption are checked by the invariant OnlyFaultsDamageValues.
-        if (failure.Problem != ValueProblem.Gone) return;
-        Reached.FreedValues++;
-        if (node.Values.Stored.Any(version => ReferenceEquals(version, failure.Value)))
+        if (failure.Problem != ValueProblem.Deleted) return;
+        Coverage.FreedValues++;
+        if (node.Values.VersionsInFiles.Any(version => ReferenceEquals(version, failure.Value)))
             throw new GuaranteeViolationException("ReadersKeepTheirValues", $"{node.Name} has freed a value that its state still has");
     }
 }

@@ -18,31 +18,31 @@ internal sealed class ValueInspector(SimulatedNode node)
     /// <summary>One sixteenth of a file's size may remain as garbage, even in an empty store.</summary>
     private const int FileDivisor = 16;
 
-    private readonly HashSet<int> _damagedFiles = [];
+    private readonly HashSet<int> _corruptedFiles = [];
 
     /// <summary>The node's value store, or null if the node has no process or uses in-memory storage.</summary>
     public ValueStore? Store => node.Actors?.View.Values;
 
     /// <summary>Whether a fault has ever corrupted one of the node's value files.</summary>
-    public bool WasDamaged => _damagedFiles.Count > 0;
+    public bool WasCorrupted => _corruptedFiles.Count > 0;
 
     /// <summary>Whether the node may need a copy of a value from another member, now or after a restart.</summary>
-    public bool HasDamage => WasDamaged
-        && (!node.IsRunning || HasDamagedIndex || FindUnreadable() is not null || FindUnreadable(node.Snapshot) is not null);
+    public bool HasCorruption => WasCorrupted
+        && (!node.IsRunning || HasCorruptIndex || FindUnreadable() is not null || FindUnreadable(node.Snapshot) is not null);
 
     /// <summary>The key versions in the node's current state whose values are stored in files.</summary>
-    public IEnumerable<KeyVersion> Stored => HasDamagedIndex
+    public IEnumerable<KeyVersion> VersionsInFiles => HasCorruptIndex
         ? []
         : node.Actors!.View.State.View.Keys.Versions().Where(version => version.Reference is not null);
 
     /// <summary>Whether a fault has corrupted an index file that the node's current state uses.</summary>
-    public bool HasDamagedIndex => node.Actors!.View.State.View.Index.Older.Files.Any(IsDamaged);
+    public bool HasCorruptIndex => node.Actors!.View.State.View.Index.Older.Files.Any(IsCorrupt);
 
-    private IEnumerable<KeyVersion> Unreadable => Stored.Where(version => !IsReadable(Store!, version.Reference!.Value));
+    private IEnumerable<KeyVersion> Unreadable => VersionsInFiles.Where(version => !IsReadable(Store!, version.Reference!.Value));
 
-    public void RecordDamage(string path) => _damagedFiles.Add(ValueFiles.ParseNumber(Path.GetFileName(path))!.Value);
+    public void RecordCorruption(string path) => _corruptedFiles.Add(ValueFiles.ParseNumber(Path.GetFileName(path))!.Value);
 
-    public bool WasDamagedAt(long location) => _damagedFiles.Contains(ValueFiles.GetNumber(location));
+    public bool WasCorruptedAt(long location) => _corruptedFiles.Contains(ValueFiles.GetNumber(location));
 
     /// <summary>Opens the value files a second time. The caller must dispose the store.</summary>
     public ValueStore Open() => new(node.Disk, node.ValueDirectory, new());
@@ -57,14 +57,14 @@ internal sealed class ValueInspector(SimulatedNode node)
         using var values = Open();
         using var file = new SnapshotReader(node.Disk.OpenRead(snapshot.Path), snapshot.Path, withHash: false);
         var (reader, found) = (new ReferenceReader(file, values), (long?)null);
-        if ((references.Keys as FileList)?.Runs.Files.FirstOrDefault(IsDamaged) is { } index)
+        if ((references.Keys as SSTableManifest)?.Runs.Files.FirstOrDefault(IsCorrupt) is { } index)
             return ValueFiles.ToLocation(index.File.Number, 0);
         foreach (var reference in ReadReferences(reader, references))
         {
             if (reference is not { } value) continue;
-            value = value with { Location = values.Files.Healed.Resolve(value.Location) };
+            value = value with { Location = values.Files.Repaired.Resolve(value.Location) };
             if (values.Files.Open(value.Location, value.Length) && IsReadable(values, value)) continue;
-            if (!WasDamagedAt(value.Location)) return value.Location;
+            if (!WasCorruptedAt(value.Location)) return value.Location;
             found = value.Location;
         }
 
@@ -78,7 +78,7 @@ internal sealed class ValueInspector(SimulatedNode node)
     public string? FindProblem()
     {
         if (Store is not { } store) return null;
-        if (HasDamagedIndex) return $"{node.Name} has a damaged index file";
+        if (HasCorruptIndex) return $"{node.Name} has a damaged index file";
         if (FindUnreadable() is { } location) return $"{node.Name} cannot read the value in {store.Files.Describe(location)}";
 
         // A compacted value that is retained for a slow watch cannot be repaired, so its file is allowed to remain.
@@ -87,7 +87,9 @@ internal sealed class ValueInspector(SimulatedNode node)
         if (runs.All.Length > MergePlanner.MaxLayers) return $"{node.Name} has {runs.All.Length} layers in its index";
         kept.UnionWith(runs.Files.Select(run => store.Files.GetPath(run.File.Number)));
         var sizeBytes = node.Disk.FilesUnder(node.ValueDirectory).Where(file => !kept.Contains(file.Path)).Sum(file => file.Length);
-        var usedBytes = runs.IsEmpty ? Stored.Sum(version => version.ValueLength) : node.Actors.View.State.View.Keys.Sizes.DiskBytes;
+        var usedBytes = runs.IsEmpty
+            ? VersionsInFiles.Sum(version => version.ValueLength)
+            : node.Actors.View.State.View.Keys.Sizes.DiskBytes;
 
         // The node reclaims garbage only when the amount justifies rewriting the index, so the allowance grows with the index.
         var indexBytes = runs.IsEmpty ? node.Snapshot?.SizeBytes ?? 0 : runs.UsedBytes;
@@ -103,8 +105,8 @@ internal sealed class ValueInspector(SimulatedNode node)
     {
         if (references.Keys is not null)
         {
-            var list = FileList.Read(reader, StateHead.Read(reader));
-            foreach (var version in list.Runs.Versions().Where(new ReadableVersions(list.Head.Horizon).Accept))
+            var list = SSTableManifest.Read(reader, StateHeader.Read(reader));
+            foreach (var version in list.Runs.Versions().Where(new ReadableVersions(list.Header.Watermark).Accept))
                 yield return version.Reference;
         }
 
@@ -115,9 +117,9 @@ internal sealed class ValueInspector(SimulatedNode node)
         }
     }
 
-    private bool IsDamaged(KeyFile run) => _damagedFiles.Contains(run.File.Number) && ReadChecksum(run) != run.Summary.Crc;
+    private bool IsCorrupt(SSTable run) => _corruptedFiles.Contains(run.File.Number) && ReadChecksum(run) != run.Summary.Crc;
 
-    private uint ReadChecksum(KeyFile run)
+    private uint ReadChecksum(SSTable run)
     {
         var path = run.Store.Files.GetPath(run.File.Number, isIndex: true);
         if (node.Disk.FilesUnder(node.ValueDirectory).All(file => file.Path != path)) return 0;
@@ -129,6 +131,6 @@ internal sealed class ValueInspector(SimulatedNode node)
     private long? FindUnreadable() => Unreadable.FirstOrDefault(IsInUse)?.Reference!.Value.Location;
 
     private bool IsInUse(KeyVersion version) => node.Actors!.View.State.View is var view
-        && (version.ModRevision > view.Horizon.For(version.Key)
-            || (view.Keys.TryFind(version.Key, view.Horizon.For(version.Key), out var oldest) && version.IsSame(oldest.Newest)));
+        && (version.ModRevision > view.Watermark.For(version.Key)
+            || (view.Keys.TryFind(version.Key, view.Watermark.For(version.Key), out var oldest) && version.IsSame(oldest.Newest)));
 }

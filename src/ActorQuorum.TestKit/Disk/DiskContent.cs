@@ -15,12 +15,12 @@ internal sealed class DiskContent
     /// <summary>The offset of the first byte appended since the last flush attempt.</summary>
     private int _dirtyFrom;
 
-    private int _preparedEnd;
+    private int _preallocatedEnd;
 
     /// <summary>
     /// The end of the preallocated zeros as of the last flush. A power failure restores them, unless their removal was flushed.
     /// </summary>
-    private int _durablePreparedEnd;
+    private int _durablePreallocatedEnd;
 
     public int Length { get; private set; }
 
@@ -36,13 +36,13 @@ internal sealed class DiskContent
     }
 
     /// <summary>Preallocates zeros after the end of the file. They become visible only after a crash.</summary>
-    public void Prepare(int bytes) => _preparedEnd = Length + bytes;
+    public void Preallocate(int bytes) => _preallocatedEnd = Length + bytes;
 
     /// <summary>Makes the preallocated zeros part of the file, because only the crashed process knew where the data ended.</summary>
     public void ExposePreallocated()
     {
-        if (_preparedEnd > Length) Append(new byte[_preparedEnd - Length]);
-        _preparedEnd = 0;
+        if (_preallocatedEnd > Length) Append(new byte[_preallocatedEnd - Length]);
+        _preallocatedEnd = 0;
     }
 
     public void Flush()
@@ -50,7 +50,7 @@ internal sealed class DiskContent
         Grow(ref _durable, Length);
         _live.AsSpan(_dirtyFrom, Length - _dirtyFrom).CopyTo(_durable.AsSpan(_dirtyFrom));
         _durableLength = _dirtyFrom = Length;
-        _durablePreparedEnd = _preparedEnd;
+        _durablePreallocatedEnd = _preallocatedEnd;
     }
 
     /// <summary>
@@ -71,7 +71,7 @@ internal sealed class DiskContent
         Length = (int)Math.Min(length, Length);
         _durableLength = Math.Min(_durableLength, Length);
         _dirtyFrom = Math.Min(_dirtyFrom, Length);
-        _durablePreparedEnd = 0;
+        _durablePreallocatedEnd = 0;
         // If the file grows again, the truncated part must read as zeros.
         _live.AsSpan(Length).Clear();
         _durable.AsSpan(_durableLength).Clear();
@@ -84,26 +84,26 @@ internal sealed class DiskContent
             case CrashMode.ProcessOnly:
                 return;
             case CrashMode.KeepAll:
-                Keep(Length);
+                MakeDurableUpTo(Length);
                 break;
             case CrashMode.Tear:
-                Keep(_durableLength + random.UpTo(Math.Max(0, Length - _durableLength)));
+                MakeDurableUpTo(_durableLength + random.UpTo(Math.Max(0, Length - _durableLength)));
                 break;
             case CrashMode.Sectors:
                 int synced = _durableLength;
-                Keep(random.NextBool() ? Length : synced + random.UpTo(Math.Max(0, Length - synced)));
+                MakeDurableUpTo(random.NextBool() ? Length : synced + random.UpTo(Math.Max(0, Length - synced)));
                 LoseSectors(synced, random);
                 break;
         }
 
         _live = _durable.AsSpan(0, _durableLength).ToArray();
         Length = _dirtyFrom = _durableLength;
-        if (mode != CrashMode.KeepAll) _preparedEnd = Math.Max(_preparedEnd, _durablePreparedEnd);
+        if (mode != CrashMode.KeepAll) _preallocatedEnd = Math.Max(_preallocatedEnd, _durablePreallocatedEnd);
         ExposePreallocated();
         Flush();
     }
 
-    private void Keep(int length)
+    private void MakeDurableUpTo(int length)
     {
         Grow(ref _durable, length);
         if (length > _dirtyFrom)

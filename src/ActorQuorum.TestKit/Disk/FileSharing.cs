@@ -17,13 +17,13 @@ internal sealed class FileSharing
     public Handle Open(string path, bool canWrite)
     {
         if (_handles.Count >= MaxHandles) throw new OutOfDescriptorsException($"{path} cannot be opened: {MaxHandles} files are open.");
-        if (canWrite && _handles.Exists(handle => handle.CanWrite && handle.Has(path)))
+        if (canWrite && _handles.Exists(handle => handle.CanWrite && handle.HasPath(path)))
             throw new SharingViolationException($"{path} is already open for writing.");
         _handles.Add(new(path, canWrite));
         return _handles[^1];
     }
 
-    public bool IsOpen(string path) => _handles.Exists(handle => handle.Has(path));
+    public bool IsOpen(string path) => _handles.Exists(handle => handle.HasPath(path));
 
     public void Close(Handle handle) => _handles.Remove(handle);
 
@@ -32,12 +32,12 @@ internal sealed class FileSharing
     public void Rename(string from, string to)
     {
         RequireUnused(to, "replaced");
-        foreach (var handle in _handles.Where(handle => handle.Has(from))) handle.Path = to;
+        foreach (var handle in _handles.Where(handle => handle.HasPath(from))) handle.Path = to;
     }
 
     public void RequireUnused(string path, string change)
     {
-        if (_handles.Exists(handle => handle.Has(path)))
+        if (_handles.Exists(handle => handle.HasPath(path)))
             throw new SharingViolationException($"{path} cannot be {change}, because a file with that name is still open.");
     }
 
@@ -47,7 +47,7 @@ internal sealed class FileSharing
 
         public bool CanWrite => canWrite;
 
-        public bool Has(string name) => DiskPaths.Comparer.Equals(Path, name);
+        public bool HasPath(string name) => DiskPaths.Comparer.Equals(Path, name);
     }
 }
 

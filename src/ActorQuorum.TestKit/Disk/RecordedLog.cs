@@ -13,7 +13,7 @@ internal sealed class RecordedLog(ILogStore inner, DurableState recovered, IEnum
 {
     private const int CheckedTrims = 3;
 
-    private readonly List<PersistRequest> _written = [];
+    private readonly List<PersistRequest> _unflushed = [];
     private long _flushedBytes;
     private long _pendingMarkedBytes;
     private long _batchStart;
@@ -57,8 +57,8 @@ internal sealed class RecordedLog(ILogStore inner, DurableState recovered, IEnum
     /// truncation may already have reached the disk.
     /// </summary>
     public long GuaranteedIndex =>
-        _written.Where(persist => persist.TruncateFrom > 0).Select(persist => persist.TruncateFrom - 1)
-            .Concat(_written.Where(persist => persist.Base is { IsReset: true }).Select(persist => persist.Base!.Index))
+        _unflushed.Where(persist => persist.TruncateFrom > 0).Select(persist => persist.TruncateFrom - 1)
+            .Concat(_unflushed.Where(persist => persist.Base is { IsReset: true }).Select(persist => persist.Base!.Index))
             .Append(LastIndex).Min();
 
     public Entry this[long index] => _entries[(int)(index - _base.Index - 1)];
@@ -76,7 +76,7 @@ internal sealed class RecordedLog(ILogStore inner, DurableState recovered, IEnum
         _batchStart = inner.SizeBytes;
 
         // Record the batch first, because part of a failed write may still reach the disk.
-        _written.AddRange(batch);
+        _unflushed.AddRange(batch);
         inner.Write(batch);
     }
 
@@ -85,9 +85,9 @@ internal sealed class RecordedLog(ILogStore inner, DurableState recovered, IEnum
     public void Flush()
     {
         inner.Flush();
-        if (_written.Count > 0) (LastBatch, LastBatchFlush) = ((_batchStart, inner.SizeBytes), now());
-        foreach (var persist in _written) Apply(persist);
-        _written.Clear();
+        if (_unflushed.Count > 0) (LastBatch, LastBatchFlush) = ((_batchStart, inner.SizeBytes), now());
+        foreach (var persist in _unflushed) Apply(persist);
+        _unflushed.Clear();
         MarkedBytes = _pendingMarkedBytes;
         _flushedBytes = inner.SizeBytes;
     }

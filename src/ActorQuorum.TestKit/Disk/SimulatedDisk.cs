@@ -18,7 +18,7 @@ internal sealed class SimulatedDisk(ulong seed, long capacityBytes = long.MaxVal
     } = capacityBytes;
 
     /// <summary>Whether opening a file fails, as when other code in the process has used up all file descriptors.</summary>
-    public bool RefusesToOpen { get; set; }
+    public bool IsOutOfDescriptors { get; set; }
 
     private readonly DiskRandom _random = new(seed);
     private readonly SortedSet<string> _directories = new(DiskPaths.Comparer);
@@ -27,7 +27,7 @@ internal sealed class SimulatedDisk(ulong seed, long capacityBytes = long.MaxVal
     private readonly FileSharing _sharing = new();
     private SortedDictionary<string, DiskContent> _names = new(DiskPaths.Comparer);
     private SortedDictionary<string, DiskContent> _durableNames = new(DiskPaths.Comparer);
-    private DescriptorAccount _descriptors = DescriptorAccount.Unlimited;
+    private FileDescriptorBudget _descriptors = FileDescriptorBudget.Unlimited;
     private long _sizeBytes = capacityBytes;
     private bool _hasLinks;
     private int _boots;
@@ -49,13 +49,13 @@ internal sealed class SimulatedDisk(ulong seed, long capacityBytes = long.MaxVal
     public Func<string, bool>? LosesPowerAt { get; set; }
 
     /// <summary>Called with the path of a file when a write to it finds the disk full.</summary>
-    public Action<string>? Overflowed { get; set; }
+    public Action<string>? DiskFull { get; set; }
 
     /// <summary>
     /// If set, the disk behaves like Windows: other processes can hold files, and flushing a directory has no effect. Directory changes
     /// become durable in order, when a write-through rename happens or a new file is flushed.
     /// </summary>
-    public OtherPrograms? Windows { get; set; }
+    public ExternalFileHolders? Windows { get; set; }
 
     /// <summary>
     /// Whether renames are write-through on Windows. Tests set it to false as a negative control, which makes a rename no more durable than
@@ -65,7 +65,7 @@ internal sealed class SimulatedDisk(ulong seed, long capacityBytes = long.MaxVal
 
     public string[] Paths => [.. _names.Keys];
 
-    public DescriptorAccount Descriptors => _descriptors;
+    public FileDescriptorBudget Descriptors => _descriptors;
 
     /// <summary>How many files can be open at once. Set it before a node starts.</summary>
     public int MaxOpenFiles
@@ -157,7 +157,7 @@ internal sealed class SimulatedDisk(ulong seed, long capacityBytes = long.MaxVal
 
     public void CreateDirectory(string directory)
     {
-        Step("create the directory " + directory);
+        BeginOperation("create the directory " + directory);
         for (string? at = directory; !string.IsNullOrEmpty(at); at = Path.GetDirectoryName(at))
             _directories.Add(at);
     }
@@ -179,12 +179,12 @@ internal sealed class SimulatedDisk(ulong seed, long capacityBytes = long.MaxVal
             if (!_directories.Contains(Path.GetDirectoryName(path)!))
                 throw new DirectoryNotFoundException($"There is no directory for {path}.");
             _sharing.RequireUnused(path, "created");
-            Step("create " + path);
+            BeginOperation("create " + path);
             content = new DiskContent();
             Change(new NameChange(null, path, content));
         }
 
-        if (Windows is { } programs) HeldFiles.Wait(path, () => programs.AllowsWriter(path), Pause);
+        if (Windows is { } programs) LockedFileRetry.Wait(path, () => programs.AllowsWriter(path), Pause);
         return new OpenFile(this, path, content, canWrite: true);
     }
 
@@ -192,13 +192,13 @@ internal sealed class SimulatedDisk(ulong seed, long capacityBytes = long.MaxVal
         ? new OpenFile(this, path, content, canWrite: false)
         : throw new FileNotFoundException($"There is no file {path}.", path);
 
-    public void Rename(string from, string to) => HeldFiles.Wait(to, () => TryRename(from, to), Pause);
+    public void Rename(string from, string to) => LockedFileRetry.Wait(to, () => TryRename(from, to), Pause);
 
     public bool TryRename(string from, string to)
     {
         if (Path.GetDirectoryName(from) != Path.GetDirectoryName(to))
             throw new IOException($"{from} and {to} are not in the same directory.");
-        Step($"rename {from} to {to}");
+        BeginOperation($"rename {from} to {to}");
         if (!_names.TryGetValue(from, out DiskContent? content))
             throw new FileNotFoundException($"There is no file {from}.", from);
         if (Windows?.AllowsRename(from, to) == false) return false;
@@ -211,7 +211,7 @@ internal sealed class SimulatedDisk(ulong seed, long capacityBytes = long.MaxVal
 
     public bool TryLink(string existing, string added)
     {
-        Step($"link {existing} to {added}");
+        BeginOperation($"link {existing} to {added}");
         Change(new NameChange(null, added, _names[existing]));
         return _hasLinks = true;
     }
@@ -219,12 +219,12 @@ internal sealed class SimulatedDisk(ulong seed, long capacityBytes = long.MaxVal
     public void Delete(string path)
     {
         Windows?.OnDeleteWaits(path);
-        HeldFiles.Wait(path, () => TryDelete(path), Pause);
+        LockedFileRetry.Wait(path, () => TryDelete(path), Pause);
     }
 
     public bool TryDelete(string path)
     {
-        Step("delete " + path);
+        BeginOperation("delete " + path);
         if (!_names.ContainsKey(path)) Windows?.OnReplaced(path);
         else if (Windows?.AllowsDelete(path) == false) return false;
         else Change(new NameChange(path, null, null));
@@ -235,7 +235,7 @@ internal sealed class SimulatedDisk(ulong seed, long capacityBytes = long.MaxVal
 
     public void FlushDirectory(string directory)
     {
-        Step("flush the directory " + directory);
+        BeginOperation("flush the directory " + directory);
         if (Windows is not null) return;
         foreach (NameChange change in _unsyncedNames.Where(change => change.IsIn(directory)))
             change.Apply(_durableNames);
@@ -269,7 +269,7 @@ internal sealed class SimulatedDisk(ulong seed, long capacityBytes = long.MaxVal
         _unsyncedNames.RemoveRange(0, count);
     }
 
-    private void Step(string operation)
+    private void BeginOperation(string operation)
     {
         Steps++;
         if (_stepsLeft > 0 && LosesPowerAt?.Invoke(operation) == true)
@@ -311,7 +311,7 @@ internal sealed class SimulatedDisk(ulong seed, long capacityBytes = long.MaxVal
     {
         private readonly int _boot = disk._boots;
         private readonly FileSharing.Handle _handle =
-            disk.RefusesToOpen ? throw new IOException($"Too many open files: {path}") : disk._sharing.Open(path, canWrite);
+            disk.IsOutOfDescriptors ? throw new IOException($"Too many open files: {path}") : disk._sharing.Open(path, canWrite);
 
         private bool _isClosed;
 
@@ -322,7 +322,7 @@ internal sealed class SimulatedDisk(ulong seed, long capacityBytes = long.MaxVal
         public void Append(ReadOnlySpan<byte> bytes)
         {
             ThrowIfNotWritable();
-            disk.Step("write " + path);
+            disk.BeginOperation("write " + path);
             long bytesWritten = Math.Min(Math.Min(bytes.Length, disk._writableBytes), Math.Max(0, disk.GetFreeBytes(path)));
             content.Append(bytes[..(int)bytesWritten]);
             disk.WrittenBytes += bytesWritten;
@@ -332,23 +332,23 @@ internal sealed class SimulatedDisk(ulong seed, long capacityBytes = long.MaxVal
                 return;
             if (disk._writableBytes == 0)
                 throw new IOException($"Writing {path} failed.");
-            disk.Overflowed?.Invoke(path);
+            disk.DiskFull?.Invoke(path);
             throw new DiskFullException(path);
         }
 
         public void Preallocate(int bytes)
         {
             ThrowIfNotWritable();
-            disk.Step("prepare " + path);
+            disk.BeginOperation("prepare " + path);
 
             // Preallocated zeros count as used space only after a crash. Skip them on a nearly full disk, which they could then overfill.
-            if (disk.GetFreeBytes(path) > 4L * bytes) content.Prepare(bytes);
+            if (disk.GetFreeBytes(path) > 4L * bytes) content.Preallocate(bytes);
         }
 
         public void Trim()
         {
             ThrowIfNotWritable();
-            content.Prepare(0);
+            content.Preallocate(0);
         }
 
         public int Read(long offset, Span<byte> into)
@@ -363,7 +363,7 @@ internal sealed class SimulatedDisk(ulong seed, long capacityBytes = long.MaxVal
         public void Flush()
         {
             ThrowIfNotWritable();
-            disk.Step("flush " + path);
+            disk.BeginOperation("flush " + path);
             if (disk._failingSuffix is { } suffix && path.EndsWith(suffix, StringComparison.Ordinal))
             {
                 disk._failingSuffix = null;

@@ -20,7 +20,7 @@ internal sealed class Subscriptions(Simulation simulation)
     public void OnRoleChanged(RoleChange change)
     {
         simulation.Trace.AddUnhashed(simulation.Now, $"Role {change.Node} {change.From} → {change.To} term {change.Term}");
-        simulation.Timeline.Note(simulation.Now, StoryKind.Note, change.Node, $"{change.From} → {change.To} in term {change.Term}");
+        simulation.Timeline.Note(simulation.Now, TimelineEntryKind.Note, change.Node, $"{change.From} → {change.To} in term {change.Term}");
         Publish(change);
     }
 
@@ -31,10 +31,10 @@ internal sealed class Subscriptions(Simulation simulation)
         Publish(isLost ? new MessageLost(described) : described);
     }
 
-    private void Publish(IClusterEvent happened)
+    private void Publish(IClusterEvent clusterEvent)
     {
-        var matching = _all.FindAll(subscription => subscription.Matches(happened));
+        var matching = _all.FindAll(subscription => subscription.Matches(clusterEvent));
         foreach (var (subscriber, _) in matching.DistinctBy(subscription => subscription.Subscriber.Path))
-            subscriber.Tell(happened, ActorRefs.NoSender);
+            subscriber.Tell(clusterEvent, ActorRefs.NoSender);
     }
 }

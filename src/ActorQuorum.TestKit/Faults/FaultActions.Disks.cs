@@ -9,7 +9,7 @@ namespace ActorQuorum.TestKit.Faults;
 // memory.
 internal sealed partial class FaultActions
 {
-    private const int MinLogBytesToDamage = 4096;
+    private const int MinLogBytesToCorrupt = 4096;
     private const int SlowDiskDoublings = 7;
     private const int SlowDiskSpread = 40;
     private static readonly TimeSpan MinSlowLatency = TimeSpan.FromMilliseconds(25);
@@ -81,8 +81,8 @@ internal sealed partial class FaultActions
     /// </summary>
     private void Wipe(SimulatedNode node)
     {
-        if (!MayLoseDisk(node)) return;
-        _down.Add(node.Number);
+        if (!CanSurviveDiskLoss(node)) return;
+        _downNodes.Add(node.Number);
         cluster.Crash(node);
         LoseDisk(node);
         after(WipePause, () => StartNode(node));
@@ -92,28 +92,28 @@ internal sealed partial class FaultActions
     /// Corrupts a log. If the fault is long enough, the node is isolated first, so that its log becomes idle and a sync mark (a record that
     /// the preceding bytes are durable) covers even the last batch.
     /// </summary>
-    private void DamageLog(SimulatedNode node, TimeSpan duration)
+    private void CorruptLog(SimulatedNode node, TimeSpan duration)
     {
         if (duration < IsolationTime)
         {
-            DamageLog(node);
+            CorruptLog(node);
             return;
         }
 
-        after(IsolationTime, () => DamageLog(node));
+        after(IsolationTime, () => CorruptLog(node));
         BeginNetworkFault(() => cluster.Isolate(node), IsolationTime);
     }
 
     /// <summary>
     /// Crashes a node and flips a bit in its log. The node must then fail to start, because it has lost acknowledged entries.
     /// </summary>
-    private void DamageLog(SimulatedNode node)
+    private void CorruptLog(SimulatedNode node)
     {
-        if (!MayLoseDisk(node) || !node.IsDurable) return;
+        if (!CanSurviveDiskLoss(node) || !node.IsDurable) return;
         var segments = node.Disk.FilesUnder(node.LogDirectory);
         if (segments.Count == 0) return;
         var (path, length) = segments[(int)random.Below(segments.Count)];
-        if (length < MinLogBytesToDamage) return;
+        if (length < MinLogBytesToCorrupt) return;
         var (offset, bit) = (random.Below(length / 4), (int)random.Below(8));
 
         // All segments except the last are known to be durable.
@@ -135,7 +135,7 @@ internal sealed partial class FaultActions
             }
         }
 
-        _down.Add(node.Number);
+        _downNodes.Add(node.Number);
         cluster.Crash(node);
         node.Disk.FlipBit(path, offset, bit);
         try
@@ -160,14 +160,14 @@ internal sealed partial class FaultActions
     private void FlipBit(SimulatedNode node)
     {
         // Require an odd number of members. Snapshots can spread the corruption, and a tie would not show which state is correct.
-        if (!MayLoseDisk(node) || cluster.Members.Count % 2 == 0) return;
-        if (node.Read(DamagedValue.Key) is not null)
+        if (!CanSurviveDiskLoss(node) || cluster.Members.Count % 2 == 0) return;
+        if (node.Read(MemoryCorruption.Key) is not null)
         {
-            cluster.FlipBit(node, DamagedValue.Key);
+            cluster.FlipBit(node, MemoryCorruption.Key);
             return;
         }
 
-        cluster.CompareAndSet(node, DamagedValue.Key, null, DamagedValue.Intact);
+        cluster.CompareAndSet(node, MemoryCorruption.Key, null, MemoryCorruption.Intact);
         after(RetryPause, () => FlipBit(node));
     }
 
@@ -186,6 +186,6 @@ internal sealed partial class FaultActions
         if (node.Identity is { IsJoining: false, Members.Count: 1 }) cluster.PrepareToJoin(node);
     }
 
-    public bool MayLoseDisk(SimulatedNode node) =>
-        cluster.Members.Count > 2 && !IsDown(node) && node.IsRunning && !node.IsOutOfService && cluster.MayLoseDisk;
+    public bool CanSurviveDiskLoss(SimulatedNode node) =>
+        cluster.Members.Count > 2 && !IsDown(node) && node.IsRunning && !node.IsOutOfService && cluster.CanSurviveDiskLoss;
 }

@@ -6,7 +6,7 @@ namespace ActorQuorum.TestKit.Faults;
 internal sealed partial class FaultActions
 {
     private static readonly TimeSpan InterruptionPeriod = TimeSpan.FromSeconds(15);
-    private static readonly TimeSpan MaxHeadStart = TimeSpan.FromMilliseconds(1);
+    private static readonly TimeSpan MaxInterruptDelay = TimeSpan.FromMilliseconds(1);
 
     /// <summary>
     /// Starts interrupting membership changes. A joint configuration is in effect for only about a millisecond, so the fault is
@@ -18,7 +18,8 @@ internal sealed partial class FaultActions
         var end = cluster.Now + InterruptionPeriod;
         cluster.Invariants.JointConfigurationReceived = () =>
         {
-            if (cluster.Now < end && random.Below(5) == 0) after(random.Between(TimeSpan.Zero, MaxHeadStart), () => Interrupt(duration));
+            if (cluster.Now < end && random.Below(5) == 0)
+                after(random.Between(TimeSpan.Zero, MaxInterruptDelay), () => Interrupt(duration));
         };
     }
 

@@ -13,15 +13,15 @@ internal sealed partial class FaultActions
 
     private void LoseFiles(SimulatedNode node, TimeSpan duration)
     {
-        if (!MayLoseDisk(node) || !node.IsDurable) return;
+        if (!CanSurviveDiskLoss(node) || !node.IsDurable) return;
         _fileLoss = new(cluster, random, after, this, node);
-        if (_fileLoss.TryBegin(duration)) _down.Add(node.Number);
+        if (_fileLoss.TryBegin(duration)) _downNodes.Add(node.Number);
     }
 
     /// <summary>Resets the disk. The node rejoins under its old name and never forms a new cluster.</summary>
     private void Reset(SimulatedNode node, TimeSpan duration)
     {
-        if (!MayLoseDisk(node) || !node.IsDurable) return;
+        if (!CanSurviveDiskLoss(node) || !node.IsDurable) return;
         StopForMaintenance(node);
         cluster.Reset(node);
         after(duration, () => StartNode(node));
@@ -30,7 +30,7 @@ internal sealed partial class FaultActions
     /// <summary>Runs the node solo for twice the fault's duration, and then makes it rejoin. Skips nodes with an empty log.</summary>
     private void MakeSolo(SimulatedNode node, TimeSpan duration)
     {
-        if (!MayLoseDisk(node) || !node.IsDurable || node.DurableIndex == 0) return;
+        if (!CanSurviveDiskLoss(node) || !node.IsDurable || node.DurableIndex == 0) return;
         StopForMaintenance(node);
         RunSolo(cluster.MakeSolo(node), duration);
     }
@@ -57,7 +57,7 @@ internal sealed partial class FaultActions
     /// <summary>Stops the node and frees disk space, so that its data directory can be modified.</summary>
     public void StopForMaintenance(SimulatedNode node)
     {
-        _down.Add(node.Number);
+        _downNodes.Add(node.Number);
         cluster.Crash(node, (CrashMode)random.Below(CrashModes));
         cluster.FillDisk(node, long.MaxValue);
     }

@@ -19,17 +19,17 @@ internal sealed partial class FaultActions(SimulatedCluster cluster, SplitMix64 
     private const int MinTurnDelayMilliseconds = 10;
     private const int TurnDelayDoublings = 4;
     private const int MaxExtraIsolationMilliseconds = 1000;
-    private const int MaxHandOverMilliseconds = 400;
+    private const int MaxTransferMilliseconds = 400;
     private const int MaxKillDelayMilliseconds = 300;
     private static readonly TimeSpan RetryPause = TimeSpan.FromMilliseconds(500);
     private static readonly TimeSpan MaxWallClockError = TimeSpan.FromDays(60 * 365);
-    private readonly SortedSet<int> _down = [];
+    private readonly SortedSet<int> _downNodes = [];
 
     /// <summary>For each node number, the time until which a fault may delay that node's background work.</summary>
     private readonly Dictionary<int, TimeSpan> _delayedUntil = [];
 
     /// <summary>Whether a fault has stopped the node, and will restart it.</summary>
-    public bool IsDown(SimulatedNode node) => _down.Contains(node.Number);
+    public bool IsDown(SimulatedNode node) => _downNodes.Contains(node.Number);
 
     public void Begin(FaultKind fault, SimulatedNode node, TimeSpan duration)
     {
@@ -40,7 +40,7 @@ internal sealed partial class FaultActions(SimulatedCluster cluster, SplitMix64 
         {
             case FaultKind.Crash: Kill(node, CrashMode.ProcessOnly, duration); break;
             case FaultKind.PowerLoss: Kill(node, (CrashMode)(1 + random.Below(4)), duration); break;
-            case FaultKind.Partition: Split(node, duration); break;
+            case FaultKind.Partition: PartitionNetwork(node, duration); break;
             case FaultKind.OneWayCut: CutOneWay(node, duration); break;
             case FaultKind.Loss: BeginNetworkFault(() => cluster.Network.LostPerThousand = (int)random.Below(200), duration); break;
             case FaultKind.Duplication:
@@ -53,13 +53,13 @@ internal sealed partial class FaultActions(SimulatedCluster cluster, SplitMix64 
             case FaultKind.Reordering:
                 BeginNetworkFault(() => cluster.Network.ReorderedPerThousand = (int)random.Below(200), duration);
                 break;
-            case FaultKind.Pause: if (node.IsRunning) Freeze(node, duration / 2); break;
+            case FaultKind.Pause: if (node.IsRunning) PauseProcess(node, duration / 2); break;
             case FaultKind.SlowDisk: SlowDown(node, duration * 2); break;
             case FaultKind.FlushFailure: if (node.IsRunning) FailFlush(node); break;
             case FaultKind.FullDisk: Fill(node, duration); break;
             case FaultKind.ClockDrift: node.ClockDriftPerMillion = random.Below(100_001) - 50_000; break;
             case FaultKind.Wipe: Wipe(node); break;
-            case FaultKind.DamageLog: DamageLog(node, duration); break;
+            case FaultKind.DamageLog: CorruptLog(node, duration); break;
             case FaultKind.Reset: Reset(node, duration); break;
             case FaultKind.Solo: MakeSolo(node, duration); break;
             case FaultKind.Starvation: Starve(node, duration); break;
@@ -73,7 +73,7 @@ internal sealed partial class FaultActions(SimulatedCluster cluster, SplitMix64 
             case FaultKind.Restore: new RestoreFault(cluster, random, after, this).Begin(node, duration); break;
             case FaultKind.StraySnapshot: new StraySnapshotFault(cluster, random, after, this).Begin(node, duration); break;
             case FaultKind.StalledActor: new StalledActorFault(cluster, random, after).Begin(node, duration); break;
-            case FaultKind.DamageValues: new ValueDamageFault(cluster, random, after, this, node).Begin(duration); break;
+            case FaultKind.DamageValues: new ValueCorruptionFault(cluster, random, after, this, node).Begin(duration); break;
             case FaultKind.LoseFiles: LoseFiles(node, duration); break;
             case FaultKind.InterruptedReclaim: InterruptReclaim(node, cluster.Now + duration, duration); break;
             default: throw new ArgumentOutOfRangeException(nameof(fault), fault, "no such fault");
@@ -101,7 +101,7 @@ internal sealed partial class FaultActions(SimulatedCluster cluster, SplitMix64 
     /// <summary>Kills a process and schedules its restart.</summary>
     public void TakeDown(SimulatedNode node, CrashMode mode, TimeSpan duration)
     {
-        if (node.IsOutOfService || !_down.Add(node.Number)) return;
+        if (node.IsOutOfService || !_downNodes.Add(node.Number)) return;
         if (node.IsRunning && node.Core.Log.DurableIndex < node.Core.Log.LastIndex) cluster.Coverage.CrashesMidWrite++;
         cluster.Crash(node, mode);
         after(duration, () => StartNode(node));
@@ -130,7 +130,7 @@ internal sealed partial class FaultActions(SimulatedCluster cluster, SplitMix64 
     /// Pauses a process. Half of the time the node also stays isolated for a while after the pause, so that a deposed leader does
     /// not immediately learn of its successor.
     /// </summary>
-    private void Freeze(SimulatedNode node, TimeSpan duration)
+    private void PauseProcess(SimulatedNode node, TimeSpan duration)
     {
         cluster.Pause(node, duration);
         if (random.Below(2) == 0)
@@ -141,9 +141,9 @@ internal sealed partial class FaultActions(SimulatedCluster cluster, SplitMix64 
     /// <summary>Stops a node gracefully. If its disk is too slow, the scheduled restart interrupts the shutdown.</summary>
     private void StopCleanly(SimulatedNode node, TimeSpan duration)
     {
-        if (!node.IsRunning || !_down.Add(node.Number)) return;
+        if (!node.IsRunning || !_downNodes.Add(node.Number)) return;
         cluster.HandOver(node);
-        var timeout = TimeSpan.FromMilliseconds(random.Below(MaxHandOverMilliseconds));
+        var timeout = TimeSpan.FromMilliseconds(random.Below(MaxTransferMilliseconds));
         after(timeout, () => cluster.Stop(node));
         after(timeout + duration, () =>
         {
@@ -159,7 +159,7 @@ internal sealed partial class FaultActions(SimulatedCluster cluster, SplitMix64 
         {
             if (node.HasProcess) cluster.Crash(node, CrashMode.ProcessOnly);
             if (!node.IsOutOfService) cluster.Restart(node);
-            _down.Remove(node.Number);
+            _downNodes.Remove(node.Number);
         }
         catch (DiskFullException)
         {
@@ -173,7 +173,7 @@ internal sealed partial class FaultActions(SimulatedCluster cluster, SplitMix64 
     /// Partitions the network. Half of the time the node is placed in the minority, so that it loses its quorum if it is the
     /// leader.
     /// </summary>
-    private void Split(SimulatedNode node, TimeSpan duration)
+    private void PartitionNetwork(SimulatedNode node, TimeSpan duration)
     {
         var isMinority = random.Below(2) == 0;
         var minoritySlots = (cluster.Nodes.Count - 1) / 2 - 1;

@@ -16,7 +16,7 @@ public sealed partial class Nemesis
     private static readonly TimeSpan MaxPause = TimeSpan.FromSeconds(1.5);
     private static readonly TimeSpan MaxFaultDuration = TimeSpan.FromSeconds(4);
     private static readonly TimeSpan CheckPeriod = TimeSpan.FromMilliseconds(5);
-    private static readonly TimeSpan Round = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan BaseInterval = TimeSpan.FromMilliseconds(100);
     private readonly SimulatedCluster _cluster;
     private readonly SplitMix64 _random;
     private readonly FaultActions _actions;
@@ -45,7 +45,7 @@ public sealed partial class Nemesis
         ];
         _totalWeight = _weighted.Sum(fault => fault.Weight);
         After(TimeSpan.Zero, StartFault);
-        After(Round, RestartStopped);
+        After(BaseInterval, RestartStopped);
         After(CheckPeriod, CheckForNewLeader);
     }
 
@@ -73,8 +73,8 @@ public sealed partial class Nemesis
     private void StartFault()
     {
         if (_isStopped || _weighted.IsEmpty) return;
-        _actions.Begin(RandomFault(), ChooseNode(), _random.Between(Round, MaxFaultDuration));
-        After(_random.Between(Round / 2, MaxPause), StartFault);
+        _actions.Begin(RandomFault(), ChooseNode(), _random.Between(BaseInterval, MaxFaultDuration));
+        After(_random.Between(BaseInterval / 2, MaxPause), StartFault);
     }
 
     private static bool LosesDisk(FaultKind fault) =>
@@ -106,7 +106,7 @@ public sealed partial class Nemesis
         if (elections > _seenElections && !_weighted.IsEmpty && _random.Below(3) == 0)
         {
             var fault = RandomFault();
-            if (!LosesDisk(fault)) _actions.Begin(fault, ChooseNode(), _random.Between(Round, MaxFaultDuration));
+            if (!LosesDisk(fault)) _actions.Begin(fault, ChooseNode(), _random.Between(BaseInterval, MaxFaultDuration));
         }
 
         _seenElections = elections;
@@ -119,8 +119,8 @@ public sealed partial class Nemesis
         if (_isStopped) return;
         foreach (var node in _cluster.Nodes)
             if (!node.IsRunning && node.Failure is not null && !_actions.IsDown(node))
-                _actions.TakeDown(node, CrashMode.LoseUnsynced, _random.Between(Round, MaxFaultDuration));
-        After(Round, RestartStopped);
+                _actions.TakeDown(node, CrashMode.LoseUnsynced, _random.Between(BaseInterval, MaxFaultDuration));
+        After(BaseInterval, RestartStopped);
     }
 
     private void After(TimeSpan delay, Action action) => _cluster.Simulation.After(delay, () =>

@@ -16,7 +16,7 @@ internal sealed class OldCopyFault(
 
     public void Begin(TimeSpan duration)
     {
-        if (!actions.MayLoseDisk(node) || !node.IsDurable) return;
+        if (!actions.CanSurviveDiskLoss(node) || !node.IsDurable) return;
         var copy = node.CopyDirectory();
         if (random.Below(2) == 0) actions.Begin(FaultKind.Reset, node, s_pause);
         after(duration / 2, () => Stop(copy, duration, MaxAttempts));
@@ -24,7 +24,7 @@ internal sealed class OldCopyFault(
 
     private void Stop(DirectoryCopy copy, TimeSpan duration, int attempts)
     {
-        if (!actions.MayLoseDisk(node))
+        if (!actions.CanSurviveDiskLoss(node))
         {
             if (attempts > 0) after(s_pause, () => Stop(copy, duration, attempts - 1));
             return;
@@ -36,7 +36,7 @@ internal sealed class OldCopyFault(
 
     private void Restart(DirectoryCopy copy, TimeSpan duration)
     {
-        if (!node.HasProcess && (copy.Incarnation != node.Incarnation || IsHarmlessToForget(copy))) cluster.RestoreCopy(node, copy);
+        if (!node.HasProcess && (copy.Incarnation != node.Incarnation || IsSafeToRollBack(copy))) cluster.RestoreCopy(node, copy);
         actions.StartNode(node);
 
         // Force an election, in which the stale node can vote before any leader has told it that its data is outdated.
@@ -48,7 +48,7 @@ internal sealed class OldCopyFault(
     /// a new leader cannot distinguish a rolled-back member from a lagging one, so no algorithm is safe beyond it (see
     /// docs/internals/protocols.md).
     /// </summary>
-    private bool IsHarmlessToForget(DirectoryCopy copy) =>
+    private bool IsSafeToRollBack(DirectoryCopy copy) =>
         node.RecordedLog is { } log && log.State.Term == copy.State.Term && log.State.Vote == copy.State.Vote
         && node.SnapshotIndex <= log.LastIndex
         && cluster.Nodes.All(other => other.RecordedLog is { State.Proven: true } disk && disk.Contains(log.LastIndex, log.LastTerm));

@@ -13,8 +13,8 @@ namespace ActorQuorum.TestKit.Faults;
 /// </summary>
 internal sealed class PowerCuts(SimulatedCluster cluster, SplitMix64 random, Action<TimeSpan, Action> after, FaultActions actions)
 {
-    private const int MaxPassedCalls = 4;
-    private const int MaxCallsOfStart = 24;
+    private const int MaxSkippedCalls = 4;
+    private const int MaxCallsDuringStart = 24;
 
     private static readonly TimeSpan s_maxPause = TimeSpan.FromSeconds(4);
     private static readonly TimeSpan s_maxDowntime = TimeSpan.FromSeconds(1);
@@ -23,21 +23,21 @@ internal sealed class PowerCuts(SimulatedCluster cluster, SplitMix64 random, Act
     /// Each power cut targets an operation whose description contains one of these words, chosen at random. Otherwise nearly every cut
     /// would hit a write or flush of the log. The empty string matches any operation.
     /// </summary>
-    private static readonly string[] s_calls =
+    private static readonly string[] s_operationKeywords =
         ["", "create", "rename", "delete", "delete", "directory", "snapshot", ValueFiles.Suffix, ValueFiles.IndexSuffix];
 
     /// <summary>
     /// Arranges for the power to fail at a later disk operation of a node, and calls <paramref name="failed"/> when it does. The caller
     /// must then crash the node, after that operation has returned.
     /// </summary>
-    public static void Aim(SimulatedCluster cluster, SplitMix64 random, SimulatedNode node, Func<bool> mayFail, Action failed)
+    public static void SchedulePowerCut(SimulatedCluster cluster, SplitMix64 random, SimulatedNode node, Func<bool> mayFail, Action failed)
     {
-        var word = s_calls[random.Below(s_calls.Length)];
-        var passedCalls = random.Below(MaxPassedCalls);
+        var word = s_operationKeywords[random.Below(s_operationKeywords.Length)];
+        var callsToSkip = random.Below(MaxSkippedCalls);
         node.Disk.LosesPowerAt = call =>
         {
-            var isAimedAt = SimulatedProcess.Running == node.Process && call.Contains(word, StringComparison.Ordinal);
-            if (!isAimedAt || !mayFail() || passedCalls-- > 0) return false;
+            var isTarget = SimulatedProcess.Running == node.Process && call.Contains(word, StringComparison.Ordinal);
+            if (!isTarget || !mayFail() || callsToSkip-- > 0) return false;
             cluster.TraceFault($"the power of {node.Name} fails before it can {call.Replace('\\', '/')}");
             failed();
             return true;
@@ -48,7 +48,7 @@ internal sealed class PowerCuts(SimulatedCluster cluster, SplitMix64 random, Act
     public static void InterruptStart(SimulatedCluster cluster, SplitMix64 random, SimulatedNode node)
     {
         if (random.Below(2) == 0) return;
-        node.Disk.LosePowerAfter((int)random.Below(MaxCallsOfStart));
+        node.Disk.LosePowerAfter((int)random.Below(MaxCallsDuringStart));
         try
         {
             cluster.Restart(node);
@@ -59,24 +59,24 @@ internal sealed class PowerCuts(SimulatedCluster cluster, SplitMix64 random, Act
             cluster.TraceFault($"the start of {node.Name} ends with {failure.GetType().Name}");
         }
 
-        cluster.Crash(node, DrawMode(random));
+        cluster.Crash(node, RandomCrashMode(random));
     }
 
     public void Begin() => after(random.Between(TimeSpan.Zero, s_maxPause), () =>
     {
         var node = cluster.Nodes[(int)random.Below(cluster.Nodes.Count)];
-        if (node.IsRunning) Aim(cluster, random, node, () => IsUp(node), () => after(TimeSpan.Zero, () => Cut(node)));
+        if (node.IsRunning) SchedulePowerCut(cluster, random, node, () => IsUp(node), () => after(TimeSpan.Zero, () => Cut(node)));
         Begin();
     });
 
-    private static CrashMode DrawMode(SplitMix64 random) => (CrashMode)random.Below(Enum.GetValues<CrashMode>().Length);
+    private static CrashMode RandomCrashMode(SplitMix64 random) => (CrashMode)random.Below(Enum.GetValues<CrashMode>().Length);
 
     private bool IsUp(SimulatedNode node) => !actions.IsDown(node) && !node.IsOutOfService;
 
     private void Cut(SimulatedNode node)
     {
         if (!IsUp(node)) return;
-        actions.TakeDown(node, DrawMode(random), random.Between(TimeSpan.Zero, s_maxDowntime));
+        actions.TakeDown(node, RandomCrashMode(random), random.Between(TimeSpan.Zero, s_maxDowntime));
         InterruptStart(cluster, random, node);
     }
 }

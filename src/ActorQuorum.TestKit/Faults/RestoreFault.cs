@@ -34,7 +34,7 @@ internal sealed class RestoreFault(SimulatedCluster cluster, SplitMix64 random, 
             {
                 export.Read(0, backup);
             }
-            catch (QuorumException refusal) when (refusal.Error == QuorumError.Refused && source.Values.WasDamaged)
+            catch (QuorumException rejection) when (rejection.Error == QuorumError.Refused && source.Values.WasCorrupted)
             {
                 return;
             }
@@ -47,7 +47,7 @@ internal sealed class RestoreFault(SimulatedCluster cluster, SplitMix64 random, 
     private void Restore(byte[] backup, TimeSpan duration)
     {
         var node = cluster.Nodes[(int)random.Below(cluster.Nodes.Count)];
-        if (!actions.MayLoseDisk(node) || !node.IsDurable || node.Identity.IsJoining) return;
+        if (!actions.CanSurviveDiskLoss(node) || !node.IsDurable || node.Identity.IsJoining) return;
         actions.StopForMaintenance(node);
         actions.RunSolo(cluster.RestoreBackup(node, backup), duration);
     }

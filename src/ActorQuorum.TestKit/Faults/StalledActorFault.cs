@@ -16,7 +16,7 @@ internal sealed class StalledActorFault(SimulatedCluster cluster, SplitMix64 ran
     {
         if (!node.IsRunning) return;
         var actors = node.Actors!.Context;
-        var actor = random.Below(4) switch { 0 => actors.Storage, 1 => actors.Upkeep, _ => actors.Node };
+        var actor = random.Below(4) switch { 0 => actors.Storage, 1 => actors.Maintenance, _ => actors.Node };
         cluster.TraceFault($"the actor {actor.Path.Name} of {node.Name} stalls for {duration.TotalMilliseconds:F0} ms");
         cluster.Invariants.Recorder?.FaultInjected("stalled-actor", node);
         node.Machine.Clock.Process!.Stall(actor.Path, duration);

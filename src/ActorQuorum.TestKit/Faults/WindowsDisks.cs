@@ -24,10 +24,10 @@ internal sealed class WindowsDisks
     public WindowsDisks(SimulatedCluster cluster, ulong seed)
     {
         (_cluster, _random) = (cluster, new(seed ^ 0x4E1D_F11E));
-        Continue();
+        HoldRandomFiles();
     }
 
-    public static bool AreChosen(ulong seed) => new SplitMix64(seed ^ 0x3140_0575).Below(SeedsPerWindows) == 0;
+    public static bool IsEnabledFor(ulong seed) => new SplitMix64(seed ^ 0x3140_0575).Below(SeedsPerWindows) == 0;
 
     /// <summary>Releases all held files, and waits until the nodes have deleted those that they could not delete before.</summary>
     /// <exception cref="TimeoutException">A file could not be deleted in time.</exception>
@@ -40,34 +40,34 @@ internal sealed class WindowsDisks
             "every file that another program held is deleted", seconds);
     }
 
-    private void Continue()
+    private void HoldRandomFiles()
     {
         if (_isStopped) return;
         foreach (var node in _cluster.Nodes)
         {
             // A fault may have replaced the disk, so attach the file holders again if they are missing.
-            var programs = node.Disk.Windows ??= CreatePrograms(node);
-            programs.Pass(s_period);
+            var holders = node.Disk.Windows ??= CreateHolders(node);
+            holders.AdvanceTime(s_period);
             if (_random.Below(4) != 0 || node.Disk.Paths is not [_, ..] paths) continue;
             var path = paths[(int)_random.Below(paths.Length)];
-            programs.Hold(path, _random.Between(s_period, s_maxBackup), allowsWriters: node.Disk.IsOpen(path) || _random.Below(2) == 0);
+            holders.Hold(path, _random.Between(s_period, s_maxBackup), allowsWriters: node.Disk.IsOpen(path) || _random.Below(2) == 0);
         }
 
-        _cluster.Simulation.After(s_period, Continue);
+        _cluster.Simulation.After(s_period, HoldRandomFiles);
     }
 
-    private OtherPrograms CreatePrograms(SimulatedNode node)
+    private ExternalFileHolders CreateHolders(SimulatedNode node)
     {
-        var programs = new OtherPrograms();
-        programs.Written = path =>
+        var holders = new ExternalFileHolders();
+        holders.Written = path =>
         {
-            if (!_isStopped && _random.Below(4) == 0) programs.Hold(path, _random.Between(TimeSpan.Zero, s_maxScan), allowsWriters: false);
+            if (!_isStopped && _random.Below(4) == 0) holders.Hold(path, _random.Between(TimeSpan.Zero, s_maxScan), allowsWriters: false);
         };
-        programs.DeleteWaits = (path, time) =>
+        holders.DeleteWaits = (path, time) =>
         {
             if (node.IsRunning && time > s_maxScan && Path.GetExtension(path) is ".wal" or ".snap" or ".val" or ".idx")
                 throw new GuaranteeViolationException("HeldFilesDelayNothing", $"{node.Name} waits {time} to delete {path}");
         };
-        return programs;
+        return holders;
     }
 }

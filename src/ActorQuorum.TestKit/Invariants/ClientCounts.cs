@@ -7,7 +7,7 @@ namespace ActorQuorum.TestKit.Invariants;
 internal sealed record ClientCounts
 {
     /// <summary>Retried writes that returned the result of the first attempt.</summary>
-    public long RepeatedKeys { get; set; }
+    public long DeduplicatedWrites { get; set; }
 
     /// <summary>Requests that waited for a disk read while holding a view (an immutable snapshot) of the store.</summary>
     public long SlowRequests { get; set; }

@@ -81,13 +81,13 @@ public record CoverageCounts
     internal long Installations { get; set; }
 
     /// <summary>The number of times that a node stopped, or did not start, because its release was too old.</summary>
-    internal long TooOld { get; set; }
+    internal long ReleasesTooOld { get; set; }
 
     /// <summary>The number of client operations that were rejected because they need a higher feature level (cluster version).</summary>
     internal long UpgradesNeeded { get; set; }
 
     /// <summary>The number of committed entries that are duplicates of an earlier write.</summary>
-    internal long RepeatedWrites { get; set; }
+    internal long DuplicateWrites { get; set; }
 
     /// <summary>The number of restarts from an older copy of a data directory.</summary>
     internal long OldCopies { get; set; }
@@ -170,9 +170,9 @@ public record CoverageCounts
         JointChanges += other.JointChanges;
         Joins += other.Joins;
         Installations += other.Installations;
-        TooOld += other.TooOld;
+        ReleasesTooOld += other.ReleasesTooOld;
         UpgradesNeeded += other.UpgradesNeeded;
-        RepeatedWrites += other.RepeatedWrites;
+        DuplicateWrites += other.DuplicateWrites;
         OldCopies += other.OldCopies;
         HungDisks += other.HungDisks;
         Restores += other.Restores;

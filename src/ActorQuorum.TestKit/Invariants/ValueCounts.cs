@@ -34,10 +34,10 @@ internal sealed record ValueCounts
     public long InterruptedReclaims { get; set; }
 
     /// <summary>Value files that were changed, truncated or deleted.</summary>
-    public long DamagedFiles { get; set; }
+    public long CorruptedFiles { get; set; }
 
     /// <summary>Corrupt values that were repaired.</summary>
-    public long Healed { get; set; }
+    public long Repaired { get; set; }
 
     /// <summary>Snapshots that a node accepted because a corrupt value kept it from applying its log.</summary>
     public long SnapshotsForBlockedNodes { get; set; }
@@ -53,8 +53,8 @@ internal sealed record ValueCounts
         FailedFlushes += other.FailedFlushes;
         FullDisks += other.FullDisks;
         InterruptedReclaims += other.InterruptedReclaims;
-        DamagedFiles += other.DamagedFiles;
-        Healed += other.Healed;
+        CorruptedFiles += other.CorruptedFiles;
+        Repaired += other.Repaired;
         SnapshotsForBlockedNodes += other.SnapshotsForBlockedNodes;
     }
 }

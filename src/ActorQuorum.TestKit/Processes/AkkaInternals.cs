@@ -30,7 +30,7 @@ internal static class AkkaInternals
         }
         catch (MissingMemberException missing)
         {
-            throw PrivateMembers.Lacks(typeof(Mailbox), $"a member ({missing.Message})");
+            throw PrivateMembers.CreateMissingMemberError(typeof(Mailbox), $"a member ({missing.Message})");
         }
     }
 
@@ -46,7 +46,8 @@ internal static class AkkaInternals
 
         IEnumerable<string> Read()
         {
-            var shell = props.Arguments.FirstOrDefault() ?? throw PrivateMembers.Lacks(props.Type, $"the argument of {props.Type.Name}");
+            var shell = props.Arguments.FirstOrDefault()
+                ?? throw PrivateMembers.CreateMissingMemberError(props.Type, $"the argument of {props.Type.Name}");
             var graph = PrivateMembers.GetField(shell.GetType(), "_assembly").GetValue(shell)!;
             foreach (var stage in (object[])PrivateMembers.GetField(graph.GetType(), "Stages").GetValue(graph)!)
                 if (stage.GetType().Assembly == props.Type.Assembly)

@@ -15,7 +15,7 @@ namespace ActorQuorum.TestKit.Processes;
 /// </summary>
 internal sealed class SimulatedProcess
 {
-    public static readonly Config Simulated = ConfigurationFactory.ParseString($$"""
+    public static readonly Config SimulatedConfig = ConfigurationFactory.ParseString($$"""
         akka {
           loggers = [], loglevel = OFF, stdout-loglevel = OFF, log-dead-letters = off
           actor.provider = local
@@ -130,7 +130,7 @@ internal sealed class SimulatedProcess
 
     /// <summary>Returns the settings of a simulated system. Creating them is slow, so they should be reused.</summary>
     public static BootstrapSetup CreateSetup(Config overrides, Config fallback) =>
-        BootstrapSetup.Create().WithConfig(overrides.WithFallback(Simulated).WithFallback(fallback).WithFallback(Default));
+        BootstrapSetup.Create().WithConfig(overrides.WithFallback(SimulatedConfig).WithFallback(fallback).WithFallback(Default));
 
     /// <summary>Terminates the process between two steps, like kill -9.</summary>
     public void Crash() => Lifetime.End();

@@ -14,7 +14,7 @@ internal sealed class Simulation(ulong seed)
     private readonly PriorityQueue<Action, (TimeSpan Due, long Sequence)> _events = new();
     private readonly List<(SimulatedProcess Process, IRunnable Mailbox)> _ready = [];
     private long _sequence;
-    private TimeSpan _moment;
+    private TimeSpan _lastStepTime;
     private int _stepsAtMoment;
 
     public SplitMix64 Random { get; } = new(seed);
@@ -105,7 +105,7 @@ internal sealed class Simulation(ulong seed)
 
     private void RequireProgress()
     {
-        if (Now != _moment) (_moment, _stepsAtMoment) = (Now, 0);
+        if (Now != _lastStepTime) (_lastStepTime, _stepsAtMoment) = (Now, 0);
         if (++_stepsAtMoment > MaxStepsPerMoment)
             throw new GuaranteeViolationException(
                 "TimeMovesOn",

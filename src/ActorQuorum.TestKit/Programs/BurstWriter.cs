@@ -20,7 +20,7 @@ internal sealed class BurstWriter(SimulatedCluster cluster, SplitMix64 random, C
     private const string Prefix = "puts/";
     private const int Keys = 3;
     private const int MaxPuts = 6;
-    private const int OpenPuts = 50;
+    private const int MaxOutstandingPuts = 50;
     private const int DelayDoublings = 12;
 
     private static readonly TimeSpan s_maxPause = TimeSpan.FromMilliseconds(300);
@@ -34,7 +34,7 @@ internal sealed class BurstWriter(SimulatedCluster cluster, SplitMix64 random, C
         if (_isStopped) return;
         var node = cluster.Nodes[(int)random.Below(cluster.Nodes.Count)];
 
-        for (var left = 2 + random.Below(MaxPuts - 1); left > 0 && node.IsRunning; left--) Put(node);
+        for (var remaining = 2 + random.Below(MaxPuts - 1); remaining > 0 && node.IsRunning; remaining--) Put(node);
         if (isHarsh) Read(node);
         Start();
     });
@@ -58,16 +58,17 @@ internal sealed class BurstWriter(SimulatedCluster cluster, SplitMix64 random, C
         _puts.Add(attempts);
         if (!isHarsh || node.Level < FeatureLevel.WriteSessions || random.Below(2) == 0)
         {
-            attempts.Add(cluster.Put(node, key, value, isHarsh && random.Below(4) == 0 ? DrawDelay().TotalSeconds : 5));
-            if (isHarsh && random.Below(4) == 0) cluster.Simulation.After(DrawDelay(), attempts[0].Cancel);
+            attempts.Add(cluster.Put(node, key, value, isHarsh && random.Below(4) == 0 ? RandomDelay().TotalSeconds : 5));
+            if (isHarsh && random.Below(4) == 0) cluster.Simulation.After(RandomDelay(), attempts[0].Cancel);
             return;
         }
 
-        var number = new WriteNumber(Session: long.MaxValue, _puts.Count, Floor: Math.Max(0, _puts.Count - OpenPuts), node.AppliedIndex);
-        var command = WriteEnvelope.AddNumber(StoredText.Put(key, value).Span, number);
+        var number = new WriteNumber(
+            Session: long.MaxValue, _puts.Count, Floor: Math.Max(0, _puts.Count - MaxOutstandingPuts), node.AppliedIndex);
+        var command = WriteEnvelope.AddNumber(StringCommands.Put(key, value).Span, number);
         Send(node);
         if (random.Below(2) == 0) Send(node);
-        else cluster.Simulation.After(DrawDelay(), () => Send(cluster.Nodes[(int)random.Below(cluster.Nodes.Count)]));
+        else cluster.Simulation.After(RandomDelay(), () => Send(cluster.Nodes[(int)random.Below(cluster.Nodes.Count)]));
 
         // Serializable turns off the check for a current revision, because a retried write receives its original response.
         void Send(SimulatedNode to)
@@ -82,18 +83,19 @@ internal sealed class BurstWriter(SimulatedCluster cluster, SplitMix64 random, C
     /// </summary>
     private void Read(SimulatedNode node)
     {
-        for (var left = random.Below(Keys); left > 0; left--) cluster.Get(node, $"{Prefix}{left}");
+        for (var remaining = random.Below(Keys); remaining > 0; remaining--) cluster.Get(node, $"{Prefix}{remaining}");
     }
 
-    private TimeSpan DrawDelay() => random.Between(TimeSpan.Zero, TimeSpan.FromMilliseconds(1 << (int)random.Below(DelayDoublings)));
+    private TimeSpan RandomDelay() => random.Between(TimeSpan.Zero, TimeSpan.FromMilliseconds(1 << (int)random.Below(DelayDoublings)));
 
     private static void Check(int number, List<SimulatedRequest> attempts, long[] revisions)
     {
-        var answered = attempts.Where(put => put.Result is { IsSuccess: true }).Select(put => put.Result!.Revision).Distinct().ToList();
-        var isInDoubt = answered.Count == 0 && attempts.Exists(put => put.Error == QuorumError.OutcomeUnknown);
-        if (revisions.Length <= 1 && (isInDoubt || answered.SequenceEqual(revisions))) return;
-        var answer = string.Join(" and ", attempts.Select(put => put.Result?.ToString() ?? $"{put.Error}: {put.Message}"));
+        var acknowledgedRevisions = attempts.Where(put => put.Result is { IsSuccess: true }).Select(put => put.Result!.Revision).Distinct()
+            .ToList();
+        var isInDoubt = acknowledgedRevisions.Count == 0 && attempts.Exists(put => put.Error == QuorumError.OutcomeUnknown);
+        if (revisions.Length <= 1 && (isInDoubt || acknowledgedRevisions.SequenceEqual(revisions))) return;
+        var responses = string.Join(" and ", attempts.Select(put => put.Result?.ToString() ?? $"{put.Error}: {put.Message}"));
         throw new GuaranteeViolationException(
-            Guarantee, $"the put {number} has the revisions [{string.Join(", ", revisions)}], but its answer is {answer}");
+            Guarantee, $"the put {number} has the revisions [{string.Join(", ", revisions)}], but its answer is {responses}");
     }
 }

@@ -44,7 +44,7 @@ internal sealed class JournalWorkload(ProgramSet programs) : IWorkload
         Start("journal writer 1", (program, store) => WriteAsync(program, store, usesTransactions: false));
         Start("journal writer 2", (program, store) => WriteAsync(program, store, hasOlderPlugin));
         foreach (var projection in _projections) Start($"projection {projection.Tag}", (_, store) => ProjectAsync(store, projection));
-        if (!programs.HasOlderRelease) Start("restored journal", (program, _) => ContinueAloneAsync(program));
+        if (!programs.HasOlderRelease) Start("restored journal", (program, _) => CheckRestoredClusterAsync(program));
     }
 
     public void Finish(double withinSeconds)
@@ -56,12 +56,12 @@ internal sealed class JournalWorkload(ProgramSet programs) : IWorkload
         foreach (var program in _started.Where(program => !program.Process.IsStopped)) program.Process.Crash();
 
         bool HasAll(Projection projection) =>
-            _stored.All(next => IsDeleted(next.Key) || !projection.Wants(next.Value) || projection.Seen.Contains(next.Key));
+            _stored.All(next => IsDeleted(next.Key) || !projection.Matches(next.Value) || projection.Seen.Contains(next.Key));
     }
 
-    private static void Require(bool holds, string guarantee, FormattableString problem)
+    private static void Require(bool condition, string guarantee, FormattableString problem)
     {
-        if (!holds) throw new GuaranteeViolationException(guarantee, FormattableString.Invariant(problem));
+        if (!condition) throw new GuaranteeViolationException(guarantee, FormattableString.Invariant(problem));
     }
 
     private void Start(string name, Func<ProgramProcess, QuorumStore, Task> step) => programs.Start(name, async (program, client) =>
@@ -84,11 +84,11 @@ internal sealed class JournalWorkload(ProgramSet programs) : IWorkload
 
     private bool IsDeleted((string Id, long SequenceNr) key) => key.SequenceNr <= _deletedTo.GetValueOrDefault(key.Id);
 
-    private void Learn(string id, StoredEvent next) => Require(
+    private void RecordEvent(string id, StoredEvent next) => Require(
         _stored.TryAdd((id, next.SequenceNr), next.Timestamp) || _stored[(id, next.SequenceNr)] == next.Timestamp,
         "OneEventPerSequenceNumber", $"'{id}' has two different events with number {next.SequenceNr}");
 
-    private void LearnOffset(FoundEvent found) => Require(
+    private void RecordOffset(FoundEvent found) => Require(
         _serialsByOffset.TryAdd(found.Offset, found.Event.Timestamp) || _serialsByOffset[found.Offset] == found.Event.Timestamp,
         "OffsetsNeverRepeat", $"two events have offset {found.Offset}");
 
@@ -108,7 +108,7 @@ internal sealed class JournalWorkload(ProgramSet programs) : IWorkload
         var (highest, _) = await reader.ReadHighestAsync(KeyName.Of(id), default);
         await foreach (var page in reader.ReadAsync(KeyName.Of(id), 1, highest, default))
         {
-            page.ForEach(next => Learn(id, next));
+            page.ForEach(next => RecordEvent(id, next));
             missing.ExceptWith(page.Select(next => (id, next.SequenceNr)));
         }
 
@@ -131,7 +131,7 @@ internal sealed class JournalWorkload(ProgramSet programs) : IWorkload
         foreach (var (write, events) in writes.Where(next => next.Write.Task.Exception is null))
         {
             var id = write.PersistenceId;
-            Array.ForEach(events, next => Learn(id, next));
+            Array.ForEach(events, next => RecordEvent(id, next));
             _acknowledged++;
             if (id == s_ids[0] || programs.Random.Below(4) > 0) continue;
             _deletedTo[id] = Math.Max(_deletedTo.GetValueOrDefault(id), events[^1].SequenceNr - programs.Random.Below(4));
@@ -146,8 +146,8 @@ internal sealed class JournalWorkload(ProgramSet programs) : IWorkload
             foreach (var found in page)
             {
                 var key = (found.PersistenceId, found.Event.SequenceNr);
-                Learn(key.PersistenceId, found.Event);
-                LearnOffset(found);
+                RecordEvent(key.PersistenceId, found.Event);
+                RecordOffset(found);
                 var isInOrder = !projection.Seen.Any(seen => seen.Id == key.PersistenceId && seen.SequenceNr >= key.SequenceNr);
                 Require(isInOrder && found.Offset > projection.Offset, "ProjectionsMissNothing", $"{key} is repeated, or out of order");
                 projection.Seen.Add(key);
@@ -178,11 +178,11 @@ internal sealed class JournalWorkload(ProgramSet programs) : IWorkload
                 Require(next.SequenceNr == expected++, "JournalsHaveNoHoles", $"'{id}' lacks the event before {next.SequenceNr}");
     }
 
-    private async Task ContinueAloneAsync(ProgramProcess program)
+    private async Task CheckRestoredClusterAsync(ProgramProcess program)
     {
-        var alone = programs.Cluster.Nodes.Select(node => node.SoloNode).FirstOrDefault(node => node is { IsRunning: true });
-        if (alone is null) return;
-        using var client = programs.Connect(program, programs.Cluster, alone);
+        var soloNode = programs.Cluster.Nodes.Select(node => node.SoloNode).FirstOrDefault(node => node is { IsRunning: true });
+        if (soloNode is null) return;
+        using var client = programs.Connect(program, programs.Cluster, soloNode);
         var store = client.Store;
         await KeepWritingAsync(store, s_ids[0]);
         var (queries, offset, id) = (new JournalQueries(store, s_keys, isLive: false), _projections[0].Offset, $"alone {_serial}");
@@ -191,16 +191,17 @@ internal sealed class JournalWorkload(ProgramSet programs) : IWorkload
         await write.Task;
         List<FoundEvent> all = [];
         await foreach (var page in queries.ByTagAsync(null, 0)) all.AddRange(page);
-        all.FindAll(found => found.PersistenceId == id).ForEach(LearnOffset);
+        all.FindAll(found => found.PersistenceId == id).ForEach(RecordOffset);
         try
         {
             var count = 0;
             await foreach (var page in queries.ByTagAsync(null, offset)) count += page.Count(found => found.PersistenceId == id);
-            Require(count == events.Length, "ProjectionsMissNothing", $"{alone.Name} has events that offset {offset} passes");
+            Require(count == events.Length, "ProjectionsMissNothing", $"{soloNode.Name} has events that offset {offset} passes");
         }
         catch (UnknownOffsetException)
         {
-            Require(all.TrueForAll(found => found.Offset != offset), "ProjectionsMissNothing", $"{alone.Name} refuses its offset {offset}");
+            Require(
+                all.TrueForAll(found => found.Offset != offset), "ProjectionsMissNothing", $"{soloNode.Name} refuses its offset {offset}");
         }
     }
 
@@ -211,6 +212,6 @@ internal sealed class JournalWorkload(ProgramSet programs) : IWorkload
 
         public HashSet<(string Id, long SequenceNr)> Seen { get; } = [];
 
-        public bool Wants(long serial) => Tag is null || serial % 2 == 0;
+        public bool Matches(long serial) => Tag is null || serial % 2 == 0;
     }
 }

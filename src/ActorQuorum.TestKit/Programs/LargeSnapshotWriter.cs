@@ -14,7 +14,7 @@ internal sealed class LargeSnapshotWriter(SimulatedCluster cluster) : IWorkload
     private const int MaxLongPuts = 3;
     private const int ShortKeys = 8;
     private const int ValueBytes = 100;
-    private const long RateBytes = 2 * UpkeepDisk.PieceBytes;
+    private const long RateBytes = 2 * MaintenanceDiskQueue.PieceBytes;
 
     private static readonly TimeSpan s_pause = TimeSpan.FromMilliseconds(50);
 
@@ -26,7 +26,7 @@ internal sealed class LargeSnapshotWriter(SimulatedCluster cluster) : IWorkload
     /// <summary>Raises the limits that would make a transfer of such a snapshot take minutes.</summary>
     public static NodeOptions Configure(NodeOptions node) => node with
     {
-        Snapshot = node.Snapshot with { RateBytes = RateBytes, ChunkSizeBytes = UpkeepDisk.PieceBytes / 8 },
+        Snapshot = node.Snapshot with { RateBytes = RateBytes, ChunkSizeBytes = MaintenanceDiskQueue.PieceBytes / 8 },
         Limits = node.Limits with { CatchUpRateBytes = RateBytes },
     };
 
@@ -44,7 +44,7 @@ internal sealed class LargeSnapshotWriter(SimulatedCluster cluster) : IWorkload
         if (_longPut is null or { Error: not null } && _longPuts < MaxLongPuts)
         {
             _longPuts++;
-            _longPut = cluster.Put(leader, new('j', UpkeepDisk.PieceBytes), "");
+            _longPut = cluster.Put(leader, new('j', MaintenanceDiskQueue.PieceBytes), "");
             return;
         }
 

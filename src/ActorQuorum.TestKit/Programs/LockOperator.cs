@@ -32,7 +32,7 @@ internal static class LockOperator
 
     private static async Task EvictAsync(ProgramSet programs, QuorumStore store, string lockName)
     {
-        var (found, _) = await store.RangeAsync(Candidate.First(ByteString.CopyFromUtf8(lockName)), default);
+        var (found, _) = await store.RangeAsync(LockWaiter.First(ByteString.CopyFromUtf8(lockName)), default);
         if (found.Kvs is not [var first]) return;
         var locks = programs.Locks;
         var revokes = programs.Random.Below(2) == 0;

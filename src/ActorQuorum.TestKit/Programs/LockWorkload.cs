@@ -60,7 +60,7 @@ internal sealed class LockWorkload(ProgramSet programs) : IWorkload
         {
             await program.DelayAsync(s_maxPause);
             await using var held = await TryAcquireAsync(program, locks);
-            if (held is not null) await WorkAsync(program, held, locks.TimeToLive, programs.MaybeDisturb(program, client));
+            if (held is not null) await WorkAsync(program, held, locks.TimeToLive, programs.MaybeInjectHolderFault(program, client));
         }
     }
 
@@ -83,7 +83,7 @@ internal sealed class LockWorkload(ProgramSet programs) : IWorkload
     /// <summary>Works for a random time. If the key was deleted, the work continues until the lock reports the loss.</summary>
     private async Task WorkAsync(ProgramProcess program, QuorumLock held, TimeSpan timeToLive, TimeSpan atLeastUntil)
     {
-        var holder = new Holder(LockName, program, held);
+        var holder = new LockTenure(LockName, program, held);
         void Check()
         {
             if (!held.IsHeld) return;
@@ -91,8 +91,8 @@ internal sealed class LockWorkload(ProgramSet programs) : IWorkload
 
             // Two holders would overlap only if an outage came at exactly the wrong moment, so also check directly that the client's
             // deadline is not later than the lease's earliest possible expiry.
-            var left = program.Time.GetElapsedTime(program.Time.GetTimestamp(), held.LostAt);
-            if (programs.Cluster.Invariants.Leases.CanExpireWithin(held.LeaseId, timeToLive, left))
+            var timeLeft = program.Time.GetElapsedTime(program.Time.GetTimestamp(), held.LostAt);
+            if (programs.Cluster.Invariants.Leases.CanExpireWithin(held.LeaseId, timeToLive, timeLeft))
                 throw new GuaranteeViolationException("AtMostOneHolder", $"{holder} relies on its lease for longer than it must last");
         }
 

@@ -25,13 +25,13 @@ internal sealed class LocksAreExclusive(Simulation simulation, CoverageCounts co
     /// <summary>Records that an operator's request has deleted a key.</summary>
     public void RecordDeleted(string name, ByteString key) => GetHistory(name).DeletedKeys.Add(key);
 
-    public bool IsDeleted(Holder holder) => holder.Lock is { } held && GetHistory(holder.Name).DeletedKeys.Contains(held.Key);
+    public bool IsDeleted(LockTenure holder) => holder.Lock is { } held && GetHistory(holder.Name).DeletedKeys.Contains(held.Key);
 
     /// <summary>Whether a running holder has not yet noticed that its lock key was deleted.</summary>
     public bool HasDeletedHolder(string name) =>
         GetHistory(name).Holders.Exists(holder => IsDeleted(holder) && !holder.Program.Process.IsStopped);
 
-    public void Begin(Holder holder)
+    public void Begin(LockTenure holder)
     {
         simulation.Trace.Add(simulation.Now, TraceKind.Client, $"{holder} holds {holder.Name}");
         var history = GetHistory(holder.Name);
@@ -57,7 +57,7 @@ internal sealed class LocksAreExclusive(Simulation simulation, CoverageCounts co
     }
 
     /// <summary>Checks mutual exclusion at a moment when a holder does work that relies on being the only holder.</summary>
-    public void RecordWork(Holder holder)
+    public void RecordWork(LockTenure holder)
     {
         var history = GetHistory(holder.Name);
         history.Counts.WorkSteps++;
@@ -70,7 +70,7 @@ internal sealed class LocksAreExclusive(Simulation simulation, CoverageCounts co
         }
     }
 
-    public void End(Holder holder, bool isLost)
+    public void End(LockTenure holder, bool isLost)
     {
         simulation.Trace.Add(simulation.Now, TraceKind.Client, $"{holder} {(isLost ? "has lost" : "releases")} {holder.Name}");
         var history = GetHistory(holder.Name);
@@ -80,7 +80,7 @@ internal sealed class LocksAreExclusive(Simulation simulation, CoverageCounts co
         if (holder.Program.Process.PausedUntil != holder.PausedUntil) history.Counts.Paused++;
     }
 
-    private bool MayBeEvicted(Holder holder) =>
+    private bool MayBeEvicted(LockTenure holder) =>
         holder.Lock is { } held && (_revocableLeases.Contains(held.LeaseId) || _deletableKeys.Contains(held.Key));
 
     private History GetHistory(string name) => _histories.TryGetValue(name, out var history) ? history : _histories[name] = new();
@@ -88,10 +88,10 @@ internal sealed class LocksAreExclusive(Simulation simulation, CoverageCounts co
     private sealed class History
     {
         /// <summary>The holders that have not ended.</summary>
-        public List<Holder> Holders { get; } = [];
+        public List<LockTenure> Holders { get; } = [];
 
         /// <summary>The holder with the highest token.</summary>
-        public Holder? Latest { get; set; }
+        public LockTenure? Latest { get; set; }
 
         public HashSet<ByteString> DeletedKeys { get; } = [];
 

@@ -12,8 +12,8 @@ namespace ActorQuorum.TestKit.Programs;
 
 /// <summary>
 /// A simulator workload for <i>processors</i> (user command handlers that run on the leader). It increments a counter through a
-/// <see cref="CarelessHandler"/>, while plain compare-and-sets compete for the same key. The counter must rise in steps of one, and each
-/// acknowledged command must appear exactly once in the key's history, with the value and revision of its response.
+/// <see cref="NondeterministicHandler"/>, while plain compare-and-sets compete for the same key. The counter must rise in steps of one, and
+/// each acknowledged command must appear exactly once in the key's history, with the value and revision of its response.
 /// </summary>
 internal sealed class ProcessorWorkload(SimulatedCluster cluster, SplitMix64 random, CommittedChanges committed) : IWorkload
 {
@@ -41,9 +41,9 @@ internal sealed class ProcessorWorkload(SimulatedCluster cluster, SplitMix64 ran
     {
         _isStopped = true;
         cluster.RunUntil(() => _commands.TrueForAll(command => command.IsEnded), "every processor command has ended", withinSeconds);
-        var history = committed.All.Where(change => change.Key == CarelessHandler.Key).ToList();
+        var history = committed.All.Where(change => change.Key == NondeterministicHandler.Key).ToList();
         foreach (var (position, change) in history.Index())
-            if (CarelessHandler.ReadCount(change.Value) != position + 1)
+            if (NondeterministicHandler.ReadCount(change.Value) != position + 1)
                 throw new GuaranteeViolationException(Guarantee, $"the count goes from '{change.Previous}' to '{change.Value}'");
 
         var byCommand = history.ToLookup(change => change.Value!.Split(' ')[1]);
@@ -52,33 +52,34 @@ internal sealed class ProcessorWorkload(SimulatedCluster cluster, SplitMix64 ran
 
     private static void Check(int number, SimulatedRequest command, CommittedChange[] changes)
     {
-        var answer = ReadAnswer(command);
-        var isRight = answer is not null ? changes is [var only] && only.Revision == command.Result!.Revision && only.Value == answer
+        var response = ReadResponse(command);
+        var isConsistent = response is not null ? changes is [var only] && only.Revision == command.Result!.Revision
+            && only.Value == response
             : command.Error == QuorumError.OutcomeUnknown ? changes.Length <= 1
             : changes.Length == 0;
-        if (isRight) return;
+        if (isConsistent) return;
         throw new GuaranteeViolationException(
             Guarantee,
             $"the command {number} has written [{string.Join(", ", changes.AsEnumerable())}], "
-            + $"but its answer is {answer} {command.Result} {command.Error}");
+            + $"but its answer is {response} {command.Result} {command.Error}");
     }
 
-    private static string? ReadAnswer(SimulatedRequest command) =>
+    private static string? ReadResponse(SimulatedRequest command) =>
         command.Result is { IsSuccess: true } result ? Encoding.UTF8.GetString(result.Payload.Span) : null;
 
     private void SendBurst(SimulatedNode node)
     {
-        for (var left = 1 + random.Below(MaxCommands); left > 0; left--)
+        for (var remaining = 1 + random.Below(MaxCommands); remaining > 0; remaining--)
         {
             var command = cluster.Send(node, RequestKind.Command, Consistency.Linearizable, CreateCommand(node));
-            command.Completed = () => _lastSeen = ReadAnswer(command) ?? _lastSeen;
+            command.Completed = () => _lastSeen = ReadResponse(command) ?? _lastSeen;
             _commands.Add(command);
         }
 
         var expected = _lastSeen;
-        var next = $"{CarelessHandler.ReadCount(expected) + 1} rival";
+        var next = $"{NondeterministicHandler.ReadCount(expected) + 1} rival";
         cluster.Simulation.After(
-            random.Between(TimeSpan.Zero, s_maxRivalDelay), () => cluster.CompareAndSet(node, CarelessHandler.Key, expected, next));
+            random.Between(TimeSpan.Zero, s_maxRivalDelay), () => cluster.CompareAndSet(node, NondeterministicHandler.Key, expected, next));
     }
 
     /// <summary>
@@ -87,9 +88,9 @@ internal sealed class ProcessorWorkload(SimulatedCluster cluster, SplitMix64 ran
     /// </summary>
     private ReadOnlyMemory<byte> CreateCommand(SimulatedNode node)
     {
-        var suffix = node.Level < FeatureLevel.Outcomes ? CarelessHandler.CarefulSuffix : "";
+        var suffix = node.Level < FeatureLevel.Outcomes ? NondeterministicHandler.DeterministicSuffix : "";
         var payload = Encoding.UTF8.GetBytes(_commands.Count.ToString(CultureInfo.InvariantCulture) + suffix);
-        var command = ProcessFields.Encode(CarelessHandler.Name, payload);
+        var command = ProcessFields.Encode(NondeterministicHandler.Name, payload);
         return random.Below(8) switch
         {
             0 => WriteEnvelope.AddNumber(command.Span, new(Session: 1, _commands.Count, Floor: 0, Since: int.MaxValue)),

@@ -19,16 +19,16 @@ namespace ActorQuorum.TestKit.Programs;
 /// </summary>
 internal sealed class ProgramSet(SimulatedCluster cluster, SimulationOptions options)
 {
-    private const int HoldersPerDisturbance = 5;
+    private const int HoldersPerFault = 5;
 
-    private static readonly TimeSpan s_maxDisturbanceDelay = TimeSpan.FromSeconds(1.5);
+    private static readonly TimeSpan s_maxHolderFaultDelay = TimeSpan.FromSeconds(1.5);
     private static readonly TimeSpan s_maxFaultInterval = TimeSpan.FromSeconds(15);
     private static readonly TimeSpan s_maxFaultDuration = TimeSpan.FromSeconds(5);
 
     private static readonly ImmutableArray<FaultKind> s_faults =
         [FaultKind.Crash, FaultKind.Pause, FaultKind.Partition, FaultKind.Delay, FaultKind.ClockDrift];
 
-    private readonly Entrance _balancer = new(cluster, EntranceKind.Balancer);
+    private readonly ClientRouter _balancer = new(cluster, ClientRouterKind.Balancer);
 
     public SimulatedCluster Cluster => cluster;
 
@@ -55,8 +55,8 @@ internal sealed class ProgramSet(SimulatedCluster cluster, SimulationOptions opt
         var link = new ClientLink(cluster.Simulation, Random) { ResetsConnections = !options.SilentCuts || Random.Below(2) == 0 };
 
         // Always use the load balancer if the membership changes, because a fixed list of addresses would become outdated.
-        var entrance = options.Changes || Random.Below(2) == 0 ? _balancer : new(cluster, EntranceKind.Direct);
-        var client = new ProgramClient(entrance.Connect(link, () => clock.Process!, decorate: Adapt), link);
+        var router = options.Changes || Random.Below(2) == 0 ? _balancer : new(cluster, ClientRouterKind.Direct);
+        var client = new ProgramClient(router.Connect(link, () => clock.Process!, decorate: Adapt), link);
         var process = actors is null
             ? new SimulatedProcess(cluster.Simulation, clock)
             : new SimulatedProcess(cluster.Simulation, 0, clock, extraSetup: actors(client, clock));
@@ -70,11 +70,11 @@ internal sealed class ProgramSet(SimulatedCluster cluster, SimulationOptions opt
     /// The connection is slowed down before it is cut, so that the last keep-alive is already old when it arrives.
     /// </summary>
     /// <returns>The time until which the holder should keep working, or zero if no fault was scheduled.</returns>
-    public TimeSpan MaybeDisturb(ProgramProcess program, ProgramClient client)
+    public TimeSpan MaybeInjectHolderFault(ProgramProcess program, ProgramClient client)
     {
         var fault = Random.Below(2) == 0 ? FaultKind.Pause : FaultKind.Partition;
-        if (!HasFaults || Random.Below(HoldersPerDisturbance) != 0 || !options.Faults.Contains(fault)) return TimeSpan.Zero;
-        var delay = Random.Between(TimeSpan.Zero, s_maxDisturbanceDelay);
+        if (!HasFaults || Random.Below(HoldersPerFault) != 0 || !options.Faults.Contains(fault)) return TimeSpan.Zero;
+        var delay = Random.Between(TimeSpan.Zero, s_maxHolderFaultDelay);
         var duration = Random.Between(s_maxFaultDuration / 3, s_maxFaultDuration);
         if (fault == FaultKind.Partition) client.Link.SlowUntil = cluster.Now + delay;
         cluster.Simulation.After(delay, () => Inject(fault, duration, program, client));
@@ -82,14 +82,14 @@ internal sealed class ProgramSet(SimulatedCluster cluster, SimulationOptions opt
     }
 
     /// <summary>Returns a store that calls a node directly, as in an application that embeds the node.</summary>
-    public QuorumStore Embed(SimulatedNode node) => new(Adapt(new NodeGateway(new ServedNode(cluster, node))));
+    public QuorumStore Embed(SimulatedNode node) => new(Adapt(new NodeGateway(new SimulatedNodeAdapter(cluster, node))));
 
     /// <summary>
     /// Connects a running program to another cluster, or only to the node <paramref name="only"/>, which has left its cluster or was
     /// restored from a backup.
     /// </summary>
     public QuorumClient Connect(ProgramProcess program, SimulatedCluster other, SimulatedNode? only) =>
-        new Entrance(other, only is null ? EntranceKind.Direct : EntranceKind.Balancer, only)
+        new ClientRouter(other, only is null ? ClientRouterKind.Direct : ClientRouterKind.Balancer, only)
             .Connect(new(cluster.Simulation, Random), () => program.Process);
 
     private IStoreGateway Adapt(IStoreGateway gateway) => HasOlderRelease ? new OlderReleaseGateway(gateway) : gateway;

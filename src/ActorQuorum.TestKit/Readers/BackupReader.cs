@@ -12,7 +12,7 @@ namespace ActorQuorum.TestKit.Readers;
 /// A simulator workload that reads backups from random nodes slowly and in pieces, so that new snapshots and compactions happen in the
 /// meantime. Each backup must contain the state that replaying the log up to its index produces.
 /// </summary>
-internal sealed class BackupReader(SimulatedCluster cluster, SlowReads slow) : IWorkload
+internal sealed class BackupReader(SimulatedCluster cluster, SlowReads slowReads) : IWorkload
 {
     private const string Guarantee = "BackupsAreComplete";
     private const string FileName = "backups/backup.snap";
@@ -21,13 +21,13 @@ internal sealed class BackupReader(SimulatedCluster cluster, SlowReads slow) : I
 
     private static readonly TimeSpan s_maxPause = TimeSpan.FromSeconds(3);
 
-    private int _reading;
+    private int _activeBackups;
     private bool _isStopped;
 
-    public void Start() => cluster.Simulation.After(slow.Random.Between(TimeSpan.Zero, s_maxPause), () =>
+    public void Start() => cluster.Simulation.After(slowReads.Random.Between(TimeSpan.Zero, s_maxPause), () =>
     {
         if (_isStopped) return;
-        var node = cluster.Nodes[(int)slow.Random.Below(cluster.Nodes.Count)];
+        var node = cluster.Nodes[(int)slowReads.Random.Below(cluster.Nodes.Count)];
         if (node.IsRunning) node.Actors!.Export(new(export => Begin(node, export), static (_, _) => { }));
         Start();
     });
@@ -35,7 +35,7 @@ internal sealed class BackupReader(SimulatedCluster cluster, SlowReads slow) : I
     public void Finish(double withinSeconds)
     {
         _isStopped = true;
-        cluster.RunUntil(() => _reading == 0, "every backup has ended", withinSeconds);
+        cluster.RunUntil(() => _activeBackups == 0, "every backup has ended", withinSeconds);
     }
 
     private static string ComputeDigest(byte[] backup)
@@ -46,17 +46,17 @@ internal sealed class BackupReader(SimulatedCluster cluster, SlowReads slow) : I
         var restore = store.BeginRestore();
         SnapshotFile.ReadState(reader, restore, null, []);
         restore.Install();
-        DamagedValue.Repair(store);
+        MemoryCorruption.Repair(store);
         return ContentDigest.Compute(store.View);
     }
 
     private void Begin(SimulatedNode node, SnapshotExport export)
     {
         var (backup, offset) = (new byte[export.SizeBytes], 0);
-        _reading++;
+        _activeBackups++;
         Wait();
 
-        void Wait() => slow.Continue(node, ReadPiece, () => _reading--, _isStopped ? 1 : DelayDoublings);
+        void Wait() => slowReads.ContinueLater(node, ReadPiece, () => _activeBackups--, _isStopped ? 1 : DelayDoublings);
 
         void ReadPiece()
         {
@@ -74,12 +74,12 @@ internal sealed class BackupReader(SimulatedCluster cluster, SlowReads slow) : I
             }
             catch (QuorumException failure)
             {
-                var hasReason = failure.Error == QuorumError.NoSpace || (failure.Error == QuorumError.Refused && node.Values.WasDamaged);
-                if (!hasReason) throw Violation(node, $"fails although the node is running: {failure.InnerException?.Message}");
+                var isExpected = failure.Error == QuorumError.NoSpace || (failure.Error == QuorumError.Refused && node.Values.WasCorrupted);
+                if (!isExpected) throw Violation(node, $"fails although the node is running: {failure.InnerException?.Message}");
             }
 
             export.Dispose();
-            _reading--;
+            _activeBackups--;
         }
     }
 
@@ -87,8 +87,8 @@ internal sealed class BackupReader(SimulatedCluster cluster, SlowReads slow) : I
     {
         if (ComputeDigest(backup) != cluster.Invariants.Snapshots.DigestAt(node, export.Head.Index))
             throw Violation(node, "has another state than the log");
-        slow.Reached.Backups++;
-        if (node.SnapshotIndex > export.Head.Index) slow.Reached.SupersededBackups++;
+        slowReads.Coverage.Backups++;
+        if (node.SnapshotIndex > export.Head.Index) slowReads.Coverage.SupersededBackups++;
     }
 
     private static GuaranteeViolationException Violation(SimulatedNode node, string problem) =>

@@ -17,7 +17,7 @@ namespace ActorQuorum.TestKit.Readers;
 /// and reads it after a delay: either as a range at a past revision, or key by key as etcd's <c>HashKV</c> does. The result must be
 /// correct, unless the read reports that the data has been compacted.
 /// </summary>
-internal sealed class OldViewReader(SimulatedCluster cluster, SlowReads slow, CommittedChanges committed) : IWorkload
+internal sealed class OldViewReader(SimulatedCluster cluster, SlowReads slowReads, CommittedChanges committed) : IWorkload
 {
     private const string Guarantee = "OldViewsStayTrue";
     private const int MaxRevisionsBack = 30;
@@ -29,14 +29,14 @@ internal sealed class OldViewReader(SimulatedCluster cluster, SlowReads slow, Co
 
     private bool _isStopped;
 
-    public void Start() => cluster.Simulation.After(slow.Random.Between(TimeSpan.Zero, s_maxPause), () =>
+    public void Start() => cluster.Simulation.After(slowReads.Random.Between(TimeSpan.Zero, s_maxPause), () =>
     {
         if (_isStopped) return;
-        var node = cluster.Nodes[(int)slow.Random.Below(cluster.Nodes.Count)];
+        var node = cluster.Nodes[(int)slowReads.Random.Below(cluster.Nodes.Count)];
         if (node.IsRunning && node.Actors!.View.State.View is var view)
         {
-            if (slow.Random.Below(3) == 0) Try(node, () => BeginHash(node, view));
-            else Later(node, () => ReadRange(node, view));
+            if (slowReads.Random.Below(3) == 0) RunRead(node, () => BeginHash(node, view));
+            else ReadLater(node, () => ReadRange(node, view));
         }
 
         Start();
@@ -47,13 +47,13 @@ internal sealed class OldViewReader(SimulatedCluster cluster, SlowReads slow, Co
     private static byte[] Hash(KeyValueView view, IndexSlot slot)
     {
         using var hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
-        new KeyHasher(hash, view.Horizon, view.Revision).AddAll(view.Keys.Versions(slot.Key).TakeWhile(next => next.HasKey(slot.Key)));
+        new KeyHasher(hash, view.Watermark, view.Revision).AddAll(view.Keys.Versions(slot.Key).TakeWhile(next => next.HasKey(slot.Key)));
         return hash.GetHashAndReset();
     }
 
-    private void Later(SimulatedNode node, Action read) => slow.Continue(node, () => Try(node, read));
+    private void ReadLater(SimulatedNode node, Action read) => slowReads.ContinueLater(node, () => RunRead(node, read));
 
-    private void Try(SimulatedNode node, Action read)
+    private void RunRead(SimulatedNode node, Action read)
     {
         try
         {
@@ -61,13 +61,13 @@ internal sealed class OldViewReader(SimulatedCluster cluster, SlowReads slow, Co
         }
         catch (ValueUnavailableException failure)
         {
-            slow.Check(node, failure);
+            slowReads.Check(node, failure);
         }
     }
 
     private void ReadRange(SimulatedNode node, KeyValueView view)
     {
-        var revision = Math.Max(1, view.Revision - (slow.Random.Below(2) * slow.Random.Below(MaxRevisionsBack)));
+        var revision = Math.Max(1, view.Revision - (slowReads.Random.Below(2) * slowReads.Random.Below(MaxRevisionsBack)));
         var request = new RangeRequest
         {
             Key = ByteString.CopyFrom(s_keys.Start.Span), RangeEnd = ByteString.CopyFrom(s_keys.RangeEnd.Span), Revision = revision,
@@ -86,14 +86,14 @@ internal sealed class OldViewReader(SimulatedCluster cluster, SlowReads slow, Co
                 $"{node.Name} reads '{actual}' at revision {revision}, but the log gives '{expected}'"));
         }
 
-        slow.Reached.OldRanges++;
+        slowReads.Coverage.OldRanges++;
     }
 
     private void BeginHash(SimulatedNode node, KeyValueView view)
     {
         var expected = new Queue<(IndexSlot Slot, byte[] Hash)>();
         foreach (var slot in view.Keys.Scan(s_keys)) expected.Enqueue((slot, Hash(view, slot)));
-        Later(node, HashNext);
+        ReadLater(node, HashNext);
 
         void HashNext()
         {
@@ -102,8 +102,8 @@ internal sealed class OldViewReader(SimulatedCluster cluster, SlowReads slow, Co
             // A different hash is allowed after a compaction, because a real node then discards its hash and starts again.
             if (!Hash(view, next.Slot).AsSpan().SequenceEqual(next.Hash) && !view.WasCompactedSince)
                 throw new GuaranteeViolationException(Guarantee, $"the hash of a view of {node.Name} has changed without a compaction");
-            if (!view.WasCompactedSince) slow.Reached.OldHashes++;
-            Later(node, HashNext);
+            if (!view.WasCompactedSince) slowReads.Coverage.OldHashes++;
+            ReadLater(node, HashNext);
         }
     }
 }

@@ -15,7 +15,8 @@ internal static class ObjectFields
 
     /// <summary>Returns the items of an array, or the values of an object's fields.</summary>
     public static IEnumerable<object?> Read(object owner) =>
-        (owner is Array items ? items.Cast<object?>() : s_fields.GetOrAdd(owner.GetType(), List).Select(field => field.GetValue(owner)))
+        (owner is Array items ? items.Cast<object?>() : s_fields.GetOrAdd(owner.GetType(), GetAllFields)
+            .Select(field => field.GetValue(owner)))
         .Where(CanInspect);
 
     /// <summary>Whether a value of this type refers to no other object.</summary>
@@ -37,9 +38,9 @@ internal static class ObjectFields
         }
     }
 
-    private static FieldInfo[] List(Type type) =>
+    private static FieldInfo[] GetAllFields(Type type) =>
     [
         .. type.GetFields(Declared).Where(field => field.FieldType is { IsPointer: false, IsFunctionPointer: false }),
-        .. type.BaseType is { } parent ? List(parent) : [],
+        .. type.BaseType is { } parent ? GetAllFields(parent) : [],
     ];
 }

@@ -26,11 +26,11 @@ internal sealed class PoolCapture
     private readonly object _locals;
     private readonly object _queue;
     private readonly Func<object?> _pop;
-    private (PoolGuest Guest, object?[] Slots, int Index)? _undecided;
+    private (PoolGuest Guest, object?[] Slots, int Index)? _placeholder;
 
     public PoolCapture()
     {
-        _queue = Activator.CreateInstance(_members.OwnQueue.FieldType, nonPublic: true)!;
+        _queue = Activator.CreateInstance(_members.LocalQueue.FieldType, nonPublic: true)!;
         _pop = PrivateMembers.GetMethod<Func<object?>>(_queue.GetType(), _queue, "LocalPop");
 
         // Bypass the constructor, which would register the queue with the pool, and suppress the finalizer, which would unregister it.
@@ -38,8 +38,8 @@ internal sealed class PoolCapture
 #pragma warning disable CA1816
         GC.SuppressFinalize(_locals);
 #pragma warning restore CA1816
-        _members.OwnQueue.SetValue(_locals, _queue);
-        _members.AssignedQueue.SetValue(_locals, _members.SharedQueue);
+        _members.LocalQueue.SetValue(_locals, _queue);
+        _members.AssignedQueue.SetValue(_locals, _members.GlobalQueue);
     }
 
     /// <summary>The work items that were captured in the local queue. <see cref="Execute"/> runs one.</summary>
@@ -56,7 +56,7 @@ internal sealed class PoolCapture
     {
         var previous = _members.Current.GetValue(null);
         _members.Current.SetValue(null, _locals);
-        _members.NoticeListeners();
+        _members.RefreshLoggingEnabled();
         return previous;
     }
 
@@ -71,13 +71,13 @@ internal sealed class PoolCapture
     /// </summary>
     public void Expect(long? id)
     {
-        Decide();
+        ResolvePlaceholder();
         if (id is null) return;
         var guest = PoolGuest.Expect(id.Value);
         var slots = GetSlots();
         var index = (int)_members.Tail.GetValue(_queue)! & (slots.Length - 1);
         slots[index] = guest;
-        _undecided = (guest, slots, index);
+        _placeholder = (guest, slots, index);
     }
 
     /// <summary>
@@ -86,7 +86,7 @@ internal sealed class PoolCapture
     /// </summary>
     public void Collect()
     {
-        Decide();
+        ResolvePlaceholder();
         while (_pop() is { } work)
         {
             // A mailbox that is queued to the real pool belongs to the test's own actor system, so pass it on.
@@ -104,10 +104,10 @@ internal sealed class PoolCapture
     private object?[] GetSlots() => (object?[])_members.Slots.GetValue(_queue)!;
 
     /// <summary>Determines which queue the previous work item went to, by checking whether its placeholder was overwritten.</summary>
-    private void Decide()
+    private void ResolvePlaceholder()
     {
-        if (_undecided is not var (guest, slots, index)) return;
-        _undecided = null;
+        if (_placeholder is not var (guest, slots, index)) return;
+        _placeholder = null;
         if (slots[index] != guest || slots != GetSlots())
         {
             guest.Dismiss();
@@ -124,15 +124,15 @@ internal sealed class PoolCapture
 
         public Members()
         {
-            var locals = Type.GetType(LocalsType) ?? throw PrivateMembers.Lacks(typeof(Task), LocalsType);
+            var locals = Type.GetType(LocalsType) ?? throw PrivateMembers.CreateMissingMemberError(typeof(Task), LocalsType);
             var pool = PrivateMembers.GetField(typeof(ThreadPool), "s_workQueue").GetValue(null)!;
             Current = PrivateMembers.GetField(locals, "threadLocals");
-            OwnQueue = PrivateMembers.GetField(locals, "workStealingQueue");
+            LocalQueue = PrivateMembers.GetField(locals, "workStealingQueue");
             AssignedQueue = PrivateMembers.GetField(locals, "assignedGlobalWorkItemQueue");
-            Slots = PrivateMembers.GetField(OwnQueue.FieldType, "m_array");
-            Tail = PrivateMembers.GetField(OwnQueue.FieldType, "m_tailIndex");
-            SharedQueue = PrivateMembers.GetField(pool.GetType(), "workItems").GetValue(pool)!;
-            NoticeListeners = PrivateMembers.GetMethod<Action>(pool.GetType(), pool, "RefreshLoggingEnabled");
+            Slots = PrivateMembers.GetField(LocalQueue.FieldType, "m_array");
+            Tail = PrivateMembers.GetField(LocalQueue.FieldType, "m_tailIndex");
+            GlobalQueue = PrivateMembers.GetField(pool.GetType(), "workItems").GetValue(pool)!;
+            RefreshLoggingEnabled = PrivateMembers.GetMethod<Action>(pool.GetType(), pool, "RefreshLoggingEnabled");
 
             _ = PrivateMembers.GetMethod<Action<ExecutionContext, ContextCallback, object>>(
                 typeof(ExecutionContext), null, PoolGuest.NestedRun);
@@ -143,7 +143,7 @@ internal sealed class PoolCapture
 
         public FieldInfo Current { get; }
 
-        public FieldInfo OwnQueue { get; }
+        public FieldInfo LocalQueue { get; }
 
         public FieldInfo AssignedQueue { get; }
 
@@ -151,9 +151,9 @@ internal sealed class PoolCapture
 
         public FieldInfo Tail { get; }
 
-        public object SharedQueue { get; }
+        public object GlobalQueue { get; }
 
-        public Action NoticeListeners { get; }
+        public Action RefreshLoggingEnabled { get; }
 
         public Action<Task, Thread?> RunTask { get; }
     }

@@ -9,7 +9,7 @@ namespace ActorQuorum.TestKit.Runtime;
 /// </summary>
 /// <remarks>
 /// <list type="number">
-/// <item>The pool thread that dequeues the item blocks in <see cref="OnTaken"/>.</item>
+/// <item>The pool thread that dequeues the item blocks in <see cref="OnDequeued"/>.</item>
 /// <item>When the seed selects the item, <see cref="Run"/> releases that thread and blocks the simulation's thread.</item>
 /// <item>When the pool thread leaves the application's execution context, the simulation continues.</item>
 /// </list>
@@ -30,7 +30,7 @@ internal sealed class PoolGuest
     private static PoolGuest? s_running;
 
     private readonly long _id;
-    private readonly TaskCompletionSource<Func<IDisposable>?> _turn = new();
+    private readonly TaskCompletionSource<Func<IDisposable>?> _permissionToRun = new();
     private readonly TaskCompletionSource<Exception?> _ended = new();
     private IDisposable? _scope;
 
@@ -55,7 +55,7 @@ internal sealed class PoolGuest
     /// <summary>
     /// Called on a pool thread that has dequeued a work item, before it runs the item. Blocks if the item belongs to a simulation.
     /// </summary>
-    public static void OnTaken(long id)
+    public static void OnDequeued(long id)
     {
         PoolGuest? guest;
         lock (s_expected)
@@ -66,7 +66,7 @@ internal sealed class PoolGuest
         }
 
         // Block on a task, because the pool quickly adds threads when its own threads are waiting for tasks.
-        if (guest._turn.Task.Result is not { } enter) return;
+        if (guest._permissionToRun.Task.Result is not { } enter) return;
         guest._scope = enter();
         s_running = guest;
     }
@@ -92,7 +92,7 @@ internal sealed class PoolGuest
     /// <param name="enter">Called on the pool thread to install the application's thread-local state, until its result is disposed.</param>
     public Exception? Run(Func<IDisposable> enter)
     {
-        _turn.SetResult(enter);
+        _permissionToRun.SetResult(enter);
         return _ended.Task.Wait(Debugger.IsAttached ? Timeout.InfiniteTimeSpan : s_maxWait)
             ? _ended.Task.Result
             : new TimeoutException($"its thread pool work has not finished within 5 real minutes, on .NET {Environment.Version}");
@@ -102,6 +102,6 @@ internal sealed class PoolGuest
     public void Dismiss()
     {
         lock (s_expected) s_expected.Remove(this);
-        _turn.SetResult(null);
+        _permissionToRun.SetResult(null);
     }
 }

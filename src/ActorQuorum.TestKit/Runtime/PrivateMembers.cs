@@ -10,7 +10,8 @@ internal static class PrivateMembers
 {
     private const BindingFlags Any = BindingFlags.Public | BindingFlags.NonPublic | BindingFlags.Static | BindingFlags.Instance;
 
-    public static FieldInfo GetField(Type owner, string name) => owner.GetField(name, Any) ?? throw Lacks(owner, $"{owner.Name}.{name}");
+    public static FieldInfo GetField(Type owner, string name) =>
+        owner.GetField(name, Any) ?? throw CreateMissingMemberError(owner, $"{owner.Name}.{name}");
 
     /// <summary>
     /// Returns a delegate for the method that has one of these names and a matching signature. A null target creates a static or
@@ -20,15 +21,15 @@ internal static class PrivateMembers
         where T : Delegate =>
         owner.GetMethods(Any).Where(method => names.Contains(method.Name))
             .Select(method => (T?)Delegate.CreateDelegate(typeof(T), target, method, throwOnBindFailure: false))
-            .FirstOrDefault(bound => bound is not null) ?? throw Lacks(owner, $"{owner.Name}.{names[0]}");
+            .FirstOrDefault(bound => bound is not null) ?? throw CreateMissingMemberError(owner, $"{owner.Name}.{names[0]}");
 
     /// <summary>Creates the exception for a missing member.</summary>
-    /// <param name="neighbour">Any type of the library that lacks the member.</param>
-    /// <param name="what">A description of the missing member.</param>
-    public static NotSupportedException Lacks(Type neighbour, string what)
+    /// <param name="libraryType">Any type of the library that lacks the member.</param>
+    /// <param name="member">A description of the missing member.</param>
+    public static NotSupportedException CreateMissingMemberError(Type libraryType, string member)
     {
-        var name = neighbour.Assembly.GetName();
-        var library = neighbour.Assembly == typeof(object).Assembly ? $".NET {Environment.Version}" : $"{name.Name} {name.Version}";
-        return new($"ActorQuorum.TestKit cannot run on {library}, which lacks {what}. Your code is not the cause. Upgrade the TestKit.");
+        var name = libraryType.Assembly.GetName();
+        var library = libraryType.Assembly == typeof(object).Assembly ? $".NET {Environment.Version}" : $"{name.Name} {name.Version}";
+        return new($"ActorQuorum.TestKit cannot run on {library}, which lacks {member}. Your code is not the cause. Upgrade the TestKit.");
     }
 }

@@ -16,7 +16,8 @@ internal sealed class RuntimeCheck : IThreadObserver
     public static void Require()
     {
         if (s_missing.Value is { } missing)
-            throw PrivateMembers.Lacks(typeof(Task), $"the event for {missing} (or the project sets EventSourceSupport to false)");
+            throw PrivateMembers.CreateMissingMemberError(
+                typeof(Task), $"the event for {missing} (or the project sets EventSourceSupport to false)");
     }
 
     public void OnEscape(EscapeKind kind) => _seen.Add(kind);

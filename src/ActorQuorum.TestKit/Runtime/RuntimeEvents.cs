@@ -85,7 +85,7 @@ internal sealed class RuntimeEvents : EventListener
     {
         if (Observer is not { } observer)
         {
-            if (eventData is { EventName: "ThreadPoolDequeueWork", Payload: [long taken] }) PoolGuest.OnTaken(taken);
+            if (eventData is { EventName: "ThreadPoolDequeueWork", Payload: [long dequeued] }) PoolGuest.OnDequeued(dequeued);
             return;
         }
 

@@ -11,7 +11,7 @@ namespace ActorQuorum.TestKit.Runtime;
 internal sealed class SeededRandoms
 {
     private static readonly Lazy<FieldInfo> s_shared = new(() => PrivateMembers.GetField(Random.Shared.GetType(), "t_random"));
-    private static readonly Lazy<ThreadLocal<Random>?> s_polly = new(FindGeneratorOfPolly);
+    private static readonly Lazy<ThreadLocal<Random>?> s_polly = new(FindPollyGenerator);
     private static readonly string[] s_stateFields = ["_s0", "_s1", "_s2", "_s3"];
 
     private readonly object _shared = Activator.CreateInstance(s_shared.Value.FieldType)!;
@@ -44,7 +44,7 @@ internal sealed class SeededRandoms
     /// Returns Polly's per-thread generator, or null if the application does not use Polly or uses a newer version that relies on
     /// <see cref="Random.Shared"/>.
     /// </summary>
-    private static ThreadLocal<Random>? FindGeneratorOfPolly() =>
+    private static ThreadLocal<Random>? FindPollyGenerator() =>
         Type.GetType("Polly.Utils.RandomUtil, Polly.Core")?.GetField("Instance")?.GetValue(null) is { } source
             ? ObjectFields.Read(source).OfType<ThreadLocal<Random>>().FirstOrDefault()
             : null;

@@ -26,7 +26,7 @@ internal static class TypeInitializers
 
     private static int FindOffset()
     {
-        var table = Type.GetType(MethodTable) ?? throw PrivateMembers.Lacks(typeof(Task), MethodTable);
+        var table = Type.GetType(MethodTable) ?? throw PrivateMembers.CreateMissingMemberError(typeof(Task), MethodTable);
         var offset = PrivateMembers.GetField(table, "AuxiliaryData").GetCustomAttribute<FieldOffsetAttribute>()?.Value;
         if (offset is { } known && !ReadFlag(typeof(Probe), known))
         {
@@ -34,7 +34,7 @@ internal static class TypeInitializers
             if (ReadFlag(typeof(Probe), known)) return known;
         }
 
-        throw PrivateMembers.Lacks(typeof(Task), "the flag of an initialized type");
+        throw PrivateMembers.CreateMissingMemberError(typeof(Task), "the flag of an initialized type");
     }
 
     private static class Probe

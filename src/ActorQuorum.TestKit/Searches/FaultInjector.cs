@@ -25,7 +25,7 @@ internal sealed class FaultInjector
     /// The targets that currently have a fault. Each node and each program has at most one at a time, and so has the network between the
     /// nodes, which this object represents in the set.
     /// </summary>
-    private readonly HashSet<object> _busy = [];
+    private readonly HashSet<object> _faultedTargets = [];
 
     public FaultInjector(SimulatedCluster cluster, SearchOptions options)
     {
@@ -34,7 +34,7 @@ internal sealed class FaultInjector
         _actions = new(cluster, new(cluster.Seed), After);
     }
 
-    public bool AreOver => _busy.Count == 0;
+    public bool HaveAllFaultsEnded => _faultedTargets.Count == 0;
 
     public TimeSpan LongestFault => _options.GetLongestFault(RequestTimeout);
 
@@ -47,7 +47,7 @@ internal sealed class FaultInjector
     /// </summary>
     public bool TryBegin(PlannedFault fault, SimulatedProgram program)
     {
-        if (fault.IsExclusive && !AreOver) return false;
+        if (fault.IsExclusive && !HaveAllFaultsEnded) return false;
         var random = new SplitMix64(fault.Seed);
         var duration = ChooseDuration(fault, random);
         var end = _cluster.Now + duration;
@@ -71,7 +71,7 @@ internal sealed class FaultInjector
             _ when !program.IsRunning => false,
             FaultEffect.Pause => Begin(program, "is paused", duration, () => _cluster.Pause(program, duration)),
             FaultEffect.Disconnect => Begin(program, "is cut off", duration, () => link.CutUntil = end),
-            FaultEffect.DropAllResponses => Begin(program, "receives no responses", duration, () => link.DeafUntil = end),
+            FaultEffect.DropAllResponses => Begin(program, "receives no responses", duration, () => link.InboundCutUntil = end),
             FaultEffect.DropResponses =>
                 Begin(program, "receives no responses to reads and writes", duration, () => link.DropsResponsesUntil = end),
             FaultEffect.DropRequests => Begin(program, "cannot send reads and writes", duration, () => link.DropsRequestsUntil = end),
@@ -102,14 +102,14 @@ internal sealed class FaultInjector
         static TimeSpan Min(TimeSpan one, TimeSpan other) => one < other ? one : other;
     }
 
-    private void Restart(SimulatedProgram program, UserProcess ending, TimeSpan delay)
+    private void Restart(SimulatedProgram program, UserProcess exitingProcess, TimeSpan delay)
     {
-        _busy.Add(ending);
+        _faultedTargets.Add(exitingProcess);
         _cluster.Simulation.After(delay, () =>
         {
-            _busy.Remove(ending);
-            if (!ending.Process.IsStopped) Restart(program, ending, s_restartDelay);
-            else if (program.Current == ending) _cluster.Restart(program);
+            _faultedTargets.Remove(exitingProcess);
+            if (!exitingProcess.Process.IsStopped) Restart(program, exitingProcess, s_restartDelay);
+            else if (program.Current == exitingProcess) _cluster.Restart(program);
         });
     }
 
@@ -132,12 +132,12 @@ internal sealed class FaultInjector
     private bool Begin(object target, string text, TimeSpan duration, Action begin, object? occupied = null)
     {
         occupied ??= target;
-        if (!_busy.Add(occupied)) return false;
+        if (!_faultedTargets.Add(occupied)) return false;
         var description = FormattableString.Invariant($"{text} for {duration.TotalSeconds:0.###} s");
-        var entry = Timeline.Begin(_cluster.Now, StoryKind.Fault, $"{target}", description);
+        var entry = Timeline.Begin(_cluster.Now, TimelineEntryKind.Fault, $"{target}", description);
         After(duration, () =>
         {
-            _busy.Remove(occupied);
+            _faultedTargets.Remove(occupied);
             Timeline.End(_cluster.Now, entry, "over");
         });
         RunMuted(begin);

@@ -21,14 +21,14 @@ namespace ActorQuorum.TestKit.Searches;
 /// </remarks>
 /// <param name="allowed">The kinds of fault to use.</param>
 /// <param name="duration">The period in which faults can begin.</param>
-/// <param name="survey">The call sites of the baseline run, in the order of their first calls.</param>
-internal sealed class FaultPlanner(SearchFaults allowed, TimeSpan duration, IReadOnlyList<SiteCalls> survey)
+/// <param name="baseline">The call sites of the baseline run, in the order of their first calls.</param>
+internal sealed class FaultPlanner(SearchFaults allowed, TimeSpan duration, IReadOnlyList<SiteCalls> baseline)
 {
     /// <summary>About three faults fit into the default duration if each outlasts a lease or a request timeout.</summary>
     private const int FaultsPerSeed = 3;
     private const int MaxTargetsPerSeed = 6;
     private const int FaultsPerStorm = 10;
-    private const ulong MaxTurns = 1_000_000;
+    private const ulong MaxOccurrences = 1_000_000;
 
     /// <summary>
     /// The effects of consecutive seeds. Null stands for a <i>storm</i>, a seed in which all allowed effects overlap. Effects that often
@@ -42,9 +42,9 @@ internal sealed class FaultPlanner(SearchFaults allowed, TimeSpan duration, IRea
 
     private readonly FaultEffect?[] _cycle = [.. s_cycle.Where(effect => effect is null || allowed.HasFlag(effect.Value.GetKind()))];
     private readonly FaultEffect[] _effects = [.. Enum.GetValues<FaultEffect>().Where(effect => allowed.HasFlag(effect.GetKind()))];
-    private readonly HashSet<CallSite> _surveyed = [.. survey.Select(calls => calls.Site)];
+    private readonly HashSet<CallSite> _baselineSites = [.. baseline.Select(calls => calls.Site)];
 
-    public bool IsSurveyed(CallSite site) => _surveyed.Contains(site);
+    public bool IsInBaseline(CallSite site) => _baselineSites.Contains(site);
 
     public List<PlannedFault> Plan(ulong seed)
     {
@@ -55,18 +55,19 @@ internal sealed class FaultPlanner(SearchFaults allowed, TimeSpan duration, IRea
         // so that each of these seeds continues with the next call sites.
         var (cycles, position) = Math.DivRem(unchecked(seed - 1), (ulong)_cycle.Length);
         var effect = _cycle[position];
-        var turnsPerCycle = _cycle.Count(other => other == effect);
-        var earlierTurns = unchecked((cycles * (ulong)turnsPerCycle) + (ulong)_cycle.Take((int)position).Count(other => other == effect));
-        var turn = (int)(earlierTurns % MaxTurns);
-        var defaultTurns = turnsPerCycle * SearchOptions.DefaultSeeds / _cycle.Length;
-        if (effect is null) return PlanStorm(turn, random);
+        var occurrencesPerCycle = _cycle.Count(other => other == effect);
+        var earlierOccurrences = unchecked((cycles * (ulong)occurrencesPerCycle) + (ulong)_cycle.Take((int)position)
+            .Count(other => other == effect));
+        var occurrence = (int)(earlierOccurrences % MaxOccurrences);
+        var defaultSeedsPerEffect = occurrencesPerCycle * SearchOptions.DefaultSeeds / _cycle.Length;
+        if (effect is null) return PlanStorm(occurrence, random);
 
         // The client hides most single-node faults from the application, so these are only added to other faults, in a third of the seeds.
-        var plan = PlanTurn(effect.Value, turn, defaultTurns, random);
-        var ofNodes = Array.FindAll(_effects, other => other is CrashNode or PauseNode or DisconnectNode);
-        if (ofNodes.Length == 0 || random.Below(3) > 0) return plan;
+        var plan = PlanSingleEffect(effect.Value, occurrence, defaultSeedsPerEffect, random);
+        var nodeEffects = Array.FindAll(_effects, other => other is CrashNode or PauseNode or DisconnectNode);
+        if (nodeEffects.Length == 0 || random.Below(3) > 0) return plan;
         var time = random.Between(duration / 2, duration);
-        return [.. plan, new(ofNodes[random.Below(ofNodes.Length)], random.Next()) { Time = time, IsShort = true }];
+        return [.. plan, new(nodeEffects[random.Below(nodeEffects.Length)], random.Next()) { Time = time, IsShort = true }];
     }
 
     /// <summary>
@@ -91,14 +92,14 @@ internal sealed class FaultPlanner(SearchFaults allowed, TimeSpan duration, IRea
         _ => count - 1,
     };
 
-    private List<PlannedFault> PlanTurn(FaultEffect effect, int turn, int defaultTurns, SplitMix64 random)
+    private List<PlannedFault> PlanSingleEffect(FaultEffect effect, int occurrence, int defaultSeedsPerEffect, SplitMix64 random)
     {
-        var targets = new FaultTargets(effect, survey);
+        var targets = new FaultTargets(effect, baseline);
         if (targets.PerPass == 0) return [];
-        var perSeed = Math.Min((targets.PerPass + defaultTurns - 1) / defaultTurns, MaxTargetsPerSeed);
+        var perSeed = Math.Min((targets.PerPass + defaultSeedsPerEffect - 1) / defaultSeedsPerEffect, MaxTargetsPerSeed);
         var isExclusive = effect is Pause or Disconnect or DisconnectWithNode && random.Below(3) > 0;
         List<PlannedFault> plan = [];
-        for (var index = turn * perSeed; index < (turn + 1) * perSeed; index++)
+        for (var index = occurrence * perSeed; index < (occurrence + 1) * perSeed; index++)
         {
             var (site, moment, calls) = targets[index];
             plan.Add(new(effect, random.Next())
@@ -124,11 +125,11 @@ internal sealed class FaultPlanner(SearchFaults allowed, TimeSpan duration, IRea
     /// Plans a storm: many overlapping faults with random effects. Storms cycle through all call sites, beginning with those that the other
     /// seeds seldom target.
     /// </summary>
-    private List<PlannedFault> PlanStorm(int turn, SplitMix64 random)
+    private List<PlannedFault> PlanStorm(int occurrence, SplitMix64 random)
     {
         List<PlannedFault> plan = [];
-        var sites = survey.Where(calls => calls.Started > 0)
-            .OrderBy(calls => (calls.Site.Kind != CallKind.Lease, FaultTargets.IsWork(calls))).ToList();
+        var sites = baseline.Where(calls => calls.Started > 0)
+            .OrderBy(calls => (calls.Site.Kind != CallKind.Lease, FaultTargets.IsApplicationWork(calls))).ToList();
         while (plan.Count < FaultsPerStorm)
         {
             var fault = new PlannedFault(_effects[random.Below(_effects.Length)], random.Next()) { IsShort = random.Below(3) > 0 };
@@ -138,7 +139,7 @@ internal sealed class FaultPlanner(SearchFaults allowed, TimeSpan duration, IRea
                 continue;
             }
 
-            var calls = sites[((turn * FaultsPerStorm) + plan.Count) % sites.Count];
+            var calls = sites[((occurrence * FaultsPerStorm) + plan.Count) % sites.Count];
             var moment = (CallMoment)random.Below(3);
             plan.Add(fault with { Site = calls.Site, Moment = moment, SkippedCalls = (int)random.Below(calls.Started) });
         }

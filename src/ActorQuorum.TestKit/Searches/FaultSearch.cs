@@ -14,14 +14,14 @@ namespace ActorQuorum.TestKit.Searches;
 /// </summary>
 public static class FaultSearch
 {
-    private const string SeedsVariable = "ACTORQUORUM_SEEDS";
+    private const string SeedsEnvironmentVariable = "ACTORQUORUM_SEEDS";
     private const int MaxShrinkRuns = 200;
     private const int FewFaults = 3;
     private const ulong MaxFurtherSeeds = 30;
     private const int MaxNameLength = 80;
     private const int MaxNamedFields = 5;
 
-    private const string NoReplay =
+    private const string NondeterminismMessage =
         "two runs of this seed differ, so a failure could not be replayed. Look for Guid.NewGuid, DateTime.UtcNow, Stopwatch, "
         + "new Random(), static fields, and objects that outlive a run. "
         + "Use program.Random, and program.Time or the host's TimeProvider.";
@@ -42,14 +42,14 @@ public static class FaultSearch
     public static void Run(Action<SimulatedCluster, SeededFaults> test, SearchOptions? options = null, [CallerMemberName] string name = "")
     {
         SeededTest.RequireSynchronous(test);
-        options = ChooseSeeds(options ?? new(), Environment.GetEnvironmentVariable(SeedsVariable));
+        options = ChooseSeeds(options ?? new(), Environment.GetEnvironmentVariable(SeedsEnvironmentVariable));
         if (options.FindProblem() is { } problem) throw new ArgumentException($"{problem}.", nameof(options));
         var search = new SearchContext(test, options);
         search.Statics.Include(test);
         var end = options.FirstSeed + (ulong)options.Seeds;
-        var includesSurveySeed = options.FirstSeed <= SearchContext.SurveySeed && SearchContext.SurveySeed < end;
-        if (options.Faults != SearchFaults.None && search.Survey() is { Failure: not null } survey && includesSurveySeed)
-            throw Report(survey, search, name);
+        var includesBaselineSeed = options.FirstSeed <= SearchContext.BaselineSeed && SearchContext.BaselineSeed < end;
+        if (options.Faults != SearchFaults.None && search.RunBaseline() is { Failure: not null } baseline && includesBaselineSeed)
+            throw Report(baseline, search, name);
 
         var summary = new SearchSummary(name, options, search.Statics.Changed);
         SeedOutcome? simplest = null;
@@ -81,7 +81,8 @@ public static class FaultSearch
         return ulong.TryParse(ends[0], CultureInfo.InvariantCulture, out var first)
             && ulong.TryParse(ends[^1], CultureInfo.InvariantCulture, out var last) && last >= first && last - first < int.MaxValue
             ? options with { FirstSeed = first, Seeds = (int)(last - first + 1) }
-            : throw new InvalidOperationException($"{SeedsVariable} is '{variable}': use a seed such as 17, or a range such as 1..300.");
+            : throw new InvalidOperationException(
+                $"{SeedsEnvironmentVariable} is '{variable}': use a seed such as 17, or a range such as 1..300.");
     }
 
     /// <summary>
@@ -92,7 +93,7 @@ public static class FaultSearch
     {
         var second = SeedOutcome.Run(search, first.Seed, only: null);
         if (first.FindDifference(second) is { } difference)
-            throw Report(first with { Failure = new($"{NoReplay}\n{difference}", null) }, search, name);
+            throw Report(first with { Failure = new($"{NondeterminismMessage}\n{difference}", null) }, search, name);
         if (first.SharedMutex is not { } sharing || sharing != second.SharedMutex) return;
 
         var error = new InvalidOperationException(sharing);
@@ -131,8 +132,9 @@ public static class FaultSearch
     private static SimulationFailedException Report(SeedOutcome outcome, SearchContext search, string name)
     {
         var (description, cause) = outcome.Failure!;
-        var needs = outcome.Faults.Count switch { 0 => "without a fault", 1 => "with 1 fault", var count => $"with {count} faults" };
-        var title = $"seed {outcome.Seed} fails {needs}";
+        var faultCountText = outcome.Faults.Count switch { 0 => "without a fault", 1 => "with 1 fault", var count =>
+            $"with {count} faults" };
+        var title = $"seed {outcome.Seed} fails {faultCountText}";
         if (search.Statics.Changed is { Count: > 0 } fields)
             title += $" (all programs and seeds share the static {string.Join(", ", fields.Take(MaxNamedFields))}, which may be the cause)";
         var fileName = string.Concat(name.Where(next => char.IsAsciiLetterOrDigit(next) || next is '_' or '-').Take(MaxNameLength));
@@ -141,7 +143,7 @@ public static class FaultSearch
             {title}: {description}
             {TimelineText.Render(outcome.Timeline)}
             timeline: {Save(search.Options.ReportDirectory, $"{fileName}-seed-{outcome.Seed}.html", page)}
-            to replay it: set the environment variable {SeedsVariable}={outcome.Seed}
+            to replay it: set the environment variable {SeedsEnvironmentVariable}={outcome.Seed}
             """;
         return new((long)outcome.Seed, text, cause);
     }

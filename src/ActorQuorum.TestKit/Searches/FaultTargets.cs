@@ -27,16 +27,16 @@ internal sealed class FaultTargets
     private readonly List<FaultTarget> _primary = [];
     private readonly List<FaultTarget> _secondary = [];
 
-    public FaultTargets(FaultEffect effect, IEnumerable<SiteCalls> survey)
+    public FaultTargets(FaultEffect effect, IEnumerable<SiteCalls> baseline)
     {
-        foreach (var calls in survey)
+        foreach (var calls in baseline)
         {
             foreach (var moment in Enum.GetValues<CallMoment>())
             {
                 var target = new FaultTarget(calls.Site, moment, moment == Before ? calls.Started : calls.Succeeded);
                 if (target.Count == 0) continue;
                 var isPrimary = IsPrimary(effect, calls.Site.Kind, moment);
-                if (isPrimary && IsWork(calls)) _primary.Add(target);
+                if (isPrimary && IsApplicationWork(calls)) _primary.Add(target);
                 else if (isPrimary || IsSecondary(effect, calls.Site.Kind, moment)) _secondary.Add(target);
             }
         }
@@ -59,7 +59,7 @@ internal sealed class FaultTargets
         }
     }
 
-    public static bool IsWork(SiteCalls calls) =>
+    public static bool IsApplicationWork(SiteCalls calls) =>
         calls.Site.IsForApplication || (calls.Site.Kind == Write && calls.Started >= MinRecurringCalls);
 
     private static bool IsPrimary(FaultEffect effect, CallKind kind, CallMoment moment) => (effect, kind, moment) is

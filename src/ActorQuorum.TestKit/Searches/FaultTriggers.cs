@@ -22,7 +22,7 @@ internal sealed class FaultTriggers(SimulatedCluster cluster, SearchContext sear
     private readonly Dictionary<(CallSite Site, bool HasSucceeded), int> _counts = [];
     private TimeSpan _faultsEnd;
 
-    public CallSites Sites => search.Sites;
+    public CallSiteRegistry Sites => search.Sites;
 
     public RunCoverage Coverage { get; } = new();
 
@@ -106,7 +106,7 @@ internal sealed class FaultTriggers(SimulatedCluster cluster, SearchContext sear
         var isOverdue = Coverage.Faults.Count > 0 && _faultsEnd - cluster.Now < search.Options.Duration / 2;
         var due = _pending.Find(fault => (fault.Moment != CallMoment.Before) == hasSucceeded
             && (earlierCalls >= fault.SkippedCalls || isOverdue)
-            && (fault.Site is null ? search.Planner?.IsSurveyed(site) == false : fault.Site == site));
+            && (fault.Site is null ? search.Planner?.IsInBaseline(site) == false : fault.Site == site));
         if (due is not null) Trigger(due, program, site);
     }
 

@@ -14,13 +14,13 @@ internal sealed class SearchContext(Action<SimulatedCluster, SeededFaults> test,
     /// The seed of the baseline run. It is the same for every range of seeds, so that a seed gets the same faults when it is replayed
     /// alone.
     /// </summary>
-    public const ulong SurveySeed = 1;
+    public const ulong BaselineSeed = 1;
 
     public Action<SimulatedCluster, SeededFaults> Test => test;
 
     public SearchOptions Options => options;
 
-    public CallSites Sites { get; } = new();
+    public CallSiteRegistry Sites { get; } = new();
 
     public StaticStateMonitor Statics { get; } = new();
 
@@ -30,9 +30,9 @@ internal sealed class SearchContext(Action<SimulatedCluster, SeededFaults> test,
     /// <summary>
     /// Makes the baseline run: runs the test without faults, and creates the <see cref="Planner"/> from the call sites that it reached.
     /// </summary>
-    public SeedOutcome Survey()
+    public SeedOutcome RunBaseline()
     {
-        var outcome = SeedOutcome.Run(this, SurveySeed, only: []);
+        var outcome = SeedOutcome.Run(this, BaselineSeed, only: []);
         Planner = new(options.Faults, options.Duration, outcome.Coverage.Sites);
         return outcome;
     }

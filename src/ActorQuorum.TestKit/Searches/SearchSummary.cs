@@ -73,18 +73,18 @@ public sealed class SearchSummary
         return text.ToString();
     }
 
-    internal void Add(RunCoverage seed)
+    internal void Add(RunCoverage coverage)
     {
         Seeds++;
-        if (seed.Faults.Count == 0) SeedsWithoutFault++;
-        foreach (var kind in seed.Faults.Select(fault => fault.Effect.GetKind())) _faults[kind] = _faults.GetValueOrDefault(kind) + 1;
-        foreach (var calls in seed.Sites.Where(calls => calls.Site.IsForApplication || calls.Site.Kind != CallKind.Lease))
+        if (coverage.Faults.Count == 0) SeedsWithoutFault++;
+        foreach (var kind in coverage.Faults.Select(fault => fault.Effect.GetKind())) _faults[kind] = _faults.GetValueOrDefault(kind) + 1;
+        foreach (var calls in coverage.Sites.Where(calls => calls.Site.IsForApplication || calls.Site.Kind != CallKind.Lease))
             _isHit[calls.Site] = calls.IsHit || _isHit.GetValueOrDefault(calls.Site);
-        UnknownOutcomes += seed.UnknownOutcomes;
-        _loggedErrors.UnionWith(seed.LoggedErrors);
-        Timeouts += seed.Timeouts;
-        LostLocks += seed.LostLocks;
-        if (seed.RequestTimeout > _requestTimeout) _requestTimeout = seed.RequestTimeout;
+        UnknownOutcomes += coverage.UnknownOutcomes;
+        _loggedErrors.UnionWith(coverage.LoggedErrors);
+        Timeouts += coverage.Timeouts;
+        LostLocks += coverage.LostLocks;
+        if (coverage.RequestTimeout > _requestTimeout) _requestTimeout = coverage.RequestTimeout;
     }
 
     /// <summary>
@@ -97,7 +97,7 @@ public sealed class SearchSummary
 
     private IEnumerable<string> ListWarnings()
     {
-        if (FindWeakness() is { } weakness) yield return weakness;
+        if (FindCoverageWarning() is { } coverageWarning) yield return coverageWarning;
         foreach (var error in _loggedErrors)
             yield return $"the application caught and logged the error {error}. If it is expected, allow it with SearchOptions.Tolerates.";
         foreach (var name in _staticFields)
@@ -107,7 +107,7 @@ public sealed class SearchSummary
         }
     }
 
-    private string? FindWeakness()
+    private string? FindCoverageWarning()
     {
         if (CallSites == 0) return "no program called the cluster during faults.Run. Check that the test gives the programs some work.";
         if (_faults.Count == 0) return "no fault was injected, so only the order of tasks has varied. Check SearchOptions.Faults.";

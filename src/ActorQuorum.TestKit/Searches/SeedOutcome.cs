@@ -20,7 +20,8 @@ internal sealed record SeedFailure(string Description, Exception? Cause)
 /// The result of running a user's test once with one seed in a <see cref="FaultSearch"/>. It does not reference the cluster, so that the
 /// cluster can be garbage collected.
 /// </summary>
-internal sealed record SeedOutcome(ulong Seed, List<string> Names, Timeline Timeline, RunCoverage Coverage, LostExceptions Exceptions)
+internal sealed record SeedOutcome(
+    ulong Seed, List<string> Names, Timeline Timeline, RunCoverage Coverage, UnobservedExceptionTracker Exceptions)
 {
     private static readonly TimeSpan s_maxCatchUp = TimeSpan.FromSeconds(30);
 
@@ -32,7 +33,7 @@ internal sealed record SeedOutcome(ulong Seed, List<string> Names, Timeline Time
     public string? SharedMutex { get; init; }
 
     /// <summary>A hash of the store's contents at the end of a successful run.</summary>
-    public string? Content { get; init; }
+    public string? StoreDigest { get; init; }
 
     /// <summary>
     /// Runs the test with the planned faults of a seed, or with the faults in <paramref name="only"/> if that is not null.
@@ -43,31 +44,32 @@ internal sealed record SeedOutcome(ulong Seed, List<string> Names, Timeline Time
 
         // Report an unobserved exception even if the run has failed, because it often explains the failure. It is only appended then,
         // because a run that was cut short might have awaited it later.
-        if (outcome.Exceptions.FindFirst(search.Options.Tolerates, cluster, search.Test) is not { } lost) return outcome;
-        var description = LostExceptions.Describe(lost);
+        if (outcome.Exceptions.FindFirst(search.Options.Tolerates, cluster, search.Test) is not { } unobserved) return outcome;
+        var description = UnobservedExceptionTracker.Describe(unobserved);
         return outcome with
         {
             Failure = outcome.Failure is { } failure
                 ? failure with { Description = $"{failure.Description}\nearlier, {description}" }
-                : new(description, lost.Error),
+                : new(description, unobserved.Error),
         };
     }
 
     /// <summary>Returns the first difference to another run of the same seed, or null.</summary>
     public string? FindDifference(SeedOutcome again)
     {
-        var first = Timeline.Entries.Where(entry => entry.Kind != StoryKind.Note).ToList();
-        var second = again.Timeline.Entries.Where(entry => entry.Kind != StoryKind.Note).ToList();
+        var first = Timeline.Entries.Where(entry => entry.Kind != TimelineEntryKind.Note).ToList();
+        var second = again.Timeline.Entries.Where(entry => entry.Kind != TimelineEntryKind.Note).ToList();
         for (var index = 0; index < Math.Max(first.Count, second.Count); index++)
         {
             var one = Describe(first.ElementAtOrDefault(index));
             var other = Describe(second.ElementAtOrDefault(index));
             if (one != other) return $"first:{one}\nthen: {other}";
-            if (first[index].Data != second[index].Data) return $"the data or the idempotency key of this call differs:\n{one}";
+            if (first[index].RequestHash != second[index].RequestHash)
+                return $"the data or the idempotency key of this call differs:\n{one}";
         }
 
         return Failure?.Kind != again.Failure?.Kind ? $"only one run has this failure: {(again.Failure ?? Failure)!.Description}"
-            : Content != again.Content ? "the calls are the same, but the keys differ at the end"
+            : StoreDigest != again.StoreDigest ? "the calls are the same, but the keys differ at the end"
             : null;
 
         static string Describe(TimelineEntry? entry) =>
@@ -109,13 +111,13 @@ internal sealed record SeedOutcome(ulong Seed, List<string> Names, Timeline Time
             failure = new(UserSite.Explain(error), error);
         }
 
-        SeededTest.End(cluster);
+        SeededTest.DisposeResources(cluster);
         var timeline = cluster.Simulation.Timeline;
         timeline.IsMuted = false;
-        timeline.Note(cluster.Now, StoryKind.Note, "test", "ends");
+        timeline.Note(cluster.Now, TimelineEntryKind.Note, "test", "ends");
         var outcome = new SeedOutcome(seed, [.. cluster.Names], timeline, faults.Coverage, host.Exceptions)
         {
-            Failure = failure, Content = failure is null ? cluster.Leader?.Digest : null, SharedMutex = search.Statics.SharedMutex,
+            Failure = failure, StoreDigest = failure is null ? cluster.Leader?.Digest : null, SharedMutex = search.Statics.SharedMutex,
         };
         return (outcome, new(cluster));
     }

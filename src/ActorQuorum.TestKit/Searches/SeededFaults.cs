@@ -10,7 +10,7 @@ namespace ActorQuorum.TestKit.Searches;
 public sealed class SeededFaults
 {
     /// <summary>If no call has triggered a fault after this fraction of the duration, a fault is injected anyway.</summary>
-    private const double FallbackShare = 0.75;
+    private const double FallbackFraction = 0.75;
 
     private readonly SimulatedCluster _cluster;
     private readonly SearchOptions _options;
@@ -44,14 +44,14 @@ public sealed class SeededFaults
     {
         if (_cluster.Programs.Count == 0) throw new InvalidOperationException("there is nothing to test: start the programs first");
         _triggers.Start(_plan);
-        _cluster.Simulation.After(_options.Duration * FallbackShare, EnsureFault);
+        _cluster.Simulation.After(_options.Duration * FallbackFraction, EnsureFault);
         _cluster.RunFor(_options.Duration);
         var wasIdle = !_triggers.HasSeenCalls;
         var seconds = (_injector.LongestFault + _options.Timeout).TotalSeconds;
-        _cluster.RunUntil(() => _injector.AreOver, "each stopped program has ended, and started again", seconds);
-        _cluster.Simulation.Timeline.Note(_cluster.Now, StoryKind.Note, "test", "the faults are over");
+        _cluster.RunUntil(() => _injector.HaveAllFaultsEnded, "each stopped program has ended, and started again", seconds);
+        _cluster.Simulation.Timeline.Note(_cluster.Now, TimelineEntryKind.Note, "test", "the faults are over");
         _cluster.RunUntil(
-            until ?? (() => _injector.AreOver && _cluster.Programs.All(program => program.IsCompleted || !program.IsRunning)),
+            until ?? (() => _injector.HaveAllFaultsEnded && _cluster.Programs.All(program => program.IsCompleted || !program.IsRunning)),
             until is null
                 ? "each main function returns. If a program runs forever, pass a condition to faults.Run"
                 : "the condition of faults.Run",
@@ -66,7 +66,7 @@ public sealed class SeededFaults
     private void EnsureFault()
     {
         if (_planner is null || Coverage.Faults.Count > 0) return;
-        foreach (var fault in _planner.PlanFallbacks(_cluster.Seed, _options.Duration * FallbackShare))
+        foreach (var fault in _planner.PlanFallbacks(_cluster.Seed, _options.Duration * FallbackFraction))
             if (_triggers.TryBeginAnywhere(fault)) return;
     }
 }

@@ -67,18 +67,18 @@ internal sealed class CodeScan
         var code = TryLoad(() => method.GetMethodBody()?.GetILAsByteArray()) ?? [];
         var typeArguments = method.DeclaringType?.GetGenericArguments();
         var methodArguments = method.IsGenericMethod ? method.GetGenericArguments() : null;
-        for (var at = 0; at < code.Length;)
+        for (var offset = 0; offset < code.Length;)
         {
-            var isLong = code[at] == OpCodes.Prefix1.Value;
-            var operand = s_operands[isLong ? BinaryPrimitives.ReadInt16BigEndian(code.AsSpan(at)) : code[at]];
-            at += isLong ? 2 : 1;
+            var isTwoByteOpCode = code[offset] == OpCodes.Prefix1.Value;
+            var operand = s_operands[isTwoByteOpCode ? BinaryPrimitives.ReadInt16BigEndian(code.AsSpan(offset)) : code[offset]];
+            offset += isTwoByteOpCode ? 2 : 1;
             if (operand is OperandType.InlineField or OperandType.InlineMethod or OperandType.InlineTok)
             {
-                var token = BinaryPrimitives.ReadInt32LittleEndian(code.AsSpan(at));
+                var token = BinaryPrimitives.ReadInt32LittleEndian(code.AsSpan(offset));
                 if (TryLoad(() => method.Module.ResolveMember(token, typeArguments, methodArguments)) is { } member) yield return member;
             }
 
-            at += GetSize(operand, code.AsSpan(at));
+            offset += GetSize(operand, code.AsSpan(offset));
         }
     }
 

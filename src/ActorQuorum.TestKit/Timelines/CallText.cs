@@ -35,7 +35,7 @@ internal sealed record CallText(CommandKind Kind, ReadOnlyMemory<byte> Key, stri
     }
 
     public static string Describe(StoreChanges changes) =>
-        List(changes.Changes, next => Quote(next.Key.Memory) + (next.Entry is { } now ? $" = {Quote(now.Value.Memory)}" : " deleted"))
+        JoinItems(changes.Changes, next => Quote(next.Key.Memory) + (next.Entry is { } now ? $" = {Quote(now.Value.Memory)}" : " deleted"))
         + $", revision {changes.Revision}";
 
     public static string Describe(KeyInterval keys) =>
@@ -56,12 +56,13 @@ internal sealed record CallText(CommandKind Kind, ReadOnlyMemory<byte> Key, stri
         { RequestPut: { } put } => $"put {Quote(put.Key.Memory)} = {Quote(put.Value.Memory)}",
         { RequestRange: { } get } => $"get {Describe(new KeyInterval(get.Key.Memory, get.RangeEnd.Memory))}",
         { RequestDeleteRange: { } delete } => $"delete {Describe(new KeyInterval(delete.Key.Memory, delete.RangeEnd.Memory))}",
-        { RequestTxn: { Compare.Count: 0 } txn } => $"commit {List(txn.Success, Describe)}",
-        { RequestTxn: { } txn } => $"commit {List(txn.Success, Describe)} if {List(txn.Compare, on => Quote(on.Key.Memory))} as expected",
+        { RequestTxn: { Compare.Count: 0 } txn } => $"commit {JoinItems(txn.Success, Describe)}",
+        { RequestTxn: { } txn } =>
+            $"commit {JoinItems(txn.Success, Describe)} if {JoinItems(txn.Compare, on => Quote(on.Key.Memory))} as expected",
         _ => null,
     };
 
-    private static string List<T>(IReadOnlyCollection<T> items, Func<T, string?> describe) => items.Count == 0
+    private static string JoinItems<T>(IReadOnlyCollection<T> items, Func<T, string?> describe) => items.Count == 0
         ? "nothing"
         : string.Join(", ", items.Take(MaxItems).Select(describe)) + (items.Count > MaxItems ? $" and {items.Count - MaxItems} more" : "");
 
@@ -74,5 +75,5 @@ internal sealed record CallText(CommandKind Kind, ReadOnlyMemory<byte> Key, stri
 
     private string Describe(RangeResponse found) => found.Kvs is [var only] && only.Key.Span.SequenceEqual(Key.Span)
         ? Quote(only.Value.Memory)
-        : List(found.Kvs, entry => $"{Quote(entry.Key.Memory)} = {Quote(entry.Value.Memory)}");
+        : JoinItems(found.Kvs, entry => $"{Quote(entry.Key.Memory)} = {Quote(entry.Value.Memory)}");
 }

@@ -1,7 +1,7 @@
 namespace ActorQuorum.TestKit.Timelines;
 
 /// <summary>The kinds of entry in a simulation's timeline.</summary>
-internal enum StoryKind
+internal enum TimelineEntryKind
 {
     /// <summary>A role change, a log line or an action of the test. Notes are ignored when two runs are compared for determinism.</summary>
     Note,
@@ -18,14 +18,14 @@ internal readonly record struct Moment(TimeSpan Time, int Number);
 /// <summary>
 /// An event or an interval in a simulation's timeline. <c>Lane</c> is the name of the node or simulated application that it belongs to.
 /// </summary>
-internal sealed record TimelineEntry(StoryKind Kind, string Lane, string Text, Moment Start)
+internal sealed record TimelineEntry(TimelineEntryKind Kind, string Lane, string Text, Moment Start)
 {
     public Moment? End { get; set; }
 
     public string? Result { get; set; }
 
     /// <summary>A hash of a call's request, for comparing two runs, because the text may be abbreviated.</summary>
-    public int Data { get; set; }
+    public int RequestHash { get; set; }
 
     public string Summary => Result is null ? Text : $"{Text} → {Result}";
 }
@@ -48,12 +48,12 @@ internal sealed class Timeline
     /// <summary>Whether notes are dropped. This is set while a fault is injected, because the fault has its own entry.</summary>
     public bool IsMuted { get; set; }
 
-    public TimelineEntry Begin(TimeSpan now, StoryKind kind, string lane, string text)
+    public TimelineEntry Begin(TimeSpan now, TimelineEntryKind kind, string lane, string text)
     {
         if (_entries.Count >= MaxEntries)
         {
             var middle = _entries[^(MaxEntries / 2)].Start.Number;
-            _entries.RemoveAll(old => old.Start.Number < middle && old.Kind != StoryKind.Fault);
+            _entries.RemoveAll(old => old.Start.Number < middle && old.Kind != TimelineEntryKind.Fault);
         }
 
         _entries.Add(new(kind, lane, Shorten(text), new(now, _moments++)));
@@ -67,7 +67,7 @@ internal sealed class Timeline
         entry.Result = result is null ? null : Shorten(result);
     }
 
-    public void Note(TimeSpan now, StoryKind kind, string lane, string text)
+    public void Note(TimeSpan now, TimelineEntryKind kind, string lane, string text)
     {
         if (!IsMuted) End(now, Begin(now, kind, lane, text), result: null);
     }

@@ -15,7 +15,7 @@ internal static class TimelinePage
     private const int EntriesAroundFault = 50;
 
     /// <summary>The number of horizontal positions per event, so that even a short call has space for its text.</summary>
-    private const int Stretch = 2;
+    private const int PositionsPerEvent = 2;
 
     private const string Style = """
         .lanes { display: flex; align-items: flex-start; }
@@ -37,11 +37,12 @@ internal static class TimelinePage
     public static string Render(string title, string failure, IEnumerable<string> names, Timeline timeline)
     {
         var all = timeline.Entries;
-        var entries = TimelineText.Select([.. all.Select(entry => entry.Kind == StoryKind.Fault)], LastEntries, EntriesAroundFault)
+        var entries = TimelineText.SelectIndexesToShow(
+            [.. all.Select(entry => entry.Kind == TimelineEntryKind.Fault)], LastEntries, EntriesAroundFault)
             .Select(index => all[index]).ToList();
         var page = HtmlReport.Begin(title, Style);
         Write(page, $"<h1>{Escape(title)}</h1>\n<pre>{Escape(failure)}</pre>\n<ol>");
-        foreach (var (index, fault) in entries.Index().Where(entry => entry.Item.Kind == StoryKind.Fault))
+        foreach (var (index, fault) in entries.Index().Where(entry => entry.Item.Kind == TimelineEntryKind.Fault))
             Write(page, $"<li><a href='#e{index}'>{Escape($"{fault.Lane} {fault.Text}")}</a></li>");
         page.Append("</ol>\n<p>Red: a fault. Blue: a call. Orange edge: a lock. Dashed: not ended. The axis shows events, not time.");
         if (entries.Count < all.Count) Write(page, $" {all.Count - entries.Count} entries far from the faults and the end are left out.");
@@ -50,7 +51,8 @@ internal static class TimelinePage
         page.Append("<table><tr><th>from (s)</th><th>to (s)</th><th>who</th><th>what</th></tr>\n");
         foreach (var entry in entries)
         {
-            Write(page, $"<tr{(entry.Kind == StoryKind.Fault ? " class='stuck'" : "")}><td>{entry.Start.Time.TotalSeconds:F3}</td>");
+            Write(
+                page, $"<tr{(entry.Kind == TimelineEntryKind.Fault ? " class='stuck'" : "")}><td>{entry.Start.Time.TotalSeconds:F3}</td>");
             Write(page, $"<td>{entry.End?.Time.TotalSeconds:F3}</td><td>{Escape(entry.Lane)}</td><td>{Escape(entry.Summary)}</td></tr>\n");
         }
 
@@ -72,6 +74,6 @@ internal static class TimelinePage
             DrawBar(page, layout, bar, $"bar {entry.Kind.ToString().ToLowerInvariant()}{(entry.End is null ? " open" : "")}", bar.Text);
         page.Append("</svg></div></div>\n");
 
-        int Place(Moment moment) => Stretch * moments.BinarySearch(moment.Number);
+        int Place(Moment moment) => PositionsPerEvent * moments.BinarySearch(moment.Number);
     }
 }

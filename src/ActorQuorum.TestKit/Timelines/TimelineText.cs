@@ -20,7 +20,7 @@ internal static partial class TimelineText
         lines = CollapseRepeats(lines);
         List<string> shown = [];
         var next = 0;
-        foreach (var index in Select(lines.ConvertAll(line => line.IsFault), LastLines, LinesAroundFault))
+        foreach (var index in SelectIndexesToShow(lines.ConvertAll(line => line.IsFault), LastLines, LinesAroundFault))
         {
             if (index > next) shown.Add(FormattableString.Invariant($"{"…",15}  {index - next} more"));
             shown.Add(Format(lines[index].At.Time, lines[index].Text));
@@ -36,7 +36,7 @@ internal static partial class TimelineText
     /// Returns, in order, the indexes of the last <paramref name="last"/> items and of the items within <paramref name="aroundFault"/>
     /// positions of a fault.
     /// </summary>
-    public static IEnumerable<int> Select(List<bool> isFault, int last, int aroundFault)
+    public static IEnumerable<int> SelectIndexesToShow(List<bool> isFault, int last, int aroundFault)
     {
         var faults = Enumerable.Range(0, isFault.Count).Where(index => isFault[index]).ToList();
         return Enumerable.Range(0, isFault.Count)
@@ -73,16 +73,16 @@ internal static partial class TimelineText
 
     private static IEnumerable<Line> ToLines(TimelineEntry entry)
     {
-        var isFault = entry.Kind == StoryKind.Fault;
-        var lead = isFault ? $"FAULT {entry.Lane} " : $"{entry.Lane}: ";
+        var isFault = entry.Kind == TimelineEntryKind.Fault;
+        var prefix = isFault ? $"FAULT {entry.Lane} " : $"{entry.Lane}: ";
         var isBrief = entry.End?.Number == entry.Start.Number + 1 && entry.End?.Time - entry.Start.Time < s_maxBriefCall;
         if (!isFault && isBrief)
         {
-            yield return new(entry.Start, lead + entry.Summary, false);
+            yield return new(entry.Start, prefix + entry.Summary, false);
             yield break;
         }
 
-        yield return new(entry.Start, lead + entry.Text, isFault);
+        yield return new(entry.Start, prefix + entry.Text, isFault);
         if (entry.End is { } end) yield return new(end, $"{entry.Lane}: … {entry.Summary}", isFault);
     }
 

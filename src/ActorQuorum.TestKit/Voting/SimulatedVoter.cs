@@ -19,7 +19,7 @@ internal sealed class SimulatedVoter
 {
     private const ulong ClusterId = 0xC0457A47;
     private const string DataDirectory = "data";
-    private const long EpochMs = 1_700_000_000_000;
+    private const long UnixTimeAtStartMs = 1_700_000_000_000;
     private const int TurnMessages = 1024;
     private readonly Simulation _simulation;
     private readonly VotingNetwork _network;
@@ -90,7 +90,7 @@ internal sealed class SimulatedVoter
         Port = port;
         Stop = null;
         var host = string.Create(CultureInfo.InvariantCulture, $"10.{Number >> 8}.{Number & 255}.1");
-        var birthMs = EpochMs + (long)_simulation.Now.TotalMilliseconds;
+        var birthMs = UnixTimeAtStartMs + (long)_simulation.Now.TotalMilliseconds;
         var id = VotingMember.ComputeId(Name, host, port, birthMs, _simulation.Random.Next());
         var self = Self = new(id, Name, host, port, birthMs);
         var options = new VotingOptions { Self = self, Seed = _simulation.Random.Next() };

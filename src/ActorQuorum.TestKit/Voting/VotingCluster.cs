@@ -13,7 +13,7 @@ internal sealed class VotingCluster
 {
     private readonly VotingInvariantSet _invariants;
     private readonly List<SimulatedVoter> _voters = [];
-    private readonly SortedSet<MemberId> _goodbyes = [];
+    private readonly SortedSet<MemberId> _stoppedMembers = [];
 
     public VotingCluster(ulong seed)
     {
@@ -48,8 +48,9 @@ internal sealed class VotingCluster
         return voter;
     }
 
-    public bool HasSaidGoodbye(MemberId memberId) =>
-        _goodbyes.Contains(memberId) || _voters.Exists(voter => voter.Self?.Id == memberId && voter.IsRunning && voter.Core.IsLeaving);
+    public bool HasAnnouncedLeaving(MemberId memberId) =>
+        _stoppedMembers.Contains(memberId)
+            || _voters.Exists(voter => voter.Self?.Id == memberId && voter.IsRunning && voter.Core.IsLeaving);
 
     /// <summary>Adds a machine, and starts its node.</summary>
     public SimulatedVoter Start(string name, int port = 8080, Func<VotingOptions, VotingOptions>? configure = null)
@@ -109,7 +110,7 @@ internal sealed class VotingCluster
 
     private void OnStopped(SimulatedVoter voter)
     {
-        _goodbyes.Add(voter.Self!.Id);
+        _stoppedMembers.Add(voter.Self!.Id);
         switch (voter.Stop!.Reason)
         {
             case VotingStopReason.Dispatched: Coverage.Dispatches++; break;

@@ -40,7 +40,7 @@ internal sealed class VotingEndpoint(int number, VotingMember member, ulong clus
     {
         if (Actors is null) return;
         var isKnown = Peers.Contains(header.From);
-        if (PeerGate.Validate(_options, header, isKnown) is { } rejection)
+        if (PeerMessageValidator.Validate(_options, header, isKnown) is { } rejection)
             throw new GuaranteeViolationException("MessagesAreAccepted", $"{member.Name} refuses a message: {rejection.Text}");
         if (!isKnown)
         {

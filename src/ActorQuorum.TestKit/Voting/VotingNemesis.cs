@@ -14,16 +14,16 @@ internal sealed class VotingNemesis
 {
     private const int WeightDoublings = 3;
     private const int MaxDriftPerMillion = 150_000;
-    private const int MaxTwins = 2;
+    private const int MaxDuplicateNames = 2;
     private static readonly TimeSpan s_maxPause = TimeSpan.FromSeconds(3);
     private static readonly TimeSpan s_maxFaultDuration = TimeSpan.FromSeconds(5);
-    private static readonly TimeSpan s_round = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan s_baseInterval = TimeSpan.FromMilliseconds(100);
     private readonly VotingCluster _cluster;
     private readonly SplitMix64 _random;
     private readonly Func<VotingOptions, VotingOptions> _configure;
     private readonly ImmutableArray<VotingFaultKind> _weighted;
     private readonly SortedSet<int> _pendingRestarts = [];
-    private int _twins;
+    private int _duplicateNames;
     private bool _isStopped;
 
     public VotingNemesis(
@@ -38,7 +38,7 @@ internal sealed class VotingNemesis
                 .SelectMany(fault => Enumerable.Repeat(fault, 1 << (int)_random.Below(WeightDoublings))),
         ];
         After(_random.Between(TimeSpan.Zero, s_maxPause), StartFault);
-        After(s_round, RestartStopped);
+        After(s_baseInterval, RestartStopped);
     }
 
     public static ImmutableArray<VotingFaultKind> All { get; } = [.. Enum.GetValues<VotingFaultKind>()];
@@ -70,8 +70,8 @@ internal sealed class VotingNemesis
         var voter = ChooseVoter();
         _cluster.Coverage.Faults++;
         TraceFault($"{fault} {voter.Number} {voter.Name}");
-        Begin(fault, voter, _random.Between(s_round, s_maxFaultDuration));
-        After(_random.Between(s_round / 2, s_maxPause), StartFault);
+        Begin(fault, voter, _random.Between(s_baseInterval, s_maxFaultDuration));
+        After(_random.Between(s_baseInterval / 2, s_maxPause), StartFault);
     }
 
     /// <summary>Chooses a node. Half of the faults target a master if there is one.</summary>
@@ -94,7 +94,7 @@ internal sealed class VotingNemesis
             case VotingFaultKind.BlackHole: Isolate(voter, duration); break;
             case VotingFaultKind.LostDatagrams: _cluster.Network.LostDatagramsPerThousand = 500 + (int)_random.Below(500); break;
             case VotingFaultKind.SlowNetwork: SlowDownNetwork(duration); break;
-            case VotingFaultKind.Stray: _cluster.Network.StrayPerThousand = (int)_random.Below(200); break;
+            case VotingFaultKind.Stray: _cluster.Network.ReorderedPerThousand = (int)_random.Below(200); break;
             case VotingFaultKind.ClockDrift:
                 voter.ClockDriftPerMillion = _random.Below((2 * MaxDriftPerMillion) + 1) - MaxDriftPerMillion;
                 break;
@@ -103,7 +103,7 @@ internal sealed class VotingNemesis
                 break;
             case VotingFaultKind.Starve: Starve(voter, duration); break;
             case VotingFaultKind.Dispatch: voter.Leave(); break;
-            case VotingFaultKind.Twin: StartTwin(voter); break;
+            case VotingFaultKind.Twin: StartNodeWithSameName(voter); break;
             default: throw new InvalidOperationException($"unknown fault {fault}");
         }
     }
@@ -159,9 +159,9 @@ internal sealed class VotingNemesis
         After(duration, () => voter.MaxTurnDelay = TimeSpan.Zero);
     }
 
-    private void StartTwin(SimulatedVoter voter)
+    private void StartNodeWithSameName(SimulatedVoter voter)
     {
-        if (_twins++ >= MaxTwins) return;
+        if (_duplicateNames++ >= MaxDuplicateNames) return;
         Start(_cluster.Add(voter.Name), voter.Port);
     }
 
@@ -176,10 +176,10 @@ internal sealed class VotingNemesis
                 continue;
             _pendingRestarts.Add(voter.Number);
             var port = _random.Below(2) == 0 ? voter.Port : 8000 + (int)_random.Below(1000);
-            After(_random.Between(s_round, s_maxFaultDuration), () => RestartIfPending(voter, port));
+            After(_random.Between(s_baseInterval, s_maxFaultDuration), () => RestartIfPending(voter, port));
         }
 
-        After(s_round, RestartStopped);
+        After(s_baseInterval, RestartStopped);
     }
 
     private void TraceFault(string text) => _cluster.Simulation.Trace.Add(_cluster.Now, TraceKind.Fault, text);

@@ -6,7 +6,7 @@ namespace ActorQuorum.TestKit.Voting;
 
 /// <summary>
 /// The network of a simulated broadcast election. Datagrams may be lost, while messages between peers arrive in order unless
-/// <see cref="StrayPerThousand"/> is set. Nodes are not notified of a cut link, so the peer simply appears silent.
+/// <see cref="ReorderedPerThousand"/> is set. Nodes are not notified of a cut link, so the peer simply appears silent.
 /// </summary>
 /// <param name="simulation">The simulation that runs the network.</param>
 /// <param name="encodesMessages">Whether messages are encoded and decoded as in production.</param>
@@ -25,7 +25,7 @@ internal sealed class VotingNetwork(Simulation simulation, bool encodesMessages)
     public int LostDatagramsPerThousand { get; set; }
 
     /// <summary>The rate at which messages are reordered or duplicated.</summary>
-    public int StrayPerThousand { get; set; }
+    public int ReorderedPerThousand { get; set; }
 
     /// <summary>How many messages each machine sent.</summary>
     public SortedDictionary<int, long> SentBy { get; } = [];
@@ -46,7 +46,7 @@ internal sealed class VotingNetwork(Simulation simulation, bool encodesMessages)
     public void Heal()
     {
         _cuts.Clear();
-        LostDatagramsPerThousand = StrayPerThousand = 0;
+        LostDatagramsPerThousand = ReorderedPerThousand = 0;
         MaxLatency = TimeSpan.FromMilliseconds(2);
     }
 
@@ -68,9 +68,9 @@ internal sealed class VotingNetwork(Simulation simulation, bool encodesMessages)
         SentBy[source.Number] = SentBy.GetValueOrDefault(source.Number) + 1;
         if (!_endpoints.TryGetValue(to, out var target)) return false;
         if (IsCut(source, target)) return true;
-        var isStray = simulation.Random.Below(1000) < StrayPerThousand;
-        if (isStray) Deliver(source, target, message, simulation.Random.Between(MinLatency, s_maxReorderDelay));
-        if (!isStray || simulation.Random.Below(2) == 0) DeliverInOrder(source, target, message);
+        var isReordered = simulation.Random.Below(1000) < ReorderedPerThousand;
+        if (isReordered) Deliver(source, target, message, simulation.Random.Between(MinLatency, s_maxReorderDelay));
+        if (!isReordered || simulation.Random.Below(2) == 0) DeliverInOrder(source, target, message);
         return true;
     }
 

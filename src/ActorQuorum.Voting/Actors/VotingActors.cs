@@ -45,12 +45,12 @@ internal sealed class VotingActors
         var votingScripts = new VotingScripts();
         if (setup.Roles is { } scripts) view.RoleChanged += change => scripts.ReportRole(votingScripts.ToScriptRole(change));
         var schedule = new AnnouncementSchedule(setup.FirstPause, setup.MaxPause, options.Seed);
-        var log = new VotingLog(setup.Logger, options.Self.Name, new(context.Time, VotingPeers.WarningPeriod));
-        var disk = context.StartDisk("disk");
-        var turn = setup.TurnMessages;
-        context.Node = context.Start("node", () => new VotingNodeActor(context, view, setup.Discovery, schedule, setup.Stopped, turn));
-        context.Storage = context.Start("storage", () => new EpochActor(context, setup.Epochs, disk, turn));
-        context.Election = context.Start("election", () => new VotingElectionActor(context, core, setup.Peers, view, log, turn));
+        var log = new VotingLogger(setup.Logger, options.Self.Name, new(context.Time, VotingPeers.WarningPeriod));
+        var disk = context.StartDiskThread("disk");
+        var turnLimit = setup.TurnMessages;
+        context.Node = context.Start("node", () => new VotingNodeActor(context, view, setup.Discovery, schedule, setup.Stopped, turnLimit));
+        context.Storage = context.Start("storage", () => new EpochActor(context, setup.Epochs, disk, turnLimit));
+        context.Election = context.Start("election", () => new VotingElectionActor(context, core, setup.Peers, view, log, turnLimit));
         context.Clock = context.Start("clock", () => new ClockActor(context));
 
         // No actor sends a message before the first tick, so start the timer only after all actor references are set.

@@ -17,7 +17,8 @@ namespace ActorQuorum.Voting.Actors;
 /// <remarks>
 /// Connection events go directly to this actor, because the state machine must learn of a peer before it handles that peer's first message.
 /// </remarks>
-internal sealed class VotingElectionActor(ActorHost context, VotingCore core, IPeers peers, VotingView view, VotingLog log, int turnLimit)
+internal sealed class VotingElectionActor(
+    ActorHost context, VotingCore core, IPeers peers, VotingView view, VotingLogger log, int turnLimit)
     : TurnActor(context, turnLimit)
 {
     private readonly ActorHost _context = context;
@@ -75,7 +76,7 @@ internal sealed class VotingElectionActor(ActorHost context, VotingCore core, IP
         foreach (var change in effects.RoleChanges)
         {
             log.Write(change);
-            view.Announce(change);
+            view.PublishRoleChange(change);
         }
     }
 

@@ -15,7 +15,7 @@ namespace ActorQuorum.Voting.Actors;
 internal sealed class VotingView
 {
     /// <summary>Limits both the unread changes per listener and the list of departed nodes.</summary>
-    private const int Limit = 4096;
+    private const int MaxItems = 4096;
 
     private readonly Lock _gate = new();
     private readonly List<Channel<VotingRoleChange>> _listeners = [];
@@ -66,7 +66,7 @@ internal sealed class VotingView
     {
         var dispatched = votingEvent switch
         {
-            MemberDispatched(var member) => [.. Without(member).TakeLast(Limit - 1), member],
+            MemberDispatched(var member) => [.. Without(member).TakeLast(MaxItems - 1), member],
             MemberAdded(var member, _) => Without(member),
             MemberReturned(var member, _) => Without(member),
             _ => _dispatched,
@@ -76,7 +76,7 @@ internal sealed class VotingView
         lock (_gate) _status = _status with { Dispatched = [.. _dispatched.Select(member => member.Name).Order(StringComparer.Ordinal)] };
     }
 
-    public void Announce(CoreChange change)
+    public void PublishRoleChange(CoreChange change)
     {
         VotingRoleChange current;
         lock (_gate)
@@ -88,7 +88,8 @@ internal sealed class VotingView
             foreach (var listener in _listeners)
             {
                 if (!listener.Writer.TryWrite(_current))
-                    listener.Writer.TryComplete(new InvalidOperationException($"The reader of role changes fell {Limit} changes behind."));
+                    listener.Writer.TryComplete(
+                        new InvalidOperationException($"The reader of role changes fell {MaxItems} changes behind."));
             }
         }
 
@@ -99,7 +100,7 @@ internal sealed class VotingView
     public Channel<VotingRoleChange> Listen()
     {
         var listener = Channel.CreateBounded<VotingRoleChange>(
-            new BoundedChannelOptions(Limit) { SingleReader = true, AllowSynchronousContinuations = false });
+            new BoundedChannelOptions(MaxItems) { SingleReader = true, AllowSynchronousContinuations = false });
         lock (_gate)
         {
             listener.Writer.TryWrite(_current with { Previous = VotingRole.None });

@@ -17,7 +17,7 @@ internal sealed class PeerDiscovery(IBroadcast broadcast, ulong clusterId, Votin
 
     private readonly byte[] _announcement = AnnouncementCodec.Encode(clusterId, self);
     private Action<VotingMember>? _onFound;
-    private int _waiting;
+    private int _queuedCount;
 
     public DiscoveryCounters Counters { get; } = new();
 
@@ -36,7 +36,7 @@ internal sealed class PeerDiscovery(IBroadcast broadcast, ulong clusterId, Votin
         broadcast.Send(_announcement);
     }
 
-    public void MarkHandled() => Interlocked.Decrement(ref _waiting);
+    public void MarkHandled() => Interlocked.Decrement(ref _queuedCount);
 
     public ValueTask DisposeAsync() => broadcast.DisposeAsync();
 
@@ -50,7 +50,7 @@ internal sealed class PeerDiscovery(IBroadcast broadcast, ulong clusterId, Votin
             return;
         }
 
-        if (Interlocked.Increment(ref _waiting) <= MaxQueued)
+        if (Interlocked.Increment(ref _queuedCount) <= MaxQueued)
         {
             _onFound!(member);
             return;

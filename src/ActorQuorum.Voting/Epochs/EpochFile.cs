@@ -77,8 +77,8 @@ internal sealed class EpochFile : IEpochStore
     {
         var path = Path.Combine(_directory, Name);
         using var file = _files.OpenRead(path);
-        var bytes = new byte[file.Length <= MaxFileBytes ? file.Length : throw Damaged(path)];
-        if (file.Read(0, bytes) != bytes.Length) throw Damaged(path);
+        var bytes = new byte[file.Length <= MaxFileBytes ? file.Length : throw CreateCorruptionError(path)];
+        if (file.Read(0, bytes) != bytes.Length) throw CreateCorruptionError(path);
 
         // The previous process may have crashed before flushing the rename. The epoch must be durable before this node announces it.
         _files.FlushDirectory(_directory);
@@ -105,7 +105,7 @@ internal sealed class EpochFile : IEpochStore
             || !TryRead(lines[3], "founded ", NumberStyles.None, out var founded) || founded > long.MaxValue
             || !TryRead(lines[4], "counter ", NumberStyles.None, out var counter) || counter > long.MaxValue)
         {
-            throw Damaged(path);
+            throw CreateCorruptionError(path);
         }
 
         return cluster == _clusterId
@@ -125,7 +125,7 @@ internal sealed class EpochFile : IEpochStore
     private static string ChecksumLine(string text) =>
         string.Create(CultureInfo.InvariantCulture, $"checksum {Crc32C.Append(0, Encoding.UTF8.GetBytes(text)):x8}\n");
 
-    private static DataDirectoryException Damaged(string path) => new(
+    private static DataDirectoryException CreateCorruptionError(string path) => new(
         $"The file {path} is corrupt: its checksum does not match. It contains the latest epoch that this node knew. "
         + "Restore it from a backup. If another node of the cluster is running, you can move the file away instead: "
         + "this node then learns the epoch from that node.");

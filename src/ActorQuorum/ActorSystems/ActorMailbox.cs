@@ -17,11 +17,11 @@ internal sealed class ActorMailbox(Settings settings, Config config)
     : MailboxType(settings, config), IProducesMessageQueue<ActorMailbox.Queue>
 {
     private readonly InboundLoad? _load = settings.Setup.Get<InboundLoad>() is { HasValue: true } load ? load.Value : null;
-    private readonly bool _refusesAutoReceived = config.GetBoolean("refuse-auto-received");
+    private readonly bool _dropsAutoReceived = config.GetBoolean("refuse-auto-received");
 
-    public override IMessageQueue Create(IActorRef owner, ActorSystem system) => new Queue(_load, _refusesAutoReceived);
+    public override IMessageQueue Create(IActorRef owner, ActorSystem system) => new Queue(_load, _dropsAutoReceived);
 
-    internal sealed class Queue(InboundLoad? load, bool refusesAutoReceived) : IMessageQueue, IUnboundedMessageQueueSemantics
+    internal sealed class Queue(InboundLoad? load, bool dropsAutoReceived) : IMessageQueue, IUnboundedMessageQueueSemantics
     {
         private readonly ConcurrentQueue<Envelope> _messages = new();
 
@@ -34,7 +34,7 @@ internal sealed class ActorMailbox(Settings settings, Config config)
             // Optionally drop messages that Akka handles itself, such as PoisonPill and Identify, because they would let external code stop
             // the actor. They also bypass TurnActor.Receive, so the actor might never call EndTurn to finish its current batch of messages.
             // Terminated is kept, because DeathWatch needs it.
-            if (refusesAutoReceived && envelope.Message is IAutoReceivedMessage and not Terminated) return;
+            if (dropsAutoReceived && envelope.Message is IAutoReceivedMessage and not Terminated) return;
             if (load is not null && SizeOf(envelope.Message) is >= 0 and var size) load.Add(size);
             _messages.Enqueue(envelope);
         }

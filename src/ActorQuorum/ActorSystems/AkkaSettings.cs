@@ -51,7 +51,7 @@ internal static class AkkaSettings
 
         // Route Akka's own log events to the node's logger factory, which forwards them to the loggers that the user listed in
         // akka.loggers.
-        var settings = NamedLoggers.Replace(options.Akka ?? Config.Empty, typeof(AkkaLog)).WithFallback(nodeSettings);
+        var settings = ConfiguredAkkaLoggers.Replace(options.Akka ?? Config.Empty, typeof(AkkaLog)).WithFallback(nodeSettings);
 
         // Akka starts the stdout logger first and gives it a separate log level. Keep the two levels equal.
         return ConfigurationFactory.ParseString($"akka.stdout-loglevel = {settings.GetString("akka.loglevel")}").WithFallback(settings);

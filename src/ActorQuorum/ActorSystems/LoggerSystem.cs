@@ -7,7 +7,7 @@ using Microsoft.Extensions.Logging;
 namespace ActorQuorum.Hosting;
 
 /// <summary>
-/// A separate, local actor system that hosts the logger actors listed in <c>akka.loggers</c>, on behalf of <see cref="NodeLog"/>.
+/// A separate, local actor system that hosts the logger actors listed in <c>akka.loggers</c>, on behalf of <see cref="NodeLoggerFactory"/>.
 /// </summary>
 /// <remarks>
 /// In the node's own actor system, the loggers would miss the first and last log lines, stop at each internal restart of the node, and
@@ -37,7 +37,7 @@ internal sealed class LoggerSystem : IAsyncDisposable
     public LoggerSystem(Config section, Type[] loggers, Action<Exception> onError)
     {
         var settings = ConfigurationFactory.ParseString(FixedSettings)
-            .WithFallback(NamedLoggers.Replace(section, loggers))
+            .WithFallback(ConfiguredAkkaLoggers.Replace(section, loggers))
             .WithFallback("akka.loglevel = INFO")
             .WithFallback(AkkaKeys.Reference);
         var setup = ActorSystemSetup.Create(BootstrapSetup.Create().WithConfig(settings), new EventLoops(onError));

@@ -26,7 +26,7 @@ internal static class NodeSystem
     /// <summary>Like <see cref="Create"/>, but first waits until the host name to listen on resolves.</summary>
     public static async Task<ActorSystem> CreateAsync(NodeSystemOptions options, CancellationToken cancellationToken)
     {
-        var resolved = await PeerListening.ResolveAsync(options, cancellationToken).ConfigureAwait(false);
+        var resolved = await ListenAddressResolver.ResolveAsync(options, cancellationToken).ConfigureAwait(false);
 
         // Use the thread pool, because creating an actor system blocks.
         return await Task.Run(() => Create(resolved), cancellationToken).ConfigureAwait(false);
@@ -35,7 +35,7 @@ internal static class NodeSystem
     /// <summary>Creates the system and listens for peers.</summary>
     /// <exception cref="IOException">The system cannot listen. The inner exception is the <see cref="SocketException"/>.</exception>
     /// <exception cref="Configuration.ConfigurationException">The <c>akka { }</c> section contains an unsupported value.</exception>
-    public static ActorSystem Create(NodeSystemOptions options) => Start(options, isTrial: false);
+    public static ActorSystem Create(NodeSystemOptions options) => Start(options, isDryRun: false);
 
     /// <summary>
     /// Validates the configuration with a dry run: starts and stops the loggers and the actor system without opening a port. Throws the
@@ -43,23 +43,23 @@ internal static class NodeSystem
     /// </summary>
     public static async Task CheckAsync(NodeSystemOptions options)
     {
-        var log = await NodeLog.StartAsync(options.Akka, options.Loggers).ConfigureAwait(false);
+        var log = await NodeLoggerFactory.StartAsync(options.Akka, options.Loggers).ConfigureAwait(false);
         await log.DisposeAsync().ConfigureAwait(false);
-        var system = await Task.Run(() => Start(options, isTrial: true)).ConfigureAwait(false);
+        var system = await Task.Run(() => Start(options, isDryRun: true)).ConfigureAwait(false);
         await system.Terminate().ConfigureAwait(false);
     }
 
     public static void LogUnhandled(ILoggerFactory loggers, Exception cause) =>
         loggers.CreateLogger(typeof(EventLoop).FullName!).LogError(cause, "Unhandled exception in an actor's mailbox");
 
-    private static ActorSystem Start(NodeSystemOptions options, bool isTrial)
+    private static ActorSystem Start(NodeSystemOptions options, bool isDryRun)
     {
         ActorSystem? system = null;
         try
         {
             var settings = AkkaSettings.Create(options);
             AkkaSettings.Check(settings, options.Limits);
-            system = ActorSystem.Create(Name, CreateSetup(options, isTrial ? TrialTransport.WrapAll(settings) : settings));
+            system = ActorSystem.Create(Name, CreateSetup(options, isDryRun ? DryRunTransport.WrapAll(settings) : settings));
             ((AkkaLog)system.Settings.StdoutLogger).Attach(options.Loggers);
             AkkaSettings.CheckDispatchers(system);
             return system;
@@ -81,7 +81,7 @@ internal static class NodeSystem
     {
         var loops = new EventLoops(cause => LogUnhandled(options.Loggers, cause));
         var queueBytes = settings.GetByteSize("akka.remote.socket.receive-queue") ?? long.MaxValue;
-        var load = new InboundLoad(options.Limits.PeerQueue, Math.Min(queueBytes, HeapAccount.Process.ReceiveQueueBytes));
+        var load = new InboundLoad(options.Limits.PeerQueue, Math.Min(queueBytes, HeapBudget.Process.ReceiveQueueBytes));
         var provider = new ProviderSelection.Custom(typeof(PeerActorRefProvider).AssemblyQualifiedName!);
         var setup = ActorSystemSetup.Create(BootstrapSetup.Create().WithConfig(settings).WithActorRefProvider(provider), loops, load);
         if (options.ListeningSocket is { } listening) setup = setup.And(new ListeningSocketSetup(listening));

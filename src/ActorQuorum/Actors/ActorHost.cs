@@ -15,12 +15,12 @@ namespace ActorQuorum.Actors;
 internal sealed class ActorHost(ActorSystem system, TimeProvider time, ActorLifetime lifetime, Func<string, IDiskThread> startDisk)
 {
     private readonly long _started = time.GetTimestamp();
-    private long _upkeepDueAt = long.MaxValue;
+    private long _maintenanceDueAt = long.MaxValue;
     private long _coreDueAt;
     private long _skippedTime;
     private volatile bool _isQuorumFar;
     private volatile bool _isStorageBusy;
-    private volatile bool _isUpkeepBusy;
+    private volatile bool _isMaintenanceBusy;
     private volatile bool _areValuesBeingWritten;
 
     public TimeProvider Time => time;
@@ -47,12 +47,12 @@ internal sealed class ActorHost(ActorSystem system, TimeProvider time, ActorLife
 
     public IActorRef Storage { get; set; } = ActorRefs.Nobody;
 
-    public IActorRef Upkeep { get; set; } = ActorRefs.Nobody;
+    public IActorRef Maintenance { get; set; } = ActorRefs.Nobody;
 
     /// <summary>
     /// Tracks the write-ahead log write in progress. A follower holds back new commands until it completes, to batch them.
     /// </summary>
-    public Round LogWrite { get; } = new();
+    public GroupCommitGate LogWrite { get; } = new();
 
     /// <summary>
     /// Whether this leader's commit latency is dominated by the network. Batches are then pipelined instead of waiting for each other.
@@ -65,14 +65,14 @@ internal sealed class ActorHost(ActorSystem system, TimeProvider time, ActorLife
     /// </summary>
     public bool IsStorageBusy { get => _isStorageBusy; set => _isStorageBusy = value; }
 
-    /// <summary>Whether the <see cref="UpkeepActor"/> needs a tick. It works like <see cref="IsStorageBusy"/>.</summary>
-    public bool IsUpkeepBusy { get => _isUpkeepBusy; set => _isUpkeepBusy = value; }
+    /// <summary>Whether the <see cref="MaintenanceActor"/> needs a tick. It works like <see cref="IsStorageBusy"/>.</summary>
+    public bool IsMaintenanceBusy { get => _isMaintenanceBusy; set => _isMaintenanceBusy = value; }
 
-    /// <summary>The time at which the <see cref="UpkeepActor"/> needs a tick even if it is idle.</summary>
-    public TimeSpan UpkeepDueAt
+    /// <summary>The time at which the <see cref="MaintenanceActor"/> needs a tick even if it is idle.</summary>
+    public TimeSpan MaintenanceDueAt
     {
-        get => new(Volatile.Read(ref _upkeepDueAt));
-        set => Volatile.Write(ref _upkeepDueAt, value.Ticks);
+        get => new(Volatile.Read(ref _maintenanceDueAt));
+        set => Volatile.Write(ref _maintenanceDueAt, value.Ticks);
     }
 
     /// <summary>The time at which the Raft core's next heartbeat or election is due.</summary>
@@ -82,7 +82,7 @@ internal sealed class ActorHost(ActorSystem system, TimeProvider time, ActorLife
         set => Volatile.Write(ref _coreDueAt, value.Ticks);
     }
 
-    /// <summary>The total duration of the timer ticks that <see cref="IdleTicks"/> has skipped.</summary>
+    /// <summary>The total duration of the timer ticks that <see cref="IdleTickSkipper"/> has skipped.</summary>
     public TimeSpan SkippedTime
     {
         get => new(Volatile.Read(ref _skippedTime));
@@ -90,7 +90,7 @@ internal sealed class ActorHost(ActorSystem system, TimeProvider time, ActorLife
     }
 
     /// <summary>
-    /// Whether the <see cref="UpkeepActor"/> already knows that new values are waiting to be written to value files. The
+    /// Whether the <see cref="MaintenanceActor"/> already knows that new values are waiting to be written to value files. The
     /// <see cref="StorageActor"/> sets this flag when it wakes that actor, so that it sends only one wake-up message.
     /// </summary>
     public bool AreValuesBeingWritten
@@ -101,11 +101,11 @@ internal sealed class ActorHost(ActorSystem system, TimeProvider time, ActorLife
 
     /// <summary>The approximate size of each actor's mailbox.</summary>
     public IEnumerable<(string Actor, int Waiting)> Mailboxes =>
-        new[] { Node, Clock, Election, Storage, Upkeep }
+        new[] { Node, Clock, Election, Storage, Maintenance }
             .OfType<ActorRefWithCell>()
             .Select(actor => (actor.Path.Name, actor.Underlying.NumberOfMessages));
 
-    public IDiskThread StartDisk(string name) => startDisk(name);
+    public IDiskThread StartDiskThread(string name) => startDisk(name);
 
     public IActorRef Start(string name, Func<ActorBase> create)
     {

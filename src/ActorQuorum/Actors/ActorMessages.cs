@@ -21,9 +21,9 @@ internal sealed record NodeTick
 }
 
 /// <summary>A write to the log has completed, so the commands that were held back for the next batch can be sent.</summary>
-internal sealed record RoundEnded
+internal sealed record LogWriteCompleted
 {
-    public static RoundEnded Instance { get; } = new();
+    public static LogWriteCompleted Instance { get; } = new();
 }
 
 internal sealed record RequestCancelled(Request Request);
@@ -32,14 +32,14 @@ internal sealed record RequestCancelled(Request Request);
 /// The outputs of one turn of the Raft core that affect requests or background tasks. A turn that only commits entries sends none.
 /// </summary>
 internal sealed record ElectionTurn(
-    ImmutableArray<Refused> Refused, ImmutableArray<ReadReady> Reads, ImmutableArray<RoleChange> RoleChanges, CoreStatus Status)
+    ImmutableArray<Refused> Rejected, ImmutableArray<ReadReady> Reads, ImmutableArray<RoleChange> RoleChanges, CoreStatus Status)
 {
     /// <summary>Null if the turn had no membership effects.</summary>
     public MembershipTurn? Membership { get; init; }
 }
 
 internal sealed record MembershipTurn(
-    ImmutableArray<ChangeDone> Done, ImmutableArray<ChangeRefused> Refused, ConfigurationInUse? Configuration);
+    ImmutableArray<ChangeDone> Done, ImmutableArray<ChangeRefused> Rejected, ConfigurationInUse? Configuration);
 
 /// <summary>Makes the node reject new requests and fail the pending ones.</summary>
 internal sealed record StopNode(Action Stopped, ShutdownReason Reason);
@@ -85,7 +85,7 @@ internal sealed record SnapshotRequested
 }
 
 /// <summary>This node's state has diverged, and must be replaced by a snapshot from the leader.</summary>
-internal sealed record StateWanted;
+internal sealed record LeaderStateRequired;
 
 /// <summary>A leader's snapshot is durable and replaces this node's state.</summary>
 internal sealed record InstallState(IStateRestore Restore, SnapshotMetadata Metadata);
@@ -113,13 +113,13 @@ internal sealed record SnapshotNeeded(long Index);
 /// <summary>
 /// Journal events deleted before this revision must be erased from the files. The published state is already compacted up to it.
 /// </summary>
-internal sealed record PurgeWanted(long Revision);
+internal sealed record PurgeRequested(long Revision);
 
 /// <summary>
 /// The discard commands (<c>aq give-up</c>) that are in the log but not applied yet. Each can reject an earlier entry that blocks the state
 /// machine.
 /// </summary>
-internal sealed record GiveUpsChanged(ImmutableArray<LoggedGiveUp> Logged);
+internal sealed record DiscardCommandsChanged(ImmutableArray<LoggedDiscard> Logged);
 
 // To the MaintenanceActor.
 
@@ -133,7 +133,7 @@ internal sealed record TakeSnapshot(IStateCapture Capture, SnapshotMetadata Meta
 internal sealed record SendSnapshot(MemberId To, long Term, long MinIndex, bool OutgrewRetention = false);
 
 /// <summary>The follower no longer needs a snapshot, or this node is no longer the leader.</summary>
-internal sealed record WithdrawSnapshot(MemberId To);
+internal sealed record CancelSnapshotTransfer(MemberId To);
 
 /// <summary>The core's decision on a received snapshot. <c>Install</c> is null if the snapshot contains nothing new.</summary>
 internal sealed record SnapshotDecided(SnapshotMetadata? Install);
@@ -149,7 +149,7 @@ internal sealed record CancelExport(ExportRequest Request);
 internal sealed record ExportEnded(SnapshotExport Export);
 
 /// <summary>The maintenance disk thread has finished its current job.</summary>
-internal sealed record UpkeepDiskDone
+internal sealed record MaintenanceJobCompleted
 {
-    public static UpkeepDiskDone Instance { get; } = new();
+    public static MaintenanceJobCompleted Instance { get; } = new();
 }

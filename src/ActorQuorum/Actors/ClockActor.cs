@@ -9,7 +9,7 @@ internal enum ClockMessage
     TimerFired,
 
     /// <summary>The timer has fired after skipping one or more events, because the node was idle.</summary>
-    TimerFiredAfterRest,
+    TimerFiredAfterIdle,
 
     ElectionTicked,
 
@@ -24,7 +24,7 @@ internal enum ClockMessage
 /// Those two actors get no new tick until they have acknowledged the previous one, and a tick is queued behind earlier messages. After a
 /// process pause, a node therefore handles the leader's queued messages before it checks its election timeout.
 /// </remarks>
-internal sealed class ClockActor(ActorHost context) : TurnActor(context, int.MaxValue)
+internal sealed class ClockActor(ActorHost host) : TurnActor(host, int.MaxValue)
 {
     /// <summary>Clock ticks per heartbeat interval. More would make election deadlines more precise, but wake an idle node more.</summary>
     public const int TicksPerHeartbeat = 2;
@@ -35,7 +35,7 @@ internal sealed class ClockActor(ActorHost context) : TurnActor(context, int.Max
     /// </summary>
     private const int TicksPerNodeTick = 2;
 
-    private readonly ActorHost _context = context;
+    private readonly ActorHost _host = host;
     private int _timerEvents;
     private bool _isElectionTickPending;
     private bool _isNodeTickPending;
@@ -45,7 +45,7 @@ internal sealed class ClockActor(ActorHost context) : TurnActor(context, int.Max
         switch (message)
         {
             case ClockMessage.TimerFired: OnTimer(); break;
-            case ClockMessage.TimerFiredAfterRest:
+            case ClockMessage.TimerFiredAfterIdle:
                 _timerEvents = TicksPerNodeTick - 1;
                 OnTimer();
                 break;
@@ -60,26 +60,26 @@ internal sealed class ClockActor(ActorHost context) : TurnActor(context, int.Max
         if (!_isElectionTickPending)
         {
             _isElectionTickPending = true;
-            _context.Election.Tell(Tick.Instance);
+            _host.Election.Tell(Tick.Instance);
         }
 
         if (++_timerEvents % TicksPerNodeTick != 0) return;
         if (!_isNodeTickPending)
         {
             _isNodeTickPending = true;
-            _context.Node.Tell(NodeTick.Instance);
+            _host.Node.Tell(NodeTick.Instance);
         }
 
-        if (_context.IsStorageBusy)
+        if (_host.IsStorageBusy)
         {
-            _context.IsStorageBusy = false;
-            _context.Storage.Tell(NodeTick.Instance);
+            _host.IsStorageBusy = false;
+            _host.Storage.Tell(NodeTick.Instance);
         }
 
-        if (_context.IsUpkeepBusy || _context.Now >= _context.UpkeepDueAt)
+        if (_host.IsMaintenanceBusy || _host.Now >= _host.MaintenanceDueAt)
         {
-            _context.IsUpkeepBusy = false;
-            _context.Upkeep.Tell(NodeTick.Instance);
+            _host.IsMaintenanceBusy = false;
+            _host.Maintenance.Tell(NodeTick.Instance);
         }
     }
 }

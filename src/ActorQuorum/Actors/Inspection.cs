@@ -10,7 +10,7 @@ namespace ActorQuorum.Actors;
 /// <see cref="ElectionActor"/> and the <see cref="StorageActor"/> in that order. Each adds its own state, and the last one passes the
 /// report to the callback, so no state is shared between actors.
 /// </summary>
-internal sealed class Inspection(ActorHost context, Replica node, Action<DebugReport> answer)
+internal sealed class Inspection(ActorHost host, Replica replica, Action<DebugReport> onCompleted)
 {
     private readonly List<QueueLength> _queues = [];
     private DebugReport? _result;
@@ -18,20 +18,20 @@ internal sealed class Inspection(ActorHost context, Replica node, Action<DebugRe
     /// <summary>Records the mailbox sizes first, so that they do not include the inspection's own messages.</summary>
     public void Begin()
     {
-        foreach (var (actor, waiting) in context.Mailboxes) _queues.Add(new($"mailbox {actor}", waiting, null));
-        context.Node.Tell(this);
+        foreach (var (actor, waiting) in host.Mailboxes) _queues.Add(new($"mailbox {actor}", waiting, null));
+        host.Node.Tell(this);
     }
 
     public void AddNode(PendingRequests pending)
     {
         _queues.Add(new("requests pending", pending.Count, pending.MaxRequests));
         _queues.Add(new("requests leaderless", pending.WaitingCount, pending.MaxRequests));
-        context.Election.Tell(this);
+        host.Election.Tell(this);
     }
 
     public void AddElection(RaftCore core, TimeSpan now)
     {
-        var (status, peers) = (node.View.Status, node.Peers);
+        var (status, peers) = (replica.View.Status, replica.Peers);
         _result = new()
         {
             Status = status with
@@ -55,7 +55,7 @@ internal sealed class Inspection(ActorHost context, Replica node, Action<DebugRe
                     .Select(member => peers.GetConnectionStatus(member.Id) with { Queue = peers.MeasureQueue(member.Id) }),
             ],
         };
-        context.Storage.Tell(this);
+        host.Storage.Tell(this);
     }
 
     /// <summary>Adds the StorageActor's state and completes the inspection.</summary>
@@ -64,6 +64,6 @@ internal sealed class Inspection(ActorHost context, Replica node, Action<DebugRe
         _queues.Add(new("disk gathering", gathering, null));
         _queues.Add(new("disk writing", writing, null));
         _queues.Add(new("reads behind apply", waitingReads, null));
-        answer(_result! with { Queues = _queues });
+        onCompleted(_result! with { Queues = _queues });
     }
 }

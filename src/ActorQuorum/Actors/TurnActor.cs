@@ -10,14 +10,14 @@ namespace ActorQuorum.Actors;
 /// </summary>
 internal abstract class TurnActor : ActorBase
 {
-    private readonly ActorHost _context;
+    private readonly ActorHost _host;
     private readonly ActorCell _cell;
     private readonly int _limit;
     private int _remainingInTurn;
 
-    protected TurnActor(ActorHost context, int turnLimit)
+    protected TurnActor(ActorHost host, int turnLimit)
     {
-        _context = context;
+        _host = host;
         _limit = turnLimit;
         _cell = (ActorCell)Context;
     }
@@ -42,11 +42,11 @@ internal abstract class TurnActor : ActorBase
 
     protected sealed override bool Receive(object message)
     {
-        if (_context.Lifetime.HasEnded) return true;
+        if (_host.Lifetime.HasEnded) return true;
         try
         {
             if (_remainingInTurn == 0)
-                _remainingInTurn = _context.LimitTurn?.Invoke(_cell.NumberOfMessages + CountItems(message)) ?? _limit;
+                _remainingInTurn = _host.LimitTurn?.Invoke(_cell.NumberOfMessages + CountItems(message)) ?? _limit;
             Handle(message);
             if (--_remainingInTurn > 0 && _cell.HasMessages) return true;
             _remainingInTurn = 0;
@@ -56,7 +56,7 @@ internal abstract class TurnActor : ActorBase
         catch (Exception cause)
 #pragma warning restore CA1031
         {
-            _context.Lifetime.Fail(cause);
+            _host.Lifetime.Fail(cause);
         }
 
         return true;
@@ -65,7 +65,7 @@ internal abstract class TurnActor : ActorBase
     /// <summary>Ignores unknown messages from other nodes. Any other unknown message is a bug.</summary>
     protected sealed override void Unhandled(object message)
     {
-        if (message is not (IFromWire or RefusedMessage))
+        if (message is not (IFromWire or IgnoredMessage))
             throw new InvalidOperationException($"{GetType().Name} cannot handle {message.GetType().Name}");
     }
 }

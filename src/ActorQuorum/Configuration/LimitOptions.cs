@@ -57,7 +57,7 @@ public sealed record LimitOptions
     internal int ManyLeases { get; init; } = 1000;
 
     /// <summary>The number of commands at which a group commit batch is sent without waiting for more. The simulator lowers it.</summary>
-    internal int RoundCommands { get; init; } = 1024;
+    internal int GroupCommitCommands { get; init; } = 1024;
 
     /// <summary>
     /// The maximum number of puts that are combined into one command, if lower than the format's limit. Only the simulator sets it.

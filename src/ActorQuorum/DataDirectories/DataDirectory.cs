@@ -30,7 +30,7 @@ internal sealed class DataDirectory : IDisposable
     public IdentityFile Identity { get; }
 
     /// <summary>The files of earlier eras that could not be deleted yet.</summary>
-    public Leftovers? Leftovers { get; private set; }
+    public DeferredFileDeleter? Leftovers { get; private set; }
 
     /// <summary>
     /// A nonzero number that identifies the directory's content. It changes only when the content is replaced, as by a reset.
@@ -131,7 +131,7 @@ internal sealed class DataDirectory : IDisposable
             if (files.List(path).Contains(IdentityFile.Name))
                 throw new DataDirectoryException($"{path} is already the data directory of a node. {Advice}");
 
-            if (RestoreMark.Exists(files, path)) EraDirectories.Delete(files, path, RestoreMark.Era);
+            if (RestoreMarker.Exists(files, path)) EraDirectories.Delete(files, path, RestoreMarker.Era);
 
             // Reject existing data even without an identity file, because it may still be needed.
             string[] found = [.. EraDirectories.FindData(files, path), .. files.List(path).Where(name => name == JoinFile.Name)];
@@ -191,7 +191,7 @@ internal sealed class DataDirectory : IDisposable
         }
 
         IdentityFile identity = ReadIdentityAndCheckFormats(files, path);
-        if (RestoreMark.Exists(files, path)) RestoreMark.Remove(files, path);
+        if (RestoreMarker.Exists(files, path)) RestoreMarker.Remove(files, path);
         if (identity.ConfiguredClusterId != clusterId || identity.Member != member || identity.MemberName != memberName)
         {
             throw new DataDirectoryException(

@@ -42,7 +42,7 @@ internal static class DirectoryLock
         string lockPath = Path.Combine(path, LockName);
         IDisposable? directoryLock = files.TryLock(lockPath);
         if (directoryLock is null && OperatingSystem.IsWindows() && files is LocalFileSystem)
-            HeldFiles.Wait(lockPath, IsDecided, files.Pause);
+            LockedFileRetry.Wait(lockPath, IsDecided, files.Pause);
         return directoryLock;
 
         bool IsDecided()

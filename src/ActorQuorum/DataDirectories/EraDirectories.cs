@@ -70,7 +70,7 @@ internal static class EraDirectories
     public static void ThrowIfDataExists(IFileSystem files, string root)
     {
         EtcdDirectory.ThrowIfFound(files, root, nodeName: null);
-        if (RestoreMark.Exists(files, root))
+        if (RestoreMarker.Exists(files, root))
             throw new DataDirectoryException($"A restore into {root} was interrupted. Run it again, or move the whole directory away.");
         if (FindData(files, root) is not { Count: > 0 } found) return;
         throw new DataDirectoryException(
@@ -84,9 +84,9 @@ internal static class EraDirectories
     /// Deletes the earlier eras' files, and any files of the next era left by an interrupted switch. The directories are not removed.
     /// Returns the earlier eras' files that could not be deleted because another process has them open.
     /// </summary>
-    public static Leftovers DeleteOthers(IFileSystem files, string root, int era)
+    public static DeferredFileDeleter DeleteOthers(IFileSystem files, string root, int era)
     {
-        var leftovers = new Leftovers(files);
+        var leftovers = new DeferredFileDeleter(files);
         foreach (var path in Enumerable.Range(0, era).SelectMany(earlier => ListFiles(files, root, earlier))) leftovers.Delete(path);
 
         // Failures can be ignored here, because the next switch of eras deletes any remaining files before it reuses their names.

@@ -51,10 +51,10 @@ internal sealed record IdentityFile(ulong ClusterId, MemberId Member, string Mem
         string path = Path.Combine(directory, Name);
         using IFile file = files.OpenRead(path);
         if (file.Length > MaxFileBytes)
-            throw Damaged(path);
+            throw CorruptionError(path);
         byte[] bytes = new byte[file.Length];
         if (file.Read(0, bytes) != bytes.Length)
-            throw Damaged(path);
+            throw CorruptionError(path);
         return Parse(Encoding.UTF8.GetString(bytes), path);
     }
 
@@ -81,7 +81,7 @@ internal sealed record IdentityFile(ulong ClusterId, MemberId Member, string Mem
         string[] lines = text.Split('\n');
         int checksumAt = text.LastIndexOf("checksum ", StringComparison.Ordinal);
         if (checksumAt < 0 || text[checksumAt..] != ChecksumLine(text[..checksumAt]))
-            throw Damaged(path);
+            throw CorruptionError(path);
         int? format = FormatVersions.ReadFromText(text, Title, NewestFormat, "the identity", path);
         if (lines.Length >= 7 && lines[3].StartsWith("name ", StringComparison.Ordinal)
             && ParseHex(lines[1], "cluster ") is { } cluster && ParseHex(lines[2], "member ") is { } member
@@ -98,7 +98,7 @@ internal sealed record IdentityFile(ulong ClusterId, MemberId Member, string Mem
             }
         }
 
-        throw Damaged(path);
+        throw CorruptionError(path);
     }
 
     private static ulong? ParseHex(string line, string label) =>
@@ -110,5 +110,6 @@ internal sealed record IdentityFile(ulong ClusterId, MemberId Member, string Mem
     private static string ChecksumLine(string text) =>
         string.Create(CultureInfo.InvariantCulture, $"checksum {Crc32C.Append(0, Encoding.UTF8.GetBytes(text)):x8}\n");
 
-    private static StorageDamagedException Damaged(string path) => new(path, 0, "the identity file is malformed, or its checksum is wrong");
+    private static StorageDamagedException CorruptionError(string path) =>
+        new(path, 0, "the identity file is malformed, or its checksum is wrong");
 }

@@ -37,10 +37,10 @@ internal static class JoinFile
         if (!names.Contains(Name)) return null;
         var path = Path.Combine(directory, Name);
         using var file = files.OpenRead(path);
-        if (file.Length > MaxFileBytes) throw Damaged(path);
+        if (file.Length > MaxFileBytes) throw CorruptionError(path);
         var bytes = new byte[file.Length];
-        if (file.Read(0, bytes) != bytes.Length) throw Damaged(path);
-        return Parse(Encoding.UTF8.GetString(bytes), path) ?? throw Damaged(path);
+        if (file.Read(0, bytes) != bytes.Length) throw CorruptionError(path);
+        return Parse(Encoding.UTF8.GetString(bytes), path) ?? throw CorruptionError(path);
     }
 
     /// <summary>Durably writes the file. Call this method before writing the identity file.</summary>
@@ -96,5 +96,6 @@ internal static class JoinFile
     private static string ChecksumLine(string text) =>
         string.Create(CultureInfo.InvariantCulture, $"checksum {Crc32C.Append(0, Encoding.UTF8.GetBytes(text)):x8}\n");
 
-    private static StorageDamagedException Damaged(string path) => new(path, 0, "the join file is malformed, or its checksum is wrong");
+    private static StorageDamagedException CorruptionError(string path) =>
+        new(path, 0, "the join file is malformed, or its checksum is wrong");
 }

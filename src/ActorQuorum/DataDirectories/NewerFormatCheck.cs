@@ -29,7 +29,7 @@ internal static class NewerFormatCheck
         try
         {
             using var reader = new SnapshotReader(files.OpenRead(path), path, withHash: false);
-            _ = StateHead.Read(reader.Header.HasReferences ? new ReferenceReader(reader, values: null) : reader);
+            _ = StateHeader.Read(reader.Header.HasReferences ? new ReferenceReader(reader, values: null) : reader);
         }
         catch (SnapshotDamagedException)
         {

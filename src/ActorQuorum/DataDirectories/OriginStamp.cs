@@ -35,11 +35,11 @@ internal sealed class OriginStamp
         Path = System.IO.Path.Combine(root, "origin");
         _prefix = $"{incarnation:x16} ";
         _markerPath = System.IO.Path.Combine(root, "copied");
-        var hasOtherBirth = HasOtherBirth();
+        var hasMismatch = HasCreationTimeMismatch();
         var isMarked = HintFile.Read(_files, _markerPath) == _prefix;
-        if (hasOtherBirth && !isMarked) HintFile.TryWrite(_files, _markerPath, _prefix, isDurable: true);
-        IsCopy = hasOtherBirth || isMarked;
-        IsCopyConfirmed = isMarked && !hasOtherBirth;
+        if (hasMismatch && !isMarked) HintFile.TryWrite(_files, _markerPath, _prefix, isDurable: true);
+        IsCopy = hasMismatch || isMarked;
+        IsCopyConfirmed = isMarked && !hasMismatch;
         if (ReadLines() is [_, var closer] && ulong.TryParse(closer, CultureInfo.InvariantCulture, out var process) && process != 0)
             ClosedByProcess = process;
         if (!IsCopy) Renew();
@@ -92,7 +92,7 @@ internal sealed class OriginStamp
                 file.Append(Encoding.ASCII.GetBytes(GetExpectedText() is { } text ? $"{text}\n{lastLine}" : ""));
 
             // Outside Linux, a file system can report the last write as the creation time. Each start would then look like a copy.
-            if (!OperatingSystem.IsLinux() && HasOtherBirth()) _files.Delete(Path);
+            if (!OperatingSystem.IsLinux() && HasCreationTimeMismatch()) _files.Delete(Path);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
@@ -100,10 +100,10 @@ internal sealed class OriginStamp
         }
     }
 
-    private bool HasOtherBirth() =>
+    private bool HasCreationTimeMismatch() =>
         ReadLines() is [var text, _] && text.StartsWith(_prefix, StringComparison.Ordinal) && text != GetExpectedText();
 
     private string[]? ReadLines() => HintFile.Read(_files, Path)?.Split('\n');
 
-    private string? GetExpectedText() => FileIdentity.FindBirth(Path) is { } birth ? $"{_prefix}{birth:x16}" : null;
+    private string? GetExpectedText() => FileIdentity.FindCreationTime(Path) is { } creationTime ? $"{_prefix}{creationTime:x16}" : null;
 }

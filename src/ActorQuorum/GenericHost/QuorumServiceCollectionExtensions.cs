@@ -43,18 +43,19 @@ public static class QuorumServiceCollectionExtensions
     {
         ArgumentNullException.ThrowIfNull(services);
         ArgumentNullException.ThrowIfNull(options);
-        if (services.Any(service => service.ServiceType == typeof(QuorumStart)))
+        if (services.Any(service => service.ServiceType == typeof(LazyNodeStarter)))
             throw new InvalidOperationException(
                 "AddActorQuorum was already called, and a host can have only one node. Start other nodes with QuorumNode.StartAsync.");
         var builder = new QuorumBuilder();
         configure?.Invoke(builder);
-        services.AddSingleton(provider => new QuorumStart(options, builder, provider));
-        services.AddSingleton(provider => provider.GetRequiredService<QuorumStart>().Node);
+        services.AddSingleton(provider => new LazyNodeStarter(options, builder, provider));
+        services.AddSingleton(provider => provider.GetRequiredService<LazyNodeStarter>().Node);
         FollowerProbeLogger.AddTo(services);
         services.AddSingleton<IQuorumNode>(provider => provider.GetRequiredService<QuorumNode>());
         services.TryAddSingleton<QuorumStore>(provider => provider.GetRequiredService<QuorumNode>().Store);
         HostedLocks.AddDefault(services);
-        services.AddSingleton<IHostedService>(provider => new QuorumService(provider.GetRequiredService<QuorumNode>(), builder, provider));
+        services.AddSingleton<IHostedService>(
+            provider => new NodeHostedService(provider.GetRequiredService<QuorumNode>(), builder, provider));
         return services;
     }
 

@@ -11,11 +11,11 @@ namespace ActorQuorum.Joining;
 /// A running cluster found at a client address: it has returned its member list with a linearizable read, so it has a quorum. Used to
 /// detect whether a node's own cluster has been replaced by a restored or recovered one.
 /// </summary>
-internal sealed record ServingCluster(string Address, MemberListResponse Answer)
+internal sealed record ServingCluster(string Address, MemberListResponse Response)
 {
-    public ulong Id => Answer.Header.ClusterId;
+    public ulong Id => Response.Header.ClusterId;
 
-    public long Term => (long)Answer.Header.RaftTerm;
+    public long Term => (long)Response.Header.RaftTerm;
 
     /// <summary>
     /// Whether a restore, <c>aq recover</c> or <c>aq solo</c> created the cluster. These start at a term so high that elections never reach
@@ -30,14 +30,14 @@ internal sealed record ServingCluster(string Address, MemberListResponse Answer)
     public static async Task<ServingCluster[]> FindAsync(
         NodeOptions options, IEnumerable<string> addresses, TlsClient? tls, CancellationToken cancellationToken)
     {
-        var answers = await Task.WhenAll(addresses.Where(address => address.Length > 0).Select(AskAsync)).ConfigureAwait(false);
-        return [.. answers.OfType<ServingCluster>()];
+        var results = await Task.WhenAll(addresses.Where(address => address.Length > 0).Select(QueryAsync)).ConfigureAwait(false);
+        return [.. results.OfType<ServingCluster>()];
 
-        async Task<ServingCluster?> AskAsync(string address)
+        async Task<ServingCluster?> QueryAsync(string address)
         {
             try
             {
-                var list = JoinRequest.ListMembersAsync(
+                var list = ClusterJoiner.ListMembersAsync(
                     options with { JoinAddresses = [address] }, tls, needsQuorum: true, triesOnce: true, cancellationToken);
                 return new(address, await list.ConfigureAwait(false));
             }
@@ -48,8 +48,8 @@ internal sealed record ServingCluster(string Address, MemberListResponse Answer)
         }
     }
 
-    public bool HasMember(MemberId id) => Answer.Members.Any(member => member.ID == id.Value);
+    public bool HasMember(MemberId id) => Response.Members.Any(member => member.ID == id.Value);
 
     public bool HasPeerAddress(string address) =>
-        Answer.Members.Any(member => HostAndPort.Matches(address, JoinRequest.GetAddress(member.PeerURLs)));
+        Response.Members.Any(member => HostAndPort.Matches(address, ClusterJoiner.GetAddress(member.PeerURLs)));
 }

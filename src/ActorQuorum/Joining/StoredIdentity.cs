@@ -40,7 +40,7 @@ internal static class StoredIdentity
     /// Returns settings that let an initial member start although the configured list of initial members or the cluster name has changed.
     /// It then starts like a member that joined: it learns the members from its log, and never bootstraps a cluster.
     /// </summary>
-    public static NodeOptions Keep(NodeOptions options, IdentityFile stored)
+    public static NodeOptions KeepIdentity(NodeOptions options, IdentityFile stored)
     {
         var configured = ClusterIdentity.Create(options);
 

@@ -55,7 +55,7 @@ internal static class SuccessorCheck
         // The stored addresses come first, so a restore drill at a join address cannot hide a successor.
         if (clusters.FirstOrDefault(IsSuccessor) is not { } successor) return;
         var error = $"{options.Name} cannot join: its data directory {options.DataDirectory} belongs to cluster {identity.ClusterId:x}";
-        var hasPeerName = successor.Answer.Members.Any(member => peers.Any(peer => peer.Contact.Name == member.Name));
+        var hasPeerName = successor.Response.Members.Any(member => peers.Any(peer => peer.Contact.Name == member.Name));
         if (!hasPeerName || !addresses.Contains(successor.Address))
         {
             throw new DataDirectoryException(

@@ -18,11 +18,12 @@ internal sealed class DrainWait(IQuorumNode node, TimeSpan timeout, TimeProvider
     /// Returns the time to allow for a leadership transfer: one election timeout for the transfer and two for the election, within 1 to 10
     /// seconds.
     /// </summary>
-    public static TimeSpan GetHandOverTimeout(TimeSpan electionTimeout) =>
+    public static TimeSpan GetTransferTimeout(TimeSpan electionTimeout) =>
         TimeSpan.FromSeconds(Math.Clamp(3 * electionTimeout.TotalSeconds, 1, 10));
 
     /// <summary>Creates a wait that continues without a leader, because the election is part of the leadership transfer.</summary>
-    public static DrainWait ForHandOver(IQuorumNode node, TimeSpan timeout, TimeProvider time, CancellationToken cancellationToken) =>
+    public static DrainWait ForLeadershipTransfer(
+        IQuorumNode node, TimeSpan timeout, TimeProvider time, CancellationToken cancellationToken) =>
         new(node, timeout, time, cancellationToken) { MaxTimeWithoutLeader = timeout };
 
     /// <summary>Returns false if the wait ended before the condition was true.</summary>

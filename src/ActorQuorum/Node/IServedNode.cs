@@ -24,7 +24,7 @@ internal interface IServedNode : IWatchSource
     /// </summary>
     ReplicaView? View => null;
 
-    NodeCertificates? Certificates => null;
+    CertificateMonitor? Certificates => null;
 
     /// <summary>
     /// The users and roles as of the node's last applied entry. After a restart, it excludes the access that entries not yet replayed will
@@ -83,7 +83,7 @@ internal interface IServedNode : IWatchSource
 
     /// <summary>Asks all reachable members for their status, even without a leader, and waits briefly for their replies.</summary>
     /// <exception cref="QuorumException">The node has stopped, or its actors did not respond in time.</exception>
-    Task<ClusterSurvey> SurveyAsync(CancellationToken cancellationToken);
+    Task<ClusterStatusPoll> PollMembersAsync(CancellationToken cancellationToken);
 
     /// <summary>Measures the node's clock, disk, descriptors, memory and certificates. It reads files, so it is slow.</summary>
     Examination Examine();

@@ -8,26 +8,26 @@ namespace ActorQuorum.Node;
 
 /// <summary>The result of discarding lost keys.</summary>
 /// <param name="Keys">The keys that were discarded.</param>
-/// <param name="RefusedIndex">The index of the log entry that was blocked by a lost value and has been rejected, or zero.</param>
+/// <param name="RejectedIndex">The index of the log entry that was blocked by a lost value and has been rejected, or zero.</param>
 /// <param name="HasMore">Whether more of the chosen keys are lost than one command can hold.</param>
-internal sealed record GivenUp(IReadOnlyList<LostKey> Keys, long RefusedIndex, bool HasMore);
+internal sealed record DiscardResult(IReadOnlyList<LostKey> Keys, long RejectedIndex, bool HasMore);
 
 /// <summary>
 /// Lets an operator list and discard the lost keys of a running node: keys whose value is corrupt on disk and could not be repaired from
 /// another member. A write that needs a lost value blocks the node from applying the log, so discarding the key also rejects that write.
 /// See docs/operate/corruption.md, "Discard lost values".
 /// </summary>
-internal sealed class LostKeys(QuorumNode node, Replica setup, TimeProvider time)
+internal sealed class LostKeys(QuorumNode node, Replica replica, TimeProvider time)
 {
     /// <summary>The oldest revision that can be read.</summary>
-    public long OldestRevision => Math.Max(1, setup.View.State.View.Compacted);
+    public long OldestRevision => Math.Max(1, replica.View.State.View.Compacted);
 
-    private ValueStore? Values => setup.View.Values;
+    private ValueStore? Values => replica.View.Values;
 
     public List<LostKey> List()
     {
-        var view = setup.View.State.View;
-        return LostKey.Group(view, Values?.Damaged.Lost.Prune(value => LostKey.IsInUse(view, value)) ?? []);
+        var view = replica.View.State.View;
+        return LostKey.Group(view, Values?.RepairQueue.Lost.Prune(value => LostKey.IsInUse(view, value)) ?? []);
     }
 
     /// <summary>Discards as many of the chosen keys as fit into one command.</summary>
@@ -35,32 +35,32 @@ internal sealed class LostKeys(QuorumNode node, Replica setup, TimeProvider time
     /// <param name="ignoresAbsent">Whether to continue although a member does not respond.</param>
     /// <param name="cancellationToken">Cancels the wait.</param>
     /// <exception cref="QuorumException">The cluster has no quorum, or another member may have the values.</exception>
-    public async Task<GivenUp> GiveUpAsync(IReadOnlySet<string>? names, bool ignoresAbsent, CancellationToken cancellationToken)
+    public async Task<DiscardResult> DiscardAsync(IReadOnlySet<string>? names, bool ignoresAbsent, CancellationToken cancellationToken)
     {
         var chosen = List().FindAll(key => names is null || key.IsAmong(names));
         if (chosen.Count == 0) return new([], 0, false);
-        var (blockedIndex, blocking) = (Values!.Damaged.Lost.BlockedIndex, (Values.Blocking as KeyVersion)?.Key);
+        var (blockedIndex, blocking) = (Values!.RepairQueue.Lost.BlockedIndex, (Values.Blocking as KeyVersion)?.Key);
         if (blockedIndex > 0 && blocking is not null)
         {
-            var needed = chosen.Find(key => key.Version.HasKey(blocking)) ?? throw Refused(
-                $"{setup.Name} cannot apply further writes until the key {LostKey.GetName(blocking)} is discarded; "
+            var needed = chosen.Find(key => key.Version.HasKey(blocking)) ?? throw CreateRejection(
+                $"{replica.Name} cannot apply further writes until the key {LostKey.GetName(blocking)} is discarded; "
                 + "add that key to the command");
             chosen = [needed, .. chosen.Where(key => key != needed)];
         }
 
         await CheckMembersAsync(blockedIndex, ignoresAbsent, cancellationToken).ConfigureAwait(false);
-        var count = Split(blockedIndex, chosen).Values.Length;
-        var keys = await KeepLostAsync(chosen[..count], cancellationToken).ConfigureAwait(false);
+        var count = CreateFirstCommand(blockedIndex, chosen).Values.Length;
+        var keys = await FilterStillLostAsync(chosen[..count], cancellationToken).ConfigureAwait(false);
         if (keys.Count == 0 || (blockedIndex > 0 && keys[0] != chosen[0])) return new([], 0, HasMore: true);
-        var result = await node.ProposeAsync(Split(blockedIndex, keys).Encode(), cancellationToken).ConfigureAwait(false);
+        var result = await node.ProposeAsync(CreateFirstCommand(blockedIndex, keys).Encode(), cancellationToken).ConfigureAwait(false);
         if (result.Error is { } error) throw new QuorumException(QuorumError.Refused, error);
         return new(keys, blockedIndex, count < chosen.Count);
     }
 
-    private static QuorumException Refused(string reason) => new(QuorumError.Refused, $"{reason}. Nothing was changed");
+    private static QuorumException CreateRejection(string reason) => new(QuorumError.Refused, $"{reason}. Nothing was changed");
 
-    private GiveUpCommand Split(long blockedIndex, List<LostKey> keys) => GiveUpCommand
-        .Split(blockedIndex, keys.Select(key => (key.Version.Key, key.Version.ModRevision)), setup.Options.Limits.RequestSizeBytes / 2)
+    private DiscardValuesCommand CreateFirstCommand(long blockedIndex, List<LostKey> keys) => DiscardValuesCommand
+        .Split(blockedIndex, keys.Select(key => (key.Version.Key, key.Version.ModRevision)), replica.Options.Limits.RequestSizeBytes / 2)
         .First();
 
     /// <summary>
@@ -69,14 +69,14 @@ internal sealed class LostKeys(QuorumNode node, Replica setup, TimeProvider time
     /// </summary>
     private async Task CheckMembersAsync(long blockedIndex, bool ignoresAbsent, CancellationToken cancellationToken)
     {
-        var members = (await ((IServedNode)node).SurveyAsync(cancellationToken).ConfigureAwait(false)).Members;
+        var members = (await ((IServedNode)node).PollMembersAsync(cancellationToken).ConfigureAwait(false)).Members;
         var absent = string.Join(", ", members.Where(member => member.Summary is null).Select(member => member.Member.Name));
         if (absent.Length > 0 && !ignoresAbsent)
-            throw Refused($"{absent} did not respond, and may still have the values. Start all members, or add --without-absent");
+            throw CreateRejection($"{absent} did not respond, and may still have the values. Start all members, or add --without-absent");
         if (blockedIndex > 0 && members.FirstOrDefault(member => member.Summary?.AppliedIndex >= blockedIndex) is { Member: var ahead })
         {
-            throw Refused(
-                $"{ahead.Name} has applied the write that blocks {setup.Name}. Run this command with --endpoints {ahead.ClientAddress}");
+            throw CreateRejection(
+                $"{ahead.Name} has applied the write that blocks {replica.Name}. Run this command with --endpoints {ahead.ClientAddress}");
         }
     }
 
@@ -84,17 +84,17 @@ internal sealed class LostKeys(QuorumNode node, Replica setup, TimeProvider time
     /// Retries the repair from the other members, because a member with the value may have come back, and returns the keys that are still
     /// lost.
     /// </summary>
-    private async Task<List<LostKey>> KeepLostAsync(List<LostKey> keys, CancellationToken cancellationToken)
+    private async Task<List<LostKey>> FilterStillLostAsync(List<LostKey> keys, CancellationToken cancellationToken)
     {
         try
         {
-            await Task.WhenAll(keys.Select(key => Values!.Damaged.Report(key.Version)))
-                .WaitAsync(setup.Options.Limits.RequestTimeout, time, cancellationToken).ConfigureAwait(false);
-            return keys.FindAll(key => Values!.Damaged.Lost.Contains(key.Version));
+            await Task.WhenAll(keys.Select(key => Values!.RepairQueue.Report(key.Version)))
+                .WaitAsync(replica.Options.Limits.RequestTimeout, time, cancellationToken).ConfigureAwait(false);
+            return keys.FindAll(key => Values!.RepairQueue.Lost.Contains(key.Version));
         }
         catch (TimeoutException)
         {
-            throw Refused(
+            throw CreateRejection(
                 "the other members did not say whether they have the values. If a majority is permanently lost, use `aq recover`");
         }
     }

@@ -26,11 +26,11 @@ public sealed partial class QuorumNode
     {
         if (IsLeader && Status.Members.Count(member => !member.IsLearner) > 1)
         {
-            var timeout = DrainWait.GetHandOverTimeout(_options.Election.Timeout);
+            var timeout = DrainWait.GetTransferTimeout(_options.Election.Timeout);
 
             // Keep running until a new leader is known, because the successor may need this node's vote.
             _ = HandOverAsync(timeout);
-            await DrainWait.ForHandOver(this, timeout, TimeProvider.System, cancellationToken)
+            await DrainWait.ForLeadershipTransfer(this, timeout, TimeProvider.System, cancellationToken)
                 .UntilAsync(() => Status is { Leader.IsNone: false } status && status.Leader != status.Self.Id).ConfigureAwait(false);
             if (IsLeader && ReachesQuorum && !cancellationToken.IsCancellationRequested)
                 _services.Logger.LogWarning(

@@ -12,8 +12,8 @@ namespace ActorQuorum;
 public sealed partial class QuorumNode
 {
     // A hash reads every value, so only one runs at a time, on its own thread instead of the shared reader threads.
-    private readonly ExpensiveWork _hashes = new(maxThreads: 1);
-    private readonly HashPace _hashPace;
+    private readonly LongRunningWorkLimiter _hashes = new(maxThreads: 1);
+    private readonly HashRateLimiter _hashRateLimiter;
 
     // Commands are applied in log order. Expensive ones therefore wait here, where cheap ones can overtake them.
 #pragma warning disable CA2213 // A SemaphoreSlim needs no disposal unless its wait handle is used.
@@ -31,8 +31,9 @@ public sealed partial class QuorumNode
         {
             if (steps is null)
                 return await reader.RetryAsync(() => HashAsync(view, query, cancellationToken), cancellationToken).ConfigureAwait(false);
-            var turn = new ReadTurn(call.Requester, cancellationToken) { Steps = steps.Value, MaxWait = _options.Limits.RequestTimeout };
-            return await reader.RunOnThreadAsync(view, state => state.RefuseIfExcessive(query) ?? state.Query(query), turn)
+            var turn = new ReadSchedulingOptions(
+                call.Requester, cancellationToken) { Steps = steps.Value, MaxWait = _options.Limits.RequestTimeout };
+            return await reader.RunOnThreadAsync(view, state => state.RejectIfExcessive(query) ?? state.Query(query), turn)
                 .ConfigureAwait(false);
         }
         catch (TimeoutException)
@@ -43,10 +44,10 @@ public sealed partial class QuorumNode
 
     private Task<CommandResult> HashAsync(KeyValueView view, ReadOnlyMemory<byte> query, CancellationToken cancellationToken) =>
         _hashes.RunAsync(
-            () => _hashPace.Run(
+            () => _hashRateLimiter.Run(
                 onHashed => view.Query(query, bytes =>
                 {
-                    if (_ended.Task.IsCompleted) throw Refused(QuorumError.Stopped, "the node has stopped");
+                    if (_ended.Task.IsCompleted) throw CreateRejection(QuorumError.Stopped, "the node has stopped");
                     onHashed(bytes);
                 }),
                 cancellationToken),
@@ -63,7 +64,7 @@ public sealed partial class QuorumNode
             var check = await _instance.AskAsync(new(RequestKind.Query, default, cancellationToken)
             {
                 Read = (view, _) => new(Scheduler.RunOnNewThread(
-                    () => view.RefuseIfExcessive(command) ?? new(0, null, view.Revision, default))),
+                    () => view.RejectIfExcessive(command) ?? new(0, null, view.Revision, default))),
             }).ConfigureAwait(false);
             if (!check.IsSuccess) return check;
             cancellationToken.ThrowIfCancellationRequested();
@@ -71,7 +72,7 @@ public sealed partial class QuorumNode
         }
         catch (ValueUnavailableException failure)
         {
-            throw failure.Problem == ValueProblem.Damaged ? ValueReader.IndexDamaged(failure) : TooManyExpensiveRequests();
+            throw failure.Problem == ValueProblem.Corrupt ? ValueReader.IndexCorruptError(failure) : TooManyExpensiveRequests();
         }
         finally
         {
@@ -80,5 +81,6 @@ public sealed partial class QuorumNode
     }
 
     private QuorumException TooManyExpensiveRequests() =>
-        Refused(QuorumError.Overloaded, "overloaded: too many expensive requests are waiting on this node; retry, or use smaller ranges");
+        CreateRejection(
+            QuorumError.Overloaded, "overloaded: too many expensive requests are waiting on this node; retry, or use smaller ranges");
 }

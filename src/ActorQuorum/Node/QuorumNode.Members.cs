@@ -67,7 +67,7 @@ public sealed partial class QuorumNode : IMembershipNode
     {
         var change = new UpdateContact(member, AdvertisedAddresses.ForChange(ValidateContact(contact, isAdded: false), Members, member));
         if (contact.Name.Length > 0 && Members.Any(other => other.Id != member && other.Name == contact.Name))
-            throw Refused(QuorumError.AlreadyAMember, $"{contact.Name} is the name of another member");
+            throw CreateRejection(QuorumError.AlreadyAMember, $"{contact.Name} is the name of another member");
         return ChangeMembersAsync(change, cancellationToken);
     }
 
@@ -77,9 +77,9 @@ public sealed partial class QuorumNode : IMembershipNode
     {
         var command = change.Encode();
         var permit = Admit(command, cancellationToken);
-        var answer = await _instance.AskAsync(new(RequestKind.Change, command, cancellationToken), permit).ConfigureAwait(false);
-        if (!MembershipEncoding.TryDecode(answer.Payload.Span, out var membership))
-            throw Refused(
+        var result = await _instance.AskAsync(new(RequestKind.Change, command, cancellationToken), permit).ConfigureAwait(false);
+        if (!MembershipEncoding.TryDecode(result.Payload.Span, out var membership))
+            throw CreateRejection(
                 QuorumError.OutcomeUnknown,
                 "the leader changed the members, but its response cannot be decoded; run the same release on all nodes");
         return [.. membership.Members.Select(_instance.Actors.View.ToMemberInfo).OrderBy(member => member.Name, StringComparer.Ordinal)];
@@ -89,12 +89,12 @@ public sealed partial class QuorumNode : IMembershipNode
     {
         ArgumentNullException.ThrowIfNull(newcomers);
         if (newcomers.Count > Membership.MaxMembers)
-            throw Refused(QuorumError.TooManyMembers, $"a cluster has at most {Membership.MaxMembers} members");
+            throw CreateRejection(QuorumError.TooManyMembers, $"a cluster has at most {Membership.MaxMembers} members");
         foreach (var newcomer in newcomers)
         {
             var contact = AdvertisedAddresses.ForChange(ValidateContact(newcomer, isAdded: true), Members);
             if (contact.Name.Length > 0 && Members.Any(member => member.Name == contact.Name))
-                throw Refused(QuorumError.AlreadyAMember, $"{contact.Name} is already a member");
+                throw CreateRejection(QuorumError.AlreadyAMember, $"{contact.Name} is already a member");
             yield return new(ClusterIdentity.ComputeMemberId(_options.ClusterName, contact.Name, contact.PeerAddress), contact);
         }
     }
@@ -104,7 +104,7 @@ public sealed partial class QuorumNode : IMembershipNode
         ArgumentNullException.ThrowIfNull(members);
         return members.Count <= Membership.MaxMembers
             ? [.. members]
-            : throw Refused(
+            : throw CreateRejection(
                 QuorumError.NoSuchMember,
                 $"the request contains {members.Count} members, but a cluster has at most {Membership.MaxMembers}");
     }

@@ -33,7 +33,8 @@ public sealed partial class QuorumNode
     public IReadOnlyList<MemberInfo> Members => Status.Members;
 
     /// <summary>The key-value store.</summary>
-    public QuorumStore Store => _store ??= new(this) { LogLostLock = (name, cause) => HostedLocks.LogLoss(_services.Logger, name, cause) };
+    public QuorumStore Store =>
+        _store ??= new(this) { LogLostLock = (name, cause) => HostedLocks.LogLostLock(_services.Logger, name, cause) };
 
     /// <summary>The leases. When a lease is not renewed in time, its keys are deleted.</summary>
     public QuorumLeases Leases => _leases ??= new(this);
@@ -161,7 +162,7 @@ public sealed partial class QuorumNode
     async Task IEmbeddedNode.WhileLeadingAsync(
         Func<LeaderTerm, CancellationToken, Task> work, TimeSpan maxStall, CancellationToken cancellationToken)
     {
-        using var stalls = new StallWatch(maxStall, () => IsLeader, () => _instance.Actors.HandOver(default), _services.Logger);
+        using var stalls = new ThreadPoolStallMonitor(maxStall, () => IsLeader, () => _instance.Actors.HandOver(default), _services.Logger);
         await WhileLeadingAsync((role, leading) => work(new(role.Term), leading), cancellationToken).ConfigureAwait(false);
     }
 
@@ -170,7 +171,7 @@ public sealed partial class QuorumNode
     IHealthCheck IEmbeddedNode.LeaderCheck => new LeaderHealthCheck(this);
 
     /// <summary>How long the next leader waits after its election before it starts its work. Zero if there is no other member.</summary>
-    internal TimeSpan SuccessorWorkDelay => LeaderDelay.For(_instance.Actors.View.MostMembers, _options.Election.Timeout);
+    internal TimeSpan SuccessorWorkDelay => LeaderDelay.For(_instance.Actors.View.MaxMemberCount, _options.Election.Timeout);
 
     private void NotifyRoleReaders() => _roleSignals?.Invoke();
 }

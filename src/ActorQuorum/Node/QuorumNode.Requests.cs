@@ -11,13 +11,13 @@ using ActorQuorum.Stores;
 namespace ActorQuorum;
 
 // Submits commands (writes) and queries (reads) from this process. Each request passes admission control and goes to the actors, except
-// that serializable reads use the published state directly. The server's requests complete in batches (see AnswerBatches), and an
+// that serializable reads use the published state directly. The server's requests complete in batches (see CompletionBatcher), and an
 // application's requests complete individually.
-public sealed partial class QuorumNode : ILeaseKeeper
+public sealed partial class QuorumNode : IUrgentQueryHandler
 {
     private const int MaxQueryAttempts = 3;
 
-    private readonly AnswerBatches _batches = new();
+    private readonly CompletionBatcher _batches = new();
 
     /// <summary>The delegate for <c>ReadAsync</c>, cached to avoid an allocation for each query.</summary>
     private Func<KeyValueView, LocalCall, ValueTask<CommandResult>> ReadView => field ??= ReadAsync;
@@ -31,7 +31,7 @@ public sealed partial class QuorumNode : ILeaseKeeper
         ReadOnlyMemory<byte> query, Consistency consistency, CancellationToken cancellationToken = default) =>
         await QueryAsync(Copy(query, headerBytes: 0), consistency, batches: null, requester: null, cancellationToken).ConfigureAwait(false);
 
-    void ILeaseKeeper.AskWithoutPool(UrgentQuery query) =>
+    void IUrgentQueryHandler.QueryWithoutPool(UrgentQuery query) =>
         _instance.AskWithoutPool(query);
 
     ValueTask<CommandResult> IServedNode.ProposeInBatchAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken) =>
@@ -51,7 +51,8 @@ public sealed partial class QuorumNode : ILeaseKeeper
         return Headroom.Copy(payload.Span, headerBytes).AsMemory(headerBytes);
     }
 
-    private ValueTask<CommandResult> ProposeAsync(ReadOnlyMemory<byte> command, AnswerBatches? batches, CancellationToken cancellationToken)
+    private ValueTask<CommandResult> ProposeAsync(
+        ReadOnlyMemory<byte> command, CompletionBatcher? batches, CancellationToken cancellationToken)
     {
         var call = new LocalCall(RequestKind.Command, command, cancellationToken) { Batches = batches };
         return RequestCost.NeedsEstimate(command)
@@ -79,7 +80,7 @@ public sealed partial class QuorumNode : ILeaseKeeper
     }
 
     private ValueTask<CommandResult> QueryAsync(
-        ReadOnlyMemory<byte> query, Consistency consistency, AnswerBatches? batches, Requester? requester,
+        ReadOnlyMemory<byte> query, Consistency consistency, CompletionBatcher? batches, Requester? requester,
         CancellationToken cancellationToken)
     {
         var call = new LocalCall(Command.IsForLeader(query) ? RequestKind.Lease : RequestKind.Query, query, cancellationToken)
@@ -128,9 +129,10 @@ public sealed partial class QuorumNode : ILeaseKeeper
             // The value may have been compacted during the read. A newer view then does not need it.
             if (call.Attempts + 1 < MaxQueryAttempts)
                 return await _instance.AskAsync(call with { Attempts = call.Attempts + 1 }).ConfigureAwait(false);
-            return failure.Problem == ValueProblem.Damaged
-                ? Refusal.ValueLost.At(revision)
-                : throw Refused(QuorumError.TimedOut, "the values were compacted while they were read; retry, or ask for fewer keys");
+            return failure.Problem == ValueProblem.Corrupt
+                ? Rejection.ValueLost.At(revision)
+                : throw CreateRejection(
+                    QuorumError.TimedOut, "the values were compacted while they were read; retry, or ask for fewer keys");
         }
     }
 }

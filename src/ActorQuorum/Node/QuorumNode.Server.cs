@@ -19,11 +19,11 @@ public sealed partial class QuorumNode : IServedNode
 
     ReplicaView IServedNode.View => View;
 
-    internal ProblemBoard Problems => _instance.Actors.View.Problems;
+    internal ProblemRegistry Problems => _instance.Actors.View.Problems;
 
     internal LostKeys LostKeys => new(this, _instance.Actors.Replica, _services.Time);
 
-    NodeCertificates IServedNode.Certificates => _certificates;
+    CertificateMonitor IServedNode.Certificates => _certificates;
 
     AuthState IServedNode.Auth => _instance.Auth;
 
@@ -47,7 +47,8 @@ public sealed partial class QuorumNode : IServedNode
 
     long IServedNode.GetCapacityBytes() => _instance.Actors.Replica.CapacityBytes;
 
-    Examination IServedNode.Examine() => SelfExamination.Take(_instance.Actors.Replica, _services.Files, _backups?.Age, _certificates.Ends);
+    Examination IServedNode.Examine() =>
+        NodeDiagnostics.Collect(_instance.Actors.Replica, _services.Files, _backups?.Age, _certificates.Expirations);
 
     Task<SnapshotExport> IServedNode.ExportAsync(CancellationToken cancellationToken) => _instance.ExportAsync(cancellationToken);
 

@@ -15,7 +15,7 @@ namespace ActorQuorum;
 public sealed partial class QuorumNode : ISoloNode
 {
     private const int PortAttempts = 50;
-    private static readonly TimeSpan s_portPause = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan s_portRetryDelay = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan s_handOverTimeout = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan s_quorumTimeout = TimeSpan.FromSeconds(2);
 
@@ -101,7 +101,7 @@ public sealed partial class QuorumNode : ISoloNode
     {
         try
         {
-            await RestartAsync(ShutdownReason.Reload, static () => null, _ => _instance.ForgetKeys(), CancellationToken.None)
+            await RestartAsync(ShutdownReason.Reload, static () => null, _ => _instance.ReleaseKeys(), CancellationToken.None)
                 .ConfigureAwait(false);
         }
 #pragma warning disable CA1031 // This task is never awaited. The node is then stopping, or has started again.
@@ -192,20 +192,20 @@ public sealed partial class QuorumNode : ISoloNode
 
     /// <summary>Stops the current instance and changes its data directory. Starts a new instance even if the change failed.</summary>
     private async Task RestartAsync(
-        ShutdownReason reason, Func<string?> validate, Action<OfflineNodeStore> work, CancellationToken cancellationToken,
+        ShutdownReason reason, Func<string?> validate, Action<OfflineNodeStore> changeStore, CancellationToken cancellationToken,
         Func<Task>? prepare = null)
     {
-        ProcessorRun.ThrowIfInHandler();
+        ProcessorExecution.ThrowIfInHandler();
         cancellationToken.ThrowIfCancellationRequested();
-        if (IsStopping) throw Refused(QuorumError.Stopped, "the node is stopping");
+        if (IsStopping) throw CreateRejection(QuorumError.Stopped, "the node is stopping");
         if (!await _restartGate.WaitAsync(TimeSpan.Zero, CancellationToken.None).ConfigureAwait(false))
-            throw Refused(QuorumError.ChangeInProgress, "another solo or reset of this node is in progress; retry later");
+            throw CreateRejection(QuorumError.ChangeInProgress, "another solo or reset of this node is in progress; retry later");
         try
         {
             if (validate() is { } why) throw new InvalidOperationException(why);
             if (prepare is not null) await prepare().ConfigureAwait(false);
-            await EndInstanceAsync(reason).ConfigureAwait(false);
-            var failure = await Task.Run(() => TryChangeStore(work), CancellationToken.None).ConfigureAwait(false);
+            await StopInstanceAsync(reason).ConfigureAwait(false);
+            var failure = await Task.Run(() => TryChangeStore(changeStore), CancellationToken.None).ConfigureAwait(false);
             await StartAfterChangeAsync(failure).ConfigureAwait(false);
         }
         finally
@@ -222,7 +222,7 @@ public sealed partial class QuorumNode : ISoloNode
         }
     }
 
-    private async Task EndInstanceAsync(ShutdownReason reason)
+    private async Task StopInstanceAsync(ShutdownReason reason)
     {
         var instance = _instance;
         if (Role == Role.Leader && Members.Count > 1) await instance.HandOverAsync(s_handOverTimeout).ConfigureAwait(false);
@@ -236,14 +236,14 @@ public sealed partial class QuorumNode : ISoloNode
             QuorumError.Stopped, $"the node failed before the restart, and its data is unchanged: {cause.Message}", cause);
     }
 
-    private Exception? TryChangeStore(Action<OfflineNodeStore> work)
+    private Exception? TryChangeStore(Action<OfflineNodeStore> changeStore)
     {
         // With in-memory storage, the next instance starts empty anyway, as if it had been reset.
         if (_options.Storage == StorageKind.Memory) return null;
         try
         {
             using var store = OfflineNodeStore.Open(_services.Files, _options);
-            work(store);
+            changeStore(store);
             return null;
         }
 #pragma warning disable CA1031 // The node must start again after any failure, because callers wait for it.
@@ -302,7 +302,7 @@ public sealed partial class QuorumNode : ISoloNode
             catch (IOException busy) when (
                 busy.InnerException is SocketException { SocketErrorCode: SocketError.AddressAlreadyInUse } && attempt < PortAttempts)
             {
-                await Task.Delay(s_portPause, _services.Time).ConfigureAwait(false);
+                await Task.Delay(s_portRetryDelay, _services.Time).ConfigureAwait(false);
             }
         }
     }

@@ -31,29 +31,29 @@ namespace ActorQuorum;
 /// </remarks>
 public sealed partial class QuorumNode : IQuorumNode, IEmbeddedNode, IAsyncDisposable, IDisposable
 {
-    private readonly LastingServices _services;
-    private readonly NodeLog _log;
+    private readonly NodeLifetimeServices _services;
+    private readonly NodeLoggerFactory _log;
     private readonly NodeOptions _options;
-    private readonly Admission _admission;
+    private readonly PendingRequestLimiter _admission;
     private readonly AutomaticBackups? _backups;
-    private readonly NodeCertificates _certificates;
+    private readonly CertificateMonitor _certificates;
     private readonly TaskCompletionSource _completion = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     /// <summary>Completes when the node begins to stop permanently, as opposed to restarting.</summary>
     private readonly TaskCompletionSource _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly Lock _stopGate = new();
     private RaftInstruments? _instruments;
-    private ITimer? _coverageChecks;
+    private ITimer? _backupCoverageTimer;
     private Task? _stopping;
     private volatile RaftInstance _instance = null!;
 
-    private QuorumNode(LastingServices services, NodeLog log)
+    private QuorumNode(NodeLifetimeServices services, NodeLoggerFactory log)
     {
         _log = log;
         _services = services with { Origin = this };
         _options = services.Options;
         _admission = new(_options.Limits.PendingRequests, _options.Limits.PendingSizeBytes);
-        _hashPace = new(_options.Snapshot.RateBytes, services.Time);
+        _hashRateLimiter = new(_options.Snapshot.RateBytes, services.Time);
         _certificates = new(_options.Name, () => Problems, TimeProvider.System)
         {
             DataDirectory = _options.Storage == StorageKind.Disk ? _options.DataDirectory : null,
@@ -76,7 +76,7 @@ public sealed partial class QuorumNode : IQuorumNode, IEmbeddedNode, IAsyncDispo
     /// <inheritdoc cref="Replica"/>
     internal RaftActors Actors => _instance.Actors;
 
-    /// <inheritdoc cref="StartWatch.Replayed"/>
+    /// <inheritdoc cref="StartupMonitor.Replayed"/>
     internal Task Replayed { get; private set; } = Task.CompletedTask;
 
     /// <summary>Starts a node that has no processors.</summary>
@@ -107,8 +107,8 @@ public sealed partial class QuorumNode : IQuorumNode, IEmbeddedNode, IAsyncDispo
     internal static async Task<QuorumNode> OpenAsync(
         NodeOptions options, QuorumBuilder builder, ILoggerFactory loggers, OpeningProgress opening, CancellationToken cancellationToken)
     {
-        ThrowIfConstantElection(options);
-        var log = await NodeLog.StartAsync(options.Akka, loggers).ConfigureAwait(false);
+        ThrowIfBroadcastElection(options);
+        var log = await NodeLoggerFactory.StartAsync(options.Akka, loggers).ConfigureAwait(false);
         try
         {
             return await OpenWithLogAsync(options, builder, log, opening, cancellationToken).ConfigureAwait(false);
@@ -121,16 +121,17 @@ public sealed partial class QuorumNode : IQuorumNode, IEmbeddedNode, IAsyncDispo
     }
 
     private static async Task<QuorumNode> OpenWithLogAsync(
-        NodeOptions options, QuorumBuilder builder, NodeLog loggers, OpeningProgress opening, CancellationToken cancellationToken)
+        NodeOptions options, QuorumBuilder builder, NodeLoggerFactory loggers, OpeningProgress opening, CancellationToken cancellationToken)
     {
         if (options.JoinAddresses.Count > 0)
-            options = await JoinRequest.PrepareAsync(options, tls: null, refusesFounder: false, cancellationToken).ConfigureAwait(false);
+            options = await ClusterJoiner.PrepareAsync(options, tls: null, rejectsInitialMember: false, cancellationToken)
+                .ConfigureAwait(false);
         if (NearbyDirectories.Check(new LocalFileSystem(), options) is { } nearby)
             options = options with { Warnings = [.. options.Warnings, nearby] };
-        await BackupSettings.CheckAsync(options, TimeProvider.System).ConfigureAwait(false);
+        await BackupSettingsValidator.CheckAsync(options, TimeProvider.System).ConfigureAwait(false);
         var roles = RoleScripts.Create(
             options.Roles, options.Name, options.ClusterName, TimeProvider.System, loggers.CreateLogger("ActorQuorum.Roles"));
-        var services = new LastingServices(options, loggers, builder, roles) { Opening = opening };
+        var services = new NodeLifetimeServices(options, loggers, builder, roles) { Opening = opening };
         foreach (var warning in options.Warnings) services.Logger.LogWarning("{Node} {Warning}", options.Name, warning);
         if (builder.Machine is var (time, files, _)) services = services with { Time = time, Files = files };
         var node = new QuorumNode(services, loggers);
@@ -145,17 +146,18 @@ public sealed partial class QuorumNode : IQuorumNode, IEmbeddedNode, IAsyncDispo
         }
 
         node._instruments =
-            new(node, options.Name, services.Tally, () => node._instance.Actors, node._backups, () => node._certificates.Ends);
-        node._coverageChecks = new BackupCoverage(options, () => node.Replica).Start();
+            new(node, options.Name, services.Tally, () => node._instance.Actors, node._backups, () => node._certificates.Expirations);
+        node._backupCoverageTimer = new BackupCoverageMonitor(options, () => node.Replica).Start();
         node._backups?.Start(node.ExportCurrentAsync, () => node.Replica);
         if (options.ReportsClientAddress)
-            _ = ClientAddressReport.RunAsync(node, options, () => node._instance.Actors.View, node._ended.Task);
+            _ = ClientAddressPublisher.RunAsync(node, options, () => node._instance.Actors.View, node._ended.Task);
         return node;
     }
 
     Task<DebugReport> IServedNode.InspectAsync(CancellationToken cancellationToken) => InspectAsync(cancellationToken);
 
-    Task<ClusterSurvey> IServedNode.SurveyAsync(CancellationToken cancellationToken) => _instance.SurveyAsync(cancellationToken);
+    Task<ClusterStatusPoll> IServedNode.PollMembersAsync(CancellationToken cancellationToken) =>
+        _instance.PollMembersAsync(cancellationToken);
 
     /// <inheritdoc cref="IServedNode.InspectAsync"/>
     internal Task<DebugReport> InspectAsync(CancellationToken cancellationToken = default) => _instance.InspectAsync(cancellationToken);
@@ -190,7 +192,7 @@ public sealed partial class QuorumNode : IQuorumNode, IEmbeddedNode, IAsyncDispo
     /// <summary>Returns a random number, for example for a cluster id.</summary>
     internal static ulong NewId() => BinaryPrimitives.ReadUInt64LittleEndian(RandomNumberGenerator.GetBytes(sizeof(ulong)));
 
-    private static void ThrowIfConstantElection(NodeOptions options)
+    private static void ThrowIfBroadcastElection(NodeOptions options)
     {
         if (options.Election.Protocol == ElectionProtocol.Constant)
         {
@@ -199,24 +201,26 @@ public sealed partial class QuorumNode : IQuorumNode, IEmbeddedNode, IAsyncDispo
         }
     }
 
-    private Admission.Permit Admit(ReadOnlyMemory<byte> payload, CancellationToken cancellationToken)
+    private PendingRequestLimiter.Permit Admit(ReadOnlyMemory<byte> payload, CancellationToken cancellationToken)
     {
-        ProcessorRun.ThrowIfInHandler();
+        ProcessorExecution.ThrowIfInHandler();
         ThrowIfTooLarge(payload);
         cancellationToken.ThrowIfCancellationRequested();
         MemoryBudget.RecordMessage(payload.Length);
-        return _admission.TryEnter(payload.Length, out var why) is { } place ? place : throw Refused(QuorumError.Overloaded, why!);
+        return _admission.TryEnter(payload.Length, out var reason) is { } permit
+            ? permit
+            : throw CreateRejection(QuorumError.Overloaded, reason!);
     }
 
     private void ThrowIfTooLarge(ReadOnlyMemory<byte> payload)
     {
         WriteEnvelope.Open(payload, out var request);
         if (request.Length > _options.Limits.RequestSizeBytes)
-            throw Refused(
+            throw CreateRejection(
                 QuorumError.TooLarge, $"a request of {request.Length} bytes exceeds the limit of {_options.Limits.RequestSizeBytes}");
     }
 
-    private QuorumException Refused(QuorumError error, string message)
+    private QuorumException CreateRejection(QuorumError error, string message)
     {
         _services.Tally.RecordFailure(error);
         return new QuorumException(error, message);
@@ -233,7 +237,7 @@ public sealed partial class QuorumNode : IQuorumNode, IEmbeddedNode, IAsyncDispo
         NotifyRoleReaders();
         instance.BeginShutdown(ShutdownReason.Stop);
         var scripts = _services.Roles.StopAsync();
-        _coverageChecks?.Dispose();
+        _backupCoverageTimer?.Dispose();
         if (_backups is not null) await _backups.StopAsync().ConfigureAwait(false);
         await instance.ShutDownAsync(ShutdownReason.Stop).ConfigureAwait(false);
         instance.MarkAsLast();
@@ -255,7 +259,7 @@ public sealed partial class QuorumNode : IQuorumNode, IEmbeddedNode, IAsyncDispo
             _services, NotifyRoleReaders, () => _ = Task.Run(RepairAsync, CancellationToken.None),
             () => _ = Task.Run(ReloadAsync, CancellationToken.None), isRestart: _instance is not null, cancellationToken)
             .ConfigureAwait(false);
-        Replayed = new StartWatch(instance, _services.Time).Replayed;
+        Replayed = new StartupMonitor(instance, _services.Time).Replayed;
         _instance = instance;
         _certificates.Peers = instance.Actors.Replica.Peers.Tls;
         _ = WatchAsync(instance);

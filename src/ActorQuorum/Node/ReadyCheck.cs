@@ -8,12 +8,12 @@ namespace ActorQuorum.Node;
 /// The readiness health check of an embedded node, for .NET's generic host and Akka.Hosting. It passes when a linearizable read succeeds
 /// within a second.
 /// </summary>
-internal sealed class ReadyCheck(QuorumNode quorum) : IHealthCheck
+internal sealed class ReadyCheck(QuorumNode quorumNode) : IHealthCheck
 {
     private static readonly TimeSpan s_timeout = TimeSpan.FromSeconds(1);
 
     public Task<HealthCheckResult> CheckHealthAsync(HealthCheckContext context, CancellationToken cancellationToken = default) =>
-        CheckReadyAsync(quorum, context.Registration.FailureStatus, cancellationToken);
+        CheckReadyAsync(quorumNode, context.Registration.FailureStatus, cancellationToken);
 
     /// <summary>
     /// Checks that the node can reach a leader and has caught up with the log. Other problems of the node make the result degraded, not

@@ -23,14 +23,15 @@ internal static class StoreWatch
     private static readonly TimeSpan s_memoryRetryDelay = TimeSpan.FromMilliseconds(50);
 
     /// <summary>
-    /// Streams the changes to <paramref name="keys"/>, starting at revision <paramref name="from"/>, or after revision
-    /// <paramref name="now"/> if <paramref name="from"/> is 0.
+    /// Streams the changes to <paramref name="keys"/>, starting at revision <paramref name="fromRevision"/>, or after revision
+    /// <paramref name="currentRevision"/> if <paramref name="fromRevision"/> is 0.
     /// </summary>
     public static async IAsyncEnumerable<StoreChanges> ReadAsync(
-        WatchHub hub, KeyInterval keys, long from, long now, [EnumeratorCancellation] CancellationToken cancellationToken)
+        WatchHub hub, KeyInterval keys, long fromRevision, long currentRevision,
+        [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         var signal = new ChangeSignal();
-        using var watch = hub.Open(new(keys), from, signal.Set, now);
+        using var watch = hub.Open(new(keys), fromRevision, signal.Set, currentRevision);
         var changes = new List<KeyVersion>();
         while (true)
         {
@@ -45,7 +46,7 @@ internal static class StoreWatch
                 while (end < changes.Count && changes[end].ModRevision == changes[first].ModRevision) end++;
                 if (await TryLoadAsync(hub, changes[first..end], watch, cancellationToken).AnyContext() is not { } loaded)
                 {
-                    (watch.Next, state) = (changes[first].ModRevision, WatchState.Behind);
+                    (watch.NextRevision, state) = (changes[first].ModRevision, WatchState.Behind);
                     break;
                 }
 
@@ -76,8 +77,8 @@ internal static class StoreWatch
         }
 
         // Changes cannot be dropped, so cap the reservation at a size that the budget can grant.
-        var takenBytes = sizeBytes > MemoryBudget.SmallBytes ? Math.Min(sizeBytes, hub.Memory.LimitBytes / 4) : 0;
-        while (takenBytes > 0 && !hub.Memory.TryTakeRequest(takenBytes))
+        var reservedBytes = sizeBytes > MemoryBudget.SmallBytes ? Math.Min(sizeBytes, hub.Memory.LimitBytes / 4) : 0;
+        while (reservedBytes > 0 && !hub.Memory.TryReserveRequest(reservedBytes))
             await Task.Delay(s_memoryRetryDelay, ThreadedTime.Instance, cancellationToken).ConfigureAwait(false);
         try
         {
@@ -85,11 +86,13 @@ internal static class StoreWatch
         }
         catch (ValueUnavailableException failure)
         {
-            return failure.Problem == ValueProblem.Gone ? null : throw new QuorumException(QuorumError.Refused, Refusal.ValueLost.Error);
+            return failure.Problem == ValueProblem.Deleted
+                ? null
+                : throw new QuorumException(QuorumError.Refused, Rejection.ValueLost.Error);
         }
         finally
         {
-            if (takenBytes > 0) hub.Memory.Return(takenBytes);
+            if (reservedBytes > 0) hub.Memory.Return(reservedBytes);
         }
     }
 
@@ -102,7 +105,7 @@ internal static class StoreWatch
     {
         var compacted = watch.CompactedRevision;
         return new(
-            $"cannot watch from revision {watch.Next}: it has been compacted (the oldest available revision is {compacted}); "
+            $"cannot watch from revision {watch.NextRevision}: it has been compacted (the oldest available revision is {compacted}); "
             + "read the keys again",
             compacted);
     }

@@ -14,7 +14,7 @@ internal static class BufferPool
     private const int BuffersPerSize = 2;
 
     private static readonly ArrayPool<byte> s_large = ArrayPool<byte>.Create(
-        1 << BitOperations.Log2((ulong)Math.Clamp(HeapAccount.Process.TotalBytes / 64, 2 * SmallBytes, 4 << 20)), BuffersPerSize);
+        1 << BitOperations.Log2((ulong)Math.Clamp(HeapBudget.Process.TotalBytes / 64, 2 * SmallBytes, 4 << 20)), BuffersPerSize);
 
     public static byte[] Rent(int minBytes) => (minBytes <= SmallBytes ? ArrayPool<byte>.Shared : s_large).Rent(minBytes);
 

@@ -3,7 +3,7 @@ using System.Runtime;
 namespace ActorQuorum.Platform;
 
 /// <summary>
-/// A thread-safe limit on the memory used for clients, carved out of the process-wide <see cref="HeapAccount"/>. Code reserves bytes before
+/// A thread-safe limit on the memory used for clients, carved out of the process-wide <see cref="HeapBudget"/>. Code reserves bytes before
 /// it allocates and releases them afterwards, so that overload rejects requests instead of exhausting the heap. Budgets nest: a reservation
 /// also counts against the parent.
 /// </summary>
@@ -24,15 +24,15 @@ internal sealed class MemoryBudget(long limitBytes, MemoryBudget? parent = null)
 
     private const int AllEighths = 8;
     private const int RequestEighths = 7;
-    private const int AnswerEighths = 6;
+    private const int ResponseEighths = 6;
 
     // Arrays of this size or larger go on the large object heap. Garbage there can grow to several times the size of the live data
     // before it is collected.
     private const int LargeObjectBytes = 85_000;
-    private const int ShareOfOldAnswers = 4;
+    private const int GarbageLimitDivisor = 4;
 
     private long _limitBytes = limitBytes;
-    private long _takenBytes;
+    private long _reservedBytes;
     private long _allocatedBytes;
     private int _collections;
 
@@ -46,19 +46,19 @@ internal sealed class MemoryBudget(long limitBytes, MemoryBudget? parent = null)
         set => Volatile.Write(ref _limitBytes, value);
     }
 
-    /// <summary>The most that <see cref="TryTake(long)"/> can grant, even if nothing else is reserved.</summary>
-    public long MaxBytes => LimitBytes / AllEighths * AnswerEighths;
+    /// <summary>The most that <see cref="TryReserve(long)"/> can grant, even if nothing else is reserved.</summary>
+    public long MaxBytes => LimitBytes / AllEighths * ResponseEighths;
 
-    /// <summary>The most that <see cref="TryTakeRequest"/> can grant.</summary>
+    /// <summary>The most that <see cref="TryReserveRequest"/> can grant.</summary>
     public long MaxRequestBytes => LimitBytes / AllEighths * RequestEighths;
 
-    public long TakenBytes => Interlocked.Read(ref _takenBytes);
+    public long ReservedBytes => Interlocked.Read(ref _reservedBytes);
 
     /// <summary>The process-wide heap budget, if this is the budget of a real node. Null in the simulator.</summary>
-    public HeapAccount? Account { get; init; }
+    public HeapBudget? Heap { get; init; }
 
     /// <summary>The reservations that are waiting for clients, shared by a budget and all its children.</summary>
-    public ClientWaits Waits { get; } = parent?.Waits ?? new();
+    public StalledClientTracker Waits { get; } = parent?.Waits ?? new();
 
     /// <summary>
     /// A view of this budget for partial results that are later copied into the final response. Each part is charged twice its size, to
@@ -71,14 +71,14 @@ internal sealed class MemoryBudget(long limitBytes, MemoryBudget? parent = null)
     private int Divisor { get; init; } = 1;
 
     /// <summary>Returns a budget for the clients of one node in this process.</summary>
-    public static MemoryBudget Create(long clientMemoryBytes) => HeapAccount.Process.CreateBudget(clientMemoryBytes);
+    public static MemoryBudget Create(long clientMemoryBytes) => HeapBudget.Process.CreateBudget(clientMemoryBytes);
 
     /// <summary>
     /// Counts a request or a peer message toward the next garbage collection, because such garbage could otherwise grow as large as the key
     /// index. A message is copied up to four times, but only two copies are counted to keep collections rare, since each one scans the
     /// whole index.
     /// </summary>
-    public static void RecordMessage(int sizeBytes) => HeapAccount.Process.Clients.RecordArrays(sizeBytes, count: 2);
+    public static void RecordMessage(int sizeBytes) => HeapBudget.Process.Clients.RecordArrays(sizeBytes, count: 2);
 
     /// <summary>Returns a child budget whose limit is this one's divided by <paramref name="divisor"/>.</summary>
     public MemoryBudget CreateShare(int divisor) => new(long.MaxValue, this) { Divisor = divisor };
@@ -86,45 +86,50 @@ internal sealed class MemoryBudget(long limitBytes, MemoryBudget? parent = null)
     public bool IsPartOf(MemoryBudget budget) => this == budget || parent?.IsPartOf(budget) == true;
 
     /// <summary>Reserves memory, and reclaims it from stalled clients if necessary. Returns false if there is not enough.</summary>
-    public bool TryTake(long sizeBytes) => TryTake(sizeBytes, sizeBytes > SmallBytes ? AnswerEighths : AllEighths, reclaims: true);
+    public bool TryReserve(long sizeBytes) => TryReserve(sizeBytes, sizeBytes > SmallBytes ? ResponseEighths : AllEighths, reclaims: true);
 
     /// <summary>
     /// Reserves memory for a request, which a slow reader cannot hold up. It is available even if unread responses have used their whole
     /// share.
     /// </summary>
-    public bool TryTakeRequest(long sizeBytes) => TryTake(sizeBytes, sizeBytes > SmallBytes ? RequestEighths : AllEighths, reclaims: true);
+    public bool TryReserveRequest(long sizeBytes) =>
+        TryReserve(sizeBytes, sizeBytes > SmallBytes ? RequestEighths : AllEighths, reclaims: true);
 
     /// <summary>Reserves memory for optional work, without reclaiming any from other clients.</summary>
-    public bool TryTakeSpare(long sizeBytes) => TryTake(sizeBytes, AnswerEighths, reclaims: false);
+    public bool TryReserveOptional(long sizeBytes) => TryReserve(sizeBytes, ResponseEighths, reclaims: false);
 
     public void Return(long sizeBytes)
     {
-        Interlocked.Add(ref _takenBytes, -sizeBytes);
+        Interlocked.Add(ref _reservedBytes, -sizeBytes);
         parent?.Return(sizeBytes);
     }
 
     /// <summary>Releases everything that was reserved from this budget. Its users must have terminated.</summary>
-    public void ReturnAll() => Return(TakenBytes);
+    public void ReturnAll() => Return(ReservedBytes);
 
-    public bool TryTakeAnswer(long sizeBytes) => sizeBytes <= SmallBytes || TryTake(IsForParts ? 2 * sizeBytes : sizeBytes);
+    public bool TryReserveResponse(long sizeBytes) => sizeBytes <= SmallBytes || TryReserve(IsForParts ? 2 * sizeBytes : sizeBytes);
 
     /// <summary>Allocates the array for a response that is already charged to the budget.</summary>
     /// <exception cref="OutOfMemoryException">The process has no memory left.</exception>
-    public byte[] AllocateAnswer(int sizeBytes)
+    public byte[] AllocateResponse(int sizeBytes)
     {
         RecordArrays(sizeBytes, count: 1);
         return GC.AllocateUninitializedArray<byte>(sizeBytes);
     }
 
-    /// <summary>Like <see cref="AllocateAnswer"/>, but uses a pooled <see cref="AnswerBuffer"/> for a large, complete response.</summary>
-    public Memory<byte> RentAnswer(int sizeBytes) =>
-        !IsForParts && AnswerBuffer.Suits(sizeBytes) ? AnswerBuffer.Rent(sizeBytes, this) : AllocateAnswer(sizeBytes);
+    /// <summary>
+    /// Like <see cref="AllocateResponse"/>, but uses a pooled <see cref="PooledResponseBuffer"/> for a large, complete response.
+    /// </summary>
+    public Memory<byte> RentResponse(int sizeBytes) =>
+        !IsForParts && PooledResponseBuffer.IsPoolable(sizeBytes)
+            ? PooledResponseBuffer.Rent(sizeBytes, this)
+            : AllocateResponse(sizeBytes);
 
     /// <summary>Counts short-lived arrays. Starts a background garbage collection if many large ones have piled up.</summary>
     public void RecordArrays(int sizeBytes, int count)
     {
         if (sizeBytes < LargeObjectBytes) return;
-        if (parent is not null && Account is null)
+        if (parent is not null && Heap is null)
         {
             parent.RecordArrays(sizeBytes, count);
             return;
@@ -132,33 +137,33 @@ internal sealed class MemoryBudget(long limitBytes, MemoryBudget? parent = null)
 
         var collections = GC.CollectionCount(GC.MaxGeneration);
         if (Interlocked.Exchange(ref _collections, collections) != collections) Interlocked.Exchange(ref _allocatedBytes, 0);
-        if (Interlocked.Add(ref _allocatedBytes, (long)sizeBytes * count) <= LimitBytes / ShareOfOldAnswers) return;
+        if (Interlocked.Add(ref _allocatedBytes, (long)sizeBytes * count) <= LimitBytes / GarbageLimitDivisor) return;
         Interlocked.Exchange(ref _allocatedBytes, 0);
 
         // Batch mode has no background collections, so a collection would pause the process.
         if (GCSettings.LatencyMode != GCLatencyMode.Batch) GC.Collect(GC.MaxGeneration, GCCollectionMode.Forced, blocking: false);
     }
 
-    public void ReturnAnswer(long sizeBytes)
+    public void ReturnResponse(long sizeBytes)
     {
         if (sizeBytes > SmallBytes) Return(IsForParts ? 2 * sizeBytes : sizeBytes);
     }
 
-    private bool TryTake(long sizeBytes, int eighths, bool reclaims)
+    private bool TryReserve(long sizeBytes, int eighths, bool reclaims)
     {
         var limit = LimitBytes;
         limit -= limit / AllEighths * (AllEighths - eighths);
         while (true)
         {
-            var taken = TakenBytes;
-            if (taken + sizeBytes > limit)
+            var reserved = ReservedBytes;
+            if (reserved + sizeBytes > limit)
             {
-                if (!reclaims || !Waits.TryReclaim(this, taken + sizeBytes - limit)) return false;
+                if (!reclaims || !Waits.TryReclaim(this, reserved + sizeBytes - limit)) return false;
             }
-            else if (Interlocked.CompareExchange(ref _takenBytes, taken + sizeBytes, taken) == taken)
+            else if (Interlocked.CompareExchange(ref _reservedBytes, reserved + sizeBytes, reserved) == reserved)
             {
-                if (parent is null || parent.TryTake(sizeBytes, eighths, reclaims)) return true;
-                Interlocked.Add(ref _takenBytes, -sizeBytes);
+                if (parent is null || parent.TryReserve(sizeBytes, eighths, reclaims)) return true;
+                Interlocked.Add(ref _reservedBytes, -sizeBytes);
                 return false;
             }
         }

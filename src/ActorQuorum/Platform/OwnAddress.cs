@@ -63,11 +63,11 @@ internal static class OwnAddress
         try
         {
             return NetworkInterface.GetAllNetworkInterfaces()
-                .Where(card => card.OperationalStatus != OperationalStatus.Down)
-                .Where(card => card.NetworkInterfaceType != NetworkInterfaceType.Loopback)
-                .Select(card => card.GetIPProperties())
-                .OrderBy(card => card.GatewayAddresses.Count == 0)
-                .SelectMany(card => card.UnicastAddresses.Select(unicast => unicast.Address))
+                .Where(nic => nic.OperationalStatus != OperationalStatus.Down)
+                .Where(nic => nic.NetworkInterfaceType != NetworkInterfaceType.Loopback)
+                .Select(nic => nic.GetIPProperties())
+                .OrderBy(nic => nic.GatewayAddresses.Count == 0)
+                .SelectMany(nic => nic.UnicastAddresses.Select(unicast => unicast.Address))
                 .Where(address => address.AddressFamily == AddressFamily.InterNetwork || (allowsIPv6 && !address.IsIPv6LinkLocal))
                 .OrderBy(address => address.AddressFamily != AddressFamily.InterNetwork)
                 .FirstOrDefault();

@@ -10,7 +10,7 @@ internal static class Varint
 {
     public const int MaxBytes = 10;
 
-    private const int More = 0x80;
+    private const int ContinuationBit = 0x80;
 
     /// <summary>
     /// Returns the encoded size: the number of significant bits divided by 7 and rounded up, computed without a division.
@@ -18,13 +18,13 @@ internal static class Varint
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public static int GetSize(ulong value) => ((BitOperations.Log2(value | 1) * 9) + 73) >> 6;
 
-    public static bool IsLast(byte part) => part < More;
+    public static bool IsLast(byte part) => part < ContinuationBit;
 
     /// <summary>Writes a number at a position, and returns the position after it.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public static int Write(Span<byte> bytes, int position, ulong value)
     {
-        for (; value >= More; value >>= 7) bytes[position++] = (byte)(value | More);
+        for (; value >= ContinuationBit; value >>= 7) bytes[position++] = (byte)(value | ContinuationBit);
         bytes[position] = (byte)value;
         return position + 1;
     }
@@ -38,7 +38,7 @@ internal static class Varint
         for (var shift = 0; shift < 7 * MaxBytes && (uint)at < (uint)bytes.Length; shift += 7)
         {
             var next = bytes[at++];
-            number |= (ulong)(next & (More - 1)) << shift;
+            number |= (ulong)(next & (ContinuationBit - 1)) << shift;
             if (!IsLast(next)) continue;
             position = at;
             value = number;

@@ -5,7 +5,7 @@ namespace ActorQuorum.Platform;
 
 /// <summary>
 /// Reads protobuf fields in place, unlike the generated parsers, which copy every byte field. Malformed input does not throw: it sets
-/// <see cref="IsDamaged"/>, and no more fields are returned.
+/// <see cref="IsMalformed"/>, and no more fields are returned.
 /// </summary>
 internal ref struct WireReader(ReadOnlySpan<byte> bytes)
 {
@@ -21,7 +21,7 @@ internal ref struct WireReader(ReadOnlySpan<byte> bytes)
     public uint Tag { get; private set; }
 
     /// <summary>Whether the bytes are not a valid protobuf message.</summary>
-    public bool IsDamaged { get; private set; }
+    public bool IsMalformed { get; private set; }
 
     public static uint MakeTag(int field, WireType type) => ((uint)field << 3) | (uint)type;
 
@@ -46,18 +46,18 @@ internal ref struct WireReader(ReadOnlySpan<byte> bytes)
     /// <summary>Advances to the next field. Returns false at the end, or if the message is malformed.</summary>
     public bool Next()
     {
-        if (IsDamaged || _position == _bytes.Length)
+        if (IsMalformed || _position == _bytes.Length)
         {
             return false;
         }
 
         Tag = (uint)Varint();
-        if (!IsDamaged && Tag >> 3 == 0)
+        if (!IsMalformed && Tag >> 3 == 0)
         {
-            IsDamaged = true;
+            IsMalformed = true;
         }
 
-        return !IsDamaged;
+        return !IsMalformed;
     }
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
@@ -72,7 +72,7 @@ internal ref struct WireReader(ReadOnlySpan<byte> bytes)
     public ulong Fixed64()
     {
         Advance(sizeof(ulong));
-        return IsDamaged ? 0 : BinaryPrimitives.ReadUInt64LittleEndian(_bytes[(_position - sizeof(ulong))..]);
+        return IsMalformed ? 0 : BinaryPrimitives.ReadUInt64LittleEndian(_bytes[(_position - sizeof(ulong))..]);
     }
 
     public bool Bool() => Varint() != 0;
@@ -81,9 +81,9 @@ internal ref struct WireReader(ReadOnlySpan<byte> bytes)
     public ReadOnlyMemory<byte> Bytes(ReadOnlyMemory<byte> message)
     {
         var length = (int)(uint)Varint();
-        if (IsDamaged || (uint)length > (uint)(_bytes.Length - _position))
+        if (IsMalformed || (uint)length > (uint)(_bytes.Length - _position))
         {
-            IsDamaged = true;
+            IsMalformed = true;
             return default;
         }
 
@@ -97,7 +97,7 @@ internal ref struct WireReader(ReadOnlySpan<byte> bytes)
 
     private ulong ReadLongVarint()
     {
-        IsDamaged |= !Platform.Varint.TryRead(_bytes, ref _position, out var value);
+        IsMalformed |= !Platform.Varint.TryRead(_bytes, ref _position, out var value);
         return value;
     }
 
@@ -121,7 +121,7 @@ internal ref struct WireReader(ReadOnlySpan<byte> bytes)
                 Advance(4);
                 break;
             default:
-                IsDamaged = true;
+                IsMalformed = true;
                 break;
         }
     }
@@ -139,14 +139,14 @@ internal ref struct WireReader(ReadOnlySpan<byte> bytes)
             Skip(depth + 1);
         }
 
-        IsDamaged = true;
+        IsMalformed = true;
     }
 
     private void Advance(int length)
     {
-        if (IsDamaged || (uint)length > (uint)(_bytes.Length - _position))
+        if (IsMalformed || (uint)length > (uint)(_bytes.Length - _position))
         {
-            IsDamaged = true;
+            IsMalformed = true;
             return;
         }
 

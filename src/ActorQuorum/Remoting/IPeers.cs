@@ -79,7 +79,7 @@ internal sealed record FromPeer(MemberId From, PeerMessage Message) : IFromWire
 /// A heartbeat or vote request that was rejected because its sender is not a member of this node's cluster. It shows that the sender's
 /// cluster expects a member at this address.
 /// </summary>
-internal sealed record FromStranger(MessageHeader Header, RaftMessage Message) : IFromWire
+internal sealed record FromForeignNode(MessageHeader Header, RaftMessage Message) : IFromWire
 {
     public int SizeBytes { get; init; }
 }

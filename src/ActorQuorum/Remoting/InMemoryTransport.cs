@@ -49,10 +49,10 @@ internal class InMemoryTransport : Akka.Remote.Transport.Transport
     {
         if (!s_listening.TryGetValue(remoteAddress, out var remote))
             return Task.FromException<AssociationHandle>(new InvalidAssociationException($"no node is listening at {remoteAddress}"));
-        var (here, there) = (new Connection(this, remoteAddress), new Connection(remote, _address!));
-        (here.OtherEnd, there.OtherEnd) = (there, here);
-        remote._listener!.Result.Notify(new InboundAssociation(there));
-        return Task.FromResult<AssociationHandle>(here);
+        var (localEnd, remoteEnd) = (new Connection(this, remoteAddress), new Connection(remote, _address!));
+        (localEnd.OtherEnd, remoteEnd.OtherEnd) = (remoteEnd, localEnd);
+        remote._listener!.Result.Notify(new InboundAssociation(remoteEnd));
+        return Task.FromResult<AssociationHandle>(localEnd);
     }
 
     public override Task<bool> Shutdown() => Task.FromResult(_address is not null && s_listening.TryRemove(new(_address, this)));

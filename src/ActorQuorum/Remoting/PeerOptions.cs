@@ -40,7 +40,7 @@ internal sealed record PeerOptions
     public Func<MemberId> GetLeader { get; init; } = static () => MemberId.None;
 
     /// <summary>Returns the committed membership that this node announces on incoming connections, or null.</summary>
-    public Func<MemberNotice?> GetNotice { get; init; } = static () => null;
+    public Func<MembershipAnnouncement?> GetNotice { get; init; } = static () => null;
 
     /// <summary>The highest feature level that this node supports.</summary>
     public int SupportedLevel { get; init; } = FeatureLevel.Current;
@@ -54,7 +54,7 @@ internal sealed record PeerOptions
     /// Called for each accepted message, before the actors receive it, with its <see cref="MessageHeader.UsersEntry"/> and whether a leader
     /// sent it.
     /// </summary>
-    public Action<LogPosition, bool>? HearMember { get; init; }
+    public Action<LogPosition, bool>? OnHeaderAccepted { get; init; }
 
     /// <summary>
     /// Returns the feature level that this node has applied. The broadcast election has no log, so its level never rises.

@@ -7,7 +7,7 @@ using Akka.Serialization;
 namespace ActorQuorum.Remoting.Messages;
 
 /// <summary>
-/// The Akka.Remote serializer for peer messages. For an invalid message, it returns <see cref="RefusedMessage"/> instead of
+/// The Akka.Remote serializer for peer messages. For an invalid message, it returns <see cref="IgnoredMessage"/> instead of
 /// throwing, because Akka would log every exception with a stack trace.
 /// </summary>
 internal sealed class PeerSerializer(ExtendedActorSystem system) : SerializerWithStringManifest(system)
@@ -15,7 +15,7 @@ internal sealed class PeerSerializer(ExtendedActorSystem system) : SerializerWit
     public override int Identifier => PeerProtocol.SerializerId;
 
     // Resolved lazily, because Akka creates serializers before extensions are available.
-    private InboundPeers Inbound => field ??= InboundPeers.Get(system);
+    private PeerMessageReceiver Inbound => field ??= PeerMessageReceiver.Get(system);
 
     public override string Manifest(object o) => MessageEncoding.GetManifest(((PeerEnvelope)o).Message);
 

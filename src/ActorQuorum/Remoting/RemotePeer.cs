@@ -28,7 +28,7 @@ internal sealed class RemotePeer
     {
         var at = HostAndPort.ParseRemote(address.Address);
         (_self, Id, Name) = (self, id, address.Name.Length > 0 ? address.Name : id.ToString());
-        HasName = at.HasName;
+        HasHostName = at.HasName;
         Address = new Address(system.Provider.DefaultAddress.Protocol, system.Name, at.UriHost, at.Port);
 
         // These references do not contain the uid of a process, so they stay valid when the member restarts.
@@ -98,7 +98,7 @@ internal sealed class RemotePeer
     public string? LoggedDetail { get; set; }
 
     /// <summary>Whether the member is dialled by a host name.</summary>
-    public bool HasName { get; }
+    public bool HasHostName { get; }
 
     public PeerTraffic Traffic { get; } = new();
 

@@ -20,21 +20,22 @@ internal sealed partial class RemotePeers
     public bool Accept(in MessageHeader header, bool isFromLeader = false)
     {
         var peer = _peers.GetValueOrDefault(header.From);
-        var refusal = PeerGate.Validate(_options, header, peer is not null);
-        if (refusal is null && peer is null) (peer, refusal) = AddUnknown(header);
+        var rejection = PeerMessageValidator.Validate(_options, header, peer is not null);
+        if (rejection is null && peer is null) (peer, rejection) = AddUnknown(header);
 
         // Also record the level of a member that is too old, so that operators can see why it is silent.
-        if (peer is not null && refusal is null or { Reason: RefusalKind.FeatureLevel }) peer.SupportedLevel = header.SupportedLevel;
-        if (refusal is not null)
+        if (peer is not null && rejection is null or { Reason: PeerRejectionKind.FeatureLevel })
+            peer.SupportedLevel = header.SupportedLevel;
+        if (rejection is not null)
         {
-            LogRefusal(header, refusal);
+            LogRejection(header, rejection);
             return false;
         }
 
         if (peer!.Process != header.Process) OnProcessChanged(peer, header.Process);
         peer.HeardAt = _options.Time.GetTimestamp();
         peer.TakesBackups = header.SupportedLevel >= FeatureLevel.BackupNotices ? header.TakesBackups : null;
-        _options.HearMember?.Invoke(header.UsersEntry, isFromLeader);
+        _options.OnHeaderAccepted?.Invoke(header.UsersEntry, isFromLeader);
         if (!peer.IsConnected && peer.LoggedAsConnected == false && header.Contact is { } contact) CompareAddresses(peer, contact);
         return true;
     }
@@ -42,20 +43,21 @@ internal sealed partial class RemotePeers
     /// <summary>
     /// Whether the sender of a rejected message has included its name and address, and is not a member of this Raft cluster.
     /// </summary>
-    public bool IsStranger(in MessageHeader header) =>
+    public bool IsForeignNode(in MessageHeader header) =>
         !_options.IsVoting && header.Contact is not null && (header.ClusterId != _options.ClusterId || !_peers.ContainsKey(header.From));
 
     /// <summary>Logs why a message was rejected, at most once per sender and reason in each warning period.</summary>
-    public void LogRefusal(in MessageHeader header, PeerRefusal refusal)
+    public void LogRejection(in MessageHeader header, PeerRejection rejection)
     {
         // A node of the broadcast election gets a new ID when it restarts. Peers may still use the old ID, so do not log WrongReceiver.
-        if (refusal.Reason == RefusalKind.NoContact || (refusal.Reason == RefusalKind.WrongReceiver && _options.IsVoting)) return;
-        var periods = refusal.Reason == RefusalKind.Cluster ? LogThrottle.ForeignPeriods : 1;
+        if (rejection.Reason == PeerRejectionKind.NoContact || (rejection.Reason == PeerRejectionKind.WrongReceiver && _options.IsVoting))
+            return;
+        var periods = rejection.Reason == PeerRejectionKind.Cluster ? LogThrottle.ForeignPeriods : 1;
 
         // Throttle all unknown senders together, because an attacker can use a different id in each message.
         var sender = _peers.ContainsKey(header.From) ? header.From : MemberId.None;
-        if (_throttle.Allows($"refused {sender} {refusal.Reason}", periods))
-            _logger.LogWarning("Rejecting messages from another node ({Reason}): {Text}", refusal.Reason, refusal.Text);
+        if (_throttle.Allows($"refused {sender} {rejection.Reason}", periods))
+            _logger.LogWarning("Rejecting messages from another node ({Reason}): {Text}", rejection.Reason, rejection.Text);
     }
 
     /// <summary>
@@ -69,13 +71,13 @@ internal sealed partial class RemotePeers
         _logger.LogWarning(
             "Member {Peer} reports the peer address {Reported}, but this node connects to {Dialled}. "
             + "If the member has moved, see docs/operate/move-members.md.",
-            peer.Name, PeerGate.Sanitize(reported), dialled);
+            peer.Name, PeerMessageValidator.Sanitize(reported), dialled);
     }
 
-    private (RemotePeer? Peer, PeerRefusal? Refusal) AddUnknown(in MessageHeader header)
+    private (RemotePeer? Peer, PeerRejection? Rejection) AddUnknown(in MessageHeader header)
     {
         var contact = header.Contact!;
-        var address = new PeerAddress(PeerGate.Sanitize(contact.Name), new HostAndPort(contact.Host, contact.Port).ToString());
+        var address = new PeerAddress(PeerMessageValidator.Sanitize(contact.Name), new HostAndPort(contact.Host, contact.Port).ToString());
         lock (_gate)
         {
             if (_peers.TryGetValue(header.From, out var known)) return (known, null);
@@ -83,11 +85,11 @@ internal sealed partial class RemotePeers
             if (unknown.Count >= _options.UnknownPeerLimit)
             {
                 if (unknown.Find(peer => !peer.IsConnected) is not { } evicted)
-                    return (null, new(RefusalKind.Full,
-                        $"{PeerGate.NameOf(header)} was rejected, because {_options.UnknownPeerLimit} unknown nodes are "
+                    return (null, new(PeerRejectionKind.Full,
+                        $"{PeerMessageValidator.NameOf(header)} was rejected, because {_options.UnknownPeerLimit} unknown nodes are "
                         + "already connected."));
                 _peers.TryRemove(evicted.Id, out _);
-                Forget(evicted);
+                Retire(evicted);
             }
 
             var added = CreatePeer(header.From, address);
@@ -136,7 +138,7 @@ internal sealed partial class RemotePeers
     private void OnConnected(RemotePeer peer)
     {
         peer.IsConnected = true;
-        var resolved = SendQueues.Get(_system).FindResolved(peer.Address) is { } address ? $" ({address})" : "";
+        var resolved = PeerSocketRegistry.Get(_system).FindResolved(peer.Address) is { } address ? $" ({address})" : "";
         if ((peer.LoggedAsConnected == true && peer.LoggedDetail == resolved) || _isStopped) return;
         (peer.LoggedAsConnected, peer.LoggedDetail) = (true, resolved);
         _logger.LogInformation("Connected to member {Peer} at {Address}.", peer.Name, Format(peer.Address) + resolved);
@@ -154,7 +156,7 @@ internal sealed partial class RemotePeers
         if (peer.LoggedAsConnected == false)
         {
             // The reason includes what a name resolves to, which can change while the member is unreachable.
-            if (!peer.HasName || reason == peer.LoggedDetail || !_throttle.Allows($"reason {peer.Id}")) return;
+            if (!peer.HasHostName || reason == peer.LoggedDetail || !_throttle.Allows($"reason {peer.Id}")) return;
             peer.LoggedDetail = reason;
             _logger.LogInformation(
                 "Member {Peer} at {Address} still cannot be reached: {Reason}.", peer.Name, Format(peer.Address), reason);
@@ -191,7 +193,7 @@ internal sealed partial class RemotePeers
     private static string GetReason(Exception cause) => cause.GetBaseException() switch
     {
         OperationCanceledException => "it did not respond in time",
-        var root => PeerGate.Sanitize(root.Message).TrimEnd('.'),
+        var root => PeerMessageValidator.Sanitize(root.Message).TrimEnd('.'),
     };
 
     private static string Format(Address address) => $"{address.Host}:{address.Port}";

@@ -67,9 +67,9 @@ internal sealed partial class RemotePeers : IPeers
 
     public int PeerCount => _peers.Count;
 
-    public PortTls? Tls => SendQueues.Get(_system).Tls;
+    public PortTls? Tls => PeerSocketRegistry.Get(_system).Tls;
 
-    public bool IsReceivingSlowly => SendQueues.Get(_system).IsSlowFrameArriving;
+    public bool IsReceivingSlowly => PeerSocketRegistry.Get(_system).IsSlowFrameArriving;
 
     /// <summary>Starts accepting messages. The node's actors must already exist.</summary>
     /// <param name="node">The NodeActor. Receives <see cref="PeerLost"/> and <see cref="UnknownPeerConnected"/>.</param>
@@ -77,7 +77,7 @@ internal sealed partial class RemotePeers : IPeers
     {
         _node = node;
         _isStarted = true;
-        InboundPeers.Get(_system).Open(this);
+        PeerMessageReceiver.Get(_system).Open(this);
     }
 
     /// <summary>
@@ -87,7 +87,7 @@ internal sealed partial class RemotePeers : IPeers
     public void Stop()
     {
         _isStopped = true;
-        InboundPeers.Get(_system).Close();
+        PeerMessageReceiver.Get(_system).Close();
         _system.Stop(_listener);
     }
 
@@ -122,12 +122,12 @@ internal sealed partial class RemotePeers : IPeers
     {
         lock (_gate)
         {
-            if (_peers.TryRemove(member, out var former)) Forget(former);
+            if (_peers.TryRemove(member, out var former)) Retire(former);
         }
     }
 
     public PeerConnection GetConnectionStatus(MemberId member) => _peers.TryGetValue(member, out var peer)
-        ? new(member, peer.IsConnected) { Notice = SendQueues.Get(_system).FindNotice(peer.Address) }
+        ? new(member, peer.IsConnected) { Notice = PeerSocketRegistry.Get(_system).FindNotice(peer.Address) }
         : new(member, IsConnected: false);
 
     public string? GetDialledAddress(MemberId member) => _peers.TryGetValue(member, out var peer) ? Format(peer.Address) : null;
@@ -156,10 +156,10 @@ internal sealed partial class RemotePeers : IPeers
     public PeerTraffic? GetTraffic(MemberId member) => _peers.TryGetValue(member, out var peer) ? peer.Traffic : null;
 
     public PeerQueue MeasureQueue(MemberId member) =>
-        _peers.TryGetValue(member, out var peer) ? SendQueues.Get(_system).Measure(peer.Address) : default;
+        _peers.TryGetValue(member, out var peer) ? PeerSocketRegistry.Get(_system).Measure(peer.Address) : default;
 
     public TimeSpan? GetReceiptAge(MemberId member) =>
-        _peers.TryGetValue(member, out var peer) ? SendQueues.Get(_system).GetReceiptAge(peer.Address) : null;
+        _peers.TryGetValue(member, out var peer) ? PeerSocketRegistry.Get(_system).GetReceiptAge(peer.Address) : null;
 
     /// <summary>Registers a member. Returns true if it was unknown or its address has changed.</summary>
     private bool Add(MemberId member, PeerAddress address)
@@ -186,7 +186,7 @@ internal sealed partial class RemotePeers : IPeers
                 return true;
             }
 
-            if (former is not null) Forget(former);
+            if (former is not null) Retire(former);
             Add(added);
             return true;
         }
@@ -201,7 +201,7 @@ internal sealed partial class RemotePeers : IPeers
         _peers[peer.Id] = peer;
     }
 
-    private void Forget(RemotePeer former)
+    private void Retire(RemotePeer former)
     {
         // Delay the close, because Akka would discard any messages that are still queued.
         _system.Scheduler.Advanced.ScheduleOnce(s_closeDelay, () => CloseUnused(former.Address));

@@ -38,10 +38,11 @@ internal sealed class AdvertisedAddresses(MemberInfo self, IReadOnlyList<MemberI
     /// <summary>Converts a member from the log. The configuration supplies any value that is missing there or is a wildcard.</summary>
     public MemberInfo Of(ClusterMember member)
     {
-        var (stored, file) = (member.Contact, configured.FirstOrDefault(other => other.Id == member.Id));
+        var (stored, inConfiguration) = (member.Contact, configured.FirstOrDefault(other => other.Id == member.Id));
         return Of(new MemberInfo(
-            member.Id, stored.Name.Length > 0 ? stored.Name : file?.Name ?? "",
-            Choose(stored.PeerAddress, file?.PeerAddress ?? ""), Choose(stored.ClientAddress, file?.ClientAddress ?? ""))
+            member.Id, stored.Name.Length > 0 ? stored.Name : inConfiguration?.Name ?? "",
+            Choose(stored.PeerAddress, inConfiguration?.PeerAddress ?? ""), Choose(
+                stored.ClientAddress, inConfiguration?.ClientAddress ?? ""))
         {
             IsLearner = member.IsLearner,
         });

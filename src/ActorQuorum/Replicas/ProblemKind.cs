@@ -3,8 +3,8 @@ using System.Text.Json;
 namespace ActorQuorum.Replicas;
 
 /// <summary>
-/// The problems that a running node can report to its operator (see <see cref="ProblemBoard"/>). The names are published in kebab case, so
-/// they must never change.
+/// The problems that a running node can report to its operator (see <see cref="ProblemRegistry"/>). The names are published in kebab case,
+/// so they must never change.
 /// </summary>
 internal enum ProblemKind
 {
@@ -175,7 +175,7 @@ internal static class ProblemKinds
     };
 
     /// <summary>Whether a member with this problem is unhealthy, and is drained if the others can serve without it.</summary>
-    public static bool MakesUnfit(this ProblemKind kind) =>
+    public static bool MakesUnhealthy(this ProblemKind kind) =>
         kind is ProblemKind.DiskFull or ProblemKind.DiskHung or ProblemKind.SlowDisk or ProblemKind.UpkeepBlocked
             or ProblemKind.CannotCatchUp or ProblemKind.ApplyingBehind or ProblemKind.DamagedIndex or ProblemKind.StateDiffers
             or ProblemKind.OutdatedDirectory;
@@ -194,7 +194,7 @@ internal static class ProblemKinds
         kind is ProblemKind.SlowFlushes or ProblemKind.SmallDisk or ProblemKind.FewDescriptors;
 
     /// <summary>Whether the cluster rejects puts although it has a leader.</summary>
-    public static bool RefusesWrites(this ProblemKind kind) => kind is ProblemKind.NoSpace or ProblemKind.Corrupt;
+    public static bool RejectsWrites(this ProblemKind kind) => kind is ProblemKind.NoSpace or ProblemKind.Corrupt;
 
     /// <summary>Returns the problems of the node itself, without those of its cluster.</summary>
     public static IEnumerable<MemberProblem> GetOwnProblems(this NodeStatus status) =>

@@ -49,7 +49,7 @@ internal sealed class Replica(
         storage.Durable.Snapshot.Index, store.Revision, storage.RecoveredIndex);
 
     /// <summary>Whether the node serves no clients, because its state differs from that of other members.</summary>
-    public bool IsDivergent => Revisions.IsInDoubt || View.IsStateWrong;
+    public bool IsDivergent => Revisions.IsInDoubt || View.HasDivergedState;
 
     /// <summary>
     /// Whether this node's release compares revisions with other members (<see cref="RevisionCheck"/>), but its leader's release does not.
@@ -60,7 +60,7 @@ internal sealed class Replica(
     /// <summary>
     /// Whether the state is corrupt or diverged, so that the node needs a snapshot even if that contains no newer entries.
     /// </summary>
-    public bool IsStateUnusable => IsIndexDamaged || View.NeedsOtherState;
+    public bool IsStateUnusable => IsIndexCorrupt || View.NeedsReplacementState;
 
     /// <summary>A random number chosen at each start, which seeds the Raft core and identifies this node's write session.</summary>
     public ulong Seed { get; init; }
@@ -69,7 +69,7 @@ internal sealed class Replica(
     /// The random first request ID, so that a late response to an earlier process matches no new request. The highest bits are zero, so
     /// that later IDs stay within the wire format's limit.
     /// </summary>
-    public long FirstNumber => (long)(Seed >> 4);
+    public long FirstRequestId => (long)(Seed >> 4);
 
     public ILogStore Log { get; init; } = storage.Log;
 
@@ -87,14 +87,14 @@ internal sealed class Replica(
     public long ReplayEnd => Math.Min(storage.RecoveredIndex, View.Core.LastIndex);
 
     /// <summary>Whether the published state needs an index file that cannot be read.</summary>
-    public bool IsIndexDamaged => View.State.View.Index.Older.Damaged is not null;
+    public bool IsIndexCorrupt => View.State.View.Index.Older.CorruptFile is not null;
 
     /// <summary>The most memory for changes that accumulate while a memtable is being flushed. The simulator has no limit.</summary>
-    public long MaxTreeBytes =>
-        Math.Max(3 * (store.Values?.Options.IndexMemoryBytes ?? 0), Memory.Account?.TotalBytes / 8 ?? long.MaxValue);
+    public long MaxMemtableBytes =>
+        Math.Max(3 * (store.Values?.Options.IndexMemoryBytes ?? 0), Memory.Heap?.TotalBytes / 8 ?? long.MaxValue);
 
     /// <summary>Null if there is no disk.</summary>
-    public DiskGauge? Disk
+    public DiskSpaceMonitor? Disk
     {
         get;
         init
@@ -106,7 +106,7 @@ internal sealed class Replica(
         }
     }
 
-    public DescriptorAccount Descriptors { get; init; } = storage.Snapshots?.Files.Descriptors ?? DescriptorAccount.Unlimited;
+    public FileDescriptorBudget Descriptors { get; init; } = storage.Snapshots?.Files.Descriptors ?? FileDescriptorBudget.Unlimited;
 
     /// <summary>Restarts the node with an empty state, because its state is corrupt.</summary>
     public Action? Repair { get; init; }
@@ -128,7 +128,7 @@ internal sealed class Replica(
     /// <summary>Returns the total time for which the garbage collector has paused the process. Zero in the simulator.</summary>
     public Func<TimeSpan> GetCollectorPauses { get; init; } = static () => TimeSpan.Zero;
 
-    public ActorTally Tally { get; init; } = new();
+    public NodeMetrics Metrics { get; init; } = new();
 
     public ILogger Logger { get; } = getLogger("ActorQuorum.Node");
 
@@ -137,7 +137,7 @@ internal sealed class Replica(
     /// <summary>The logger for roles, votes and replication.</summary>
     public ILogger ElectionLogger { get; } = getLogger("ActorQuorum.Election");
 
-    public bool ReportsDamagedIndex(MemberId member) =>
+    public bool ReportsCorruptIndex(MemberId member) =>
         View.Problems.Published.Any(problem => problem.Member == member && problem.Is(ProblemKind.DamagedIndex));
 
     /// <summary>The store size at which the first quota is reached, if the ratio of keys to values stays the same.</summary>
@@ -183,7 +183,7 @@ internal sealed class Replica(
         Seed = Seed,
         AppendSizeBytes = options.Limits.AppendSizeBytes,
         AppendWindow = options.Limits.AppendWindow,
-        AppendWindowBytes = Memory.Account?.AppendWindowBytes ?? long.MaxValue,
+        AppendWindowBytes = Memory.Heap?.AppendWindowBytes ?? long.MaxValue,
         CatchUpRateBytes = options.Limits.CatchUpRateBytes,
         ApplyWindow = options.Limits.ApplyWindow,
         LogMemoryBytes = LogMemoryBytes,
@@ -197,7 +197,7 @@ internal sealed class Replica(
         // abandoned requests pile up in the log.
         UncommittedSizeBytes = Math.Min(
             2 * options.Limits.PendingSizeBytes * identity.Members.Count,
-            Math.Max(Memory.Account?.TotalBytes / 4 ?? long.MaxValue, 2L * options.Limits.RequestSizeBytes)),
+            Math.Max(Memory.Heap?.TotalBytes / 4 ?? long.MaxValue, 2L * options.Limits.RequestSizeBytes)),
     };
 
     private DiskUse MeasureDiskUse(long logBytes)

@@ -26,7 +26,7 @@ internal sealed class ReplicaView(
     private volatile bool _isUnlisted;
     private volatile bool _hasHadLeader;
     private volatile bool _isStopping;
-    private volatile int _mostMembers;
+    private volatile int _maxMemberCount;
     private bool _wasMember;
     private volatile CoreStatus _core = CoreStatus.Initial;
     private volatile PublishedState _state = first;
@@ -65,7 +65,7 @@ internal sealed class ReplicaView(
     /// The most members that this node has known at once, including those of uncommitted configurations. If it is one, no other node can
     /// still be doing a leader's work.
     /// </summary>
-    public int MostMembers => Math.Max(_mostMembers, Members.Count);
+    public int MaxMemberCount => Math.Max(_maxMemberCount, Members.Count);
 
     /// <summary>The state of the Raft core after the ElectionActor's last mailbox batch.</summary>
     public CoreStatus Core
@@ -93,12 +93,12 @@ internal sealed class ReplicaView(
         set => _isStopping = value;
     }
 
-    public ProblemBoard Problems { get; } = new(self, logger);
+    public ProblemRegistry Problems { get; } = new(self, logger);
 
     /// <summary>
     /// The problem because of which the node is drained (sends its clients to the other members), or null if it serves them.
     /// </summary>
-    public NodeProblem? Withdrawal => Problems.Find(ProblemKind.Removed) ?? Problems.Find(ProblemKind.Withdrawn);
+    public NodeProblem? DrainReason => Problems.Find(ProblemKind.Removed) ?? Problems.Find(ProblemKind.Withdrawn);
 
     /// <summary>Whether a problem keeps the node from applying new entries.</summary>
     public bool IsStale => Problems.All.Any(problem => problem.Kind == ProblemKind.Removed || problem.Kind.MakesStale());
@@ -106,7 +106,7 @@ internal sealed class ReplicaView(
     /// <summary>How many more voters may fail, as the NodeActor last counted them.</summary>
     public int SpareVoters { get; set; }
 
-    public RecentWrites RecentWrites { get; } = new();
+    public SlowWriteDetector RecentWrites { get; } = new();
 
     /// <summary>Whether the node has not caught up since it started. Its state can then lack writes that are in its own log.</summary>
     public bool IsCatchingUp { get; set; }
@@ -153,13 +153,13 @@ internal sealed class ReplicaView(
     public long PurgedRevision { get; set; }
 
     /// <summary>Whether the key index is corrupt, and only a full snapshot can repair it.</summary>
-    public bool NeedsWholeIndex { get; set; }
+    public bool NeedsFullSnapshot { get; set; }
 
     /// <summary>Whether a corruption check has found that this node's state differs from the majority's. The NodeActor sets it.</summary>
-    public bool IsStateWrong { get; set; }
+    public bool HasDivergedState { get; set; }
 
     /// <summary>Whether the StorageActor is waiting for the snapshot that replaces a diverged state.</summary>
-    public bool NeedsOtherState { get; set; }
+    public bool NeedsReplacementState { get; set; }
 
     /// <summary>
     /// Below feature level 11, the index of the last applied processor command, or of a conditional write after one. Such entries can make
@@ -233,20 +233,20 @@ internal sealed class ReplicaView(
     public bool IsReportedRemoved { get; set; }
 
     /// <summary>The last configuration that this process has seen committed, which it announces on incoming connections.</summary>
-    public MemberNotice? Notice { get; private set; }
+    public MembershipAnnouncement? Notice { get; private set; }
 
     /// <summary>
     /// Whether a peer's announced membership shows that this node was removed: it omits this node and is newer than this node's whole log.
     /// An older membership could predate this node's addition.
     /// </summary>
-    public bool IsRemovedBy(MemberNotice? notice) =>
+    public bool IsRemovedBy(MembershipAnnouncement? notice) =>
         notice?.ClusterId == clusterId && !notice.Members.Contains(self.Id) && !_isUnlisted
         && Core is { LastIndex: > 0 } core && (notice.Term, notice.Index).CompareTo((core.LastTerm, core.LastIndex)) > 0;
 
     /// <summary>Records the configuration in use. <see cref="Members"/> changes only once a configuration is committed.</summary>
     public void ApplyConfiguration(ConfigurationInUse configuration)
     {
-        _mostMembers = Math.Max(_mostMembers, configuration.Latest.Members.Length);
+        _maxMemberCount = Math.Max(_maxMemberCount, configuration.Latest.Members.Length);
         _isUnlisted = OmitsSelf(configuration.Latest);
         if (!configuration.IsCommitted || configuration.Latest.Members.IsEmpty) return;
         _members = ToMemberInfos(configuration.Latest);
@@ -278,7 +278,7 @@ internal sealed class ReplicaView(
     public ScriptRole RoleAt(RoleChange change) =>
         new(change.To == Role.Leader, change.Leader.IsNone ? "" : NameOf(change.Leader), Fence.FromTerm(change.Term));
 
-    /// <summary>Notifies the listeners, unless <see cref="Silence"/> was called.</summary>
+    /// <summary>Notifies the listeners, unless <see cref="SuppressNotifications"/> was called.</summary>
     public void Announce(RoleChange change)
     {
         lock (_announceLock)
@@ -288,7 +288,7 @@ internal sealed class ReplicaView(
     }
 
     /// <summary>Suppresses role notifications from now on, so that listeners do not act on an election won during shutdown.</summary>
-    public void Silence()
+    public void SuppressNotifications()
     {
         lock (_announceLock) _isSilent = true;
     }

@@ -22,24 +22,24 @@ internal sealed class RevisionCheck
     /// <summary>Another member's mark is ignored if this node has applied this many entries since.</summary>
     private const int RecentEntries = 1024;
 
-    private const int MaxNotedMarks = 64;
+    private const int MaxSavedMarks = 64;
 
     private readonly Lock _gate = new();
 
     /// <summary>
     /// Serializes the writes of the hint file. It is acquired before <see cref="_gate"/>, which is never held during I/O.
     /// </summary>
-    private readonly Lock _noteGate = new();
+    private readonly Lock _hintFileGate = new();
 
-    private readonly RevisionNote? _note;
+    private readonly RevisionHintFile? _hintFile;
     private readonly long[] _recent = new long[RecentEntries];
-    private readonly List<RevisionMark> _noted;
+    private readonly List<RevisionMark> _savedMarks;
 
     /// <summary>The saved marks that the replay has not reached yet.</summary>
     private readonly List<RevisionMark> _toReplay;
 
     /// <summary>The marks of other members that this node has not reached yet: at most one for each member.</summary>
-    private readonly List<PeerMark> _ahead = [];
+    private readonly List<PeerMark> _deferredMarks = [];
 
     private readonly Dictionary<MemberId, bool> _agreements = [];
     private long _replayEnd;
@@ -47,14 +47,14 @@ internal sealed class RevisionCheck
     private long _lastIndex;
     private volatile bool _isInDoubt;
 
-    public RevisionCheck(RevisionNote? note, long appliedIndex, long revision, long lastLogIndex)
+    public RevisionCheck(RevisionHintFile? hintFile, long appliedIndex, long revision, long lastLogIndex)
     {
-        _note = note;
+        _hintFile = hintFile;
         _replayEnd = lastLogIndex;
 
         // In a copy of a running node's files, the hint file can be ahead of the log.
-        _noted = [.. (note?.Read() ?? []).Where(mark => mark.Index > appliedIndex && mark.Index <= lastLogIndex)];
-        _toReplay = [.. _noted];
+        _savedMarks = [.. (hintFile?.Read() ?? []).Where(mark => mark.Index > appliedIndex && mark.Index <= lastLogIndex)];
+        _toReplay = [.. _savedMarks];
         Record(appliedIndex, revision);
     }
 
@@ -98,22 +98,22 @@ internal sealed class RevisionCheck
             _firstIndex = index == _lastIndex + 1 ? Math.Max(_firstIndex, index - RecentEntries + 1) : Math.Max(1, index);
             _lastIndex = index;
             _recent[index % RecentEntries] = revision;
-            for (var at = _ahead.Count - 1; at >= 0; at--)
+            for (var at = _deferredMarks.Count - 1; at >= 0; at--)
             {
-                if (_ahead[at].Index > index) continue;
-                Judge(_ahead[at]);
-                _ahead.RemoveAt(at);
+                if (_deferredMarks[at].Index > index) continue;
+                CompareNow(_deferredMarks[at]);
+                _deferredMarks.RemoveAt(at);
             }
         }
     }
 
     /// <summary>Discards all recorded revisions, because a repair or an operator's decision has changed them.</summary>
-    public void Forget()
+    public void Reset()
     {
         lock (_gate)
         {
             _firstIndex = _lastIndex + 1;
-            _noted.Clear();
+            _savedMarks.Clear();
             _toReplay.Clear();
             _agreements.Clear();
         }
@@ -128,7 +128,7 @@ internal sealed class RevisionCheck
         lock (_gate)
         {
             _replayEnd = Math.Min(_replayEnd, index - 1);
-            if (_noted.RemoveAll(mark => mark.Index >= index) + _toReplay.RemoveAll(mark => mark.Index >= index) == 0) return false;
+            if (_savedMarks.RemoveAll(mark => mark.Index >= index) + _toReplay.RemoveAll(mark => mark.Index >= index) == 0) return false;
         }
 
         Save(isDurable: true);
@@ -142,8 +142,8 @@ internal sealed class RevisionCheck
         var mark = new PeerMark(member, index, revision, isLeader);
         lock (_gate)
         {
-            if (index <= _lastIndex) Judge(mark);
-            else Await(mark);
+            if (index <= _lastIndex) CompareNow(mark);
+            else Defer(mark);
         }
     }
 
@@ -170,35 +170,35 @@ internal sealed class RevisionCheck
     /// <summary>Saves the newest mark in the hint file, for the next replay to check.</summary>
     public void Save(bool isDurable = false)
     {
-        using var writing = _noteGate.EnterScope();
+        using var writing = _hintFileGate.EnterScope();
         RevisionMark[] marks;
         lock (_gate)
         {
             // Save no marks while in doubt, because a replay need not reproduce wrong revisions, and add none during a replay, which can
             // still turn out to be wrong.
-            if (_isInDoubt) _noted.Clear();
-            else if (_lastIndex >= _replayEnd && Newest is { } newest && newest.Revision != _noted.LastOrDefault()?.Revision)
-                _noted.Add(newest);
-            if (_noted.Count > MaxNotedMarks) _noted.RemoveAt(0);
-            marks = [.. _noted];
+            if (_isInDoubt) _savedMarks.Clear();
+            else if (_lastIndex >= _replayEnd && Newest is { } newest && newest.Revision != _savedMarks.LastOrDefault()?.Revision)
+                _savedMarks.Add(newest);
+            if (_savedMarks.Count > MaxSavedMarks) _savedMarks.RemoveAt(0);
+            marks = [.. _savedMarks];
         }
 
-        _note?.Save(marks, isDurable);
+        _hintFile?.Save(marks, isDurable);
     }
 
     /// <summary>
     /// Defers a member's mark until its index is applied. An earlier deferred mark is kept, because a lagging node would never reach the
     /// newest one.
     /// </summary>
-    private void Await(PeerMark mark)
+    private void Defer(PeerMark mark)
     {
-        foreach (var waiting in _ahead)
+        foreach (var waiting in _deferredMarks)
             if (waiting.Member == mark.Member)
                 return;
-        _ahead.Add(mark);
+        _deferredMarks.Add(mark);
     }
 
-    private void Judge(PeerMark mark)
+    private void CompareNow(PeerMark mark)
     {
         var own = Find(mark.Index);
         if (own == 0) return;

@@ -47,6 +47,6 @@ internal sealed class RollbackFence(TimeProvider time, ILogger logger) : IRollba
             "The cluster skips revisions so that fencing tokens keep rising, because its data directories were copied or restored");
         var skip = new FreshNumbers(time.GetUtcNow()).Revision;
         if (skip.Target > 0) skip = skip with { Fallback = RevisionsAheadOfClock };
-        return SkipCommand.Encode(mayBeMove ? skip.MarkAsMove() : skip);
+        return SkipRevisionsCommand.Encode(mayBeMove ? skip.MarkAsMove() : skip);
     }
 }

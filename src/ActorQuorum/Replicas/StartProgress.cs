@@ -19,7 +19,7 @@ internal static class RecoveredEntries
 /// <summary>
 /// Tracks a node from the opening of its ports until it serves reads, and reports the progress of a slow start as a problem and in the log.
 /// The commit index is not persisted, so a node replays its log only once it has a leader, and then catches up with the entries that it has
-/// missed. <see cref="StartWatch"/> updates it.
+/// missed. <see cref="StartupMonitor"/> updates it.
 /// </summary>
 internal sealed class StartProgress(Replica node, bool isLongReplay)
 {
@@ -36,7 +36,7 @@ internal sealed class StartProgress(Replica node, bool isLongReplay)
     /// <summary>
     /// How long a replay may lack a leader, or be blocked, before startup stops waiting for it. It allows for an election.
     /// </summary>
-    private readonly TimeSpan _patience = TimeSpan.FromSeconds(1) + (3 * node.Options.Election.Timeout);
+    private readonly TimeSpan _gracePeriod = TimeSpan.FromSeconds(1) + (3 * node.Options.Election.Timeout);
     private readonly long _firstIndex = node.Storage.Durable.Snapshot.Index;
     private long _appliedIndex;
     private TimeSpan _advancedAt;
@@ -67,11 +67,12 @@ internal sealed class StartProgress(Replica node, bool isLongReplay)
         if (view.Values?.Blocking is null && view.Problems.Find(ProblemKind.CannotCatchUp) is null) _unblockedAt = now;
 
         // A blocked node reports another problem with its own remedy, and must accept the operator's commands.
-        var isBlocked = now - _unblockedAt > _patience;
+        var isBlocked = now - _unblockedAt > _gracePeriod;
         var isReplaying = applied < replayEnd;
         HasStarted = hasLeader && !isReplaying && applied >= LeaderIndex;
         view.IsCatchingUp = !HasStarted;
-        IsWorthWaiting = isLongReplay && isReplaying && !isBlocked && now - _leaderSeenAt <= _patience && now - _advancedAt <= s_maxStall;
+        IsWorthWaiting = isLongReplay && isReplaying && !isBlocked && now - _leaderSeenAt <= _gracePeriod
+            && now - _advancedAt <= s_maxStall;
         var isSlow = (isLongReplay && isReplaying) || (now - _leaderMissedAt > s_quietTime && (isReplaying || applied < LeaderIndex));
         if (!isSlow || isBlocked)
         {
@@ -93,9 +94,9 @@ internal sealed class StartProgress(Replica node, bool isLongReplay)
 
     private string Describe(bool hasLeader, long applied, long replayEnd)
     {
-        var (done, all) = (applied - _firstIndex, replayEnd - _firstIndex);
-        return !hasLeader ? $"it needs a leader before it can replay {all - done} entries of its log"
-            : done < all ? $"it has replayed {100 * done / all}% of its log ({done} of {all} entries)"
+        var (done, total) = (applied - _firstIndex, replayEnd - _firstIndex);
+        return !hasLeader ? $"it needs a leader before it can replay {total - done} entries of its log"
+            : done < total ? $"it has replayed {100 * done / total}% of its log ({done} of {total} entries)"
             : $"it is catching up with the leader, and has applied entry {applied} of {LeaderIndex}";
     }
 }

@@ -18,7 +18,7 @@ internal sealed class BatchReply(Request[] puts) : IReplyTo
 
     public static Request CreateRequest(ReadOnlySpan<Request> puts)
     {
-        var buffer = PutBatch.Encode(puts, static put => put.Payload, roomBytes: WriteEnvelope.NumberBytes);
+        var buffer = PutBatch.Encode(puts, static put => put.Payload, headroomBytes: WriteEnvelope.NumberBytes);
         var command = buffer.AsMemory(WriteEnvelope.NumberBytes);
         var batch = new Request(puts[0].Kind, Consistency.Linearizable, command, puts[0].Timeout, new BatchReply([.. puts]))
         {
@@ -31,12 +31,12 @@ internal sealed class BatchReply(Request[] puts) : IReplyTo
     /// <summary>Counts a cancelled put, and returns whether all puts of the batch are now cancelled.</summary>
     public bool Cancel() => ++_cancelled == puts.Length;
 
-    public void Answer(CommandResult result)
+    public void Respond(CommandResult result)
     {
         if (result.IsSuccess)
         {
             var results = PutResults.Decode(result, puts.Length);
-            for (var i = 0; i < puts.Length; i++) puts[i].ReplyTo.Answer(results[i]);
+            for (var i = 0; i < puts.Length; i++) puts[i].ReplyTo.Respond(results[i]);
         }
         else if (result.Error!.StartsWith(EtcdErrors.TookEffect, StringComparison.Ordinal))
         {
@@ -45,11 +45,11 @@ internal sealed class BatchReply(Request[] puts) : IReplyTo
         }
         else
         {
-            foreach (var put in puts) put.ReplyTo.Answer(result);
+            foreach (var put in puts) put.ReplyTo.Respond(result);
         }
     }
 
-    public void AnswerFrom(KeyValueView view) => throw new UnreachableException("a batch of puts is not a query");
+    public void RespondFrom(KeyValueView view) => throw new UnreachableException("a batch of puts is not a query");
 
     public void Fail(QuorumError error, string message)
     {

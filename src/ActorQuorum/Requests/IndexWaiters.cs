@@ -6,7 +6,7 @@ using ActorQuorum.StateMachine.Leases;
 namespace ActorQuorum.Requests;
 
 /// <summary>How a request's wait for a log index ended.</summary>
-internal enum WaitEnd
+internal enum WaitOutcome
 {
     /// <summary>The index is applied. For a command, the applied entry was that command's.</summary>
     Applied,
@@ -19,7 +19,7 @@ internal enum WaitEnd
 }
 
 /// <summary>The completed wait of one request. Only an applied command has a result.</summary>
-internal readonly record struct EndedWait(long RequestId, WaitEnd End, long Index, CommandResult? Result = null);
+internal readonly record struct CompletedWait(long RequestId, WaitOutcome Outcome, long Index, CommandResult? Result = null);
 
 /// <summary>
 /// The result of a put that this follower forwarded and has now applied from the log, identified by its sequence number in the node's write
@@ -34,7 +34,7 @@ internal readonly record struct OwnWrite(long Number, CommandResult Result);
 /// <param name="IsPaused">
 /// Whether more entries are waiting. They are applied once these results are sent, so that results do not pile up.
 /// </param>
-internal sealed record StateApplied(LeaseChanges? Leases, ImmutableArray<EndedWait> Waits, bool IsPaused = false)
+internal sealed record StateApplied(LeaseChanges? Leases, ImmutableArray<CompletedWait> Waits, bool IsPaused = false)
 {
     public ImmutableArray<OwnWrite> OwnWrites { get; init; } = [];
 
@@ -57,7 +57,7 @@ internal sealed class IndexWaiters
     private readonly PriorityQueue<Accepted, long> _commands = new();
     private readonly Dictionary<Accepted, int> _outcomePositions = [];
     private readonly PriorityQueue<long, long> _reads = new();
-    private readonly ImmutableArray<EndedWait>.Builder _ended = ImmutableArray.CreateBuilder<EndedWait>();
+    private readonly ImmutableArray<CompletedWait>.Builder _completed = ImmutableArray.CreateBuilder<CompletedWait>();
 
     public int ReadCount => _reads.Count;
 
@@ -94,15 +94,17 @@ internal sealed class IndexWaiters
     /// <param name="applied">The entry.</param>
     /// <param name="result">Its result.</param>
     /// <param name="outcomes">The result of each processor command, if the entry holds their outcomes.</param>
-    public void EndCommands(Entry applied, CommandResult? result, ReadOnlySpan<CommandResult?> outcomes = default)
+    public void CompleteCommands(Entry applied, CommandResult? result, ReadOnlySpan<CommandResult?> outcomes = default)
     {
         while (IsAwaited(applied.Index))
         {
             var (id, index, term) = Take(out var position);
-            var end = term == applied.Term ? new EndedWait(id, WaitEnd.Applied, index, result) : new(id, WaitEnd.Replaced, index);
-            if (position is { } at && end.End == WaitEnd.Applied)
-                end = new(id, outcomes[at] is null ? WaitEnd.Replaced : WaitEnd.Applied, index, outcomes[at]);
-            _ended.Add(end);
+            var wait = term == applied.Term
+                ? new CompletedWait(id, WaitOutcome.Applied, index, result)
+                : new(id, WaitOutcome.Replaced, index);
+            if (position is { } at && wait.Outcome == WaitOutcome.Applied)
+                wait = new(id, outcomes[at] is null ? WaitOutcome.Replaced : WaitOutcome.Applied, index, outcomes[at]);
+            _completed.Add(wait);
         }
     }
 
@@ -110,14 +112,15 @@ internal sealed class IndexWaiters
     /// Returns the waits that have completed since the last call. A command that still waits for an applied index was skipped by a
     /// snapshot, so its outcome is unknown.
     /// </summary>
-    public ImmutableArray<EndedWait> TakeEnded(long appliedIndex)
+    public ImmutableArray<CompletedWait> TakeCompleted(long appliedIndex)
     {
         while (_commands.TryPeek(out _, out var index) && index <= appliedIndex)
-            _ended.Add(new(Take(out _).RequestId, WaitEnd.Unknown, index));
-        while (_reads.TryPeek(out _, out var index) && index <= appliedIndex) _ended.Add(new(_reads.Dequeue(), WaitEnd.Applied, index));
-        var ended = _ended.ToImmutable();
-        _ended.Clear();
-        return ended;
+            _completed.Add(new(Take(out _).RequestId, WaitOutcome.Unknown, index));
+        while (_reads.TryPeek(out _, out var index) && index <= appliedIndex)
+            _completed.Add(new(_reads.Dequeue(), WaitOutcome.Applied, index));
+        var completed = _completed.ToImmutable();
+        _completed.Clear();
+        return completed;
     }
 
     private Accepted Take(out int? outcomePosition)

@@ -26,9 +26,9 @@ internal sealed class PendingRequests(Replica node)
     /// <summary>For each processor command, the first leader that was lost while it had the command.</summary>
     private readonly Dictionary<long, MemberId> _lostLeaders = [];
 
-    private long _lastId = node.FirstNumber;
+    private long _lastId = node.FirstRequestId;
     private long _sizeBytes;
-    private long _windowBytes;
+    private long _largeRequestBytes;
 
     /// <summary>No request is overdue before this time, so most ticks need not scan the requests.</summary>
     private TimeSpan _firstDeadline = TimeSpan.MaxValue;
@@ -62,8 +62,8 @@ internal sealed class PendingRequests(Replica node)
     {
         var sizeBytes = request.Payload.Length;
         if (sizeBytes <= MemoryBudget.SmallBytes || request.IsInWindow) return null;
-        if (_windowBytes > 0 && _windowBytes + sizeBytes > node.Memory.Account?.RequestWindowBytes) return s_windowFull;
-        (request.IsInWindow, _windowBytes) = (true, _windowBytes + sizeBytes);
+        if (_largeRequestBytes > 0 && _largeRequestBytes + sizeBytes > node.Memory.Heap?.RequestWindowBytes) return s_windowFull;
+        (request.IsInWindow, _largeRequestBytes) = (true, _largeRequestBytes + sizeBytes);
         return null;
     }
 
@@ -93,7 +93,7 @@ internal sealed class PendingRequests(Replica node)
     public void Abandon(Request request, string reason)
     {
         request.MayBeApplied = !request.IsQuery;
-        if (request.CanRepeat) Defer(request);
+        if (request.CanRetry) Defer(request);
         else Fail(request, QuorumError.OutcomeUnknown, reason);
     }
 
@@ -102,8 +102,8 @@ internal sealed class PendingRequests(Replica node)
     /// </summary>
     public void OnLeaderLost(Request request, string reason)
     {
-        var mayHaveEndedLeader = request.Processor is not null && request.SentTo != node.Self;
-        if (!mayHaveEndedLeader || _lostLeaders.TryAdd(request.Id, request.SentTo) || _lostLeaders[request.Id] == request.SentTo)
+        var mayHaveCrashedLeader = request.Processor is not null && request.SentTo != node.Self;
+        if (!mayHaveCrashedLeader || _lostLeaders.TryAdd(request.Id, request.SentTo) || _lostLeaders[request.Id] == request.SentTo)
         {
             Abandon(request, reason);
             return;
@@ -115,7 +115,7 @@ internal sealed class PendingRequests(Replica node)
     }
 
     /// <summary>Fails a request whose attempt had no effect, or retries it if an earlier attempt may have been applied.</summary>
-    public void Refuse(Request request, QuorumError error, string reason)
+    public void Reject(Request request, QuorumError error, string reason)
     {
         if (request.MayBeApplied) Defer(request, new(error, reason, CanWait: true));
         else Fail(request, error, reason);
@@ -135,7 +135,7 @@ internal sealed class PendingRequests(Replica node)
     /// node that was far behind assigns such stale sequence numbers. It has caught up since, so it retries with a new number, unless an
     /// earlier attempt may have been applied.
     /// </summary>
-    public bool HandleExpiry(Request request, CommandResult result)
+    public bool HandleSessionExpiry(Request request, CommandResult result)
     {
         if (result.ErrorCode != ErrorCode.SessionExpired) return false;
         if (request.MayBeApplied)
@@ -145,7 +145,7 @@ internal sealed class PendingRequests(Replica node)
         }
 
         if (request.IsForwarded || request.Outgoing.Equals(request.Payload)) return false;
-        (request.Numbered, request.Result) = (default, null);
+        (request.SequencedPayload, request.Result) = (default, null);
         Defer(request);
         return true;
     }
@@ -188,9 +188,9 @@ internal sealed class PendingRequests(Replica node)
     public void KeepResult(Request request, CommandResult result)
     {
         if (request.Stage == RequestStage.Waiting) _waiting.Remove(request.Id);
-        request.Result = result.Payload.Length <= MemoryBudget.SmallBytes || Memory.TryTake(result.Payload.Length)
+        request.Result = result.Payload.Length <= MemoryBudget.SmallBytes || Memory.TryReserve(result.Payload.Length)
             ? result
-            : Refusal.AnswerLost.At(result.Revision);
+            : Rejection.ResponseLost.At(result.Revision);
     }
 
     /// <summary>Returns false if the request has already completed.</summary>
@@ -202,9 +202,9 @@ internal sealed class PendingRequests(Replica node)
         // Remove a deferred request right away. Otherwise, abandoned requests would pile up for as long as there is no leader.
         if (request.Stage == RequestStage.Waiting) _waiting.Remove(request.Id);
         if (request.Result?.Payload.Length is > MemoryBudget.SmallBytes and var sizeBytes) Memory.Return(sizeBytes);
-        if (request.IsInWindow) _windowBytes -= request.Payload.Length;
+        if (request.IsInWindow) _largeRequestBytes -= request.Payload.Length;
         _sizeBytes -= request.Payload.Length;
-        CommandCount -= request.OwnCommands;
+        CommandCount -= request.LocalCallerCount;
         return true;
     }
 
@@ -213,8 +213,8 @@ internal sealed class PendingRequests(Replica node)
         if (!Remove(request)) return;
         if (request.MayBeApplied && error != QuorumError.OutcomeUnknown)
             (error, message) = (QuorumError.OutcomeUnknown, $"the command may or may not take effect, and its retry failed: {message}");
-        node.Tally.RecordFailure(error);
-        FailedCommandCount += request.OwnCommands;
+        node.Metrics.RecordFailure(error);
+        FailedCommandCount += request.LocalCallerCount;
         request.ReplyTo.Fail(error, message);
     }
 
@@ -231,7 +231,7 @@ internal sealed class PendingRequests(Replica node)
             }
 
             var (error, message) = ExplainTimeout(request, leader, $"{request.Timeout.TotalSeconds:0.###} s");
-            if (request.Hold is not { Reason: not null } && FindStart(leader) is { } start)
+            if (request.Hold is not { Reason: not null } && FindStartupProblem(leader) is { } start)
                 message = error == QuorumError.OutcomeUnknown
                     ? $"{start.Description} The command may or may not take effect: read the data before you retry."
                     : start.ToString();
@@ -260,7 +260,7 @@ internal sealed class PendingRequests(Replica node)
     public ImmutableArray<Request> All() => [.. _byId.Values];
 
     /// <summary>Returns the startup problem of this node or of its leader, if startup is what delays the requests.</summary>
-    private MemberProblem? FindStart(MemberId leader) => leader.IsNone ? null : node.View.Problems.Published
+    private MemberProblem? FindStartupProblem(MemberId leader) => leader.IsNone ? null : node.View.Problems.Published
         .FirstOrDefault(problem => (problem.Member == node.Self || problem.Member == leader) && problem.Is(ProblemKind.Starting));
 
     private (QuorumError, string) ExplainTimeout(Request request, MemberId leader, string timeout) => request switch
@@ -282,6 +282,6 @@ internal sealed class PendingRequests(Replica node)
         if (request.Deadline < _firstDeadline) _firstDeadline = request.Deadline;
         _byId.Add(request.Id, request);
         _sizeBytes += request.Payload.Length;
-        CommandCount += request.OwnCommands;
+        CommandCount += request.LocalCallerCount;
     }
 }

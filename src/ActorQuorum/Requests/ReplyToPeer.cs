@@ -15,22 +15,22 @@ internal sealed class ReplyToPeer(RequestOutbox outbox, MemberId follower, Forwa
     public ReadWitness? Witness =>
         forward is { Kind: RequestKind.Query or RequestKind.Lease, Term: > 0 } ? new(follower, forward.Incarnation, forward.Term) : null;
 
-    public void Answer(CommandResult result) => Answer(result, index: 0, isFromEntry: false);
+    public void Respond(CommandResult result) => Respond(result, index: 0, isFromEntry: false);
 
     /// <summary>Sends a command's result. The follower passes it to its client once it has applied <paramref name="index"/> too.</summary>
-    public void Answer(CommandResult result, long index, bool isFromEntry)
+    public void Respond(CommandResult result, long index, bool isFromEntry)
     {
         // Omit the reply if the follower derives it from its own log. Only an empty result is certain to be the same there, because the
         // follower may lack the memory or a value for any other.
-        if (isFromEntry && forward.AnswersItself && result is { IsSuccess: true, Payload.IsEmpty: true }) return;
+        if (isFromEntry && forward.CompletesLocally && result is { IsSuccess: true, Payload.IsEmpty: true }) return;
         outbox.Send(follower, new ForwardReply(forward.RequestId, result, null, null) { AppliedIndex = index });
     }
 
-    public void AnswerFrom(KeyValueView view) => throw new UnreachableException("a follower answers its queries from its own state");
+    public void RespondFrom(KeyValueView view) => throw new UnreachableException("a follower answers its queries from its own state");
 
     public void Fail(QuorumError error, string message) => outbox.Send(follower, new ForwardReply(forward.RequestId, null, error, message));
 
     /// <summary>Sends the read index. The follower serves the query itself once it has applied that index.</summary>
-    public void ReadAt(long index, long revision) =>
+    public void SendReadIndex(long index, long revision) =>
         outbox.Send(follower, new ForwardReply(forward.RequestId, null, null, null, index) { ReadRevision = revision });
 }

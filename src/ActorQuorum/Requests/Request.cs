@@ -8,10 +8,10 @@ namespace ActorQuorum.Requests;
 /// <summary>The target of a request's response. The NodeActor makes exactly one call per request, and the call must not block.</summary>
 internal interface IReplyTo
 {
-    void Answer(CommandResult result);
+    void Respond(CommandResult result);
 
     /// <summary>Provides the state on which the caller runs its query.</summary>
-    void AnswerFrom(KeyValueView view);
+    void RespondFrom(KeyValueView view);
 
     void Fail(QuorumError error, string message);
 }
@@ -62,12 +62,12 @@ internal sealed class Request(RequestKind kind, Consistency consistency, ReadOnl
     public bool OwnsHeadroom { get; set; }
 
     /// <summary>The command with its sequence number in a write session, which makes it safe to retry. Empty if it has no number.</summary>
-    public ReadOnlyMemory<byte> Numbered { get; set; }
+    public ReadOnlyMemory<byte> SequencedPayload { get; set; }
 
-    public bool CanRepeat => IsQuery || !Numbered.IsEmpty;
+    public bool CanRetry => IsQuery || !SequencedPayload.IsEmpty;
 
     /// <summary>The bytes for the leader, or for the log.</summary>
-    public ReadOnlyMemory<byte> Outgoing => Numbered.IsEmpty ? Payload : Numbered;
+    public ReadOnlyMemory<byte> Outgoing => SequencedPayload.IsEmpty ? Payload : SequencedPayload;
 
     /// <summary>Whether an attempt was abandoned without a response. If so, no later error proves that the command had no effect.</summary>
     public bool MayBeApplied { get; set; }
@@ -76,14 +76,15 @@ internal sealed class Request(RequestKind kind, Consistency consistency, ReadOnl
     /// Whether this follower will derive the result when it applies the command's entry (<see cref="OwnWrite"/>), so that it needs no
     /// reply. A retry relies on the leader's reply.
     /// </summary>
-    public bool AnswersItself =>
-        Numbered.Length > Payload.Length && !MayBeApplied && (CommandKind)Payload.Span[1] is CommandKind.Put or CommandKind.PutBatch;
+    public bool CompletesLocally =>
+        SequencedPayload.Length > Payload.Length && !MayBeApplied
+            && (CommandKind)Payload.Span[1] is CommandKind.Put or CommandKind.PutBatch;
 
     /// <summary>The request that carries this put together with others, or null.</summary>
     public Request? Batch { get; set; }
 
     /// <summary>The number of this node's own callers that wait for the command.</summary>
-    public int OwnCommands => IsQuery || IsForwarded ? 0 : (ReplyTo as BatchReply)?.Puts.Length ?? 1;
+    public int LocalCallerCount => IsQuery || IsForwarded ? 0 : (ReplyTo as BatchReply)?.Puts.Length ?? 1;
 
     public TimeSpan Timeout { get; } = timeout;
 
@@ -129,6 +130,6 @@ internal sealed class Request(RequestKind kind, Consistency consistency, ReadOnl
         var payload = Kind == RequestKind.Query ? default : Outgoing;
         return IsQuery && core.CanWitness
             ? new(Id, Kind, payload, Deadline - now) { Term = core.Term, Incarnation = incarnation }
-            : new(Id, Kind, payload, Deadline - now) { AnswersItself = AnswersItself };
+            : new(Id, Kind, payload, Deadline - now) { CompletesLocally = CompletesLocally };
     }
 }

@@ -10,7 +10,7 @@ namespace ActorQuorum.Requests;
 internal sealed class RequestInbox
 {
     private readonly ConcurrentQueue<Request> _requests = new();
-    private int _isAnnounced;
+    private int _isScheduled;
 
     public int Count => _requests.Count;
 
@@ -18,7 +18,7 @@ internal sealed class RequestInbox
     public bool Add(Request request)
     {
         _requests.Enqueue(request);
-        return TryAnnounce();
+        return TrySchedule();
     }
 
     public Request? Take() => _requests.TryDequeue(out var request) ? request : null;
@@ -28,9 +28,9 @@ internal sealed class RequestInbox
     /// </summary>
     public bool EndTaking()
     {
-        Interlocked.Exchange(ref _isAnnounced, 0);
-        return !_requests.IsEmpty && TryAnnounce();
+        Interlocked.Exchange(ref _isScheduled, 0);
+        return !_requests.IsEmpty && TrySchedule();
     }
 
-    private bool TryAnnounce() => Interlocked.Exchange(ref _isAnnounced, 1) == 0;
+    private bool TrySchedule() => Interlocked.Exchange(ref _isScheduled, 1) == 0;
 }

@@ -10,7 +10,7 @@ namespace ActorQuorum.Requests;
 /// then gets a single message, because sending a message costs more than adding a small request to it. Large replies are sent separately
 /// and rate-limited, so that they cannot overflow the connection's queue.
 /// </summary>
-internal sealed class RequestOutbox(IPeers peers, MemoryBudget memory, long? maxAnswerBytes = null)
+internal sealed class RequestOutbox(IPeers peers, MemoryBudget memory, long? maxResponseBytes = null)
 {
     /// <summary>Roughly how many times a message is copied when it is sent, and again when it is received.</summary>
     public const int RemotingCopies = 4;
@@ -31,18 +31,18 @@ internal sealed class RequestOutbox(IPeers peers, MemoryBudget memory, long? max
     private const int MaxQueuedBytes = 8 << 20;
 
     private readonly Dictionary<MemberId, Batch> _batches = [];
-    private readonly Queue<(MemberId To, ForwardReply Reply, int SizeBytes, long LastTick)> _waiting = [];
+    private readonly Queue<(MemberId To, ForwardReply Reply, int SizeBytes, long LastTick)> _queuedReplies = [];
     private List<Forward> _unsent = [];
     private MemberId _forwardedTo;
-    private MemberId _backedUp;
-    private int _largeBytes;
+    private MemberId _congestedLeader;
+    private int _largeBytesThisTick;
     private long _ticks;
 
     /// <summary>Sends a request to the leader. Returns false if it definitely was not sent.</summary>
     public bool Send(MemberId to, Forward forward)
     {
         _forwardedTo = to;
-        if (to == _backedUp) return false;
+        if (to == _congestedLeader) return false;
         if (forward.Payload.Length > SmallBytes) return peers.Send(to, forward);
         if (!peers.GetConnectionStatus(to).IsConnected) return false;
         BatchFor(to, forward.Payload.Length).Forwards.Add(forward);
@@ -52,12 +52,12 @@ internal sealed class RequestOutbox(IPeers peers, MemoryBudget memory, long? max
     /// <summary>Sends the next queued replies. Called once per heartbeat.</summary>
     public void Tick()
     {
-        _largeBytes = 0;
+        _largeBytesThisTick = 0;
         _ticks++;
-        CheckQueue();
-        while (_waiting.TryPeek(out var next) && (_ticks > next.LastTick || HasRoomFor(next.SizeBytes)))
+        UpdateCongestion();
+        while (_queuedReplies.TryPeek(out var next) && (_ticks > next.LastTick || CanSendLarge(next.SizeBytes)))
         {
-            _waiting.Dequeue();
+            _queuedReplies.Dequeue();
             memory.Return(next.SizeBytes);
             if (_ticks > next.LastTick) SendError(next.To, next.Reply, next.SizeBytes, "waited too long behind other large responses");
             else SendLarge(next.To, next.Reply, next.SizeBytes);
@@ -72,18 +72,18 @@ internal sealed class RequestOutbox(IPeers peers, MemoryBudget memory, long? max
         {
             BatchFor(to, size).Replies.Add(reply);
         }
-        else if (size > maxAnswerBytes)
+        else if (size > maxResponseBytes)
         {
             SendError(to, reply, size, "is too large to be forwarded with the available memory");
         }
-        else if (HasRoomFor(size))
+        else if (CanSendLarge(size))
         {
             SendLarge(to, reply, size);
         }
-        else if (memory.TryTake(size))
+        else if (memory.TryReserve(size))
         {
             // Once queued replies fill the budget, the store stops building large replies that could not be sent anyway.
-            _waiting.Enqueue((to, reply, size, _ticks + MaxWaitTicks));
+            _queuedReplies.Enqueue((to, reply, size, _ticks + MaxWaitTicks));
         }
         else
         {
@@ -94,7 +94,7 @@ internal sealed class RequestOutbox(IPeers peers, MemoryBudget memory, long? max
     /// <summary>Drops the queued replies. Call this at shutdown, because the memory budget outlives the actor.</summary>
     public void DropWaiting()
     {
-        while (_waiting.TryDequeue(out var next)) memory.Return(next.SizeBytes);
+        while (_queuedReplies.TryDequeue(out var next)) memory.Return(next.SizeBytes);
     }
 
     /// <summary>Sends the collected batches, and returns the requests that definitely were not sent.</summary>
@@ -107,18 +107,18 @@ internal sealed class RequestOutbox(IPeers peers, MemoryBudget memory, long? max
         return unsent;
     }
 
-    private void CheckQueue()
+    private void UpdateCongestion()
     {
-        var leader = _forwardedTo.IsNone ? _backedUp : _forwardedTo;
+        var leader = _forwardedTo.IsNone ? _congestedLeader : _forwardedTo;
         _forwardedTo = MemberId.None;
-        _backedUp = !leader.IsNone && peers.MeasureQueue(leader).Bytes > MaxQueuedBytes ? leader : MemberId.None;
+        _congestedLeader = !leader.IsNone && peers.MeasureQueue(leader).Bytes > MaxQueuedBytes ? leader : MemberId.None;
     }
 
-    private bool HasRoomFor(int size) => _largeBytes == 0 || _largeBytes + size <= LargeRepliesBytes;
+    private bool CanSendLarge(int size) => _largeBytesThisTick == 0 || _largeBytesThisTick + size <= LargeRepliesBytes;
 
     private void SendLarge(MemberId to, ForwardReply reply, int size)
     {
-        _largeBytes += size;
+        _largeBytesThisTick += size;
         memory.RecordArrays(size, RemotingCopies);
         if (!peers.Send(to, reply)) SendError(to, reply, size, "is too large for a message between nodes");
     }

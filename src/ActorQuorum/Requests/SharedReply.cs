@@ -6,14 +6,14 @@ namespace ActorQuorum.Requests;
 /// <summary>A reply target that passes one response on to several clients, whose requests were combined into one.</summary>
 internal sealed class SharedReply(ImmutableArray<IReplyTo> clients) : IReplyTo
 {
-    public void Answer(CommandResult result)
+    public void Respond(CommandResult result)
     {
-        foreach (var client in clients) client.Answer(result);
+        foreach (var client in clients) client.Respond(result);
     }
 
-    public void AnswerFrom(KeyValueView view)
+    public void RespondFrom(KeyValueView view)
     {
-        foreach (var client in clients) client.AnswerFrom(view);
+        foreach (var client in clients) client.RespondFrom(view);
     }
 
     public void Fail(QuorumError error, string message)

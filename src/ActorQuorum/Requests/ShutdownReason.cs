@@ -3,8 +3,8 @@ namespace ActorQuorum.Requests;
 /// <summary>Why a node instance is shutting down, expressed as the errors that pending requests receive.</summary>
 /// <param name="Error">The error for requests that had no effect.</param>
 /// <param name="Text">The message for requests that had no effect.</param>
-/// <param name="Unanswered">The message for requests whose outcome is unknown.</param>
-internal sealed record ShutdownReason(QuorumError Error, string Text, string Unanswered)
+/// <param name="UnknownOutcomeText">The message for requests whose outcome is unknown.</param>
+internal sealed record ShutdownReason(QuorumError Error, string Text, string UnknownOutcomeText)
 {
     public static ShutdownReason Stop { get; } = new(
         QuorumError.Stopped, "the node is stopping; use another member",

@@ -46,7 +46,7 @@ internal sealed class SnapshotExport(SnapshotFile snapshot, IFile file, Action<S
         }
         catch (ValueUnavailableException failure)
         {
-            throw failure.Problem == ValueProblem.Gone
+            throw failure.Problem == ValueProblem.Deleted
                 ? new QuorumException(QuorumError.Stopped, "the node has stopped", failure)
                 : new QuorumException(
                     QuorumError.Refused,

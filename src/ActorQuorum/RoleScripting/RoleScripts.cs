@@ -37,7 +37,7 @@ internal sealed class RoleScripts
     public TimeProvider Time { get; init; } = TimeProvider.System;
 
     /// <summary>Terminates the processes that the last on-leader script left running.</summary>
-    public Func<Task> EndLeaderProcesses { get; init; } = () => Task.CompletedTask;
+    public Func<Task> TerminateLeaderProcesses { get; init; } = () => Task.CompletedTask;
 
     /// <summary>Completes when no script is running or queued.</summary>
     public Task Idle
@@ -65,7 +65,7 @@ internal sealed class RoleScripts
             node, RoleScript.Create("on-leader", options.OnLeader), RoleScript.Create("on-follower", options.OnFollower),
             run.RunAsync, logger)
         {
-            Time = time, EndLeaderProcesses = run.EndLeaderProcessesAsync,
+            Time = time, TerminateLeaderProcesses = run.TerminateLeaderProcessesAsync,
         };
     }
 
@@ -117,7 +117,7 @@ internal sealed class RoleScripts
             if (!role.IsLeader && _onFollower is not null)
                 await TryAsync(_onFollower, () => _run(_onFollower, role, CancellationToken.None)).ConfigureAwait(false);
             if (_onLeader is null) continue;
-            await TryAsync(_onLeader, EndLeaderProcesses).ConfigureAwait(false);
+            await TryAsync(_onLeader, TerminateLeaderProcesses).ConfigureAwait(false);
             if (role.IsLeader) await TryAsync(_onLeader, () => LeadAsync(_onLeader, role, _leadership.Token)).ConfigureAwait(false);
         }
     }

@@ -22,8 +22,8 @@ internal sealed partial class ScriptOutput(Action<string> write, TimeProvider ti
     private readonly byte[] _line = new byte[MaxLineBytes];
     private int _lineBytes;
     private long _truncatedBytes;
-    private double _allowance = BurstLines;
-    private long _allowanceAt = time.GetTimestamp();
+    private double _tokens = BurstLines;
+    private long _refilledAt = time.GetTimestamp();
     private long _droppedLines;
 
     public void Write(ReadOnlySpan<byte> bytes)
@@ -71,10 +71,10 @@ internal sealed partial class ScriptOutput(Action<string> write, TimeProvider ti
     private bool IsAllowed()
     {
         var now = time.GetTimestamp();
-        _allowance = Math.Min(BurstLines, _allowance + (time.GetElapsedTime(_allowanceAt, now).TotalSeconds * LinesPerSecond));
-        _allowanceAt = now;
-        if (_allowance < 1) return false;
-        _allowance--;
+        _tokens = Math.Min(BurstLines, _tokens + (time.GetElapsedTime(_refilledAt, now).TotalSeconds * LinesPerSecond));
+        _refilledAt = now;
+        if (_tokens < 1) return false;
+        _tokens--;
         return true;
     }
 

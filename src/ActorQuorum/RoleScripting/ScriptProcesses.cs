@@ -9,7 +9,7 @@ namespace ActorQuorum.RoleScripting;
 /// </summary>
 internal sealed class ScriptProcesses
 {
-    public const string Variable = "ACTORQUORUM_SCRIPT_ID";
+    public const string EnvironmentVariable = "ACTORQUORUM_SCRIPT_ID";
 
     // The time between SIGTERM and SIGKILL. It is short, because the next leader starts its script soon.
     private static readonly TimeSpan s_grace = TimeSpan.FromMilliseconds(200);
@@ -37,7 +37,7 @@ internal sealed class ScriptProcesses
         var self = ProcessEntry.Current;
         return new(
             isRoot: process => (process.Id == script?.Id && !script.HasExited)
-                || (process.StartTime >= self.StartTime && process.HasVariable(Variable, Id)),
-            isWork: process => !process.IsZombie && !(sparesDaemons && process.IsDaemon(self)));
+                || (process.StartTime >= self.StartTime && process.HasEnvironmentVariable(EnvironmentVariable, Id)),
+            mustTerminate: process => !process.IsZombie && !(sparesDaemons && process.IsDaemon(self)));
     }
 }

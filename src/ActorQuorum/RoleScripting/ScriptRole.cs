@@ -8,7 +8,7 @@ namespace ActorQuorum.RoleScripting;
 internal readonly record struct Fence(long Number, ulong? Formation)
 {
     /// <summary>The environment variables for a script.</summary>
-    public IEnumerable<(string Name, string Value)> Variables => Formation is { } formation
+    public IEnumerable<(string Name, string Value)> EnvironmentVariables => Formation is { } formation
         ? [("ACTORQUORUM_EPOCH", Text), ("ACTORQUORUM_FORMATION", formation.ToString("x", CultureInfo.InvariantCulture))]
         : [("ACTORQUORUM_TERM", Text)];
 

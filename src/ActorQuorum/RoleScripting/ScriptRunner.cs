@@ -35,15 +35,15 @@ internal sealed class ScriptRunner(string node, string cluster, TimeSpan timeout
     public Task RunAsync(RoleScript script, ScriptRole role, CancellationToken leadership = default)
     {
         var input = new ScriptInput(role.Fence.ToString(), "the leadership ended") { IsLeader = role.IsLeader };
-        input.Variables["ACTORQUORUM_ROLE"] = role.IsLeader ? "leader" : "follower";
-        input.Variables["ACTORQUORUM_LEADER"] = role.Leader;
-        foreach (var (name, value) in role.Fence.Variables) input.Variables[name] = value;
+        input.EnvironmentVariables["ACTORQUORUM_ROLE"] = role.IsLeader ? "leader" : "follower";
+        input.EnvironmentVariables["ACTORQUORUM_LEADER"] = role.Leader;
+        foreach (var (name, value) in role.Fence.EnvironmentVariables) input.EnvironmentVariables[name] = value;
         return RunAsync(script, input, leadership);
     }
 
     /// <summary>Runs a script with a file as its argument. Returns true if it has exited with code 0.</summary>
     public Task<bool> RunAsync(RoleScript script, string file, Dictionary<string, string?> variables, CancellationToken stopping) =>
-        RunAsync(script, new ScriptInput(file, "the node stopped") { Arguments = [file], Variables = variables }, stopping);
+        RunAsync(script, new ScriptInput(file, "the node stopped") { Arguments = [file], EnvironmentVariables = variables }, stopping);
 
     private async Task<bool> RunAsync(RoleScript script, ScriptInput input, CancellationToken stop)
     {
@@ -65,11 +65,11 @@ internal sealed class ScriptRunner(string node, string cluster, TimeSpan timeout
     }
 
     /// <summary>Terminates the background processes of the last on-leader script.</summary>
-    public async Task EndLeaderProcessesAsync()
+    public async Task TerminateLeaderProcessesAsync()
     {
         if (Interlocked.Exchange(ref _leaderProcesses, null) is not { } processes || !ProcessEntry.IsSupported) return;
-        if (await processes.TerminateBackgroundAsync().ConfigureAwait(false) is [_, ..] left)
-            logger.LogError("{Node} on-leader left processes that could not be killed: {Ids}", node, string.Join(", ", left));
+        if (await processes.TerminateBackgroundAsync().ConfigureAwait(false) is [_, ..] survivors)
+            logger.LogError("{Node} on-leader left processes that could not be killed: {Ids}", node, string.Join(", ", survivors));
     }
 
     private async Task<Process?> TryStartAsync(RoleScript script, ScriptInput input, ScriptProcesses processes)
@@ -77,7 +77,7 @@ internal sealed class ScriptRunner(string node, string cluster, TimeSpan timeout
         try
         {
             var info = StartInfo(script, input);
-            info.Environment[ScriptProcesses.Variable] = processes.Id;
+            info.Environment[ScriptProcesses.EnvironmentVariable] = processes.Id;
             var process = await StartAsync(info).ConfigureAwait(false);
 
             // Without this, the script could read the input of the node's terminal.
@@ -115,7 +115,7 @@ internal sealed class ScriptRunner(string node, string cluster, TimeSpan timeout
         start.RedirectStandardInput = start.RedirectStandardOutput = start.RedirectStandardError = true;
         start.Environment["ACTORQUORUM_CLUSTER"] = cluster;
         start.Environment["ACTORQUORUM_NODE"] = node;
-        foreach (var (name, value) in input.Variables) start.Environment[name] = value;
+        foreach (var (name, value) in input.EnvironmentVariables) start.Environment[name] = value;
         return start;
     }
 
@@ -127,28 +127,28 @@ internal sealed class ScriptRunner(string node, string cluster, TimeSpan timeout
         await process.WaitForExitAsync(stop.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         if (process.HasExited) return true;
 
-        var isLate = deadline.IsCancellationRequested;
-        var cause = isLate ? $"did not exit within {timeout}" : $"was still running when {stopCause}";
-        if (await KillAsync(process, processes, isLate).ConfigureAwait(false) is { } reason)
+        var hasTimedOut = deadline.IsCancellationRequested;
+        var cause = hasTimedOut ? $"did not exit within {timeout}" : $"was still running when {stopCause}";
+        if (await KillAsync(process, processes, hasTimedOut).ConfigureAwait(false) is { } reason)
             logger.LogError("{Node} {Script} {Cause} and could not be killed: {Reason}", node, script.Name, cause, reason);
         else
             logger.Log(
-                isLate ? LogLevel.Error : LogLevel.Warning,
+                hasTimedOut ? LogLevel.Error : LogLevel.Warning,
                 "{Node} {Script} {Cause}, so it was killed with its child processes", node, script.Name, cause);
         return false;
     }
 
     /// <summary>Kills a script and its descendants.</summary>
     /// <returns>The reason why the script could not be killed, or null.</returns>
-    private static async Task<string?> KillAsync(Process process, ScriptProcesses processes, bool isLate)
+    private static async Task<string?> KillAsync(Process process, ScriptProcesses processes, bool hasTimedOut)
     {
         try
         {
             if (!ProcessEntry.IsSupported)
                 process.Kill(entireProcessTree: true);
-            else if (await (isLate ? processes.KillAsync(process) : processes.TerminateAsync(process)).ConfigureAwait(false)
-                is [_, ..] left)
-                return $"these processes are still running: {string.Join(", ", left)}";
+            else if (await (hasTimedOut ? processes.KillAsync(process) : processes.TerminateAsync(process)).ConfigureAwait(false)
+                is [_, ..] survivors)
+                return $"these processes are still running: {string.Join(", ", survivors)}";
             using var killDeadline = new CancellationTokenSource(KillTimeout);
             await process.WaitForExitAsync(killDeadline.Token).ConfigureAwait(false);
             return null;
@@ -192,7 +192,7 @@ internal sealed record ScriptInput(string Occasion, string StopCause)
 {
     public IReadOnlyList<string> Arguments { get; init; } = [];
 
-    public Dictionary<string, string?> Variables { get; init; } = [];
+    public Dictionary<string, string?> EnvironmentVariables { get; init; } = [];
 
     /// <summary>Whether this is an on-leader script, whose background processes are terminated when the leadership ends.</summary>
     public bool IsLeader { get; init; }

@@ -19,19 +19,19 @@ internal sealed class ClusterCommands(StoreState state, Compactions compactions,
         }
         catch (InvalidProtocolBufferException)
         {
-            return state.Refuse(Refusal.MalformedMessage);
+            return state.Reject(Rejection.MalformedMessage);
         }
 
-        var next = state.Auth.Apply(change, out var refusal);
-        if (refusal is not null) return state.Refuse(refusal);
+        var next = state.Auth.Apply(change, out var rejection);
+        if (rejection is not null) return state.Reject(rejection);
         state.SetAuth(next);
-        return state.Answer();
+        return state.Succeed();
     }
 
     public CommandResult ChangeAlarms(ReadOnlyMemory<byte> request, bool isFromCluster)
     {
-        state.SetAlarms(state.Alarms.Apply(request, isFromCluster, out var answer, out var refusal));
-        return refusal is null ? state.Answer(answer) : state.Refuse(refusal);
+        state.SetAlarms(state.Alarms.Apply(request, isFromCluster, out var response, out var rejection));
+        return rejection is null ? state.Succeed(response) : state.Reject(rejection);
     }
 
     /// <summary>
@@ -40,7 +40,7 @@ internal sealed class ClusterCommands(StoreState state, Compactions compactions,
     /// </summary>
     public CommandResult SkipRevisions(ReadOnlyMemory<byte> request)
     {
-        if (SkipCommand.Read(request.Span, out var skip) is { } refusal) return state.Refuse(refusal);
+        if (SkipRevisionsCommand.Read(request.Span, out var skip) is { } rejection) return state.Reject(rejection);
 
         // The list of skipped ranges is full and its oldest is about to be dropped, so compact to keep those revisions unreadable.
         var gaps = state.Gaps.All;
@@ -49,7 +49,7 @@ internal sealed class ClusterCommands(StoreState state, Compactions compactions,
         state.Index.History.SkipTo(state.Revision);
 
         // Discard the lease checkpoints, because the old cluster may have renewed any lease after this data was saved.
-        leases.ForgetTimes();
-        return state.Answer();
+        leases.ClearRemainingTimes();
+        return state.Succeed();
     }
 }

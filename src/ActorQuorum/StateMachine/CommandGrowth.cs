@@ -35,11 +35,11 @@ internal static class CommandGrowth
             CommandKind.Process => ProcessorTransaction.WriteLimitBytes + ((long)ProcessorTransaction.OperationLimit * ItemBytes),
 
             // Names are held as UTF-16.
-            CommandKind.Auth when Adds(request) => ItemBytes + (2L * request.Length),
+            CommandKind.Auth when AddsAuthData(request) => ItemBytes + (2L * request.Length),
             _ => 0,
         };
 
-    private static bool Adds(ReadOnlyMemory<byte> authChange)
+    private static bool AddsAuthData(ReadOnlyMemory<byte> authChange)
     {
         try
         {

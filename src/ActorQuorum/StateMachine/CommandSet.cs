@@ -64,14 +64,14 @@ internal sealed record CommandSet(int SupportedLevel, FrozenDictionary<CommandKi
     {
         processor = null;
         if (!Command.TryDecode(command, out var kind, out var request) || GetLevel(kind, request) == FeatureLevel.Unknown)
-            return Refusal.UnknownCommand.At(0);
+            return Rejection.UnknownCommand.At(0);
 
         // An application must not propose these commands. Only the node itself adds them to the log.
         if (kind is CommandKind.SkipRevisions or CommandKind.LeaseTimes or CommandKind.ForgetWrites or CommandKind.CompactJournals
             or CommandKind.CompactPast or CommandKind.Outcomes || (kind == CommandKind.PutBatch && !isFromMember))
-            return Refusal.UnknownCommand.At(0);
+            return Rejection.UnknownCommand.At(0);
         if (kind != CommandKind.Process) return null;
-        if (ProcessFields.Read(request, out var fields) is { } refusal) return refusal.At(0);
+        if (ProcessFields.Read(request, out var fields) is { } rejection) return rejection.At(0);
         processor = fields.Name;
         return null;
     }
@@ -79,7 +79,7 @@ internal sealed record CommandSet(int SupportedLevel, FrozenDictionary<CommandKi
     /// <summary>Returns the level of a request that uses a format newer than its kind of command, or null.</summary>
     private int? GetLevelOfForm(CommandKind kind, ReadOnlySpan<byte> request) => kind switch
     {
-        CommandKind.Txn when request.StartsWith(TxnFields.WideMark) => FeatureLevel.WideTxns,
+        CommandKind.Txn when request.StartsWith(TxnFields.WidePrefix) => FeatureLevel.WideTxns,
         CommandKind.Append when AppendBatch.GetLevel(request) is var level && level <= SupportedLevel => level,
         _ => null,
     };

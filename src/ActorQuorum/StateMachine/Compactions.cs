@@ -25,7 +25,7 @@ internal sealed class Compactions(StoreState state, StoreSpace space, CurrentCom
     private const int DropsPerCommand = 16;
 
     private bool _hasVersionsToDrop;
-    private int _captures;
+    private int _snapshotsInProgress;
 
     /// <summary>
     /// The highest revision that a <see cref="JournalPurge"/> has requested, and the log index of the latest purge. Not stored in
@@ -42,11 +42,11 @@ internal sealed class Compactions(StoreState state, StoreSpace space, CurrentCom
 
     public CommandResult Compact(ReadOnlyMemory<byte> request)
     {
-        if (CompactionFields.Read(request, out var fields) is { } refusal) return state.Refuse(refusal);
-        if (fields.Revision > state.Revision) return state.Refuse(Refusal.FutureRevision);
-        if (fields.Revision <= Compacted) return state.Refuse(Refusal.Compacted);
+        if (CompactionFields.Read(request, out var fields) is { } rejection) return state.Reject(rejection);
+        if (fields.Revision > state.Revision) return state.Reject(Rejection.FutureRevision);
+        if (fields.Revision <= Compacted) return state.Reject(Rejection.Compacted);
         CompactTo(state.Gaps.RoundUp(fields.Revision));
-        return state.Answer();
+        return state.Succeed();
     }
 
     /// <summary>
@@ -55,8 +55,8 @@ internal sealed class Compactions(StoreState state, StoreSpace space, CurrentCom
     /// </summary>
     public CommandResult CompactPast(ReadOnlyMemory<byte> request)
     {
-        if (CompactionFields.Read(request, out var fields) is { } refusal) return state.Refuse(refusal);
-        if (fields.Revision != Compacted) return state.Refuse(Refusal.Compacted);
+        if (CompactionFields.Read(request, out var fields) is { } rejection) return state.Reject(rejection);
+        if (fields.Revision != Compacted) return state.Reject(Rejection.Compacted);
         if (state.Revision == fields.Revision)
         {
             Index.History.AddEmptyRevision();
@@ -64,22 +64,22 @@ internal sealed class Compactions(StoreState state, StoreSpace space, CurrentCom
         }
 
         CompactTo(state.Gaps.RoundUp(fields.Revision + 1));
-        return state.Answer();
+        return state.Succeed();
     }
 
     public CommandResult CompactJournals(ReadOnlyMemory<byte> request)
     {
-        if (CompactionFields.Read(request, out var fields) is { } refusal) return state.Refuse(refusal);
+        if (CompactionFields.Read(request, out var fields) is { } rejection) return state.Reject(rejection);
         CompactJournalsTo(fields.Revision);
-        return state.Answer();
+        return state.Succeed();
     }
 
     public CommandResult Purge(long index, JournalPurge purge)
     {
-        if (purge.Revision > state.Revision) return state.Refuse(Refusal.FutureRevision);
+        if (purge.Revision > state.Revision) return state.Reject(Rejection.FutureRevision);
         if (purge.Revision > Index.Journals.Compacted) CompactJournalsTo(purge.Revision);
         LastPurge = (Math.Max(LastPurge.Revision, purge.Revision), index);
-        return state.Answer(purge.Report.ToArray());
+        return state.Succeed(purge.Report.ToArray());
     }
 
     public void CompactTo(long revision)
@@ -90,15 +90,15 @@ internal sealed class Compactions(StoreState state, StoreSpace space, CurrentCom
         Drop(DropsPerBatch);
     }
 
-    /// <inheritdoc cref="PublishedState.SurplusRevision"/>
-    public long FindSurplus()
+    /// <inheritdoc cref="PublishedState.RevisionToCompact"/>
+    public long FindRevisionToCompact()
     {
         // Do not start another compaction while the previous one is still freeing memory.
-        var share = IsFreeing ? 1 : space.ShareToKeep;
-        if (share >= 1) return 0;
+        var fractionToKeep = IsFreeing ? 1 : space.FractionToKeep;
+        if (fractionToKeep >= 1) return 0;
         var revision = Index.HasFiles
-            ? EstimateOldestWithin(share)
-            : Index.History.FindOldestWithin((long)(share * Index.Sizes.History.Sum));
+            ? EstimateOldestWithin(fractionToKeep)
+            : Index.History.FindOldestWithin((long)(fractionToKeep * Index.Sizes.History.Sum));
         return revision > Compacted ? revision : 0;
     }
 
@@ -113,10 +113,10 @@ internal sealed class Compactions(StoreState state, StoreSpace space, CurrentCom
     public void OnStateReplaced() => _hasVersionsToDrop = true;
 
     /// <summary>Suspends freeing while a snapshot is being written. To resume, call the returned action once, from any thread.</summary>
-    public Action Postpone()
+    public Action SuspendFreeing()
     {
-        Interlocked.Increment(ref _captures);
-        return () => Interlocked.Decrement(ref _captures);
+        Interlocked.Increment(ref _snapshotsInProgress);
+        return () => Interlocked.Decrement(ref _snapshotsInProgress);
     }
 
     private void CompactJournalsTo(long wanted)
@@ -136,7 +136,7 @@ internal sealed class Compactions(StoreState state, StoreSpace space, CurrentCom
 
     private void DropFromTree(long limit)
     {
-        if (Volatile.Read(ref _captures) > 0) return;
+        if (Volatile.Read(ref _snapshotsInProgress) > 0) return;
 
         // Watches often lag by a few revisions. Keep the versions that they still need, unless space is short.
         var hasValueFiles = Index.Sizes.DiskBytes > 0;
@@ -164,8 +164,8 @@ internal sealed class Compactions(StoreState state, StoreSpace space, CurrentCom
         var needed = state.Revision;
         if (!space.IsNearQuota)
         {
-            var retainedShare = (double)watches.RetainedBytes / Math.Max(1, Index.Sizes.History.Sum);
-            if (watches.Count > 0) needed = Math.Max(watches.FindReadByAll(), EstimateOldestWithin(retainedShare));
+            var retainedFraction = (double)watches.RetainedBytes / Math.Max(1, Index.Sizes.History.Sum);
+            if (watches.Count > 0) needed = Math.Max(watches.FindRevisionReadByAll(), EstimateOldestWithin(retainedFraction));
             needed = Math.Min(needed, watches.Holds.Oldest);
         }
 
@@ -178,11 +178,11 @@ internal sealed class Compactions(StoreState state, StoreSpace space, CurrentCom
     /// Estimates the oldest revision to keep so that the given fraction of the history remains. To avoid reading files, it assumes that all
     /// revisions have the same size.
     /// </summary>
-    private long EstimateOldestWithin(double share)
+    private long EstimateOldestWithin(double fractionToKeep)
     {
         var first = Math.Max(0, Index.MeasuredAt);
-        if (share >= 1) return first;
+        if (fractionToKeep >= 1) return first;
         var skipped = state.Gaps.Since(first).All.Sum(gap => gap.After - 1 - Math.Max(first, gap.Before));
-        return state.Gaps.Subtract(state.Revision, (long)(share * (state.Revision - first - skipped)));
+        return state.Gaps.Subtract(state.Revision, (long)(fractionToKeep * (state.Revision - first - skipped)));
     }
 }

@@ -23,53 +23,53 @@ internal sealed class CurrentCommand(StoreState state, StoreLimits limits)
 
     private const int Unavailable = 14;
 
-    private static readonly Refusal s_answerDamaged =
+    private static readonly Rejection s_responseCorrupt =
         new(Unavailable, $"{EtcdErrors.TookEffect}, but its answer contains a lost value; see `aq status`");
 
-    private Continuation? _rest;
+    private Continuation? _continuation;
 
     /// <summary>The budget for the response. Null if no caller is waiting for it.</summary>
-    public MemoryBudget? AnswerMemory { get; set; }
+    public MemoryBudget? ResponseMemory { get; set; }
 
     /// <summary>
     /// Whether a blocked command is being retried without building its response, which may be all that needs the corrupt value. This never
     /// changes the command's effect.
     /// </summary>
-    public bool IsAnswerOmitted { get; set; }
+    public bool IsResponseOmitted { get; set; }
 
-    public bool IsUnfinished => _rest is not null;
+    public bool IsUnfinished => _continuation is not null;
 
     /// <summary>Work that must run once, on any thread, before the command continues. Usually null.</summary>
-    public Action? BackgroundWork => _rest?.BackgroundWork;
+    public Action? BackgroundWork => _continuation?.BackgroundWork;
 
     /// <summary>The corrupt value that blocks the command, or null. <see cref="Continue"/> retries the command.</summary>
-    public StoredValue? BlockingValue => _rest?.Damage?.Value;
+    public StoredValue? BlockingValue => _continuation?.Corruption?.Value;
 
     /// <summary>The corruption in an SSTable that blocks the command, or null.</summary>
-    public IOException? IndexFailure => BlockingValue is null ? _rest?.Damage : null;
+    public IOException? IndexFailure => BlockingValue is null ? _continuation?.Corruption : null;
 
     /// <summary>
     /// Whether no command is in the middle of editing the index. A blocked command counts as idle, because it has changed nothing.
     /// </summary>
-    public bool IsIndexAtRest => _rest is null or { Damage: not null };
+    public bool IsIndexIdle => _continuation is null or { Corruption: not null };
 
     /// <summary>Whether the index has edits that readers cannot see yet, in which case the command can no longer be rejected.</summary>
-    public bool HasChangedKeys => _rest is { HasChangedKeys: true };
+    public bool HasChangedKeys => _continuation is { HasChangedKeys: true };
 
-    public PreparedWrite Prepared => new(state.Revision, state.Compacted.Horizon, state.Gaps, limits.AnswerBytes, UsableMemory);
+    public WriteContext Prepared => new(state.Revision, state.Compacted.Watermark, state.Gaps, limits.MaxResponseBytes, UsableMemory);
 
-    private MemoryBudget? UsableMemory => IsAnswerOmitted ? null : AnswerMemory;
+    private MemoryBudget? UsableMemory => IsResponseOmitted ? null : ResponseMemory;
 
     /// <summary>Runs the continuation. Returns null if the command is still unfinished afterwards.</summary>
     public CommandResult? Continue()
     {
-        var rest = _rest ?? throw new InvalidOperationException("No command is unfinished.");
-        _rest = null;
-        return rest.Next();
+        var continuation = _continuation ?? throw new InvalidOperationException("No command is unfinished.");
+        _continuation = null;
+        return continuation.Next();
     }
 
     /// <summary>Drops the continuation of a command that has changed nothing, or whose state is being replaced.</summary>
-    public void Abandon() => _rest = null;
+    public void Abandon() => _continuation = null;
 
     /// <summary>
     /// Suspends the command until work that is expensive or reads the disk has run on another thread. Always returns null.
@@ -78,13 +78,13 @@ internal sealed class CurrentCommand(StoreState state, StoreLimits limits)
     /// Receives a fork of the index. If it encounters corrupt data, the command is blocked and the work is retried later.
     /// </param>
     /// <param name="then">Continues the command with the work's result, on the store's thread.</param>
-    public CommandResult? RunOnFork<T>(Func<PreparedWrite, KeyIndex, T> work, Func<T, CommandResult?> then)
+    public CommandResult? RunOnFork<T>(Func<WriteContext, KeyIndex, T> work, Func<T, CommandResult?> then)
     {
-        state.KeepView();
+        state.PinView();
         var fork = state.Index.Fork(state.Values?.Options);
         var prepared = Prepared;
         Func<CommandResult?> next = () => throw new InvalidOperationException("The background work of the command has not run.");
-        _rest = new(() => next()) { BackgroundWork = Run };
+        _continuation = new(() => next()) { BackgroundWork = Run };
         return null;
 
         void Run()
@@ -102,7 +102,7 @@ internal sealed class CurrentCommand(StoreState state, StoreLimits limits)
     }
 
     /// <summary>Like <see cref="RunOnFork"/>, but the store afterwards adopts the edits that were made to the fork.</summary>
-    public CommandResult? WriteOnFork(Func<PreparedWrite, KeyIndex, WriteOutcome> write) => RunOnFork(
+    public CommandResult? WriteOnFork(Func<WriteContext, KeyIndex, WriteOutcome> write) => RunOnFork(
         (prepared, fork) =>
         {
             var outcome = write(prepared, fork);
@@ -114,10 +114,10 @@ internal sealed class CurrentCommand(StoreState state, StoreLimits limits)
     /// <summary>Suspends a command that has changed nothing until a corrupt value or SSTable is repaired. Always returns null.</summary>
     public CommandResult? Block(ValueUnavailableException failure, Func<CommandResult?> retry)
     {
-        if (failure.Problem != ValueProblem.Damaged)
+        if (failure.Problem != ValueProblem.Corrupt)
             throw new InvalidOperationException("A file of the current state has been freed.", failure);
-        state.KeepView();
-        _rest = new(retry) { Damage = failure };
+        state.PinView();
+        _continuation = new(retry) { Corruption = failure };
         return null;
     }
 
@@ -125,8 +125,10 @@ internal sealed class CurrentCommand(StoreState state, StoreLimits limits)
     public CommandResult Complete(in WriteOutcome outcome)
     {
         if (outcome.HasChanged) state.AdvanceRevision();
-        if (outcome.Refusal is { } refusal) return state.Refuse(refusal);
-        return outcome.Answer.IsWritten || UsableMemory is null ? state.Answer(outcome.Answer.Bytes) : state.Refuse(Refusal.AnswerLost);
+        if (outcome.Rejection is { } rejection) return state.Reject(rejection);
+        return outcome.Response.IsWritten || UsableMemory is null
+            ? state.Succeed(outcome.Response.Bytes)
+            : state.Reject(Rejection.ResponseLost);
     }
 
     /// <summary>
@@ -135,23 +137,23 @@ internal sealed class CurrentCommand(StoreState state, StoreLimits limits)
     /// </summary>
     public CommandResult End(CommandResult result)
     {
-        var isLost = IsAnswerOmitted && result.IsSuccess;
-        IsAnswerOmitted = false;
-        return isLost ? s_answerDamaged.At(result.Revision) : result;
+        var isLost = IsResponseOmitted && result.IsSuccess;
+        IsResponseOmitted = false;
+        return isLost ? s_responseCorrupt.At(result.Revision) : result;
     }
 
     private CommandResult? Adopt(KeyIndex fork, WriteOutcome outcome)
     {
         if (!outcome.HasChanged) return Complete(outcome);
         state.Index.Adopt(fork);
-        state.ShowWatches();
+        state.UpdateWatchSource();
         return CloseInSteps(outcome);
     }
 
     private CommandResult? CloseInSteps(WriteOutcome outcome)
     {
         if (state.Index.History.Close(ChangesPerStep)) return Complete(outcome);
-        _rest = new(() => CloseInSteps(outcome)) { HasChangedKeys = true };
+        _continuation = new(() => CloseInSteps(outcome)) { HasChangedKeys = true };
         return null;
     }
 
@@ -159,7 +161,7 @@ internal sealed class CurrentCommand(StoreState state, StoreLimits limits)
     {
         public Action? BackgroundWork { get; init; }
 
-        public ValueUnavailableException? Damage { get; init; }
+        public ValueUnavailableException? Corruption { get; init; }
 
         public bool HasChangedKeys { get; init; }
     }

@@ -25,24 +25,24 @@ internal sealed class KeyValueRestore(KeyValueStore store, ValueImport values) :
     private KeyIndex? _index;
     private AuthState _auth = AuthState.Initial;
     private AlarmSet _alarms = AlarmSet.None;
-    private PastWrites _writes = new();
-    private StateHead _head;
+    private DeduplicationTables _writes = new();
+    private StateHeader _header;
     private long _agreedIndex;
 
-    private bool HasLeases => _head.Format >= FormatWithLeases;
+    private bool HasLeases => _header.Format >= FormatWithLeases;
 
-    public void Read(ISnapshotSource source) => Read(source, StateHead.Read(source, store.Commands.SupportedLevel), import: null);
+    public void Read(ISnapshotSource source) => Read(source, StateHeader.Read(source, store.Commands.SupportedLevel), import: null);
 
     /// <summary>
     /// Reads the part of the snapshot that follows its header. If <paramref name="import"/> is given, the keys are written to SSTables
     /// instead of being kept in memory.
     /// </summary>
-    public void Read(ISnapshotSource source, StateHead head, IndexImport? import)
+    public void Read(ISnapshotSource source, StateHeader header, IndexImport? import)
     {
-        _head = head;
-        if (head.Since > 0 && import?.HasUpTo(head.Since.Value) != true)
-            throw source.Damaged($"it has only the changes after revision {head.Since}");
-        var index = head.HasFileList ? ToIndex(source, FileList.Read(source, head))
+        _header = header;
+        if (header.Since > 0 && import?.HasUpTo(header.Since.Value) != true)
+            throw source.CorruptionError($"it has only the changes after revision {header.Since}");
+        var index = header.HasManifest ? ToIndex(source, SSTableManifest.Read(source, header))
             : import is null ? ReadIntoMemory(source)
             : ToIndex(source, ReadIntoFiles(source, import));
         if (HasLeases)
@@ -51,13 +51,13 @@ internal sealed class KeyValueRestore(KeyValueStore store, ValueImport values) :
             _alarms = AlarmSet.ReadFrom(source);
         }
 
-        var hasWrites = head.Format < StateHead.FormatWithBcrypt
-            ? head.Format == StateHead.FormatWithWrites
+        var hasWrites = header.Format < StateHeader.FormatWithBcrypt
+            ? header.Format == StateHeader.FormatWithWrites
             : source.ReadNumber() != 0;
-        if (hasWrites) _writes = PastWrites.ReadFrom(source);
+        if (hasWrites) _writes = DeduplicationTables.ReadFrom(source);
         values.Complete();
         index.Unwritten.AddRange(values.Unwritten);
-        index.Journals = head.Journals;
+        index.Journals = header.Journals;
         _index = index;
     }
 
@@ -69,7 +69,8 @@ internal sealed class KeyValueRestore(KeyValueStore store, ValueImport values) :
     {
         var index = _index ?? throw new InvalidOperationException("Read a snapshot before installing it.");
         target.ReplaceState(
-            new(index, _head.Revision, _head.Compacted, _auth, _alarms, _head.Level) { Writes = _writes, AgreedIndex = _agreedIndex });
+            new(index, _header.Revision, _header.Compacted, _auth, _alarms, _header.Level) { Writes = _writes,
+                AgreedIndex = _agreedIndex });
     }
 
     private static IEnumerable<byte[]> ReadKeys(ISnapshotSource source)
@@ -78,7 +79,7 @@ internal sealed class KeyValueRestore(KeyValueStore store, ValueImport values) :
         {
             var key = source.ReadBytes(lengthPlusOne - 1, "a key");
             if (previous is not null && key.AsSpan().SequenceCompareTo(previous) <= 0)
-                throw source.Damaged("its keys are not in ascending order");
+                throw source.CorruptionError("its keys are not in ascending order");
             yield return previous = key;
         }
     }
@@ -94,26 +95,26 @@ internal sealed class KeyValueRestore(KeyValueStore store, ValueImport values) :
         }
 
         CheckCount(source, builder.Live);
-        return builder.Build(_head.Revision, _head.Compacted, _head.Gaps, ReadLeases(source, builder.CountKeysByLease()));
+        return builder.Build(_header.Revision, _header.Compacted, _header.Gaps, ReadLeases(source, builder.CountKeysByLease()));
     }
 
-    private FileList ReadIntoFiles(ISnapshotSource source, IndexImport import)
+    private SSTableManifest ReadIntoFiles(ISnapshotSource source, IndexImport import)
     {
         foreach (var key in ReadKeys(source)) ReadVersions(source, key, known: null, import);
         return import.Complete();
     }
 
-    private KeyIndex ToIndex(ISnapshotSource source, FileList files)
+    private KeyIndex ToIndex(ISnapshotSource source, SSTableManifest files)
     {
         CheckCount(source, files.Runs.NetKeys);
         _agreedIndex = files.AgreedIndex;
-        var history = new KeyHistory([], _head.Revision, _head.Compacted) { Start = _head.Revision, Gaps = _head.Gaps };
+        var history = new KeyHistory([], _header.Revision, _header.Compacted) { Start = _header.Revision, Gaps = _header.Gaps };
         return new(files.Runs, files.Sizes, files.MeasuredAt, history, LeaseTable.Restored(ReadLeases(source, files.KeysByLease), []));
     }
 
     private void CheckCount(ISnapshotSource source, int live)
     {
-        if (live != _head.Live) throw source.Damaged($"{live} keys are live, but the header says {_head.Live}");
+        if (live != _header.LiveKeyCount) throw source.CorruptionError($"{live} keys are live, but the header says {_header.LiveKeyCount}");
     }
 
     private List<Lease> ReadLeases(ISnapshotSource source, Dictionary<long, int> keysByLease)
@@ -122,20 +123,20 @@ internal sealed class KeyValueRestore(KeyValueStore store, ValueImport values) :
         long? previous = null;
         while (HasLeases && source.ReadId() is not 0 and var id)
         {
-            if (id <= previous) throw source.Damaged("its leases are not in ascending order");
+            if (id <= previous) throw source.CorruptionError("its leases are not in ascending order");
             previous = id;
             var ttlSeconds = source.ReadNumber();
             if (ttlSeconds is < LeaseTable.MinTtlSeconds or > LeaseTable.MaxTtlSeconds)
-                throw source.Damaged($"a lease has a TTL of {ttlSeconds} seconds");
-            var remaining = _head.Format >= StateHead.FormatWithLeaseTimes ? source.ReadNumber() : 0;
+                throw source.CorruptionError($"a lease has a TTL of {ttlSeconds} seconds");
+            var remaining = _header.Format >= StateHeader.FormatWithLeaseTimes ? source.ReadNumber() : 0;
             if (remaining > ttlSeconds * TimeSpan.MillisecondsPerSecond)
-                throw source.Damaged($"a lease of {ttlSeconds} seconds has {remaining} ms left");
+                throw source.CorruptionError($"a lease of {ttlSeconds} seconds has {remaining} ms left");
             leases.Add(new(id, ttlSeconds, keysByLease.GetValueOrDefault(id)) { RemainingMilliseconds = remaining });
         }
 
         return leases.Count(lease => lease.KeyCount > 0) == keysByLease.Count
             ? leases
-            : throw source.Damaged("a key has a lease that does not exist");
+            : throw source.CorruptionError("a key has a lease that does not exist");
     }
 
     private KeyVersion ReadVersions(ISnapshotSource source, byte[] key, KeyVersion? known, IndexImport? import)
@@ -144,8 +145,8 @@ internal sealed class KeyValueRestore(KeyValueStore store, ValueImport values) :
         for (long revision = source.ReadNumber(), next; revision > 0; revision = next)
         {
             var version = ReadVersion(source, key, revision);
-            if ((newer?.ModRevision ?? _head.Revision) is var highest && revision > highest)
-                throw source.Damaged($"a version of revision {revision} is stored after revision {highest}");
+            if ((newer?.ModRevision ?? _header.Revision) is var highest && revision > highest)
+                throw source.CorruptionError($"a version of revision {revision} is stored after revision {highest}");
             next = source.ReadNumber();
             if (import is not null) import.Add(version);
             else if (newer is null && next == 0 && known is not null && ValueImport.CanShare(known, version)) version = known;
@@ -155,7 +156,7 @@ internal sealed class KeyValueRestore(KeyValueStore store, ValueImport values) :
             newer = version;
         }
 
-        return newest ?? throw source.Damaged("a key has no version");
+        return newest ?? throw source.CorruptionError("a key has no version");
     }
 
     private KeyVersion ReadVersion(ISnapshotSource source, byte[] key, long revision)
@@ -166,12 +167,12 @@ internal sealed class KeyValueRestore(KeyValueStore store, ValueImport values) :
             ? KeyVersion.Restored(key, revision, createRevision, version, reference, lease)
             : KeyVersion.Restored(key, revision, createRevision, version, source.ReadBytes(length, "a value"), lease);
         var isTombstone = version == 0;
-        var isDamaged = isTombstone
+        var isCorrupt = isTombstone
             ? createRevision != 0 || lease != 0 || length > 0
-            : createRevision == 0 || createRevision > revision || version > StateHead.MaxCounter;
-        if (isDamaged)
+            : createRevision == 0 || createRevision > revision || version > StateHeader.MaxCounter;
+        if (isCorrupt)
         {
-            throw source.Damaged(
+            throw source.CorruptionError(
                 $"a version of revision {revision} has create revision {createRevision}, version {version} and {length} bytes");
         }
 

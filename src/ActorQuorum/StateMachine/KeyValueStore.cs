@@ -24,25 +24,25 @@ namespace ActorQuorum.StateMachine;
 /// <remarks>
 /// This class checks what all commands have in common (the cluster's feature level, duplicates, permissions and alarms), and then
 /// dispatches to the component that implements the command. The owner calls <see cref="Begin"/> for each entry, <see cref="Continue"/>
-/// while the command is unfinished, and then <see cref="Publish"/> and <see cref="Announce"/> to make the new state visible. One thread
-/// applies commands, and any thread can read the immutable <see cref="View"/>.
+/// while the command is unfinished, and then <see cref="Publish"/> and <see cref="NotifyPublished"/> to make the new state visible. One
+/// thread applies commands, and any thread can read the immutable <see cref="View"/>.
 /// </remarks>
 internal sealed class KeyValueStore
 {
     private readonly StoreState _state;
     private readonly KeyWrites _keys;
     private readonly ClusterCommands _cluster;
-    private readonly ValueLosses _losses;
-    private bool _refusesWrite;
+    private readonly LostValueCommands _losses;
+    private bool _isRejectingWrite;
 
-    /// <param name="answerLimitBytes">The maximum response size. It must be the same on all nodes, so only tests change it.</param>
+    /// <param name="responseLimitBytes">The maximum response size. It must be the same on all nodes, so only tests change it.</param>
     /// <param name="processors">The processors (user-defined command handlers), or null.</param>
     /// <param name="memory">The memory budget for responses. It is unlimited by default.</param>
     public KeyValueStore(
-        long answerLimitBytes = KeyValueAnswer.SizeLimitBytes, ProcessorSet? processors = null, MemoryBudget? memory = null)
+        long responseLimitBytes = KeyValueResponseEncoder.SizeLimitBytes, ProcessorSet? processors = null, MemoryBudget? memory = null)
     {
         Handlers = processors ?? ProcessorSet.None;
-        Limits = new(answerLimitBytes, memory ?? MemoryBudget.Unlimited);
+        Limits = new(responseLimitBytes, memory ?? MemoryBudget.Unlimited);
         _state = new(Limits);
         Current = new(_state, Limits);
         Space = new(_state, Limits);
@@ -70,7 +70,7 @@ internal sealed class KeyValueStore
 
     public StoreSpace Space { get; }
 
-    public RetryCheck Retries { get; }
+    public WriteDeduplicator Retries { get; }
 
     public Compactions Compactions { get; }
 
@@ -107,13 +107,13 @@ internal sealed class KeyValueStore
     public CommandResult Apply(long index, ReadOnlyMemory<byte> command)
     {
         var result = Begin(index, command);
-        while (result is null && !Current.IsIndexAtRest)
+        while (result is null && !Current.IsIndexIdle)
         {
             Current.BackgroundWork?.Invoke();
             result = Continue();
         }
 
-        return result ?? (Current.IndexFailure is { } failure ? throw failure : RefuseBlocked());
+        return result ?? (Current.IndexFailure is { } failure ? throw failure : RejectBlocked());
     }
 
     /// <summary>Applies one committed command. An invalid command produces an error result, never an exception.</summary>
@@ -126,18 +126,18 @@ internal sealed class KeyValueStore
     {
         Files.ApplyIndexChanges();
         if (_state.AgreedIndex == 0) _state.AgreedIndex = Math.Max(1, index - 1);
-        Current.AnswerMemory = isAwaited ? Limits.Memory : null;
+        Current.ResponseMemory = isAwaited ? Limits.Memory : null;
         Leases.OnCommandBegins();
         var envelope = WriteEnvelope.Open(command, out _);
         if (!Command.TryDecode(command, out var kind, out var request, out var caller)
             || Commands.GetLevel(kind, AppendBatch.AtLevel(Level, kind, request)) > Level
             || (!envelope.IsEmpty && Level < FeatureLevel.WriteSessions))
         {
-            return RefuseUnknown(index, command.Span);
+            return RejectUnknown(index, command.Span);
         }
 
-        var known = envelope.IsEmpty ? null : Retries.Begin(index, WriteAttempt.Create(envelope, caller, kind, request), caller);
-        if (known is not null) return End(known);
+        var earlierResult = envelope.IsEmpty ? null : Retries.Begin(index, WriteAttempt.Create(envelope, caller, kind, request), caller);
+        if (earlierResult is not null) return End(earlierResult);
         var written = Index.VersionsWritten;
         if (Execute(index, kind, JournalCommands.AtLevel(Level, kind, request), caller) is not { } result) return null;
         Compactions.OnCommandApplied(Index.VersionsWritten - written);
@@ -156,10 +156,10 @@ internal sealed class KeyValueStore
     /// Fails a command that is blocked on a corrupt value. This is safe only in a single-member cluster, because other members would apply
     /// the command.
     /// </summary>
-    public CommandResult RefuseBlocked()
+    public CommandResult RejectBlocked()
     {
         Current.Abandon();
-        return End(_state.Refuse(Refusal.ValueLost));
+        return End(_state.Reject(Rejection.ValueLost));
     }
 
     /// <summary>
@@ -169,16 +169,17 @@ internal sealed class KeyValueStore
     /// <param name="index">The log index of the command.</param>
     /// <param name="command">The command. It may already have begun, but no background work may be running.</param>
     /// <param name="lost">The key and revision of each lost value.</param>
-    public CommandResult? Refuse(long index, ReadOnlyMemory<byte> command, IEnumerable<(byte[] Key, long Revision)> lost)
+    public CommandResult? RejectAndDiscardLostValues(
+        long index, ReadOnlyMemory<byte> command, IEnumerable<(byte[] Key, long Revision)> lost)
     {
         var hasBegun = Current.IsUnfinished;
         Current.Abandon();
         Leases.OnCommandBegins();
-        return _losses.GiveUpInstead(lost, () =>
+        return _losses.DiscardInsteadOfWrite(lost, () =>
         {
-            _refusesWrite = true;
-            var result = hasBegun ? RefuseBlocked() : Begin(index, command);
-            _refusesWrite = false;
+            _isRejectingWrite = true;
+            var result = hasBegun ? RejectBlocked() : Begin(index, command);
+            _isRejectingWrite = false;
             return result;
         });
     }
@@ -194,7 +195,8 @@ internal sealed class KeyValueStore
     public PublishedState Publish(long appliedIndex, long appliedTerm)
     {
         Files.ApplyIndexChanges();
-        return new(appliedIndex, appliedTerm, View, Space.SizeBytes, Limits.QuotaBytes, Compactions.FindSurplus(), Compactions.IsFreeing)
+        return new(appliedIndex, appliedTerm, View, Space.SizeBytes, Limits.QuotaBytes, Compactions.FindRevisionToCompact(),
+            Compactions.IsFreeing)
         {
             DiskQuotaBytes = Limits.DiskQuotaBytes, UncountedBytes = Space.UncountedBytes, CountsAllKeys = Space.CountsAllKeys,
         };
@@ -204,10 +206,10 @@ internal sealed class KeyValueStore
     /// Wakes the watches and queues new large values for writing to value files. Call it after the result of <see cref="Publish"/> has
     /// become visible to readers.
     /// </summary>
-    public void Announce()
+    public void NotifyPublished()
     {
         Watches.Published = View.Keys;
-        Watches.Announce();
+        Watches.NotifyChanges();
         Files.OnPublished();
     }
 
@@ -219,7 +221,7 @@ internal sealed class KeyValueStore
     public void ReplaceState(RestoredState restored)
     {
         Current.Abandon();
-        Current.IsAnswerOmitted = false;
+        Current.IsResponseOmitted = false;
         Retries.Abandon();
         _state.Replace(restored);
         Compactions.OnStateReplaced();
@@ -230,7 +232,7 @@ internal sealed class KeyValueStore
     {
         // Rejecting here keeps the members consistent: the checks before this point read no values, so a write that reached a lost value on
         // one member passes them on every member.
-        if (_refusesWrite && KeyWrites.Handles(kind)) return _state.Refuse(Refusal.ValueLost);
+        if (_isRejectingWrite && KeyWrites.Handles(kind)) return _state.Reject(Rejection.ValueLost);
 
         // Each command of a batch has its own caller.
         if (kind == CommandKind.PutBatch) return _keys.PutAll(index, new(request));
@@ -240,7 +242,7 @@ internal sealed class KeyValueStore
         {
             // The permission to use a lease depends on its keys.
             using var reads = DiskReads.Forbid(true);
-            if (AccessRules.Check(_state.Auth, caller, kind, request, Index) is { } refusal) return _state.Refuse(refusal);
+            if (AccessRules.Check(_state.Auth, caller, kind, request, Index) is { } rejection) return _state.Reject(rejection);
         }
         catch (ValueUnavailableException)
         {
@@ -253,11 +255,11 @@ internal sealed class KeyValueStore
     private CommandResult? CheckAccessOnFork(Caller caller, long index, CommandKind kind, ReadOnlyMemory<byte> request) =>
         Current.RunOnFork(
             (_, fork) => AccessRules.Check(_state.Auth, caller, kind, request, fork),
-            refusal => refusal is null ? Dispatch(index, kind, request) : _state.Refuse(refusal));
+            rejection => rejection is null ? Dispatch(index, kind, request) : _state.Reject(rejection));
 
     private CommandResult? Dispatch(long index, CommandKind kind, ReadOnlyMemory<byte> request)
     {
-        if (!_state.Alarms.IsEmpty && _state.Alarms.Restrict(kind, request) is { } restriction) return _state.Refuse(restriction);
+        if (!_state.Alarms.IsEmpty && _state.Alarms.Restrict(kind, request) is { } restriction) return _state.Reject(restriction);
         return kind switch
         {
             CommandKind.PurgeJournal when JournalPurge.Read(request) is { Revision: > 0 } purge => Compactions.Purge(index, purge),
@@ -268,13 +270,13 @@ internal sealed class KeyValueStore
             CommandKind.LeaseGrant => Leases.Grant(request),
             CommandKind.LeaseRevoke => Leases.Revoke(request),
             CommandKind.LeasesExpired => Leases.Expire(request),
-            CommandKind.LeaseTimes => Leases.RecordTimes(request),
+            CommandKind.LeaseTimes => Leases.RecordRemainingTimes(request),
             CommandKind.Auth => _cluster.ChangeAuth(request),
             CommandKind.Alarm => _cluster.ChangeAlarms(request, isFromCluster: false),
             CommandKind.ClusterAlarm => _cluster.ChangeAlarms(request, isFromCluster: true),
             CommandKind.SkipRevisions => _cluster.SkipRevisions(request),
             CommandKind.ForgetWrites => Retries.ForgetWrites(index, request),
-            CommandKind.GiveUpValues => _losses.GiveUp(index, request),
+            CommandKind.GiveUpValues => _losses.Discard(index, request),
             _ => throw new UnreachableException($"the command set lists {kind}, but the store cannot apply it"),
         };
     }
@@ -290,8 +292,8 @@ internal sealed class KeyValueStore
     /// Throws in order to stop the node, because a member with a newer release may have applied the command. At the initial feature level
     /// it returns an error instead, because those releases let applications append arbitrary bytes, and their logs must still replay.
     /// </summary>
-    private CommandResult RefuseUnknown(long index, ReadOnlySpan<byte> command) => Level == FeatureLevel.Initial
-        ? _state.Refuse(Refusal.UnknownCommand)
+    private CommandResult RejectUnknown(long index, ReadOnlySpan<byte> command) => Level == FeatureLevel.Initial
+        ? _state.Reject(Rejection.UnknownCommand)
         : throw new ReleaseTooOldException(
             index, command is [var format, var kind, ..] ? $"is an unknown command (format {format}, kind {kind})" : "is not a command",
             Commands.SupportedLevel);

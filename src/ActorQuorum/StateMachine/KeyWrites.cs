@@ -32,7 +32,7 @@ internal sealed class KeyWrites(StoreState state, CurrentCommand current, Proces
     /// Lists the keys of a delete that is small enough to apply on the store's thread. Returns null if there are too many keys or they are
     /// very long.
     /// </summary>
-    public static List<KeyVersion>? TryListFew(IEnumerable<KeyVersion> keys, int count)
+    public static List<KeyVersion>? TryListSmallDelete(IEnumerable<KeyVersion> keys, int count)
     {
         if (count > MaxDirectDeletes) return null;
         List<KeyVersion> few = new(count);
@@ -71,30 +71,30 @@ internal sealed class KeyWrites(StoreState state, CurrentCommand current, Proces
         try
         {
             using var reads = DiskReads.Forbid(true);
-            replaced = PutRun.FindReplaced(Index, batch);
+            replaced = PutBatchApplier.FindReplaced(Index, batch);
         }
         catch (ValueUnavailableException)
         {
-            return SearchOnFork(index, batch);
+            return FindReplacedOnFork(index, batch);
         }
 
         return PutAll(index, batch, replaced);
     }
 
     /// <summary>Deletes a few keys in one revision.</summary>
-    public CommandResult Delete(List<KeyVersion> keys, EncodedAnswer answer)
+    public CommandResult Delete(List<KeyVersion> keys, EncodedResponse response)
     {
         foreach (var key in keys) Index.Delete(key, state.Revision + 1);
-        return current.Complete(new(null, answer, HasChanged: keys.Count > 0));
+        return current.Complete(new(null, response, HasChanged: keys.Count > 0));
     }
 
-    private CommandResult Put(ReadOnlyMemory<byte> request) => PutFields.Read(request, out var fields) is { } refusal
-        ? state.Refuse(refusal)
+    private CommandResult Put(ReadOnlyMemory<byte> request) => PutFields.Read(request, out var fields) is { } rejection
+        ? state.Reject(rejection)
         : current.Complete(current.Prepared.Apply(Index, fields, isFinal: true));
 
     private CommandResult PutAll(long index, PutBatch batch, KeyVersion?[] replaced)
     {
-        var run = new PutRun(Index, state.Auth, state.Alarms, state.Writes, state.Revision);
+        var run = new PutBatchApplier(Index, state.Auth, state.Alarms, state.Writes, state.Revision);
         var result = run.Execute(index, batch, replaced);
         state.SetRevision(run.Revision);
         return result;
@@ -102,21 +102,21 @@ internal sealed class KeyWrites(StoreState state, CurrentCommand current, Proces
 
     private CommandResult? DeleteRange(ReadOnlyMemory<byte> request)
     {
-        if (DeleteRangeFields.Read(request, out var fields) is { } refusal) return state.Refuse(refusal);
+        if (DeleteRangeFields.Read(request, out var fields) is { } rejection) return state.Reject(rejection);
         var count = Index.Count(fields.Interval);
-        if (count == 0) return state.Answer();
-        var keys = TryListFew(KeyValueEdits.FindKeys(Index, fields.Interval), count);
+        if (count == 0) return state.Succeed();
+        var keys = TryListSmallDelete(KeyValueEdits.FindKeys(Index, fields.Interval), count);
         if (keys is null) return WriteOnFork(CommandKind.DeleteRange, request);
         var prepared = current.Prepared;
-        return KeyValueAnswer.DeleteRange(Index, fields, count, prepared.AnswerLimitBytes, prepared.Memory) is { } answer
-            ? Delete(keys, answer)
-            : state.Refuse(Refusal.AnswerTooLarge);
+        return KeyValueResponseEncoder.DeleteRange(Index, fields, count, prepared.ResponseLimitBytes, prepared.Memory) is { } response
+            ? Delete(keys, response)
+            : state.Reject(Rejection.ResponseTooLarge);
     }
 
     private CommandResult? Txn(ReadOnlyMemory<byte> request)
     {
-        if (TxnFields.Read(request, out var fields) is { } refusal) return state.Refuse(refusal);
-        if (CheckShare(Index, request) is { } misrouted) return state.Refuse(misrouted);
+        if (TxnFields.Read(request, out var fields) is { } rejection) return state.Reject(rejection);
+        if (CheckJournalRouting(Index, request) is { } misrouted) return state.Reject(misrouted);
         return RequestCost.IsExpensiveWrite(fields, Index)
             ? WriteOnFork(CommandKind.Txn, request)
             : current.Complete(current.Prepared.Apply(Index, fields));
@@ -128,26 +128,28 @@ internal sealed class KeyWrites(StoreState state, CurrentCommand current, Proces
     /// </summary>
     private CommandResult? Process(long index, ReadOnlyMemory<byte> request)
     {
-        if (ProcessFields.Read(request, out var fields) is { } malformed) return state.Refuse(malformed);
+        if (ProcessFields.Read(request, out var fields) is { } malformed) return state.Reject(malformed);
         return current.WriteOnFork((prepared, fork) =>
         {
-            var run = new ProcessorRun(fork, prepared.Revision, processors);
-            var refusal = run.Execute(fields, index);
-            return refusal is null ? new(null, new(run.Result.Length, run.Result), run.HasChanged) : new(refusal);
+            var run = new ProcessorExecution(fork, prepared.Revision, processors);
+            var rejection = run.Execute(fields, index);
+            return rejection is null ? new(null, new(run.Result.Length, run.Result), run.HasChanged) : new(rejection);
         });
     }
 
-    private Refusal? CheckShare(IKeyReader keys, ReadOnlyMemory<byte> txn) =>
-        state.Level >= FeatureLevel.JournalClusters ? ShareGuard.CheckTxn(keys, txn) : null;
+    private Rejection? CheckJournalRouting(IKeyReader keys, ReadOnlyMemory<byte> txn) =>
+        state.Level >= FeatureLevel.JournalClusters ? JournalRoutingGuard.CheckTxn(keys, txn) : null;
 
     // The lambdas below are in separate methods, so that the fast path does not allocate their closures.
-    private CommandResult? SearchOnFork(long index, PutBatch batch) =>
-        current.RunOnFork((_, fork) => PutRun.FindReplaced(fork, batch), replaced => PutAll(index, batch, replaced));
+    private CommandResult? FindReplacedOnFork(long index, PutBatch batch) =>
+        current.RunOnFork((_, fork) => PutBatchApplier.FindReplaced(fork, batch), replaced => PutAll(index, batch, replaced));
 
     private CommandResult? WriteOnFork(CommandKind kind, ReadOnlyMemory<byte> request) => current.WriteOnFork((prepared, fork) =>
     {
         if (Command.IsForJournal(kind)) return JournalCommands.Apply(fork, kind, request, prepared.Revision + 1, state.Level);
-        return kind == CommandKind.Txn && CheckShare(fork, request) is { } misrouted ? new(misrouted) : prepared.Apply(fork, kind, request);
+        return kind == CommandKind.Txn && CheckJournalRouting(fork, request) is { } misrouted
+            ? new(misrouted)
+            : prepared.Apply(fork, kind, request);
     });
 
     private CommandResult? Block(ValueUnavailableException failure, long index, CommandKind kind, ReadOnlyMemory<byte> request) =>

@@ -19,16 +19,16 @@ internal sealed class LeaseCommands(StoreState state, CurrentCommand current, Ke
     private const int KeysPerExpiry = 2000;
 
     private readonly List<LeaseChange> _changes = [];
-    private bool _areReplaced;
+    private bool _wasStateReplaced;
 
     /// <summary>The number of changes that belong to commands before the current one.</summary>
-    private int _earlierChanges;
+    private int _earlierChangeCount;
 
     private LeaseTable Leases => state.Index.Leases;
 
-    public void OnCommandBegins() => _earlierChanges = _changes.Count;
+    public void OnCommandBegins() => _earlierChangeCount = _changes.Count;
 
-    public void OnStateReplaced() => _areReplaced = true;
+    public void OnStateReplaced() => _wasStateReplaced = true;
 
     /// <summary>
     /// Removes and returns the collected changes of all completed commands, or null if there are none. After a snapshot was installed, the
@@ -36,37 +36,37 @@ internal sealed class LeaseCommands(StoreState state, CurrentCommand current, Ke
     /// </summary>
     public LeaseChanges? TakeChanges()
     {
-        var count = current.IsUnfinished ? _earlierChanges : _changes.Count;
-        if (count == 0 && !_areReplaced) return null;
+        var count = current.IsUnfinished ? _earlierChangeCount : _changes.Count;
+        if (count == 0 && !_wasStateReplaced) return null;
         var visible = current.IsUnfinished ? state.View.Index.Leases : Leases;
-        LeaseChanges changes = _areReplaced
+        LeaseChanges changes = _wasStateReplaced
             ? new(true, [.. visible.All.Select(lease => LeaseChange.Of(LeaseChangeKind.Granted, lease))])
             : new(false, [.. _changes.Take(count)]);
         _changes.RemoveRange(0, count);
-        _earlierChanges = 0;
-        _areReplaced = false;
+        _earlierChangeCount = 0;
+        _wasStateReplaced = false;
         return changes;
     }
 
     public CommandResult Grant(ReadOnlyMemory<byte> request)
     {
-        if (LeaseFields.Read(request, out var fields) is { } refusal) return state.Refuse(refusal);
+        if (LeaseFields.Read(request, out var fields) is { } rejection) return state.Reject(rejection);
         var id = fields.GrantedId;
         var ttl = Math.Max(fields.GrantedTtlSeconds, LeaseTable.MinTtlSeconds);
 
         // The same order of checks as in etcd.
-        if (id == 0) return state.Refuse(Refusal.NoSuchLease);
-        if (ttl > LeaseTable.MaxTtlSeconds) return state.Refuse(Refusal.LeaseTooLong);
-        if (Leases.Find(id) is not null) return state.Refuse(Refusal.LeaseExists);
+        if (id == 0) return state.Reject(Rejection.NoSuchLease);
+        if (ttl > LeaseTable.MaxTtlSeconds) return state.Reject(Rejection.LeaseTooLong);
+        if (Leases.Find(id) is not null) return state.Reject(Rejection.LeaseExists);
         SetLeases(Leases.With(id, ttl));
         _changes.Add(new(LeaseChangeKind.Granted, id, ttl));
-        return state.Answer(LeaseAnswers.Encode(id, ttl));
+        return state.Succeed(LeaseResponses.Encode(id, ttl));
     }
 
     public CommandResult? Revoke(ReadOnlyMemory<byte> request)
     {
-        if (LeaseFields.Read(request, out var fields) is { } refusal) return state.Refuse(refusal);
-        if (Leases.Find(fields.Id) is not { } lease) return state.Refuse(Refusal.NoSuchLease);
+        if (LeaseFields.Read(request, out var fields) is { } rejection) return state.Reject(rejection);
+        if (Leases.Find(fields.Id) is not { } lease) return state.Reject(Rejection.NoSuchLease);
         _changes.Add(new(LeaseChangeKind.Removed, lease.Id, lease.TtlSeconds));
         return Delete([lease]);
     }
@@ -74,7 +74,7 @@ internal sealed class LeaseCommands(StoreState state, CurrentCommand current, Ke
     /// <summary>Removes expired leases. Leases that no longer exist are ignored.</summary>
     public CommandResult? Expire(ReadOnlyMemory<byte> request)
     {
-        if (!LeaseRequests.TryReadExpired(request, out var ids)) return state.Refuse(Refusal.MalformedMessage);
+        if (!LeaseRequests.TryReadExpired(request, out var ids)) return state.Reject(Rejection.MalformedMessage);
         var remaining = Leases;
         List<Lease> expired = [];
         var keyCount = 0;
@@ -99,17 +99,17 @@ internal sealed class LeaseCommands(StoreState state, CurrentCommand current, Ke
     /// <summary>
     /// Stores the remaining TTLs that the leader has reported, so that a new leader does not restart them from the full TTL.
     /// </summary>
-    public CommandResult RecordTimes(ReadOnlyMemory<byte> request)
+    public CommandResult RecordRemainingTimes(ReadOnlyMemory<byte> request)
     {
-        if (!LeaseRequests.TryReadTimes(request, out var times)) return state.Refuse(Refusal.MalformedMessage);
+        if (!LeaseRequests.TryReadTimes(request, out var times)) return state.Reject(Rejection.MalformedMessage);
         foreach (var (id, remainingMilliseconds) in times)
             if (Leases.Find(id) is { } lease)
                 RecordTime(lease, Math.Min(remainingMilliseconds, lease.TtlMilliseconds));
-        return state.Answer();
+        return state.Succeed();
     }
 
     /// <summary>Clears the recorded remaining times, so that every lease gets its full TTL again.</summary>
-    public void ForgetTimes()
+    public void ClearRemainingTimes()
     {
         foreach (var lease in Leases.All.Where(lease => lease.RemainingMilliseconds > 0)) RecordTime(lease, 0);
     }
@@ -127,16 +127,18 @@ internal sealed class LeaseCommands(StoreState state, CurrentCommand current, Ke
     private CommandResult? Delete(List<Lease> leases)
     {
         var count = leases.Sum(lease => lease.KeyCount);
-        var few = count == 0 ? [] : DiskReads.TryWithout(ListKeys(state.Index, leases), all => KeyWrites.TryListFew(all, count)!);
-        if (few is not null)
+        var fewKeys = count == 0
+            ? []
+            : DiskReads.TryReadFromCache(ListKeys(state.Index, leases), all => KeyWrites.TryListSmallDelete(all, count)!);
+        if (fewKeys is not null)
         {
             SetLeases(Remove(Leases, leases));
-            return keys.Delete(few, answer: default);
+            return keys.Delete(fewKeys, response: default);
         }
 
         return current.WriteOnFork((prepared, fork) =>
         {
-            foreach (var lease in leases.Where(lease => !fork.TryRemove(lease, prepared.Revision + 1)))
+            foreach (var lease in leases.Where(lease => !fork.TryDeleteRange(lease, prepared.Revision + 1)))
                 foreach (var key in ListKeys(fork, [lease]))
                     fork.Delete(key, prepared.Revision + 1);
             fork.Leases = Remove(fork.Leases, leases);

@@ -17,9 +17,9 @@ namespace ActorQuorum.StateMachine;
 /// Each command in a batch of outcomes gets its own revision and result, and is still checked for duplicates, permissions and alarms. All
 /// index reads happen first, so that a disk read cannot interrupt the writes halfway through the log entry.
 /// </remarks>
-internal sealed class OutcomeCommands(StoreState state, CurrentCommand current, RetryCheck retries)
+internal sealed class OutcomeCommands(StoreState state, CurrentCommand current, WriteDeduplicator retries)
 {
-    private (long Index, OutcomeBatch? Batch)? _read;
+    private (long Index, OutcomeBatch? Batch)? _cachedBatch;
 
     public OutcomeParts Parts { get; } = new();
 
@@ -34,16 +34,16 @@ internal sealed class OutcomeCommands(StoreState state, CurrentCommand current, 
     /// </summary>
     public OutcomeBatch? Read(long index, ReadOnlyMemory<byte> request)
     {
-        if (_read?.Index != index) _read = (index, Parts.Add(index, request));
-        return _read.Value.Batch;
+        if (_cachedBatch?.Index != index) _cachedBatch = (index, Parts.Add(index, request));
+        return _cachedBatch.Value.Batch;
     }
 
     public CommandResult? Apply(long index, ReadOnlyMemory<byte> request)
     {
         var batch = Read(index, request);
-        _read = null;
+        _cachedBatch = null;
         Results = [];
-        if (batch is null) return state.Answer();
+        if (batch is null) return state.Succeed();
         Queue<KeyVersion?> replaced;
         try
         {
@@ -72,32 +72,32 @@ internal sealed class OutcomeCommands(StoreState state, CurrentCommand current, 
         for (var position = 0; position < Results.Length; position++)
         {
             var outcome = batch.Outcomes[position];
-            var ownAnswer = Check(index, outcome.Command.Memory);
-            var result = ownAnswer ?? Adopt(outcome, replaced);
+            var overridingResult = Check(index, outcome.Command.Memory);
+            var result = overridingResult ?? ApplyOutcome(outcome, replaced);
             if (result is null) retries.Abandon();
             else retries.End(result);
             Results[position] = result;
 
             // Stop, because the later handlers in this batch ran against writes that have not been applied.
-            if (outcome.Writes.Count > 0 && (ownAnswer is not null || result is not { IsSuccess: true })) break;
+            if (outcome.Writes.Count > 0 && (overridingResult is not null || result is not { IsSuccess: true })) break;
         }
 
-        return state.Answer();
+        return state.Succeed();
     }
 
     /// <summary>Returns the original result of a duplicate command, or a rejection. Returns null if the command may take effect.</summary>
     private CommandResult? Check(long index, ReadOnlyMemory<byte> command)
     {
-        if (!Command.TryDecode(command, out var kind, out var request, out var caller)) return state.Refuse(Refusal.MalformedMessage);
+        if (!Command.TryDecode(command, out var kind, out var request, out var caller)) return state.Reject(Rejection.MalformedMessage);
         var envelope = WriteEnvelope.Open(command, out _);
-        var known = envelope.IsEmpty ? null : retries.Begin(index, WriteAttempt.Create(envelope, caller, kind, request), caller);
-        return known ?? (AccessRules.CheckRoot(state.Auth, caller) ?? state.Alarms.Restrict(kind, request))?.At(state.Revision);
+        var earlierResult = envelope.IsEmpty ? null : retries.Begin(index, WriteAttempt.Create(envelope, caller, kind, request), caller);
+        return earlierResult ?? (AccessRules.CheckRoot(state.Auth, caller) ?? state.Alarms.Restrict(kind, request))?.At(state.Revision);
     }
 
-    private CommandResult? Adopt(CommandOutcome outcome, Queue<KeyVersion?> replaced)
+    private CommandResult? ApplyOutcome(CommandOutcome outcome, Queue<KeyVersion?> replaced)
     {
         if (outcome.Source == OutcomeSource.Store) return null;
-        if (outcome.Code != 0) return state.Refuse(new(outcome.Code, outcome.Error));
+        if (outcome.Code != 0) return state.Reject(new(outcome.Code, outcome.Error));
         var keys = state.Index;
         foreach (var write in outcome.Writes)
         {
@@ -107,6 +107,6 @@ internal sealed class OutcomeCommands(StoreState state, CurrentCommand current, 
         }
 
         if (keys.History.Pending.Count > 0) state.AdvanceRevision();
-        return state.Answer(outcome.Result.Memory);
+        return state.Succeed(outcome.Result.Memory);
     }
 }

@@ -20,8 +20,8 @@ internal sealed class ProcessorDraft(KeyIndexRoot root, long revision, Processor
     /// <exception cref="Durability.Values.ValueUnavailableException">The handler needs data that cannot be read.</exception>
     public CommandOutcome Evaluate(in ProcessFields fields, long logIndex)
     {
-        var run = new ProcessorRun(_keys, _revision, processors) { IsDraft = true };
-        if (run.Execute(fields, logIndex) is { } refusal) return new() { Code = refusal.Code, Error = refusal.Error };
+        var run = new ProcessorExecution(_keys, _revision, processors) { IsDraft = true };
+        if (run.Execute(fields, logIndex) is { } rejection) return new() { Code = rejection.Code, Error = rejection.Error };
         var outcome = new CommandOutcome { Result = UnsafeByteOperations.UnsafeWrap(run.Result) };
         _keys.History.SortPending();
         foreach (var version in _keys.History.Pending)
@@ -50,12 +50,12 @@ internal sealed class ProcessorDraft(KeyIndexRoot root, long revision, Processor
         if (own.Error == logged.Error && own.Result == logged.Result && own.Writes.Equals(logged.Writes)) return true;
         _keys.Revert(keysBefore);
         _revision = revisionBefore;
-        Adopt(logged);
+        ApplyLogged(logged);
         return false;
     }
 
     /// <summary>Applies the writes of a logged outcome without running its handler.</summary>
-    public void Adopt(CommandOutcome logged)
+    public void ApplyLogged(CommandOutcome logged)
     {
         foreach (var write in logged.Writes)
         {

@@ -17,18 +17,18 @@ internal sealed class StoreFiles(StoreState state, CurrentCommand current, Compa
     /// </summary>
     public const int SmallIndexDivisor = 4;
 
-    public IndexChanges IndexChanges { get; } = new();
+    public IndexEditQueue IndexChanges { get; } = new();
 
     /// <summary>The size of the memtable as a fraction of its limit, or zero if this store cannot use SSTables.</summary>
     /// <remarks>
     /// The versions of a long key share the key's bytes in memory but not in a file, so their size on disk is considered too.
     /// </remarks>
-    public double IndexFullness => state.Values is not { } values || state.Level < FeatureLevel.IndexFiles
+    public double MemtableFullness => state.Values is not { } values || state.Level < FeatureLevel.IndexFiles
         ? 0
         : (double)Math.Max(Index.TreeBytes.Keys, Index.History.WrittenBytes / 2) / values.Options.IndexMemoryBytes;
 
     /// <summary>Whether the next snapshot should refer to SSTables instead of containing the keys.</summary>
-    public bool WantsIndexFiles => Index.HasFiles || IndexFullness * SmallIndexDivisor >= 1;
+    public bool WantsIndexFiles => Index.HasFiles || MemtableFullness * SmallIndexDivisor >= 1;
 
     private KeyIndex Index => state.Index;
 
@@ -37,14 +37,14 @@ internal sealed class StoreFiles(StoreState state, CurrentCommand current, Compa
 
     /// <summary>Captures the state for the node's own snapshot. If the index has files, call <see cref="SealIndex"/> first.</summary>
     public IStateCapture CaptureOwn() => Index.HasFiles
-        ? Capture(head => new FileListCapture(head, state.View.Index, state.AgreedIndex, state.Values, IndexChanges))
+        ? Capture(head => new ManifestCapture(head, state.View.Index, state.AgreedIndex, state.Values, IndexChanges))
         : Capture();
 
     /// <summary>
     /// Captures the state, with the keys supplied by <paramref name="beginKeys"/>, which receives the snapshot header of the current state.
     /// </summary>
-    public KeyValueCapture Capture(Func<StateHead, IStateCapture> beginKeys) =>
-        new(state.View, state.Writes.Capture(), beginKeys, compactions.Postpone());
+    public KeyValueCapture Capture(Func<StateHeader, IStateCapture> beginKeys) =>
+        new(state.View, state.Writes.Capture(), beginKeys, compactions.SuspendFreeing());
 
     /// <summary>Freezes the memtable, so that the next snapshot flushes it to an SSTable. No command may be editing the index.</summary>
     public void SealIndex()
@@ -56,7 +56,7 @@ internal sealed class StoreFiles(StoreState state, CurrentCommand current, Compa
 
     public void ApplyIndexChanges()
     {
-        if (IndexChanges.IsEmpty || !current.IsIndexAtRest) return;
+        if (IndexChanges.IsEmpty || !current.IsIndexIdle) return;
         IndexChanges.ApplyTo(Index);
         OnRunsChanged();
     }
@@ -69,14 +69,14 @@ internal sealed class StoreFiles(StoreState state, CurrentCommand current, Compa
     {
         IndexChanges.OnPublished();
         if (Index.Unwritten.Count == 0 || current.HasChangedKeys) return;
-        state.Values!.New.Add(Index.Unwritten);
+        state.Values!.WriteBuffer.Add(Index.Unwritten);
         Index.Unwritten.Clear();
     }
 
     private void OnRunsChanged()
     {
-        state.ShowWatches();
+        state.UpdateWatchSource();
         state.MarkChanged();
-        state.KeepView();
+        state.PinView();
     }
 }

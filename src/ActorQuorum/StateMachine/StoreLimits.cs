@@ -5,11 +5,11 @@ namespace ActorQuorum.StateMachine;
 /// <summary>
 /// The size limits and quotas of a <see cref="KeyValueStore"/>. <see cref="StoreSpace"/> compares the store's size with them.
 /// </summary>
-/// <param name="answerBytes">The largest response. It must be the same on all nodes, so only tests change it.</param>
+/// <param name="maxResponseBytes">The largest response. It must be the same on all nodes, so only tests change it.</param>
 /// <param name="memory">The budget for responses.</param>
-internal sealed class StoreLimits(long answerBytes, MemoryBudget memory)
+internal sealed class StoreLimits(long maxResponseBytes, MemoryBudget memory)
 {
-    public long AnswerBytes => answerBytes;
+    public long MaxResponseBytes => maxResponseBytes;
 
     public MemoryBudget Memory => memory;
 
@@ -29,8 +29,8 @@ internal sealed class StoreLimits(long answerBytes, MemoryBudget memory)
     /// The quota of members whose older release keeps all values in memory. Until they are upgraded, the leader must compact to stay within
     /// it.
     /// </summary>
-    public long FormerQuotaBytes { get; set; } = long.MaxValue;
+    public long LegacyQuotaBytes { get; set; } = long.MaxValue;
 
     /// <summary>How much the values can grow before the disk is full. Null if it is not known.</summary>
-    public long? DiskRoomBytes { get; set; }
+    public long? FreeDiskBytes { get; set; }
 }

@@ -30,8 +30,9 @@ internal sealed class StoreSpace(StoreState state, StoreLimits limits)
 
     public bool IsNearQuota => MemoryQuota.IsNear || DiskQuota.IsNear || FileQuota is { IsNear: true };
 
-    /// <inheritdoc cref="Quota.ShareToKeep"/>
-    public double ShareToKeep => Math.Min(Math.Min(MemoryQuota.ShareToKeep, DiskQuota.ShareToKeep), FileQuota?.ShareToKeep ?? 1);
+    /// <inheritdoc cref="Quota.FractionToKeep"/>
+    public double FractionToKeep =>
+        Math.Min(Math.Min(MemoryQuota.FractionToKeep, DiskQuota.FractionToKeep), FileQuota?.FractionToKeep ?? 1);
 
     private KeyIndex Index => state.Index;
 
@@ -50,9 +51,9 @@ internal sealed class StoreSpace(StoreState state, StoreLimits limits)
         {
             var sizes = Sizes;
             var sizeBytes = SizeBytes + UncountedBytes + sizes.DiskBytes;
-            var room = !Index.HasFiles && sizes.History.Values >= MinDiskGainBytes ? limits.DiskRoomBytes : null;
-            var limit = room < limits.DiskQuotaBytes - sizeBytes ? sizeBytes + room.Value : limits.DiskQuotaBytes;
-            if (state.Level < FeatureLevel.ValueFiles) limit = Math.Min(limit, limits.FormerQuotaBytes);
+            var freeBytes = !Index.HasFiles && sizes.History.Values >= MinDiskGainBytes ? limits.FreeDiskBytes : null;
+            var limit = freeBytes < limits.DiskQuotaBytes - sizeBytes ? sizeBytes + freeBytes.Value : limits.DiskQuotaBytes;
+            if (state.Level < FeatureLevel.ValueFiles) limit = Math.Min(limit, limits.LegacyQuotaBytes);
             return new(limit, sizeBytes, sizes.TotalBytes + sizes.DiskBytes, sizes.LatestBytes + sizes.LatestDiskBytes);
         }
     }
@@ -65,19 +66,19 @@ internal sealed class StoreSpace(StoreState state, StoreLimits limits)
     {
         get
         {
-            if (!Index.HasFiles || limits.DiskRoomBytes is not { } roomBytes) return null;
+            if (!Index.HasFiles || limits.FreeDiskBytes is not { } freeBytes) return null;
 
             // The NOSPACE alarm may come from another member, whose disk is full even though this one is not.
-            if (!state.Alarms.IsEmpty && state.Alarms.Raised.Any(static alarm => alarm.Type == AlarmType.Nospace)) roomBytes = 0;
+            if (!state.Alarms.IsEmpty && state.Alarms.Raised.Any(static alarm => alarm.Type == AlarmType.Nospace)) freeBytes = 0;
             var index = Index.Current;
             var sizeBytes = index.StoredKeyBytes + index.Sizes.DiskBytes;
-            if (roomBytes > sizeBytes) return null;
-            var use = IndexUse.Of(index);
+            if (freeBytes > sizeBytes) return null;
+            var use = IndexDiskUsage.Of(index);
             var historyBytes = Math.Max(use.HistoryBytes, index.Sizes.History.Keys) + index.Sizes.History.Values;
             var keptBytes = sizeBytes - use.GarbageBytes;
 
             // Garbage counts as free space only while the disk is not full. On a full disk, the next merge must free history too.
-            var limitBytes = roomBytes > 0 ? sizeBytes + roomBytes : keptBytes;
+            var limitBytes = freeBytes > 0 ? sizeBytes + freeBytes : keptBytes;
             return historyBytes < MinDiskGainBytes ? null : new(limitBytes, keptBytes, keptBytes, keptBytes - historyBytes);
         }
     }

@@ -21,7 +21,7 @@ internal sealed class StoreState
     private volatile int _level = FeatureLevel.Initial;
     private volatile AuthState _auth = AuthState.Initial;
     private volatile AlarmSet _alarms = AlarmSet.None;
-    private volatile PastWrites _writes = new();
+    private volatile DeduplicationTables _writes = new();
     private KeyValueView? _view;
 
     public StoreState(StoreLimits limits)
@@ -44,9 +44,9 @@ internal sealed class StoreState
 
     public AlarmSet Alarms => _alarms;
 
-    public PastWrites Writes => _writes;
+    public DeduplicationTables Writes => _writes;
 
-    /// <inheritdoc cref="FileList.AgreedIndex"/>
+    /// <inheritdoc cref="SSTableManifest.AgreedIndex"/>
     public long AgreedIndex { get; set; }
 
     public WatchHub Watches { get; }
@@ -63,7 +63,7 @@ internal sealed class StoreState
     public void MarkChanged() => _view = null;
 
     /// <summary>Creates and caches the view immediately, so that it does not include the edits of the command that follows.</summary>
-    public void KeepView() => _view = View;
+    public void PinView() => _view = View;
 
     /// <summary>Closes the revision in progress.</summary>
     public void AdvanceRevision()
@@ -116,17 +116,17 @@ internal sealed class StoreState
         Compacted.Raise(restored.Compacted);
         Compacted.RaiseJournals(Index.Journals.Compacted);
         SetRevision(restored.Revision);
-        ShowWatches();
+        UpdateWatchSource();
     }
 
     /// <summary>Points the watches at the current index. Call it whenever the index's history or LSM layers have been replaced.</summary>
-    public void ShowWatches() => Watches.ReplaceSource(Index.History, Compacted, Index.Older);
+    public void UpdateWatchSource() => Watches.ReplaceSource(Index.History, Compacted, Index.Older);
 
-    public CommandResult Answer(ReadOnlyMemory<byte> payload = default) => new(0, null, Revision, payload);
+    public CommandResult Succeed(ReadOnlyMemory<byte> payload = default) => new(0, null, Revision, payload);
 
-    public CommandResult Refuse(Refusal refusal) => refusal.At(Revision);
+    public CommandResult Reject(Rejection rejection) => rejection.At(Revision);
 
-    private KeyValueView CreateView() => new(Index.Freeze(), Revision, Compacted, _limits.AnswerBytes, _limits.Memory)
+    private KeyValueView CreateView() => new(Index.Freeze(), Revision, Compacted, _limits.MaxResponseBytes, _limits.Memory)
     {
         Auth = _auth,
         Alarms = _alarms,
@@ -140,8 +140,8 @@ internal sealed class StoreState
 /// <summary>The state read from a snapshot, ready to replace the state of the store.</summary>
 internal sealed record RestoredState(KeyIndex Index, long Revision, long Compacted, AuthState Auth, AlarmSet Alarms, int Level)
 {
-    public PastWrites Writes { get; init; } = new();
+    public DeduplicationTables Writes { get; init; } = new();
 
-    /// <inheritdoc cref="FileList.AgreedIndex"/>
+    /// <inheritdoc cref="SSTableManifest.AgreedIndex"/>
     public long AgreedIndex { get; init; }
 }

@@ -31,7 +31,7 @@ public sealed class JournalCopyByteTests(SharedNode shared) : IDisposable
     public async Task Any_rows_return_unchanged_from_the_quorum_however_often_the_copies_stop(int seed)
     {
         var random = new Random(seed);
-        var shape = LoadShape.Draw((ulong)seed, new(RequestBytes: 200_000, MinDiskBytes: 1, MaxDiskBytes: 2));
+        var shape = LoadShape.CreateRandom((ulong)seed, new(RequestBytes: 200_000, MinDiskBytes: 1, MaxDiskBytes: 2));
         string[] ids = [.. shape.Writers.Select((_, writer) => $"{writer}".PadRight(Math.Min(shape.KeyBytes, 200), 'é'))];
         await using var plugins = Start();
         await FillAsync(plugins, ids, shape, random);
@@ -168,7 +168,7 @@ public sealed class JournalCopyByteTests(SharedNode shared) : IDisposable
         await using var plugins = Start();
         Akka.Persistence.Persistence.Instance.Apply(plugins.System);
         var own = ((ExtendedActorSystem)plugins.System).Serialization;
-        var bytes = ByteSystem.Start((ExtendedActorSystem)plugins.System, sides: [], moreIds: []);
+        var bytes = RawPayloadSystem.Start((ExtendedActorSystem)plugins.System, sides: [], extraSerializerIds: []);
         object[] wrappers = [new Persistent(new Note("one"), 1, "a"), new Akka.Persistence.Serialization.Snapshot(new Note("state"))];
 
         var read = Array.ConvertAll(wrappers, wrapper =>

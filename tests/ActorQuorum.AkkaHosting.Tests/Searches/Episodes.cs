@@ -106,7 +106,7 @@ internal sealed class Episodes(SimulatedCluster cluster, Application shop)
     /// <summary>The hosts keep running, or start again afterwards.</summary>
     public void Restore()
     {
-        var backup = Stranger.SaveBackup(cluster);
+        var backup = ForeignClusterNode.SaveBackup(cluster);
         Wait(6);
         var stopped = shop.Hosts.FindAll(_ => cluster.Random.Next(2) == 0);
         stopped.ForEach(cluster.Crash);

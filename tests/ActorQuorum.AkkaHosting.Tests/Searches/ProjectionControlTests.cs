@@ -8,7 +8,7 @@ using Microsoft.Extensions.Diagnostics.HealthChecks;
 namespace ActorQuorum.AkkaHosting.Tests.Searches;
 
 /// <summary>A projection and its operator, in virtual time.</summary>
-public sealed class ProjectionControlTests : ProjectionRig
+public sealed class ProjectionControlTests : ProjectionFixture
 {
     [Fact]
     public void A_large_batch_is_filled_and_is_split_if_its_writes_do_not_fit() => Run(() =>

@@ -13,7 +13,7 @@ using Microsoft.Extensions.Diagnostics.HealthChecks;
 namespace ActorQuorum.AkkaHosting.Tests.Searches;
 
 /// <summary>The limits of a projection's guards, and the ordinary situations that must not trip them.</summary>
-public sealed class ProjectionGuardTests : ProjectionRig
+public sealed class ProjectionGuardTests : ProjectionFixture
 {
     [Theory]
     [InlineData(true, 1)]
@@ -194,7 +194,7 @@ public sealed class ProjectionGuardTests : ProjectionRig
         if (loss == "restore")
         {
             Cluster.Crash(Host);
-            var backup = Stranger.SaveBackup(Cluster);
+            var backup = ForeignClusterNode.SaveBackup(Cluster);
             Cluster.Crash(Cluster.Nodes[0]);
             Cluster.Successor = Cluster.RestoreBackup(Cluster.Nodes[0], backup);
             Cluster.Successor.Start();
@@ -267,7 +267,7 @@ public sealed class ProjectionGuardTests : ProjectionRig
         List<int> counts = [];
         StartTwo(_ => Task.CompletedTask, async (system, _) =>
         {
-            counts.Add((await new ProjectionAdmin(PluginStore.Of(system).GetRouter(Keys.Prefix)).ListNamesAsync(default)).Count);
+            counts.Add((await new ProjectionAdmin(PluginConnections.Of(system).GetRouter(Keys.Prefix)).ListNamesAsync(default)).Count);
             await Task.Delay(TimeSpan.FromSeconds(3.5), Scheduling.Scheduler.Time);
         });
 

@@ -15,7 +15,7 @@ using Microsoft.Extensions.Diagnostics.HealthChecks;
 namespace ActorQuorum.AkkaHosting.Tests.Searches;
 
 /// <summary>Slips of developers and operators. None may leave a wrong view that is healthy.</summary>
-public sealed class ProjectionSlipTests : ProjectionRig
+public sealed class ProjectionSlipTests : ProjectionFixture
 {
     [Theory]
     [InlineData(0)]
@@ -102,7 +102,7 @@ public sealed class ProjectionSlipTests : ProjectionRig
         Write(Record("a", 2, count: 1));
         Delete(to: 2);
 
-        Start(AppendAsync, set: (options, store) => options.Store = store.Through(inner => new OtherCluster(inner)));
+        Start(AppendAsync, set: (options, store) => options.Store = store.WithGatewayDecorator(inner => new OtherCluster(inner)));
         ShouldBe(HealthStatus.Degraded, "another store");
         Operate(admin => admin.OrderAsync(Name, JournalPosition.Start, default));
         (Read("seen"), Count('k')).ShouldBe(("12", 1));
@@ -166,7 +166,7 @@ public sealed class ProjectionSlipTests : ProjectionRig
         }
 
         CountWarningsOfNew("earlier", continues).ShouldBe(0);
-        var backup = Stranger.SaveBackup(Cluster);
+        var backup = ForeignClusterNode.SaveBackup(Cluster);
         Cluster.Crash(Cluster.Nodes[0]);
         Cluster.Successor = Cluster.RestoreBackup(Cluster.Nodes[0], backup);
         Cluster.Successor.Start();

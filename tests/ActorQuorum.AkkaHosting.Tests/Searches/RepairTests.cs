@@ -7,7 +7,7 @@ using ActorQuorum.Journals.Snapshots;
 
 namespace ActorQuorum.AkkaHosting.Tests.Searches;
 
-public sealed class RepairTests : ProjectionRig
+public sealed class RepairTests : ProjectionFixture
 {
     [Theory]
     [Trait("Kind", "search")]

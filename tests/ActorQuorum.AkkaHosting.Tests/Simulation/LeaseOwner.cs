@@ -13,7 +13,7 @@ internal sealed class LeaseOwner(ProgramSet programs, ProgramProcess program, Pr
     private static readonly TimeSpan s_maxWorkTime = TimeSpan.FromSeconds(3);
 
     private readonly LocksAreExclusive _invariant = programs.Locks;
-    private Holder? _holder;
+    private LockTenure? _holder;
     private IActorRef? _worker;
     private bool _isLost;
 
@@ -53,9 +53,9 @@ internal sealed class LeaseOwner(ProgramSet programs, ProgramProcess program, Pr
         var holder = _holder = new(lease.Settings.LeaseName, program, lease.HeldLock!);
         _isLost = false;
         if (lease.CheckLease()) _invariant.Begin(holder);
-        var disturbance = programs.MaybeDisturb(program, client) - programs.Cluster.Now;
+        var disturbance = programs.MaybeInjectHolderFault(program, client) - programs.Cluster.Now;
         var lifetime = disturbance > TimeSpan.Zero ? disturbance : programs.Random.Between(TimeSpan.Zero, s_maxWorkTime);
-        Action<Holder> work = _invariant.RecordWork;
+        Action<LockTenure> work = _invariant.RecordWork;
         Action onStopped = static () => { };
         _worker = Context.Watch(Context.ActorOf(Props.Create(() => new Worker(holder, work, onStopped, lifetime))));
     }
@@ -67,7 +67,7 @@ internal sealed class LeaseOwner(ProgramSet programs, ProgramProcess program, Pr
     }
 
     /// <summary>If the key was deleted, this waits until the lease reports the loss.</summary>
-    private async Task ReleaseAsync(IActorRef self, Holder holder)
+    private async Task ReleaseAsync(IActorRef self, LockTenure holder)
     {
         while (_invariant.IsDeleted(holder) && lease.CheckLease()) await program.DelayAsync(s_maxPause);
         _invariant.End(holder, _isLost);

@@ -23,7 +23,7 @@ internal sealed class SimulatedSingletonNode(SimulatedNode node, QuorumStore sto
 
     public bool IsStopped => node.Actors != _actors;
 
-    public TimeSpan SuccessorWorkDelay => LeaderDelay.For(_actors.View.MostMembers, node.ElectionTimeout);
+    public TimeSpan SuccessorWorkDelay => LeaderDelay.For(_actors.View.MaxMemberCount, node.ElectionTimeout);
 
     public Task WhileLeadingAsync(Func<NodeRole, CancellationToken, Task> work, CancellationToken cancellationToken) =>
         new LeaderWork(work, () => SuccessorWorkDelay, time).RunAsync(ReadRolesAsync, cancellationToken);

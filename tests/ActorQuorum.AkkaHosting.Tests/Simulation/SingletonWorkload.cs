@@ -88,10 +88,10 @@ internal sealed class SingletonWorkload(ProgramSet programs) : IWorkload
     }
 
     /// <summary>A singleton begins with its first message, because the gate does not hold back its constructor.</summary>
-    private Props CreateWorker(Holder holder)
+    private Props CreateWorker(LockTenure holder)
     {
         var hasBegun = false;
-        Action<Holder> work = _ =>
+        Action<LockTenure> work = _ =>
         {
             if (hasBegun) _invariant.RecordWork(holder);
             else _invariant.Begin(holder);

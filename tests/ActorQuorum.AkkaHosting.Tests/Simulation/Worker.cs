@@ -4,7 +4,7 @@ using Akka.Actor;
 namespace ActorQuorum.AkkaHosting.Tests.Simulation;
 
 /// <summary>An actor that must be unique. It checks no lease itself, so only its gate can hold back its timer messages.</summary>
-internal sealed class Worker(Holder holder, Action<Holder> work, Action onStopped, TimeSpan lifetime) : UntypedActor, IWithTimers
+internal sealed class Worker(LockTenure holder, Action<LockTenure> work, Action onStopped, TimeSpan lifetime) : UntypedActor, IWithTimers
 {
     private static readonly TimeSpan s_interval = TimeSpan.FromMilliseconds(25);
 

@@ -12,8 +12,8 @@ public sealed class SingletonShutdownTests
     public async Task The_wait_for_a_singleton_ends_with_its_system_although_no_notification_arrives()
     {
         var system = (ExtendedActorSystem)ActorSystem.Create("shop", "akka { loglevel = OFF, stdout-loglevel = OFF }");
-        var silent = new TerminationWatch(system.Provider);
-        var waiting = TerminationWatch.WaitAsync(system, silent);
+        var silent = new TerminationWatcher(system.Provider);
+        var waiting = TerminationWatcher.WaitAsync(system, silent);
         waiting.IsCompleted.ShouldBeFalse();
 
         system.Abort();

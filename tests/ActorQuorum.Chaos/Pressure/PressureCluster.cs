@@ -20,7 +20,7 @@ internal sealed class PressureCluster(PressurePlan plan, string directory) : IDi
     public void Start(string program, Violations violations)
     {
         var settings = WriteSettings(directory, plan.GetSettings());
-        if (plan.Shape.Has(Hardship.SlowLink)) _links.AddRange(Members.Select(member => new SlowLink(GetPeerPort(member))));
+        if (plan.Shape.Has(AdverseCondition.SlowLink)) _links.AddRange(Members.Select(member => new SlowLink(GetPeerPort(member))));
         foreach (var member in Members)
         {
             var disk = new SmallDisk(Path.Combine(directory, $"disk-{member}"), plan.Shape.DiskBytes);

@@ -19,7 +19,7 @@ internal sealed class PressurePlan
 
     public PressurePlan(ulong seed)
     {
-        Shape = LoadShape.Draw(seed, s_scale);
+        Shape = LoadShape.CreateRandom(seed, s_scale);
         var random = new SplitMix64(seed);
         LinkBytesPerSecond = 37_500 << (int)random.Below(4);
         LeftFreeBytes = (ReserveBytes / 8) << (2 * (int)random.Below(3));
@@ -40,15 +40,15 @@ internal sealed class PressurePlan
     /// <summary>The reserve and the size of a segment. The defaults have this ratio to a disk of 2 GiB.</summary>
     public long ReserveBytes => Math.Max(4, Shape.DiskBytes / 32 / MiB) * MiB;
 
-    public bool HasWeakMember => Shape.Has(Hardship.SlowLink) || Shape.Has(Hardship.Crashes);
+    public bool HasWeakMember => Shape.Has(AdverseCondition.SlowLink) || Shape.Has(AdverseCondition.Crashes);
 
     /// <summary>A tmpfs cannot be slow, so the run lowers the rate instead.</summary>
     public long MaintenanceRateBytes
     {
         get
         {
-            if (Shape.Has(Hardship.SlowMerges)) return MiB;
-            return Shape.Has(Hardship.SlowUpkeepDisk) ? 4 * MiB : 32 * MiB;
+            if (Shape.Has(AdverseCondition.SlowMerges)) return MiB;
+            return Shape.Has(AdverseCondition.SlowUpkeepDisk) ? 4 * MiB : 32 * MiB;
         }
     }
 
@@ -67,7 +67,7 @@ internal sealed class PressurePlan
     public int GetMember(int writer)
     {
         if (Shape.Writers[writer] == LoadKind.NestedTransactions) return 1;
-        return 1 + (writer % (HasWeakMember || Shape.Has(Hardship.SharedDisk) ? Members - 1 : Members));
+        return 1 + (writer % (HasWeakMember || Shape.Has(AdverseCondition.SharedDisk) ? Members - 1 : Members));
     }
 
     public string GetSettings() => $$"""
@@ -78,7 +78,7 @@ internal sealed class PressurePlan
           segment-size = {{ReserveBytes}}
           reserve = {{ReserveBytes}}
           maintenance-rate = {{MaintenanceRateBytes}}
-          index-memory = {{(Shape.Has(Hardship.SlowMerges) ? "1MiB" : "null")}}
+          index-memory = {{(Shape.Has(AdverseCondition.SlowMerges) ? "1MiB" : "null")}}
           cache-size = {{(Shape.Seed % 2 == 0 ? "1MiB" : "null")}}
         }
         """;
@@ -86,8 +86,9 @@ internal sealed class PressurePlan
     public override string ToString()
     {
         var text = Shape.ToString();
-        if (Shape.Has(Hardship.SlowLink)) text += $"; the link to n{WeakMember} carries {LinkBytesPerSecond * 8 / 1000} kbit/s";
-        if (Shape.Has(Hardship.SharedDisk)) text += $"; {LeftFreeBytes} bytes stay free on the disks {string.Join(", ", FilledDisks)}";
+        if (Shape.Has(AdverseCondition.SlowLink)) text += $"; the link to n{WeakMember} carries {LinkBytesPerSecond * 8 / 1000} kbit/s";
+        if (Shape.Has(AdverseCondition.SharedDisk))
+            text += $"; {LeftFreeBytes} bytes stay free on the disks {string.Join(", ", FilledDisks)}";
         return text;
     }
 }

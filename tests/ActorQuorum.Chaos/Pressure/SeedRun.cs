@@ -99,15 +99,15 @@ internal sealed class SeedRun : IDisposable
         await using (var load = new Loops(_violations.Any))
         {
             foreach (var writer in _writers) load.Start(writer.LoadAsync);
-            if (shape.Has(Hardship.SharedDisk)) load.Start(_filler.RunAsync);
-            if (shape.Has(Hardship.Crashes)) load.Start(CrashAsync);
-            var watchers = shape.Has(Hardship.PastWatchers) ? LoadKeys.Groups : 0;
+            if (shape.Has(AdverseCondition.SharedDisk)) load.Start(_filler.RunAsync);
+            if (shape.Has(AdverseCondition.Crashes)) load.Start(CrashAsync);
+            var watchers = shape.Has(AdverseCondition.PastWatchers) ? LoadKeys.Groups : 0;
             foreach (var group in Enumerable.Range(0, watchers)) load.Start(stop => PastWatcher.RunAsync(_plan, group, stop));
             for (var scanner = 0; watchers > 0 && scanner < Scanner.Count; scanner++) load.Start(Scanner.RunAsync);
             await Task.Delay(PressurePlan.LoadTime, _violations.Any);
         }
 
-        if (shape.Has(Hardship.SlowLink) && !shape.Has(Hardship.Crashes)) CheckConnections(earlierLines);
+        if (shape.Has(AdverseCondition.SlowLink) && !shape.Has(AdverseCondition.Crashes)) CheckConnections(earlierLines);
         Cluster.LimitLinks(0);
     }
 

@@ -5,8 +5,8 @@ using ActorQuorum.Proofs.SickMinorities;
 namespace ActorQuorum.Chaos.Pressure;
 
 /// <summary>
-/// The <see cref="SickMinorityRun"/> with real processes and default settings. Fourteen consecutive seeds give each trouble to the leader
-/// and to a follower.
+/// The <see cref="DegradedMinorityRun"/> with real processes and default settings. Fourteen consecutive seeds give each trouble to the
+/// leader and to a follower.
 /// </summary>
 internal sealed class SickSeedRun(ulong seed, string directory) : IDisposable
 {
@@ -71,7 +71,7 @@ internal sealed class SickSeedRun(ulong seed, string directory) : IDisposable
     private async Task<TimeSpan> UseAsync(QuorumClient client, string name, Stopwatch sickFor)
     {
         using var owned = client;
-        var user = new SteadyUser(name, client.Store, TimeProvider.System, valueBytes: 1000);
+        var user = new AvailabilityProbeClient(name, client.Store, TimeProvider.System, valueBytes: 1000);
         await using var locks = user.CreateLocks();
         await using var held = await locks.AcquireAsync(name);
         var failedAt = TimeSpan.Zero;
@@ -81,7 +81,7 @@ internal sealed class SickSeedRun(ulong seed, string directory) : IDisposable
             var startedAt = sickFor.Elapsed;
             if (await user.TryRoundAsync(s_maxRound) is not { } failure) continue;
             failedAt = startedAt;
-            if (failedAt > SickMinorityRun.MaxOutage) _violations.Add("the healthy members serve", failure);
+            if (failedAt > DegradedMinorityRun.MaxOutage) _violations.Add("the healthy members serve", failure);
         }
 
         if (!held.IsHeld) _violations.Add("a holder keeps its lock", $"{name} has lost it");

@@ -47,7 +47,7 @@ internal sealed class CrowdWorkload(Service service)
     private async Task HoldManyAsync(string name)
     {
         await using var locks = new QuorumLocks(service.Store);
-        var count = Random.Next(4) == 0 ? HeldKeys.MaxWatches + 8 : 2;
+        var count = Random.Next(4) == 0 ? HeldKeyMonitor.MaxWatches + 8 : 2;
         var held = await Task.WhenAll(Enumerable.Range(0, count).Select(number => locks.AcquireAsync($"{name}/{number}")));
         if (await held[0].ReleaseAsync())
             service.Check(await service.Store.GetAsync(held[0].Key.Memory) is null, "ReleasedLocksAreFree", $"{name} is still held");

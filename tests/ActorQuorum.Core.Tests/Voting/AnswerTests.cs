@@ -47,7 +47,7 @@ public sealed class AnswerTests
     [Fact]
     public void A_pause_of_the_node_does_not_make_a_silent_peer_live()
     {
-        var node = new VotingCoreRig(new() { Self = B, OnMinority = OnMinority.Wait });
+        var node = new VotingCoreFixture(new() { Self = B, OnMinority = OnMinority.Wait });
         node.Receive(A, WithoutEcho);
         node.Receive(A);
         var echoed = TimeSpan.Zero;

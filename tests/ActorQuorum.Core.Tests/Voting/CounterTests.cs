@@ -9,7 +9,7 @@ namespace ActorQuorum.Core.Tests.Voting;
 public sealed class CounterTests
 {
     private const long Poison = 1L << 60;
-    private static readonly VotingMember UnknownPeer = VotingCoreRig.Member("X", 99);
+    private static readonly VotingMember UnknownPeer = VotingCoreFixture.Member("X", 99);
     private readonly VotingCoreCluster _cluster = new();
 
     [Fact]
@@ -30,10 +30,10 @@ public sealed class CounterTests
     [Fact]
     public void A_high_but_possible_counter_is_accepted()
     {
-        var node = new VotingCoreRig(new() { Self = VotingCoreRig.Member("A", 1) });
-        node.Receive(VotingCoreRig.Member("B", 2), beat => beat with { Counter = 1_000_000_000 });
+        var node = new VotingCoreFixture(new() { Self = VotingCoreFixture.Member("A", 1) });
+        node.Receive(VotingCoreFixture.Member("B", 2), beat => beat with { Counter = 1_000_000_000 });
         node.Run(
-            4, () => node.Receive(VotingCoreRig.Member("B", 2), beat => beat with { Counter = 1_000_000_000, Vote = new MemberId(1) }));
+            4, () => node.Receive(VotingCoreFixture.Member("B", 2), beat => beat with { Counter = 1_000_000_000, Vote = new MemberId(1) }));
         node.Persists.Last().Epoch.Counter.ShouldBe(1_000_000_001);
     }
 

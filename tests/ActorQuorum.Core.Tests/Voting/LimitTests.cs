@@ -8,9 +8,9 @@ namespace ActorQuorum.Core.Tests.Voting;
 public sealed class LimitTests
 {
     private const int MemberLimit = 10;
-    private static readonly VotingMember A = VotingCoreRig.Member("A", 1);
-    private static readonly VotingMember B = VotingCoreRig.Member("B", 2);
-    private static readonly VotingMember C = VotingCoreRig.Member("C", 3);
+    private static readonly VotingMember A = VotingCoreFixture.Member("A", 1);
+    private static readonly VotingMember B = VotingCoreFixture.Member("B", 2);
+    private static readonly VotingMember C = VotingCoreFixture.Member("C", 3);
     private static readonly VotingEpoch Epoch = new(new(1000, 1), 1);
 
     [Fact]
@@ -29,7 +29,7 @@ public sealed class LimitTests
         var node = Limited();
         foreach (var peer in UnknownPeers(MemberLimit)) node.Handle(new PeerFound(peer));
         node.Core.Others.Length.ShouldBe(MemberLimit - 1);
-        node.ReceiveRoster(A, Epoch, ClaimState.Claiming, node.CreateRoster(new(1, 1), A, B, C, VotingCoreRig.Member("D", 4)));
+        node.ReceiveRoster(A, Epoch, ClaimState.Claiming, node.CreateRoster(new(1, 1), A, B, C, VotingCoreFixture.Member("D", 4)));
         node.Core.Epoch.ShouldBe(Epoch);
         node.Core.Others.Length.ShouldBe(MemberLimit - 1);
         node.Core.Others.Where(other => other.IsInRoster).Select(other => other.Member.Name).ShouldBe(["A", "C", "D"]);
@@ -79,7 +79,7 @@ public sealed class LimitTests
     [Trait("Row", "QC-6")]
     public void A_node_that_left_stays_connected_for_a_while()
     {
-        var node = new VotingCoreRig(new() { Self = B, LostAfter = TimeSpan.FromSeconds(4), OnMinority = OnMinority.Wait });
+        var node = new VotingCoreFixture(new() { Self = B, LostAfter = TimeSpan.FromSeconds(4), OnMinority = OnMinority.Wait });
         node.Run(0.5, () => node.Receive(A));
         node.Handle(new MessageReceived(new Goodbye(A.Id, B.Id, VotingEpoch.None, false, 0)));
         node.Run(3);
@@ -100,9 +100,9 @@ public sealed class LimitTests
         cluster["n0"].Core.Roster.Members.Length.ShouldBe(3);
     }
 
-    private static VotingCoreRig Limited()
+    private static VotingCoreFixture Limited()
     {
-        var node = new VotingCoreRig(new() { Self = B, MaxMembers = MemberLimit, OnMinority = OnMinority.Wait });
+        var node = new VotingCoreFixture(new() { Self = B, MaxMembers = MemberLimit, OnMinority = OnMinority.Wait });
         node.Run(0.5, () => node.Receive(A));
         return node;
     }
@@ -119,5 +119,5 @@ public sealed class LimitTests
     };
 
     private static IEnumerable<VotingMember> UnknownPeers(int count) =>
-        Enumerable.Range(0, count).Select(i => VotingCoreRig.Member($"s{i}", 100 + (ulong)i));
+        Enumerable.Range(0, count).Select(i => VotingCoreFixture.Member($"s{i}", 100 + (ulong)i));
 }

@@ -8,10 +8,10 @@ namespace ActorQuorum.Core.Tests.Voting;
 [Trait("Row", "QC-10")]
 public sealed class NameTests
 {
-    private static readonly VotingMember A = VotingCoreRig.Member("A", 1);
-    private static readonly VotingMember OldB = VotingCoreRig.Member("B", 2);
-    private static readonly VotingMember C = VotingCoreRig.Member("C", 3);
-    private static readonly VotingMember NewB = VotingCoreRig.Member("B", 4);
+    private static readonly VotingMember A = VotingCoreFixture.Member("A", 1);
+    private static readonly VotingMember OldB = VotingCoreFixture.Member("B", 2);
+    private static readonly VotingMember C = VotingCoreFixture.Member("C", 3);
+    private static readonly VotingMember NewB = VotingCoreFixture.Member("B", 4);
     private static readonly FormationId Formation = new(1000, 1);
 
     [Theory]
@@ -37,16 +37,16 @@ public sealed class NameTests
         node.Sent.OfType<Refusal>().ShouldContain(refusal => refusal.To == OldB.Id && refusal.Why == RefusalReason.NameTaken);
     }
 
-    private static VotingCoreRig Member(VotingMember self, RosterStamp stamp, long counter)
+    private static VotingCoreFixture Member(VotingMember self, RosterStamp stamp, long counter)
     {
-        var node = new VotingCoreRig(new() { Self = self, OnMinority = OnMinority.Wait });
+        var node = new VotingCoreFixture(new() { Self = self, OnMinority = OnMinority.Wait });
         node.Run(0.5, () => node.Receive(A));
         node.ReceiveRoster(A, new(Formation, counter), ClaimState.Claiming, node.CreateRoster(stamp, A, self, C));
         node.MakeDurable();
         return node;
     }
 
-    private static void Hear(VotingCoreRig node, VotingMember from, long counter, RosterStamp stamp) =>
+    private static void Hear(VotingCoreFixture node, VotingMember from, long counter, RosterStamp stamp) =>
         node.Receive(from, beat => beat with
         {
             Epoch = new(Formation, counter), Master = A.Id, Stamp = stamp, Counter = counter, Vote = A.Id,

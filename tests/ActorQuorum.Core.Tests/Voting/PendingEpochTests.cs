@@ -11,16 +11,16 @@ namespace ActorQuorum.Core.Tests.Voting;
 [Trait("Row", "QC-14")]
 public sealed class PendingEpochTests
 {
-    private static readonly VotingMember A = VotingCoreRig.Member("A", 1);
-    private static readonly VotingMember B = VotingCoreRig.Member("B", 2);
-    private static readonly VotingMember C = VotingCoreRig.Member("C", 3);
+    private static readonly VotingMember A = VotingCoreFixture.Member("A", 1);
+    private static readonly VotingMember B = VotingCoreFixture.Member("B", 2);
+    private static readonly VotingMember C = VotingCoreFixture.Member("C", 3);
     private static readonly VotingEpoch Younger = new(new(2000, 1), 1);
     private static readonly VotingEpoch Elder = new(new(1000, 1), 7);
 
     [Fact]
     public void A_node_requests_to_join_after_its_promise_is_durable()
     {
-        var node = new VotingCoreRig(new() { Self = B, OnMinority = OnMinority.Wait });
+        var node = new VotingCoreFixture(new() { Self = B, OnMinority = OnMinority.Wait });
         node.Run(0.5, () => node.Receive(A));
         var roster = node.CreateRoster(new(1, 1), A, B);
         node.ReceiveRoster(A, Younger, ClaimState.Claiming, roster);

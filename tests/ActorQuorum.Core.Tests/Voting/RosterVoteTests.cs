@@ -7,9 +7,9 @@ namespace ActorQuorum.Core.Tests.Voting;
 [Trait("Row", "QC-2")]
 public sealed class RosterVoteTests
 {
-    private static readonly VotingMember A = VotingCoreRig.Member("A", 1);
-    private static readonly VotingMember B = VotingCoreRig.Member("B", 2);
-    private static readonly VotingMember C = VotingCoreRig.Member("C", 3);
+    private static readonly VotingMember A = VotingCoreFixture.Member("A", 1);
+    private static readonly VotingMember B = VotingCoreFixture.Member("B", 2);
+    private static readonly VotingMember C = VotingCoreFixture.Member("C", 3);
     private static readonly VotingEpoch Epoch = new(new(1000, 1), 1);
 
     /// <summary>
@@ -18,7 +18,7 @@ public sealed class RosterVoteTests
     [Fact]
     public void A_member_votes_for_the_master_that_sent_it_a_new_roster()
     {
-        var node = new VotingCoreRig(new() { Self = B });
+        var node = new VotingCoreFixture(new() { Self = B });
         node.Run(0.5, HearMaster);
         node.ReceiveRoster(A, Epoch, ClaimState.Acting, node.CreateRoster(new(1, 1), A, B));
         node.MakeDurable();
@@ -40,7 +40,7 @@ public sealed class RosterVoteTests
     [Fact]
     public void A_silent_member_of_the_first_roster_counts_as_lost()
     {
-        var node = new VotingCoreRig(new() { Self = B });
+        var node = new VotingCoreFixture(new() { Self = B });
         node.Run(0.5, () => node.Receive(C, beat => beat with { OpenSince = 1 }));
         node.Run(0.2, () => node.Receive(A));
         node.ReceiveRoster(A, Epoch, ClaimState.Acting, node.CreateRoster(new(1, 1), A, B, C));

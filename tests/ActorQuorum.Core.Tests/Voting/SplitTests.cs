@@ -70,15 +70,15 @@ public sealed class SplitTests
     }
 
     /// <summary>The node under test votes for the lowest port, which is its own.</summary>
-    private static VotingCoreRig Split(string self, OnMinority onMinority = OnMinority.Stop)
+    private static VotingCoreFixture Split(string self, OnMinority onMinority = OnMinority.Stop)
     {
-        var node = new VotingCoreRig(new() { Self = Member(self, self), Metric = VotingMetric.LowestPort, OnMinority = onMinority });
+        var node = new VotingCoreFixture(new() { Self = Member(self, self), Metric = VotingMetric.LowestPort, OnMinority = onMinority });
         for (var i = 0; i < UntilResolved / 0.05 && node.Stop is null && node.Core.Participation == Participation.Ordinary; i++)
             node.Run(0.05, () => HearOthers(node, self));
         return node;
     }
 
-    private static void HearOthers(VotingCoreRig node, string self)
+    private static void HearOthers(VotingCoreFixture node, string self)
     {
         foreach (var (name, vote) in new[] { ("A", "A"), ("B", "A"), ("C", "C"), ("D", "C"), ("E", "E") })
             if (name != self) node.Receive(Member(self, name), VotesFor(self, vote));
@@ -87,5 +87,5 @@ public sealed class SplitTests
     private static Func<Beat, Beat> VotesFor(string self, string vote) => beat => beat with { Vote = Member(self, vote).Id };
 
     private static VotingMember Member(string self, string name) =>
-        VotingCoreRig.Member(name, (ulong)(name[0] - 'A' + 1), name == self ? 1 : 9000 + name[0]);
+        VotingCoreFixture.Member(name, (ulong)(name[0] - 'A' + 1), name == self ? 1 : 9000 + name[0]);
 }

@@ -67,7 +67,7 @@ public sealed class DrainedMemberTests : IAsyncLifetime
         // These tools share their address with the Python client, whose connections the member now closes.
         await RunEtcdctlAsync(Urls[0], "endpoint", "status");
         var status = await CliProcess.RunAsync(["status", "--endpoints", Urls[0], .. TlsFlags]);
-        status.HasPrinted(Drained.Node.Actors.View.Withdrawal!.Remedy).ShouldBeTrue(status.ToString());
+        status.HasPrinted(Drained.Node.Actors.View.DrainReason!.Remedy).ShouldBeTrue(status.ToString());
         foreach (var page in new[] { "livez", "metrics", "" })
         {
             await CliProcess.StartProgram(
@@ -87,7 +87,7 @@ public sealed class DrainedMemberTests : IAsyncLifetime
 
         Drained.Disk.RemoveOtherFiles();
 
-        await Poll.UntilAsync("n1 returns", () => Drained.Node.Actors.View.Withdrawal is null, () => Drained.Log);
+        await Poll.UntilAsync("n1 returns", () => Drained.Node.Actors.View.DrainReason is null, () => Drained.Log);
         await using (var python = StartPython(Drained.Member.ClientAddress, "pick_first")) await RunAsync(python, "put returned");
     }
 
@@ -134,7 +134,7 @@ public sealed class DrainedMemberTests : IAsyncLifetime
         else Drained.Disk.Fill(freeBytes: 32 << 20);
         await Poll.UntilAsync(
             "n1 is drained, and another member leads",
-            () => Drained.Node.Actors.View.Withdrawal is not null && _machines.Skip(1).Any(machine => machine.Node.IsLeader),
+            () => Drained.Node.Actors.View.DrainReason is not null && _machines.Skip(1).Any(machine => machine.Node.IsLeader),
             () => Drained.Log);
     }
 

@@ -59,15 +59,15 @@ public sealed class DifferingMemberTests : IAsyncLifetime, IDisposable
 
     private static Task ChangeValuesAsync(QuorumNode[] nodes)
     {
-        DamagedValue.FlipBit(nodes[0].Replica.Store, "a");
-        DamagedValue.FlipBit(nodes[1].Replica.Store, "b");
+        MemoryCorruption.FlipBit(nodes[0].Replica.Store, "a");
+        MemoryCorruption.FlipBit(nodes[1].Replica.Store, "b");
         return Poll.UntilAsync(
             "the alarm is raised", () => nodes[2].Replica.View.State.View.Alarms.Raised.Any(alarm => alarm.MemberId == 0), () => "");
     }
 
     private static async Task ChangeRevisionsAsync(QuorumNode[] nodes)
     {
-        var put = Command.Encode(CommandKind.Put, StoredText.Put("a", "forged").Span[Command.PrefixBytes..], Caller.Process);
+        var put = Command.Encode(CommandKind.Put, StringCommands.Put("a", "forged").Span[Command.PrefixBytes..], Caller.Process);
         foreach (var at in new[] { 0, 1, 1 }) nodes[at].Replica.Store.Apply(0, put);
 
         // The members can withdraw before this put is answered.

@@ -47,7 +47,7 @@ internal sealed class Writers(RealCluster cluster)
             await node.PutAsync(key, value);
             _acknowledged[key] = value;
         }
-        catch (CallFailedException e) when (e.Failure is CallFailure.NotSent or CallFailure.NotTaken or CallFailure.Refused)
+        catch (CallFailedException e) when (e.Failure is CallFailure.NotSent or CallFailure.NotAccepted or CallFailure.Rejected)
         {
             _refused[key] = $"{node.Name}: {e.Message}";
         }

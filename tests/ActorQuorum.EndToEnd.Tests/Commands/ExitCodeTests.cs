@@ -102,7 +102,7 @@ public sealed class ExitCodeTests(ThreeNodes three)
         var leader = await _cluster.LeaderAsync();
         var tooLarge = await Should.ThrowAsync<CallFailedException>(() => leader.PutAsync("large", new string('x', 2 << 20)));
 
-        tooLarge.Failure.ShouldBe(CallFailure.Refused);
+        tooLarge.Failure.ShouldBe(CallFailure.Rejected);
         (await CliAsync("put", "after-the-large-one", "1")).Output.ShouldBe("OK");
     }
 

@@ -35,7 +35,7 @@ public sealed partial class KubernetesTests
 
         // All pods are created before any is ready, as the first start needs.
         await using var controllers = server.StartControllers("statefulset,disruption,serviceaccount");
-        var pods = new PlayedKubelet(server, Namespace);
+        var pods = new FakeKubelet(server, Namespace);
         await pods.WaitForAsync("old down, old down, old down");
         foreach (var ordinal in (int[])[1, 2]) await pods.SetReadyAsync(ordinal, true);
 

@@ -158,7 +158,7 @@ internal sealed class RealNode : IAsyncDisposable
         {
             return await CallAsync((node, options) => node.Maintenance.StatusAsync(new(), options));
         }
-        catch (CallFailedException e) when (e.Failure == CallFailure.AnswerLost || Poll.IsNotReady(e))
+        catch (CallFailedException e) when (e.Failure == CallFailure.ResponseLost || Poll.IsNotReady(e))
         {
             return null;
         }

@@ -111,7 +111,7 @@ public sealed class NamedLoggerTests : IDisposable
     public async Task A_blocked_logger_has_a_limited_queue_and_reports_what_it_lost()
     {
         const int Count = 2 * LoggerSystem.MaxQueuedLines;
-        await using (var log = await NodeLog.StartAsync(LoggerLine, NullLoggerFactory.Instance))
+        await using (var log = await NodeLoggerFactory.StartAsync(LoggerLine, NullLoggerFactory.Instance))
         {
             var logger = log.CreateLogger("Test");
             lock (_sink.Gate)

@@ -48,7 +48,7 @@ public sealed class ProblemTableTests(RowRuns runs, ITestOutputHelper output) : 
         // The NOSPACE alarm fails /health in place of its problem.
         var severity = kind == ProblemKind.NoSpace ? Severity.Unhealthy : kind.GetSeverity();
         var name = severity switch { Severity.NotReady => "not ready", Severity.Unhealthy => "unhealthy", _ => "warning" };
-        return kind.MakesUnfit() ? $"{name}, drains" : name;
+        return kind.MakesUnhealthy() ? $"{name}, drains" : name;
     }
 
     private static string RemoveMarkup(string text) => Regex.Replace(text, @"[`\[]|\]\([^)]*\)", "");

@@ -72,7 +72,7 @@ public sealed class ConfigCheckTests
     {
         await using var cluster = new RealCluster(1);
         var file = cluster.Nodes[0].ConfigFile;
-        using var authority = DevelopmentAuthority.Create("test", DateTimeOffset.UtcNow, DateTimeOffset.UtcNow.AddDays(1));
+        using var authority = DevelopmentCertificateAuthority.Create("test", DateTimeOffset.UtcNow, DateTimeOffset.UtcNow.AddDays(1));
         await File.WriteAllBytesAsync($"{file}.pfx", authority.Certificate.Export(X509ContentType.Pkcs12, "secret"));
         await File.AppendAllTextAsync(file, settings.Replace("PFX", $"{file.Replace('\\', '/')}.pfx", StringComparison.Ordinal));
 

@@ -14,7 +14,8 @@ public sealed class HardenedTlsTests : IDisposable
 
     private readonly ScratchFolder _folder = new();
     private readonly int _port = FreePorts.BasePort();
-    private readonly DevelopmentAuthority _authority = DevelopmentAuthority.Create("test", s_now.AddDays(-2), s_now.AddDays(2));
+    private readonly DevelopmentCertificateAuthority _authority = DevelopmentCertificateAuthority.Create(
+        "test", s_now.AddDays(-2), s_now.AddDays(2));
     private readonly CertificateRevocationListBuilder _revoked = new();
 
     private string[] Ports => [FreePorts.Client(_port, 1), FreePorts.Peer(_port, 1)];

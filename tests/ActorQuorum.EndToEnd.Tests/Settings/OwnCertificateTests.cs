@@ -43,7 +43,7 @@ public sealed class OwnCertificateTests
         await using var cluster = new RealCluster(1);
         var file = cluster.Nodes[0].ConfigFile.Replace('\\', '/');
         var start = DateTimeOffset.UtcNow.AddDays(-90);
-        using var authority = DevelopmentAuthority.Create("test", start, start.AddDays(365));
+        using var authority = DevelopmentCertificateAuthority.Create("test", start, start.AddDays(365));
         using var certificate = authority.IssueForNode("n1", ["127.0.0.1"], start, start.AddDays(90 + daysLeft));
         await File.WriteAllBytesAsync($"{file}.pfx", certificate.Export(X509ContentType.Pkcs12));
         await File.AppendAllTextAsync(file, $"actorquorum.server.tls.certificate = \"{file}.pfx\"");

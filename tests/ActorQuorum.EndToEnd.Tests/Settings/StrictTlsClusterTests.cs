@@ -14,8 +14,8 @@ public sealed class StrictTlsClusterTests : IDisposable
 
     private readonly ScratchFolder _folder = new();
     private readonly int _port = FreePorts.BasePort();
-    private readonly DevelopmentAuthority _members = DevelopmentAuthority.Create("members", s_start, s_end);
-    private readonly DevelopmentAuthority _clients = DevelopmentAuthority.Create("clients", s_start, s_end);
+    private readonly DevelopmentCertificateAuthority _members = DevelopmentCertificateAuthority.Create("members", s_start, s_end);
+    private readonly DevelopmentCertificateAuthority _clients = DevelopmentCertificateAuthority.Create("clients", s_start, s_end);
     private readonly Dictionary<string, byte[]> _serials = [];
 
     public StrictTlsClusterTests()
@@ -142,7 +142,7 @@ public sealed class StrictTlsClusterTests : IDisposable
         _serials[name] = certificate.SerialNumberBytes.ToArray();
     }
 
-    private void WriteList(string file, DevelopmentAuthority signer, string? revoked = null)
+    private void WriteList(string file, DevelopmentCertificateAuthority signer, string? revoked = null)
     {
         var list = new CertificateRevocationListBuilder();
         if (revoked is not null) list.AddEntry(_serials[revoked]);

@@ -130,7 +130,7 @@ public sealed class TxnScriptTests
     }
 
     private static TextInput Input(string text) =>
-        new("the text", new SavedText(new MemoryStream(Utf8(text).ToByteArray()), 1 << 20), true);
+        new("the text", new TolerantTextReader(new MemoryStream(Utf8(text).ToByteArray()), 1 << 20), true);
 
     private static ByteString Utf8(string text) => ByteString.CopyFromUtf8(text);
 }

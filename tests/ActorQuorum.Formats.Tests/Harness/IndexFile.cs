@@ -9,7 +9,7 @@ internal static class IndexFile
     public static int ReadFormat(string path)
     {
         var bytes = File.ReadAllBytes(path).AsSpan();
-        if (!bytes.StartsWith(KeyFileWriter.Magic)) return KeyFileSummary.FirstFormat;
-        return BinaryPrimitives.ReadInt32LittleEndian(bytes[KeyFileWriter.Magic.Length..]);
+        if (!bytes.StartsWith(SSTableWriter.Magic)) return SSTableMetadata.FirstFormat;
+        return BinaryPrimitives.ReadInt32LittleEndian(bytes[SSTableWriter.Magic.Length..]);
     }
 }

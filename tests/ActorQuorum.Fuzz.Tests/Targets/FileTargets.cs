@@ -72,7 +72,7 @@ internal static class FileTargets
         foreach (var withUsers in new[] { false, true })
         {
             var disk = new SimulatedDisk(1);
-            SnapshotRig.Write(disk, Snapshot, SnapshotRig.Head(9), StoreTargets.NewStore(withUsers));
+            SnapshotFixture.Write(disk, Snapshot, SnapshotFixture.Head(9), StoreTargets.NewStore(withUsers));
             yield return disk.Bytes(Snapshot);
         }
     }

@@ -43,7 +43,7 @@ internal static class PeerTargets
         if (bytes.Length == 0) return;
         var kind = s_kinds[bytes[0] % s_kinds.Length].Kind;
         var header = MessageEncoding.DecodeHeader(bytes.AsMemory(1), out var body);
-        PeerGate.Validate(s_self, header, isKnown: false);
+        PeerMessageValidator.Validate(s_self, header, isKnown: false);
         var message = MessageEncoding.Decode(kind, header, body);
 
         // Every accepted message must be encodable again.
@@ -104,8 +104,8 @@ internal static class PeerTargets
     private static IEnumerable<byte[]> MemberSamples()
     {
         var contact = new MemberContact("n1", "10.0.0.1:7101", "10.0.0.1:2391");
-        yield return SnapshotRig.Members.Encode();
-        yield return SnapshotRig.Metadata(9).Encode();
+        yield return SnapshotFixture.Members.Encode();
+        yield return SnapshotFixture.Metadata(9).Encode();
         yield return new Membership([new ClusterMember(new(7), 70) { Contact = contact, IsVoter = true }]).Encode();
         yield return new AttachMembers([new(new(9), contact)], TimeSpan.FromSeconds(1)).Encode();
         yield return new AddLearners([new(new(9), contact)]).Encode();

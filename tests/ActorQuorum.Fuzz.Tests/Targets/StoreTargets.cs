@@ -46,9 +46,10 @@ internal static class StoreTargets
             var record = new IdRecord(Head: 5, Writer: 7) { DeletedTo = 2, Earlier = new(Cluster: 0, Head: 3) };
             IJournalStep[] steps =
             [
-                new IdArrival("a", id, record, IsImport: true), new IdRelease(id, CreatedAt: 0), new IdErasure(id, IsForOwner: true),
-                new IdDelete(id, CreatedAt: 2, To: 1) { Trim = new(keys, id, 2, 1) }, new Settlement(Version: 1, RaftId: 0),
-                new Separation(FormerId: 1, Id: 2, JournalMap.Create(new(2, "first", ""))),
+                new StoreIdRecordStep("a", id, record, IsImport: true), new ReleaseDependenciesStep(id, CreatedAt: 0), new BeginErasureStep(
+                    id, RequiresOwnership: true),
+                new DeleteEventsStep(id, CreatedAt: 2, To: 1) { Trim = new(keys, id, 2, 1) }, new SettleSlicesStep(Version: 1, RaftId: 0),
+                new DetachRestoredClusterStep(FormerId: 1, Id: 2, JournalMap.Create(new(2, "first", ""))),
             ];
             return steps.Select(
                 byte[] (step) => [0, 3, (byte)CommandKind.ChangeJournal, .. new JournalChange(keys, 0, step).Encode().Written]);
@@ -59,7 +60,7 @@ internal static class StoreTargets
     {
         get
         {
-            var map = JournalMap.Create(new(1, "first", "a:1")).Plan(new(2, "b", ""), relieved: null).SealNext(leavesData: true);
+            var map = JournalMap.Create(new(1, "first", "a:1")).Plan(new(2, "b", ""), drainedCluster: null).SealNext(leavesData: true);
             return [0, 3, (byte)CommandKind.MapJournal, .. new MapChange(new("j"), MapStep.Join, 2, map).Encode().Written];
         }
     }
@@ -191,13 +192,13 @@ internal static class StoreTargets
 
         public void Read(Span<byte> into)
         {
-            if (into.Length > MaxRemainingBytes) throw Damaged("the state is incomplete");
+            if (into.Length > MaxRemainingBytes) throw CorruptionError("the state is incomplete");
             bytes.AsSpan(_at, into.Length).CopyTo(into);
             _at += into.Length;
         }
 
-        public SnapshotDamagedException Damaged(string what) => new("input", _at, what);
+        public SnapshotDamagedException CorruptionError(string what) => new("input", _at, what);
 
-        public NewerFormatException Newer(string what) => new("input", _at, what);
+        public NewerFormatException NewerFormatError(string what) => new("input", _at, what);
     }
 }

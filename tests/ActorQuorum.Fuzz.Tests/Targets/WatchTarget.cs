@@ -43,11 +43,11 @@ internal static class WatchTarget
     })
     { ExpectedExceptions = [typeof(InvalidProtocolBufferException), typeof(RpcException)] };
 
-    private sealed class Client : IServerStreamWriter<WatchAnswer>
+    private sealed class Client : IServerStreamWriter<EncodedWatchResponse>
     {
         public WriteOptions? WriteOptions { get; set; }
 
-        public Task WriteAsync(WatchAnswer message) => Task.CompletedTask;
+        public Task WriteAsync(EncodedWatchResponse message) => Task.CompletedTask;
     }
 
     private sealed class Node : IQuorumNode

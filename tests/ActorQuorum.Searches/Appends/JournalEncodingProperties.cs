@@ -46,7 +46,7 @@ internal sealed class JournalEncodingProperties(Random random)
         var (found, isSame) = random.Pick(
             (record, true), (record with { IsErasing = true }, false), (record with { Head = random.Pick(4, 6) }, false),
             (record with { Writer = 8 }, earlier.Writer == 0), (record with { CreatedAt = 4 }, earlier.CreatedAt == 0));
-        earlier.AreIn(found).ShouldBe(isSame);
+        earlier.Matches(found).ShouldBe(isSame);
     }
 
     /// <summary>Each era has two epochs. A restore has lost the epoch after them.</summary>
@@ -55,8 +55,8 @@ internal sealed class JournalEncodingProperties(Random random)
         var issued = new IssuedOffsets(1, []);
         for (var epoch = 1; epoch < 10; epoch += 3)
         {
-            var mark = issued.ChooseMark((ulong)random.Next(1021, 1025));
-            issued.Eras.Select(era => era.Mark).ShouldNotContain(mark);
+            var mark = issued.ChooseMarker((ulong)random.Next(1021, 1025));
+            issued.Eras.Select(era => era.Marker).ShouldNotContain(mark);
             var next = new OffsetEra(mark, Epoch.ToOffset(epoch, mark, 5), Epoch.ToOffset(epoch + 1, mark, 5), random.OneIn(2));
             issued = issued with { Eras = issued.Eras.Add(next) };
         }
@@ -92,7 +92,9 @@ internal sealed class JournalEncodingProperties(Random random)
     private void CheckStamps()
     {
         var command = Command.Encode(CommandKind.ChangeJournal, new byte[20], default)[..random.Next(23)];
-        var stamped = random.OneIn(2) ? AppendBatch.Stamp(command, 1, DateTimeOffset.UnixEpoch) : JournalChange.StampRoom(command, 1);
+        var stamped = random.OneIn(2)
+            ? AppendBatch.Stamp(command, 1, DateTimeOffset.UnixEpoch)
+            : JournalChange.StampAvailableBytes(command, 1);
         stamped.Span.SequenceEqual(command.Span).ShouldBe(command.Length <= Command.PrefixBytes + 16);
     }
 
@@ -100,15 +102,15 @@ internal sealed class JournalEncodingProperties(Random random)
     {
         var id = random.Pick("a", "\u00e9", "\U0001F600");
         var index = BareJournal.Keys.AllIndex;
-        var key = SharedEntry.GetKey(index, 1, 2, KeyName.Of(id), 3);
+        var key = SharedIndexEntry.GetKey(index, 1, 2, KeyName.Of(id), 3);
         var named = random.Pick<ByteString>(ByteString.CopyFrom(key), BareJournal.Keys.IndexKey(null, 1, KeyName.Of(id), 3));
-        SharedEntry.ReadName(index, new() { Key = named }).Id.Text.ShouldBe(id);
+        SharedIndexEntry.ReadName(index, new() { Key = named }).Id.Text.ShouldBe(id);
         new PackedReader(default, new PackedWriter().Text(id).Written).Text().ShouldBe(id);
 
-        var one = SharedEntry.Encode([new(KeyName.Of(id), 3, 4, 2)], new());
+        var one = SharedIndexEntry.Encode([new(KeyName.Of(id), 3, 4, 2)], new());
         var count = random.Next(18);
         byte[] value = [one[0], .. Enumerable.Range(0, count).SelectMany(_ => one.Skip(1))];
-        var error = Record.Exception(() => SharedEntry.Decode(key, value, 1, 2).Count.ShouldBe(count));
+        var error = Record.Exception(() => SharedIndexEntry.Decode(key, value, 1, 2).Count.ShouldBe(count));
         (error?.GetType()).ShouldBe(count is > 0 and <= 16 ? null : typeof(InvalidDataException));
     }
 
@@ -123,7 +125,7 @@ internal sealed class JournalEncodingProperties(Random random)
         for (var id = 0; id < records; id++)
         {
             AppendBatch.Write(request, KeyName.Of($"{id}"), 0, 1, [.. Enumerable.Range(0, tags).Select(tag => $"{tag}")], value.Written);
-            if (level == FeatureLevel.IdRecords) AppendBatch.WriteWriters(request, 1, known);
+            if (level == FeatureLevel.IdRecords) AppendBatch.WriteFingerprints(request, 1, known);
         }
 
         var batch = AppendBatch.Read(request.ToValue().Memory);

@@ -95,7 +95,7 @@ internal sealed class JournalLog
         {
             < 2 or 6 => BareJournal.Put(Keys.Snapshot(id, _random.Pick(1, 100)), []),
             < 4 => BareJournal.Delete(_random.Pick(Keys.Head(id), Keys.Head(id), Keys.Id(id))),
-            4 => SkipCommand.Encode(new(_journal.Store.Revision + _random.Next(1015, 1030), 2)),
+            4 => SkipRevisionsCommand.Encode(new(_journal.Store.Revision + _random.Next(1015, 1030), 2)),
             5 => BareJournal.Put(Keys.Head(id), new IdRecord(0, _random.Next(2)).Encode()),
             _ => BareJournal.Put(_random.Pick(Keys.LastWrite, Keys.LastWrite, Keys.Epoch), PackedWriter.Empty.Span),
         };
@@ -146,7 +146,8 @@ internal sealed class JournalLog
     private ReadOnlyMemory<byte> PickRead()
     {
         var key = PickKey();
-        var token = _journal.Read(Keys.Share, stored => JournalShare.Decode(default, stored.Value.Span))?.Token ?? ShareGuard.ToToken(1);
+        var token = _journal.Read(Keys.Share, stored => JournalShare.Decode(default, stored.Value.Span))?.Token
+            ?? JournalRoutingGuard.ToToken(1);
         var end = _random.Pick<byte[]>([], [.. key, 0], [.. key, 1], [.. key, 0, 0]);
         var revision = _random.Pick(0, 0, 0, -1, token, token - 1);
         return Command.Encode(CommandKind.Range, new RangeRequest { Key = key, RangeEnd = ByteString.CopyFrom(end), Revision = revision });

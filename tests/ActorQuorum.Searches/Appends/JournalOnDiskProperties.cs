@@ -20,7 +20,7 @@ internal static class JournalOnDiskProperties
         var maps = JournalSteps.CreateMaps();
         for (var round = 0; round < 15; round++)
         {
-            var node = IndexRig.Create();
+            var node = IndexFixture.Create();
             var plain = new KeyValueStore().Load();
             foreach (var (level, command) in new JournalLog(random, maps).Generate(FeatureLevel.Current, FeatureLevel.Current))
             {

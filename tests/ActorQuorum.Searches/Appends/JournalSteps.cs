@@ -28,7 +28,7 @@ internal sealed class JournalSteps(Random random, BareJournal journal)
         List<JournalMap> maps = [JournalMap.Create(new(1, "first", ""))];
         for (var id = 2; id <= 3; id++)
         {
-            maps.Add(maps[^1].Plan(new(id, $"c{id}", ""), relieved: null));
+            maps.Add(maps[^1].Plan(new(id, $"c{id}", ""), drainedCluster: null));
             for (var source = 1; source < id; source++) maps.Add(maps[^1].SealNext(leavesData: true));
         }
 
@@ -47,7 +47,7 @@ internal sealed class JournalSteps(Random random, BareJournal journal)
     public IEnumerable<(CommandKind Kind, PackedWriter Request)> PickGrowth()
     {
         if (Share is not { } share) yield break;
-        yield return Wrap(new Settlement(share.Version, RaftId));
+        yield return Wrap(new SettleSlicesStep(share.Version, RaftId));
         if (random.OneIn(3)) RaftId++;
         yield return (CommandKind.MapJournal, new MapChange(BareJournal.Keys, MapStep.Seal, share.Id, Maps[_known]).Encode());
         yield return (CommandKind.MapJournal, new MapChange(BareJournal.Keys, MapStep.Update, share.Id, Maps[^1]).Encode());
@@ -58,10 +58,10 @@ internal sealed class JournalSteps(Random random, BareJournal journal)
         < 11 => (CommandKind.Append, PickAppend()),
         < 13 => (CommandKind.DeleteEvents, PickBatch(KeyName.Of(PickId())).Encode()),
         13 => (CommandKind.TrimEvents, PickTrim(KeyName.Of(PickId())).Encode()),
-        14 when random.OneIn(2) => (CommandKind.NoteDelete, new DeleteNote(PickKeys(), KeyName.Of(PickId()), 1, 2).Encode()),
+        14 when random.OneIn(2) => (CommandKind.NoteDelete, new DeleteMarker(PickKeys(), KeyName.Of(PickId()), 1, 2).Encode()),
         14 => (CommandKind.PurgeJournal, new JournalPurge(PickKeys(), random.Next(-1, 2)).Encode()),
         < 32 => Wrap(PickStep(PickId())),
-        32 or > 50 => Wrap(new Separation(Near(Share?.Id ?? 1, 4), random.Next(1, 4), PickMap())),
+        32 or > 50 => Wrap(new DetachRestoredClusterStep(Near(Share?.Id ?? 1, 4), random.Next(1, 4), PickMap())),
         _ => (CommandKind.MapJournal, new MapChange(PickKeys(), (MapStep)random.Next(6), Near(Share?.Id ?? 1, 5), PickMap()).Encode()),
     };
 
@@ -92,16 +92,17 @@ internal sealed class JournalSteps(Random random, BareJournal journal)
         var stored = ReadRecord(id);
         return random.Next(25) switch
         {
-            0 => new IdErasure(id, random.OneIn(2)),
-            1 or 2 => new Settlement(Near(Share?.Version ?? 1, 3), Near(RaftId, 3)),
-            < 11 => new IdArrival(name, id, PickRecord(), IsImport: random.OneIn(4)),
-            < 16 => new IdRelease(id, Near(stored.CreatedAt))
+            0 => new BeginErasureStep(id, random.OneIn(2)),
+            1 or 2 => new SettleSlicesStep(Near(Share?.Version ?? 1, 3), Near(RaftId, 3)),
+            < 11 => new StoreIdRecordStep(name, id, PickRecord(), IsImport: random.OneIn(4)),
+            < 16 => new ReleaseDependenciesStep(id, Near(stored.CreatedAt))
             {
-                UnneededAt = Near(stored.DeletedTo, 2), HasNoEarlierEvents = random.OneIn(2), EmptiedClusters = random.Next(4),
+                SnapshotUnneededAt = Near(stored.DeletedTo, 2), HasNoEarlierEvents = random.OneIn(2), EmptiedClusters = random.Next(4),
             },
-            _ => new IdDelete(id, Near(stored.CreatedAt), random.OneIn(6) ? IdDelete.Erasing : PickEnd(stored))
+            _ => new DeleteEventsStep(id, Near(stored.CreatedAt), random.OneIn(6) ? DeleteEventsStep.Erasing : PickEnd(stored))
             {
-                Writer = random.Next(3), IsForOwner = random.OneIn(2), NeedsSnapshot = random.OneIn(2), ChecksSnapshot = random.OneIn(3),
+                Writer = random.Next(3), RequiresOwnership = random.OneIn(2), NeedsSnapshot = random.OneIn(2), ChecksSnapshot =
+                    random.OneIn(3),
                 Batch = random.OneIn(3) ? PickBatch(id) : null, Trim = random.OneIn(4) ? PickTrim(id) : null,
             },
         };
@@ -112,7 +113,7 @@ internal sealed class JournalSteps(Random random, BareJournal journal)
     private IdRecord PickRecord() => new(random.Next(3), random.Next(3))
     {
         IsErasing = random.OneIn(15), DeletedTo = random.Pick(0, 0, 1, 2), DeletedWriter = random.Next(3), NeedsSnapshot = random.OneIn(2),
-        IsSnapshotBeside = random.OneIn(2), ImportedTo = random.Pick(0, 0, 3), SnapshotClusters = random.Pick(0, 0, 1, 2),
+        IsSnapshotColocated = random.OneIn(2), ImportedTo = random.Pick(0, 0, 3), SnapshotClusters = random.Pick(0, 0, 1, 2),
         Earlier = random.OneIn(3) ? null : new(random.OneIn(10) ? random.Pick(-2, -1, 63, 64) : 0, random.Next(3), 1, 2),
     };
 
@@ -160,7 +161,7 @@ internal sealed class JournalSteps(Random random, BareJournal journal)
             AppendBatch.Write(request, KeyName.Of(id), known, heads[id].Head, tags, value);
             if (shareId is not null) request.Number(random.Pick(0, 1, 1));
             if (level >= FeatureLevel.IdRecords)
-                AppendBatch.WriteWriters(request, heads[id].Writer, random.Pick<int?>(null, head.Writer, head.Writer, 1));
+                AppendBatch.WriteFingerprints(request, heads[id].Writer, random.Pick<int?>(null, head.Writer, head.Writer, 1));
         }
 
         return request;

@@ -55,8 +55,8 @@ internal sealed class ProjectionSlotProperties(Random random)
         _journal.Store.RaiseLevel(1, FeatureLevel.Projections);
         var value = Encode(new(null, 1, ProjectionSlot.At(0)));
         for (var number = 1; number <= 1025; number++)
-            Expect(new SlotChange(KeyName.Of($"{number}"), 0, value), number <= 1024 ? "Done" : "TooManySlots");
-        Expect(new SlotChange(KeyName.Of("1024"), _journal.Store.Revision, value), "Done");
+            Expect(new UpdateSlotStep(KeyName.Of($"{number}"), 0, value), number <= 1024 ? "Done" : "TooManySlots");
+        Expect(new UpdateSlotStep(KeyName.Of("1024"), _journal.Store.Revision, value), "Done");
         Append();
         Erase(_records[0].Id);
         Check(new("1024") { Erasures = 1 });
@@ -67,7 +67,7 @@ internal sealed class ProjectionSlotProperties(Random random)
         var kept = _journal.List(projection.Keys.Kept).Select(copy => (projection.Keys.ReadKept(copy.Key).LastOffset, copy.Value));
         kept.Select(copy => (copy.LastOffset, copy.Value.ToBase64()))
             .ShouldBe(projection.Copies.Select(copy => (copy.Key, copy.Value.ToBase64())), "the offsets and values of the copies");
-        var account = SlotAccount.Decode(default, (_journal.Find(projection.Keys.Account)?.Value ?? ByteString.Empty).Span);
+        var account = SlotCounters.Decode(default, (_journal.Find(projection.Keys.Counters)?.Value ?? ByteString.Empty).Span);
         account.ShouldBe(new(projection.KeptBytes, projection.Losses, projection.Erasures));
     }
 
@@ -76,7 +76,7 @@ internal sealed class ProjectionSlotProperties(Random random)
     {
         var before = _journal.Store.Revision;
         var command = Command.Encode(CommandKind.ChangeJournal, new JournalChange(Keys, 0, step).Encode().Written, default);
-        var result = _journal.Store.Apply(1, roomBytes is { } room ? JournalChange.StampRoom(command, room) : command);
+        var result = _journal.Store.Apply(1, roomBytes is { } room ? JournalChange.StampAvailableBytes(command, room) : command);
         (result.Error ?? $"{(ChangeResult)result.Payload.Span[0]}").ShouldContain(answer);
         if (answer != "Done") _journal.Store.Revision.ShouldBe(before);
         return answer == "Done";
@@ -96,7 +96,7 @@ internal sealed class ProjectionSlotProperties(Random random)
 
         var revision = _journal.Store.Apply(1, Command.Encode(CommandKind.Append, request.Written, default)).Revision;
         var added = _journal.List(Keys.AllIndex).Where(stored => stored.CreateRevision == revision);
-        foreach (var entry in added.SelectMany(stored => SharedEntry.Read(Keys.AllIndex, stored)))
+        foreach (var entry in added.SelectMany(stored => SharedIndexEntry.Read(Keys.AllIndex, stored)))
             _records.Add(new(entry.Id.Text!, entry, [null, .. tags]));
     }
 
@@ -106,18 +106,18 @@ internal sealed class ProjectionSlotProperties(Random random)
         var border = Slices.Of(KeyName.Of("b")) - random.Next(2);
         var limit = random.OneIn(8) ? random.Pick(-1, 0, (1 << 30) + 1) : random.Pick(1 << 30, random.Next(1500));
         var slot = new ProjectionSlot(random.Pick(null, "t", "u"), limit, [new(border, PickOffset()), new(1023, PickOffset())]);
-        if (random.OneIn(15)) slot.Passed.RemoveAt(1);
+        if (random.OneIn(15)) slot.Positions.RemoveAt(1);
         var value = Encode(slot);
         if (random.OneIn(15)) Array.Resize(ref value, 65_536 + random.Next(2));
         var seen = random.OneIn(6) ? random.Pick(0, projection.ModifiedAt + 1) : projection.ModifiedAt;
-        var answer = !HasProjections || value.Length > 65_536 ? Refusal.MalformedMessage.Error
+        var answer = !HasProjections || value.Length > 65_536 ? Rejection.MalformedMessage.Error
             : seen == projection.ModifiedAt ? "Done" : "Outdated";
 
         // A tool that copies keys can store any slot.
-        if (!Expect(new SlotChange(projection.Keys.Name, seen, value), answer))
+        if (!Expect(new UpdateSlotStep(projection.Keys.Name, seen, value), answer))
             _journal.Store.Apply(1, BareJournal.Put(projection.Keys.Slot, value));
         _journal.Find(projection.Keys.Slot)!.Value.ToBase64().ShouldBe(Convert.ToBase64String(value));
-        projection.Slot = limit <= 1 << 30 && slot.Passed.Count == 2 && value.Length <= 65_536 ? slot : null;
+        projection.Slot = limit <= 1 << 30 && slot.Positions.Count == 2 && value.Length <= 65_536 ? slot : null;
         projection.ModifiedAt = _journal.Store.Revision;
 
         long PickOffset() => random.OneIn(2) ? 0 : random.Pick(_records).Entry.LastOffset - random.Next(2);
@@ -125,7 +125,7 @@ internal sealed class ProjectionSlotProperties(Random random)
 
     private void Erase(string id)
     {
-        Expect(new IdErasure(KeyName.Of(id), IsForOwner: false), "Done");
+        Expect(new BeginErasureStep(KeyName.Of(id), RequiresOwnership: false), "Done");
         if (_heads.GetValueOrDefault(id) == 0) return;
         _erased.Add(id);
         foreach (var projection in Keepers) projection.Erasures++;
@@ -149,7 +149,8 @@ internal sealed class ProjectionSlotProperties(Random random)
         var entry = new DeletedEntry(default, Epoch.GetNumber(offset), isStaleEntry ? 1 : revision, last);
         var entries = tags.Select(tag => tag is null ? entry : entry with { Tag = KeyName.Of(tag) }).ToList();
         if (room is null && fitting.Count == needing.Count && random.OneIn(2)) entries.Add(random.Pick(entries));
-        var step = new IdDelete(id, _journal.Find(Keys.Head(id))!.CreateRevision, _erased.Contains(record.Id) ? IdDelete.Erasing : last)
+        var step = new DeleteEventsStep(
+            id, _journal.Find(Keys.Head(id))!.CreateRevision, _erased.Contains(record.Id) ? DeleteEventsStep.Erasing : last)
         {
             Batch = isTrim ? null : new(Keys, id, entries), Trim = isTrim ? new(Keys, id, last, last - random.Next(1, 3)) : null,
         };
@@ -168,9 +169,9 @@ internal sealed class ProjectionSlotProperties(Random random)
         var entries = Enumerable.Range(0, count).Select(_ => random.Pick(_records).Entry).ToList();
         var isOutdated = random.OneIn(5);
         var seen = isOutdated ? projection.ModifiedAt + 1 : random.Pick(0, projection.ModifiedAt);
-        var answer = !HasProjections || count > 128 ? Refusal.MalformedMessage.Error : isOutdated ? "Outdated" : "Done";
+        var answer = !HasProjections || count > 128 ? Rejection.MalformedMessage.Error : isOutdated ? "Outdated" : "Done";
         var before = _journal.Store.Revision;
-        if (!Expect(new SlotRelease(projection.Keys.Name, seen, entries), answer)) return;
+        if (!Expect(new ReleaseRetainedEventsStep(projection.Keys.Name, seen, entries), answer)) return;
         var freed = entries.Count(entry => projection.Copies.Remove(entry.LastOffset));
         _journal.Store.Revision.ShouldBe(before + Math.Min(freed, 1));
     }
@@ -196,6 +197,6 @@ internal sealed class ProjectionSlotProperties(Random random)
         public long KeptBytes => Copies.Values.Sum(copy => 256 + copy.Length);
 
         public bool Needs(Written record) => record.Indexes.Contains(Slot!.Tag) && !Copies.ContainsKey(record.Entry.LastOffset)
-            && record.Entry.LastOffset > Slot.Passed[Slices.Of(record.Entry.Id) > Slot.Passed[0].LastSlice ? 1 : 0].Offset;
+            && record.Entry.LastOffset > Slot.Positions[Slices.Of(record.Entry.Id) > Slot.Positions[0].LastSlice ? 1 : 0].Offset;
     }
 }

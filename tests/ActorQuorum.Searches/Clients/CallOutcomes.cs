@@ -20,7 +20,7 @@ namespace ActorQuorum.Searches.Clients;
 internal sealed class CallOutcomes
 {
     private readonly SimulatedCluster _cluster;
-    private readonly Entrance _entrance;
+    private readonly ClientRouter _entrance;
     private readonly Users _users;
     private readonly SimulatedProgram _program;
     private readonly QuorumClient _client;
@@ -30,7 +30,7 @@ internal sealed class CallOutcomes
     private CallOutcomes(ulong seed)
     {
         _cluster = new(3, seed, node => node with { Limits = node.Limits with { WriteSessionTime = TimeSpan.FromSeconds(2) } });
-        _entrance = new(_cluster, Random.OneIn(2) ? EntranceKind.Direct : (EntranceKind)Random.Next(4));
+        _entrance = new(_cluster, Random.OneIn(2) ? ClientRouterKind.Direct : (ClientRouterKind)Random.Next(4));
         _cluster.Servers.HasUsers = true;
         _users = new(_cluster);
         _cluster.RunUntilLeader();
@@ -96,7 +96,7 @@ internal sealed class CallOutcomes
     private void LoseAnswer()
     {
         var outage = TimeSpan.FromSeconds(Random.Pick(0.5, 6, 7, 12));
-        _program.Link.DeafUntil = _cluster.Now + outage;
+        _program.Link.InboundCutUntil = _cluster.Now + outage;
         var put = BeginPut();
         Wait(0.05);
         if (!Random.OneIn(3)) _program.Link.CutUntil = _cluster.Now + outage;
@@ -141,7 +141,7 @@ internal sealed class CallOutcomes
         _program.Run(async _ => _client.State).ShouldBe(QuorumClientState.CutOff);
         foreach (var node in _cluster.Nodes) _cluster.Restart(node);
         var error = End(put, isShort ? 8 : 0);
-        if (isShort || _entrance.Kind != EntranceKind.Proxy) error.ShouldBe(isShort ? null : QuorumError.NoLeader);
+        if (isShort || _entrance.Kind != ClientRouterKind.Proxy) error.ShouldBe(isShort ? null : QuorumError.NoLeader);
         ReadVersion().ShouldBe(isShort ? 1 : 0);
     }
 
@@ -150,7 +150,7 @@ internal sealed class CallOutcomes
         var client = Connect();
         if (Random.OneIn(2)) End(Begin(() => client.Store.PutAsync("first", "")), 5).ShouldBeNull();
         using var patience = new CancellationTokenSource();
-        _program.Link.DeafUntil = _cluster.Now + TimeSpan.FromSeconds(5);
+        _program.Link.InboundCutUntil = _cluster.Now + TimeSpan.FromSeconds(5);
         var put = Begin(() => client.Store.PutAsync($"{++_keys}", "", patience.Token));
         Wait(Random.NextDouble() * 3);
         var cancels = Random.OneIn(2);
@@ -232,7 +232,7 @@ internal sealed class CallOutcomes
     /// <summary>The client follows a restore, but only if its login works there.</summary>
     private void Restore()
     {
-        var backup = Stranger.SaveBackup(_cluster);
+        var backup = ForeignClusterNode.SaveBackup(_cluster);
         var follows = _users.Name is null || !Random.OneIn(3);
         if (!follows) _users.ChangePassword();
         End(BeginPut(), 5).ShouldBeNull();

@@ -38,7 +38,7 @@ internal sealed class CallRetries(Random random, SessionFixture client, CallRule
         SessionExpired,
     }
 
-    private bool IsNumbered => rules.Repetition == Repetition.Numbered && client.Cluster.Since > 0;
+    private bool IsNumbered => rules.RetryMode == RetryMode.Deduplicated && client.Cluster.Since > 0;
 
     [SearchKind("call-retries", seeds: 4)]
     public static void A_call_is_retried_exactly_while_that_is_safe_and_useful(ulong seed) => SessionFixture.Simulate(seed, async program =>
@@ -49,10 +49,10 @@ internal sealed class CallRetries(Random random, SessionFixture client, CallRule
             var hasLogin = random.OneIn(2);
             using var client = new SessionFixture(random, random.Next(1, 4), hasLogin: hasLogin);
             if (random.OneIn(8)) client.Cluster.Since = random.Pick<long?>(0, null);
-            if (random.OneIn(2)) await client.RequireServiceAsync(Repetition.Numbered, 0.1);
-            var kind = random.OneIn(3) ? random.Pick(Repetition.Harmless, Repetition.AfterNoEffect) : Repetition.Numbered;
+            if (random.OneIn(2)) await client.RequireServiceAsync(RetryMode.Deduplicated, 0.1);
+            var kind = random.OneIn(3) ? random.Pick(RetryMode.Idempotent, RetryMode.AfterNoEffect) : RetryMode.Deduplicated;
             var rules = SessionFixture.CreateRules(kind, seconds: 1.5);
-            if (kind == Repetition.Numbered && client.Cluster.Since > 0)
+            if (kind == RetryMode.Deduplicated && client.Cluster.Since > 0)
                 rules = rules with { IsNewMethod = random.OneIn(2), IdempotencyKey = random.OneIn(4) ? [1] : null };
             await new CallRetries(random, client, rules, hasLogin).RunAsync();
         }
@@ -62,7 +62,7 @@ internal sealed class CallRetries(Random random, SessionFixture client, CallRule
     {
         client.Cluster.Script = async call => Serve(call);
         var end = await client.CallAsync(rules);
-        var story = $"{rules.Repetition}: {string.Join(' ', _replies.Take(8))} ends with {end}";
+        var story = $"{rules.RetryMode}: {string.Join(' ', _replies.Take(8))} ends with {end}";
         var last = _replies[^1];
         Check.That(_mustEnd || (_repeatsLastReply && end.Seconds > 0.9), story);
         Check.Equal(end.Error is null, (last == Reply.Success), story);
@@ -73,7 +73,7 @@ internal sealed class CallRetries(Random random, SessionFixture client, CallRule
 
         // The cluster can drop the results of the writes that have ended.
         client.Cluster.Script = null;
-        await client.RequireServiceAsync(Repetition.Numbered, 0.1);
+        await client.RequireServiceAsync(RetryMode.Deduplicated, 0.1);
         Check.Equal(client.Cluster.LastNumber!.Value.Number, client.Cluster.LastNumber.Value.Floor);
     }
 
@@ -92,7 +92,7 @@ internal sealed class CallRetries(Random random, SessionFixture client, CallRule
     {
         _replies.Add(reply);
         _hasNewToken = reply == Reply.OldToken && hasLogin && !_hasNewToken;
-        _isInDoubt |= reply is Reply.Reset or Reply.TimedOut or Reply.FromStranger && rules.Repetition != Repetition.Harmless;
+        _isInDoubt |= reply is Reply.Reset or Reply.TimedOut or Reply.FromStranger && rules.RetryMode != RetryMode.Idempotent;
         _mustEnd = reply switch
         {
             Reply.Success or Reply.Refused or Reply.TookEffect => true,
@@ -106,7 +106,7 @@ internal sealed class CallRetries(Random random, SessionFixture client, CallRule
 
     private ByteString Serve(FakeCall call)
     {
-        Check.That(!_mustEnd, $"{rules.Repetition}: another attempt follows {string.Join(' ', _replies)}");
+        Check.That(!_mustEnd, $"{rules.RetryMode}: another attempt follows {string.Join(' ', _replies)}");
         Check.That(_replies.Count < 100, "the attempts have no pauses", _replies);
         Check.Equal(rules.IdempotencyKey, call.Headers.GetValueBytes(WriteEnvelope.BinaryKeyHeader));
         var reply = Pick(call);

@@ -11,7 +11,7 @@ namespace ActorQuorum.Searches.Clients;
 /// <summary>Endpoints change, or lead to other clusters. A client must stay with its own, even if servers check no cluster ID.</summary>
 internal sealed class ClusterAffinity(Random random)
 {
-    private readonly Repetition _kind = random.Pick(Enum.GetValues<Repetition>());
+    private readonly RetryMode _kind = random.Pick(Enum.GetValues<RetryMode>());
     private readonly FakeClusterState _stranger = new(7) { Founding = random.Pick(0ul, 7ul) };
 
     [SearchKind("cluster-affinity", seeds: 8)]
@@ -51,7 +51,7 @@ internal sealed class ClusterAffinity(Random random)
     private async Task ReplaceAsync()
     {
         using var client = CreateClient(random.Pick(1, 1, 3));
-        await client.RequireServiceAsync(Repetition.Numbered, 0.1);
+        await client.RequireServiceAsync(RetryMode.Deduplicated, 0.1);
         await PassAsync(1.1);
         var stay = client.Session.Home.Stay;
         foreach (var node in client.Nodes) node.Cluster = _stranger;
@@ -76,8 +76,8 @@ internal sealed class ClusterAffinity(Random random)
             if (hangs) await call.HangAsync();
             throw FakeServer.Reset();
         };
-        var end = await client.CallAsync(SessionFixture.CreateRules(Repetition.Numbered));
-        end.RequireFailure(CallFailure.AnswerLost, hangs || isSlow ? 10.1 : 4);
+        var end = await client.CallAsync(SessionFixture.CreateRules(RetryMode.Deduplicated));
+        end.RequireFailure(CallFailure.ResponseLost, hangs || isSlow ? 10.1 : 4);
         Check.Equal(0, _stranger.Effects);
     }
 
@@ -85,12 +85,12 @@ internal sealed class ClusterAffinity(Random random)
     private async Task ShareBalancerAsync()
     {
         using var client = CreateClient(1);
-        await client.RequireServiceAsync(Repetition.Numbered, 0.1);
+        await client.RequireServiceAsync(RetryMode.Deduplicated, 0.1);
         await PassAsync(1.1);
         var stay = client.Session.Home.Stay;
         var route = client.Routes[SessionFixture.GetAddress(0)];
         route.InsertRange(0, Enumerable.Repeat(new FakeServer(_stranger, 1), random.Next(1, 9)));
-        await client.CallAsync(SessionFixture.CreateRules(Repetition.Harmless, seconds: 0.1));
+        await client.CallAsync(SessionFixture.CreateRules(RetryMode.Idempotent, seconds: 0.1));
         await PassAsync(3);
         Check.Equal((0, false), (_stranger.Effects, stay.HasEnded));
     }
@@ -107,7 +107,7 @@ internal sealed class ClusterAffinity(Random random)
         var started = client.Channels[1].Started;
         for (var call = 0; call < 4; call++)
         {
-            await client.RequireServiceAsync(Repetition.Harmless, 0.1);
+            await client.RequireServiceAsync(RetryMode.Idempotent, 0.1);
             await PassAsync(5.1);
         }
 
@@ -122,7 +122,7 @@ internal sealed class ClusterAffinity(Random random)
         client.Cluster.ListError = random.Pick(FakeServer.NoMethod(), FakeServer.Forbidden(), denied);
         await client.RequireServiceAsync(_kind, 0.1);
         var started = client.Channels[0].Started;
-        await client.RequireServiceAsync(Repetition.Harmless, 0.1);
+        await client.RequireServiceAsync(RetryMode.Idempotent, 0.1);
         Check.Equal(started + 1, client.Channels[0].Started);
         client.Cluster.ListError = null;
         await PassAsync(5.1);
@@ -157,7 +157,7 @@ internal sealed class ClusterAffinity(Random random)
         client.Session.Dispose();
         client.Settings = [.. client.Routes.Keys];
         await PassAsync(1.1);
-        client.Session.FollowSettings();
+        client.Session.RefreshEndpoints();
         Assert.All(client.Session.Endpoints, endpoint => Check.That(((FakeChannel)endpoint.Link.Channel).IsDisposed));
     }
 
@@ -167,18 +167,18 @@ internal sealed class ClusterAffinity(Random random)
         using var client = new SessionFixture(random, random.Next(1, 4));
         client.Cluster.Since = random.Pick<long?>(0, null);
         client.Cluster.Level = 1;
-        await client.RequireServiceAsync(Repetition.Numbered, 0.1);
+        await client.RequireServiceAsync(RetryMode.Deduplicated, 0.1);
         var started = client.Channels[0].Started;
-        await client.RequireServiceAsync(Repetition.Numbered, 0.1);
+        await client.RequireServiceAsync(RetryMode.Deduplicated, 0.1);
         Check.Equal((started + 1, null), (client.Channels[0].Started, client.Cluster.LastNumber));
         var hasKey = random.OneIn(2);
-        var rules = SessionFixture.CreateRules(Repetition.Numbered) with { IdempotencyKey = hasKey ? [1] : null, IsNewMethod = !hasKey };
+        var rules = SessionFixture.CreateRules(RetryMode.Deduplicated) with { IdempotencyKey = hasKey ? [1] : null, IsNewMethod = !hasKey };
         Check.Equal(ErrorCode.NeedsUpgrade, (await client.CallAsync(rules)).Error?.Code);
         client.Cluster.Since = 1;
         client.Cluster.Level = 10;
         if (hasKey) (await client.CallAsync(rules)).RequireSuccess(0.1);
         await PassAsync(5.1);
-        await client.RequireServiceAsync(Repetition.Numbered, 0.1);
+        await client.RequireServiceAsync(RetryMode.Deduplicated, 0.1);
         await PassAsync(0.1);
         Assert.NotNull(client.Cluster.LastNumber);
         Check.That(client.Session.Home.Current!.ReportsProgress);

@@ -14,7 +14,7 @@ namespace ActorQuorum.Searches.Clients;
 /// </summary>
 internal sealed class EndpointFailover(Random random)
 {
-    private readonly Repetition _kind = random.Pick(Enum.GetValues<Repetition>());
+    private readonly RetryMode _kind = random.Pick(Enum.GetValues<RetryMode>());
 
     [SearchKind("endpoint-failover", seeds: 8)]
     public static void A_call_finds_a_healthy_node_in_time_or_reports_that_there_is_none(ulong seed) =>
@@ -34,7 +34,7 @@ internal sealed class EndpointFailover(Random random)
     private async Task<SessionFixture> ConnectAsync(int addresses, bool triesOnce = false)
     {
         var client = new SessionFixture(random, addresses, triesOnce: triesOnce);
-        await client.RequireServiceAsync(Repetition.Numbered, 0.1);
+        await client.RequireServiceAsync(RetryMode.Deduplicated, 0.1);
         await PassAsync(1.1);
         return client;
     }
@@ -43,7 +43,7 @@ internal sealed class EndpointFailover(Random random)
     private async Task LeaveOneAsync()
     {
         using var client = await ConnectAsync(random.Next(2, 5));
-        var conditions = Enum.GetValues<NodeCondition>().Where(next => _kind != Repetition.Stream || next != NodeCondition.Forbidding);
+        var conditions = Enum.GetValues<NodeCondition>().Where(next => _kind != RetryMode.Stream || next != NodeCondition.Forbidding);
         foreach (var node in client.Nodes) node.Condition = random.Pick(conditions.ToList());
         random.Pick(client.Nodes).Condition = NodeCondition.Healthy;
         var silent = client.Nodes.Count(node => node.Condition is NodeCondition.Hung or NodeCondition.Slow);
@@ -58,7 +58,7 @@ internal sealed class EndpointFailover(Random random)
         using var client = await ConnectAsync(random.Next(1, 4));
         client.SetAll(NodeCondition.Down);
         random.Pick(client.Nodes).Condition = NodeCondition.Slow;
-        await client.RequireServiceAsync(_kind == Repetition.Stream ? Repetition.Harmless : _kind, client.Nodes.Length == 1 ? 1.4 : 3.7);
+        await client.RequireServiceAsync(_kind == RetryMode.Stream ? RetryMode.Idempotent : _kind, client.Nodes.Length == 1 ? 1.4 : 3.7);
     }
 
     /// <summary>No node has got a write that it could apply, so the error must not leave the outcome open.</summary>
@@ -66,7 +66,7 @@ internal sealed class EndpointFailover(Random random)
     {
         var isNew = random.OneIn(3);
         using var client = isNew ? new(random, random.Next(1, 4)) : await ConnectAsync(random.Next(1, 4));
-        var mayHang = isNew || client.Nodes.Length > 1 || _kind == Repetition.Stream;
+        var mayHang = isNew || client.Nodes.Length > 1 || _kind == RetryMode.Stream;
         var condition = random.Pick(NodeCondition.Down, NodeCondition.Leaderless, mayHang ? NodeCondition.Hung : NodeCondition.Down);
         client.SetAll(condition);
         var seconds = 4.5 + (2 * random.NextDouble());
@@ -83,7 +83,7 @@ internal sealed class EndpointFailover(Random random)
 
         var end = await call;
         end.RequireFailure(CallFailure.NoQuorum, seconds + 3.5);
-        if (_kind == Repetition.Stream) Check.AtLeast(end.Seconds, seconds);
+        if (_kind == RetryMode.Stream) Check.AtLeast(end.Seconds, seconds);
         Check.Equal((condition != NodeCondition.Leaderless, QuorumClientState.CutOff), (end.Error!.IsUnreachable, client.Session.State));
         client.SetAll(NodeCondition.Healthy);
         await client.RequireServiceAsync(_kind, 0.1);
@@ -96,7 +96,7 @@ internal sealed class EndpointFailover(Random random)
         var condition = random.Pick(NodeCondition.WrongTls, NodeCondition.WrongTls, NodeCondition.Forbidding, NodeCondition.Down);
         using var client = await ConnectAsync(random.Next(1, 4), triesOnce: condition == NodeCondition.Down);
         client.SetAll(condition);
-        var call = client.CallAsync(SessionFixture.CreateRules(_kind == Repetition.Stream ? Repetition.Harmless : _kind));
+        var call = client.CallAsync(SessionFixture.CreateRules(_kind == RetryMode.Stream ? RetryMode.Idempotent : _kind));
         if (condition == NodeCondition.WrongTls && random.OneIn(2))
         {
             await PassAsync(0.009);
@@ -114,10 +114,10 @@ internal sealed class EndpointFailover(Random random)
     private async Task HangInUseAsync()
     {
         using var client = new SessionFixture(random, random.Next(2, 4));
-        await client.RequireServiceAsync(Repetition.Numbered, 0.1);
+        await client.RequireServiceAsync(RetryMode.Deduplicated, 0.1);
         client.Nodes[0].Condition = NodeCondition.Hung;
-        var supervision = random.Pick(Supervision.Moves, Supervision.Copies);
-        var rules = SessionFixture.CreateRules(random.Pick(Repetition.Harmless, Repetition.Numbered), seconds: 10, supervision);
+        var supervision = random.Pick(Supervision.FailsOver, Supervision.Hedges);
+        var rules = SessionFixture.CreateRules(random.Pick(RetryMode.Idempotent, RetryMode.Deduplicated), seconds: 10, supervision);
         (await client.CallAsync(rules)).RequireSuccess(2.1);
     }
 
@@ -126,7 +126,7 @@ internal sealed class EndpointFailover(Random random)
     {
         using var client = await ConnectAsync(random.Next(1, 3));
         client.SetAll(NodeCondition.Down);
-        var isWriteOnce = _kind == Repetition.AfterNoEffect;
+        var isWriteOnce = _kind == RetryMode.AfterNoEffect;
         client.Nodes[0].Condition = isWriteOnce || random.OneIn(3) ? NodeCondition.Leaderless : NodeCondition.Hung;
         client.Routes[SessionFixture.GetAddress(0)].Add(new(client.Cluster, (ulong)random.Pick(1, 9)));
         if (random.OneIn(4)) client.Routes[SessionFixture.GetAddress(0)][0] = new(new(id: 7), id: 1);
@@ -137,17 +137,17 @@ internal sealed class EndpointFailover(Random random)
     private async Task HurryAsync()
     {
         using var client = await ConnectAsync(random.Next(1, 3));
-        if (random.OneIn(2)) await client.RequireServiceAsync(Repetition.Harmless, 0.1);
+        if (random.OneIn(2)) await client.RequireServiceAsync(RetryMode.Idempotent, 0.1);
         client.Nodes[0].Condition = NodeCondition.Hung;
         if (client.Nodes.Length == 1) client.Routes[SessionFixture.GetAddress(0)].Add(new(client.Cluster, 9));
         var cancels = random.OneIn(2);
         for (var left = client.Nodes.Length > 1 ? 1 : cancels ? 8 : 5; left > 0; left--)
         {
             using var patience = new CancellationTokenSource(TimeSpan.FromSeconds(cancels ? 0.3 : 10), Scheduler.Time);
-            await Task.WhenAny(client.CallAsync(SessionFixture.CreateRules(Repetition.Harmless, cancels ? 10 : 0.3), patience.Token));
+            await Task.WhenAny(client.CallAsync(SessionFixture.CreateRules(RetryMode.Idempotent, cancels ? 10 : 0.3), patience.Token));
         }
 
-        (await client.CallAsync(SessionFixture.CreateRules(Repetition.Harmless, cancels ? 10 : 0.3))).RequireSuccess(0.3);
+        (await client.CallAsync(SessionFixture.CreateRules(RetryMode.Idempotent, cancels ? 10 : 0.3))).RequireSuccess(0.3);
     }
 
     /// <summary>A busy client moves to the leader, with few extra calls. It leaves a leader that fails.</summary>
@@ -166,7 +166,7 @@ internal sealed class EndpointFailover(Random random)
             {
                 if (call == 3) leader.Condition = NodeCondition.Healthy;
                 leader.Requests = 0;
-                await client.RequireServiceAsync(Repetition.Harmless, 0.1);
+                await client.RequireServiceAsync(RetryMode.Idempotent, 0.1);
                 await PassAsync(0.2);
             }
 
@@ -175,15 +175,15 @@ internal sealed class EndpointFailover(Random random)
         }
 
         leader.Condition = NodeCondition.Hung;
-        await client.RequireServiceAsync(Repetition.Harmless, 2.1);
-        await client.RequireServiceAsync(Repetition.Harmless, 0.1);
+        await client.RequireServiceAsync(RetryMode.Idempotent, 2.1);
+        await client.RequireServiceAsync(RetryMode.Idempotent, 0.1);
     }
 
     /// <summary>A stream that works between its breaks outlives its timeout, and goes on at another address each time.</summary>
     private async Task BreakStreamAsync()
     {
         using var client = await ConnectAsync(random.Next(1, 4));
-        var rules = SessionFixture.CreateRules(Repetition.Stream, seconds: 0.3) with { SkipsProbes = random.OneIn(2) };
+        var rules = SessionFixture.CreateRules(RetryMode.Stream, seconds: 0.3) with { SkipsProbes = random.OneIn(2) };
         var breaks = random.Next(4, 8);
         Endpoint? previous = null;
         var attempts = 0;

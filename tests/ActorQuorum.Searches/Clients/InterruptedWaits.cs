@@ -41,7 +41,7 @@ internal sealed class InterruptedWaits(Random random, QuorumStore store, string 
     private async Task RunAsync()
     {
         _events.Add($"lease expiry: {_expiry}");
-        _holderKey = (await JoinAsync(await store.Leases.GrantAsync(GetTtl(_expiry == Expiry.OfHolder)))).Candidate.Key;
+        _holderKey = (await JoinAsync(await store.Leases.GrantAsync(GetTtl(_expiry == Expiry.OfHolder)))).Waiter.Key;
         _gateway.BeforeWatchAsync = InterruptAsync;
         await using var locks = new QuorumLocks(new(_gateway), new() { TimeToLive = GetTtl(_expiry == Expiry.OfWaiter) });
         var wait = WaitAsync(locks);
@@ -53,8 +53,8 @@ internal sealed class InterruptedWaits(Random random, QuorumStore store, string 
         await wait;
     }
 
-    private Task<JoinedCandidate> JoinAsync(long lease) =>
-        new CandidateQueue(store).JoinAsync(_name, Candidate.CreateKey(_name, lease), lease, ByteString.Empty, default);
+    private Task<JoinedWaiter> JoinAsync(long lease) =>
+        new LockQueue(store).JoinAsync(_name, LockWaiter.CreateKey(_name, lease), lease, ByteString.Empty, default);
 
     private async Task WaitAsync(QuorumLocks locks)
     {
@@ -79,11 +79,11 @@ internal sealed class InterruptedWaits(Random random, QuorumStore store, string 
         var joined = await JoinAsync(await store.Leases.GrantAsync(GetTtl(_expiry == Expiry.OfWaiter)));
         while (true)
         {
-            var wait = new CandidateQueue(new(_gateway)).WaitAsync(joined with { Position = null }, default);
+            var wait = new LockQueue(new(_gateway)).WaitAsync(joined with { Position = null }, default);
             if (await WaitForErrorAsync(wait) is not null) continue;
             if (await wait is not null) return;
 
-            Check.That(await store.GetAsync(joined.Candidate.Key.Memory) is null, "a candidate loses only with its key", _events);
+            Check.That(await store.GetAsync(joined.Waiter.Key.Memory) is null, "a candidate loses only with its key", _events);
             joined = await JoinAsync(await store.Leases.GrantAsync(GetTtl(expires: false)));
         }
     }
@@ -111,7 +111,7 @@ internal sealed class InterruptedWaits(Random random, QuorumStore store, string 
         _events.Add("a compaction overtakes the watch");
         await store.PutAsync("other", "", CancellationToken.None);
         var revision = await store.PutAsync("other", "", CancellationToken.None);
-        await store.Gateway.ProposeAsync(StoredText.Compact(revision), CancellationToken.None);
+        await store.Gateway.ProposeAsync(StringCommands.Compact(revision), CancellationToken.None);
     }
 
     private async Task RemoveHolderAsync()

@@ -50,12 +50,12 @@ internal sealed class LeaseValidity(Random random, QuorumStore store)
     private async Task HoldAsync()
     {
         using var replaced = new CancellationTokenSource();
-        _gateway.Stay = new(Task.CompletedTask, replaced.Token);
+        _gateway.Epoch = new(Task.CompletedTask, replaced.Token);
         _acknowledgedAt = _clock.GetTimestamp();
         await using var session = await LockSession.StartAsync(new(_gateway), new() { TimeToLive = _ttl, Time = _clock });
-        var taker = new LockTaker(new(_gateway), new() { Time = _clock }, () => Task.FromResult(session));
+        var taker = new LockAcquirer(new(_gateway), new() { Time = _clock }, () => Task.FromResult(session));
         var name = $"{session.Lease.Id}";
-        var held = (await taker.AcquireAsync(name, ByteString.CopyFromUtf8(name), LockSharing.None, TimeSpan.Zero, default))!;
+        var held = (await taker.AcquireAsync(name, ByteString.CopyFromUtf8(name), LockSharing.Exclusive, TimeSpan.Zero, default))!;
         var extensions = 0;
         session.Lease.Extended += () => extensions++;
         var isRough = !random.OneIn(4);
@@ -119,7 +119,7 @@ internal sealed class LeaseValidity(Random random, QuorumStore store)
     private async Task GrantAsync()
     {
         using var replaced = new CancellationTokenSource();
-        _gateway.Stay = new(Task.CompletedTask, replaced.Token);
+        _gateway.Epoch = new(Task.CompletedTask, replaced.Token);
         var isReplaced = random.OneIn(2);
         _gateway.AfterAsync = async (_, stop) =>
         {
@@ -127,7 +127,7 @@ internal sealed class LeaseValidity(Random random, QuorumStore store)
             if (isReplaced)
             {
                 replaced.Cancel();
-                _gateway.Stay = new(PassAsync(1, CancellationToken.None), CancellationToken.None);
+                _gateway.Epoch = new(PassAsync(1, CancellationToken.None), CancellationToken.None);
             }
             else if (random.OneIn(2))
             {
@@ -143,7 +143,7 @@ internal sealed class LeaseValidity(Random random, QuorumStore store)
         if (!isReplaced) return;
         await using var lease = await grant;
         Check.That(lease.IsValid);
-        Check.That(_gateway.Stay.Settled.IsCompleted);
+        Check.That(_gateway.Epoch.Settled.IsCompleted);
     }
 
     /// <summary>A leased key reports each change once. It is stored again, or removed, only after its work has ended.</summary>

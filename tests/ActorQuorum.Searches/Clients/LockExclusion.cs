@@ -17,7 +17,7 @@ internal sealed class LockExclusion(Random random, QuorumStore store, string nam
 {
     private readonly HookedGateway _gateway = new(store.Gateway);
     private readonly LockSharing _sharing =
-        random.Pick(LockSharing.None, LockSharing.None, LockSharing.AmongReaders, new(2, false), new(3, false));
+        random.Pick(LockSharing.Exclusive, LockSharing.Exclusive, LockSharing.AmongReaders, new(2, false), new(3, false));
     private readonly List<Rival> _rivals = [];
     private readonly HashSet<string> _foreignKeys = [];
     private readonly HashSet<long?> _holders = [];
@@ -38,11 +38,12 @@ internal sealed class LockExclusion(Random random, QuorumStore store, string nam
         for (var left = random.Next(5); left > 0; left--) await (random.OneIn(2) ? AddDataAsync() : AddRivalAsync());
         _gateway.BeforeAsync = RaceAsync;
         BeginRaces();
-        var (first, _, _) = await new CandidateSearch(new(_gateway)).FindFirstAsync(ByteString.CopyFromUtf8(name), default);
+        var (first, _, _) = await new LockQueueScanner(new(_gateway)).FindFirstAsync(ByteString.CopyFromUtf8(name), default);
         Assert.Contains(first?.CreateRevision, _holders);
 
-        var isCommand = random.OneIn(4) && _sharing == LockSharing.None;
-        await using var locks = new QuorumLocks(new(_gateway), new() { Command = isCommand ? (TimeSpan.FromSeconds(10), null) : null });
+        var isCommand = random.OneIn(4) && _sharing == LockSharing.Exclusive;
+        await using var locks = new QuorumLocks(
+            new(_gateway), new() { CliOverrides = isCommand ? (TimeSpan.FromSeconds(10), null) : null });
         BeginRaces();
         var wait = random.Pick(TimeSpan.Zero, TimeSpan.Zero, TimeSpan.FromMilliseconds(random.Next(1, 80)), Timeout.InfiniteTimeSpan);
         var request = AcquireAsync(locks, wait);
@@ -56,7 +57,7 @@ internal sealed class LockExclusion(Random random, QuorumStore store, string nam
 
     private async Task<QuorumLock?> AcquireAsync(QuorumLocks locks, TimeSpan wait)
     {
-        var held = await locks.Taker.AcquireAsync(name, ByteString.CopyFromUtf8(name), _sharing, wait, default);
+        var held = await locks.Acquirer.AcquireAsync(name, ByteString.CopyFromUtf8(name), _sharing, wait, default);
         _racesLeft = 0;
         if (held is null) return null;
         Check.That(HasPlace(held.FencingToken), $"{_sharing} holds the lock beside {string.Join(", ", _rivals)}");

@@ -27,7 +27,8 @@ internal sealed class LockLossSignals
         _cluster = new(1, seed);
         _cluster.RunUntilLeader();
         _holder = _cluster.StartProgram("holder");
-        _store = _holder.Run(async _ => new Entrance(_cluster, EntranceKind.Direct).Connect(_holder.Link, () => _holder.Process).Store);
+        _store = _holder.Run(
+            async _ => new ClientRouter(_cluster, ClientRouterKind.Direct).Connect(_holder.Link, () => _holder.Process).Store);
         _ttl = Random.Next(10, 15);
     }
 
@@ -52,7 +53,7 @@ internal sealed class LockLossSignals
         var locks = _holder.Run(async _ => new QuorumLocks(_store, options));
         List<string> logged = [];
         _store.LogLostLock = (name, _) => logged.Add(name);
-        var count = Random.Pick(2, HeldKeys.MaxWatches + 8);
+        var count = Random.Pick(2, HeldKeyMonitor.MaxWatches + 8);
         _held = _holder.Run(_ => Task.WhenAll(Enumerable.Range(0, count).Select(number => locks.AcquireAsync($"{round}/{number}"))));
         _lost = _holder.Run(async _ => Array.ConvertAll(_held, held => held.Lost));
         _lease = _holder.Run(_ => locks.GetSessionAsync()).Lease;

@@ -37,7 +37,7 @@ internal sealed class LockQueueModel
         var cluster = new SimulatedCluster(1, seed);
         cluster.RunUntilLeader();
         var program = cluster.StartProgram("callers");
-        var entrance = new Entrance(cluster, EntranceKind.Direct);
+        var entrance = new ClientRouter(cluster, ClientRouterKind.Direct);
         program.Run(context => new LockQueueModel(context, entrance.Connect(program.Link, () => program.Process).Store).RunAsync(), 3000);
     }
 
@@ -51,7 +51,7 @@ internal sealed class LockQueueModel
         for (var step = 0; step < 200; step++)
         {
             if (hasData && Random.OneIn(4)) await _store.PutAsync($"{Name}/{Random.Pick("data", "1", "b/")}{step}", "");
-            if (Random.OneIn(10)) await _store.Gateway.ProposeAsync(StoredText.Compact(await _store.PutAsync("other", "")), default);
+            if (Random.OneIn(10)) await _store.Gateway.ProposeAsync(StringCommands.Compact(await _store.PutAsync("other", "")), default);
             var isFaulty = Random.OneIn(7);
             _gateway.Fault = isFaulty ? (RequestFault)Random.Next(4) : null;
             _gateway.RequestsBeforeFault = Random.Next(Random.Pick(1, 4));

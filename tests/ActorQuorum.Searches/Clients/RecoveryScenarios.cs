@@ -60,7 +60,7 @@ internal sealed class RecoveryScenarios(Random random, ulong seed, SessionFixtur
         while (!writing.IsCompleted)
         {
             // A member without a leader still serves serializable reads.
-            client.Session.OnClusterAnswered(client.Session.Endpoints[0], hasQuorum: false);
+            client.Session.OnClusterResponse(client.Session.Endpoints[0], hasQuorum: false);
             await PassAsync(1);
         }
 
@@ -170,12 +170,12 @@ internal sealed class RecoveryScenarios(Random random, ulong seed, SessionFixtur
     /// <summary>Returns which cluster has accepted the write, or the error.</summary>
     private async Task<string> WriteAsync()
     {
-        var rules = SessionFixture.CreateRules(Repetition.Numbered);
+        var rules = SessionFixture.CreateRules(RetryMode.Deduplicated);
         var request = ByteString.CopyFromUtf8("write");
         var call = client.Session.Runner.CallAsync(
             (endpoint, options) => SessionFixture.Start(endpoint, options, request), rules, default);
         await Task.WhenAny(call);
-        return call.Exception?.InnerException?.Message ?? $"cluster {AnswerHeaders.ReadClusterId(await call)}";
+        return call.Exception?.InnerException?.Message ?? $"cluster {ResponseHeaders.ReadClusterId(await call)}";
     }
 
     private async Task RequireAsync(string property, FakeClusterState cluster) =>

@@ -41,7 +41,7 @@ internal sealed class RenewalRetries(SimulatedCluster cluster, SimulatedProgram 
         var maxStall = cluster.Random.Pick(0, 5, 60, 60);
         var store = new QuorumStore(new FakeLeaseGateway(Answer));
         var lease = holder.Run(program => RenewedLease.GrantAsync(store.Leases, s_ttl, program.Time, TimeSpan.FromSeconds(maxStall)));
-        var keys = new HeldKeys(store, lease);
+        var keys = new HeldKeyMonitor(store, lease);
         if (hasKey) holder.Run(async _ => keys.Add(ByteString.CopyFromUtf8("key"), () => { }));
         if (isBlocked) cluster.BlockPool(holder, TimeSpan.FromSeconds(20.1));
         cluster.RunFor(TimeSpan.FromSeconds(20));

@@ -32,7 +32,8 @@ internal sealed class RepeatedFaults
         _cluster = new(seed % 2 == 0 ? 1 : 3, seed);
         _cluster.RunUntilLeader();
         _program = _cluster.StartProgram("client");
-        _client = _program.Run(async _ => new Entrance(_cluster, EntranceKind.Direct).Connect(_program.Link, () => _program.Process));
+        _client = _program.Run(
+            async _ => new ClientRouter(_cluster, ClientRouterKind.Direct).Connect(_program.Link, () => _program.Process));
     }
 
     private Random Random => _cluster.Random;

@@ -26,7 +26,7 @@ internal sealed class RequestHedging(Random random, SessionFixture client)
         SessionFixture.Simulate(seed, async program =>
         {
             using var client = new SessionFixture(program.Random, addresses: 1 + (int)(seed % 2));
-            await client.RequireServiceAsync(Repetition.Numbered, 0.1);
+            await client.RequireServiceAsync(RetryMode.Deduplicated, 0.1);
             await new RequestHedging(program.Random, client).RunAsync();
         });
 
@@ -37,22 +37,22 @@ internal sealed class RequestHedging(Random random, SessionFixture client)
         if (client.Nodes.Length == 1) await DoubtAddressAsync();
         await PassAsync(0.5);
         foreach (var endpoint in client.Session.Endpoints) await endpoint.Health.CheckAsync();
-        await WaitAloneAsync(Supervision.Copies, isArriving: false);
-        foreach (var endpoint in client.Session.Endpoints) endpoint.Health.OnAnswerFrom(member: 9);
+        await WaitAloneAsync(Supervision.Hedges, isArriving: false);
+        foreach (var endpoint in client.Session.Endpoints) endpoint.Health.OnResponseFrom(member: 9);
         await CrowdAsync();
         for (var round = 0; round < 30; round++)
         {
             await random.Pick<Func<Task>>(
                 AnswerCopyAsync, AnswerCopyAsync, FailCopiesAsync, FailCopiesAsync, FailOriginalAsync, FailOriginalAsync, CancelAsync,
-                () => WaitAloneAsync(Supervision.Moves, isArriving: false),
-                () => WaitAloneAsync(Supervision.Copies, isArriving: true))();
+                () => WaitAloneAsync(Supervision.FailsOver, isArriving: false),
+                () => WaitAloneAsync(Supervision.Hedges, isArriving: true))();
             await PassAsync(0.01);
             _open.ShouldBeEmpty();
         }
     }
 
-    private CallRules PickRules(Supervision supervision = Supervision.Copies) =>
-        SessionFixture.CreateRules(random.Pick(Repetition.Harmless, Repetition.Numbered), seconds: 10, supervision);
+    private CallRules PickRules(Supervision supervision = Supervision.Hedges) =>
+        SessionFixture.CreateRules(random.Pick(RetryMode.Idempotent, RetryMode.Deduplicated), seconds: 10, supervision);
 
     /// <summary>The script gets each attempt with its number. The attempt succeeds when the script returns.</summary>
     private void SetScript(Func<FakeCall, int, Task> script)
@@ -115,7 +115,7 @@ internal sealed class RequestHedging(Random random, SessionFixture client)
             if (refuses) throw new RpcException(new(StatusCode.NotFound, EtcdErrors.NoSuchLease));
         });
         var end = await client.CallAsync(PickRules());
-        if (refuses) end.RequireFailure(CallFailure.Refused, stuck + 0.1);
+        if (refuses) end.RequireFailure(CallFailure.Rejected, stuck + 0.1);
         else end.RequireSuccess(stuck + 0.1);
         Check.Equal(1 + Math.Min(stuck, MaxCopiesOfCall), mostOpen);
     }
@@ -138,10 +138,10 @@ internal sealed class RequestHedging(Random random, SessionFixture client)
             if (number <= 1) await PassAsync(1.2, call.Ended);
             if (number == 0) throw Overloaded();
         });
-        var rules = PickRules(random.Pick(Supervision.Copies, Supervision.Moves));
+        var rules = PickRules(random.Pick(Supervision.Hedges, Supervision.FailsOver));
         var end = await client.CallAsync(rules);
-        if (rules is { Repetition: Repetition.Numbered, Supervision: Supervision.Copies }) end.RequireSuccess(1.4);
-        else end.RequireFailure(CallFailure.Refused, 1.3);
+        if (rules is { RetryMode: RetryMode.Deduplicated, Supervision: Supervision.Hedges }) end.RequireSuccess(1.4);
+        else end.RequireFailure(CallFailure.Rejected, 1.3);
     }
 
     private async Task CancelAsync()

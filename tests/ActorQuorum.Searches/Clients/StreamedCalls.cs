@@ -28,8 +28,8 @@ internal sealed class StreamedCalls(Random random, SessionFixture client)
             {
                 using var client = new SessionFixture(program.Random, addresses: 1);
                 var test = new StreamedCalls(program.Random, client);
-                var read = SessionFixture.CreateRules(Repetition.Harmless);
-                await client.RequireServiceAsync(Repetition.Harmless, 0.1);
+                var read = SessionFixture.CreateRules(RetryMode.Idempotent);
+                await client.RequireServiceAsync(RetryMode.Idempotent, 0.1);
                 await Task.WhenAll(test.CallAsync(read), test.CallAsync(read));
                 for (var step = 0; step < 20; step++) await test.StepAsync();
             }
@@ -37,7 +37,7 @@ internal sealed class StreamedCalls(Random random, SessionFixture client)
 
     private Task<ByteString> CallAsync(CallRules rules)
     {
-        var kind = rules.Repetition == Repetition.Numbered ? CommandKind.Put : CommandKind.Range;
+        var kind = rules.RetryMode == RetryMode.Deduplicated ? CommandKind.Put : CommandKind.Range;
         var request = new RangeRequest { Key = ByteString.CopyFromUtf8("key") }.ToByteString();
         return client.Session.Runner.CallAsync(new RawCall(kind, s_method, request), rules, default);
     }
@@ -58,7 +58,7 @@ internal sealed class StreamedCalls(Random random, SessionFixture client)
             return meetsStranger && attempts.Count == 1 ? new FakeClusterState(7).Answer : client.Cluster.Apply(call);
         };
 
-        var rules = SessionFixture.CreateRules(isWrite ? Repetition.Numbered : Repetition.Harmless) with { IdempotencyKey = key };
+        var rules = SessionFixture.CreateRules(isWrite ? RetryMode.Deduplicated : RetryMode.Idempotent) with { IdempotencyKey = key };
         Check.Equal(client.Cluster.Answer, await CallAsync(rules));
         Check.Equal(meetsStranger ? 2 : 1, attempts.Count);
         Check.Equal(hasStream && key is null && (_hasSession || !isWrite), attempts[0].Method == FakeCallStream.Method);

@@ -25,7 +25,7 @@ internal sealed class WatchProgress(Random random, QuorumStore store, CallInvoke
     {
         var cluster = new SimulatedCluster(1, seed);
         cluster.RunUntilLeader();
-        var entrance = new Entrance(cluster, EntranceKind.Direct);
+        var entrance = new ClientRouter(cluster, ClientRouterKind.Direct);
         var program = cluster.StartProgram("watcher");
         program.Run(async context =>
         {

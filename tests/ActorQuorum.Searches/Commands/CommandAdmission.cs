@@ -38,7 +38,7 @@ internal sealed class CommandAdmission(Random random)
             if (store.Commands.GetLevel(command) > store.Level || ProcessFields.Is(command.Span)) continue;
             var view = store.View;
             var earlier = store.Retries.FindEarlierResult(command);
-            var refusal = view.RefuseIfExcessive(command);
+            var refusal = view.RejectIfExcessive(command);
             var result = store.Apply(index, command);
             Check.Equal(store.Revision, store.View.Revision);
             if (earlier is not null) result.ShouldEqual(earlier);
@@ -49,7 +49,7 @@ internal sealed class CommandAdmission(Random random)
             if (hasGrown && kind != CommandKind.PurgeJournal) Check.That(RequestCost.NeedsSpace(command) && !view.Alarms.HasNoSpace, kind);
             if (kind is CommandKind.DeleteRange or CommandKind.Compact) Check.That(!RequestCost.NeedsSpace(command), kind);
             if (kind != CommandKind.Txn) Check.That(!(refusal is not null || view.IsExpensiveWrite(command)), (kind, refusal));
-            else if (result.Error == AuthRefusal.Denied.Error) refusal.ShouldEqual(result);
+            else if (result.Error == AuthRejection.Denied.Error) refusal.ShouldEqual(result);
         }
     }
 
@@ -59,10 +59,10 @@ internal sealed class CommandAdmission(Random random)
         var key = random.Pick("a", "a", "", "akka-persistence/a");
         var valueBytes = random.Pick(0, 1900, 2100);
         var lease = random.Pick(0, 0, 1);
-        var put = StoredText.Put(key, new('v', valueBytes), lease);
+        var put = StringCommands.Put(key, new('v', valueBytes), lease);
         PutBatch.CanContain(put).ShouldBe(key == "a" && valueBytes < 2000 && lease == 0);
         PutBatch.CanContain(WriteEnvelope.AddKey(put.Span, [1])).ShouldBeFalse("a batch does not remember idempotency keys");
-        PutBatch.CanContain(StoredText.Delete(key)).ShouldBeFalse();
+        PutBatch.CanContain(StringCommands.Delete(key)).ShouldBeFalse();
         var puts = random.Few(5, () => put);
         (PutBatch.CountIn(put), PutBatch.CountIn(PutBatch.Encode(puts, next => next))).ShouldBe((1, puts.Length));
     }

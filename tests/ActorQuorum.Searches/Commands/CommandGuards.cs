@@ -45,9 +45,10 @@ internal sealed class CommandGuards(Random random)
     /// <summary>A member must stop at a command that a newer member may have applied.</summary>
     private void CheckLevel()
     {
-        var put = StoredText.Put("a", "");
+        var put = StringCommands.Put("a", "");
         var (command, needed, isForPrograms) = random.Pick<(ReadOnlyMemory<byte>, int, bool)>(
-            (put, 1, true), (SkipCommand.Encode(new(10, 2)), 2, false), (PastWrites.EncodeForget(0, 0), FeatureLevel.WriteSessions, false),
+            (put, 1, true), (SkipRevisionsCommand.Encode(new(10, 2)), 2, false), (DeduplicationTables.EncodeForget(0, 0),
+                FeatureLevel.WriteSessions, false),
             (WriteEnvelope.AddKey(put.Span, [1]), FeatureLevel.WriteSessions, true),
             (Drive.Encode(Txns.Nested(Txns.Put("a"))), FeatureLevel.WideTxns, true),
             (PutBatch.Encode([put], next => next), FeatureLevel.PutBatches, false),
@@ -69,7 +70,7 @@ internal sealed class CommandGuards(Random random)
         var lines = random.Few(6, () => random.Pick("enable", "disable", "user add ann", "put", "grant", "noop"));
         var guard = new StartupAuthGuard(lines.Select((line, at) => line switch
         {
-            "put" => new Entry(at + 1, 1 + (at / 2), EntryKind.Command, StoredText.Put("a", "")),
+            "put" => new Entry(at + 1, 1 + (at / 2), EntryKind.Command, StringCommands.Put("a", "")),
             "grant" => new Entry(at + 1, 1 + (at / 2), EntryKind.Command, LeaseRequests.Grant(0, 1)),
             "noop" => new Entry(at + 1, 1 + (at / 2), EntryKind.Noop, Drive.Auth("enable")),
             _ => new Entry(at + 1, 1 + (at / 2), EntryKind.Command, Drive.Auth(line)),
@@ -88,7 +89,7 @@ internal sealed class CommandGuards(Random random)
         var later = random.Few(6, () => random.Pick("enable", "disable", "user add ann", "user delete ann", "put"));
         string[] lines = ["user add root", "user grant root root", .. later];
         var log = lines.Select((line, at) =>
-            new Entry(at + 1, 1, EntryKind.Command, line == "put" ? StoredText.Put("a", "") : Drive.Auth(line))).ToList();
+            new Entry(at + 1, 1, EntryKind.Command, line == "put" ? StringCommands.Put("a", "") : Drive.Auth(line))).ToList();
         var store = new KeyValueStore().Load();
         List<PublishedState> states = [store.Publish(0, 0)];
         foreach (var entry in log)
@@ -101,18 +102,18 @@ internal sealed class CommandGuards(Random random)
         var hasRestarted = random.OneIn(2);
         var leader = new StartupAuthGuard(hasRestarted ? log : []);
         var applied = hasRestarted ? 1 + random.Next(states.Count) : states.Count;
-        var told = states.Take(applied).Select(leader.FindUsersEntry).ToList()[^1];
+        var told = states.Take(applied).Select(leader.GetLastAuthPosition).ToList()[^1];
         if (!lines.Any(line => line is "enable" or "disable")) told.Index.ShouldBe(0);
 
         for (var successions = 0; successions < 2; successions++)
         {
             var member = new StartupAuthGuard([]);
-            member.HearLeader(told);
-            member.HearLeader(new(100, 1));
+            member.OnLeaderReport(told);
+            member.OnLeaderReport(new(100, 1));
             foreach (var state in states.Where(state => final.View.Auth.IsEnabled && state.View.Auth.Version != final.View.Auth.Version))
                 (member.GetState(state), member.IsReplaying(state)).ShouldBe((AuthState.Locked, true));
             (member.GetState(final), member.IsReplaying(final)).ShouldBe((final.View.Auth, false));
-            told = member.FindUsersEntry(states[random.Next(states.Count)]);
+            told = member.GetLastAuthPosition(states[random.Next(states.Count)]);
         }
     }
 
@@ -123,22 +124,22 @@ internal sealed class CommandGuards(Random random)
         var blocked = random.Next(-1, 4);
         var maxBytes = random.Pick(100, 1000, int.MaxValue);
         List<long> revisions = [];
-        foreach (var part in GiveUpCommand.Split(blocked, values, maxBytes))
+        foreach (var part in DiscardValuesCommand.Split(blocked, values, maxBytes))
         {
             var command = part.Encode();
             part.Values.Length.ShouldBeInRange(1, command.Length > Math.Min(maxBytes, 60 << 10) + 10 ? 1 : 1000);
-            revisions.AddRange(GiveUpCommand.Decode(command.Span)!.Values.Select(value => value.Revision));
+            revisions.AddRange(DiscardValuesCommand.Decode(command.Span)!.Values.Select(value => value.Revision));
             var kind = random.Pick(EntryKind.Command, EntryKind.Noop);
-            (LoggedGiveUp.From(new(2, 1, kind, command)) is not null).ShouldBe(kind == EntryKind.Command && blocked is -1 or 1);
+            (LoggedDiscard.From(new(2, 1, kind, command)) is not null).ShouldBe(kind == EntryKind.Command && blocked is -1 or 1);
         }
 
         revisions.SequenceEqual(values.Select(value => value.Revision)).ShouldBeTrue();
-        var whole = new GiveUpCommand(0, [.. values]);
-        (GiveUpCommand.Decode(whole.Encode().Span) is null).ShouldBe(values.Length > 1000);
+        var whole = new DiscardValuesCommand(0, [.. values]);
+        (DiscardValuesCommand.Decode(whole.Encode().Span) is null).ShouldBe(values.Length > 1000);
 
         // Only the node's own command may change an earlier entry.
-        var request = new GiveUpCommand(1, []).Encode()[Command.PrefixBytes..];
-        GiveUpCommand.Decode(Command.Encode(CommandKind.GiveUpValues, request.Span, default).Span).ShouldBeNull();
+        var request = new DiscardValuesCommand(1, []).Encode()[Command.PrefixBytes..];
+        DiscardValuesCommand.Decode(Command.Encode(CommandKind.GiveUpValues, request.Span, default).Span).ShouldBeNull();
         var key = PickKey(keyBytes);
         LostKey.GetName(key).ShouldMatch(@"^[a-z/%][\w/.%=-]*$");
         LostKey.GetName([.. key, 1]).ShouldNotBe(LostKey.GetName([.. key, 2]));
@@ -152,7 +153,7 @@ internal sealed class CommandGuards(Random random)
         var isFromEtcd = random.OneIn(2);
         var hash = isFromEtcd ? Encoding.ASCII.GetBytes(BCrypt.Net.BCrypt.HashPassword(password, 4)) : PasswordHash.Create(password, 2);
         hash.SequenceEqual(PasswordHash.Create(password, 2)).ShouldBeFalse("a hash needs a salt");
-        var changes = random.Few(1, () => AuthRig.Parse("user password ann")).Prepend(AuthRig.Parse("user add ann")).ToList();
+        var changes = random.Few(1, () => AuthFixture.Parse("user password ann")).Prepend(AuthFixture.Parse("user add ann")).ToList();
         changes[0].NoPassword = random.OneIn(3);
         changes[^1].Secret = ByteString.CopyFrom(hash);
         var store = new KeyValueStore().Load(changes.Select(change => Command.Encode(CommandKind.Auth, change)));

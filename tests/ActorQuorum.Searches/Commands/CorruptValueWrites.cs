@@ -20,7 +20,8 @@ namespace ActorQuorum.Searches.Commands;
 /// </summary>
 internal sealed class CorruptValueWrites(Random random, bool hasIndexFiles)
 {
-    private readonly ValueRig _fixture = IndexRig.Create(processors: Drive.Register(Copy, () => Assert.Fail("The handler is blamed.")));
+    private readonly ValueFixture _fixture = IndexFixture.Create(
+        processors: Drive.Register(Copy, () => Assert.Fail("The handler is blamed.")));
     private readonly KeyValueStore _intact = new KeyValueStore(processors: Drive.Register(Copy)).Load();
 
     private KeyValueStore Store => _fixture.Store;
@@ -52,14 +53,14 @@ internal sealed class CorruptValueWrites(Random random, bool hasIndexFiles)
             var key = random.Pick("a", "b", "c", "d");
             var lease = 1 + random.Next(2);
             Apply(LeaseRequests.Grant(lease, 60, Caller.Process));
-            Apply(Drive.Encode(Txns.Put(key, ValueRig.Text($"{step}", 200), lease: lease), Caller.Process));
-            _fixture.Values.New.WriteAll();
+            Apply(Drive.Encode(Txns.Put(key, ValueFixture.Text($"{step}", 200), lease: lease), Caller.Process));
+            _fixture.Values.WriteBuffer.WriteAll();
             if (hasIndexFiles && random.OneIn(3)) _fixture.Flush();
             if (hasIndexFiles && random.OneIn(10)) _fixture.Merge();
             if (random.OneIn(5)) Apply(LeaseRequests.Revoke(lease, Store.View.Auth.Users["ann"].ToCaller()));
             else MeetDamage(key);
             _fixture.Publish();
-            (_fixture.Digest, _fixture.Memory.TakenBytes, Store.Current.IsUnfinished)
+            (_fixture.Digest, _fixture.Memory.ReservedBytes, Store.Current.IsUnfinished)
                 .ShouldBe((ContentDigest.Compute(_intact.View), 0, false));
         }
     }
@@ -88,12 +89,12 @@ internal sealed class CorruptValueWrites(Random random, bool hasIndexFiles)
         while (random.OneIn(3)) Store.Finish(Store.Continue()).ShouldBeNull();
         (version.IsSame(Store.Current.BlockingValue), Store.Current.IndexFailure, Store.View.Revision).ShouldBe((true, null, before));
 
-        Store.Current.IsAnswerOmitted = random.OneIn(2);
-        var result = Store.Current.IsAnswerOmitted ? Store.Finish(Store.Continue()) : null;
+        Store.Current.IsResponseOmitted = random.OneIn(2);
+        var result = Store.Current.IsResponseOmitted ? Store.Finish(Store.Continue()) : null;
         Flip();
         if (result is null)
         {
-            (needsValue || !Store.Current.IsAnswerOmitted).ShouldBeTrue("only the answer needs the value");
+            (needsValue || !Store.Current.IsResponseOmitted).ShouldBeTrue("only the answer needs the value");
             Unblock(command, version);
         }
         else
@@ -130,14 +131,15 @@ internal sealed class CorruptValueWrites(Random random, bool hasIndexFiles)
                 break;
             case 1 or 2:
                 var lost = random.Few(2, () => (version.Key, version.ModRevision));
-                var refusal = Refusal.ValueLost.At(Store.Revision);
-                Store.Finish(lost.Length == 0 ? Store.RefuseBlocked() : Store.Refuse(_fixture.Index, command, lost)).ShouldEqual(refusal);
-                _intact.Finish(_intact.Refuse(_fixture.Index, command, lost)).ShouldEqual(refusal);
+                var refusal = Rejection.ValueLost.At(Store.Revision);
+                Store.Finish(lost.Length == 0 ? Store.RejectBlocked() : Store.RejectAndDiscardLostValues(_fixture.Index, command, lost))
+                    .ShouldEqual(refusal);
+                _intact.Finish(_intact.RejectAndDiscardLostValues(_fixture.Index, command, lost)).ShouldEqual(refusal);
                 Store.View.Keys.TryFind(version.Key, out _).ShouldBe(lost.Length == 0);
                 LostKey.IsInUse(Store.View, version).ShouldBe(lost.Length == 0);
                 break;
             default:
-                Store.Current.IsAnswerOmitted = false;
+                Store.Current.IsResponseOmitted = false;
                 Store.Finish(Store.Continue()).ShouldEqual(_intact.Apply(_fixture.Index, command));
                 break;
         }

@@ -27,10 +27,10 @@ internal static class Drive
         { RequestPut: { } put } => Command.Encode(CommandKind.Put, put, caller),
         { RequestRange: { } range } => Command.Encode(CommandKind.Range, range, caller),
         { RequestDeleteRange: { } delete } => Command.Encode(CommandKind.DeleteRange, delete, caller),
-        _ => Command.Encode(CommandKind.Txn, [.. TxnFields.WideMark, .. operation.RequestTxn.ToByteArray()], caller),
+        _ => Command.Encode(CommandKind.Txn, [.. TxnFields.WidePrefix, .. operation.RequestTxn.ToByteArray()], caller),
     };
 
-    public static ReadOnlyMemory<byte> Auth(string line) => Command.Encode(CommandKind.Auth, AuthRig.Parse(line), Caller.Process);
+    public static ReadOnlyMemory<byte> Auth(string line) => Command.Encode(CommandKind.Auth, AuthFixture.Parse(line), Caller.Process);
 
     /// <summary>The user ann may read and write the keys from a to c.</summary>
     public static IEnumerable<ReadOnlyMemory<byte>> EnableAuth()
@@ -55,7 +55,7 @@ internal static class Drive
     /// <summary>Takes the steps that follow a first result. Returns null if the command is blocked.</summary>
     public static CommandResult? Finish(this KeyValueStore store, CommandResult? result, Action? betweenSteps = null)
     {
-        for (; result is null && !store.Current.IsIndexAtRest; result = store.Continue())
+        for (; result is null && !store.Current.IsIndexIdle; result = store.Continue())
         {
             store.Current.BackgroundWork?.Invoke();
             betweenSteps?.Invoke();
@@ -69,7 +69,7 @@ internal static class Drive
     {
         using var meter = ReadMeter.Begin(afterSteps, _ =>
         {
-            ReadMeter.Excuse();
+            ReadMeter.RemoveLimit();
             action();
             return long.MaxValue;
         });

@@ -19,7 +19,7 @@ internal sealed class HandlerOutcomes(Random random)
 {
     private static readonly ProcessorSet s_handlers = Drive.Register(Handle);
 
-    private readonly ValueRig _fixture = IndexRig.Create();
+    private readonly ValueFixture _fixture = IndexFixture.Create();
     private readonly KeyValueStore _plain = new KeyValueStore(processors: s_handlers).Load();
     private readonly List<ReadOnlyMemory<byte>> _sent = [];
 
@@ -110,7 +110,7 @@ internal sealed class HandlerOutcomes(Random random)
             var fields = ProcessFields.Of(command);
             var outcome = random.OneIn(10) ? new() { Source = OutcomeSource.Store } : leader.Evaluate(fields, 1);
             fault = outcome.Code == 0 ? random.Pick("", "", "error", "write", "result") : random.Pick("", "error");
-            if (outcome.Source == OutcomeSource.Store || random.OneIn(5)) follower.Adopt(outcome);
+            if (outcome.Source == OutcomeSource.Store || random.OneIn(5)) follower.ApplyLogged(outcome);
             else follower.Compare(fields, 1, outcome).ShouldBe(fault == "");
             outcome.Command = ByteString.CopyFrom(command.Span);
             batch.Outcomes.Add(outcome);

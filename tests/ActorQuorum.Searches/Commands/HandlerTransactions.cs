@@ -45,10 +45,10 @@ internal sealed class HandlerTransactions(Random random)
             result.Error?.Length.ShouldBeLessThan(1100);
             _reports.ShouldBe(_error == "failed" ? 1 : 0);
             if (_error is not null) _keys = before;
-            StoredText.ReadContent(store).ShouldBe(_keys, ignoreOrder: true);
+            StringCommands.ReadContent(store).ShouldBe(_keys, ignoreOrder: true);
             store.Revision.ShouldBe(_keys.SequenceEqual(before) ? revision : revision + 1);
             Should.Throw<InvalidOperationException>(() => _last.Get("a"));
-            ProcessorRun.ThrowIfInHandler();
+            ProcessorExecution.ThrowIfInHandler();
         }
 
         Should.Throw<MissingProcessorException>(() => store.Apply(1, ProcessFields.Encode("other", default)));
@@ -89,7 +89,7 @@ internal sealed class HandlerTransactions(Random random)
     {
         var valueBytes = random.Next(300_000, 600_000);
         List<Bytes> values = [];
-        var fixture = new ValueRig(processors: Drive.Register((store, payload) =>
+        var fixture = new ValueFixture(processors: Drive.Register((store, payload) =>
         {
             values.AddRange(store.Range(StoreRange.All).Select(pair => pair.Value));
             values.Count(value => MemoryMarshal.TryGetArray(value.Memory, out _)).ShouldBe((4 << 20) / valueBytes);
@@ -98,7 +98,7 @@ internal sealed class HandlerTransactions(Random random)
         }));
         const string Letters = "abcdefghijklmnop";
         foreach (var letter in Letters) fixture.Put($"{letter}", new(letter, valueBytes));
-        fixture.Values.New.WriteAll();
+        fixture.Values.WriteBuffer.WriteAll();
         Encoding.UTF8.GetString(fixture.Apply(ProcessFields.Encode("p", default))!.Payload.Span).ShouldBe(Letters);
     }
 
@@ -132,7 +132,8 @@ internal sealed class HandlerTransactions(Random random)
                     break;
                 case 4:
                     _error = "failed";
-                    random.Pick<Action>(ProcessorRun.ThrowIfInHandler, () => store.Put("", ""), () => store.Range(StoreRange.All, 0))();
+                    random.Pick<Action>(
+                        ProcessorExecution.ThrowIfInHandler, () => store.Put("", ""), () => store.Range(StoreRange.All, 0))();
                     break;
             }
         }

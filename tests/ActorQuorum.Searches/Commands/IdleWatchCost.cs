@@ -61,13 +61,13 @@ internal sealed class IdleWatchCost(Random random)
 
     private void CatchUp(bool hasFiles)
     {
-        var fixture = IndexRig.Create(segmentBytes: 4 << 20);
+        var fixture = IndexFixture.Create(segmentBytes: 4 << 20);
         var (store, hub) = (fixture.Store, fixture.Store.Watches);
         store.Load(Drive.Encode(Txns.Nested([.. Enumerable.Range(0, 8000).Select(key => Txns.Put($"wide{key}"))])));
-        store.Load(Enumerable.Repeat(StoredText.Put("formerly busy", ""), random.Next(300, 500)));
+        store.Load(Enumerable.Repeat(StringCommands.Put("formerly busy", ""), random.Next(300, 500)));
         var from = store.Revision + 1;
         for (var round = 0; round < 2; round++)
-            store.Load(Enumerable.Repeat(StoredText.Put("busy", ""), random.Next(1500, 2000)).Append(StoredText.Put("quiet", "")));
+            store.Load(Enumerable.Repeat(StringCommands.Put("busy", ""), random.Next(1500, 2000)).Append(StringCommands.Put("quiet", "")));
         if (hasFiles) fixture.Flush();
         fixture.Publish();
         CountChanges(ForKey("quiet"), from).ShouldBeInRange(2, 600);
@@ -106,20 +106,20 @@ internal sealed class IdleWatchCost(Random random)
             history.Close();
         }
 
-        hub.Announce();
+        hub.NotifyChanges();
         turns.Dequeue()();
         (wasSplit, late.IsWaiting).ShouldBe((true, false));
         early.Read([], int.MaxValue, long.MaxValue).ShouldBe(WatchState.Behind);
         early.Read([], int.MaxValue, long.MaxValue).ShouldBe(WatchState.UpToDate);
         early.TryWait().ShouldBeTrue();
         early.Dispose();
-        hub.Announce();
+        hub.NotifyChanges();
         turns.ShouldBeEmpty("no watch waits");
     }
 
     private void SleepThroughSeals()
     {
-        var fixture = IndexRig.Create();
+        var fixture = IndexFixture.Create();
         Queue<Action> turns = [];
         fixture.Store.Watches.Run = turns.Enqueue;
         for (var round = 0; round < 30; round++)

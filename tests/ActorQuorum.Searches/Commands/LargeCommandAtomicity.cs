@@ -91,13 +91,13 @@ internal sealed class LargeCommandAtomicity(Random random)
     /// <summary>A hash of a half-compacted view would raise a false alarm.</summary>
     private void CompactWhileHashing()
     {
-        _store.Load(StoredText.Put("z", ""), StoredText.Delete("z"));
+        _store.Load(StringCommands.Put("z", ""), StringCommands.Delete("z"));
         var view = _store.View;
         var query = Command.Encode(CommandKind.HashKV, new HashKVRequest());
         using var scan = new DigestScan(view, view.Revision);
         var hash = view.Query(query, _ =>
         {
-            if (_store.Compacted < view.Revision) Apply(StoredText.Compact(view.Revision));
+            if (_store.Compacted < view.Revision) Apply(StringCommands.Compact(view.Revision));
         });
 
         hash.ShouldEqual(_store.View.Query(query));

@@ -40,8 +40,8 @@ internal sealed class LongReads(Random random)
         var memory = new MemoryBudget(64 << 20);
         var ids = Enumerable.Range(0, count).Select(number => long.MaxValue - number).ToList();
         var store = new KeyValueStore(memory: memory).Load(ids.Select(id => LeaseRequests.Grant(id, 60)));
-        store.Load(Enumerable.Range(0, count).Select(key => StoredText.Put(ValueRig.Key(key), $"{random.Next()}", ids[0])));
-        store.Load(StoredText.Put("v0", ""), StoredText.Put("v1", new('v', 200 * count)));
+        store.Load(Enumerable.Range(0, count).Select(key => StringCommands.Put(ValueFixture.Key(key), $"{random.Next()}", ids[0])));
+        store.Load(StringCommands.Put("v0", ""), StringCommands.Put("v1", new('v', 200 * count)));
         var sorted = Txns.Get("k", "l");
         sorted.RequestRange.Limit = 400;
         sorted.RequestRange.KeysOnly = true;
@@ -57,8 +57,8 @@ internal sealed class LongReads(Random random)
 
         var unused = Drive.Encode(Txns.Else([.. Enumerable.Repeat(Txns.Put("m"), 2 * count)]));
         IsShort(() => store.View.Query(unused)).ShouldBe(!isLarge);
-        IsShort(() => store.View.RefuseIfExcessive(unused)).ShouldBe(!isLarge);
-        IsShort(() => store.View.Query(StoredText.Get("v1"))).ShouldBeTrue("a get must not wait behind long reads");
+        IsShort(() => store.View.RejectIfExcessive(unused)).ShouldBe(!isLarge);
+        IsShort(() => store.View.Query(StringCommands.Get("v1"))).ShouldBeTrue("a get must not wait behind long reads");
     }
 
     private static bool IsShort(Func<CommandResult?> read) => ValueReader.TryAtOnce(read, run => run() ?? new object(), out _) is not null;
@@ -67,16 +67,16 @@ internal sealed class LongReads(Random random)
     {
         var memory = store.Limits.Memory;
         store.View.Query(query).Error.ShouldBeNull();
-        memory.TryTake(memory.MaxBytes).ShouldBeTrue("a read has kept memory");
-        store.View.Query(query).Error.ShouldBe(needsMemory ? Refusal.NoMemory.Error : null);
+        memory.TryReserve(memory.MaxBytes).ShouldBeTrue("a read has kept memory");
+        store.View.Query(query).Error.ShouldBe(needsMemory ? Rejection.NoMemory.Error : null);
         memory.Return(memory.MaxBytes);
-        memory.TakenBytes.ShouldBe(0);
+        memory.ReservedBytes.ShouldBe(0);
     }
 
     /// <summary>A scan holds blocks of the index, even if its answer is small.</summary>
     private void ReadLongKeys()
     {
-        var fixture = IndexRig.Create();
+        var fixture = IndexFixture.Create();
         fixture.Apply(LeaseRequests.Grant(1, 60));
         foreach (var keyBytes in (int[])[random.Next(10_000, 50_000), random.Next(400_000, 500_000)])
         {
@@ -86,7 +86,7 @@ internal sealed class LongReads(Random random)
             var range = Txns.Get("a", "b");
             ReadOnlyMemory<byte>[] scans = [Drive.Encode(range), Drive.Encode(Txns.Nested(range)), EncodeHash(0), LeaseRequests.Keys(1)];
             range.RequestRange.CountOnly = true;
-            ReadOnlyMemory<byte>[] lookups = [Drive.Encode(range), StoredText.Get("a"), LeaseRequests.All()];
+            ReadOnlyMemory<byte>[] lookups = [Drive.Encode(range), StringCommands.Get("a"), LeaseRequests.All()];
             foreach (var query in scans) CheckBudget(fixture.Store, query, needsMemory: keyBytes > 100_000);
             foreach (var query in lookups) CheckBudget(fixture.Store, query, needsMemory: false);
         }
@@ -98,7 +98,7 @@ internal sealed class LongReads(Random random)
         for (var step = 0; step < 200; step++)
         {
             var first = store.Revision;
-            for (var i = 0; i < 12; i++) store.Load(StoredText.Put(random.Pick("a", Journal, "b") + random.Next(3), $"{step}"));
+            for (var i = 0; i < 12; i++) store.Load(StringCommands.Put(random.Pick("a", Journal, "b") + random.Next(3), $"{step}"));
             var (key, end, hasJournal) = random.Pick(("a", "c", true), ($"{Journal}0", $"{Journal}9", true), ("b", "c", false));
             var revision = random.OneIn(6) ? 0 : first + random.Next(12);
             var get = Txns.Get(key, end, revision);
@@ -110,9 +110,9 @@ internal sealed class LongReads(Random random)
             var expected = view.Query(query);
             expected.Error.ShouldBeNull();
             var result = Drive.Interrupt(() => view.Query(query), random.Next(12), Compact);
-            if (!isLost || result.Error != Refusal.Compacted.Error) result.ShouldEqual(expected);
+            if (!isLost || result.Error != Rejection.Compacted.Error) result.ShouldEqual(expected);
             Compact();
-            view.Query(query).ShouldEqual(isLost ? Refusal.Compacted.At(view.Revision) : expected);
+            view.Query(query).ShouldEqual(isLost ? Rejection.Compacted.At(view.Revision) : expected);
             view.Query(EncodeHash(revision)).IsSuccess.ShouldBe(revision == 0 || revision >= compaction.Revision);
 
             void Compact() => store.Apply(1, Command.Encode(kind, compaction));

@@ -19,7 +19,7 @@ namespace ActorQuorum.Searches.Commands;
 /// </summary>
 internal sealed class QuotaCompaction(Random random)
 {
-    private readonly ValueRig _fixture = IndexRig.Create();
+    private readonly ValueFixture _fixture = IndexFixture.Create();
     private readonly Limit _limit = random.Pick(Enum.GetValues<Limit>());
     private readonly long _limitBytes = random.Next(40_000, 80_000);
     private readonly bool _hasIndexFiles = random.OneIn(2);
@@ -59,9 +59,9 @@ internal sealed class QuotaCompaction(Random random)
     {
         var store = new KeyValueStore();
         store.RaiseLevel(1, FeatureLevel.ValueFiles + random.Next(-1, 2));
-        store.Limits.FormerQuotaBytes = random.Next(5000, 20_000);
-        for (var i = 0; i < 30; i++) store.Apply(1, StoredText.Put("a", ValueRig.Text("a")));
-        (store.Compactions.FindSurplus() > 0).ShouldBe(store.Level < FeatureLevel.ValueFiles);
+        store.Limits.LegacyQuotaBytes = random.Next(5000, 20_000);
+        for (var i = 0; i < 30; i++) store.Apply(1, StringCommands.Put("a", ValueFixture.Text("a")));
+        (store.Compactions.FindRevisionToCompact() > 0).ShouldBe(store.Level < FeatureLevel.ValueFiles);
     }
 
     private void Run()
@@ -74,11 +74,11 @@ internal sealed class QuotaCompaction(Random random)
         {
             for (var step = 0; step < (isMemory ? 900 : 200); step++)
             {
-                _fixture.Put(ValueRig.Key(random.Next(8)), ValueRig.Text($"{step}", isMemory ? 60 : 800));
+                _fixture.Put(ValueFixture.Key(random.Next(8)), ValueFixture.Text($"{step}", isMemory ? 60 : 800));
                 if (_hasIndexFiles && step % 150 == 0) _fixture.Flush();
                 if (_hasIndexFiles && step == 0) _fixture.Measure();
-                if (random.OneIn(300)) _fixture.Apply(SkipCommand.Encode(new(Store.Revision + 100_000, Fallback: 2)));
-                if (_limit == Limit.Room) Store.Limits.DiskRoomBytes = _limitBytes - UsedBytes;
+                if (random.OneIn(300)) _fixture.Apply(SkipRevisionsCommand.Encode(new(Store.Revision + 100_000, Fallback: 2)));
+                if (_limit == Limit.Room) Store.Limits.FreeDiskBytes = _limitBytes - UsedBytes;
                 CompactIfAsked();
             }
         }
@@ -98,10 +98,10 @@ internal sealed class QuotaCompaction(Random random)
         state.SizeBytes.ShouldBeLessThanOrEqualTo(state.CountsAllKeys ? Store.Index.Sizes.TotalBytes : state.MemoryBytes);
         if (state.CountsAllKeys) state.UncountedBytes.ShouldBe(0);
         share.ShouldBeLessThan(0.9, setting);
-        if (state.SurplusRevision == 0) return;
+        if (state.RevisionToCompact == 0) return;
 
         share.ShouldBeGreaterThan(0.74, setting);
-        Compact(state.SurplusRevision);
+        Compact(state.RevisionToCompact);
         ((double)UsedBytes / _limitBytes).ShouldBeInRange(0.25, 0.7, setting);
     }
 
@@ -109,8 +109,8 @@ internal sealed class QuotaCompaction(Random random)
     {
         using (random.OneIn(3) ? Store.Files.Capture() : null)
         {
-            _fixture.Apply(StoredText.Compact(revision))!.Error.ShouldBeNull();
-            State.SurplusRevision.ShouldBe(0, "one compaction is enough");
+            _fixture.Apply(StringCommands.Compact(revision))!.Error.ShouldBeNull();
+            State.RevisionToCompact.ShouldBe(0, "one compaction is enough");
         }
 
         if (State.IsFreeing) Store.Compactions.FreeBatch();
@@ -128,15 +128,15 @@ internal sealed class QuotaCompaction(Random random)
     private void CheckFullDisk()
     {
         Store.Limits.QuotaBytes = Store.Limits.DiskQuotaBytes = long.MaxValue;
-        Store.Limits.DiskRoomBytes = 1 << 30;
+        Store.Limits.FreeDiskBytes = 1 << 30;
         _fixture.Put("a", "");
         Compact(Store.Revision);
         var versions = random.Pick(2, 20);
-        for (var i = 0; i < versions; i++) _fixture.Put("a", ValueRig.Text("a"));
-        State.SurplusRevision.ShouldBe(0);
+        for (var i = 0; i < versions; i++) _fixture.Put("a", ValueFixture.Text("a"));
+        State.RevisionToCompact.ShouldBe(0);
         if (_hasIndexFiles && random.OneIn(2)) _fixture.Apply(Drive.NoSpace(isRaised: true));
-        else Store.Limits.DiskRoomBytes = 0;
-        State.SurplusRevision.ShouldBe(versions > 2 ? Store.Revision : 0);
+        else Store.Limits.FreeDiskBytes = 0;
+        State.RevisionToCompact.ShouldBe(versions > 2 ? Store.Revision : 0);
         _fixture.Apply(Drive.NoSpace(isRaised: false));
     }
 
@@ -146,8 +146,8 @@ internal sealed class QuotaCompaction(Random random)
         Store.Limits.QuotaBytes = 100;
         _fixture.Apply(Drive.Encode(Txns.Delete("a", "z")));
         Compact(Store.Revision);
-        (State.SizeBytes - State.PinnedBytes, _fixture.UsedBytes, State.SurplusRevision).ShouldBe((0, 0, 0));
-        var keyed = WriteEnvelope.AddKey(StoredText.Delete("a").Span, "key"u8);
+        (State.SizeBytes - State.PinnedBytes, _fixture.UsedBytes, State.RevisionToCompact).ShouldBe((0, 0, 0));
+        var keyed = WriteEnvelope.AddKey(StringCommands.Delete("a").Span, "key"u8);
         _fixture.Apply(random.Pick<ReadOnlyMemory<byte>>(LeaseRequests.Grant(1, 60), Drive.Auth("user add a"), keyed));
         State.SizeBytes.ShouldBeGreaterThan(State.PinnedBytes);
     }

@@ -27,8 +27,8 @@ internal sealed class ResponseLimits(Random random)
     private void Run()
     {
         var valueBytes = random.Pick(30_000, 300_000) / _keys;
-        var values = Enumerable.Range(0, _keys).Select(_ => ValueRig.Text($"{random.Next(500)}", random.Next(valueBytes))).ToList();
-        var log = values.Select((value, key) => StoredText.Put(ValueRig.Key(key), value)).ToList();
+        var values = Enumerable.Range(0, _keys).Select(_ => ValueFixture.Text($"{random.Next(500)}", random.Next(valueBytes))).ToList();
+        var log = values.Select((value, key) => StringCommands.Put(ValueFixture.Key(key), value)).ToList();
         var store = new KeyValueStore().Load(log);
         for (var step = 0; step < 25; step++)
         {
@@ -51,7 +51,7 @@ internal sealed class ResponseLimits(Random random)
         get.RequestRange.SortOrder = random.Pick(RangeRequest.Types.SortOrder.None, RangeRequest.Types.SortOrder.Ascend);
         var answer = RangeResponse.Parser.ParseFrom(store.View.Query(Drive.Encode(get)).Payload.Span);
         var expected = Enumerable.Range(0, _keys).Skip(skipped).OrderBy(key => values[key], StringComparer.Ordinal).Take(limit);
-        answer.Kvs.Select(found => found.Key.ToStringUtf8()).SequenceEqual(expected.Select(ValueRig.Key)).ShouldBeTrue($"{get}");
+        answer.Kvs.Select(found => found.Key.ToStringUtf8()).SequenceEqual(expected.Select(ValueFixture.Key)).ShouldBeTrue($"{get}");
         answer.More.ShouldBe(limit + skipped < _keys);
     }
 
@@ -71,20 +71,20 @@ internal sealed class ResponseLimits(Random random)
         var memory = new MemoryBudget(random.Pick(0, size, size * 2, size * 3, 64 << 20));
         var limited = new KeyValueStore(isTooLarge ? size * 8L / 10 : size, memory: memory).Load(log);
         var busyBytes = random.OneIn(4) ? memory.MaxBytes : 0;
-        memory.TryTake(busyBytes).ShouldBeTrue();
+        memory.TryReserve(busyBytes).ShouldBeTrue();
         var isAwaited = isQuery || !random.OneIn(4);
         var result = Send(limited, isAwaited);
 
-        memory.TakenBytes.ShouldBe(busyBytes);
+        memory.ReservedBytes.ShouldBe(busyBytes);
         (limited.Revision, limited.Index.Live).ShouldBe(isTooLarge ? before : after);
         var roomBytes = memory.MaxBytes - busyBytes;
         var hasWorkRoom = !isQuery || _keys < 100 || roomBytes > 32 << 20;
-        if (isTooLarge && hasWorkRoom) result.Error.ShouldBe(Refusal.AnswerTooLarge.Error);
+        if (isTooLarge && hasWorkRoom) result.Error.ShouldBe(Rejection.ResponseTooLarge.Error);
         else if (!isAwaited) result.Error.ShouldBeNull();
         else if (result.IsSuccess || (hasWorkRoom && size <= MemoryBudget.SmallBytes) || roomBytes > 32 << 20) result.ShouldEqual(whole);
-        else if (!isQuery) result.Error.ShouldBe(Refusal.AnswerLost.Error);
+        else if (!isQuery) result.Error.ShouldBe(Rejection.ResponseLost.Error);
         else if (hasWorkRoom && size > memory.MaxBytes) result.Error!.ShouldContain("but this member has memory for");
-        else if (hasWorkRoom && size * 2 < memory.MaxBytes) result.Error.ShouldBe(Refusal.NoMemory.Error);
+        else if (hasWorkRoom && size * 2 < memory.MaxBytes) result.Error.ShouldBe(Rejection.NoMemory.Error);
         ((long)result.Payload.Length).ShouldBeLessThanOrEqualTo(Math.Max(roomBytes, MemoryBudget.SmallBytes));
 
         // A txn holds its parts while it joins them.
@@ -94,7 +94,7 @@ internal sealed class ResponseLimits(Random random)
             isQuery ? store.View.Query(request) : store.Finish(store.Begin(1, request, hasCaller))!;
     }
 
-    private string PickKey() => ValueRig.Key(random.Next(random.Pick(2, _keys)));
+    private string PickKey() => ValueFixture.Key(random.Next(random.Pick(2, _keys)));
 
     private RequestOp PickWrite() =>
         random.OneIn(2) ? Txns.Put(PickKey(), "", !random.OneIn(4)) : Txns.Delete(PickKey(), random.Pick("", "l", "l"), !random.OneIn(4));

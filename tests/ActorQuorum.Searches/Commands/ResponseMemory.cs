@@ -24,8 +24,8 @@ internal sealed class ResponseMemory(Random random)
     public static void The_memory_for_building_a_response_is_small_or_charged_to_the_budget(ulong seed)
     {
         var test = new ResponseMemory(new((int)seed));
-        var fixture = IndexRig.Create(segmentBytes: 1 << 20);
-        fixture.Store.Load(Enumerable.Range(0, ManyKeys).Select(key => StoredText.Put(ValueRig.Key(key), new('v', 20))));
+        var fixture = IndexFixture.Create(segmentBytes: 1 << 20);
+        fixture.Store.Load(Enumerable.Range(0, ManyKeys).Select(key => StringCommands.Put(ValueFixture.Key(key), new('v', 20))));
         if (seed % 2 == 0) fixture.Flush();
         for (var round = 0; round < 100; round++) test.JoinParts();
         for (var round = 0; round < 16; round++) test.Sort(fixture.Store.View.Index);
@@ -45,33 +45,33 @@ internal sealed class ResponseMemory(Random random)
         var content = new byte[operations > 20 ? random.Pick(0, 0, 2) : random.Pick(0, 100, 20_000)];
         var lostAt = content.Length > 0 && random.OneIn(4) ? random.Next(operations) : -1;
         var memory = new MemoryBudget(random.Pick(0, 40_000, 100_000, AmpleBytes));
-        using (var answer = new TxnAnswer(true, operations, 1, memory))
+        using (var answer = new TxnResponseBuilder(true, operations, 1, memory))
         {
             for (var at = 0; at < operations; at++)
             {
                 var heldBytes = answer.PartMemory is null ? 0 : (8L * operations) + (at * content.Length);
                 var mostBytes = content.Length == 0 ? heldBytes : 10 * heldBytes;
-                Check.InRange(memory.TakenBytes, heldBytes - (2 * MemoryBudget.SmallBytes), mostBytes);
+                Check.InRange(memory.ReservedBytes, heldBytes - (2 * MemoryBudget.SmallBytes), mostBytes);
                 answer.Add(TxnOperationKind.Range, false, new(content.Length, at == lostAt ? [] : content));
             }
 
             var whole = answer.Encode();
-            if (lostAt >= 0) (whole.IsWritten, memory.TakenBytes).ShouldBe((false, 0));
+            if (lostAt >= 0) (whole.IsWritten, memory.ReservedBytes).ShouldBe((false, 0));
             else if (whole.SizeBytes <= MemoryBudget.SmallBytes || memory.LimitBytes == AmpleBytes) whole.IsWritten.ShouldBeTrue();
         }
 
-        memory.TakenBytes.ShouldBe(0);
+        memory.ReservedBytes.ShouldBe(0);
     }
 
     /// <summary>A write may skip the sorting only if all members still find the same size, and need not remember the answer.</summary>
     private void Sort(KeyIndexRoot index)
     {
         var count = random.Pick(random.Next(150, 250), ManyKeys);
-        var get = Txns.Get("k", ValueRig.Key(count));
+        var get = Txns.Get("k", ValueFixture.Key(count));
         get.RequestRange.Limit = random.Pick(0, 0, 2, 1000);
         get.RequestRange.SortOrder = RangeRequest.Types.SortOrder.Descend;
         var fields = Parse(get);
-        var size = RangeAnswer.Encode(index, fields, IKeyReader.Newest, long.MaxValue, null)!.Value.SizeBytes;
+        var size = RangeResponseBuilder.Encode(index, fields, IKeyReader.Newest, long.MaxValue, null)!.Value.SizeBytes;
         var isLarge = size > MemoryBudget.SmallBytes;
         var isWhole = fields.Limit == 0 || fields.Limit >= count;
         var isQuery = random.OneIn(3);
@@ -81,11 +81,12 @@ internal sealed class ResponseMemory(Random random)
             var memory = new MemoryBudget((roomBytes + 5) / 6 * 8);
             var isTooLarge = roomBytes == AmpleBytes && random.OneIn(2);
             var limitBytes = isTooLarge ? size - 1 : size;
-            EncodedAnswer? answer = null;
-            var steps = Drive.CountSteps(() => answer = RangeAnswer.Encode(index, fields, IKeyReader.Newest, limitBytes, memory, isQuery));
+            EncodedResponse? answer = null;
+            var steps = Drive.CountSteps(
+                () => answer = RangeResponseBuilder.Encode(index, fields, IKeyReader.Newest, limitBytes, memory, isQuery));
             var fits = roomBytes == AmpleBytes || (!needsWorkRoom && (!isLarge || roomBytes > 0));
             (answer?.IsWritten).ShouldBe(isTooLarge ? null : fits, $"{get} with {roomBytes} bytes");
-            memory.TakenBytes.ShouldBe(0);
+            memory.ReservedBytes.ShouldBe(0);
             if (!isQuery) answer?.SizeBytes.ShouldBe(size);
             if (isWhole && isLarge && (isTooLarge || roomBytes == 0)) steps.ShouldBeLessThan(2 * count, "it has sorted in vain");
         }
@@ -102,17 +103,17 @@ internal sealed class ResponseMemory(Random random)
         get.RequestRange.MinModRevision = 1;
         Drive.CountSteps(() => Encode(1000)!.Value.IsWritten.ShouldBeTrue()).ShouldBeLessThan(2 * ManyKeys);
 
-        EncodedAnswer? Encode(long limitBytes, long revision = IKeyReader.Newest) =>
-            RangeAnswer.Encode(index, Parse(get), revision, limitBytes, new(0));
+        EncodedResponse? Encode(long limitBytes, long revision = IKeyReader.Newest) =>
+            RangeResponseBuilder.Encode(index, Parse(get), revision, limitBytes, new(0));
     }
 
     /// <summary>No budget covers the pass that finds the size. So it may keep only a small page, and must read others again.</summary>
-    private void ReadPages(ValueRig fixture)
+    private void ReadPages(ValueFixture fixture)
     {
         for (var left = 200; left > 0; left--) fixture.Put("m" + random.GetHexString(2000), "");
         fixture.Flush();
         var index = fixture.Store.View.Index;
-        var small = Txns.Get("k", ValueRig.Key(random.Next(220, 250)));
+        var small = Txns.Get("k", ValueFixture.Key(random.Next(220, 250)));
         foreach (var get in (RequestOp[])[small, Txns.Get("k", "l"), Txns.Get("m", "n")])
         {
             var passBytes = fixture.CountReadBytes(

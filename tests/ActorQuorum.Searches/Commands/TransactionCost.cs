@@ -32,9 +32,9 @@ internal sealed class TransactionCost(Random random)
 
     private void Run()
     {
-        _store.Load(Enumerable.Range(0, _smallKeys).Select(key => StoredText.Put(ValueRig.Key(key), "")));
-        _store.Load(Enumerable.Range(0, LargeKeys).Select(key => StoredText.Put($"v{key}", s_large)));
-        _store.Load(Enumerable.Repeat(StoredText.Put("h", ""), OldVersions + 1));
+        _store.Load(Enumerable.Range(0, _smallKeys).Select(key => StringCommands.Put(ValueFixture.Key(key), "")));
+        _store.Load(Enumerable.Range(0, LargeKeys).Select(key => StringCommands.Put($"v{key}", s_large)));
+        _store.Load(Enumerable.Repeat(StringCommands.Put("h", ""), OldVersions + 1));
         var allowed = new Work(1_000_000 + (4 * _smallKeys), (1L << 30) + (4 * LargeKeys * LargeBytes));
         for (var step = 0; step < 300; step++)
         {
@@ -49,9 +49,9 @@ internal sealed class TransactionCost(Random random)
     /// <summary>To cut a sorted or old range of a write, each member loads keys from its files. They must fit into the quota.</summary>
     private void CheckLoadedKeys()
     {
-        var fixture = IndexRig.Create();
+        var fixture = IndexFixture.Create();
         fixture.Store.Limits.QuotaBytes = 20_000;
-        for (var key = 0; key < 60; key++) fixture.Put(ValueRig.Text($"{key}"), "");
+        for (var key = 0; key < 60; key++) fixture.Put(ValueFixture.Text($"{key}"), "");
         fixture.Flush();
         for (var step = 0; step < 200; step++)
         {
@@ -61,7 +61,7 @@ internal sealed class TransactionCost(Random random)
             range.SortOrder = random.Pick(default, RangeRequest.Types.SortOrder.Descend);
             var writes = !random.OneIn(3);
             var loadsMany = range.Limit == 30 && (range.Revision == 55 || (range.Revision == 0 && range.SortOrder != default));
-            var refusal = fixture.Store.View.RefuseIfExcessive(Drive.Encode(Wrap(get, writes ? Txns.Put("z") : get)));
+            var refusal = fixture.Store.View.RejectIfExcessive(Drive.Encode(Wrap(get, writes ? Txns.Put("z") : get)));
             (refusal is not null).ShouldBe(writes && loadsMany, $"{get}");
         }
     }
@@ -69,8 +69,9 @@ internal sealed class TransactionCost(Random random)
     private void CheckRefusal(Part part, Work limit)
     {
         var (command, count) = Repeat(part, limit);
-        var error = _store.View.RefuseIfExcessive(command)?.Error;
-        if (part.Work.Exceeds(limit, count * 0.9)) (error, RequestCost.NeedsEstimate(command)).ShouldBe((Refusal.TooMuchWork.Error, true));
+        var error = _store.View.RejectIfExcessive(command)?.Error;
+        if (part.Work.Exceeds(limit, count * 0.9))
+            (error, RequestCost.NeedsEstimate(command)).ShouldBe((Rejection.TooMuchWork.Error, true));
         if (!part.Work.Exceeds(limit, count * 1.1)) error.ShouldBeNull($"{count} times {part}");
     }
 
@@ -109,7 +110,8 @@ internal sealed class TransactionCost(Random random)
     {
         var some = random.Pick(random.Next(300, 900), _smallKeys);
         var (key, end, keys, valueBytes) = random.Pick(
-            ("k", ValueRig.Key(some), some, 0), ("v", "w", LargeKeys, LargeBytes), ("v0", "", 1, LargeBytes), (ValueRig.Key(0), "", 1, 0));
+            ("k", ValueFixture.Key(some), some, 0), ("v", "w", LargeKeys, LargeBytes), ("v0", "", 1, LargeBytes), (ValueFixture.Key(0), "",
+                1, 0));
         var hasValues = random.OneIn(2);
         var part = new Part(new(keys, hasValues ? keys * valueBytes : 0), IsRange: end.Length > 0);
         var past = _store.Revision - OldVersions;
@@ -154,7 +156,7 @@ internal sealed class TransactionCost(Random random)
         var query = isWide ? Drive.Encode(txn) : Command.Encode(CommandKind.Txn, txn.RequestTxn);
         var fits = depth + (isWide ? 0 : count) <= 128;
 
-        _store.View.Query(query).Error.ShouldBe(fits ? null : Refusal.TooManyOperations.Error);
+        _store.View.Query(query).Error.ShouldBe(fits ? null : Rejection.TooManyOperations.Error);
         _store.Commands.GetLevel(query).ShouldBe(isWide ? FeatureLevel.WideTxns : FeatureLevel.Initial);
         if (TxnFields.Read(query[Command.PrefixBytes..], out var fields) is not null) return;
         (fields.IsWide, fields.IsSerializable).ShouldBe((depth + count > 128, hasOperations && count > 0 && get.RequestRange.Serializable));

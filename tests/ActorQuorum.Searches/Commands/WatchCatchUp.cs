@@ -24,7 +24,7 @@ internal sealed class WatchCatchUp(Random random, bool hasIndexFiles)
 {
     private const int MaxLoadedBytes = 40_000;
 
-    private readonly ValueRig _fixture = new(ValueRig.Options with { CacheBytes = random.Pick(0, 4 << 20), BlockBytes = 512 });
+    private readonly ValueFixture _fixture = new(ValueFixture.Options with { CacheBytes = random.Pick(0, 4 << 20), BlockBytes = 512 });
     private readonly SortedDictionary<string, string> _values = new(StringComparer.Ordinal);
     private readonly List<Seen> _events = [];
     private readonly HashSet<Seen> _superseded = [];
@@ -66,7 +66,7 @@ internal sealed class WatchCatchUp(Random random, bool hasIndexFiles)
     {
         var isWoken = false;
         using var watch = Hub.Open(PickOptions(), 0, () => isWoken = true);
-        var from = watch.Next;
+        var from = watch.NextRevision;
         watch.TryWait().ShouldBeTrue();
         Write();
         if (watch.Options is { SkipsPuts: true, SkipsDeletes: true }) return;
@@ -108,22 +108,22 @@ internal sealed class WatchCatchUp(Random random, bool hasIndexFiles)
         using var watch = Hub.Open(PickOptions(), from, static () => { });
         CheckLimits(watch);
         Compare(watch, watch.ReadRevision(from), from, from + 1);
-        for (var state = WatchState.Behind; state == WatchState.Behind; from = watch.Next)
+        for (var state = WatchState.Behind; state == WatchState.Behind; from = watch.NextRevision)
         {
             List<KeyVersion> changes = [];
             var limits = new WatchLimits(random.Pick(3, 5000, 5000), long.MaxValue);
             var read = Drive.Interrupt(() => watch.ReadAsync(changes, limits, default).AsTask(), random.Next(600), Disturb);
             state = read.GetAwaiter().GetResult();
-            Compare(watch, changes, from, watch.Next);
-            if (state == WatchState.Compacted) watch.Next.ShouldBeLessThan(Store.Compacted);
-            else if (state != WatchState.Behind) (state, watch.Next).ShouldBe((WatchState.UpToDate, Store.Revision + 1));
+            Compare(watch, changes, from, watch.NextRevision);
+            if (state == WatchState.Compacted) watch.NextRevision.ShouldBeLessThan(Store.Compacted);
+            else if (state != WatchState.Behind) (state, watch.NextRevision).ShouldBe((WatchState.UpToDate, Store.Revision + 1));
         }
     }
 
     private void Disturb()
     {
-        var problem = random.Pick(ValueProblem.Damaged, ValueProblem.Gone);
-        if (random.OneIn(4)) _fixture.Apply(StoredText.Compact(Store.Revision - random.Next(5)));
+        var problem = random.Pick(ValueProblem.Corrupt, ValueProblem.Deleted);
+        if (random.OneIn(4)) _fixture.Apply(StringCommands.Compact(Store.Revision - random.Next(5)));
         else throw new ValueUnavailableException(problem, KeyVersion.Put([1], null, 1, default), "");
     }
 
@@ -131,9 +131,9 @@ internal sealed class WatchCatchUp(Random random, bool hasIndexFiles)
     private void CheckLimits(Watch watch)
     {
         List<KeyVersion> changes = [];
-        var state = watch.Copy().TryReadAtOnce(changes, new(int.MaxValue, long.MaxValue));
+        var state = watch.Copy().TryReadInline(changes, new(int.MaxValue, long.MaxValue));
         changes.Count.ShouldBeLessThanOrEqualTo(state is null ? 0 : ReadMeter.SharedSteps);
-        var stored = FindEvents(watch.Options, watch.Next, Store.Index.History.Start + 1).Count;
+        var stored = FindEvents(watch.Options, watch.NextRevision, Store.Index.History.Start + 1).Count;
         Hub.MaxLoadedBytes = MaxLoadedBytes;
         var error = Record.Exception(() => watch.Copy().Read([], int.MaxValue, long.MaxValue));
         Hub.MaxLoadedBytes = long.MaxValue;
@@ -144,7 +144,7 @@ internal sealed class WatchCatchUp(Random random, bool hasIndexFiles)
     private void Compare(Watch watch, IEnumerable<KeyVersion> changes, long from, long end)
     {
         var actual = changes
-            .Select(change => WatchResponse.Parser.ParseFrom(EventAnswer.Encode(change, watch.GetPrevious(change))).Events[0])
+            .Select(change => WatchResponse.Parser.ParseFrom(WatchEventEncoder.Encode(change, watch.GetPrevious(change))).Events[0])
             .Select(next => new Seen(
                 next.Kv.ModRevision,
                 next.Kv.Key.ToStringUtf8(),

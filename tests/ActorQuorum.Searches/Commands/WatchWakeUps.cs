@@ -22,7 +22,7 @@ internal sealed class WatchWakeUps(Random random, bool hasIndexFiles, bool keeps
 {
     private static readonly string[] s_keys = ["a", "aa", "ab", "b", "ba", "c"];
 
-    private readonly ValueRig _fixture = IndexRig.Create();
+    private readonly ValueFixture _fixture = IndexFixture.Create();
     private readonly FakeTimeProvider _time = new();
     private readonly Queue<Action> _turns = [];
     private readonly List<Watcher> _watchers = [];
@@ -121,15 +121,15 @@ internal sealed class WatchWakeUps(Random random, bool hasIndexFiles, bool keeps
         var watch = watcher.Watch;
         var limits = random.Pick<WatchLimits>(new(1, 1000), new(1000, 1), new(1000, 1000), new(1, 1000, MaxListed: 2));
         List<KeyVersion> changes = [];
-        var state = watch.TryReadAtOnce(changes, limits) ?? watch.Read(changes, limits.MaxChanges, limits.MaxBytes, limits.MaxListed);
+        var state = watch.TryReadInline(changes, limits) ?? watch.Read(changes, limits.MaxChanges, limits.MaxBytes, limits.MaxListed);
         var mustEnd = watcher.IsLate || _skipped.Contains(watcher.From);
         var mayEnd = !keepsHistory && watcher.Held == long.MaxValue && watcher.Next < Store.Compacted;
         if (mustEnd || (mayEnd && state == WatchState.Compacted))
         {
             (state, changes.Count, _skipped.Contains(watch.CompactedRevision)).ShouldBe((WatchState.Compacted, 0, false));
             watch.CompactedRevision.ShouldBeInRange(Math.Max(Store.Compacted, watcher.From + 1), Store.Revision);
-            if (mustEnd) watch.FindEnd().ShouldBe(state);
-            else Should.Throw<ValueUnavailableException>(() => watch.ReadRevision(watch.Next).ToList());
+            if (mustEnd) watch.GetTerminalState().ShouldBe(state);
+            else Should.Throw<ValueUnavailableException>(() => watch.ReadRevision(watch.NextRevision).ToList());
             Close(watcher);
             return;
         }
@@ -138,9 +138,9 @@ internal sealed class WatchWakeUps(Random random, bool hasIndexFiles, bool keeps
         changes.Count.ShouldBeLessThanOrEqualTo(limits.MaxListed);
         if (changes.Count == limits.MaxListed) changes = [.. watch.Copy().ReadRevision(changes[0].ModRevision)];
         if (limits.MaxChanges == 1 || limits.MaxBytes == 1) changes.DistinctBy(change => change.ModRevision).Count().ShouldBeLessThan(2);
-        changes.ConvertAll(ToEvent).ShouldBe(FindUnread(watcher).FindAll(next => next.Revision < watch.Next));
-        watch.Next.ShouldBeGreaterThan(state == WatchState.UpToDate ? Store.Revision : watcher.Next);
-        watcher.Next = watch.Next;
+        changes.ConvertAll(ToEvent).ShouldBe(FindUnread(watcher).FindAll(next => next.Revision < watch.NextRevision));
+        watch.NextRevision.ShouldBeGreaterThan(state == WatchState.UpToDate ? Store.Revision : watcher.Next);
+        watcher.Next = watch.NextRevision;
         if (state != WatchState.UpToDate) return;
 
         if (random.OneIn(5)) Write();
@@ -172,7 +172,7 @@ internal sealed class WatchWakeUps(Random random, bool hasIndexFiles, bool keeps
         switch (random.Next(12))
         {
             case 0:
-                _fixture.Apply(SkipCommand.Encode(new(before + 5, Fallback: 2)));
+                _fixture.Apply(SkipRevisionsCommand.Encode(new(before + 5, Fallback: 2)));
                 for (var revision = before + 1; revision < Store.Revision; revision++) _skipped.Add(revision);
                 break;
             case 1:
@@ -191,7 +191,7 @@ internal sealed class WatchWakeUps(Random random, bool hasIndexFiles, bool keeps
                 else _fixture.Flush();
                 if (random.OneIn(5)) _fixture.Merge();
                 break;
-            default: _fixture.Apply(StoredText.Compact(Math.Max(1, before - random.Pick(0, 0, 10)))); break;
+            default: _fixture.Apply(StringCommands.Compact(Math.Max(1, before - random.Pick(0, 0, 10)))); break;
         }
     }
 

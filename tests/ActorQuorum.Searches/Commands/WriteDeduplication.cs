@@ -49,7 +49,7 @@ internal sealed class WriteDeduplication(Random random)
             {
                 var keysUpTo = index - random.Next(1, 10);
                 if (random.OneIn(3)) forgottenIndex = Math.Max(forgottenIndex, index - random.Next(1, 5));
-                _store.Apply(index, PastWrites.EncodeForget(forgottenIndex, keysUpTo)).Error.ShouldBeNull();
+                _store.Apply(index, DeduplicationTables.EncodeForget(forgottenIndex, keysUpTo)).Error.ShouldBeNull();
                 keys = keys.Where(key => key.Value.Index > keysUpTo).ToDictionary();
             }
             else if (sent.Count > 20 && random.OneIn(2))
@@ -71,12 +71,12 @@ internal sealed class WriteDeduplication(Random random)
                 var isKnown = keys.TryGetValue($"{user} {key}", out var first);
                 (_store.Retries.FindEarlierResult(command) is not null).ShouldBe(isKnown);
                 var result = _store.Apply(index, command);
-                if (isKnown) result.ShouldEqual(first.Ttl == ttl ? first.Result : Refusal.IdempotencyKeyReused.At(1));
+                if (isKnown) result.ShouldEqual(first.Ttl == ttl ? first.Result : Rejection.IdempotencyKeyReused.At(1));
                 else if (isValid) keys[$"{user} {key}"] = (ttl, index, result);
                 _store.Index.Leases.Count.ShouldBe(isValid && !isKnown ? leases + 1 : leases);
                 sent.Add((command, index, result));
 
-                var stolen = WriteEnvelope.AddNumber(StoredText.Put("a", "").Span, new(user, index + random.Next(2), 0, index - 1));
+                var stolen = WriteEnvelope.AddNumber(StringCommands.Put("a", "").Span, new(user, index + random.Next(2), 0, index - 1));
                 _store.Apply(index, stolen).Error.ShouldBe(EtcdErrors.SessionExpired);
             }
 
@@ -86,7 +86,7 @@ internal sealed class WriteDeduplication(Random random)
 
     private void FillSessions(int sessions, int limit)
     {
-        var writes = new PastWrites();
+        var writes = new DeduplicationTables();
         var end = limit + random.Next(2, 3000);
         for (var index = 1; index <= end; index++)
         {
@@ -103,23 +103,23 @@ internal sealed class WriteDeduplication(Random random)
         WriteAttempt GetAttempt(int index) => new("", new(index % sessions, index, 0, index - 1), null);
     }
 
-    private static PastWrites Reload(PastWrites writes)
+    private static DeduplicationTables Reload(DeduplicationTables writes)
     {
         var stream = new StateStream();
         foreach (var step in writes.Capture()!) step(stream);
-        var reloaded = PastWrites.ReadFrom(stream);
+        var reloaded = DeduplicationTables.ReadFrom(stream);
         reloaded.Summary.ShouldBe(writes.Summary);
         return reloaded;
     }
 
     private void FillKeys()
     {
-        var writes = new PastWrites();
+        var writes = new DeduplicationTables();
         var room = random.Next(1, 5);
         for (var key = room; key < 262_144; key++) writes.Add(new("", null, new((UInt128)key, 0)), 1, new(0, null, 1, default));
         _store.ReplaceState(new(new(), 1, -1, AuthState.Initial, AlarmSet.None, FeatureLevel.Current) { Writes = writes });
         HashSet<byte> keys = [];
-        var put = StoredText.Put("a", "");
+        var put = StringCommands.Put("a", "");
         for (var index = 2; index < 50; index++)
         {
             var key = (byte)random.Next(8);
@@ -136,7 +136,7 @@ internal sealed class WriteDeduplication(Random random)
     private void FillResults()
     {
         const int LimitBytes = 20_000;
-        var results = new KeptResults(LimitBytes);
+        var results = new ResultBudget(LimitBytes);
         Queue<CommandResult> kept = [];
         for (var step = 0; step < 3000; step++)
         {
@@ -147,8 +147,8 @@ internal sealed class WriteDeduplication(Random random)
             var copy = results.Keep(result);
             if (hasRoom && size <= 4096) copy.ShouldBe(result);
             else if (!result.IsSuccess) error.ShouldStartWith(Encoding.UTF8.GetString(Encoding.UTF8.GetBytes(copy.Error!)), Case.Sensitive);
-            else if (copy != result || size > 4096) copy.ShouldBe(Refusal.AnswerNotKept.At(step));
-            results.Keep(Refusal.AnswerLost.At(step)).ShouldBe(Refusal.AnswerNotKept.At(step));
+            else if (copy != result || size > 4096) copy.ShouldBe(Rejection.ResponseNotKept.At(step));
+            results.Keep(Rejection.ResponseLost.At(step)).ShouldBe(Rejection.ResponseNotKept.At(step));
             kept.Enqueue(copy);
             kept.Sum(next => Math.Max(0, next.Payload.Length + (2 * next.Error?.Length ?? 0) - 256)).ShouldBeLessThanOrEqualTo(LimitBytes);
             while (kept.Count > random.Next(10, 60)) results.Release(kept.Dequeue());

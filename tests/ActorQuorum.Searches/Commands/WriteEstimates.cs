@@ -22,8 +22,8 @@ internal sealed class WriteEstimates(Random random)
     public static void Estimates_of_a_write_cover_its_cost_and_are_cheap(ulong seed)
     {
         var test = new WriteEstimates(new((int)seed));
-        var store = new KeyValueStore().Load(Enumerable.Range(0, Keys).Select(key => StoredText.Put(ValueRig.Key(key), "")));
-        store.Load(Enumerable.Range(0, 100).Select(key => StoredText.Put($"v{key}", new('v', 80_000))));
+        var store = new KeyValueStore().Load(Enumerable.Range(0, Keys).Select(key => StringCommands.Put(ValueFixture.Key(key), "")));
+        store.Load(Enumerable.Range(0, 100).Select(key => StringCommands.Put($"v{key}", new('v', 80_000))));
         for (var round = 0; round < 60; round++)
         {
             test.CheckGrowth();
@@ -71,7 +71,7 @@ internal sealed class WriteEstimates(Random random)
         var count = random.Pick(0, 1, 2, 16, 17);
         var keyBytes = random.Pick(10, 4096, 4097);
         var store = new KeyValueStore().Load(LeaseRequests.Grant(1, 60));
-        store.Load(Enumerable.Range(0, count).Select(key => StoredText.Put(ValueRig.Text($"{key}", keyBytes), "", 1)));
+        store.Load(Enumerable.Range(0, count).Select(key => StringCommands.Put(ValueFixture.Text($"{key}", keyBytes), "", 1)));
         var result = store.Begin(1, random.Pick(LeaseRequests.Revoke(1), Drive.Encode(Txns.Delete("<", "="))));
         (result is not null).ShouldBe(count <= (keyBytes > 4096 ? 1 : 16), "only small deletes run on the shared thread");
         store.Finish(result)!.Error.ShouldBeNull();
@@ -104,10 +104,10 @@ internal sealed class WriteEstimates(Random random)
 
     private void CheckFiles()
     {
-        var fixture = IndexRig.Create();
+        var fixture = IndexFixture.Create();
         fixture.Fill(random.Next(20, 50), valueBytes: 10);
         fixture.Flush();
-        var deletes = Drive.Encode(Txns.Nested([.. Enumerable.Range(0, 130).Select(key => Txns.Delete(ValueRig.Key(key)))]));
+        var deletes = Drive.Encode(Txns.Nested([.. Enumerable.Range(0, 130).Select(key => Txns.Delete(ValueFixture.Key(key)))]));
         using var reads = DiskReads.Forbid();
         fixture.Store.View.IsExpensiveWrite(deletes).ShouldBeFalse();
         fixture.Store.View.IsExpensiveWrite(Drive.Encode(Txns.Nested(Txns.Get("k", "l")))).ShouldBeTrue();

@@ -83,7 +83,7 @@ internal static class StaleInputs
     /// <summary>The commit or the end of an earlier write says nothing about the one that is timed.</summary>
     private static void TimeWrite(Random random)
     {
-        var pace = new DiskPace();
+        var pace = new SlowDiskDetector();
         var committed = random.Next(4, 7);
         var durable = random.Next(3, 6);
         var quorumTime = TimeSpan.FromMilliseconds(random.Pick(10, 10, 2000));

@@ -39,7 +39,7 @@ internal sealed class ClusterReplacementProperties(Random random)
         FakeJournal.Run(seed, rounds: 40, random => new ClusterReplacementProperties(random).RunAsync());
 
     private static Task<JournalMap> AddAsync(PluginProcess tool, string name) =>
-        new JournalGrowth(tool.Journal) { FirstEndpoints = "first" }.AddAsync(name, name, relieves: null, default);
+        new JournalGrowth(tool.Journal) { FirstEndpoints = "first" }.AddAsync(name, name, clusterToDrain: null, default);
 
     private async Task RunAsync()
     {
@@ -77,7 +77,7 @@ internal sealed class ClusterReplacementProperties(Random random)
     private string PickId(int firstSlice) => Enumerable.Range(random.Next(1 << 20), 1 << 20).Select(number => $"{number}")
         .First(id => SliceRange.GetSlice(id) - firstSlice is >= 0 and < 100);
 
-    private ClusterLinks Link((string Name, string Address)[] named, Func<Task>? hook = null) =>
+    private ClusterConnections Link((string Name, string Address)[] named, Func<Task>? hook = null) =>
         new(named.ToDictionary(next => next.Name, next => _site.Open(next.Address, hook)), next => _site.Open(next.Endpoints, hook));
 
     private PluginProcess Connect((string Name, string Address)[] named) => new(_site.Keys, keys => new(Link(named), keys));
@@ -113,7 +113,7 @@ internal sealed class ClusterReplacementProperties(Random random)
         return true;
 
         Task<JournalMap> AcceptAsync(Func<Task>? hook = null) =>
-            new JournalGrowth(new(Link(named, hook), _site.Keys[0]) { TakesAnyMap = true }) { KnowsOriginal = knowsOriginal }
+            new JournalGrowth(new(Link(named, hook), _site.Keys[0]) { AcceptsAnyMap = true }) { KnowsOriginal = knowsOriginal }
                 .AcceptAsync(_name, endpoints, default);
     }
 
@@ -136,7 +136,7 @@ internal sealed class ClusterReplacementProperties(Random random)
         error.ShouldBe(former.Revision > before ? QuorumError.OutcomeUnknown : QuorumError.Refused);
 
         before = _site.Revisions;
-        var tool = new JournalRouter(Link([(_name, _name), (Other, Other)]), _site.Keys[0]) { TakesAnyMap = true };
+        var tool = new JournalRouter(Link([(_name, _name), (Other, Other)]), _site.Keys[0]) { AcceptsAnyMap = true };
         await new JournalGrowth(tool).AcceptAsync(Other, null, default).ShouldFailAsync();
         _site.Revisions.ShouldBe(before);
     }

@@ -96,7 +96,7 @@ internal sealed class ContinuedIdProperties(Random random, FakeJournal site, Plu
     }
 
     /// <summary>The new record lacks a delete of the former cluster, so it cannot confirm what a reader has seen there.</summary>
-    private async Task CompleteAsync(ChainReader reader, IdPlace before)
+    private async Task CompleteAsync(ChainReader reader, IdLocation before)
     {
         var deletedTo = random.Next(1, _head + 1);
         _id.Delete(_former, deletedTo, PlantedId.GetMark("writer"), needsSnapshot: true);

@@ -32,43 +32,43 @@ internal sealed class InvalidCommandProperties(Random random)
         for (var steps = random.Next(4); steps > 0; steps--) await _history.DoAsync(_history.TrimAsync, Site.GrowAsync);
         await _history.SettleAsync();
         await _history.WriteAsync();
-        var place = await IdPlace.FindAsync(Site.Connect().Journal, KeyName.Of(_history.Id), isUrgent: false, default);
+        var place = await IdLocation.FindAsync(Site.Connect().Journal, KeyName.Of(_history.Id), isUrgent: false, default);
         SendOutdated(place);
         SendMisdirected(place);
         SendMaps(place.View.Map!, place.Part.Cluster);
         SendMalformed(place);
         await _history.StartAsync();
-        await place.Part.TryChangeAsync(new IdErasure(place.Id, IsForOwner: true), default);
-        Send(place.Part.Cluster, new IdDelete(place.Id, place.Record.CreatedAt, To: 0));
-        Send(place.Part.Cluster, new IdArrival(_history.Id, place.Id, place.Record, IsImport: true));
+        await place.Part.TryChangeAsync(new BeginErasureStep(place.Id, RequiresOwnership: true), default);
+        Send(place.Part.Cluster, new DeleteEventsStep(place.Id, place.Record.CreatedAt, To: 0));
+        Send(place.Part.Cluster, new StoreIdRecordStep(_history.Id, place.Id, place.Record, IsImport: true));
     });
 
-    private void SendOutdated(IdPlace place)
+    private void SendOutdated(IdLocation place)
     {
         var (view, part, id, record) = place;
         var otherIncarnation = record.CreatedAt + random.Pick(-1, 1);
         var raftId = (long)Site[part.Name].ClusterId;
         IJournalStep[] refused =
         [
-            new IdDelete(id, otherIncarnation, random.NextInt64(record.Head + 1)),
-            new IdDelete(id, record.CreatedAt, record.Head + 1),
-            new IdDelete(id, record.CreatedAt, IdDelete.Erasing),
-            new IdDelete(id, record.CreatedAt, record.Head) { NeedsSnapshot = true, ChecksSnapshot = true },
-            new IdDelete(KeyName.Of("unknown"), CreatedAt: 0, To: 0),
-            new IdRelease(id, otherIncarnation) { UnneededAt = record.DeletedTo, EmptiedClusters = -1 },
-            new IdArrival(_history.Id, id, new(Head: 1, Writer: 1), IsImport: true),
-            new Settlement(view.Version + random.Pick(-1, 1), raftId),
-            new Settlement(view.Version, raftId + 1),
+            new DeleteEventsStep(id, otherIncarnation, random.NextInt64(record.Head + 1)),
+            new DeleteEventsStep(id, record.CreatedAt, record.Head + 1),
+            new DeleteEventsStep(id, record.CreatedAt, DeleteEventsStep.Erasing),
+            new DeleteEventsStep(id, record.CreatedAt, record.Head) { NeedsSnapshot = true, ChecksSnapshot = true },
+            new DeleteEventsStep(KeyName.Of("unknown"), CreatedAt: 0, To: 0),
+            new ReleaseDependenciesStep(id, otherIncarnation) { SnapshotUnneededAt = record.DeletedTo, EmptiedClusters = -1 },
+            new StoreIdRecordStep(_history.Id, id, new(Head: 1, Writer: 1), IsImport: true),
+            new SettleSlicesStep(view.Version + random.Pick(-1, 1), raftId),
+            new SettleSlicesStep(view.Version, raftId + 1),
         ];
         foreach (var step in refused) Send(part.Cluster, step).Payload.Span[0].ShouldNotBe((byte)ChangeResult.Done);
-        Send(part.Cluster, new IdErasure(KeyName.Of("unknown"), IsForOwner: false));
-        Send(part.Cluster, new IdRelease(id, record.CreatedAt)
+        Send(part.Cluster, new BeginErasureStep(KeyName.Of("unknown"), RequiresOwnership: false));
+        Send(part.Cluster, new ReleaseDependenciesStep(id, record.CreatedAt)
         {
-            UnneededAt = record.DeletedTo + random.Pick(-1, 1), HasNoEarlierEvents = record.Earlier?.Head > record.DeletedTo,
+            SnapshotUnneededAt = record.DeletedTo + random.Pick(-1, 1), HasNoEarlierEvents = record.Earlier?.Head > record.DeletedTo,
         });
     }
 
-    private void SendMisdirected(IdPlace place)
+    private void SendMisdirected(IdLocation place)
     {
         var (view, part, id, record) = place;
         var other = random.Pick(view.Parts.Remove(part)).Cluster;
@@ -76,8 +76,9 @@ internal sealed class InvalidCommandProperties(Random random)
         var copy = part.Cluster with { Name = "copy" };
         IJournalStep[] forOwner =
         [
-            new IdDelete(id, record.CreatedAt, record.Head) { IsForOwner = true }, new IdRelease(id, record.CreatedAt),
-            new IdErasure(id, IsForOwner: true), new IdArrival(_history.Id, id, record, IsImport: random.OneIn(2)),
+            new DeleteEventsStep(id, record.CreatedAt, record.Head) { RequiresOwnership = true }, new ReleaseDependenciesStep(
+                id, record.CreatedAt),
+            new BeginErasureStep(id, RequiresOwnership: true), new StoreIdRecordStep(_history.Id, id, record, IsImport: random.OneIn(2)),
         ];
         foreach (var step in forOwner)
         {
@@ -86,15 +87,15 @@ internal sealed class InvalidCommandProperties(Random random)
         }
 
         var separate = view.Map!.WithClusters(view.Map.Clusters.Select(cluster => cluster with { Id = cluster.Id + 1 }));
-        var forOther = new Separation(other.Id, random.Pick(copy.Id, copy.Id + 1), separate);
+        var forOther = new DetachRestoredClusterStep(other.Id, random.Pick(copy.Id, copy.Id + 1), separate);
         Send(copy, forOther).Payload.Span[0].ShouldBe((byte)ChangeResult.Outdated);
-        Send(copy, new Separation(copy.Id, copy.Id + 1, separate.SkipVersions(1)));
+        Send(copy, new DetachRestoredClusterStep(copy.Id, copy.Id + 1, separate.SkipVersions(1)));
     }
 
     private void SendMaps(JournalMap map, JournalCluster own)
     {
         var newer = map.SkipVersions(random.Next(1, 3));
-        var planned = map.Plan(new(Id: 1, "next", ""), relieved: null);
+        var planned = map.Plan(new(Id: 1, "next", ""), drainedCluster: null);
         var foreign = newer.WithClusters(map.Clusters.SetItem(0, map.Clusters[0] with { Id = 1 }));
         JournalMap[] invalid =
         [
@@ -116,27 +117,28 @@ internal sealed class InvalidCommandProperties(Random random)
     }
 
     /// <summary>Permissions are checked for the outer key prefix, so no other one may get through.</summary>
-    private void SendMalformed(IdPlace place)
+    private void SendMalformed(IdLocation place)
     {
         var (view, part, id, record) = place;
-        var delete = new IdDelete(id, record.CreatedAt, record.Head);
+        var delete = new DeleteEventsStep(id, record.CreatedAt, record.Head);
         IJournalStep[] steps =
         [
             delete with { To = -1 }, delete with { Batch = new(new("other"), id, []) }, delete with { Trim = new(new("other"), id, 2, 1) },
             delete with { Batch = new(Keys, id, []), Trim = new(new("other"), id, 2, 1) }, delete with { Trim = new(Keys, id, 1, 1) },
             delete with { Batch = new(Keys, id, [new(Tag: default, Epoch: 0, Revision: 0, record.Head)]) },
             delete with { Batch = new(Keys, id, [new(Tag: new(new byte[300]), Epoch: 0, Revision: 1, record.Head)]) },
-            new SlotChange(id, ModifiedAt: 0, new byte[ProjectionSlot.MaxValueBytes + 1]),
-            new SlotRelease(id, ModifiedAt: 0, [.. Enumerable.Repeat(new IndexEntry(id, 1, 1, 0), SlotRelease.MaxRecords + 1)]),
+            new UpdateSlotStep(id, ModifiedAt: 0, new byte[ProjectionSlot.MaxValueBytes + 1]),
+            new ReleaseRetainedEventsStep(
+                id, ModifiedAt: 0, [.. Enumerable.Repeat(new IndexEntry(id, 1, 1, 0), ReleaseRetainedEventsStep.MaxRecords + 1)]),
         ];
         foreach (var step in steps) Send(part.Cluster, step).IsSuccess.ShouldBeFalse();
 
         var keys = random.OneIn(2) ? Keys : new(random.Pick("", "a/b", new string('p', 65)));
         (CommandKind Kind, PackedWriter Request)[] commands =
         [
-            (CommandKind.ChangeJournal, new JournalChange(keys, ShareId: 0, new IdErasure(id, IsForOwner: true)).Encode()),
+            (CommandKind.ChangeJournal, new JournalChange(keys, ShareId: 0, new BeginErasureStep(id, RequiresOwnership: true)).Encode()),
             (CommandKind.MapJournal, new MapChange(keys, MapStep.Join, part.Cluster.Id, view.Map!).Encode()),
-            (CommandKind.NoteDelete, new DeleteNote(keys, id, Cluster: 0, Revision: 0).Encode()),
+            (CommandKind.NoteDelete, new DeleteMarker(keys, id, Cluster: 0, Revision: 0).Encode()),
             (CommandKind.TrimEvents, new RecordTrim(keys, id, 2, 1).Encode()),
             (CommandKind.DeleteEvents, new DeleteBatch(keys, id, []).Encode()),
             (CommandKind.Append, AppendBatch.Begin(keys, records: 0, capacity: 100)),

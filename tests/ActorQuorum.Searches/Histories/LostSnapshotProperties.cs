@@ -31,7 +31,7 @@ internal sealed class LostSnapshotProperties(Random random)
         var id = KeyName.Of(_history.Id);
         var snapshots = Site.Connect().Snapshots;
         var view = await snapshots.Router.RequireAllAsync(default);
-        var listed = (await snapshots.ListLightAsync(view, id, SnapshotCriteria.All, default))[0];
+        var listed = (await snapshots.ListMetadataAsync(view, id, SnapshotCriteria.All, default))[0];
         (await snapshots.ReadWholeAsync(id, listed, default)).ShouldNotBeNull();
 
         // An export must not take the snapshot of another incarnation for the one that it has listed.

@@ -35,7 +35,7 @@ internal sealed class PlantedId(FakeJournal site, Random random)
         {
             foreach (var (former, next) in Chain.Zip(Chain.Skip(1)))
             {
-                site[former].Put(router.Keys.Note(KeyName.Of("stranger")), []);
+                site[former].Put(router.Keys.DeleteMarkerKey(KeyName.Of("stranger")), []);
                 await new JournalGrowth(router) { FirstEndpoints = "first" }.AddAsync(next, next, former, default);
             }
         }
@@ -93,7 +93,7 @@ internal sealed class PlantedId(FakeJournal site, Random random)
     /// <summary>Returns an actor that has loaded a snapshot, or has found none if the number is zero.</summary>
     public Incarnation Load(JournalRouter router, int number, string writer) => new(Text)
     {
-        HasSoughtSnapshot = true,
+        HasRequestedSnapshot = true,
         Snapshot = number == 0
             ? null
             : new(router, Cluster: 0, number, Timestamp: default, CreatedAt: 1, new(number, GetMark(writer))) { Journal = Keys.Prefix },

@@ -41,7 +41,7 @@ internal sealed class ReplayProperties(Random random, FakeJournal site, JournalR
         _id.Change(Cluster, record => record with { ImportedTo = importedTo });
         var isForeign = saved > 0 && saved >= _deletedTo && random.OneIn(3);
         var actor = _id.Load(router, saved, isForeign ? "foreign" : Writer);
-        actor.HasSoughtSnapshot = isSought;
+        actor.HasRequestedSnapshot = isSought;
 
         var first = Math.Max(saved, _deletedTo) + 1;
         var to = first > Last || !random.OneIn(3) ? Last : random.Pick(Array.FindAll(_numbers, number => number >= first));

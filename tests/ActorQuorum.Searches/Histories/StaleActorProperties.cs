@@ -56,7 +56,7 @@ internal sealed class StaleActorProperties(Random random, FakeJournal site, Plug
         if (!isLonger) return;
 
         // These readers have got the record before the delete.
-        var last = new EventMark(_known, PlantedId.GetMark("recovered"));
+        var last = new EventFingerprint(_known, PlantedId.GetMark("recovered"));
         var isProven = isVisible ? isSameIncarnation : deletedTo == _known && (!_hasMark || later == earlier);
         (await reader.HasAsync(place, last, default)).ShouldBe(!_isErasing && (isSameIncarnation || !isVisible));
         (await reader.ConfirmsAsync(place, last, default)).ShouldBe(!_isErasing && isProven);

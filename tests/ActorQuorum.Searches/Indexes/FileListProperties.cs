@@ -24,7 +24,7 @@ internal sealed class FileListProperties(Random random, IndexDisk disk)
         new FileListProperties(random, new(random, random.Pick(FeatureLevel.IndexFiles, FeatureLevel.Current, FeatureLevel.Current))).Run();
     }
 
-    private static byte[] Encode(FileList list)
+    private static byte[] Encode(SSTableManifest list)
     {
         var framed = new StateStream();
         var writer = new ReferenceWriter(framed);
@@ -49,14 +49,14 @@ internal sealed class FileListProperties(Random random, IndexDisk disk)
             _work.Write();
             disk.Merge();
             var references = disk.Flush().References!;
-            var list = (FileList)references.Keys!;
+            var list = (SSTableManifest)references.Keys!;
             var bytes = Encode(list);
             var read = Read(bytes);
             read.References.Files.Order().ShouldBe(references.Files.Order());
-            ((FileList)read.References.Keys!).Runs.All.Length.ShouldBeLessThanOrEqualTo(CountLayersAfterStart(list));
-            CheckFooter(random.Pick<KeyFile>(list.Runs.Files));
+            ((SSTableManifest)read.References.Keys!).Runs.All.Length.ShouldBeLessThanOrEqualTo(CountLayersAfterStart(list));
+            CheckFooter(random.Pick<SSTable>(list.Runs.Files));
             Forge(list, bytes);
-            if (list.Head.HasLayers) ForgeLayers(list);
+            if (list.Header.HasLayers) ForgeLayers(list);
             for (var left = 10; left > 0; left--)
                 if (Record.Exception(() => Read(random.Garble(bytes))) is { } failure)
                     Check.That(failure is SnapshotDamagedException or NewerFormatException, failure);
@@ -66,7 +66,7 @@ internal sealed class FileListProperties(Random random, IndexDisk disk)
     }
 
     /// <summary>An old list has no runs. Adjacent files whose keys follow each other must become one again.</summary>
-    private static int CountLayersAfterStart(FileList list) => list.Head.HasLayers
+    private static int CountLayersAfterStart(SSTableManifest list) => list.Header.HasLayers
         ? list.Runs.All.Length
         : 1 + Enumerable.Zip(list.Runs.Files, list.Runs.Files.Skip(1)).Count(pair =>
             pair.First.Summary.HighKey.Length >= 128 || pair.First.Summary.HighKey.SequenceCompareTo(pair.Second.Summary.LowKey) >= 0);
@@ -77,74 +77,74 @@ internal sealed class FileListProperties(Random random, IndexDisk disk)
         var writer = new ReferenceWriter(framed);
         writer.Write(bytes);
         writer.Complete();
-        using var store = new ValueStore(disk.Node.Disk, ValueRig.ValueDirectory, disk.Node.Values.Options);
+        using var store = new ValueStore(disk.Node.Disk, ValueFixture.ValueDirectory, disk.Node.Values.Options);
         var reader = new ReferenceReader(framed, store);
-        FileList.Read(reader, StateHead.Read(reader));
+        SSTableManifest.Read(reader, StateHeader.Read(reader));
         return reader;
     }
 
     private void Refuse(byte[] bytes) => Should.Throw<SnapshotDamagedException>(() => Read(bytes));
 
-    private void Forge(FileList list, byte[] bytes)
+    private void Forge(SSTableManifest list, byte[] bytes)
     {
         Refuse(bytes[..random.Next(bytes.Length)]);
-        Refuse(Encode(list with { Head = list.Head with { Live = list.Head.Live + random.Next(1, 3) } }));
+        Refuse(Encode(list with { Header = list.Header with { LiveKeyCount = list.Header.LiveKeyCount + random.Next(1, 3) } }));
         Should.Throw<SnapshotDamagedException>(() => new KeyValueStore().BeginRestore().Read(new StateStream(bytes)));
         var withoutFiles = new StateStream();
-        (list.Head with { Live = 0 }).WriteTo(withoutFiles);
+        (list.Header with { LiveKeyCount = 0 }).WriteTo(withoutFiles);
         Refuse([.. withoutFiles.Bytes, .. new byte[20]]);
 
         // A circle of healed values would make each read of them loop for ever.
         var places = Enumerable.Range(0, random.Next(1, 4)).Select(offset => ValueFiles.ToLocation(9999, offset)).ToList();
         Refuse([.. bytes[..^1], .. places.SelectMany((place, at) => Encode(place, places[(at + 1) % places.Count])), 0]);
 
-        var summary = random.Pick<KeyFile>(list.Runs.Files).Summary;
+        var summary = random.Pick<SSTable>(list.Runs.Files).Summary;
         var sizeBytes = summary.SizeBytes;
         summary.SizeBytes = random.NextInt64(summary.Roots.Max(root => root.Offset + root.Length));
         Refuse(Encode(list));
         summary.SizeBytes = sizeBytes;
     }
 
-    private void ForgeLayers(FileList list)
+    private void ForgeLayers(SSTableManifest list)
     {
-        var unfinished = new FileRun([], bytes: null, pendingInputs: list.Runs.All.Length + random.Next(1, 3));
+        var unfinished = new SortedRun([], bytes: null, pendingInputs: list.Runs.All.Length + random.Next(1, 3));
         Refuse(Encode(list with { Runs = list.Runs.WithNewest(unfinished) }));
 
         byte[][] bounds = [[1], [2], [3], [4]];
-        var removal = new Removal(list.Head.Revision, 0, [new(new(bounds[0], bounds[1])), new(new(bounds[2], bounds[3]))]);
+        var removal = new RangeTombstone(list.Header.Revision, 0, [new(new(bounds[0], bounds[1])), new(new(bounds[2], bounds[3]))]);
         var withRemoval = list with { Runs = list.Runs.WithNewest(removal) };
         Read(Encode(withRemoval));
         bounds[random.Next(1, 4)][0] = (byte)random.Next(2);
         Refuse(Encode(withRemoval));
 
-        var summary = random.Pick<KeyFile>(list.Runs.Files).Summary;
-        summary.Format = KeyFileSummary.CurrentFormat + random.Next(1, 99);
+        var summary = random.Pick<SSTable>(list.Runs.Files).Summary;
+        summary.Format = SSTableMetadata.CurrentFormat + random.Next(1, 99);
         Should.Throw<NewerFormatException>(() => Read(Encode(list)));
-        summary.Format = KeyFileSummary.CurrentFormat;
+        summary.Format = SSTableMetadata.CurrentFormat;
     }
 
     /// <summary>A file describes itself, as "An index file" in docs/internals/formats.md says.</summary>
-    private void CheckFooter(KeyFile file)
+    private void CheckFooter(SSTable file)
     {
         var bytes = disk.Node.Disk.Bytes(file.Store.Files.GetPath(file.File.Number));
         KeyModel.ToText([.. bytes[..12], .. bytes[^8..]]).ShouldBe("AQ-IDX\r\n\u0002\0\0\0AQ-IDX\r\n");
         var start = bytes.Length - 16 - BitConverter.ToInt32(bytes.AsSpan(^16..));
         var footer = bytes[start..^16];
         Crc32C.Append(0, footer).ShouldBe(BitConverter.ToUInt32(bytes.AsSpan(^12..)));
-        var summary = KeyFileSummary.Read(new StateStream(footer), hasFormat: true);
+        var summary = SSTableMetadata.Read(new StateStream(footer), hasFormat: true);
         (summary.SizeBytes, summary.Crc).ShouldBe((start, Crc32C.Append(0, bytes.AsSpan(0, start))));
         summary.Roots.ShouldBe(file.Summary.Roots);
     }
 
     private void LoseFile()
     {
-        var list = (FileList)disk.Node.Snapshots.Newest!.References!.Keys!;
+        var list = (SSTableManifest)disk.Node.Snapshots.Newest!.References!.Keys!;
         var files = disk.Node.Values.Files;
         var lost = list.Runs.Files.SelectMany(file => file.Summary.ValueFiles.Keys).Where(_ => random.OneIn(2)).ToHashSet();
         foreach (var number in lost) disk.Node.Disk.Unlink(files.GetPath(number));
-        var shortened = random.Pick<KeyFile>(list.Runs.Files);
-        shortened.File.IsBeyondHealing = true;
-        list.Runs.Damaged.ShouldBe(shortened.File);
+        var shortened = random.Pick<SSTable>(list.Runs.Files);
+        shortened.File.IsBeyondRepair = true;
+        list.Runs.CorruptFile.ShouldBe(shortened.File);
 
         // The second check gets a pooled buffer that still has the right bytes.
         shortened.Verify().Contains(null).ShouldBeFalse("an intact file must pass its verification");
@@ -152,6 +152,6 @@ internal sealed class FileListProperties(Random random, IndexDisk disk)
         shortened.Verify().Contains(null).ShouldBeTrue("a truncated file must fail its verification");
         var read = Read(Encode(list));
         read.IncompleteFiles.ToList().ShouldBe(lost.Order());
-        ((FileList)read.References.Keys!).Runs.Damaged.ShouldNotBeNull().Number.ShouldBe(shortened.File.Number);
+        ((SSTableManifest)read.References.Keys!).Runs.CorruptFile.ShouldNotBeNull().Number.ShouldBe(shortened.File.Number);
     }
 }

@@ -25,14 +25,14 @@ internal static class IncrementalTransferProperties
             if (round == 8) work.Erase();
             leader.Merge();
             var snapshot = leader.Flush();
-            var list = (FileList)snapshot.References!.Keys!;
-            list.Continues(list.AgreedIndex - 1, work.Model.Revision).ShouldBeFalse();
-            list.Continues(leader.Node.Index, work.Model.Revision + 1).ShouldBeFalse();
-            (list with { AgreedIndex = 0 }).Continues(leader.Node.Index, work.Model.Revision).ShouldBeFalse();
+            var list = (SSTableManifest)snapshot.References!.Keys!;
+            list.CanSendIncrementally(list.AgreedIndex - 1, work.Model.Revision).ShouldBeFalse();
+            list.CanSendIncrementally(leader.Node.Index, work.Model.Revision + 1).ShouldBeFalse();
+            (list with { AgreedIndex = 0 }).CanSendIncrementally(leader.Node.Index, work.Model.Revision).ShouldBeFalse();
 
             // The leader may know only an earlier snapshot of the follower.
             var known = random.OneIn(4) ? random.Pick(received) : received[^1];
-            var continues = list.Continues(known.Index, known.Revision);
+            var continues = list.CanSendIncrementally(known.Index, known.Revision);
             if (known.Index > 0 && known.Revision >= work.Horizon.Highest) continues.ShouldBeTrue();
             using var file = (ExpandedSnapshot)leader.Node.Snapshots.Open(snapshot);
             file.Since = continues ? known.Revision : 0;

@@ -16,7 +16,7 @@ namespace ActorQuorum.Searches.Indexes;
 /// <summary>Readers and writers of index files must hold bounded memory, report it, and release it even when they end early.</summary>
 internal sealed class IndexBufferProperties(Random random)
 {
-    private readonly ValueRig _node = IndexRig.Create(memoryBytes: 200_000);
+    private readonly ValueFixture _node = IndexFixture.Create(memoryBytes: 200_000);
 
     private KeyIndexRoot Index => _node.Store.View.Index;
 
@@ -35,7 +35,7 @@ internal sealed class IndexBufferProperties(Random random)
         _node.Flush();
         PoolMeter.Run(meter =>
         {
-            var run = (FileRun)Index.Older.All[0];
+            var run = (SortedRun)Index.Older.All[0];
             run.Heads(default).Max(_ => meter.HeldBytes).ShouldBeLessThan(64 << 10);
             run.Changes(0, KeyRange.All).Max(_ => meter.HeldBytes).ShouldBeLessThan(64 << 10);
         });
@@ -46,10 +46,10 @@ internal sealed class IndexBufferProperties(Random random)
 
     private void StopReads()
     {
-        var get = Txns.Get("k", ValueRig.Key(random.Next(30, 60)), random.Pick(0, 500));
+        var get = Txns.Get("k", ValueFixture.Key(random.Next(30, 60)), random.Pick(0, 500));
         get.RequestRange.SortTarget = RangeRequest.Types.SortTarget.Value;
         _node.Store.View.Query(Drive.Encode(get)).Error.ShouldBeNull();
-        foreach (var range in (StoreRange[])[StoreRange.All, StoreRange.Of(ValueRig.Key(random.Next(600)))])
+        foreach (var range in (StoreRange[])[StoreRange.All, StoreRange.Of(ValueFixture.Key(random.Next(600)))])
         {
             using var watch = _node.Store.Watches.Open(new(range.Interval), 1, static () => { });
             watch.Read([], random.Next(1, 9), long.MaxValue);
@@ -57,20 +57,20 @@ internal sealed class IndexBufferProperties(Random random)
 
         using var lookup = new AscendingLookup(Index.Older);
         foreach (var key in Enumerable.Range(0, 50).Concat(Enumerable.Range(random.Next(100, 500), 50)))
-            lookup.FindLive(KeyModel.ToBytes(ValueRig.Key(key))).ShouldNotBeNull();
+            lookup.FindLive(KeyModel.ToBytes(ValueFixture.Key(key))).ShouldNotBeNull();
     }
 
     private void StopUpkeep()
     {
-        Index.Older.FindDamaged().ShouldBeNull();
+        Index.Older.FindCorruptFile().ShouldBeNull();
         using var digest = new DigestScan(_node.Store.View, _node.Store.Revision);
         digest.Advance(random.Next(1, 3000)).ShouldBeTrue();
         using var capture = _node.Store.Files.Capture();
         capture.WriteNext(new StateStream(), random.Next(100, 3000)).ShouldBeTrue();
         foreach (var emptied in (HashSet<int>[])[[], [.. _node.Values.Files.All.Select(file => file.Number)]])
         {
-            var mover = new ValueMover(_node.Values) { Emptied = emptied };
-            using var step = new MergeStep(_node.Values, Index.Older, new(0, 1), Index.Horizon) { Values = mover };
+            var mover = new ValueMover(_node.Values) { FilesToEmpty = emptied };
+            using var step = new MergeStep(_node.Values, Index.Older, new(0, 1), Index.Watermark) { Values = mover };
             step.Advance(random.Next(500, 3000));
             (mover.MovedBytes > 0).ShouldBe(emptied.Count > 0);
             mover.Place(KeyVersion.Put([1], null, 2, new byte[100])).ShouldNotBeNull("a large value must leave its row");
@@ -85,7 +85,7 @@ internal sealed class IndexBufferProperties(Random random)
         var cursorBytes = files.Max(file => file.Changes(0, KeyRange.All).Max(_ => meter.HeldBytes));
         var expected = Index.Older.Changes(0, KeyRange.All).Select(change => change.Revision).ToList();
         foreach (var file in files) file.Summary.LargestBlockBytes = 2 << 20;
-        var runs = new RunSet([new FileRun(files)]);
+        var runs = new LayerStack([new SortedRun(files)]);
         List<long> revisions = [];
         foreach (var change in runs.Changes(0, KeyRange.All))
         {
@@ -95,7 +95,7 @@ internal sealed class IndexBufferProperties(Random random)
 
         ModelReads.RequireSame(revisions, expected, "the changes");
         using var lookup = new AscendingLookup(runs);
-        for (var key = 0; key < 50; key++) lookup.FindLive(KeyModel.ToBytes(ValueRig.Key(key))).ShouldNotBeNull();
+        for (var key = 0; key < 50; key++) lookup.FindLive(KeyModel.ToBytes(ValueFixture.Key(key))).ShouldNotBeNull();
         meter.HeldBytes.ShouldBe(0);
     }
 
@@ -114,27 +114,27 @@ internal sealed class IndexBufferProperties(Random random)
             sorter.Sort();
             sorter.ReadNext(out _);
             var leastBytes = (rows + 1) * key.Length;
-            _node.Values.UpkeepMemoryBytes.ShouldBeInRange(leastBytes, (leastBytes * 5 / 4) + 20_000);
+            _node.Values.MaintenanceMemoryBytes.ShouldBeInRange(leastBytes, (leastBytes * 5 / 4) + 20_000);
         }
 
-        _node.Values.UpkeepMemoryBytes.ShouldBe(0);
+        _node.Values.MaintenanceMemoryBytes.ShouldBe(0);
     }
 
     private void WriteLargeRun()
     {
         var sortBytes = _node.Values.Options.SortBytes;
-        using var writer = new RunWriter(_node.Values, new(CompactedRevision.None), RunSet.Empty) { FileBytes = 1 << 30 };
+        using var writer = new SortedRunWriter(_node.Values, new(CompactedRevision.None), LayerStack.Empty) { FileBytes = 1 << 30 };
         for (var key = 0; key < 4 * sortBytes / 500; key++)
         {
-            var version = KeyVersion.Put(KeyModel.ToBytes(ValueRig.Key(key) + random.GetHexString(500)), null, 2, default);
+            var version = KeyVersion.Put(KeyModel.ToBytes(ValueFixture.Key(key) + random.GetHexString(500)), null, 2, default);
             if (writer.MustEndBefore(version)) writer.EndFileAtOnce(version);
             writer.Add(version);
-            _node.Values.UpkeepMemoryBytes.ShouldBeInRange(0, sortBytes + 20_000);
+            _node.Values.MaintenanceMemoryBytes.ShouldBeInRange(0, sortBytes + 20_000);
         }
 
         writer.Files.Count.ShouldBeInRange(3, 5);
         var before = _node.Values.Files.Indexes.Count() - writer.Files.Count - 1;
         writer.Abandon();
-        (_node.Values.UpkeepMemoryBytes, _node.Values.Files.Indexes.Count()).ShouldBe((0, before));
+        (_node.Values.MaintenanceMemoryBytes, _node.Values.Files.Indexes.Count()).ShouldBe((0, before));
     }
 }

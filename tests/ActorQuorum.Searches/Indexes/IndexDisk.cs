@@ -35,7 +35,7 @@ internal sealed class IndexDisk
         Install(Node.Store, StateStream.Of(empty));
     }
 
-    public ValueRig Node { get; }
+    public ValueFixture Node { get; }
 
     public KeyIndexRoot Index => Node.Store.View.Index;
 
@@ -52,7 +52,7 @@ internal sealed class IndexDisk
         restore.Read(state);
         restore.Install();
         restore.Release();
-        store.Announce();
+        store.NotifyPublished();
     }
 
     /// <summary>A snapshot does not replace one of the same entry.</summary>
@@ -62,10 +62,10 @@ internal sealed class IndexDisk
     {
         AddEntry();
         Node.Store.Files.SealIndex();
-        var keepsRemovals = Index.Older.HasRemovals && Planner.IsBounded && Files.GetFreeBytes() > int.MaxValue;
+        var keepsRemovals = Index.Older.HasRangeTombstones && Planner.IsBounded && Files.GetFreeBytes() > int.MaxValue;
         var snapshot = Node.TakeSnapshot();
         Node.Publish();
-        if (keepsRemovals) Index.Older.HasRemovals.ShouldBeTrue("a snapshot must need no room for the tombstones of a large delete");
+        if (keepsRemovals) Index.Older.HasRangeTombstones.ShouldBeTrue("a snapshot must need no room for the tombstones of a large delete");
         (Index.UnwrittenBytes, Index.WaitingBytes, Index.Older.MemoryBytes, Index.TreeBytes.Sum).ShouldBe((0, 0, 0, 0));
         var unused = Files.Indexes.Where(file => !Node.Snapshots.RefersTo(file.Number) && file.State != ValueFileState.Open);
         var retired = Files.All.Where(file => file.State == ValueFileState.Retired && !KeepsValueFiles);
@@ -91,7 +91,7 @@ internal sealed class IndexDisk
         {
             if (_running is null)
             {
-                var choice = _random.OneIn(6) ? Planner.ChooseSweep(out _) : Planner.ChooseRoutine() ?? Planner.ChooseAtRest();
+                var choice = _random.OneIn(6) ? Planner.ChooseSweep(out _) : Planner.ChooseRoutine() ?? Planner.ChooseIdleMerge();
                 if (choice is null) return;
                 Begin(choice.Value, _ => _random.OneIn(3));
             }
@@ -132,23 +132,23 @@ internal sealed class IndexDisk
     public void CheckNothingLeaks()
     {
         StopMerge();
-        Node.Values.New.WriteAll();
+        Node.Values.WriteBuffer.WriteAll();
         Node.Values.Writer.Seal();
         var listed = Flush().References!.Files;
         Files.ListDirectory().Order().ShouldBe(listed.Order());
         Files.All.Concat(Files.Indexes).Count(file => file.HasReaders || file.State != ValueFileState.Sealed).ShouldBe(0);
-        Files.All.Concat(Files.Indexes).Count(file => file.Writing is not null).ShouldBe(0);
-        (Node.Values.UpkeepMemoryBytes, Node.Memory.TakenBytes).ShouldBe((0, 0));
-        Index.Older.FindDamaged().ShouldBeNull();
-        Node.Disk.HasUnflushedBytes(ValueRig.ValueDirectory).ShouldBeFalse("all files must be flushed");
+        Files.All.Concat(Files.Indexes).Count(file => file.AppendHandle is not null).ShouldBe(0);
+        (Node.Values.MaintenanceMemoryBytes, Node.Memory.ReservedBytes).ShouldBe((0, 0));
+        Index.Older.FindCorruptFile().ShouldBeNull();
+        Node.Disk.HasUnflushedBytes(ValueFixture.ValueDirectory).ShouldBeFalse("all files must be flushed");
         foreach (var file in Index.Older.Files)
             file.Summary.SizeBytes.ShouldBeLessThan((2 * Node.Values.IndexFileBytes) + (12 * file.Summary.LargestBlockBytes));
     }
 
     private void Begin(MergeChoice choice, Func<ValueFile, bool> isEmptied)
     {
-        var mover = new ValueMover(Node.Values) { Emptied = Files.All.Where(isEmptied).Select(file => file.Number).ToHashSet() };
-        _running = (new(Node.Values, Index.Older, choice, Index.Horizon) { IsBounded = Planner.IsBounded, Values = mover }, mover);
+        var mover = new ValueMover(Node.Values) { FilesToEmpty = Files.All.Where(isEmptied).Select(file => file.Number).ToHashSet() };
+        _running = (new(Node.Values, Index.Older, choice, Index.Watermark) { IsBounded = Planner.IsBounded, Values = mover }, mover);
     }
 
     private void AdvanceOnFullDisk()
@@ -178,11 +178,11 @@ internal sealed class IndexDisk
             return;
         }
 
-        var written = new RunSet(outputs).Files.Except(new RunSet(step.Inputs).Files).ToList();
+        var written = new LayerStack(outputs).Files.Except(new LayerStack(step.Inputs).Files).ToList();
         if (step.IsBounded) written.Count.ShouldBeLessThanOrEqualTo(1);
         foreach (var file in written)
             file.Summary.SizeBytes.ShouldBeLessThan((2 * step.FileBytes) + (12 * file.Summary.LargestBlockBytes));
-        foreach (var run in outputs.OfType<FileRun>())
+        foreach (var run in outputs.OfType<SortedRun>())
             run.Files.Select(file => KeyModel.ToText(file.Summary.LowKey)).ShouldBeInOrder(SortDirection.Ascending, StringComparer.Ordinal);
         var notices = 0;
         Node.Store.Files.IndexChanges.Add(step, () => notices++);
@@ -190,7 +190,7 @@ internal sealed class IndexDisk
         Node.Publish();
         (notices, step.IsDisposed).ShouldBe((1, true));
         mover.OnPublished();
-        Files.All.Count(file => file.State == ValueFileState.Open && file.Writing is null).ShouldBe(0);
+        Files.All.Count(file => file.State == ValueFileState.Open && file.AppendHandle is null).ShouldBe(0);
         mover.Release();
         _running = null;
     }

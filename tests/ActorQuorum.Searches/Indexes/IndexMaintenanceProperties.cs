@@ -137,9 +137,9 @@ internal sealed class IndexMaintenanceProperties(Random random, IndexDisk disk)
         if (disk.Index.Versions().Where(version => version.Reference is not null).ToList() is not [_, ..] stored) return;
         var version = random.Pick(stored);
         var files = disk.Node.Values.Files;
-        var damaged = files.Healed.Resolve(version.Reference!.Value.Location);
+        var damaged = files.Repaired.Resolve(version.Reference!.Value.Location);
         var copier = new ValueCopier(disk.Node.Values, _ => { });
-        files.Healed.Add(damaged, copier.Add(version.Value.Span).Location);
+        files.Repaired.Add(damaged, copier.Add(version.Value.Span).Location);
         copier.Complete();
         copier.Release();
         disk.Node.Disk.FlipBit(files.GetPath(ValueFiles.GetNumber(damaged)), (uint)damaged);
@@ -172,7 +172,7 @@ internal sealed class IndexMaintenanceProperties(Random random, IndexDisk disk)
 
         var history = _work.Model.ListReadable(_work.Horizon).Where(one => !one.IsJournal).Except(_work.Model.List(ModelRange.All));
         sizes.History.Values.ShouldBe(_work.SumLargeValues(history));
-        var fresh = IndexRig.Create(segmentBytes: 1 << 20);
+        var fresh = IndexFixture.Create(segmentBytes: 1 << 20);
         fresh.Import(StateStream.Of(disk.Node.Store));
         sizes.ShouldBe(fresh.Store.View.Index.Sizes);
     }
@@ -197,16 +197,16 @@ internal sealed class IndexMaintenanceProperties(Random random, IndexDisk disk)
         _work.Write();
         _work.Clear();
         disk.Node.Measure().History.Sum.ShouldBe(0);
-        IndexUse.Of(disk.Index).HistoryBytes.ShouldBe(0);
+        IndexDiskUsage.Of(disk.Index).HistoryBytes.ShouldBe(0);
         var fileBytes = disk.Index.Older.FileBytes;
-        IndexUse.Of(disk.Index).GarbageBytes.ShouldBeInRange((fileBytes * 9 / 10) - RoomBytes, fileBytes);
+        IndexDiskUsage.Of(disk.Index).GarbageBytes.ShouldBeInRange((fileBytes * 9 / 10) - RoomBytes, fileBytes);
 
         // If the recent changes do not fit on the disk, the snapshot must write only what is left.
-        disk.Node.Values.New.WriteAll();
+        disk.Node.Values.WriteBuffer.WriteAll();
         if (disk.Index.UnwrittenBytes > RoomBytes) disk.Node.Disk.CapacityBytes = disk.Node.Disk.UsedBytes + RoomBytes;
         disk.Restart();
         disk.Node.Disk.CapacityBytes = long.MaxValue;
         Sweep();
-        IndexUse.Of(disk.Index).GarbageBytes.ShouldBe(0);
+        IndexDiskUsage.Of(disk.Index).GarbageBytes.ShouldBe(0);
     }
 }

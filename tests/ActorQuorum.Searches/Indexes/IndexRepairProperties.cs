@@ -34,7 +34,7 @@ internal sealed class IndexRepairProperties(Random random, IndexDisk disk)
             disk.Merge();
             disk.CheckNothingLeaks();
             _work.Write();
-            if (disk.Index.Older.HasTrees) disk.Flush();
+            if (disk.Index.Older.HasMemtables) disk.Flush();
             var before = (disk.Node.Digest, disk.Node.Measure());
 
             var intact = new Queue<ValueFile>(disk.Index.Older.Files.Select(file => file.File).Distinct().OrderBy(_ => random.Next()));
@@ -46,12 +46,12 @@ internal sealed class IndexRepairProperties(Random random, IndexDisk disk)
             if (random.OneIn(3)) RepairFromWrongMember();
             if (random.OneIn(2)) AbandonRepairAfter(secondFault: random.Pick<Action>(CorruptNextFile, FillDisk));
             VerifyFiles(corrupt);
-            if (!disk.Index.Older.HasRemovals) CheckAttempts();
+            if (!disk.Index.Older.HasRangeTombstones) CheckAttempts();
 
             // After a restart, each part of a divided file can need its own repair.
-            var parts = disk.Index.Older.Files.Count(file => file.File.IsDamaged);
-            for (var left = parts; left > 0 && disk.Index.Older.Damaged is not null; left--) Repair();
-            disk.Index.Older.FindDamaged().ShouldBeNull();
+            var parts = disk.Index.Older.Files.Count(file => file.File.IsCorrupt);
+            for (var left = parts; left > 0 && disk.Index.Older.CorruptFile is not null; left--) Repair();
+            disk.Index.Older.FindCorruptFile().ShouldBeNull();
             if (random.OneIn(3)) disk.Restart();
             (disk.Node.Digest, disk.Node.Measure()).ShouldBe(before);
             _work.Check(disk.Node);
@@ -95,14 +95,14 @@ internal sealed class IndexRepairProperties(Random random, IndexDisk disk)
 
     private List<ModelVersion> ListMissing(RangeRepair repair) => repair.Keys is not { } keys
         ? []
-        : [.. _work.Model.ListReadable(repair.MaxHorizon).Where(one => one.Revision <= repair.Revision
+        : [.. _work.Model.ListReadable(repair.MaxWatermark).Where(one => one.Revision <= repair.Revision
             && !repair.Next.IsAfter(KeyModel.ToBytes(one.Key), one.Revision) && !keys.EndsBefore(KeyModel.ToBytes(one.Key)))];
 
     /// <summary>Keys that no member has must not hold up the repair of other keys. So an attempt asks for no distant ranges.</summary>
     private void CheckAttempts()
     {
-        var slices = disk.Index.Older.All.OfType<FileRun>().SelectMany(run => run.Slices).Where(slice => slice.File.File.IsDamaged);
-        var lost = slices.Select(slice => slice.File.FindDamagedKeys()).OfType<KeyRange>().ToList();
+        var slices = disk.Index.Older.All.OfType<SortedRun>().SelectMany(run => run.Slices).Where(slice => slice.File.File.IsCorrupt);
+        var lost = slices.Select(slice => slice.File.FindCorruptKeys()).OfType<KeyRange>().ToList();
         if (lost is not [{ To: { } firstEnd } first, { To: { } secondEnd } second]) return;
         if (!second.StartsAfter(KeyRange.After(firstEnd)) && !first.StartsAfter(KeyRange.After(secondEnd))) return;
         using var repair = new RangeRepair(disk.Node.Values, disk.Index, random.Next(5));
@@ -127,8 +127,8 @@ internal sealed class IndexRepairProperties(Random random, IndexDisk disk)
     private void Repair()
     {
         var first = random.Next(5);
-        var files = disk.Index.Older.Files.Count(file => file.File.IsDamaged);
-        var attempts = disk.Index.Older.HasRemovals ? files : 1;
+        var files = disk.Index.Older.Files.Count(file => file.File.IsCorrupt);
+        var attempts = disk.Index.Older.HasRangeTombstones ? files : 1;
         Enumerable.Range(first, attempts).Any(TryRepair).ShouldBeTrue($"one of {attempts} attempts must repair a file");
     }
 
@@ -159,9 +159,9 @@ internal sealed class IndexRepairProperties(Random random, IndexDisk disk)
 
         repair.ReceivedBytes.ShouldBe(missingBytes);
         var outputs = repair.Complete().ShouldNotBeNull();
-        new RunSet(outputs).Files.ShouldNotBeEmpty();
-        foreach (var file in new RunSet(outputs).Files.Except(disk.Index.Older.Files))
-            file.Versions(default, IKeyRun.Newest).Where(one => one.Reference.HasValue != disk.Index.Sizes.BelongsOnDisk(one))
+        new LayerStack(outputs).Files.ShouldNotBeEmpty();
+        foreach (var file in new LayerStack(outputs).Files.Except(disk.Index.Older.Files))
+            file.Versions(default, IVersionLayer.Newest).Where(one => one.Reference.HasValue != disk.Index.Sizes.BelongsOnDisk(one))
                 .Select(ModelVersion.Of).ShouldBeEmpty();
         disk.Node.Store.Files.IndexChanges.Add(index => index.Replace(repair.Inputs, outputs));
         disk.Node.Publish();

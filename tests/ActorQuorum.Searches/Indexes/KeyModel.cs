@@ -52,7 +52,7 @@ internal sealed class KeyModel
         [.. Keys.Where(key => range.Has(key[0].Key)).SelectMany(key => key).Where(one => one.Revision > after && one.Revision <= last)];
 
     /// <summary>Lists what a read or a watch can still see.</summary>
-    public IEnumerable<ModelVersion> ListReadable(Horizon horizon)
+    public IEnumerable<ModelVersion> ListReadable(CompactionWatermark horizon)
     {
         foreach (var key in Keys)
         {

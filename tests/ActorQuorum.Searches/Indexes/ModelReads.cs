@@ -47,7 +47,8 @@ internal sealed class ModelReads(Random random, KeyModel model)
             var versions = random.Pick(model.Keys.AsReadOnly());
             var key = KeyModel.ToBytes(versions[0].Key);
             var at = Math.Clamp(random.Pick(versions).Revision - random.Next(2), oldest, revision);
-            var cached = DiskReads.TryWithout(index, root => Tuple.Create(root.TryFind(key, out var one) ? one.Newest.ModRevision : 0));
+            var cached = DiskReads.TryReadFromCache(
+                index, root => Tuple.Create(root.TryFind(key, out var one) ? one.Newest.ModRevision : 0));
             cached?.Item1.ShouldBe(model.Find(versions[0].Key, revision)?.Revision ?? 0);
             (index.TryFind(key, out var slot) ? ModelVersion.Of(slot.Newest) : null).ShouldBe(model.Find(versions[0].Key, revision));
             (index.TryFind(key, at, out slot) ? ModelVersion.Of(slot.Newest) : null).ShouldBe(model.Find(versions[0].Key, at));

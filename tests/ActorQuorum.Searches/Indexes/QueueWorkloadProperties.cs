@@ -23,7 +23,7 @@ internal sealed class QueueWorkloadProperties(Random random, bool hasFiles)
     private const int MaxLookupBlocks = 12;
 
     private readonly int _length = random.Next(3000, 4000);
-    private readonly ValueRig _node = new(new()
+    private readonly ValueFixture _node = new(new()
     {
         BatchBytes = 1000, FileBytes = random.Pick(40_000, 1 << 20), BlockBytes = 256, IndexMemoryBytes = 64_000,
         CacheBytes = random.Pick(0, 20_000, 1 << 20),
@@ -68,7 +68,7 @@ internal sealed class QueueWorkloadProperties(Random random, bool hasFiles)
         _node.Compact();
         _node.Flush();
         _node.Measure();
-        IndexUse.Of(Index).GarbageBytes.ShouldBeGreaterThan(Index.Older.UsedBytes * 3 / 4);
+        IndexDiskUsage.Of(Index).GarbageBytes.ShouldBeGreaterThan(Index.Older.UsedBytes * 3 / 4);
         Merge();
     }
 
@@ -110,7 +110,7 @@ internal sealed class QueueWorkloadProperties(Random random, bool hasFiles)
         CountSteps(() => Index.Count(new ModelRange("a", GetKey(number)).Interval).ShouldBe(number)).ShouldBeLessThan(MaxLookupBlocks);
         Index.TryCount(ModelRange.All.Interval, revision: 3).ShouldBe(256);
         Index.TryListFirst(ModelRange.All.Interval, new KeyVersion[10]).ShouldBe(10);
-        IndexUse.Of(Index).GarbageBytes.ShouldBe(0);
+        IndexDiskUsage.Of(Index).GarbageBytes.ShouldBe(0);
 
         // The keys of a lock come and go between two snapshots, so reads of their range must soon need no file.
         var empty = new ModelRange(GetKey(number) + "/", GetKey(number) + "0");
@@ -138,7 +138,7 @@ internal sealed class QueueWorkloadProperties(Random random, bool hasFiles)
             else _node.Apply(Command.Encode(CommandKind.DeleteRange, Txns.Delete(GetKey(0), GetKey(end)).RequestDeleteRange));
             (Index.TreeBytes.Keys + Index.Older.MemoryBytes).ShouldBeLessThan(2 * _node.Values.Options.RemovalBytes);
             Index.Older.All.Length.ShouldBeLessThanOrEqualTo(layers + 3, "one removal, between two trees");
-            Index.Older.All.OfType<Removal>().Single().Spans.Length.ShouldBeInRange(end / 100, end / 10);
+            Index.Older.All.OfType<RangeTombstone>().Single().Spans.Length.ShouldBeInRange(end / 100, end / 10);
         }
 
         _node.Flush();
@@ -161,14 +161,14 @@ internal sealed class QueueWorkloadProperties(Random random, bool hasFiles)
         for (var steps = 0; choice.Count > 0; steps++)
         {
             steps.ShouldBeLessThan(_length / 20, "tiny files make each snapshot large");
-            var step = new MergeStep(_node.Values, Index.Older, choice, Index.Horizon) { IsBounded = true };
+            var step = new MergeStep(_node.Values, Index.Older, choice, Index.Watermark) { IsBounded = true };
             var spentBytes = step.Advance(1);
-            if (step.Outputs is null) _node.Values.UpkeepMemoryBytes.ShouldBePositive();
+            if (step.Outputs is null) _node.Values.MaintenanceMemoryBytes.ShouldBePositive();
             var peakBytes = 0L;
             while (step.Outputs is null)
             {
                 spentBytes += step.Advance(500);
-                peakBytes = Math.Max(peakBytes, _node.Values.UpkeepMemoryBytes);
+                peakBytes = Math.Max(peakBytes, _node.Values.MaintenanceMemoryBytes);
             }
 
             var hasSorted = steps == 0 && Index.Live == _length;

@@ -26,12 +26,12 @@ internal sealed class RangeDeleteProperties(Random random, int keyBytes)
     private void Run()
     {
         for (var left = random.Next(100) + (keyBytes > 10 ? 400 : 4000); left > 0; left--)
-            _index.Put(KeyModel.ToBytes(ValueRig.Key(left).PadLeft(keyBytes, 'k')), default, 2, LeaseId);
+            _index.Put(KeyModel.ToBytes(ValueFixture.Key(left).PadLeft(keyBytes, 'k')), default, 2, LeaseId);
         _index.History.Close();
         _index.Seal();
         var keys = _index.Versions().ToList();
         CheckBatches(KeyValueEdits.FindKeys(_index, ModelRange.All.Interval), 1 << 20);
-        CheckBatches(new Removal(3, LeaseId, [new(KeyRange.All, keys.Count)]).Tombstones(_index.Older, KeyRange.All), 256 << 10);
+        CheckBatches(new RangeTombstone(3, LeaseId, [new(KeyRange.All, keys.Count)]).Tombstones(_index.Older, KeyRange.All), 256 << 10);
         for (var round = 0; round < 6; round++) CheckSpans(keys);
         for (var round = 0; round < 200; round++) CheckChoice(keys[..random.Next(1, random.Pick(4, 40, 400))]);
         CheckLease();
@@ -49,19 +49,19 @@ internal sealed class RangeDeleteProperties(Random random, int keyBytes)
     {
         var spanKeys = random.Next(8, 20);
         var isLease = random.OneIn(2);
-        var scan = new RemovalScan(3, _index.Sizes, 8 * spanKeys);
+        var scan = new RangeTombstoneBuilder(3, _index.Sizes, 8 * spanKeys);
         scan.Add(new([], [1]), [], keys.Count, isLease);
         scan.Add(new([1], null), keys, keys.Count, isLease);
         foreach (var span in scan.Spans.SkipLast(1))
         {
-            var boundShare = Math.Max(1, span.Keys.To!.Length / KeyFileSummary.MaxBoundBytes);
+            var boundShare = Math.Max(1, span.Keys.To!.Length / SSTableMetadata.MaxBoundBytes);
             span.Count.ShouldBeInRange(spanKeys * boundShare, spanKeys * (boundShare + 1));
         }
 
         var whole = new KeyRange(scan.Spans[0].Keys.From, scan.Spans[^1].Keys.To);
         (whole.Contains("a"u8), whole.Contains("z"u8), scan.Spans.Count > 1).ShouldBe((!isLease, !isLease, true));
-        Math.Max(whole.From.Length, whole.To?.Length ?? 0).ShouldBeLessThanOrEqualTo(KeyFileSummary.MaxBoundBytes);
-        var removal = new Removal(3, isLease ? LeaseId : 0, [.. scan.Spans]);
+        Math.Max(whole.From.Length, whole.To?.Length ?? 0).ShouldBeLessThanOrEqualTo(SSTableMetadata.MaxBoundBytes);
+        var removal = new RangeTombstone(3, isLease ? LeaseId : 0, [.. scan.Spans]);
         removal.MaxCountedKeys.ShouldBe(isLease ? scan.Spans.Max(span => span.Count) : 0);
         var cut = random.Pick(random.Next(1, keys.Count), scan.Spans[0].Count, keys.Count);
         var from = KeyRange.After(keys[cut - 1].Key);
@@ -75,16 +75,16 @@ internal sealed class RangeDeleteProperties(Random random, int keyBytes)
     {
         var options = new ValueStoreOptions { IndexMemoryBytes = random.Next(40_000, 400_000) };
         var addedBytes = random.Pick(0, random.Next(60_000));
-        var tombstoneBytes = keys.Sum(key => _index.Sizes.Measure(Removal.ToTombstone(key, 3), withKey: true).Keys);
-        RemovalScan.IsWorthIt(keys, keys.Count, addedBytes, options)
+        var tombstoneBytes = keys.Sum(key => _index.Sizes.Measure(RangeTombstone.ToTombstone(key, 3), withKey: true).Keys);
+        RangeTombstoneBuilder.IsLargeEnough(keys, keys.Count, addedBytes, options)
             .ShouldBe(tombstoneBytes >= 4096 && addedBytes + tombstoneBytes >= options.RemovalBytes);
     }
 
     private void CheckLease()
     {
-        var node = IndexRig.Create(memoryBytes: 40_000);
+        var node = IndexFixture.Create(memoryBytes: 40_000);
         node.Apply(LeaseRequests.Grant(LeaseId, 60));
-        node.Store.Load(Enumerable.Range(0, random.Next(100, 200)).Select(key => StoredText.Put(ValueRig.Key(key), "", LeaseId)));
+        node.Store.Load(Enumerable.Range(0, random.Next(100, 200)).Select(key => StringCommands.Put(ValueFixture.Key(key), "", LeaseId)));
         node.Flush();
         node.Apply(random.Pick(LeaseRequests.Revoke(LeaseId), LeaseRequests.Expire([LeaseId])));
         (node.Store.View.Keys.Live, node.Store.Publish(node.Index, 1).MemoryBytes).ShouldBe((0, 0));

@@ -68,7 +68,7 @@ internal static class RevisionHistoryProperties
             index.CompactJournals(index.History.Revision);
             var limit = random.Next(1, 2000);
             for (long dropped = limit; dropped == limit;) dropped = index.Compactor.DropJournals(limit);
-            index.Versions().Count(version => Horizon.IsJournal(version.Key)).ShouldBe(1);
+            index.Versions().Count(version => CompactionWatermark.IsJournal(version.Key)).ShouldBe(1);
             index.Current.Runs.Changes(0, KeyRange.All).Select(change => change.Revision)
                 .ShouldBe(others.Where(revision => revision >= index.History.Oldest));
         }
@@ -115,39 +115,39 @@ internal static class RevisionHistoryProperties
     private static void CheckHead(Random random)
     {
         var level = random.Next(FeatureLevel.LeaseTimes, FeatureLevel.Current + 1);
-        var revision = random.Pick(500, StateHead.MaxCounter);
+        var revision = random.Pick(500, StateHeader.MaxCounter);
         var gaps = Enumerable.Range(100, random.Next(80)).Aggregate(RevisionGaps.None, (all, at) => all.Add(new(2 * at, (2 * at) + 2)));
-        var head = new StateHead(StateHead.FormatWithLeaseTimes, level, revision, random.Pick(-1, 200), random.Pick(0, int.MaxValue))
+        var head = new StateHeader(StateHeader.FormatWithLeaseTimes, level, revision, random.Pick(-1, 200), random.Pick(0, int.MaxValue))
         {
-            HasFileList = level >= FeatureLevel.IndexFiles && random.OneIn(2),
+            HasManifest = level >= FeatureLevel.IndexFiles && random.OneIn(2),
             Journals = level >= FeatureLevel.Appends ? new(random.Pick(0, revision), random.Pick(0, revision), random.Next(2)) : default,
         };
         Copy(head with { Gaps = gaps }).Gaps.All.ShouldBe(gaps.All.AsEnumerable());
         (Copy(head) with { Gaps = head.Gaps }).ShouldBe(head);
-        var initial = new StateHead(StateHead.FormatWithoutLevel, FeatureLevel.Initial, revision, head.Compacted, head.Live);
+        var initial = new StateHeader(StateHeader.FormatWithoutLevel, FeatureLevel.Initial, revision, head.Compacted, head.LiveKeyCount);
         Copy(initial).ShouldBe(initial);
         var newer = random.Pick(head with { Level = FeatureLevel.Current + 1 }, head with { Format = 99 });
         Should.Throw<NewerFormatException>(() => Copy(newer));
         var impossible = random.Pick(
-            head with { Format = random.Pick<byte>(0, 8, 9, 10, 11), HasFileList = true, Level = FeatureLevel.Current },
+            head with { Format = random.Pick<byte>(0, 8, 9, 10, 11), HasManifest = true, Level = FeatureLevel.Current },
             head with { Level = random.Next(FeatureLevel.LeaseTimes) },
-            head with { Level = random.Next(2), Format = StateHead.FormatWithGaps },
-            head with { Level = random.Next(FeatureLevel.WriteSessions), Format = StateHead.FormatWithWrites },
-            head with { Level = random.Next(FeatureLevel.IndexFiles), HasFileList = true },
-            head with { Revision = random.Pick(0, StateHead.MaxCounter + 1) },
+            head with { Level = random.Next(2), Format = StateHeader.FormatWithGaps },
+            head with { Level = random.Next(FeatureLevel.WriteSessions), Format = StateHeader.FormatWithWrites },
+            head with { Level = random.Next(FeatureLevel.IndexFiles), HasManifest = true },
+            head with { Revision = random.Pick(0, StateHeader.MaxCounter + 1) },
             head with { Compacted = revision + 1 },
-            head with { Live = int.MaxValue + 1L },
+            head with { LiveKeyCount = int.MaxValue + 1L },
             head with { Level = FeatureLevel.Appends, Journals = random.OneIn(2) ? new(revision + 1, 0, 0) : new(0, revision + 1, 0) },
             head with { Gaps = gaps.Add(random.Pick<RevisionGap>(new(0, 5), new(400, 401), new(400, revision + 1))) },
             head with { Gaps = gaps.Add(new(400, 410)).Add(new(409, 420)) });
         Should.Throw<SnapshotDamagedException>(() => Copy(impossible));
     }
 
-    private static StateHead Copy(StateHead head)
+    private static StateHeader Copy(StateHeader head)
     {
         var state = new StateStream();
         head.WriteTo(state);
-        return StateHead.Read(state);
+        return StateHeader.Read(state);
     }
 
     private static void CheckQuota(Random random)
@@ -155,7 +155,7 @@ internal static class RevisionHistoryProperties
         var latest = random.Next(70);
         var history = random.Next(random.Pick(4, 60));
         var size = latest + history;
-        var share = new Quota(64, size, size, latest).ShareToKeep;
+        var share = new Quota(64, size, size, latest).FractionToKeep;
         if (size <= 48 || history < 2) share.ShouldBe(1);
         else if (size >= 64 || latest >= 48) share.ShouldBe(0);
         else (latest + (share * history)).ShouldBeInRange(latest + 0.1, 47.9);

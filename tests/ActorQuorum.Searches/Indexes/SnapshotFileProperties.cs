@@ -35,7 +35,7 @@ internal sealed class SnapshotFileProperties(Random random, IndexDisk disk)
             _work.PutStretch();
             if (random.OneIn(2)) _work.Clear();
             disk.Node.Measure();
-            disk.Node.Values.New.WriteAll();
+            disk.Node.Values.WriteBuffer.WriteAll();
             disk.Node.Values.Writer.Seal();
             disk.Node.Store.Files.SealIndex();
             random.Pick<Action>(Overlap, Overlap, Abandon, AvoidDamage, MergeDamagedValue)();
@@ -56,8 +56,9 @@ internal sealed class SnapshotFileProperties(Random random, IndexDisk disk)
         meanwhile();
         while (hasMore) hasMore = capture.WriteNext(sink, 3000);
         disk.Node.Publish();
-        ((FileList)sink.References.Keys!).Runs.Files.All(file => file.File.HasReaders).ShouldBeTrue("a merge could delete a listed file");
-        capture.OnPlaced(sink.References);
+        ((SSTableManifest)sink.References.Keys!).Runs.Files.All(file => file.File.HasReaders)
+            .ShouldBeTrue("a merge could delete a listed file");
+        capture.OnCommitted(sink.References);
         return sink.References;
     }
 
@@ -98,13 +99,13 @@ internal sealed class SnapshotFileProperties(Random random, IndexDisk disk)
     /// <summary>A repair needs a snapshot first. So that must read no corrupt file, even if the disk is almost full.</summary>
     private void AvoidDamage()
     {
-        var file = random.Pick<KeyFile>(disk.Index.Older.Files);
+        var file = random.Pick<SSTable>(disk.Index.Older.Files);
         var offset = file.Summary.Roots[0].Offset;
         disk.Node.Disk.FlipBit(Files.GetPath(file.File.Number), offset);
-        disk.Index.Older.FindDamaged().ShouldNotBeNull();
+        disk.Index.Older.FindCorruptFile().ShouldNotBeNull();
         Capture(isTight: true, () => { });
         disk.Node.Disk.FlipBit(Files.GetPath(file.File.Number), offset);
-        disk.Index.Older.FindDamaged().ShouldBeNull();
+        disk.Index.Older.FindCorruptFile().ShouldBeNull();
     }
 
     /// <summary>A merge must not give corrupt bytes a new checksum.</summary>
@@ -116,7 +117,7 @@ internal sealed class SnapshotFileProperties(Random random, IndexDisk disk)
         var number = ValueFiles.GetNumber(location);
         disk.Node.Disk.FlipBit(Files.GetPath(number), (uint)location);
         disk.Node.Merge(movesValues: true);
-        disk.Node.Values.Damaged.TakeSuspects().ShouldNotBeNull().ShouldContain(number);
+        disk.Node.Values.RepairQueue.TakeSuspects().ShouldNotBeNull().ShouldContain(number);
         disk.Node.Disk.FlipBit(Files.GetPath(number), (uint)location);
     }
 }

@@ -23,7 +23,7 @@ internal sealed class SnapshotInstallProperties(Random random)
     private const int LargeBytes = 300;
 
     private readonly KeyValueStore _sender = new();
-    private readonly ValueRig _node = IndexRig.Create();
+    private readonly ValueFixture _node = IndexFixture.Create();
     private int _newLargeValues;
     private int _newVersions;
 
@@ -53,16 +53,16 @@ internal sealed class SnapshotInstallProperties(Random random)
         for (var at = 0; at < count; at++)
         {
             var key = $"{random.Next(keys):000000}".PadRight(100, 'k');
-            var value = ValueRig.Text($"{at}", at == 0 ? LargeBytes : random.Pick(8, 64, LargeBytes));
+            var value = ValueFixture.Text($"{at}", at == 0 ? LargeBytes : random.Pick(8, 64, LargeBytes));
             var differs = at >= known || random.OneIn(rarity);
             var lease = random.OneIn(rarity) ? 7 : 0;
-            _sender.Apply(3 + at, StoredText.Put(key, value, lease));
-            if (at < known) _node.Put(key, differs ? ValueRig.Text("other", value.Length) : value);
+            _sender.Apply(3 + at, StringCommands.Put(key, value, lease));
+            if (at < known) _node.Put(key, differs ? ValueFixture.Text("other", value.Length) : value);
             if (at >= known) _newVersions++;
             if (differs && value.Length == LargeBytes) _newLargeValues++;
         }
 
-        _node.Values.New.WriteAll();
+        _node.Values.WriteBuffer.WriteAll();
         _node.Values.Writer.Seal();
     }
 
@@ -74,11 +74,11 @@ internal sealed class SnapshotInstallProperties(Random random)
         foreach (var location in victims.Select(one => one.Reference!.Value.Location))
             _node.Disk.FlipBit(_node.Values.Files.GetPath(ValueFiles.GetNumber(location)), (uint)location);
         if (hasIndexFiles) DamageIndex();
-        var sizeBytes = SnapshotRig.Write(_node.Disk, "data/transfer", SnapshotRig.Head(9), _sender);
+        var sizeBytes = SnapshotFixture.Write(_node.Disk, "data/transfer", SnapshotFixture.Head(9), _sender);
         var before = _node.FileBytes;
         var target = new StateStream();
         var import = Copy(target, new(_node.Values, _ => { }));
-        _node.Disk.HasUnflushedBytes(ValueRig.ValueDirectory).ShouldBeFalse("all files must be flushed");
+        _node.Disk.HasUnflushedBytes(ValueFixture.ValueDirectory).ShouldBeFalse("all files must be flushed");
         if (!hasIndexFiles) (_node.FileBytes - before).ShouldBeLessThanOrEqualTo((_newLargeValues + victims.Count) * LargeBytes);
 
         // The estimate decides whether the node can load the state without a restart.
@@ -96,7 +96,7 @@ internal sealed class SnapshotInstallProperties(Random random)
         _node.FileBytes.ShouldBe(before);
 
         // The older release, to which the node may still return, cannot read references.
-        SnapshotRig.Write(_node.Disk, "data/old", SnapshotRig.Head(9), new KeyValueStore());
+        SnapshotFixture.Write(_node.Disk, "data/old", SnapshotFixture.Head(9), new KeyValueStore());
         Copy(new(), new(_node.Values, _ => { }), "data/old").HasReferences.ShouldBeFalse();
 
         _node.Disk.FlipBit("data/transfer", sizeBytes - random.Next(1, 60));
@@ -106,7 +106,7 @@ internal sealed class SnapshotInstallProperties(Random random)
     private SnapshotImport Copy(StateStream target, ValueCopier? values, string path = "data/transfer")
     {
         using var reader = new SnapshotReader(_node.Disk.OpenRead(path), path, withHash: true);
-        var import = new SnapshotImport(reader, StateHead.Read(reader), _node.Store.View.Index, values, _node.Values.Options.InlineBytes);
+        var import = new SnapshotImport(reader, StateHeader.Read(reader), _node.Store.View.Index, values, _node.Values.Options.InlineBytes);
         var steps = 0;
         import.CopyTo(target, () => steps++);
         steps.ShouldBeGreaterThanOrEqualTo(import.HasReferences ? Sent.Count : 1, "the caller flushes between the steps");
@@ -124,12 +124,12 @@ internal sealed class SnapshotInstallProperties(Random random)
             return false;
         };
         Install(StateStream.Of(_sender), _node.Store.View);
-        _node.Disk.HasUnflushedBytes(ValueRig.ValueDirectory).ShouldBeFalse("all files must be flushed");
+        _node.Disk.HasUnflushedBytes(ValueFixture.ValueDirectory).ShouldBeFalse("all files must be flushed");
         _node.Values.Files.All.Select(file => file.State).Except([ValueFileState.Sealed]).ShouldBeEmpty();
         CheckPlaces();
         CheckSharing(old);
 
-        _sender.Apply(999, StoredText.Compact(_sender.Revision));
+        _sender.Apply(999, StringCommands.Compact(_sender.Revision));
         var compacted = _node.Store.BeginRestore(_node.Store.View);
         compacted.Read(StateStream.Of(_sender));
         compacted.Install();
@@ -143,7 +143,7 @@ internal sealed class SnapshotInstallProperties(Random random)
         if (_newLargeValues > 0) Should.Throw<DiskFullException>(() => Install(StateStream.Of(_sender), _node.Store.View));
         Install(StateStream.Of(_sender), current: null);
         _node.Disk.CapacityBytes = long.MaxValue;
-        _node.Values.New.WriteAll();
+        _node.Values.WriteBuffer.WriteAll();
         CheckPlaces();
     }
 
@@ -173,7 +173,7 @@ internal sealed class SnapshotInstallProperties(Random random)
 
     private void DamageIndex()
     {
-        var file = random.Pick<KeyFile>(_node.Store.View.Index.Older.Files);
+        var file = random.Pick<SSTable>(_node.Store.View.Index.Older.Files);
         _node.Disk.FlipBit(_node.Values.Files.GetPath(file.File.Number), file.Summary.Roots[0].Offset);
     }
 
@@ -187,9 +187,9 @@ internal sealed class SnapshotInstallProperties(Random random)
         var mayComplete = false;
         var valueBytes = 0L;
         var values = new ValueCopier(_node.Values, bytes => valueBytes += bytes);
-        var import = new IndexImport(_node.Values, values, StateHead.Read(StateStream.Of(_sender)), earlier: null, _node.Store.View.Index)
+        var import = new IndexImport(_node.Values, values, StateHeader.Read(StateStream.Of(_sender)), earlier: null, _node.Store.View.Index)
         {
-            MakeRoom = _ => mayBegin = mayComplete = true,
+            EnsureFreeSpace = _ => mayBegin = mayComplete = true,
         };
         _node.Disk.LosesPowerAt = call =>
         {
@@ -209,7 +209,7 @@ internal sealed class SnapshotInstallProperties(Random random)
         }
 
         var runs = import.Complete().Runs;
-        _node.Disk.HasUnflushedBytes(ValueRig.ValueDirectory).ShouldBeFalse("all files must be flushed");
+        _node.Disk.HasUnflushedBytes(ValueFixture.ValueDirectory).ShouldBeFalse("all files must be flushed");
         ModelReads.RequireSame(runs.Versions().Select(ModelVersion.Of), Sent, "the imported keys");
         runs.Files.Max(file => file.Summary.SizeBytes).ShouldBeLessThan(2 * _node.Values.IndexFileBytes);
         runs.Versions().Where(one => one.Reference.HasValue != (one.ValueLength == LargeBytes)).Select(ModelVersion.Of).ShouldBeEmpty();

@@ -48,8 +48,8 @@ internal sealed class ValueReclaimProperties(Random random, IndexDisk disk)
     {
         for (var left = random.Next(2, 6); left > 0; left--)
         {
-            disk.Node.Put($"small{left}", ValueRig.Text("small", 100));
-            Values.New.WriteAll();
+            disk.Node.Put($"small{left}", ValueFixture.Text("small", 100));
+            Values.WriteBuffer.WriteAll();
             Values.Writer.Seal();
         }
 
@@ -57,7 +57,7 @@ internal sealed class ValueReclaimProperties(Random random, IndexDisk disk)
         var isUrgent = random.OneIn(2);
         if (isUrgent) disk.Node.Disk.CapacityBytes = disk.Node.Disk.UsedBytes + random.Next(100, 200);
         var files = Values.Files.All.Count();
-        var pass = new ReclaimPass(Values, mergesBelowBytes: 1000) { IsUrgent = isUrgent };
+        var pass = new ValueFileGcPass(Values, mergesBelowBytes: 1000) { IsUrgent = isUrgent };
         while (!pass.IsFinished) pass.Advance(() => disk.Index, 100);
         pass.RetiredFiles.ShouldBe(isUrgent ? 1 : files);
         disk.Node.Disk.CapacityBytes = long.MaxValue;
@@ -67,7 +67,7 @@ internal sealed class ValueReclaimProperties(Random random, IndexDisk disk)
     /// <summary>A pass frees nothing if a received snapshot takes over its files, or if index files begin to refer to them.</summary>
     private void Overtake()
     {
-        var pass = new ReclaimPass(Values, mergesBelowBytes: 1000);
+        var pass = new ValueFileGcPass(Values, mergesBelowBytes: 1000);
         pass.Advance(() => disk.Index, 1);
         var received = new ValueCopier(Values, _ => { });
         if (disk.Node.Store.Level >= FeatureLevel.IndexFiles && random.OneIn(2)) disk.Flush();
@@ -80,7 +80,7 @@ internal sealed class ValueReclaimProperties(Random random, IndexDisk disk)
     {
         _work.Write();
         if (random.OneIn(2)) _work.Compact();
-        if (random.OneIn(2)) Values.New.WriteAll();
+        if (random.OneIn(2)) Values.WriteBuffer.WriteAll();
     }
 
     private void Free()
@@ -93,11 +93,11 @@ internal sealed class ValueReclaimProperties(Random random, IndexDisk disk)
 
     private void ReclaimDisturbed()
     {
-        Values.New.WriteAll();
+        Values.WriteBuffer.WriteAll();
         var stored = disk.Index.Versions().Select(version => version.Reference?.Location).OfType<long>().ToList();
         long? damaged = stored.Count > 0 && random.OneIn(3) ? random.Pick(stored) : null;
         FlipBit();
-        var pass = new ReclaimPass(Values, mergesBelowBytes: random.Pick(0, 1 << 20));
+        var pass = new ValueFileGcPass(Values, mergesBelowBytes: random.Pick(0, 1 << 20));
         var budgetBytes = random.Pick(100, 3000);
         var changes = 0;
         while (!pass.IsFinished)
@@ -120,7 +120,7 @@ internal sealed class ValueReclaimProperties(Random random, IndexDisk disk)
 
     private void ReclaimAll()
     {
-        Values.New.WriteAll();
+        Values.WriteBuffer.WriteAll();
         var isUrgent = random.OneIn(2);
         var purged = random.OneIn(3) ? Values.Files.All.Select(file => file.Number).DefaultIfEmpty().Max() : 0;
         for (var passes = 0; ; passes++)
@@ -130,7 +130,7 @@ internal sealed class ValueReclaimProperties(Random random, IndexDisk disk)
             var keptBytes = random.Next(50_000);
             var roomBytes = passes == 0 ? random.Next(20_000) : int.MaxValue;
             disk.Node.Disk.CapacityBytes = disk.Node.Disk.UsedBytes + keptBytes + roomBytes;
-            var pass = new ReclaimPass(Values, 0) { IsUrgent = isUrgent, EmptiesUpTo = purged, SnapshotBytes = keptBytes };
+            var pass = new ValueFileGcPass(Values, 0) { IsUrgent = isUrgent, EmptiesUpTo = purged, SnapshotBytes = keptBytes };
             while (!pass.IsFinished) pass.Advance(() => disk.Index, 5000);
             pass.MovedBytes.ShouldBe(disk.Node.FileBytes - before);
             pass.MovedBytes.ShouldBeLessThanOrEqualTo(roomBytes);
@@ -143,7 +143,7 @@ internal sealed class ValueReclaimProperties(Random random, IndexDisk disk)
         (disk.Node.FileBytes - disk.Node.UsedBytes).ShouldBeInRange(0, disk.Node.UsedBytes / (isUrgent ? 15 : 3));
     }
 
-    private void DeleteRetired(ReclaimPass pass)
+    private void DeleteRetired(ValueFileGcPass pass)
     {
         disk.AddEntry();
         var listed = disk.Node.TakeSnapshot().References!.Files;

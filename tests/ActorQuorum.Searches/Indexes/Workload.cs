@@ -16,11 +16,11 @@ internal sealed class Workload
     private static readonly long[] s_leases = [-3, 7];
 
     private readonly Random _random;
-    private readonly ValueRig _node;
+    private readonly ValueFixture _node;
     private readonly string[] _prefixes;
     private readonly int _width;
 
-    public Workload(Random random, ValueRig node, bool hasHugeKeys = false)
+    public Workload(Random random, ValueFixture node, bool hasHugeKeys = false)
     {
         _random = random;
         _node = node;
@@ -36,7 +36,7 @@ internal sealed class Workload
 
     public ModelReads Reads { get; }
 
-    public Horizon Horizon { get; private set; } = new(CompactedRevision.None);
+    public CompactionWatermark Horizon { get; private set; } = new(CompactedRevision.None);
 
     public void Write() => _random.Pick<Action>(PutStretch, PutStretch, PutStretch, Overwrite, Mix, Mix, Revoke)();
 
@@ -88,13 +88,13 @@ internal sealed class Workload
         Horizon = Horizon with { All = Model.Revision };
     }
 
-    public void Check(ValueRig node)
+    public void Check(ValueFixture node)
     {
         node.Publish();
         var index = node.Store.View.Index;
         Reads.Check(index, Horizon.Highest, Model.Revision);
         Reads.CheckWatch(node.Store, Horizon.Highest);
-        index.Older.Found.MaxBytes.ShouldBeLessThanOrEqualTo(node.Values.Options.CacheBytes / 8);
+        index.Older.RowCache.MaxBytes.ShouldBeLessThanOrEqualTo(node.Values.Options.CacheBytes / 8);
         index.Sizes.LatestDiskBytes.ShouldBe(SumLargeValues(Model.List(ModelRange.All)));
         if (node.Store.Level < FeatureLevel.Appends) return;
         var lastChange = Model.Keys.Max(key => key[0].IsJournal ? key[0].Revision : 0);
@@ -109,7 +109,7 @@ internal sealed class Workload
     private long PickLease() => _random.OneIn(2) ? 0 : _random.Pick(s_leases);
 
     private RequestOp PickPut(string key, long lease) =>
-        Txns.Put(key, ValueRig.Text($"{_random.Next()}", _random.Pick(0, 5, 5, 5, 64, 65, 300)), lease: lease);
+        Txns.Put(key, ValueFixture.Text($"{_random.Next()}", _random.Pick(0, 5, 5, 5, 64, 65, 300)), lease: lease);
 
     private void Overwrite()
     {

@@ -89,7 +89,7 @@ internal sealed class ImportProperties(Random random)
         if (deletedTo > 0) file.Add(new ExportedRecord(_id, new(deletedTo, Writer: 0), NeedsSnapshot: true, Checksum: 0));
 
         // Nothing confirms this snapshot, so an ID with events of its own must not get it.
-        var basis = random.Pick<EventMark?>(null, new(head, Writer: 0), new(head, Writer: 1));
+        var basis = random.Pick<EventFingerprint?>(null, new(head, Writer: 0), new(head, Writer: 1));
         file.Add(new ExportedSnapshot(_id, head, ListActor.ToSnapshot([-1]) with { Basis = basis }));
         if (overlaps ? missing <= deletedTo : missing == head + 1 || deletedTo > 0)
         {

@@ -31,7 +31,7 @@ internal sealed class JournalGrowthProperties(Random random)
         foreach (var (serial, id) in _ids.Index()) await (await process.StartAsync(id)).PersistAsync(serial);
         var stranger = new PluginProcess(_site.Keys, keys => Route("used", keys));
         await (await stranger.StartAsync("stranger")).PersistAsync(0);
-        if (random.OneIn(2)) await new JournalGrowth(stranger.Journal).AddAsync("second", "second", relieves: null, default);
+        if (random.OneIn(2)) await new JournalGrowth(stranger.Journal).AddAsync("second", "second", clusterToDrain: null, default);
         _site.Clusters["old"] = new FakeJournalCluster(clusterId: 1000).Raise(FeatureLevel.Appends);
         for (var steps = random.Next(1, 4); steps > 0; steps--)
         {
@@ -53,7 +53,7 @@ internal sealed class JournalGrowthProperties(Random random)
     private JournalGrowth Grow(Func<Task>? beforeRequest = null) => new(_site.Connect(beforeRequest).Journal) { FirstEndpoints = "first" };
 
     private static Task<List<JournalClusterStatus>> SurveyAsync(JournalRouter router) =>
-        JournalSurvey.RunAsync(router, TimeSpan.FromSeconds(1), default);
+        JournalStatusPoll.RunAsync(router, TimeSpan.FromSeconds(1), default);
 
     private async Task MistakeAsync()
     {
@@ -129,7 +129,7 @@ internal sealed class JournalGrowthProperties(Random random)
     {
         var silent = random.Pick(_names[1..]);
         var never = new TaskCompletionSource();
-        var links = new ClusterLinks(
+        var links = new ClusterConnections(
             new Dictionary<string, QuorumStore> { ["first"] = _site.Open("first") },
             cluster => _site.Open(cluster.Endpoints, cluster.Name == silent ? () => never.Task : null));
         var statuses = await SurveyAsync(new(links, _site.Keys[0]));

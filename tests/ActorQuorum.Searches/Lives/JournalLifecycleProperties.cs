@@ -56,7 +56,7 @@ internal sealed class JournalLifecycleProperties(Random random)
         if (Command.IsForJournal(kind))
             _site.Keys.Select(keys => keys.Prefix).ShouldContain(JournalCommands.ReadKeys(kind, request)!.Prefix);
         var isRepeatable = kind == CommandKind.ChangeJournal
-            ? cluster.Level >= FeatureLevel.IdRecords && JournalChange.Read(request)!.Step is not IdErasure
+            ? cluster.Level >= FeatureLevel.IdRecords && JournalChange.Read(request)!.Step is not BeginErasureStep
             : cluster.Level >= FeatureLevel.JournalClusters && kind is CommandKind.MapJournal or CommandKind.DeleteEvents;
         if (isRepeatable) _repeatable.Add((cluster, command));
     }
@@ -190,7 +190,7 @@ internal sealed class JournalLifecycleProperties(Random random)
         {
             Snapshots = process.Routers.ElementAtOrDefault(1),
             OnWaiting = (cluster, _) => awaited.Add(cluster),
-            EraseElsewhereAsync = async () =>
+            EraseExternalSnapshotsAsync = async () =>
             {
                 if (_site.Level >= FeatureLevel.IdRecords) await _site.RecoverAsync(id.Id).ShouldFailAsync();
                 isErasedElsewhere = true;

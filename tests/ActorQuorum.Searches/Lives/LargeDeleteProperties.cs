@@ -72,7 +72,8 @@ internal sealed class LargeDeleteProperties(Random random)
     private static void RequireSmall(ReadOnlyMemory<byte> command, int recordBytes)
     {
         Command.TryDecode(command, out var kind, out var request).ShouldBeTrue();
-        if (kind != CommandKind.ChangeJournal || JournalChange.Read(request)!.Step is not IdDelete { Batch.Entries: var entries }) return;
+        if (kind != CommandKind.ChangeJournal || JournalChange.Read(request)!.Step is not DeleteEventsStep { Batch.Entries: var entries })
+            return;
         entries.Count.ShouldBeLessThanOrEqualTo(MaxEntries);
         (entries.Count(entry => entry.Tag.Span.IsEmpty) * recordBytes).ShouldBeLessThanOrEqualTo(MaxRecordBytes);
     }

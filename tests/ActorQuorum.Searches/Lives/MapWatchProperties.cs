@@ -32,7 +32,7 @@ internal sealed class MapWatchProperties(Random random)
         for (var step = 0; step < 12 || users.Count > 0; step++)
         {
             if (users.Count > 0 && (step >= 12 || !random.OneIn(3))) await users.Pop().DisposeAsync();
-            else users.Push(router.Watch.Use());
+            else users.Push(router.MapMonitor.Subscribe());
             _site.Stopped.Clear();
             if (random.OneIn(4)) _site.Stopped.Add("c");
             var source = random.Pick("first", "b");

@@ -70,7 +70,7 @@ internal static class EventEncodingProperties
         for (var number = 0; number <= head; number++)
         {
             var writer = random.Next(3);
-            var answer = new EventMark(number, writer).IsIn(record);
+            var answer = new EventFingerprint(number, writer).IsIn(record);
             if (writer == 0 || number < deleted) answer.ShouldBe(true, "nothing can contradict it");
             else if (number == deleted) answer.ShouldBe(writers[number] == 0 || writers[number] == writer);
             else if (writers[number] != writer) answer.ShouldBeNull("only the event can tell");
@@ -78,11 +78,11 @@ internal static class EventEncodingProperties
             else answer.ShouldNotBe(false);
         }
 
-        new EventMark(head + 1, random.Next(3)).IsIn(record).ShouldBe(false);
+        new EventFingerprint(head + 1, random.Next(3)).IsIn(record).ShouldBe(false);
         var own = ListActor.ToEvent(head, 0, "own");
         var rival = own with { WriterGuid = "rival" };
-        var stored = random.Pick(own, rival, rival with { SequenceNr = head + 1 }, StoredEvent.Damaged(head, new()));
-        new EventMark(head, own.Writer).Contradicts(stored).ShouldBe(stored == rival);
+        var stored = random.Pick(own, rival, rival with { SequenceNr = head + 1 }, StoredEvent.CreateCorrupt(head, new()));
+        new EventFingerprint(head, own.Writer).Contradicts(stored).ShouldBe(stored == rival);
     }
 
     /// <summary>The causes of a rejected write have different remedies.</summary>

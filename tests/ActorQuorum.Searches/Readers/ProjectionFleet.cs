@@ -53,7 +53,7 @@ internal sealed class ProjectionFleet(Random random, QuorumStore store, ModelJou
         var stop = new CancellationTokenSource();
         Members.Add(new(process, workers, stop, process.RunAsync(stop.Token, default)));
         process.Status.Problem.ShouldNotBeNull();
-        await process.Begun.WaitAsync(TimeSpan.FromSeconds(10), Scheduler.Time);
+        await process.Started.WaitAsync(TimeSpan.FromSeconds(10), Scheduler.Time);
         if (journal.Clusters[0].Node.MaxLevel >= FeatureLevel.IdRecords) (await Admin.ListNamesAsync(default)).ShouldBe([Name]);
     }
 

@@ -24,7 +24,7 @@ internal sealed class ProjectionRebalanceProperties(Random random, QuorumStore s
 
     private async Task RunAsync()
     {
-        var fleet = new ProjectionFleet(random, store.Through(inner => new Gateway(this, inner)), _journal);
+        var fleet = new ProjectionFleet(random, store.WithGatewayDecorator(inner => new Gateway(this, inner)), _journal);
         await StopEarlyAsync();
         _journal.Cut(true);
         await store.PutAsync($"akka-projections/{Name}/running/~dead", "\n");

@@ -29,7 +29,7 @@ internal sealed class ProjectionStatusProperties(Random random)
     private readonly List<ProjectionProblem> _log = [];
     private readonly long _source = random.Pick(Own, Own, Own, Own, Former, 0);
     private Task _held = Task.CompletedTask;
-    private Registration _given = null!;
+    private ProjectionRegistration _given = null!;
 
     private ProjectionPlan Plan => field ??= new("p", _site.Connect(() => _held).Journal, _site.Open("first"), "t", null!)
     {
@@ -67,11 +67,11 @@ internal sealed class ProjectionStatusProperties(Random random)
         if (random.OneIn(10)) await EraseAsync();
     }
 
-    private Task<Registration> ReadAsync() => Registration.ReadAsync(Part, "p", default);
+    private Task<ProjectionRegistration> ReadAsync() => ProjectionRegistration.ReadAsync(Part, "p", default);
 
-    private async Task<Registration> ChangeAsync(Func<Registration, Registration> change)
+    private async Task<ProjectionRegistration> ChangeAsync(Func<ProjectionRegistration, ProjectionRegistration> change)
     {
-        await Registration.ChangeAsync(Part, "p", change, default);
+        await ProjectionRegistration.ChangeAsync(Part, "p", change, default);
         return await ReadAsync();
     }
 
@@ -82,9 +82,9 @@ internal sealed class ProjectionStatusProperties(Random random)
         var registrar = Status.Registrars[0];
         _held = PassAsync(0.001);
         registrar.Poll(folder, reports, default);
-        var round = registrar.Round;
+        var round = registrar.CurrentPoll;
         registrar.Poll(folder, reports, default);
-        (registrar.Round == round).ShouldBeTrue("one round runs at a time");
+        (registrar.CurrentPoll == round).ShouldBeTrue("one round runs at a time");
         await round;
     }
 
@@ -158,7 +158,7 @@ internal sealed class ProjectionStatusProperties(Random random)
         stored.CopyErasures.ShouldBe(target is null ? _given.CopyErasures : 0);
         (stored.Slot.Tag, stored.Slot.MaxKeptBytes).ShouldBe(_given.Slot.MaxKeptBytes > 0 ? (_given.Slot.Tag, 999L) : (null, 64L << 20));
         stored.Skipped.Count.ShouldBe(ReferenceEquals(target, JournalPosition.Start) ? 0 : 1);
-        stored.MayHaveForgotten.ShouldBe(_given.MayHaveForgotten && stored.Skipped.Count > 0);
+        stored.MayContainLostEvents.ShouldBe(_given.MayContainLostEvents && stored.Skipped.Count > 0);
     }
 
     /// <summary>Only new events can stop the projection, and only a new ID without its first events can leave a gap.</summary>
@@ -192,7 +192,7 @@ internal sealed class ProjectionStatusProperties(Random random)
         await PollAsync(reports: false);
         Status.MustRestart(older).ShouldBe(erasures > 0);
         var other = new JournalRouter(new(new Dictionary<string, QuorumStore> { ["first"] = _site.Open("other") }), Part.Keys);
-        Status.MustRestart(await Registration.ReadAsync(other.Current!.Parts[0], "p", default)).ShouldBeFalse();
+        Status.MustRestart(await ProjectionRegistration.ReadAsync(other.Current!.Parts[0], "p", default)).ShouldBeFalse();
     }
 
     /// <summary>Only a cluster that rejects the first registration gets a pause of ten seconds.</summary>

@@ -57,8 +57,8 @@ internal sealed class ProjectionWorkerProperties(Random random, CancellationToke
         return worker;
     }
 
-    private Task ChangeAsync(Func<Registration, Registration> change) =>
-        Registration.ChangeAsync(Plan.Journal.Current!.Parts[0], "p", change, stop);
+    private Task ChangeAsync(Func<ProjectionRegistration, ProjectionRegistration> change) =>
+        ProjectionRegistration.ChangeAsync(Plan.Journal.Current!.Parts[0], "p", change, stop);
 
     private void RequireHandled(IEnumerable<ModelEvent> events) => _handled.ShouldBe(events.Select(next => next.Name));
 

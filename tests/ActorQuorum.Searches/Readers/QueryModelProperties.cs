@@ -99,7 +99,7 @@ internal sealed class QueryModelProperties(Random random)
         (await new SlicedBrowser(Open().Router).SummarizeAsync(id)).Highest.ShouldBe(_heads.GetValueOrDefault(id));
         var sizeBytes = _site.List("e").Sum(entry => entry.Key.Length + entry.Value.Length);
         (await new SlicedBrowser(Open().Router).MeasureAsync('e', default)).ShouldBe((_events.Count, sizeBytes));
-        await _site.Open("first").PutAsync((byte[])[.. Horizon.JournalRoot, .. random.OneIn(2) ? "a"u8 : "no name/e"u8], "");
+        await _site.Open("first").PutAsync((byte[])[.. CompactionWatermark.JournalRoot, .. random.OneIn(2) ? "a"u8 : "no name/e"u8], "");
         List<string> journals = [];
         await foreach (var prefix in JournalBrowser.ListJournalsAsync(new(_site.Open("first")))) journals.Add(prefix);
         journals.ShouldBe([_site.Keys[0].Prefix]);
@@ -160,7 +160,8 @@ internal sealed class QueryModelProperties(Random random)
             Open().ByPersistenceIdAsync(id, 0, long.MaxValue),
         ];
         foreach (var query in queries)
-            (await query.ListAsync()).Where(found => found.Event.Damage is not null).Select(found => found.PersistenceId).ShouldBe([id]);
+            (await query.ListAsync()).Where(found => found.Event.Corruption is not null).Select(found => found.PersistenceId)
+                .ShouldBe([id]);
     }
 
     /// <summary>A lost offset fails before the first event, and the error's advice leads to exactly the later events.</summary>

@@ -21,7 +21,7 @@ internal sealed class QueryRaceProperties(Random random)
         random.Pick<Func<Task>>(FollowIdAsync, FollowIdAsync, FollowIdAsync, FollowIndexAsync, ResumeAsync, UpgradeAsync, ListIdsAsync)();
 
     private JournalQueries Open(bool isLive) =>
-        new(new(new RelayGateway(() => _node)), TestEvents.Keys, isLive) { Wants = entry => entry.Id.Text != "other" };
+        new(new(new RelayGateway(() => _node)), TestEvents.Keys, isLive) { EntryFilter = entry => entry.Id.Text != "other" };
 
     private static async Task WriteAsync(FakeJournalCluster node, string id, int head, int count)
     {

@@ -60,8 +60,8 @@ internal sealed class RegistrarProperties(Random random)
         await CheckAsync(awaitsDecision: true, isFound: path != Folder);
         await Admin.OrderAsync(Name, JournalPosition.Start, default);
         var registrar = new Registrar(Plan, cluster: 0);
-        registrar.Poll(await ProjectionFolder.ReadAsync(Store, path, default), reports: true, default);
-        await registrar.Round;
+        registrar.Poll(await ProjectionFolder.ReadAsync(Store, path, default), isReporter: true, default);
+        await registrar.CurrentPoll;
         registrar.Latest!.HasOrder.ShouldBeFalse();
         await CheckAsync(awaitsDecision: false);
 
@@ -134,7 +134,7 @@ internal sealed class RegistrarProperties(Random random)
     private async Task GrowAsync()
     {
         var name = $"c{_site.Clusters.Count}";
-        await new JournalGrowth(_site.Connect().Journal) { FirstEndpoints = "first" }.AddAsync(name, name, relieves: null, default);
+        await new JournalGrowth(_site.Connect().Journal) { FirstEndpoints = "first" }.AddAsync(name, name, clusterToDrain: null, default);
     }
 
     private Task<ProjectionFolder> OpenAsync() => ProjectionFolder.OpenAsync(Plan, default);
@@ -149,7 +149,7 @@ internal sealed class RegistrarProperties(Random random)
         foreach (var registrar in random.Few(2, () => random.Pick(status.Registrars)).Concat(status.Registrars))
         {
             registrar.Poll(await OpenAsync(), reports, default);
-            await registrar.Round;
+            await registrar.CurrentPoll;
             registrar.Problem.ShouldBeNull();
             if (afterStep is not null) await afterStep();
         }
@@ -168,7 +168,7 @@ internal sealed class RegistrarProperties(Random random)
         if (isRestored) _site.Restore("first", _site["first"].SaveBackup());
         (await PollAsync()).MayWork.ShouldBe(stored == end && !isRestored);
         (await ReadPositionAsync()).ShouldBe($"{(stored == end ? end : JournalPosition.Start)}");
-        (await Admin.ReadAsync(Name, default))[0].MayHaveForgotten.ShouldBe(stored == end && isRestored);
+        (await Admin.ReadAsync(Name, default))[0].MayContainLostEvents.ShouldBe(stored == end && isRestored);
     }
 
     private async Task OrderAsync()
@@ -184,8 +184,8 @@ internal sealed class RegistrarProperties(Random random)
         var outdated = await OpenAsync();
         (await outdated.TryClaimAsync(new("other", [SliceRange.All], ""), lease: 0, default)).ShouldBeTrue();
         var late = new Registrar(Plan, cluster: 0);
-        late.Poll(outdated, reports: true, default);
-        await late.Round;
+        late.Poll(outdated, isReporter: true, default);
+        await late.CurrentPoll;
         (await PollAsync()).MayWork.ShouldBeFalse();
         (await ReadPositionAsync()).ShouldBe(before);
         (await Admin.ReadAsync(Name, default)).ShouldAllBe(stored => !stored.MayBeWorking);
@@ -275,9 +275,9 @@ internal sealed class RegistrarProperties(Random random)
 
         (await PollAsync()).Problem.ShouldNotBeNull();
         var folder = await OpenAsync();
-        if (!folder.Has(other, lease: 0)) await folder.TryClaimAsync(other, lease: 0, default);
+        if (!folder.IsClaimCurrent(other, lease: 0)) await folder.TryClaimAsync(other, lease: 0, default);
         ((await PollAsync()).Problem is null).ShouldBe(other.Slices[0] == SliceRange.All && other.Problem.Length == 0);
-        (await OpenAsync()).Has(other, lease: 1).ShouldBeFalse();
+        (await OpenAsync()).IsClaimCurrent(other, lease: 1).ShouldBeFalse();
         foreach (var key in new[] { "processes/own", "processes/other", "running/own", "running/other" })
             await Store.DeleteAsync(Folder + key);
     }

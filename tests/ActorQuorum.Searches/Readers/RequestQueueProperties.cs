@@ -99,7 +99,7 @@ internal sealed class RequestQueueProperties(Random random)
         var throws = random.OneIn(2);
         var overload = PassAsync(isShort ? random.Next(9) : 12 + random.Next(9));
         var node = new StubGateway(async () => overload.IsCompleted ? StubGateway.Success
-            : throws ? throw new QuorumException(QuorumError.Overloaded, "busy") : Refusal.NoMemory.At(0));
+            : throws ? throw new QuorumException(QuorumError.Overloaded, "busy") : Rejection.NoMemory.At(0));
         var gateway = _queue.Open(new(node), random.OneIn(2)).Gateway;
         var sending = gateway.QueryAsync(default, default, default);
         (await WaitForErrorAsync(sending) is null && (await sending).IsSuccess).ShouldBe(isShort);

@@ -25,16 +25,16 @@ internal sealed class RetainedEventProperties(Random random)
     public static void Exactly_the_deleted_events_that_a_projection_needs_are_retained(ulong seed) =>
         Simulate(seed, program => new RetainedEventProperties(program.Random).RunAsync(fills: seed % 6 == 1));
 
-    private static bool IsAhead(Registration stored, string id, long offset) =>
-        offset > stored.Slot.Passed[SliceRange.GetSlice(id) <= stored.Slot.Passed[0].LastSlice ? 0 : 1].Offset;
+    private static bool IsAhead(ProjectionRegistration stored, string id, long offset) =>
+        offset > stored.Slot.Positions[SliceRange.GetSlice(id) <= stored.Slot.Positions[0].LastSlice ? 0 : 1].Offset;
 
     private async Task RunAsync(bool fills)
     {
-        if (random.OneIn(2)) await Part.Other.PutAsync(new SlotKeys(Part.Keys, KeyName.Of("damaged")).Slot.Memory, "?");
+        if (random.OneIn(2)) await Part.NonUrgent.PutAsync(new SlotKeys(Part.Keys, KeyName.Of("damaged")).Slot.Memory, "?");
         for (var step = 0; step < 120; step++)
         {
             await _journal.WriteAsync();
-            await foreach (var page in new JournalQueries(Part.Other, Part.Keys, isLive: false).ByTagAsync(null, 0))
+            await foreach (var page in new JournalQueries(Part.NonUrgent, Part.Keys, isLive: false).ByTagAsync(null, 0))
                 foreach (var found in page)
                     _offsets[found.Event.Manifest] = found.Offset;
             await random.Pick<Func<string?, Task>>(MoveAsync, MoveAsync, DeleteAsync, DeleteAsync, DeleteAsync, EraseAsync)(
@@ -50,12 +50,13 @@ internal sealed class RetainedEventProperties(Random random)
         if (fills) await FillAsync();
     }
 
-    private async Task<(Registration Stored, List<FoundEvent> Kept)> ReadAsync(string? tag)
+    private async Task<(ProjectionRegistration Stored, List<FoundEvent> Kept)> ReadAsync(string? tag)
     {
-        var stored = await Registration.ReadAsync(Part, $"view{tag}", default);
-        var (copies, _) = await Part.Other.RangeAsync(StoreReader.Request(PersistenceKeys.WithPrefix(stored.Keys.Kept), 0), default);
+        var stored = await ProjectionRegistration.ReadAsync(Part, $"view{tag}", default);
+        var (copies, _) = await Part.NonUrgent.RangeAsync(StoreReader.Request(PersistenceKeys.WithPrefix(stored.Keys.Kept), 0), default);
         stored.Account.KeptBytes.ShouldBe(copies.Kvs.Sum(copy => 256L + copy.Value.Length));
-        return (stored, await new KeptEvents(Part, stored.Name).ReadAsync(new(Part.Other), SliceRange.All, 0, long.MaxValue, default));
+        return (stored,
+            await new RetainedEvents(Part, stored.Name).ReadAsync(new(Part.NonUrgent), SliceRange.All, 0, long.MaxValue, default));
     }
 
     private async Task MoveAsync(string? tag)
@@ -67,12 +68,12 @@ internal sealed class RetainedEventProperties(Random random)
         var slot = new ProjectionSlot(tag, limit, [new(border, random.Pick(offsets)), new(SliceRange.Count - 1, random.Pick(offsets))]);
         (await stale.TryReplaceAsync(stale with { Slot = slot, Order = stale.Order + 1 }, default)).ShouldBeTrue();
         (await stale.TryReplaceAsync(stale with { Order = -1 }, default)).ShouldBeFalse();
-        await KeptEvents.ReleaseAsync(stale, default);
+        await RetainedEvents.ReleaseAsync(stale, default);
         var (stored, kept) = await ReadAsync(tag);
         kept.Count.ShouldBe(before.Count, "an overtaken position frees nothing");
         if (random.OneIn(2)) return;
 
-        await Task.WhenAll(KeptEvents.ReleaseAsync(stored, default), KeptEvents.ReleaseAsync(stored, default));
+        await Task.WhenAll(RetainedEvents.ReleaseAsync(stored, default), RetainedEvents.ReleaseAsync(stored, default));
         var records = before.GroupBy(found => found.Event.Timestamp);
         var needed = records.Where(record => record.Any(found => IsAhead(stored, found.PersistenceId, found.Offset)));
         (await ReadAsync(tag)).Kept.Select(found => found.Offset).ShouldBe(needed.SelectMany(all => all).Select(found => found.Offset));
@@ -104,12 +105,12 @@ internal sealed class RetainedEventProperties(Random random)
         var id = random.Pick(_journal.Events).Id;
         if (former.Count > 0 && random.OneIn(2)) id = random.Pick(former).PersistenceId;
         var isNeeded = former.Exists(found => found.PersistenceId == id && IsAhead(before, id, found.Offset));
-        (await KeptEvents.ListWaitingAsync(_journal.Connect(), id, default)).Contains(before.Name).ShouldBe(isNeeded);
+        (await RetainedEvents.ListWaitingAsync(_journal.Connect(), id, default)).Contains(before.Name).ShouldBe(isNeeded);
         var slices = SliceRange.ForWorker(random.Next(2), 2);
-        (await new KeptEvents(Part, before.Name).ReadAsync(new(Part.Other), slices, 0, long.MaxValue, default)).Count
+        (await new RetainedEvents(Part, before.Name).ReadAsync(new(Part.NonUrgent), slices, 0, long.MaxValue, default)).Count
             .ShouldBe(former.Count(found => slices.Contains(SliceRange.GetSlice(found.PersistenceId))));
 
-        await KeptEvents.EraseAsync(Part, KeyName.Of(id), revision: 1, default);
+        await RetainedEvents.EraseAsync(Part, KeyName.Of(id), revision: 1, default);
         var (counted, spared) = await ReadAsync(tag);
         spared.Count.ShouldBe(former.Count, "the late erasure of an earlier incarnation deletes nothing");
         await _journal.EraseAsync(id);
@@ -126,7 +127,7 @@ internal sealed class RetainedEventProperties(Random random)
         for (var step = 0; step < 1050; step++)
         {
             var number = step <= 1024 ? step : random.Next(2048);
-            var change = Registration.ChangeAsync(part, $"p{number}", stored => stored with { Order = step + 1 }, default);
+            var change = ProjectionRegistration.ChangeAsync(part, $"p{number}", stored => stored with { Order = step + 1 }, default);
             (await WaitForErrorAsync(change)).ShouldBe(number < 1024 ? null : QuorumError.Refused);
         }
     }

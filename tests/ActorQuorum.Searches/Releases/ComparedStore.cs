@@ -25,14 +25,14 @@ internal sealed class ComparedStore : ISnapshotSink, ISnapshotSource
 
     public void Read(Span<byte> into)
     {
-        if (into.Length > MaxRemainingBytes) throw Damaged("the state is incomplete");
+        if (into.Length > MaxRemainingBytes) throw CorruptionError("the state is incomplete");
         _state.Slice(_readBytes, into.Length).CopyTo(into);
         _readBytes += into.Length;
     }
 
-    public SnapshotDamagedException Damaged(string what) => new("state", _readBytes, what);
+    public SnapshotDamagedException CorruptionError(string what) => new("state", _readBytes, what);
 
-    public NewerFormatException Newer(string what) => new("state", _readBytes, what);
+    public NewerFormatException NewerFormatError(string what) => new("state", _readBytes, what);
 
     private static string Describe(CommandResult result) =>
         $"{result.Code} {result.Error} {result.Revision} {Convert.ToBase64String(result.Payload.Span)}";

@@ -140,9 +140,9 @@ internal sealed class OddLog(Random random, bool separatesBatches = false)
             2 => random.Pick(LeaseRequests.Revoke(lease), LeaseRequests.Expire([lease, 1])),
             3 => random.Pick(LeaseRequests.Keys(lease), LeaseRequests.Access(lease, default), LeaseRequests.All()),
             4 => LeaseRequests.RecordTimes([new(lease, random.Pick(-1, 0, 1000, 100_000))]),
-            5 => SkipCommand.Encode(new(PickRevision(), random.Next(1, 4))),
-            6 => PastWrites.EncodeForget(Index - random.Next(20), Index - random.Next(20)),
-            7 => new GiveUpCommand(0, [.. random.Few(4, () => (Encoding.UTF8.GetBytes(PickKey()), PickRevision()))]).Encode(),
+            5 => SkipRevisionsCommand.Encode(new(PickRevision(), random.Next(1, 4))),
+            6 => DeduplicationTables.EncodeForget(Index - random.Next(20), Index - random.Next(20)),
+            7 => new DiscardValuesCommand(0, [.. random.Few(4, () => (Encoding.UTF8.GetBytes(PickKey()), PickRevision()))]).Encode(),
             8 or 9 => PutBatch.Encode(random.Few(5, () => Wrap(random.OneIn(8) ? PickRequest() : PickPlainPut())), put => put),
             10 => Command.Encode(random.Pick(CommandKind.Alarm, CommandKind.ClusterAlarm), PickAlarm()),
             11 => ProcessFields.Encode(random.Pick("p", "", "p q"), "x"u8),
@@ -167,7 +167,7 @@ internal sealed class OddLog(Random random, bool separatesBatches = false)
 
     private AuthChange PickRoleChange()
     {
-        var change = AuthRig.Parse(random.Pick(
+        var change = AuthFixture.Parse(random.Pick(
             $"role grant x a d {random.Pick(0, 1, 2, 2)}", "role revoke x e", "user grant root x", "user revoke root x"));
         if (random.OneIn(5)) change.Permission = null;
         if (random.OneIn(10)) change.Kind = (AuthChange.Types.Kind)100;

@@ -34,12 +34,12 @@ internal sealed class AttemptEnds(Random random, RouterFixture fixture)
         var attempt = call.Latest!;
         if (!call.IsUnderWay || attempt.To != fixture.Node.Self)
         {
-            if (random.OneIn(2)) fixture.End(new(attempt.Id, random.Pick(WaitEnd.Replaced, WaitEnd.Unknown), 1));
+            if (random.OneIn(2)) fixture.End(new(attempt.Id, random.Pick(WaitOutcome.Replaced, WaitOutcome.Unknown), 1));
             else fixture.Refuse(attempt.Id, random.OneIn(2));
         }
         else if (random.OneIn(2))
         {
-            fixture.End(new(attempt.Id, WaitEnd.Applied, 1));
+            fixture.End(new(attempt.Id, WaitOutcome.Applied, 1));
         }
     }
 
@@ -49,7 +49,7 @@ internal sealed class AttemptEnds(Random random, RouterFixture fixture)
         var attempt = call.Latest!;
         if (call.IsUnderWay && attempt.To == peer) return;
         if (random.OneIn(3)) fixture.Router.OnReply(peer, new(attempt.Id, null, QuorumError.Refused, "late"));
-        else if (random.OneIn(2)) fixture.Router.OnReply(peer, new(attempt.Id, Refusal.NoSuchLease.At(1), null, null));
+        else if (random.OneIn(2)) fixture.Router.OnReply(peer, new(attempt.Id, Rejection.NoSuchLease.At(1), null, null));
         else if (call is { IsInDoubt: true, Due: null }) Reply(attempt, peer);
         else fixture.Router.OnReply(peer, new(attempt.Id, new(0, null, 7, default), null, null));
     }
@@ -99,14 +99,14 @@ internal sealed class AttemptEnds(Random random, RouterFixture fixture)
 
     private void RefuseInStore(Attempt attempt)
     {
-        var refusal = random.Pick(Refusal.SessionExpired, Refusal.SessionExpired, Refusal.AnswerLost, Refusal.NoSuchLease);
+        var refusal = random.Pick(Rejection.SessionExpired, Rejection.SessionExpired, Rejection.ResponseLost, Rejection.NoSuchLease);
         foreach (var call in attempt.Calls)
         {
-            if (refusal == Refusal.SessionExpired) call.OnSessionExpired();
-            else call.Expected = refusal == Refusal.AnswerLost && attempt.Calls.Count > 1 ? QuorumError.OutcomeUnknown : refusal.Error;
+            if (refusal == Rejection.SessionExpired) call.OnSessionExpired();
+            else call.Expected = refusal == Rejection.ResponseLost && attempt.Calls.Count > 1 ? QuorumError.OutcomeUnknown : refusal.Error;
         }
 
-        if (attempt.To == fixture.Node.Self) fixture.End(new(attempt.Id, WaitEnd.Applied, fixture.Applied, refusal.At(1)));
+        if (attempt.To == fixture.Node.Self) fixture.End(new(attempt.Id, WaitOutcome.Applied, fixture.Applied, refusal.At(1)));
         else fixture.Router.OnReply(attempt.To, new(attempt.Id, refusal.At(1), null, null));
     }
 
@@ -120,10 +120,10 @@ internal sealed class AttemptEnds(Random random, RouterFixture fixture)
 
     private void EndEntry(Attempt attempt)
     {
-        var end = random.Pick(Enum.GetValues<WaitEnd>());
-        if (end == WaitEnd.Replaced) attempt.Calls.ForEach(call => call.OnDropped());
-        if (end == WaitEnd.Unknown) attempt.Calls.ForEach(call => call.OnAnswerLost());
-        fixture.End(new(attempt.Id, end, fixture.Applied, end == WaitEnd.Applied ? Succeed(attempt, fixture.Applied) : null));
+        var end = random.Pick(Enum.GetValues<WaitOutcome>());
+        if (end == WaitOutcome.Replaced) attempt.Calls.ForEach(call => call.OnDropped());
+        if (end == WaitOutcome.Unknown) attempt.Calls.ForEach(call => call.OnAnswerLost());
+        fixture.End(new(attempt.Id, end, fixture.Applied, end == WaitOutcome.Applied ? Succeed(attempt, fixture.Applied) : null));
     }
 
     private void EndChange(long id, RoutedCall call)

@@ -23,7 +23,7 @@ namespace ActorQuorum.Searches.Requests;
 internal sealed class CommandBatching
 {
     private readonly Random _random;
-    private readonly ActorRig _fixture = new();
+    private readonly ActorFixture _fixture = new();
     private readonly RecordedPeers _peers = new();
     private readonly RequestInbox _inbox = new();
     private readonly LimitOptions _limits;
@@ -39,7 +39,7 @@ internal sealed class CommandBatching
         _level = random.Pick(FeatureLevel.PutBatches - 1, FeatureLevel.PutBatches, FeatureLevel.Current);
         _limits = new()
         {
-            TurnMessages = random.Pick(3, 16, 1024), RoundCommands = random.Pick(7, 1024, 1024), BatchPuts = random.Pick(3, 256),
+            TurnMessages = random.Pick(3, 16, 1024), GroupCommitCommands = random.Pick(7, 1024, 1024), BatchPuts = random.Pick(3, 256),
             RequestSizeBytes = random.Pick(4000, 1 << 20),
         };
         var node = TestReplica.Create(_peers, TestReplica.Options with { Limits = _limits }, seed: 1 << 20);
@@ -79,9 +79,9 @@ internal sealed class CommandBatching
         for (var count = _random.Pick(1, 5, 40); count > 0; count--)
         {
             var key = $"{_calls.Count}";
-            var command = _random.OneIn(20) ? StoredText.Delete(key) : StoredText.Put(key, new('v', _random.Next(sizeBytes)));
+            var command = _random.OneIn(20) ? StringCommands.Delete(key) : StringCommands.Put(key, new('v', _random.Next(sizeBytes)));
             var call = _random.OneIn(6)
-                ? new Call(RequestKind.Query, StoredText.Get(key))
+                ? new Call(RequestKind.Query, StringCommands.Get(key))
                 : new(RequestKind.Command, command, _random.OneIn(20) ? 60 : 600);
             _calls.Add(call);
             if (!call.Request.IsQuery) _unsent.Add(call);
@@ -101,22 +101,22 @@ internal sealed class CommandBatching
         if (_random.OneIn(6))
         {
             // A round that takes long holds nothing back.
-            _fixture.Advance(2 * Round.SlowTime);
-            Post(RoundEnded.Instance);
+            _fixture.Advance(2 * GroupCommitGate.SlowTime);
+            Post(LogWriteCompleted.Instance);
         }
         else if (_proposed.Count > 0)
         {
             var isPaused = _random.OneIn(2);
             var result = new CommandResult(0, null, 1000, default);
             _fixture.Storage.Clear();
-            Post(new StateApplied(null, [.. _proposed.Select(id => new EndedWait(id, WaitEnd.Applied, 1, result))], isPaused));
+            Post(new StateApplied(null, [.. _proposed.Select(id => new CompletedWait(id, WaitOutcome.Applied, 1, result))], isPaused));
             _proposed.Clear();
             Collect();
             Check.Equal(isPaused, _fixture.Storage.Contains(ApplyMore.Instance));
         }
         else if (_fixture.Context.LogWrite.End(_fixture.Context.Now))
         {
-            Post(RoundEnded.Instance);
+            Post(LogWriteCompleted.Instance);
         }
 
         Collect();

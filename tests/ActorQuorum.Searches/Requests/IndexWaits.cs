@@ -22,10 +22,10 @@ internal static class IndexWaits
         var expected = log.OrderBy(_ => random.Next()).SelectMany(slot => AddWaits(random, waiters, slot)).ToLookup(wait => wait.Index);
         foreach (var (entry, isInSnapshot, result, outcomes) in log)
         {
-            var commands = expected[entry.Index].Where(wait => wait.Result is not null || wait.End != WaitEnd.Applied).ToList();
+            var commands = expected[entry.Index].Where(wait => wait.Result is not null || wait.Outcome != WaitOutcome.Applied).ToList();
             if (commands.TrueForAll(wait => wait.Result is not null)) waiters.IsOwn(entry).ShouldBe(commands.Count > 0);
-            if (!isInSnapshot) waiters.EndCommands(entry, result, outcomes);
-            waiters.TakeEnded(entry.Index).ToList().ShouldBe(expected[entry.Index], ignoreOrder: true);
+            if (!isInSnapshot) waiters.CompleteCommands(entry, result, outcomes);
+            waiters.TakeCompleted(entry.Index).ToList().ShouldBe(expected[entry.Index], ignoreOrder: true);
         }
 
         // A node that has stopped applying keeps a limited number of reads, but all waits of its duties.
@@ -38,13 +38,13 @@ internal static class IndexWaits
         CommandResult PickResult() => new(0, null, random.Next(), default);
     }
 
-    private static IEnumerable<EndedWait> AddWaits(Random random, IndexWaiters waiters, Slot slot)
+    private static IEnumerable<CompletedWait> AddWaits(Random random, IndexWaiters waiters, Slot slot)
     {
         var index = slot.Entry.Index;
         foreach (var id in random.Few(2, () => random.Next(-1000, 1000)))
         {
             waiters.AddRead(id, index);
-            yield return new(id, WaitEnd.Applied, index);
+            yield return new(id, WaitOutcome.Applied, index);
         }
 
         foreach (var term in random.Few(2, () => random.Next(1, 3)).Distinct())
@@ -56,9 +56,9 @@ internal static class IndexWaits
             foreach (var id in ids.Distinct())
             {
                 var result = hasOutcomes ? slot.Outcomes[Array.IndexOf(ids, id)] : slot.Result;
-                if (slot.IsInSnapshot) yield return new(id, WaitEnd.Unknown, index);
-                else if (term != slot.Entry.Term || result is null) yield return new(id, WaitEnd.Replaced, index);
-                else yield return new(id, WaitEnd.Applied, index, result);
+                if (slot.IsInSnapshot) yield return new(id, WaitOutcome.Unknown, index);
+                else if (term != slot.Entry.Term || result is null) yield return new(id, WaitOutcome.Replaced, index);
+                else yield return new(id, WaitOutcome.Applied, index, result);
             }
         }
     }

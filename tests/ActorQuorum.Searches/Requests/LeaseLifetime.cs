@@ -125,7 +125,7 @@ internal sealed class LeaseLifetime(Random random)
             5 or 6 => new(RequestKind.Lease, LeaseRequests.TimeToLive(id)) { CheckResult = result => CheckLease(result, renews: false) },
             7 => new(RequestKind.Lease, random.OneIn(2) ? LeaseRequests.Revoke(id) : LeaseRequests.KeepAlive(id)[..^1])
             {
-                CheckResult = result => Check.Equal(Refusal.UnknownCommand.Error, result.Error),
+                CheckResult = result => Check.Equal(Rejection.UnknownCommand.Error, result.Error),
             },
             _ => new(RequestKind.Lease, LeaseRequests.KeepAlive(id)) { CheckResult = result => CheckLease(result, renews: true) },
         };
@@ -137,9 +137,9 @@ internal sealed class LeaseLifetime(Random random)
         {
             Check.That(_fixture.IsLeading, _fixture.Leader);
             Check.AtLeast(_fixture.Applied, (renews && result.IsSuccess ? revoked : committed), "the answer ignores a committed entry");
-            Check.Equal(_promised.TryGetValue(id, out var lease) ? null : Refusal.NoSuchLease.Error, result.Error);
+            Check.Equal(_promised.TryGetValue(id, out var lease) ? null : Rejection.NoSuchLease.Error, result.Error);
             if (!result.IsSuccess) return;
-            var (left, granted) = LeaseAnswers.Read(result.Payload);
+            var (left, granted) = LeaseResponses.Read(result.Payload);
             Check.Equal(lease.TtlSeconds, renews ? left : granted);
             Check.InRange(left, Math.Max(0, (long)(lease.Until - _fixture.Now).TotalSeconds), lease.TtlSeconds);
             if (renews) Promise(id, left);
@@ -217,6 +217,6 @@ internal sealed class LeaseLifetime(Random random)
 
         if (!_fixture.IsLeading && random.OneIn(2)) store.Leases.OnStateReplaced();
         Announce(store.Leases.TakeChanges() ?? changes);
-        _fixture.End(new(entry.RequestId, WaitEnd.Applied, _fixture.Applied, result));
+        _fixture.End(new(entry.RequestId, WaitOutcome.Applied, _fixture.Applied, result));
     }
 }

@@ -41,7 +41,7 @@ internal sealed class ReplyDelivery(Random random)
             for (var count = random.Pick(3, 30, 300); count > 0; count--) Reply(random.OneIn(20) ? s_bytes.Length : random.Next(maxBytes));
             Collect();
             while (_open.Count > 0) Tick();
-            Check.Equal(0, _memory.TakenBytes);
+            Check.Equal(0, _memory.ReservedBytes);
             Tick();
             ExceedFrame();
             Forward();
@@ -49,13 +49,13 @@ internal sealed class ReplyDelivery(Random random)
 
         for (var count = random.Next(9); count > 0; count--) Reply(random.Next(MaxAnswerBytes));
         Outbox.DropWaiting();
-        Check.Equal(0, _memory.TakenBytes);
+        Check.Equal(0, _memory.ReservedBytes);
     }
 
     private void Reply(int size)
     {
         var to = new MemberId((ulong)random.Next(2, 4));
-        var lacksMemory = size > MemoryBudget.SmallBytes && _memory.TakenBytes + size > _memory.MaxBytes;
+        var lacksMemory = size > MemoryBudget.SmallBytes && _memory.ReservedBytes + size > _memory.MaxBytes;
         _open.Add(++_lastId, (to, _tick, size > MaxAnswerBytes || lacksMemory || _peers.IsFull));
         Outbox.Send(to, new ForwardReply(_lastId, new(0, null, 1, s_bytes.AsMemory(0, size)), null, null));
     }

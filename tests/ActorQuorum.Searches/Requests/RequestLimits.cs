@@ -61,7 +61,7 @@ internal static class RequestLimits
             Dictionary<long, long> growths = [];
             for (var step = 0; step < 30; step++)
             {
-                var command = random.Pick(addRole, StoredText.Delete("key"), StoredText.Put("key", new('v', random.Next(4000))));
+                var command = random.Pick(addRole, StringCommands.Delete("key"), StringCommands.Put("key", new('v', random.Next(4000))));
                 var (growth, reserved) = (CommandGrowth.GetMaxBytes(command), growths.Values.Sum());
                 var call = Submit(fixture, command);
                 var isSent = fixture.Flush().Count > 0;
@@ -76,7 +76,7 @@ internal static class RequestLimits
                 var id = growths.Count > 0 && random.OneIn(3) ? random.Pick([.. growths.Keys]) : call.Request.Id - random.Next(60);
                 growths.Remove(id);
                 if (random.OneIn(2)) fixture.Refuse(id);
-                else fixture.End(new(id, WaitEnd.Applied, 1, s_success));
+                else fixture.End(new(id, WaitOutcome.Applied, 1, s_success));
             }
         }
     }
@@ -91,8 +91,8 @@ internal static class RequestLimits
         Queue<(long Id, Forward Forward)> open = [];
         for (var id = 1; id < 300; id++)
         {
-            var put = StoredText.Put("key", new('v', random.OneIn(5) ? 1000 : 1));
-            var forward = new Forward(id, RequestKind.Command, put, TimeSpan.FromMinutes(1)) { AnswersItself = random.OneIn(2) };
+            var put = StringCommands.Put("key", new('v', random.OneIn(5) ? 1000 : 1));
+            var forward = new Forward(id, RequestKind.Command, put, TimeSpan.FromMinutes(1)) { CompletesLocally = random.OneIn(2) };
             fixture.Router.Accept(s_peer, forward);
             var hasRoom = open.Count < members * count && open.Sum(next => next.Forward.Payload.Length) < members * sizeBytes;
             if (hasRoom) open.Enqueue((Assert.Single(fixture.Take<Propose>()).RequestId, forward));
@@ -100,10 +100,10 @@ internal static class RequestLimits
 
             while (random.OneIn(3) && open.TryDequeue(out var oldest))
             {
-                var result = random.Pick(s_success, s_success with { Payload = new byte[1] }, Refusal.NoSuchLease.At(1));
-                fixture.End(new(oldest.Id, WaitEnd.Applied, id, result));
+                var result = random.Pick(s_success, s_success with { Payload = new byte[1] }, Rejection.NoSuchLease.At(1));
+                fixture.End(new(oldest.Id, WaitOutcome.Applied, id, result));
                 var replies = fixture.Take<ForwardReply>();
-                if (oldest.Forward.AnswersItself && result == s_success)
+                if (oldest.Forward.CompletesLocally && result == s_success)
                 {
                     replies.ShouldBeEmpty();
                     continue;
@@ -123,7 +123,7 @@ internal static class RequestLimits
         for (var id = 1; id < 200; id++)
         {
             var kind = random.Pick(RequestKind.Query, RequestKind.Command, RequestKind.Command);
-            var payload = kind == RequestKind.Query ? StoredText.Get("key") : StoredText.Put("key", "value");
+            var payload = kind == RequestKind.Query ? StringCommands.Get("key") : StringCommands.Put("key", "value");
             var isOwn = !random.OneIn(4);
             if (isOwn) fixture.Router.Accept(new Call(kind, payload, timeoutSeconds: 1).Request);
             else fixture.Router.Accept(s_peer, new(id, kind, payload, TimeSpan.FromSeconds(1)));
@@ -143,15 +143,15 @@ internal static class RequestLimits
 
     private static void SendLargeRequests(Random random)
     {
-        var heap = new HeapAccount(random.Next(1 << 20, 3 << 20));
-        var fixture = new RouterFixture(FeatureLevel.Current, memory: new(200_000) { Account = heap });
+        var heap = new HeapBudget(random.Next(1 << 20, 3 << 20));
+        var fixture = new RouterFixture(FeatureLevel.Current, memory: new(200_000) { Heap = heap });
         fixture.Elect(s_peer);
         for (var round = 0; round < 15; round++)
         {
             List<Call> sent = [];
             foreach (var valueBytes in random.Few(8, () => random.Next(random.Pick(20_000, 50_000, 50_000, 400_000))))
             {
-                var call = Submit(fixture, StoredText.Put("key", new('v', valueBytes)));
+                var call = Submit(fixture, StringCommands.Put("key", new('v', valueBytes)));
                 var size = call.Request.Payload.Length;
                 var used = sent.Select(next => next.Request.Payload.Length).Where(bytes => bytes > MemoryBudget.SmallBytes).Sum();
                 var fits = size <= MemoryBudget.SmallBytes || used == 0 || used + size <= heap.RequestWindowBytes;
@@ -177,7 +177,7 @@ internal static class RequestLimits
         {
             var size = random.Pick(0, MemoryBudget.SmallBytes, 50_000, 80_000);
             var cost = size > MemoryBudget.SmallBytes ? size : 0;
-            expected.Add(cost <= freeBytes ? s_success.Revision : Refusal.AnswerLost.Error);
+            expected.Add(cost <= freeBytes ? s_success.Revision : Rejection.ResponseLost.Error);
             if (cost <= freeBytes) freeBytes -= cost;
             var result = s_success with { Payload = new byte[size] };
             fixture.Router.OnReply(s_peer, new(call.Request.Id, result, null, null) { AppliedIndex = fixture.Applied + 1 });
@@ -186,7 +186,7 @@ internal static class RequestLimits
         fixture.Publish(fixture.Applied + 1);
         fixture.Flush();
         Check.Equal(expected, calls.Select(call => call.Outcome));
-        Check.Equal(0, fixture.Node.Memory.TakenBytes);
+        Check.Equal(0, fixture.Node.Memory.ReservedBytes);
     }
 
     /// <summary>The retry of an applied write gets its result, if readers can see the write and the state is sound.</summary>
@@ -196,12 +196,12 @@ internal static class RequestLimits
         fixture.Elect(fixture.Node.Self);
         for (var index = 2; index < 60; index++)
         {
-            var put = WriteEnvelope.AddNumber(StoredText.Put("key", "value").Span, new(5, index, index, 1));
+            var put = WriteEnvelope.AddNumber(StringCommands.Put("key", "value").Span, new(5, index, index, 1));
             var (result, isVisible) = (random.OneIn(4) ? null : fixture.Node.Store.Apply(index, put), !random.OneIn(4));
             if (isVisible) fixture.Publish(index);
-            fixture.Node.View.IsStateWrong = random.OneIn(4);
+            fixture.Node.View.HasDivergedState = random.OneIn(4);
             var call = new Call(RequestKind.Command, put);
-            var forward = new Forward(index, RequestKind.Command, put, call.Request.Timeout) { AnswersItself = random.OneIn(2) };
+            var forward = new Forward(index, RequestKind.Command, put, call.Request.Timeout) { CompletesLocally = random.OneIn(2) };
             if (random.OneIn(2)) fixture.Router.Accept(call.Request);
             else fixture.Router.Accept(s_peer, forward);
             fixture.Take<ForwardReply>().ForEach(call.Receive);
@@ -211,7 +211,7 @@ internal static class RequestLimits
 
         // With room again, only what no caller may send is refused.
         fixture.Hold = null;
-        Check.Equal(Refusal.UnknownCommand.Error, Submit(fixture, LeaseRequests.RecordTimes([new(random.Next(), 1)])).Outcome);
+        Check.Equal(Rejection.UnknownCommand.Error, Submit(fixture, LeaseRequests.RecordTimes([new(random.Next(), 1)])).Outcome);
         Check.Equal(QuorumError.Refused, Submit(fixture, random.Few(9, () => byte.MaxValue), RequestKind.Change).Outcome);
         fixture.Flush().ShouldBeEmpty();
     }

@@ -103,11 +103,11 @@ internal sealed class RequestRouting
         var kind = shape switch { 0 => RequestKind.Query, 1 => RequestKind.Change, _ => RequestKind.Command };
         var payload = shape switch
         {
-            0 => StoredText.Get("key"),
+            0 => StringCommands.Get("key"),
             1 => new DetachMembers([new(2)]).Encode(),
             2 => ProcessFields.Encode("count", default),
-            3 => WriteEnvelope.AddNumber(StoredText.Delete("key").Span, new(5, _random.Next(100), 0, _fixture.Applied)),
-            _ => StoredText.Put("key", new('v', _random.OneIn(8) ? 20_000 : 1)),
+            3 => WriteEnvelope.AddNumber(StringCommands.Delete("key").Span, new(5, _random.Next(100), 0, _fixture.Applied)),
+            _ => StringCommands.Put("key", new('v', _random.OneIn(8) ? 20_000 : 1)),
         };
         var hasNumber = WriteEnvelope.Open(payload, out _).Number is not null || _fixture.Node.Store.Level >= FeatureLevel.WriteSessions;
         return new(kind, payload, seconds)
@@ -132,7 +132,7 @@ internal sealed class RequestRouting
     private void ChangeConditions()
     {
         _fixture.Hold = _random.OneIn(4) ? new(QuorumError.UpgradeNeeded, "held", CanWait: _random.OneIn(2)) : null;
-        _fixture.Node.View.IsStateWrong = _random.OneIn(5);
+        _fixture.Node.View.HasDivergedState = _random.OneIn(5);
         _fixture.Peers.IsUp = !(_hasLinkFaults && _random.OneIn(6));
         _fixture.Peers.IsFull = _hasLinkFaults && _random.OneIn(6);
     }
@@ -191,7 +191,7 @@ internal sealed class RequestRouting
             switch (message)
             {
                 case ForwardReply reply: _fromPeer[reply.RequestId].Receive(reply); break;
-                case Forward forward: OnSent(to, forward.RequestId, forward.Kind, forward.Payload, forward.AnswersItself); break;
+                case Forward forward: OnSent(to, forward.RequestId, forward.Kind, forward.Payload, forward.CompletesLocally); break;
                 case Propose propose: OnSent(to, propose.RequestId, RequestKind.Command, propose.Payload); break;
                 case Read read: OnSent(to, read.RequestId, RequestKind.Query); break;
                 case ChangeMembers change: OnSent(to, change.RequestId, RequestKind.Change); break;
@@ -209,7 +209,7 @@ internal sealed class RequestRouting
         _calls.RemoveAll(call => !call.IsOpen);
         Check.InRange(_fixture.Pending.Count, 0, _calls.Count);
         Check.InRange(_fixture.Pending.WaitingCount, 0, _calls.Count(call => call.IsWaiting));
-        if (_calls.Count == 0) Check.Equal((0, 0L), (_fixture.Pending.CommandCount, _fixture.Node.Memory.TakenBytes));
+        if (_calls.Count == 0) Check.Equal((0, 0L), (_fixture.Pending.CommandCount, _fixture.Node.Memory.ReservedBytes));
     }
 
     private void OnSent(MemberId to, long id, RequestKind kind, ReadOnlyMemory<byte> payload = default, bool answersItself = false)

@@ -47,7 +47,8 @@ internal static class ContentDigestProperties
             Alarms = new([], [new(AlarmType.Nospace, (ulong)traits[Trait.Alarm])]),
             Writes = new()
             {
-                Checksum = (ulong)traits[Trait.Writes], Seal = (ulong)traits[Trait.Seal], SealIndex = traits[Trait.SealIndex],
+                Checksum = (ulong)traits[Trait.Writes], CheckpointChecksum = (ulong)traits[Trait.Seal], CheckpointIndex =
+                    traits[Trait.SealIndex],
             },
         });
     }

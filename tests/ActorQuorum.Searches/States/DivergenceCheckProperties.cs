@@ -16,13 +16,13 @@ internal sealed class DivergenceCheckProperties(Random random)
 {
     private static readonly Func<int, ReadOnlyMemory<byte>>[] s_commands =
     [
-        variant => StoredText.Put($"new{variant}", ""),
-        variant => StoredText.Put("a", $"{variant}"),
-        variant => StoredText.Put("b", ValueRig.Text($"{variant}", 100)),
-        variant => StoredText.Put("c", "", lease: variant),
+        variant => StringCommands.Put($"new{variant}", ""),
+        variant => StringCommands.Put("a", $"{variant}"),
+        variant => StringCommands.Put("b", ValueFixture.Text($"{variant}", 100)),
+        variant => StringCommands.Put("c", "", lease: variant),
         variant => Drive.Auth($"user add u{variant}"),
-        variant => WriteEnvelope.AddKey(StoredText.Put("d", "").Span, [(byte)variant]),
-        variant => WriteEnvelope.AddNumber(StoredText.Put("d", "").Span, new(1, variant, 0, 0)),
+        variant => WriteEnvelope.AddKey(StringCommands.Put("d", "").Span, [(byte)variant]),
+        variant => WriteEnvelope.AddNumber(StringCommands.Put("d", "").Span, new(1, variant, 0, 0)),
     ];
 
     [SearchKind("divergence-detection", seeds: 2)]
@@ -34,14 +34,14 @@ internal sealed class DivergenceCheckProperties(Random random)
 
     private void CompareMembers()
     {
-        var node = IndexRig.Create();
+        var node = IndexFixture.Create();
         var other = new KeyValueStore().Load();
         var different = random.OneIn(3) ? null : random.Pick(s_commands);
         Apply(_ => LeaseRequests.Grant(1, 60));
         foreach (var command in s_commands.OrderBy(_ => random.Next())) Apply(command);
-        Apply(_ => PastWrites.EncodeForget(0, 0));
+        Apply(_ => DeduplicationTables.EncodeForget(0, 0));
         var revision = other.Revision;
-        if (random.OneIn(2)) other.Load(StoredText.Put("a", "later"), StoredText.Put("z", "later"));
+        if (random.OneIn(2)) other.Load(StringCommands.Put("a", "later"), StringCommands.Put("z", "later"));
         var hasFiles = random.OneIn(2);
         if (hasFiles) node.Flush();
         var expected = Hash(other.View, revision).ShouldNotBeNull();

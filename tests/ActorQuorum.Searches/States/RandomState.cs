@@ -78,7 +78,7 @@ internal sealed class RandomState(Random random)
     private int PickFormat() => _format switch
     {
         1 when Breaks("no format") => 0,
-        7 when Breaks("a newer format") => StateHead.NewestFormat + 1,
+        7 when Breaks("a newer format") => StateHeader.NewestFormat + 1,
         7 when _isTransfer && Breaks("nested formats", oneIn: 10) => random.Next(8, 12),
         _ => _format,
     };

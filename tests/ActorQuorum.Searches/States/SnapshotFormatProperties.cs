@@ -30,7 +30,7 @@ internal static class SnapshotFormatProperties
         var state = new RandomState(random);
         var bytes = state.Write();
         var source = new StateStream(bytes);
-        var node = state.IsCanonical && random.OneIn(20) ? IndexRig.Create() : null;
+        var node = state.IsCanonical && random.OneIn(20) ? IndexFixture.Create() : null;
         var store = node?.Store;
         var error = Record.Exception(() =>
         {
@@ -45,7 +45,7 @@ internal static class SnapshotFormatProperties
         };
         if (error?.GetType() != expected) Assert.Fail($"A state with {state.Flaw ?? "no flaw"} gives: {error?.ToString() ?? "no error"}");
         if (error is not null) return;
-        Check.Equal(state.Content, StoredText.ReadContent(store!));
+        Check.Equal(state.Content, StringCommands.ReadContent(store!));
         if (state.IsCanonical) Check.Equal(bytes, StateStream.Of(store!).Bytes);
     }
 
@@ -57,7 +57,7 @@ internal static class SnapshotFormatProperties
         var head = new StateStream();
         head.WriteNumbers(format, 5, level, 2, 0, keys, 0);
         Should.Throw<SnapshotDamagedException>(() => StoreHelpers.Restore(new(head.Bytes)));
-        if (keys == 1 && (format, level) is (8, 7 or 8) or (11, >= 9)) StateHead.Read(head).HasLayers.ShouldBe(format == 11);
-        else Should.Throw<SnapshotDamagedException>(() => StateHead.Read(head));
+        if (keys == 1 && (format, level) is (8, 7 or 8) or (11, >= 9)) StateHeader.Read(head).HasLayers.ShouldBe(format == 11);
+        else Should.Throw<SnapshotDamagedException>(() => StateHeader.Read(head));
     }
 }

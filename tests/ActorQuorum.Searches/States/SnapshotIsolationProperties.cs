@@ -43,7 +43,7 @@ internal sealed class SnapshotIsolationProperties(Random random)
                 for (var hasMore = true; hasMore;)
                 {
                     Write();
-                    if (random.OneIn(5)) store.Load(StoredText.Compact(store.Revision));
+                    if (random.OneIn(5)) store.Load(StringCommands.Compact(store.Revision));
                     var before = stream.WrittenBytes;
                     hasMore = capture.WriteNext(stream, budgetBytes);
                     (stream.WrittenBytes - before).ShouldBeLessThan(budgetBytes + 50);
@@ -60,21 +60,21 @@ internal sealed class SnapshotIsolationProperties(Random random)
         void Write()
         {
             index++;
-            var put = StoredText.Put(ValueRig.Key(random.Next(30)), $"{index}", random.Next(3));
+            var put = StringCommands.Put(ValueFixture.Key(random.Next(30)), $"{index}", random.Next(3));
             store.Apply(index, WriteEnvelope.AddNumber(put.Span, new(1, index, Math.Max(0, index - 20), 0))).Error.ShouldBeNull();
         }
     }
 
     private void ListFiles()
     {
-        var node = IndexRig.Create();
+        var node = IndexFixture.Create();
         node.Fill(keys: 8, valueBytes: 200);
         for (var round = 0; round < 25; round++)
         {
-            node.Put(ValueRig.Key(random.Next(8)), ValueRig.Text($"{round}", 200));
+            node.Put(ValueFixture.Key(random.Next(8)), ValueFixture.Text($"{round}", 200));
             node.Flush();
             var digest = node.Digest;
-            for (var left = random.Next(3); left > 0; left--) Heal(node, node.Find(ValueRig.Key(random.Next(3))));
+            for (var left = random.Next(3); left > 0; left--) Heal(node, node.Find(ValueFixture.Key(random.Next(3))));
             if (random.OneIn(4)) node.Merge();
             CheckUnusedFile(node);
             node.Apply(LeaseRequests.Revoke(1));
@@ -85,7 +85,7 @@ internal sealed class SnapshotIsolationProperties(Random random)
         }
     }
 
-    private static long AddFile(ValueRig node, ReadOnlySpan<byte> value)
+    private static long AddFile(ValueFixture node, ReadOnlySpan<byte> value)
     {
         var copier = new ValueCopier(node.Values, _ => { });
         var location = copier.Add(value).Location;
@@ -94,16 +94,16 @@ internal sealed class SnapshotIsolationProperties(Random random)
         return location;
     }
 
-    private static void Heal(ValueRig node, KeyVersion version)
+    private static void Heal(ValueFixture node, KeyVersion version)
     {
         var files = node.Values.Files;
-        var damaged = files.Healed.Resolve(version.Reference!.Value.Location);
-        files.Healed.Add(damaged, AddFile(node, version.Value.Span));
+        var damaged = files.Repaired.Resolve(version.Reference!.Value.Location);
+        files.Repaired.Add(damaged, AddFile(node, version.Value.Span));
         node.Disk.FlipBit(files.GetPath(ValueFiles.GetNumber(damaged)), (uint)damaged);
     }
 
     /// <summary>A file that the list lacks is garbage, unless a received snapshot has taken it over in the meantime.</summary>
-    private void CheckUnusedFile(ValueRig node)
+    private void CheckUnusedFile(ValueFixture node)
     {
         var file = node.Values.Files.Find(ValueFiles.GetNumber(AddFile(node, [1])))!;
         using var capture = node.Store.Files.CaptureOwn();
@@ -113,7 +113,7 @@ internal sealed class SnapshotIsolationProperties(Random random)
         var receiver = new ValueCopier(node.Values, _ => { });
         if (isTaken) receiver.Share(file);
         receiver.Release();
-        capture.OnPlaced(sink.References);
+        capture.OnCommitted(sink.References);
         file.State.ShouldBe(isTaken ? ValueFileState.Sealed : ValueFileState.Retired);
     }
 
@@ -122,13 +122,13 @@ internal sealed class SnapshotIsolationProperties(Random random)
     {
         for (var round = 0; round < 6; round++)
         {
-            var node = IndexRig.Create();
+            var node = IndexFixture.Create();
             var keys = Enumerable.Range(0, 200).Select(_ => random.GetHexString(200)).ToList();
             foreach (var key in keys) node.Put(key, "");
             node.Flush();
             var files = node.Values.Files.Indexes.ToList();
             var deletesMost = random.OneIn(2);
-            foreach (var key in keys.Take(deletesMost ? 197 : 3)) node.Apply(StoredText.Delete(key));
+            foreach (var key in keys.Take(deletesMost ? 197 : 3)) node.Apply(StringCommands.Delete(key));
             node.Put("last", "");
             node.Compact();
             node.Store.Files.SealIndex();

@@ -96,23 +96,23 @@ public sealed class AdministrationTests
     [Fact]
     public async Task Administrative_calls_and_metrics_can_have_their_own_address()
     {
-        await using var rig = await ServerRig.OpenAsync(server: new ServerOptions { AdminAddress = "127.0.0.1:0" });
-        using var admin = new WireClient(rig.Server.AdminAddress!);
-        using var adminPages = new JsonClient(rig.Server.AdminAddress!);
-        using var pages = new JsonClient(rig.Server.Address);
+        await using var fixture = await ServerFixture.OpenAsync(server: new ServerOptions { AdminAddress = "127.0.0.1:0" });
+        using var admin = new WireClient(fixture.Server.AdminAddress!);
+        using var adminPages = new JsonClient(fixture.Server.AdminAddress!);
+        using var pages = new JsonClient(fixture.Server.Address);
         var disarm = new AlarmRequest { Action = AlarmRequest.Types.AlarmAction.Deactivate };
 
         (await admin.CallAsync(Disarm, disarm)).Code.ShouldBe(0);
-        (await admin.CallAsync(ServerRig.Status, new StatusRequest())).Code.ShouldBe(0);
-        (await admin.CallAsync(ServerRig.MemberList, new MemberListRequest())).Code.ShouldBe(0);
+        (await admin.CallAsync(ServerFixture.Status, new StatusRequest())).Code.ShouldBe(0);
+        (await admin.CallAsync(ServerFixture.MemberList, new MemberListRequest())).Code.ShouldBe(0);
         (await adminPages.GetAsync("/metrics")).Status.ShouldBe(200);
-        var put = await admin.CallAsync(ServerRig.Put, new PutRequest { Key = ByteString.CopyFromUtf8("k") });
+        var put = await admin.CallAsync(ServerFixture.Put, new PutRequest { Key = ByteString.CopyFromUtf8("k") });
         (put.Code, put.Message)
             .ShouldBe((7, "actorquorum: this address serves only administrative calls and metrics. Use the client address"));
         (await adminPages.PostAsync("/v3/kv/range", """{"key":"aw=="}""")).Status.ShouldBe(403);
 
-        (await rig.Client.CallAsync(ServerRig.Put, new PutRequest { Key = ByteString.CopyFromUtf8("k") })).Code.ShouldBe(0);
-        var refused = await rig.Client.CallAsync(Disarm, disarm);
+        (await fixture.Client.CallAsync(ServerFixture.Put, new PutRequest { Key = ByteString.CopyFromUtf8("k") })).Code.ShouldBe(0);
+        var refused = await fixture.Client.CallAsync(Disarm, disarm);
         (refused.Code, refused.Message!.Contains("server.admin-address", StringComparison.Ordinal)).ShouldBe((7, true));
         (await pages.GetAsync("/metrics")).Status.ShouldBe(404);
         (await pages.GetAsync("/health")).Status.ShouldBe(200);
@@ -121,10 +121,10 @@ public sealed class AdministrationTests
     [Fact]
     public async Task The_error_for_an_admin_address_in_use_contains_the_address()
     {
-        await using var rig = await ServerRig.OpenAsync();
+        await using var fixture = await ServerFixture.OpenAsync();
         var error = await Should.ThrowAsync<IOException>(
-            () => ServerRig.OpenAsync(server: new ServerOptions { AdminAddress = rig.Server.Address }));
-        error.Message.ShouldStartWith($"The admin address {rig.Server.Address} is in use: ");
+            () => ServerFixture.OpenAsync(server: new ServerOptions { AdminAddress = fixture.Server.Address }));
+        error.Message.ShouldStartWith($"The admin address {fixture.Server.Address} is in use: ");
     }
 
     private static ClientCall Call(string method, string from, string? token = null)

@@ -14,17 +14,17 @@ public sealed class LockedNodeTests
 
     public static TheoryData<string, IMessage> Calls => new()
     {
-        { ServerRig.Range, s_range },
-        { ServerRig.Txn, new TxnRequest { Success = { new RequestOp { RequestRange = s_range } } } },
+        { ServerFixture.Range, s_range },
+        { ServerFixture.Txn, new TxnRequest { Success = { new RequestOp { RequestRange = s_range } } } },
         { "/etcdserverpb.Lease/LeaseTimeToLive", new LeaseTimeToLiveRequest { ID = 7 } },
         { "/etcdserverpb.Lease/LeaseKeepAlive", new LeaseKeepAliveRequest { ID = 7 } },
     };
 
     public static TheoryData<string, IMessage> WaitingCalls => new()
     {
-        { ServerRig.Put, new PutRequest { Key = s_key } },
-        { ServerRig.Range, new RangeRequest { Key = s_key } },
-        { ServerRig.LeaseKeepAlive, new LeaseKeepAliveRequest { ID = 7 } },
+        { ServerFixture.Put, new PutRequest { Key = s_key } },
+        { ServerFixture.Range, new RangeRequest { Key = s_key } },
+        { ServerFixture.LeaseKeepAlive, new LeaseKeepAliveRequest { ID = 7 } },
         { "/etcdserverpb.Lease/LeaseTimeToLive", new LeaseTimeToLiveRequest { ID = 7 } },
         { "/etcdserverpb.Cluster/MemberRemove", new MemberRemoveRequest { ID = 0xB2 } },
         { "/etcdserverpb.Auth/UserList", new AuthUserListRequest() },
@@ -37,10 +37,10 @@ public sealed class LockedNodeTests
     [MemberData(nameof(Calls))]
     public async Task An_anonymous_client_cannot_read_while_the_node_replays_its_log(string path, IMessage request)
     {
-        await using var rig = await ServerRig.OpenAsync();
-        rig.Node.IsLocked = true;
-        var reply = await rig.Client.CallAsync(path, request);
-        (reply.Code, rig.Node.Requests).ShouldBe((14, 0));
+        await using var fixture = await ServerFixture.OpenAsync();
+        fixture.Node.IsLocked = true;
+        var reply = await fixture.Client.CallAsync(path, request);
+        (reply.Code, fixture.Node.Requests).ShouldBe((14, 0));
     }
 
     [Theory]
@@ -49,7 +49,7 @@ public sealed class LockedNodeTests
     {
         var node = new FakeNode { Leader = default };
         await node.EnableAuthAsync();
-        await using var server = await ServerRig.StartAsync(node, "127.0.0.1:0");
+        await using var server = await ServerFixture.StartAsync(node, "127.0.0.1:0");
         using var client = new WireClient(server.Address);
         node.HasMissedUsers = true;
         node.BlocksRequests = true;
@@ -69,11 +69,11 @@ public sealed class LockedNodeTests
     [Fact]
     public async Task A_login_during_log_replay_reports_no_leader_instead_of_a_wrong_password()
     {
-        await using var rig = await ServerRig.OpenAsync();
-        rig.Node.IsLocked = true;
-        rig.Node.Leader = default;
-        rig.Node.Failure = new QuorumException(QuorumError.NoLeader, "no leader");
-        var reply = await rig.Client.CallAsync(
+        await using var fixture = await ServerFixture.OpenAsync();
+        fixture.Node.IsLocked = true;
+        fixture.Node.Leader = default;
+        fixture.Node.Failure = new QuorumException(QuorumError.NoLeader, "no leader");
+        var reply = await fixture.Client.CallAsync(
             "/etcdserverpb.Auth/Authenticate", new AuthenticateRequest { Name = "alice", Password = "apple" });
         (reply.Code, reply.Message).ShouldBe((14, "actorquorum: try again: no leader"));
     }

@@ -12,10 +12,10 @@ public sealed class LoginTests
     [Trait("Length", "medium")]
     public async Task Many_clients_can_log_in_at_once()
     {
-        await using var rig = await ServerRig.OpenAsync();
-        await rig.Node.EnableAuthAsync(PasswordHash.Iterations);
+        await using var fixture = await ServerFixture.OpenAsync();
+        await fixture.Node.EnableAuthAsync(PasswordHash.Iterations);
 
-        var codes = await Task.WhenAll(Enumerable.Range(0, 200).Select(_ => LogInAsync(rig, "secret")));
+        var codes = await Task.WhenAll(Enumerable.Range(0, 200).Select(_ => LogInAsync(fixture, "secret")));
 
         codes.Distinct().ShouldBe([0]);
     }
@@ -23,18 +23,18 @@ public sealed class LoginTests
     [Fact]
     public async Task A_verified_password_is_remembered_until_it_changes()
     {
-        await using var rig = await ServerRig.OpenAsync();
-        await rig.Node.EnableAuthAsync();
-        (await LogInAsync(rig, "secret")).ShouldBe(0);
+        await using var fixture = await ServerFixture.OpenAsync();
+        await fixture.Node.EnableAuthAsync();
+        (await LogInAsync(fixture, "secret")).ShouldBe(0);
 
         // With a damaged hash, only a remembered password can match.
-        MemoryMarshal.AsMemory(rig.Node.Auth.Users["root"].PasswordHash).Span[^1] ^= 1;
-        (await LogInAsync(rig, "wrong")).ShouldBe(3);
-        (await LogInAsync(rig, "secret")).ShouldBe(0);
+        MemoryMarshal.AsMemory(fixture.Node.Auth.Users["root"].PasswordHash).Span[^1] ^= 1;
+        (await LogInAsync(fixture, "wrong")).ShouldBe(3);
+        (await LogInAsync(fixture, "secret")).ShouldBe(0);
 
-        await rig.Node.SetPasswordAsync("other");
-        (await LogInAsync(rig, "secret")).ShouldBe(3);
-        (await LogInAsync(rig, "other")).ShouldBe(0);
+        await fixture.Node.SetPasswordAsync("other");
+        (await LogInAsync(fixture, "secret")).ShouldBe(3);
+        (await LogInAsync(fixture, "other")).ShouldBe(0);
     }
 
     [Theory]
@@ -44,21 +44,21 @@ public sealed class LoginTests
     [InlineData(QuorumError.Stopped, "server stopped")]
     public async Task A_temporary_failure_of_a_login_is_not_final(QuorumError error, string cause)
     {
-        await using var rig = await ServerRig.OpenAsync();
-        rig.Node.Failure = new QuorumException(error, "on purpose");
-        var reply = await rig.Client.CallAsync(TestUsers.Authenticate, TestUsers.Root);
+        await using var fixture = await ServerFixture.OpenAsync();
+        fixture.Node.Failure = new QuorumException(error, "on purpose");
+        var reply = await fixture.Client.CallAsync(TestUsers.Authenticate, TestUsers.Root);
         (reply.Code, reply.Message).ShouldBe((14, $"actorquorum: try again: {cause}"));
     }
 
     [Theory]
     [InlineData(TestUsers.Authenticate)]
-    [InlineData(ServerRig.Watch)]
-    [InlineData(ServerRig.LeaseKeepAlive)]
+    [InlineData(ServerFixture.Watch)]
+    [InlineData(ServerFixture.LeaseKeepAlive)]
     public async Task A_lack_of_memory_is_not_final_for_logins_and_streams(string path)
     {
-        await using var rig = await ServerRig.OpenAsync(new() { ClientMemoryBytes = 1 << 20 });
-        for (var i = 0; i < 1 << 10; i++) rig.Server.Budget.TryTake(1 << 10).ShouldBeTrue();
-        var reply = await rig.Client.SendAsync(path, WireClient.Frame([]));
+        await using var fixture = await ServerFixture.OpenAsync(new() { ClientMemoryBytes = 1 << 20 });
+        for (var i = 0; i < 1 << 10; i++) fixture.Server.Budget.TryReserve(1 << 10).ShouldBeTrue();
+        var reply = await fixture.Client.SendAsync(path, WireClient.Frame([]));
         (reply.Code, reply.Message).ShouldBe((14, "actorquorum: try again: too many requests"));
     }
 
@@ -67,15 +67,15 @@ public sealed class LoginTests
     [InlineData("UserChangePassword")]
     public async Task A_hashed_password_is_rejected_and_changes_nothing(string method)
     {
-        await using var rig = await ServerRig.OpenAsync();
+        await using var fixture = await ServerFixture.OpenAsync();
         IMessage request = method == "UserAdd"
             ? new AuthUserAddRequest { Name = "alice", HashedPassword = "JDJh" }
             : new AuthUserChangePasswordRequest { Name = "alice", HashedPassword = "JDJh" };
-        var reply = await rig.Client.CallAsync($"/etcdserverpb.Auth/{method}", request);
-        (reply.Code, rig.Node.Requests).ShouldBe((3, 0));
+        var reply = await fixture.Client.CallAsync($"/etcdserverpb.Auth/{method}", request);
+        (reply.Code, fixture.Node.Requests).ShouldBe((3, 0));
         reply.Message.ShouldStartWith("actorquorum: hashedPassword is not supported");
     }
 
-    private static async Task<int?> LogInAsync(ServerRig rig, string password) =>
-        (await rig.Client.CallAsync(TestUsers.Authenticate, new AuthenticateRequest { Name = "root", Password = password })).Code;
+    private static async Task<int?> LogInAsync(ServerFixture fixture, string password) =>
+        (await fixture.Client.CallAsync(TestUsers.Authenticate, new AuthenticateRequest { Name = "root", Password = password })).Code;
 }

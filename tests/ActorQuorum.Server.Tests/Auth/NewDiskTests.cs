@@ -28,14 +28,14 @@ public sealed class NewDiskTests
         if (change == "password") await leader.SetPasswordAsync("new");
 
         var member = await cluster.StartAsync(name, gate.Install);
-        await using var server = await ServerRig.StartAsync(member, "127.0.0.1:0");
+        await using var server = await ServerFixture.StartAsync(member, "127.0.0.1:0");
         using var client = new WireClient(server.Address);
         await gate.Reached.InTime();
-        var early = await client.CallAsync(ServerRig.Range, s_range);
+        var early = await client.CallAsync(ServerFixture.Range, s_range);
         gate.Open();
         await member.Store.GetAsync("k").InTime();
 
         early.Code.ShouldBe(earlyCode);
-        (await client.CallAsync(ServerRig.Range, s_range)).Code.ShouldBe(finalCode);
+        (await client.CallAsync(ServerFixture.Range, s_range)).Code.ShouldBe(finalCode);
     }
 }

@@ -26,7 +26,7 @@ public sealed class RecordTests : IAsyncLifetime, IDisposable
         _node = await QuorumNode.StartLocalAsync();
         await _node.Store.GetAsync("ready").InTime();
         var options = new ServerOptions { SlowRequestTime = null, LargeRequestBytes = 2000 };
-        _server = await ServerRig.StartAsync(_node, "127.0.0.1:0", time: _time, server: options, log: _log);
+        _server = await ServerFixture.StartAsync(_node, "127.0.0.1:0", time: _time, server: options, log: _log);
         (_json, _grpc) = (new(_server.Address), new(_server.Address));
     }
 
@@ -78,7 +78,7 @@ public sealed class RecordTests : IAsyncLifetime, IDisposable
     [Fact]
     public async Task An_erasure_is_recorded()
     {
-        var change = new JournalChange(new("shop"), 0, new IdErasure(KeyName.Of("cart-7"), IsForOwner: true));
+        var change = new JournalChange(new("shop"), 0, new BeginErasureStep(KeyName.Of("cart-7"), RequiresOwnership: true));
 
         var request = new JournalRequest { Batch = ByteString.CopyFrom(change.Encode().Written) };
         await _grpc.CallAsync("/actorquorum.v1.Writes/ChangeJournal", request);
@@ -93,7 +93,7 @@ public sealed class RecordTests : IAsyncLifetime, IDisposable
 
         for (var i = 0; i < 5; i++)
             await _grpc.CallAsync(TestUsers.Authenticate, new AuthenticateRequest { Name = "root", Password = "x" });
-        _time.Advance(FloodSummary.Period);
+        _time.Advance(LogFloodLimiter.Period);
 
         _log.Warnings.Where(line => line.Contains("wrong user or password", StringComparison.Ordinal)).Select(line => line[..17])
             .ShouldBe(["login user \"root\"", "4 more in the las"]);
@@ -117,10 +117,10 @@ public sealed class RecordTests : IAsyncLifetime, IDisposable
         await (path switch
         {
             "json" => (Task)_json.PostAsync("/v3/kv/range", """{"key":"aw=="}"""),
-            "watch" => _grpc.OpenAsync(ServerRig.Watch, new WatchRequest { CreateRequest = new() { Key = key } }),
+            "watch" => _grpc.OpenAsync(ServerFixture.Watch, new WatchRequest { CreateRequest = new() { Key = key } }),
             "client" => Task.WhenAll(
                 Enumerable.Range(0, 50).Select(_ => Assert.ThrowsAsync<QuorumException>(() => client.Store.GetAsync("k")))),
-            _ => _grpc.CallAsync(ServerRig.Put, new PutRequest { Key = key, Value = value }),
+            _ => _grpc.CallAsync(ServerFixture.Put, new PutRequest { Key = key, Value = value }),
         });
 
         await Eventually.ShouldBeAsync(() => _log.Has($"access {subject}: denied"), "the denial is logged");
@@ -133,8 +133,8 @@ public sealed class RecordTests : IAsyncLifetime, IDisposable
         await _node.Store.PutAsync("big/1", new string('v', 3000)).InTime();
         var range = new RangeRequest { Key = ByteString.CopyFromUtf8("big/"), RangeEnd = ByteString.CopyFromUtf8("big0") };
 
-        await _grpc.CallAsync(ServerRig.Range, new RangeRequest { Key = range.Key });
-        await _grpc.CallAsync(ServerRig.Range, range);
+        await _grpc.CallAsync(ServerFixture.Range, new RangeRequest { Key = range.Key });
+        await _grpc.CallAsync(ServerFixture.Range, range);
 
         await Eventually.ShouldBeAsync(() => _log.Has(" took "), "the request is logged");
         _log.Infos.Where(line => line.Contains(" took ", StringComparison.Ordinal)).ShouldHaveSingleItem().ShouldMatch(

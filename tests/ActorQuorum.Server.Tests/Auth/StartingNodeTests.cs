@@ -20,20 +20,20 @@ public sealed class StartingNodeTests
     [InlineData(false)]
     public async Task A_user_that_the_node_does_not_know_yet_is_not_denied(bool isLocked)
     {
-        await using var rig = await TlsServerRig.OpenAsync(ClientCertificates.Required);
-        using var certificate = rig.Authority.IssueForUser("alice", TlsServerRig.Start, TlsServerRig.End);
-        using var alice = rig.Grpc(certificate);
-        await rig.Node.EnableAuthAsync();
-        (rig.Node.IsLocked, rig.Node.HasOutdatedUsers) = (isLocked, true);
+        await using var fixture = await TlsServerFixture.OpenAsync(ClientCertificates.Required);
+        using var certificate = fixture.Authority.IssueForUser("alice", TlsServerFixture.Start, TlsServerFixture.End);
+        using var alice = fixture.Grpc(certificate);
+        await fixture.Node.EnableAuthAsync();
+        (fixture.Node.IsLocked, fixture.Node.HasOutdatedUsers) = (isLocked, true);
 
-        await ShouldFailAsync(alice.CallAsync(ServerRig.Range, s_range), 14, "etcdserver: no leader");
-        await ShouldFailAsync(alice.CallAsync(ServerRig.Status, new StatusRequest()), 14, "etcdserver: no leader");
-        await ShouldFailAsync(alice.CallAsync(ServerRig.Watch, s_watch), 14, Starting);
-        await ShouldFailAsync(alice.CallAsync(ServerRig.LeaseKeepAlive, new LeaseKeepAliveRequest { ID = 7 }), 14, Starting);
+        await ShouldFailAsync(alice.CallAsync(ServerFixture.Range, s_range), 14, "etcdserver: no leader");
+        await ShouldFailAsync(alice.CallAsync(ServerFixture.Status, new StatusRequest()), 14, "etcdserver: no leader");
+        await ShouldFailAsync(alice.CallAsync(ServerFixture.Watch, s_watch), 14, Starting);
+        await ShouldFailAsync(alice.CallAsync(ServerFixture.LeaseKeepAlive, new LeaseKeepAliveRequest { ID = 7 }), 14, Starting);
         await ShouldFailAsync(alice.CallAsync(TestUsers.Authenticate, new AuthenticateRequest { Name = "alice" }), 14, Starting);
 
-        (rig.Node.IsLocked, rig.Node.HasOutdatedUsers) = (false, false);
-        await ShouldFailAsync(alice.CallAsync(ServerRig.Range, s_range), 7, "etcdserver: permission denied");
+        (fixture.Node.IsLocked, fixture.Node.HasOutdatedUsers) = (false, false);
+        await ShouldFailAsync(alice.CallAsync(ServerFixture.Range, s_range), 7, "etcdserver: permission denied");
     }
 
     [Fact]
@@ -41,11 +41,11 @@ public sealed class StartingNodeTests
     {
         var node = new FakeNode { Leader = default };
         await node.EnableAuthAsync();
-        await using var server = await ServerRig.StartAsync(node, "127.0.0.1:0");
+        await using var server = await ServerFixture.StartAsync(node, "127.0.0.1:0");
         using var client = new WireClient(server.Address);
 
         await ShouldFailAsync(client.CallAsync(TestUsers.Authenticate, new AuthenticateRequest { Name = "alice" }), 14, Starting);
-        await ShouldFailAsync(client.CallAsync(ServerRig.Status, new StatusRequest()), 3, "etcdserver: user name is empty");
+        await ShouldFailAsync(client.CallAsync(ServerFixture.Status, new StatusRequest()), 3, "etcdserver: user name is empty");
         (await client.CallAsync(TestUsers.Authenticate, TestUsers.Root)).Code.ShouldBe(0);
     }
 
@@ -53,22 +53,22 @@ public sealed class StartingNodeTests
     public async Task A_call_that_requires_a_leader_waits_for_the_first_one()
     {
         var (node, time) = (new FakeNode { Leader = default }, new ManualTime());
-        await using var server = await ServerRig.StartAsync(node, "127.0.0.1:0", time: time);
+        await using var server = await ServerFixture.StartAsync(node, "127.0.0.1:0", time: time);
         using var client = new WireClient(server.Address);
 
-        var watch = client.CallWithLeaderAsync(ServerRig.Watch, s_watch);
+        var watch = client.CallWithLeaderAsync(ServerFixture.Watch, s_watch);
         await Eventually.ShouldBeAsync(() => watch.IsCompleted || time.Waiting.Contains(s_maxWait), "the watch waits");
         time.Advance(s_maxWait);
         await ShouldFailAsync(watch, 14, Starting);
 
-        var range = client.CallWithLeaderAsync(ServerRig.Range, s_range);
+        var range = client.CallWithLeaderAsync(ServerFixture.Range, s_range);
         await Eventually.ShouldBeAsync(() => time.Waiting.Contains(s_maxWait), "the read waits");
         node.Leader = new(0xA1);
         time.Advance(s_maxWait / 2);
         (await range.InTime()).Code.ShouldBe(0);
 
         node.Leader = default;
-        await ShouldFailAsync(client.CallWithLeaderAsync(ServerRig.Watch, s_watch), 14, "etcdserver: no leader");
+        await ShouldFailAsync(client.CallWithLeaderAsync(ServerFixture.Watch, s_watch), 14, "etcdserver: no leader");
     }
 
     [Fact]
@@ -89,13 +89,13 @@ public sealed class StartingNodeTests
         }
 
         await using var cluster = new InMemoryCluster(2);
-        await using var server = await ServerRig.StartAsync(await cluster.StartAsync("n1", change: OnDisk), "127.0.0.1:0");
+        await using var server = await ServerFixture.StartAsync(await cluster.StartAsync("n1", change: OnDisk), "127.0.0.1:0");
         using var client = new WireClient(server.Address);
-        await ShouldFailAsync(client.CallAsync(ServerRig.Status, new StatusRequest()), 14, "etcdserver: no leader");
+        await ShouldFailAsync(client.CallAsync(ServerFixture.Status, new StatusRequest()), 14, "etcdserver: no leader");
 
         await cluster.StartAsync("n2", change: OnDisk);
         await Eventually.ShouldBeAsync(
-            async () => (await client.CallAsync(ServerRig.Range, s_range)).Message == "etcdserver: user name is empty",
+            async () => (await client.CallAsync(ServerFixture.Range, s_range)).Message == "etcdserver: user name is empty",
             "the node asks for a login");
     }
 

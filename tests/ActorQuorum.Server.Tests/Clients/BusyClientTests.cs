@@ -61,8 +61,8 @@ public sealed class BusyClientTests
     {
         await using var cluster = await InMemoryCluster.StartAsync(3);
         var leader = await cluster.LeaderAsync();
-        await using var near = await ServerRig.StartAsync(cluster.Nodes.First(node => node != leader), "127.0.0.1:0");
-        await using var far = await ServerRig.StartAsync(leader, "127.0.0.1:0");
+        await using var near = await ServerFixture.StartAsync(cluster.Nodes.First(node => node != leader), "127.0.0.1:0");
+        await using var far = await ServerFixture.StartAsync(leader, "127.0.0.1:0");
         using var client = new QuorumClient(
             QuorumClientOptions.Parse($"{near.Address},{far.Address};RequestTimeout=60s;PrefersLeader={prefersLeader}"));
 
@@ -77,7 +77,7 @@ public sealed class BusyClientTests
     [Fact]
     public async Task A_read_moves_on_if_its_node_is_stuck()
     {
-        await using ServerRig stuck = await ServerRig.OpenAsync(), other = await ServerRig.OpenAsync();
+        await using ServerFixture stuck = await ServerFixture.OpenAsync(), other = await ServerFixture.OpenAsync();
         using var client = new QuorumClient(
             new QuorumClientOptions { Endpoints = [stuck.Server.Address, other.Server.Address], RequestTimeout = Eventually.Deadline });
         stuck.Node.BlocksLinearizableQueries = true;
@@ -93,7 +93,7 @@ public sealed class BusyClientTests
     [Fact]
     public async Task A_cancelled_call_names_the_token_of_its_caller()
     {
-        await using ServerRig first = await ServerRig.OpenAsync(), second = await ServerRig.OpenAsync();
+        await using ServerFixture first = await ServerFixture.OpenAsync(), second = await ServerFixture.OpenAsync();
         using var client = new QuorumClient(
             new QuorumClientOptions { Endpoints = [first.Server.Address, second.Server.Address], RequestTimeout = Eventually.Deadline });
         using var cancellation = new CancellationTokenSource();
@@ -115,7 +115,7 @@ public sealed class BusyClientTests
     [Fact]
     public async Task A_streamed_read_moves_on_if_its_node_gets_stuck()
     {
-        await using ServerRig first = await ServerRig.OpenAsync(), second = await ServerRig.OpenAsync();
+        await using ServerFixture first = await ServerFixture.OpenAsync(), second = await ServerFixture.OpenAsync();
         using var client = new QuorumClient(new QuorumClientOptions
         {
             Endpoints = [first.Server.Address, second.Server.Address], RequestTimeout = Eventually.Deadline, PrefersLeader = false,
@@ -178,17 +178,17 @@ public sealed class BusyClientTests
     [Fact]
     public async Task A_large_range_is_read_once_although_a_stream_is_open()
     {
-        await using var rig = await ServerRig.OpenAsync();
+        await using var fixture = await ServerFixture.OpenAsync();
         using var client = new QuorumClient(
-            new QuorumClientOptions { Endpoints = [rig.Server.Address], RequestTimeout = Eventually.Deadline });
+            new QuorumClientOptions { Endpoints = [fixture.Server.Address], RequestTimeout = Eventually.Deadline });
         await client.Store.PutAsync("large/1", new string('v', 20_000)).InTime();
         for (var round = 0; round < 50; round++)
             await Task.WhenAll(Enumerable.Range(0, Callers).Select(_ => client.Store.GetAsync("a"))).InTime();
-        var before = rig.Node.Requests;
+        var before = fixture.Node.Requests;
 
         await client.Store.ReadAllAsync(StoreRange.StartingWith("large/")).ToListAsync().AsTask().InTime();
 
-        rig.Node.Requests.ShouldBe(before + 1);
+        fixture.Node.Requests.ShouldBe(before + 1);
     }
 
     /// <summary>Returns the revisions of the puts.</summary>

@@ -13,14 +13,14 @@ namespace ActorQuorum.Server.Tests.Clients;
 public sealed class CallStreamTests : IAsyncLifetime, IAsyncDisposable
 {
     private readonly CallStream _stream = new(maxIdleTime: TimeSpan.FromHours(1));
-    private ServerRig _rig = null!;
+    private ServerFixture _fixture = null!;
     private Endpoint _endpoint = null!;
     private Task<bool> _running = null!;
 
     public async Task InitializeAsync()
     {
-        _rig = await ServerRig.OpenAsync();
-        _endpoint = new(_rig.Server.Address);
+        _fixture = await ServerFixture.OpenAsync();
+        _endpoint = new(_fixture.Server.Address);
         _running = _stream.RunAsync(_endpoint.Calls);
         await Eventually.ShouldBeAsync(() => _stream.IsReady, "the node has accepted the stream");
     }
@@ -30,7 +30,7 @@ public sealed class CallStreamTests : IAsyncLifetime, IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         _endpoint.Dispose();
-        await _rig.DisposeAsync();
+        await _fixture.DisposeAsync();
     }
 
     [Fact]
@@ -50,7 +50,7 @@ public sealed class CallStreamTests : IAsyncLifetime, IAsyncDisposable
     [Fact]
     public async Task An_error_of_the_node_keeps_its_reason()
     {
-        _rig.Node.Failure = new QuorumException(QuorumError.NoSpace, "the disk of n2 is full");
+        _fixture.Node.Failure = new QuorumException(QuorumError.NoSpace, "the disk of n2 is full");
 
         Endpoint.GetMessage(await FailAsync(Start(CommandKind.Put, Put("a")))).ShouldBe($"{EtcdErrors.NoSpace}: the disk of n2 is full");
     }
@@ -64,23 +64,23 @@ public sealed class CallStreamTests : IAsyncLifetime, IAsyncDisposable
         (await Start(CommandKind.Put, new PutRequest { Key = Text("large"), PrevKv = true }).InTime()).ShouldBeNull();
         (await Start(CommandKind.DeleteRange, new DeleteRangeRequest { Key = Text("large"), PrevKv = true }).InTime()).ShouldBeNull();
         (await Start(CommandKind.Compact, new CompactionRequest { Revision = 2 }).InTime()).ShouldBeNull();
-        _rig.Node.Status.AppliedIndex.ShouldBe(1);
+        _fixture.Node.Status.AppliedIndex.ShouldBe(1);
     }
 
     [Fact]
     public async Task A_cancellation_or_a_deadline_ends_one_call_on_both_sides()
     {
         using var cancellation = new CancellationTokenSource();
-        _rig.Node.BlocksRequests = true;
+        _fixture.Node.BlocksRequests = true;
         var (cancelled, other) = (Start(CommandKind.Put, Put("a"), token: cancellation.Token), Start(CommandKind.Put, Put("b")));
-        await Eventually.ShouldBeAsync(() => _rig.Node.Waiting == 2, "both calls wait");
+        await Eventually.ShouldBeAsync(() => _fixture.Node.Waiting == 2, "both calls wait");
 
         await cancellation.CancelAsync();
         var late = Start(CommandKind.Put, Put("c"), TimeSpan.FromMilliseconds(50));
 
         (await FailAsync(cancelled)).StatusCode.ShouldBe(StatusCode.Cancelled);
         (await FailAsync(late)).StatusCode.ShouldBe(StatusCode.DeadlineExceeded);
-        await Eventually.ShouldBeAsync(() => _rig.Node.Waiting == 1, "the node has dropped both");
+        await Eventually.ShouldBeAsync(() => _fixture.Node.Waiting == 1, "the node has dropped both");
         other.IsCompleted.ShouldBeFalse();
     }
 
@@ -91,13 +91,13 @@ public sealed class CallStreamTests : IAsyncLifetime, IAsyncDisposable
     [Fact]
     public async Task A_stopping_node_answers_the_calls_that_it_has_begun()
     {
-        _rig.Node.BlocksRequests = true;
+        _fixture.Node.BlocksRequests = true;
         var begun = Start(CommandKind.Put, Put("a"));
-        await Eventually.ShouldBeAsync(() => _rig.Node.Waiting == 1, "the call waits");
+        await Eventually.ShouldBeAsync(() => _fixture.Node.Waiting == 1, "the call waits");
 
-        var draining = _rig.Server.DrainAsync();
+        var draining = _fixture.Server.DrainAsync();
         await Eventually.ShouldBeAsync(() => _stream.IsClosing, "the client knows of the stop");
-        _rig.Node.Release();
+        _fixture.Node.Release();
 
         (await begun.InTime()).ShouldNotBeNull();
         await Task.WhenAll(draining, _running).InTime();
@@ -106,34 +106,34 @@ public sealed class CallStreamTests : IAsyncLifetime, IAsyncDisposable
     [Fact]
     public async Task A_broken_stream_leaves_the_outcome_of_its_writes_open()
     {
-        _rig.Node.BlocksRequests = true;
+        _fixture.Node.BlocksRequests = true;
         var put = Start(CommandKind.Put, Put("a"));
-        await Eventually.ShouldBeAsync(() => _rig.Node.Waiting == 1, "the call waits");
+        await Eventually.ShouldBeAsync(() => _fixture.Node.Waiting == 1, "the call waits");
 
-        await _rig.Server.StopAsync();
+        await _fixture.Server.StopAsync();
 
-        _endpoint.TranslateException(await FailAsync(put)).Failure.ShouldBeOneOf(CallFailure.AnswerLost, CallFailure.Unavailable);
-        await Eventually.ShouldBeAsync(() => _rig.Node.Waiting == 0, "the node has dropped the call");
+        _endpoint.TranslateException(await FailAsync(put)).Failure.ShouldBeOneOf(CallFailure.ResponseLost, CallFailure.Unavailable);
+        await Eventually.ShouldBeAsync(() => _fixture.Node.Waiting == 0, "the node has dropped the call");
     }
 
     [Fact]
     public async Task A_node_that_starts_again_leaves_the_calls_to_the_unary_methods()
     {
-        _rig.Node.HasOutdatedUsers = true;
+        _fixture.Node.HasOutdatedUsers = true;
 
         (await Start(CommandKind.Put, Put("a")).InTime()).ShouldBeNull();
-        (await _running.InTime(), _rig.Node.Requests).ShouldBe((true, 0));
+        (await _running.InTime(), _fixture.Node.Requests).ShouldBe((true, 0));
     }
 
     [Fact]
     public async Task Client_and_node_both_limit_the_calls_without_an_answer()
     {
-        _rig.Node.BlocksRequests = true;
-        for (var i = 0; i < OpenCalls.MaxCalls; i++) _ = Start(CommandKind.Put, Put("a"));
+        _fixture.Node.BlocksRequests = true;
+        for (var i = 0; i < InFlightCalls.MaxCalls; i++) _ = Start(CommandKind.Put, Put("a"));
         (TryStart(CommandKind.Put, Put("a"), TimeSpan.FromMinutes(1), default) is null).ShouldBeTrue();
 
         using var stream = _endpoint.Calls.AsyncDuplexStreamingCall(EtcdMethods.Exchange, null, default);
-        var calls = Enumerable.Range(1, OpenCalls.MaxCalls + 1)
+        var calls = Enumerable.Range(1, InFlightCalls.MaxCalls + 1)
             .Select(id => new StreamedCall { Id = id, Kind = (int)CommandKind.Put, Request = Put("a").ToByteString() });
         await stream.RequestStream.WriteAsync(new() { Calls = { calls } });
 
@@ -143,12 +143,12 @@ public sealed class CallStreamTests : IAsyncLifetime, IAsyncDisposable
     [Fact]
     public async Task A_late_call_tells_its_caller_and_still_gets_its_answer()
     {
-        _rig.Node.BlocksRequests = true;
+        _fixture.Node.BlocksRequests = true;
         var call = Begin(Put("a"));
         await call.Task.InTime();
-        call.Answer.ShouldBeNull();
+        call.Response.ShouldBeNull();
 
-        _rig.Node.Release();
+        _fixture.Node.Release();
 
         PutResponse.Parser.ParseFrom(await call.WaitForEndAsync(default).InTime()).Header.Revision.ShouldBe(2);
     }
@@ -156,12 +156,12 @@ public sealed class CallStreamTests : IAsyncLifetime, IAsyncDisposable
     [Fact]
     public async Task A_caller_that_blocks_its_thread_for_a_further_call_gets_the_answer()
     {
-        _rig.Node.BlocksRequests = true;
+        _fixture.Node.BlocksRequests = true;
         var callers = Enumerable.Range(0, 3).Select(_ => Begin(Put("a")).Task.ContinueWith(
             _ => Start(CommandKind.Put, Put("b")).Wait(Eventually.Deadline), default, TaskContinuationOptions.ExecuteSynchronously,
             TaskScheduler.Default)).ToList();
 
-        _rig.Node.Release();
+        _fixture.Node.Release();
 
         (await Task.WhenAll(callers).InTime()).ShouldBe([true, true, true]);
     }
@@ -170,9 +170,9 @@ public sealed class CallStreamTests : IAsyncLifetime, IAsyncDisposable
     public async Task Calls_wait_for_the_callers_that_are_woken_until_they_are_half_of_all()
     {
         for (var i = 0; i < 4; i++) _stream.OnCallerWoken();
-        List<OpenCall> calls = [Begin(Put("a")), Begin(Put("b")), Begin(Put("c"))];
+        List<PendingCall> calls = [Begin(Put("a")), Begin(Put("b")), Begin(Put("c"))];
         await Task.WhenAll(calls.Select(call => call.Task)).InTime();
-        _rig.Node.Requests.ShouldBe(0);
+        _fixture.Node.Requests.ShouldBe(0);
 
         calls.Add(Begin(Put("d")));
 
@@ -196,7 +196,7 @@ public sealed class CallStreamTests : IAsyncLifetime, IAsyncDisposable
 
     private static Task<RpcException> FailAsync(Task call) => Assert.ThrowsAsync<RpcException>(() => call.InTime());
 
-    private OpenCall Begin(PutRequest put) =>
+    private PendingCall Begin(PutRequest put) =>
         _stream.TryStart(CommandKind.Put, put.ToByteString(), ByteString.Empty, TimeSpan.FromMinutes(5), default)!;
 
     private Task<ByteString?> Start(CommandKind kind, IMessage request, TimeSpan? timeout = null, CancellationToken token = default) =>

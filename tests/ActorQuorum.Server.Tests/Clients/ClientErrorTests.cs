@@ -15,13 +15,13 @@ public sealed class ClientErrorTests
     [Fact]
     public async Task The_outcome_of_a_write_is_unknown_if_the_connection_to_a_server_without_sessions_breaks()
     {
-        await using var rig = await ServerRig.OpenAsync();
-        await using var proxy = new HangingServer(rig.Server.Address);
-        rig.Node.BlocksRequests = true;
+        await using var fixture = await ServerFixture.OpenAsync();
+        await using var proxy = new HangingServer(fixture.Server.Address);
+        fixture.Node.BlocksRequests = true;
         using var client = Connect(proxy.Address);
 
         var put = client.Store.PutAsync("a", "1");
-        await Eventually.ShouldBeAsync(() => rig.Node.BlockedCount > 0, "the write has arrived");
+        await Eventually.ShouldBeAsync(() => fixture.Node.BlockedCount > 0, "the write has arrived");
         await proxy.StopAsync();
 
         (await GetErrorAsync(put)).Error.ShouldBe(QuorumError.OutcomeUnknown);
@@ -30,22 +30,22 @@ public sealed class ClientErrorTests
     [Fact]
     public async Task The_outcome_of_a_write_is_unknown_after_an_internal_error()
     {
-        await using var rig = await ServerRig.OpenAsync();
-        rig.Node.Failure = new InvalidOperationException("on purpose");
-        using var client = Connect(rig.Server.Address);
+        await using var fixture = await ServerFixture.OpenAsync();
+        fixture.Node.Failure = new InvalidOperationException("on purpose");
+        using var client = Connect(fixture.Server.Address);
         (await GetErrorAsync(client.Store.PutAsync("a", "1"))).Error.ShouldBe(QuorumError.OutcomeUnknown);
     }
 
     [Fact]
     public async Task A_write_is_safe_to_retry_if_its_login_was_interrupted()
     {
-        await using var rig = await ServerRig.OpenAsync();
-        await using var proxy = new HangingServer(rig.Server.Address);
-        rig.Node.BlocksLinearizableQueries = true;
+        await using var fixture = await ServerFixture.OpenAsync();
+        await using var proxy = new HangingServer(fixture.Server.Address);
+        fixture.Node.BlocksLinearizableQueries = true;
         using var endpoint = new Endpoint(proxy.Address, new Login("root", TestUsers.Root.Password, TimeProvider.System));
 
         var put = PutAsync(endpoint);
-        await Eventually.ShouldBeAsync(() => rig.Node.BlockedCount > 0, "the login has arrived");
+        await Eventually.ShouldBeAsync(() => fixture.Node.BlockedCount > 0, "the login has arrived");
         await proxy.StopAsync();
 
         (await Should.ThrowAsync<CallFailedException>(() => put.InTime())).Failure.ShouldBe(CallFailure.NotSent);
@@ -85,38 +85,38 @@ public sealed class ClientErrorTests
     public async Task Concurrent_requests_share_one_login()
     {
         const int Gets = 100;
-        await using var rig = await ServerRig.OpenAsync();
-        await rig.Node.EnableAuthAsync();
-        using var client = Connect(rig.Server.Address, "root");
-        var before = rig.Node.Requests;
+        await using var fixture = await ServerFixture.OpenAsync();
+        await fixture.Node.EnableAuthAsync();
+        using var client = Connect(fixture.Server.Address, "root");
+        var before = fixture.Node.Requests;
 
         await Task.WhenAll(Enumerable.Range(0, Gets).Select(_ => client.Store.GetAsync("a"))).InTime();
 
-        (rig.Node.Requests - before).ShouldBe(Gets + 1, "a login makes one query");
+        (fixture.Node.Requests - before).ShouldBe(Gets + 1, "a login makes one query");
     }
 
     [Fact]
     public async Task Concurrent_writes_with_a_rejected_token_succeed_after_one_new_login()
     {
         const int Puts = 50;
-        await using var rig = await ServerRig.OpenAsync();
-        await rig.Node.EnableAuthAsync();
-        using var client = Connect(rig.Server.Address, "root");
+        await using var fixture = await ServerFixture.OpenAsync();
+        await fixture.Node.EnableAuthAsync();
+        using var client = Connect(fixture.Server.Address, "root");
         await client.Store.GetAsync("a").InTime();
-        await rig.Node.SetPasswordAsync(TestUsers.Root.Password);
-        var before = rig.Node.Requests;
+        await fixture.Node.SetPasswordAsync(TestUsers.Root.Password);
+        var before = fixture.Node.Requests;
 
         await Task.WhenAll(Enumerable.Range(0, Puts).Select(_ => client.Store.PutAsync("a", "1"))).InTime();
 
-        (rig.Node.Requests - before).ShouldBe(Puts + 1, "a login makes one query");
+        (fixture.Node.Requests - before).ShouldBe(Puts + 1, "a login makes one query");
     }
 
     [Fact]
     [Trait("Length", "medium")]
     public async Task A_request_does_not_wait_for_a_login_at_a_node_that_hangs()
     {
-        await using var hung = await ServerRig.OpenAsync();
-        await using var healthy = await ServerRig.OpenAsync();
+        await using var hung = await ServerFixture.OpenAsync();
+        await using var healthy = await ServerFixture.OpenAsync();
         hung.Node.BlocksRequests = true;
         using var client = new QuorumClient(new QuorumClientOptions
         {

@@ -11,10 +11,10 @@ public sealed class FailureCauseTests
     [Fact]
     public async Task A_missing_connection_and_a_missing_quorum_differ()
     {
-        await using var rig = await ServerRig.OpenAsync();
-        rig.Node.Failure = new QuorumException(QuorumError.NoLeader, "on purpose");
+        await using var fixture = await ServerFixture.OpenAsync();
+        fixture.Node.Failure = new QuorumException(QuorumError.NoLeader, "on purpose");
         using var nowhere = new QuorumClient(QuorumClientOptions.Parse($"{Loopback.FreeAddress()};RequestTimeout=300ms"));
-        using var group = new Session([new(rig.Server.Address)]) { TriesOnce = true };
+        using var group = new Session([new(fixture.Server.Address)]) { TriesOnce = true };
         var leaderless = new QuorumStore(new ClientGateway(group, Eventually.Deadline));
 
         (await FailAsync(nowhere.Store.GetAsync("a"))).Cause.ShouldBe(FailureCause.CannotConnect);

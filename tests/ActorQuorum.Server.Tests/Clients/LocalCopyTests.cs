@@ -78,7 +78,7 @@ public sealed class LocalCopyTests
     {
         await using var served = await ServedNode.StartAsync();
         CountingGateway? counted = null;
-        await using var copy = new LocalCopy(served.Connect().Store.Through(inner => counted = new(inner)), s_keys);
+        await using var copy = new LocalCopy(served.Connect().Store.WithGatewayDecorator(inner => counted = new(inner)), s_keys);
         await copy.LoadAsync().InTime();
 
         for (var i = 0; i < 20; i++)

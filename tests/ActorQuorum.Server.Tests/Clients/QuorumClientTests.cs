@@ -20,7 +20,7 @@ public sealed class QuorumClientTests : IAsyncLifetime, IAsyncDisposable
     {
         _cluster = await InMemoryCluster.StartAsync(3);
         await _cluster.LeaderAsync();
-        foreach (var node in _cluster.Nodes) _servers.Add(await ServerRig.StartAsync(node, "127.0.0.1:0"));
+        foreach (var node in _cluster.Nodes) _servers.Add(await ServerFixture.StartAsync(node, "127.0.0.1:0"));
         _client = new([.. _servers.Select(server => server.Address)]);
     }
 
@@ -121,7 +121,7 @@ public sealed class QuorumClientTests : IAsyncLifetime, IAsyncDisposable
         var address = Loopback.FreeAddress();
         using var client = new QuorumClient(address, _servers[1].Address, _servers[2].Address);
         var first = await client.Store.PutAsync("a", "1").InTime();
-        await using var empty = await ServerRig.OpenAsync(address: address);
+        await using var empty = await ServerFixture.OpenAsync(address: address);
         await using var changes = client.Store.WatchAsync(StoreRange.Of("a"), first).GetAsyncEnumerator();
 
         // The first endpoint was down during the put, and now has an empty store. A watch that started there would get nothing.

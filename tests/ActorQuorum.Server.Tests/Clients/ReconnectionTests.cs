@@ -24,30 +24,31 @@ public sealed class ReconnectionTests
     [Fact]
     public async Task Running_calls_and_streams_outlive_the_replacement_of_their_connection()
     {
-        await using var rig = await ServerRig.OpenAsync();
+        await using var fixture = await ServerFixture.OpenAsync();
         var dials = 0;
-        var dialer = new Dialer(new($"http://quorum.invalid:{IPEndPoint.Parse(rig.Server.Address).Port}"), null, TlsSettingNames.Default)
+        var dialer = new Dialer(
+            new($"http://quorum.invalid:{IPEndPoint.Parse(fixture.Server.Address).Port}"), null, TlsSettingNames.Default)
         {
             ResolveAsync = (_, _) =>
             {
                 Interlocked.Increment(ref dials);
-                return Task.FromResult<IPAddress[]>([IPEndPoint.Parse(rig.Server.Address).Address]);
+                return Task.FromResult<IPAddress[]>([IPEndPoint.Parse(fixture.Server.Address).Address]);
             },
         };
-        using var channel = new HttpChannel(dialer, tokens: null, maxAnswerBytes: null);
+        using var channel = new HttpChannel(dialer, tokens: null, maxResponseBytes: null);
         using var watch = channel.Calls.AsyncDuplexStreamingCall(EtcdMethods.Watch, null, default);
         await PingAsync();
-        rig.Node.BlocksRequests = true;
+        fixture.Node.BlocksRequests = true;
         using var running = AskStatus();
-        await Eventually.ShouldBeAsync(() => rig.Node.BlockedCount > 0, "the call has arrived");
+        await Eventually.ShouldBeAsync(() => fixture.Node.BlockedCount > 0, "the call has arrived");
 
         channel.Reconnect();
-        rig.Node.BlocksRequests = false;
+        fixture.Node.BlocksRequests = false;
 
         await AskStatus().ResponseAsync;
         await PingAsync();
         watch.Dispose();
-        rig.Node.Release();
+        fixture.Node.Release();
         await running.ResponseAsync;
         dials.ShouldBe(2);
 
@@ -56,7 +57,7 @@ public sealed class ReconnectionTests
 
         async Task PingAsync()
         {
-            await watch.RequestStream.WriteAsync(StreamPulse.Ping);
+            await watch.RequestStream.WriteAsync(WatchHeartbeat.Ping);
             (await watch.ResponseStream.MoveNext().InTime()).ShouldBeTrue();
             (watch.ResponseStream.Current is { Created: true, Canceled: true }).ShouldBeTrue();
         }
@@ -81,8 +82,8 @@ public sealed class ReconnectionTests
     [Fact]
     public async Task A_host_logs_in_with_the_password_that_its_configuration_has_now()
     {
-        await using var rig = await ServerRig.OpenAsync();
-        await rig.Node.EnableAuthAsync();
+        await using var fixture = await ServerFixture.OpenAsync();
+        await fixture.Node.EnableAuthAsync();
         var builder = Host.CreateEmptyApplicationBuilder(new());
         Configure(TestUsers.Root.Password);
         builder.AddQuorumClient("quorum");
@@ -90,34 +91,35 @@ public sealed class ReconnectionTests
         var store = host.Services.GetRequiredService<QuorumClient>().Store;
         await store.PutAsync("a", "1");
 
-        await rig.Node.SetPasswordAsync("changed");
+        await fixture.Node.SetPasswordAsync("changed");
         Configure("changed");
 
         (await store.GetAsync("a")).ShouldNotBeNull();
 
         void Configure(string password) =>
-            builder.Configuration["ConnectionStrings:quorum"] = $"{rig.Server.Address};RequestTimeout=60s;User=root;Password={password}";
+            builder.Configuration["ConnectionStrings:quorum"] =
+                $"{fixture.Server.Address};RequestTimeout=60s;User=root;Password={password}";
     }
 
     [Fact]
     public async Task A_renewed_certificate_is_used_for_the_next_connection()
     {
-        await using var rig = await TlsServerRig.OpenAsync(ClientCertificates.Required);
-        var folder = Path.GetDirectoryName(rig.Certificate);
-        Issue(until: TlsServerRig.Start.AddMinutes(1));
+        await using var fixture = await TlsServerFixture.OpenAsync(ClientCertificates.Required);
+        var folder = Path.GetDirectoryName(fixture.Certificate);
+        Issue(until: TlsServerFixture.Start.AddMinutes(1));
         using var client = new QuorumClient(new QuorumClientOptions
         {
-            Endpoints = [rig.Server.Address], AuthorityFile = $"{folder}/ca.crt", CertificateFile = $"{folder}/shop.pem",
+            Endpoints = [fixture.Server.Address], AuthorityFile = $"{folder}/ca.crt", CertificateFile = $"{folder}/shop.pem",
         });
         await Should.ThrowAsync<QuorumException>(client.Store.GetAsync("a"));
 
-        Issue(TlsServerRig.End);
+        Issue(TlsServerFixture.End);
 
         await Eventually.ShouldBeAsync(async () => await Record.ExceptionAsync(() => client.Store.GetAsync("a")) is null, "a get works");
 
         void Issue(DateTimeOffset until)
         {
-            using var certificate = rig.Authority.IssueForUser("shop", TlsServerRig.Start, until);
+            using var certificate = fixture.Authority.IssueForUser("shop", TlsServerFixture.Start, until);
             using var key = certificate.GetECDsaPrivateKey()!;
             File.WriteAllText($"{folder}/shop.pem", $"{certificate.ExportCertificatePem()}\n{key.ExportPkcs8PrivateKeyPem()}");
         }
@@ -126,12 +128,12 @@ public sealed class ReconnectionTests
     [Fact]
     public async Task A_renewal_without_the_pool_works_over_TLS_and_only_for_a_live_lease()
     {
-        await using var rig = await TlsServerRig.OpenAsync();
+        await using var fixture = await TlsServerFixture.OpenAsync();
         await using var node = await QuorumNode.StartLocalAsync();
         var lease = await node.Leases.GrantAsync(TimeSpan.FromHours(1));
         await using var server =
-            await ServerRig.StartAsync(node, "127.0.0.1:0", server: new() { Tls = new() { Certificate = rig.Certificate } });
-        var tls = TlsClient.Read($"{Path.GetDirectoryName(rig.Certificate)}/ca.crt", null, null, TlsSettingNames.Default);
+            await ServerFixture.StartAsync(node, "127.0.0.1:0", server: new() { Tls = new() { Certificate = fixture.Certificate } });
+        var tls = TlsClient.Read($"{Path.GetDirectoryName(fixture.Certificate)}/ca.crt", null, null, TlsSettingNames.Default);
         var dialer = new Dialer(new($"https://{server.Address}"), tls, TlsSettingNames.Default);
 
         (await RenewAsync(lease)).ShouldBeTrue();

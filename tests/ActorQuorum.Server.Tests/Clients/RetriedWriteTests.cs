@@ -27,7 +27,7 @@ public sealed class RetriedWriteTests : IAsyncLifetime, IAsyncDisposable
             })
             .AddProcessor("fail", (_, _) => throw new ProcessorException("on purpose")));
         await Eventually.ShouldBeAsync(() => Node.Status.FeatureLevel == FeatureLevel.Current, "the level has risen");
-        _server = await ServerRig.StartAsync(_lossy = new(Node), "127.0.0.1:0");
+        _server = await ServerFixture.StartAsync(_lossy = new(Node), "127.0.0.1:0");
         _client = Connect(_server.Address);
     }
 
@@ -221,7 +221,7 @@ public sealed class RetriedWriteTests : IAsyncLifetime, IAsyncDisposable
     {
         foreach (var key in new[] { "", new string('é', 129), "\ud800" })
             Should.Throw<ArgumentException>(() => _client.Store.WithIdempotencyKey(key));
-        await using var old = await ServerRig.OpenAsync();
+        await using var old = await ServerFixture.OpenAsync();
         using var client = Connect(old.Server.Address);
 
         (await GetErrorAsync(client.Store.WithIdempotencyKey("key").PutAsync("a", "1"))).Error.ShouldBe(QuorumError.UpgradeNeeded);

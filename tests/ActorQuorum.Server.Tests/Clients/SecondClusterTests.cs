@@ -11,13 +11,13 @@ namespace ActorQuorum.Server.Tests.Clients;
 public sealed class SecondClusterTests
 {
     private readonly SimulatedCluster _cluster = new(nodes: 3, seed: 1);
-    private readonly Entrance _entrance;
+    private readonly ClientRouter _entrance;
     private readonly SimulatedProgram _program;
     private string _endpoints = "n1:2379,n2:2379,n3:2379";
 
     public SecondClusterTests()
     {
-        _entrance = new(_cluster, EntranceKind.Direct);
+        _entrance = new(_cluster, ClientRouterKind.Direct);
         _cluster.RunUntilLeader();
         _program = _cluster.StartProgram("service");
         Put(Connect(), "where", "first");
@@ -26,7 +26,7 @@ public sealed class SecondClusterTests
     [Fact]
     public void A_new_client_waits_for_its_slower_addresses()
     {
-        AddStranger(StrangerKind.Empty, "n1");
+        AddStranger(ForeignClusterKind.Empty, "n1");
         foreach (var node in _cluster.Nodes) _cluster.Pause(node, TimeSpan.FromSeconds(1.5));
 
         Where(Connect()).ShouldBe("first");
@@ -35,7 +35,7 @@ public sealed class SecondClusterTests
     [Fact]
     public void A_new_client_refuses_to_choose_between_equals()
     {
-        AddStranger(StrangerKind.Twin, "n1");
+        AddStranger(ForeignClusterKind.Twin, "n1");
         _endpoints = "n1:2379,n2:2379";
 
         var error = Should.Throw<QuorumException>(() => Put(Connect(), "key", ""));
@@ -49,7 +49,7 @@ public sealed class SecondClusterTests
     {
         var store = Connect();
         Where(store);
-        AddStranger(StrangerKind.Empty, "n1");
+        AddStranger(ForeignClusterKind.Empty, "n1");
         CrashAll();
 
         for (var i = 0; i < 4; i++) Should.Throw<QuorumException>(() => Where(store)).Message.ShouldContain("belongs to another cluster");
@@ -61,7 +61,7 @@ public sealed class SecondClusterTests
     [Fact]
     public void A_client_that_has_found_only_a_lost_member_returns_to_its_cluster()
     {
-        AddStranger(StrangerKind.Empty, "n1");
+        AddStranger(ForeignClusterKind.Empty, "n1");
         CrashAll();
         var store = Connect();
         var watch = Watch(store);
@@ -78,7 +78,7 @@ public sealed class SecondClusterTests
     {
         var running = Connect();
         var watch = Watch(running);
-        AddStranger(StrangerKind.Restored, "n1");
+        AddStranger(ForeignClusterKind.Restored, "n1");
         CrashAll();
         _cluster.Restart(_cluster["n2"]);
         _cluster.RunFor(TimeSpan.FromSeconds(1));
@@ -94,7 +94,7 @@ public sealed class SecondClusterTests
     public void A_new_client_prefers_one_member_with_a_quorum_to_a_restored_cluster()
     {
         var store = Connect();
-        AddStranger(StrangerKind.Restored, "n1");
+        AddStranger(ForeignClusterKind.Restored, "n1");
         Put(store, "where", "after the backup");
         _endpoints = "n1:2379,n2:2379";
 
@@ -107,7 +107,7 @@ public sealed class SecondClusterTests
         var store = Connect();
         var watch = Watch(store);
         var copy = _program.Run(async _ => new LocalCopy(store, StoreRange.All));
-        AddStranger(StrangerKind.Twin, "n1", "n2", "n3");
+        AddStranger(ForeignClusterKind.Twin, "n1", "n2", "n3");
         CrashAll();
 
         Put(store, "new", "");
@@ -122,7 +122,7 @@ public sealed class SecondClusterTests
         var store = Connect();
         var locks = _program.Run(async _ => new QuorumLocks(store, new() { TimeToLive = TimeSpan.FromHours(1) }));
         var lost = _program.Run(async _ => (await locks.AcquireAsync("lock")).Lost);
-        AddStranger(StrangerKind.Restored, "n1");
+        AddStranger(ForeignClusterKind.Restored, "n1");
         CrashAll();
 
         _cluster.RunFor(TimeSpan.FromSeconds(19));
@@ -139,7 +139,7 @@ public sealed class SecondClusterTests
         var other = Connect();
         var lost = _program.Run(async _ => (await new QuorumLocks(holder).AcquireAsync("lock")).Lost);
         Where(other);
-        AddStranger(StrangerKind.Twin, "n1", "n2", "n3");
+        AddStranger(ForeignClusterKind.Twin, "n1", "n2", "n3");
         CrashAll();
 
         _program.Run(_ => new QuorumLocks(other).AcquireAsync("lock"));
@@ -171,7 +171,7 @@ public sealed class SecondClusterTests
         _endpoints = "n1:2379";
         var store = Connect();
         var watch = Watch(store);
-        if (hasOtherCluster) AddStranger(StrangerKind.Empty, "n2");
+        if (hasOtherCluster) AddStranger(ForeignClusterKind.Empty, "n2");
         else _cluster.Crash(_cluster["n2"]);
 
         _endpoints = "n2:2379";
@@ -230,10 +230,10 @@ public sealed class SecondClusterTests
         watch.Exception!.InnerException.ShouldBeOfType<CompactedException>().Message.ShouldContain("restored or replaced");
     }
 
-    private void AddStranger(StrangerKind kind, params string[] names)
+    private void AddStranger(ForeignClusterKind kind, params string[] names)
     {
-        var stranger = Stranger.Start(_cluster, kind);
-        foreach (var name in names) _entrance.Strangers[name] = stranger;
+        var stranger = ForeignClusterNode.Start(_cluster, kind);
+        foreach (var name in names) _entrance.ForeignNodes[name] = stranger;
     }
 
     private void CrashAll()

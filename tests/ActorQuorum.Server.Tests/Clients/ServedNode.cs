@@ -39,12 +39,12 @@ internal sealed class ServedNode : IAsyncDisposable
         return _clients[^1];
     }
 
-    public async Task ServeAsync(LimitOptions? limits = null) => _server = await ServerRig.StartAsync(Node, Address, limits);
+    public async Task ServeAsync(LimitOptions? limits = null) => _server = await ServerFixture.StartAsync(Node, Address, limits);
 
     public async Task ServeAgainAsync(ServerOptions server)
     {
         await StopServingAsync();
-        _server = await ServerRig.StartAsync(Node, Address, server: server);
+        _server = await ServerFixture.StartAsync(Node, Address, server: server);
     }
 
     public Task DrainAsync() => _server!.DrainAsync(CancellationToken.None);

@@ -80,10 +80,10 @@ public sealed class SharedWatchTests
         var random = new Random(seed);
         await using var served = await ServedNode.StartAsync();
         using var endpoints = new Session([new(served.Address)]);
-        var store = new QuorumStore(new ClientGateway(endpoints, Eventually.Deadline, new() { MaxBytesOfOne = 200_000 }));
+        var store = new QuorumStore(new ClientGateway(endpoints, Eventually.Deadline, new() { MaxBytesPerWatch = 200_000 }));
         List<(string Key, long Revision)> written = [];
         var first = await served.Store.PutAsync("before", "").InTime() + 1;
-        var readers = Enumerable.Range(0, 3 * SharedWatches.OrdinaryStreams).Select(i => new Reader(store, $"k{i % 3}", first)).ToList();
+        var readers = Enumerable.Range(0, 3 * WatchMultiplexer.OrdinaryStreams).Select(i => new Reader(store, $"k{i % 3}", first)).ToList();
         foreach (var reader in readers) reader.Begin();
 
         for (var step = 0; step < 120; step++)
@@ -92,7 +92,7 @@ public sealed class SharedWatchTests
             written.Add((key, await served.Store.PutAsync(key, new byte[random.Next(3) == 0 ? random.Next(200_000) : 1]).InTime()));
 
             // The first readers never read before the end.
-            await readers[random.Next(SharedWatches.OrdinaryStreams, readers.Count)].CatchUpAsync(written);
+            await readers[random.Next(WatchMultiplexer.OrdinaryStreams, readers.Count)].CatchUpAsync(written);
             if (random.Next(10) == 0) (await store.WatchAsync(StoreRange.Of(key), first).FirstAsync().AsTask().InTime()).ShouldNotBeNull();
             if (random.Next(60) != 0) continue;
             await served.StopServingAsync();
@@ -107,11 +107,11 @@ public sealed class SharedWatchTests
     {
         await using var served = await ServedNode.StartAsync();
         using var endpoints = new Session([new(served.Address)]);
-        var store = new QuorumStore(new ClientGateway(endpoints, Eventually.Deadline, new() { MaxBytesOfOne = 1 << 20 }));
+        var store = new QuorumStore(new ClientGateway(endpoints, Eventually.Deadline, new() { MaxBytesPerWatch = 1 << 20 }));
         var first = await served.Store.PutAsync("key", "").InTime();
         await using var slow = store.WatchAsync(StoreRange.Of("key"), first).GetAsyncEnumerator();
         await slow.MoveNextAsync().AsTask().InTime();
-        var others = Enumerable.Range(0, SharedWatches.OrdinaryStreams)
+        var others = Enumerable.Range(0, WatchMultiplexer.OrdinaryStreams)
             .Select(_ => store.WatchAsync(StoreRange.Of("key"), first).Take(41).CountAsync().AsTask()).ToList();
 
         for (var i = 0; i < 40; i++) await served.Store.PutAsync("key", new byte[100_000]).InTime();
@@ -163,7 +163,7 @@ public sealed class SharedWatchTests
         await served.Node.ChangeAsync(
             new() { Kind = AuthChange.Types.Kind.SetPassword, User = "root", Secret = ByteString.CopyFrom(hash) });
         var next = await served.Store.PutAsync("new", "").InTime();
-        var arrivals = Enumerable.Range(0, 2 * SharedWatches.OrdinaryStreams)
+        var arrivals = Enumerable.Range(0, 2 * WatchMultiplexer.OrdinaryStreams)
             .Select(_ => store.WatchAsync(StoreRange.Of("new"), next).FirstAsync().AsTask());
 
         (await Task.WhenAll(arrivals).InTime()).ShouldAllBe(changes => changes.Revision == next);

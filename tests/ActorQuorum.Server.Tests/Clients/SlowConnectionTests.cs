@@ -25,7 +25,7 @@ public sealed class SlowConnectionTests
     [InlineData(50_000, 1, true)]
     public void Only_the_parts_of_a_large_response_keep_a_stream_of_watches_alive(int bytesPerTick, int otherResponses, bool isSilent)
     {
-        var pulse = new StreamPulse();
+        var pulse = new WatchHeartbeat();
 
         for (var tick = 1; tick <= 20; tick++) pulse.OnTick(tick * bytesPerTick, tick * otherResponses);
 

@@ -14,7 +14,7 @@ public sealed class StaleCopyTests
     public void The_copy_of_a_follower_that_gets_only_heartbeats_is_stale(bool isEmbedded)
     {
         var cluster = new SimulatedCluster(nodes: 3, seed: 1);
-        var entrance = new Entrance(cluster, EntranceKind.Direct);
+        var entrance = new ClientRouter(cluster, ClientRouterKind.Direct);
         cluster.RunUntilConverged();
         var follower = cluster.Nodes.First(node => node != cluster.Leader);
         var program = cluster.StartProgram("service");

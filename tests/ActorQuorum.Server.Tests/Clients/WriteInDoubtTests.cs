@@ -14,13 +14,13 @@ public sealed class WriteInDoubtTests
         using var session = new Session([new("127.0.0.1:1")]);
         var endpoint = session.Endpoints[0];
         var time = new ManualTime();
-        var rules = new CallRules(Repetition.Numbered, new(time.GetTimestamp(), TimeSpan.FromSeconds(10))) { IsNewMethod = true };
+        var rules = new CallRules(RetryMode.Deduplicated, new(time.GetTimestamp(), TimeSpan.FromSeconds(10))) { IsNewMethod = true };
         var failover = new Failover(rules, session, time);
 
-        failover.OnFailed(endpoint, new(CallFailure.AnswerLost, "no answer"));
-        failover.OnFailed(endpoint, endpoint.TranslateException(ForeignResponse.ToException(status)));
+        failover.OnFailed(endpoint, new(CallFailure.ResponseLost, "no answer"));
+        failover.OnFailed(endpoint, endpoint.TranslateException(NonGrpcResponse.ToException(status)));
         time.Advance(TimeSpan.FromSeconds(10));
 
-        failover.Next().ShouldBeOfType<Step.GiveUp>().Failure.Failure.ShouldBe(CallFailure.AnswerLost);
+        failover.Next().ShouldBeOfType<FailoverStep.GiveUp>().Failure.Failure.ShouldBe(CallFailure.ResponseLost);
     }
 }

@@ -42,7 +42,7 @@ internal static class CostProgram
         PrintOtherRequests(leader, follower);
 
         static string Serve(QuorumNode node) =>
-            ServerRig.StartAsync(node, "127.0.0.1:0", time: CountedMachine.Time).GetAwaiter().GetResult().Address;
+            ServerFixture.StartAsync(node, "127.0.0.1:0", time: CountedMachine.Time).GetAwaiter().GetResult().Address;
     }
 
     /// <summary>For the tests. Other projects use a runtime setting, which this program could not lower.</summary>
@@ -93,9 +93,10 @@ internal static class CostProgram
             Print($"{Batch} gets at the {role}", () => Get(Batch));
 
             void Put(int count) => client.Call(
-                ServerRig.Put, count, () => new PutRequest { Key = NextKey(Keys), Value = ByteString.CopyFrom(new byte[ValueBytes]) }, 1);
+                ServerFixture.Put, count, () =>
+                    new PutRequest { Key = NextKey(Keys), Value = ByteString.CopyFrom(new byte[ValueBytes]) }, 1);
 
-            void Get(int count) => client.Call(ServerRig.Range, count, () => new RangeRequest { Key = NextKey(Keys) }, ValueBytes);
+            void Get(int count) => client.Call(ServerFixture.Range, count, () => new RangeRequest { Key = NextKey(Keys) }, ValueBytes);
         }
     }
 
@@ -108,10 +109,10 @@ internal static class CostProgram
         Print("1 keep-alive at the follower", () => KeepAlive(far));
 
         var range = new RangeRequest { Key = ByteString.CopyFromUtf8("key/"), RangeEnd = ByteString.CopyFromUtf8("key0"), Limit = 300 };
-        Print("1 range of 300 keys", () => near.Call(ServerRig.Range, 1, () => range, 300 * ValueBytes));
+        Print("1 range of 300 keys", () => near.Call(ServerFixture.Range, 1, () => range, 300 * ValueBytes));
         var large = new PutRequest { Key = ByteString.CopyFromUtf8("large"), Value = ByteString.CopyFrom(new byte[LargeBytes]) };
-        Print("1 put of 48 KiB", () => near.Call(ServerRig.Put, 1, () => large, 1));
-        Print("1 get of 48 KiB", () => near.Call(ServerRig.Range, 1, () => new RangeRequest { Key = large.Key }, LargeBytes));
+        Print("1 put of 48 KiB", () => near.Call(ServerFixture.Put, 1, () => large, 1));
+        Print("1 get of 48 KiB", () => near.Call(ServerFixture.Range, 1, () => new RangeRequest { Key = large.Key }, LargeBytes));
 
         static void KeepAlive(BatchClient client) =>
             client.Call("/etcdserverpb.Lease/LeaseKeepAlive", 1, () => new LeaseKeepAliveRequest { ID = 7 }, 1);

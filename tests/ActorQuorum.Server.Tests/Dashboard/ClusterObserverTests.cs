@@ -84,7 +84,7 @@ public sealed class ClusterObserverTests
         overview.RequestsPerSecond.ShouldBe(200, tolerance: 0.1);
         overview.WriteP99Ms.ShouldBe(1, tolerance: 0.1);
 
-        SurveyedMember Busy(int number) => Up(number, summary => summary with
+        PolledMember Busy(int number) => Up(number, summary => summary with
         {
             Requests = 100 * (long)_now.TotalSeconds,
             WriteDurations = [.. DurationBuckets.Seconds.Select(bound => bound == 0.001 ? 100 * (long)_now.TotalSeconds : 0), 0],
@@ -121,16 +121,16 @@ public sealed class ClusterObserverTests
 
     private static MemberInfo CreateInfo(int number) => new(new((ulong)number), $"n{number}", $"n{number}:1", $"n{number}:2");
 
-    private static SurveyedMember Down(int number) => new(CreateInfo(number), IsConnected: false, null);
+    private static PolledMember Down(int number) => new(CreateInfo(number), IsConnected: false, null);
 
-    private static SurveyedMember Silent(int number) => new(CreateInfo(number), IsConnected: true, null);
+    private static PolledMember Silent(int number) => new(CreateInfo(number), IsConnected: true, null);
 
     private static NodeStatus CreateStatus(MemberId leader) =>
         new() { ClusterId = 1, Self = CreateInfo(1), Members = [], Leader = leader, Term = 7, FeatureLevel = 2 };
 
-    private SurveyedMember Up(int number) => Up(number, summary => summary);
+    private PolledMember Up(int number) => Up(number, summary => summary);
 
-    private SurveyedMember Up(int number, Func<PeerSummary, PeerSummary> change)
+    private PolledMember Up(int number, Func<PeerSummary, PeerSummary> change)
     {
         var counts = ImmutableArray.Create(new long[DurationBuckets.Seconds.Length + 1]);
         return new(CreateInfo(number), IsConnected: true, change(new()
@@ -139,7 +139,7 @@ public sealed class ClusterObserverTests
         }));
     }
 
-    private ClusterOverview Observe(MemberId leader, params ImmutableArray<SurveyedMember> members)
+    private ClusterOverview Observe(MemberId leader, params ImmutableArray<PolledMember> members)
     {
         var status = CreateStatus(leader) with { Members = [.. members.Select(one => one.Member)], SpareVoters = (members.Length - 1) / 2 };
         var overview = _observer.Observe(status, new(members), _now);

@@ -74,8 +74,8 @@ public sealed class HistoryTests
 
     private HistorySample? Sample(params PeerSummary?[] summaries)
     {
-        ImmutableArray<SurveyedMember> members =
-            [.. summaries.Select((summary, i) => new SurveyedMember(new(new((ulong)i + 1), "", "", ""), IsConnected: true, summary))];
+        ImmutableArray<PolledMember> members =
+            [.. summaries.Select((summary, i) => new PolledMember(new(new((ulong)i + 1), "", "", ""), IsConnected: true, summary))];
         var status = new NodeStatus { ClusterId = 1, Self = members[0].Member, Members = [], Leader = new(2) };
         var sample = _sampler.Add(status, keys: 0, new(members), _now);
         _now += ClusterHistory.Period;

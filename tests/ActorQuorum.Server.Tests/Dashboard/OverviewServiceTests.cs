@@ -18,7 +18,7 @@ public sealed class OverviewServiceTests
         var leader = await cluster.LeaderAsync();
         foreach (var node in cluster.Nodes)
         {
-            await using var server = await ServerRig.StartAsync(node, "127.0.0.1:0");
+            await using var server = await ServerFixture.StartAsync(node, "127.0.0.1:0");
             await using var overviews = new OverviewReader(server.Address);
 
             // The followers may take a moment longer to connect to each other.
@@ -38,7 +38,7 @@ public sealed class OverviewServiceTests
         await cluster.LeaderAsync();
         await cluster["n2"].StopAsync();
         await cluster["n3"].StopAsync();
-        await using var server = await ServerRig.StartAsync(cluster["n1"], "127.0.0.1:0");
+        await using var server = await ServerFixture.StartAsync(cluster["n1"], "127.0.0.1:0");
         await using var overviews = new OverviewReader(server.Address);
         var overview = await overviews.ReadUntilAsync(overview => overview.Headline == "No quorum");
         overview.Members.Select(member => member.Answers).ShouldBe([true, false, false]);
@@ -49,7 +49,7 @@ public sealed class OverviewServiceTests
     {
         await using var cluster = await InMemoryCluster.StartAsync(1);
         await cluster.LeaderAsync();
-        await using var server = await ServerRig.StartAsync(cluster["n1"], "127.0.0.1:0");
+        await using var server = await ServerFixture.StartAsync(cluster["n1"], "127.0.0.1:0");
         using var client = new JsonClient(server.Address);
         await using var overviews = new OverviewReader(server.Address);
         await overviews.ReadUntilAsync(_ => true);
@@ -68,7 +68,7 @@ public sealed class OverviewServiceTests
         var time = new ManualTime();
         await using var cluster = await InMemoryCluster.StartAsync(1);
         await cluster.LeaderAsync();
-        await using (await ServerRig.StartAsync(cluster["n1"], "127.0.0.1:0", time: time))
+        await using (await ServerFixture.StartAsync(cluster["n1"], "127.0.0.1:0", time: time))
             await Eventually.ShouldBeAsync(() => time.Waiting.Contains(ClusterHistory.Period), "the recorder waits");
         await Eventually.ShouldBeAsync(() => !time.Waiting.Contains(ClusterHistory.Period), "the recorder has stopped");
     }
@@ -76,7 +76,7 @@ public sealed class OverviewServiceTests
     [Fact]
     public async Task A_node_without_survey_support_returns_not_implemented()
     {
-        await using var server = await ServerRig.StartAsync(new WrappedNode(new FakeNode()), "127.0.0.1:0");
+        await using var server = await ServerFixture.StartAsync(new WrappedNode(new FakeNode()), "127.0.0.1:0");
         using var client = new JsonClient(server.Address);
         (await client.PostAsync(Overview, "{}")).Status.ShouldBe(501);
     }

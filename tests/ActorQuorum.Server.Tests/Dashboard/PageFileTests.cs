@@ -6,17 +6,17 @@ public sealed class PageFileTests : IAsyncLifetime, IDisposable
 {
     private const int MaxBytes = 150 << 10;
 
-    private ServerRig _rig = null!;
+    private ServerFixture _fixture = null!;
     private HttpClient _browser = null!;
 
     public async Task InitializeAsync()
     {
-        _rig = await ServerRig.OpenAsync();
-        _browser = new(new SocketsHttpHandler { UseProxy = false }) { BaseAddress = new($"http://{_rig.Server.Address}") };
+        _fixture = await ServerFixture.OpenAsync();
+        _browser = new(new SocketsHttpHandler { UseProxy = false }) { BaseAddress = new($"http://{_fixture.Server.Address}") };
         _browser.DefaultRequestHeaders.AcceptEncoding.ParseAdd("gzip, br");
     }
 
-    public async Task DisposeAsync() => await _rig.DisposeAsync();
+    public async Task DisposeAsync() => await _fixture.DisposeAsync();
 
     public void Dispose() => _browser.Dispose();
 

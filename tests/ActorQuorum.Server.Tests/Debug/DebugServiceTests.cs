@@ -12,7 +12,7 @@ public sealed class DebugServiceTests
     public async Task The_dump_contains_the_whole_internal_state()
     {
         var node = new InspectableNode();
-        await using var server = await ServerRig.StartAsync(node, "127.0.0.1:0");
+        await using var server = await ServerFixture.StartAsync(node, "127.0.0.1:0");
         using var client = new WireClient(server.Address);
 
         var dump = (await client.CallAsync(Dump, new DumpRequest())).Read(DumpResponse.Parser);
@@ -38,7 +38,7 @@ public sealed class DebugServiceTests
     public async Task Unknown_members_are_shown_by_id()
     {
         var node = new InspectableNode { Vote = MemberId.None, Follower = new(0xC3) };
-        await using var server = await ServerRig.StartAsync(node, "127.0.0.1:0");
+        await using var server = await ServerFixture.StartAsync(node, "127.0.0.1:0");
         using var client = new WireClient(server.Address);
 
         var dump = (await client.CallAsync(Dump, new DumpRequest())).Read(DumpResponse.Parser);
@@ -49,7 +49,7 @@ public sealed class DebugServiceTests
     [Fact]
     public async Task A_node_without_this_feature_returns_an_error()
     {
-        await using var server = await ServerRig.StartAsync(new WrappedNode(new FakeNode()), "127.0.0.1:0");
+        await using var server = await ServerFixture.StartAsync(new WrappedNode(new FakeNode()), "127.0.0.1:0");
         using var client = new WireClient(server.Address);
 
         (await client.CallAsync(Dump, new DumpRequest())).Code.ShouldBe(12);
@@ -59,7 +59,7 @@ public sealed class DebugServiceTests
     public async Task A_node_that_does_not_answer_in_time_is_unavailable()
     {
         var node = new InspectableNode { Failure = new QuorumException(QuorumError.TimedOut, "its actors do not answer") };
-        await using var server = await ServerRig.StartAsync(node, "127.0.0.1:0");
+        await using var server = await ServerFixture.StartAsync(node, "127.0.0.1:0");
         using var client = new WireClient(server.Address);
 
         (await client.CallAsync(Dump, new DumpRequest())).Code.ShouldBe(14);

@@ -31,7 +31,7 @@ public sealed class MapActorQuorumTests
             },
             services: services => services.AddHealthChecks());
         var put = new PutRequest { Key = ByteString.CopyFromUtf8("k"), Value = ByteString.CopyFromUtf8("v") };
-        (await program.Grpc.CallAsync(ServerRig.Put, put)).Code.ShouldBe(0);
+        (await program.Grpc.CallAsync(ServerFixture.Put, put)).Code.ShouldBe(0);
         (await program.Grpc.CallAsync("/actorquorum.v1.Writes/OpenSession", new OpenSessionRequest())).Code.ShouldBe(0);
         (await program.Grpc.CallAsync(HealthServiceTests.Check, new HealthCheckRequest())).Code.ShouldBe(0);
         var range = await program.Json.PostAsync("/v3/kv/range", """{"key":"aw=="}""");
@@ -42,7 +42,7 @@ public sealed class MapActorQuorumTests
         (await program.Json.GetAsync("/health")).Body.ShouldBe("Healthy");
         (await program.Json.GetAsync("/nothing")).Status.ShouldBe(404);
 
-        var members = (await program.Grpc.CallAsync(ServerRig.MemberList, new MemberListRequest())).Read(MemberListResponse.Parser);
+        var members = (await program.Grpc.CallAsync(ServerFixture.MemberList, new MemberListRequest())).Read(MemberListResponse.Parser);
         members.Members.ShouldHaveSingleItem().ClientURLs.ShouldBe(["http://127.0.0.1:2391"]);
     }
 
@@ -55,7 +55,7 @@ public sealed class MapActorQuorumTests
             log: LoggerFactory.Create(logging => logging.AddProvider(new EnabledLog())));
         var put = new PutRequest { Key = ByteString.CopyFromUtf8("k"), Value = ByteString.CopyFromUtf8("v") };
 
-        (await program.Grpc.CallAsync(ServerRig.Put, put)).Read(PutResponse.Parser).Header.Revision.ShouldBe(2);
+        (await program.Grpc.CallAsync(ServerFixture.Put, put)).Read(PutResponse.Parser).Header.Revision.ShouldBe(2);
         (await program.Json.PostAsync("/v3/kv/range", """{"key":"aw=="}""")).Body.ShouldContain("dg==");
     }
 
@@ -86,7 +86,7 @@ public sealed class MapActorQuorumTests
         using var frame = new ByteArrayContent(WireClient.Frame(new PutRequest { Key = ByteString.CopyFromUtf8("k") }));
         frame.Headers.ContentType = new("application/grpc");
         frame.Headers.Add("Origin", "https://evil.example");
-        (await program.Grpc.SendAsync(HttpMethod.Post, ServerRig.Put, frame)).Http.ShouldBe(HttpStatusCode.Forbidden);
+        (await program.Grpc.SendAsync(HttpMethod.Post, ServerFixture.Put, frame)).Http.ShouldBe(HttpStatusCode.Forbidden);
     }
 
     [Fact]
@@ -95,7 +95,7 @@ public sealed class MapActorQuorumTests
         await using var program = await WebProgram.StartAsync();
         var value = new byte[3 << 20];
         var reply = await program.Grpc.CallAsync(
-            ServerRig.Put, new PutRequest { Key = ByteString.CopyFromUtf8("k"), Value = ByteString.CopyFrom(value) });
+            ServerFixture.Put, new PutRequest { Key = ByteString.CopyFromUtf8("k"), Value = ByteString.CopyFrom(value) });
         (reply.Code, reply.Message).ShouldBe((8, $"grpc: received message larger than max ({value.Length + 8} vs. {2 << 20})"));
         (await program.Json.PostAsync(Put, $$"""{"key":"aw==","value":"{{Convert.ToBase64String(value)}}"}""")).Status.ShouldBe(429);
     }
@@ -106,7 +106,7 @@ public sealed class MapActorQuorumTests
         await using var program = await WebProgram.StartAsync(
             options: WebProgram.Options() with { Limits = new() { ClientMemoryBytes = 64 << 10 } });
         var put = new PutRequest { Key = ByteString.CopyFromUtf8("k"), Value = ByteString.CopyFrom(new byte[100 << 10]) };
-        (await program.Grpc.CallAsync(ServerRig.Put, put)).Message!.ShouldContain("but this member has memory for 57344");
+        (await program.Grpc.CallAsync(ServerFixture.Put, put)).Message!.ShouldContain("but this member has memory for 57344");
     }
 
     [Fact]
@@ -119,7 +119,7 @@ public sealed class MapActorQuorumTests
         await CallAsync("/v3/auth/enable", "{}");
 
         (await program.Json.PostAsync(Put, KeyAndValue)).Status.ShouldBe(400);
-        (await program.Grpc.CallAsync(ServerRig.Put, new PutRequest { Key = ByteString.CopyFromUtf8("k") }))
+        (await program.Grpc.CallAsync(ServerFixture.Put, new PutRequest { Key = ByteString.CopyFromUtf8("k") }))
             .Message.ShouldBe("etcdserver: user name is empty");
         (await program.Json.PostAsync("/v3/auth/authenticate", """{"name":"eve","password":"secret"}""")).Status.ShouldBe(400);
         using var login = JsonDocument.Parse(await CallAsync("/v3/auth/authenticate", """{"name":"root","password":"secret"}"""));
@@ -139,7 +139,7 @@ public sealed class MapActorQuorumTests
         await using var program = await WebProgram.StartAsync(
             services: services => services.Configure<HostOptions>(host => host.ShutdownTimeout = TimeSpan.FromHours(1)));
         await using var watch = await program.Grpc.OpenAsync(
-            ServerRig.Watch, new WatchRequest { CreateRequest = new() { Key = ByteString.CopyFromUtf8("k") } });
+            ServerFixture.Watch, new WatchRequest { CreateRequest = new() { Key = ByteString.CopyFromUtf8("k") } });
         await watch.ReadExactlyAsync(new byte[5]).AsTask().InTime();
 
         await Should.NotThrowAsync(() => program.StopAsync().InTime());

@@ -35,12 +35,12 @@ public sealed class ErrorTableTests
     [MemberData(nameof(Table))]
     public async Task Each_error_has_etcds_code_and_text(QuorumError error, int code, string text)
     {
-        await using var rig = await ServerRig.OpenAsync();
-        rig.Node.Failure = new QuorumException(error, "for the log");
+        await using var fixture = await ServerFixture.OpenAsync();
+        fixture.Node.Failure = new QuorumException(error, "for the log");
         var request = new PutRequest { Key = ByteString.CopyFromUtf8("k") };
-        foreach (var path in new[] { ServerRig.Put, ServerRig.Range, ServerRig.DeleteRange })
+        foreach (var path in new[] { ServerFixture.Put, ServerFixture.Range, ServerFixture.DeleteRange })
         {
-            var reply = await rig.Client.CallAsync(path, new RangeRequest { Key = request.Key });
+            var reply = await fixture.Client.CallAsync(path, new RangeRequest { Key = request.Key });
             (reply.Code, reply.Message).ShouldBe((code, text));
         }
     }
@@ -52,17 +52,18 @@ public sealed class ErrorTableTests
     [Fact]
     public async Task Locks_and_elections_return_the_error_message_from_the_store()
     {
-        await using var rig = await ServerRig.OpenAsync();
-        var reply = await rig.Client.CallAsync("/v3lockpb.Lock/Lock", new LockRequest { Name = ByteString.CopyFromUtf8("a"), Lease = 77 });
+        await using var fixture = await ServerFixture.OpenAsync();
+        var reply = await fixture.Client.CallAsync(
+            "/v3lockpb.Lock/Lock", new LockRequest { Name = ByteString.CopyFromUtf8("a"), Lease = 77 });
         (reply.Code, reply.Message).ShouldBe((2, "etcdserver: requested lease not found"));
     }
 
     [Fact]
     public async Task Details_of_an_internal_error_are_hidden_from_the_client()
     {
-        await using var rig = await ServerRig.OpenAsync();
-        rig.Node.Failure = new InvalidOperationException("a secret");
-        var reply = await rig.Client.CallAsync(ServerRig.Range, new RangeRequest { Key = ByteString.CopyFromUtf8("k") });
+        await using var fixture = await ServerFixture.OpenAsync();
+        fixture.Node.Failure = new InvalidOperationException("a secret");
+        var reply = await fixture.Client.CallAsync(ServerFixture.Range, new RangeRequest { Key = ByteString.CopyFromUtf8("k") });
         (reply.Code, reply.Message).ShouldBe((13, "actorquorum: internal error; see the server log for details"));
     }
 }

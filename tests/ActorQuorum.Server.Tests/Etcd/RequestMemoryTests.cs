@@ -20,12 +20,12 @@ public sealed class RequestMemoryTests
     {
         var put = new RequestOp { RequestPut = new() { Key = ByteString.CopyFrom(1) } };
         var txn = Repeat(Repeat(Repeat(put)));
-        await using var rig = await ServerRig.OpenAsync(new() { ClientMemoryBytes = 2 * txn.CalculateSize() });
+        await using var fixture = await ServerFixture.OpenAsync(new() { ClientMemoryBytes = 2 * txn.CalculateSize() });
 
-        var reply = await rig.Client.CallAsync(ServerRig.Txn, txn.RequestTxn);
+        var reply = await fixture.Client.CallAsync(ServerFixture.Txn, txn.RequestTxn);
 
         reply.Message.ShouldBe("etcdserver: too many requests");
-        rig.Node.Requests.ShouldBe(0);
+        fixture.Node.Requests.ShouldBe(0);
 
         static RequestOp Repeat(RequestOp operation) => new() { RequestTxn = new() { Success = { Enumerable.Repeat(operation, 40) } } };
     }
@@ -33,9 +33,9 @@ public sealed class RequestMemoryTests
     [Fact]
     public async Task A_long_list_is_refused_before_it_is_parsed()
     {
-        await using var rig = await ServerRig.OpenAsync();
+        await using var fixture = await ServerFixture.OpenAsync();
 
-        var reply = await rig.Client.CallAsync(
+        var reply = await fixture.Client.CallAsync(
             "/etcdserverpb.Cluster/MemberAdd", new MemberAddRequest { PeerURLs = { Enumerable.Repeat("a", Fields) } });
 
         reply.Code.ShouldBe((int)StatusCode.InvalidArgument);
@@ -73,7 +73,7 @@ public sealed class RequestMemoryTests
         var refusal = Should.Throw<RpcException>(() => GatewayJson.Read(json, RangeRequest.Descriptor, budget));
 
         refusal.Status.Detail.ShouldStartWith("actorquorum: the request needs 800");
-        budget.TakenBytes.ShouldBe(0);
+        budget.ReservedBytes.ShouldBe(0);
     }
 
     private static byte[] AddUnknownFields(IMessage message)

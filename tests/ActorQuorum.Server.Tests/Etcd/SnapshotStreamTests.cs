@@ -20,35 +20,35 @@ public sealed class SnapshotStreamTests
     [Fact]
     public async Task A_snapshot_arrives_completely_and_is_released()
     {
-        await using var rig = await ServerRig.OpenAsync();
-        var reply = await rig.Client.CallAsync(Snapshot, new SnapshotRequest());
+        await using var fixture = await ServerFixture.OpenAsync();
+        var reply = await fixture.Client.CallAsync(Snapshot, new SnapshotRequest());
         reply.Code.ShouldBe(0, reply.Message);
         var bytes = new MemoryStream();
         var left = ulong.MaxValue;
         foreach (var piece in ParseChunks(reply.Body))
         {
             piece.Blob.WriteTo(bytes);
-            (left = piece.RemainingBytes).ShouldBe((ulong)(rig.Node.Snapshots.Bytes.Length - bytes.Length));
+            (left = piece.RemainingBytes).ShouldBe((ulong)(fixture.Node.Snapshots.Bytes.Length - bytes.Length));
         }
 
         left.ShouldBe(0UL);
-        bytes.ToArray().AsSpan().SequenceEqual(rig.Node.Snapshots.Bytes).ShouldBeTrue();
-        await WaitForReleaseAsync(rig);
+        bytes.ToArray().AsSpan().SequenceEqual(fixture.Node.Snapshots.Bytes).ShouldBeTrue();
+        await WaitForReleaseAsync(fixture);
     }
 
     [Fact]
     public async Task A_client_that_reads_nothing_is_disconnected_and_its_snapshot_is_released()
     {
-        await using var rig = await ServerRig.OpenAsync(time: _time);
+        await using var fixture = await ServerFixture.OpenAsync(time: _time);
         using var client = new HttpClient();
-        using var response = await BeginAsync(client, rig);
-        rig.Node.Snapshots.OpenExports.Count.ShouldBe(1, "five megabytes do not fit into the buffers of the connection");
+        using var response = await BeginAsync(client, fixture);
+        fixture.Node.Snapshots.OpenExports.Count.ShouldBe(1, "five megabytes do not fit into the buffers of the connection");
         await Eventually.ShouldBeAsync(
             () =>
             {
                 // The buffers may still accept data, which restarts the timeout.
                 _time.Advance(s_timeout);
-                return rig.Node.Snapshots.OpenExports.Count == 0;
+                return fixture.Node.Snapshots.OpenExports.Count == 0;
             },
             "its snapshot is released");
         await Should.ThrowAsync<HttpRequestException>(() => response.Content.ReadAsByteArrayAsync());
@@ -57,24 +57,24 @@ public sealed class SnapshotStreamTests
     [Fact]
     public async Task The_snapshot_of_a_disconnected_client_is_released()
     {
-        await using var rig = await ServerRig.OpenAsync(time: _time);
+        await using var fixture = await ServerFixture.OpenAsync(time: _time);
         using var client = new HttpClient();
-        var response = await BeginAsync(client, rig);
+        var response = await BeginAsync(client, fixture);
         response.Dispose();
-        await WaitForReleaseAsync(rig);
+        await WaitForReleaseAsync(fixture);
     }
 
     [Fact]
     [Trait("Length", "medium")]
     public async Task A_transfer_ends_with_an_error_when_the_node_needs_the_disk_space()
     {
-        await using var rig = await ServerRig.OpenAsync(time: _time);
+        await using var fixture = await ServerFixture.OpenAsync(time: _time);
         using var client = new HttpClient();
-        using var response = await BeginAsync(client, rig);
-        rig.Node.Snapshots.OpenExports[0].Abort("the disk of n1 has no room");
-        await WaitForReleaseAsync(rig);
+        using var response = await BeginAsync(client, fixture);
+        fixture.Node.Snapshots.OpenExports[0].Abort("the disk of n1 has no room");
+        await WaitForReleaseAsync(fixture);
         var bytes = await response.Content.ReadAsByteArrayAsync();
-        bytes.Length.ShouldBeLessThan(rig.Node.Snapshots.Bytes.Length);
+        bytes.Length.ShouldBeLessThan(fixture.Node.Snapshots.Bytes.Length);
         response.TrailingHeaders.GetValues("grpc-status").ShouldBe(["8"]);
         response.TrailingHeaders.GetValues("grpc-message").ShouldBe(["etcdserver: mvcc: database space exceeded"]);
     }
@@ -82,23 +82,23 @@ public sealed class SnapshotStreamTests
     [Fact]
     public async Task Too_many_callers_get_the_same_error_as_in_etcd()
     {
-        await using var rig = await ServerRig.OpenAsync();
-        rig.Node.Failure = new QuorumException(QuorumError.Overloaded, "16 callers wait");
-        var reply = await rig.Client.CallAsync(Snapshot, new SnapshotRequest());
+        await using var fixture = await ServerFixture.OpenAsync();
+        fixture.Node.Failure = new QuorumException(QuorumError.Overloaded, "16 callers wait");
+        var reply = await fixture.Client.CallAsync(Snapshot, new SnapshotRequest());
         (reply.Code, reply.Message).ShouldBe((8, "etcdserver: too many requests"));
     }
 
     [Fact]
     public async Task A_client_can_cancel_while_the_snapshot_is_being_written()
     {
-        await using var rig = await ServerRig.OpenAsync();
-        rig.Node.BlocksRequests = true;
+        await using var fixture = await ServerFixture.OpenAsync();
+        fixture.Node.BlocksRequests = true;
         using var cancellation = new CancellationTokenSource();
-        var call = rig.Client.CallAsync(Snapshot, new SnapshotRequest(), cancellation.Token);
-        await Eventually.ShouldBeAsync(() => rig.Node.Waiting == 1, "the call waits");
+        var call = fixture.Client.CallAsync(Snapshot, new SnapshotRequest(), cancellation.Token);
+        await Eventually.ShouldBeAsync(() => fixture.Node.Waiting == 1, "the call waits");
         await cancellation.CancelAsync();
         await Should.ThrowAsync<OperationCanceledException>(() => call);
-        await Eventually.ShouldBeAsync(() => rig.Node.Waiting == 0, "the export is cancelled");
+        await Eventually.ShouldBeAsync(() => fixture.Node.Waiting == 0, "the export is cancelled");
     }
 
     [Fact]
@@ -151,9 +151,9 @@ public sealed class SnapshotStreamTests
     private Task SendAsync(FakeSnapshots snapshots, SlowClient client) =>
         SnapshotStream.SendAsync(snapshots.Take(), new ResponseHeader(), client, _time, CancellationToken.None);
 
-    private static async Task<HttpResponseMessage> BeginAsync(HttpClient client, ServerRig rig)
+    private static async Task<HttpResponseMessage> BeginAsync(HttpClient client, ServerFixture fixture)
     {
-        using var request = new HttpRequestMessage(HttpMethod.Post, $"http://{rig.Server.Address}{Snapshot}")
+        using var request = new HttpRequestMessage(HttpMethod.Post, $"http://{fixture.Server.Address}{Snapshot}")
         {
             Content = new ByteArrayContent(WireClient.Frame(new SnapshotRequest())),
             Version = HttpVersion.Version20,
@@ -174,8 +174,8 @@ public sealed class SnapshotStreamTests
         }
     }
 
-    private static Task WaitForReleaseAsync(ServerRig rig) =>
-        Eventually.ShouldBeAsync(() => rig.Node.Snapshots.OpenExports.Count == 0, "the snapshot is released");
+    private static Task WaitForReleaseAsync(ServerFixture fixture) =>
+        Eventually.ShouldBeAsync(() => fixture.Node.Snapshots.OpenExports.Count == 0, "the snapshot is released");
 
     /// <summary>A client that reads one chunk for each call to <see cref="TakeAsync"/>.</summary>
     private sealed class SlowClient : IAsyncStreamWriter<SnapshotResponse>

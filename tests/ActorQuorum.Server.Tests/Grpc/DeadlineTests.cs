@@ -43,13 +43,13 @@ public sealed class DeadlineTests
     [Fact]
     public async Task A_call_is_cancelled_at_its_deadline()
     {
-        await using var rig = await ServerRig.OpenAsync();
-        rig.Node.BlocksRequests = true;
-        var reply = await rig.Client.SendAsync(ServerRig.Put, WireClient.Frame(s_put), timeout: "20m");
+        await using var fixture = await ServerFixture.OpenAsync();
+        fixture.Node.BlocksRequests = true;
+        var reply = await fixture.Client.SendAsync(ServerFixture.Put, WireClient.Frame(s_put), timeout: "20m");
         (reply.Code, reply.Message).ShouldBe((4, "Deadline Exceeded"));
-        await Eventually.ShouldBeAsync(() => rig.Node.Waiting == 0, "the node sees the cancellation");
-        rig.Node.Requests.ShouldBe(0);
-        await Eventually.ShouldBeAsync(() => rig.Server.Budget.TakenBytes == 0, "the memory of the request is returned");
+        await Eventually.ShouldBeAsync(() => fixture.Node.Waiting == 0, "the node sees the cancellation");
+        fixture.Node.Requests.ShouldBe(0);
+        await Eventually.ShouldBeAsync(() => fixture.Server.Budget.ReservedBytes == 0, "the memory of the request is returned");
     }
 
     [Theory]
@@ -57,25 +57,25 @@ public sealed class DeadlineTests
     [InlineData("soon")]
     public async Task A_call_is_answered_if_its_deadline_is_far_or_malformed(string timeout)
     {
-        await using var rig = await ServerRig.OpenAsync();
-        (await rig.Client.SendAsync(ServerRig.Put, WireClient.Frame(s_put), timeout: timeout)).Code.ShouldBe(0);
+        await using var fixture = await ServerFixture.OpenAsync();
+        (await fixture.Client.SendAsync(ServerFixture.Put, WireClient.Frame(s_put), timeout: timeout)).Code.ShouldBe(0);
     }
 
     [Fact]
     public async Task A_client_can_cancel_its_call()
     {
-        await using var rig = await ServerRig.OpenAsync();
-        rig.Node.BlocksRequests = true;
+        await using var fixture = await ServerFixture.OpenAsync();
+        fixture.Node.BlocksRequests = true;
         using var timeout = new CancellationTokenSource();
-        var call = rig.Client.CallAsync(ServerRig.Put, s_put, timeout.Token);
-        await Eventually.ShouldBeAsync(() => rig.Node.Waiting == 1, "the call reaches the node");
+        var call = fixture.Client.CallAsync(ServerFixture.Put, s_put, timeout.Token);
+        await Eventually.ShouldBeAsync(() => fixture.Node.Waiting == 1, "the call reaches the node");
 
         await timeout.CancelAsync();
         await Should.ThrowAsync<OperationCanceledException>(() => call);
-        await Eventually.ShouldBeAsync(() => rig.Node.Waiting == 0, "the node sees the cancellation");
-        await Eventually.ShouldBeAsync(() => rig.Server.Budget.TakenBytes == 0, "the memory of the request is returned");
+        await Eventually.ShouldBeAsync(() => fixture.Node.Waiting == 0, "the node sees the cancellation");
+        await Eventually.ShouldBeAsync(() => fixture.Server.Budget.ReservedBytes == 0, "the memory of the request is returned");
 
-        rig.Node.BlocksRequests = false;
-        (await rig.Client.CallAsync(ServerRig.Put, s_put)).Read(PutResponse.Parser).Header.Revision.ShouldBe(2);
+        fixture.Node.BlocksRequests = false;
+        (await fixture.Client.CallAsync(ServerFixture.Put, s_put)).Read(PutResponse.Parser).Header.Revision.ShouldBe(2);
     }
 }

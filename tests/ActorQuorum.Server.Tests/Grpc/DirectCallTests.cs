@@ -15,15 +15,15 @@ public sealed class DirectCallTests
 
     private static readonly Dictionary<string, (string Path, byte[] Body, Exception? Failure)> s_calls = new()
     {
-        ["put"] = (ServerRig.Put, s_put, null),
-        ["long answer"] = (ServerRig.Range, WireClient.Frame(new RangeRequest { Key = s_key }), null),
-        ["empty transaction"] = (ServerRig.Txn, WireClient.Frame([]), null),
-        ["malformed"] = (ServerRig.Range, WireClient.Frame([0xff]), null),
-        ["two messages"] = (ServerRig.Put, [.. s_put, .. s_put], null),
-        ["unknown lease"] = (ServerRig.Put, WireClient.Frame(new PutRequest { Key = s_key, Lease = 9 }), null),
-        ["reason"] = (ServerRig.Put, s_put, new QuorumException(QuorumError.NoSpace, "the disk is full")),
-        ["escaped text"] = (ServerRig.Put, s_put, new RpcException(new(StatusCode.Aborted, "5 % größer\n"))),
-        ["bug"] = (ServerRig.Put, s_put, new InvalidOperationException()),
+        ["put"] = (ServerFixture.Put, s_put, null),
+        ["long answer"] = (ServerFixture.Range, WireClient.Frame(new RangeRequest { Key = s_key }), null),
+        ["empty transaction"] = (ServerFixture.Txn, WireClient.Frame([]), null),
+        ["malformed"] = (ServerFixture.Range, WireClient.Frame([0xff]), null),
+        ["two messages"] = (ServerFixture.Put, [.. s_put, .. s_put], null),
+        ["unknown lease"] = (ServerFixture.Put, WireClient.Frame(new PutRequest { Key = s_key, Lease = 9 }), null),
+        ["reason"] = (ServerFixture.Put, s_put, new QuorumException(QuorumError.NoSpace, "the disk is full")),
+        ["escaped text"] = (ServerFixture.Put, s_put, new RpcException(new(StatusCode.Aborted, "5 % größer\n"))),
+        ["bug"] = (ServerFixture.Put, s_put, new InvalidOperationException()),
     };
 
     public static TheoryData<string> Calls => [.. s_calls.Keys];
@@ -35,18 +35,18 @@ public sealed class DirectCallTests
 
     private static async Task<string[]> ObserveAsync(string call, string contentType)
     {
-        await using var rig = await ServerRig.OpenAsync();
-        await new QuorumStore(rig.Node).PutAsync("key", new byte[100_000]);
-        (var path, var body, rig.Node.Failure) = s_calls[call];
+        await using var fixture = await ServerFixture.OpenAsync();
+        await new QuorumStore(fixture.Node).PutAsync("key", new byte[100_000]);
+        (var path, var body, fixture.Node.Failure) = s_calls[call];
         using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false })
         {
-            BaseAddress = new($"http://{rig.Server.Address}"),
+            BaseAddress = new($"http://{fixture.Server.Address}"),
             DefaultRequestVersion = HttpVersion.Version20, DefaultVersionPolicy = HttpVersionPolicy.RequestVersionExact,
         };
 
         using var response = await http.PostAsync(path, new ByteArrayContent(body) { Headers = { ContentType = new(contentType) } });
 
-        await Eventually.ShouldBeAsync(() => rig.Server.Budget.TakenBytes == 0, "the memory is returned");
+        await Eventually.ShouldBeAsync(() => fixture.Server.Budget.ReservedBytes == 0, "the memory is returned");
         var headers = response.Headers.Concat(response.TrailingHeaders).Where(header => header.Key != "Date");
         var metrics = (await http.GetStringAsync("/metrics")).Split('\n');
         return

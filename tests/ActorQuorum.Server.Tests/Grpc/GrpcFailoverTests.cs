@@ -22,10 +22,10 @@ public sealed class GrpcFailoverTests
     [Fact]
     public async Task No_stream_after_the_one_that_GOAWAY_names_is_processed_even_if_the_member_returns()
     {
-        await using var rig = await ServerRig.OpenAsync();
-        await using var connection = await ConnectAsync(rig, s_library, Put(1));
+        await using var fixture = await ServerFixture.OpenAsync();
+        await using var connection = await ConnectAsync(fixture, s_library, Put(1));
         await ReadAsync(connection, Data);
-        var problems = WithdrawalGateTests.Withdraw(rig);
+        var problems = DrainGateTests.Withdraw(fixture);
 
         await connection.WriteAsync(Put(3));
 
@@ -34,22 +34,22 @@ public sealed class GrpcFailoverTests
         problems.Clear(ProblemKind.Withdrawn);
         await connection.WriteAsync(Put(5));
         (await ReadAsync(connection, Reset)).ShouldBe([0, 0, 0, 7], "stream 5 is refused");
-        (await new QuorumStore(rig.Node).GetAsync("key"))!.Version.ShouldBe(1);
+        (await new QuorumStore(fixture.Node).GetAsync("key"))!.Version.ShouldBe(1);
     }
 
     [Fact]
     public async Task Only_the_refused_library_cannot_connect_and_only_for_a_minute()
     {
         var time = new ManualTime();
-        await using var rig = await ServerRig.OpenAsync(time: time);
-        WithdrawalGateTests.Withdraw(rig);
+        await using var fixture = await ServerFixture.OpenAsync(time: time);
+        DrainGateTests.Withdraw(fixture);
         (await CanConnectAsync(s_library, [])).ShouldBeTrue("a client that has made no data call");
 
-        await using (var refused = await ConnectAsync(rig, s_library, Put(1))) await ReadAsync(refused, GoAway);
-        await using (var unknown = await ConnectAsync(rig, [], Put(1))) await ReadAsync(unknown, GoAway);
+        await using (var refused = await ConnectAsync(fixture, s_library, Put(1))) await ReadAsync(refused, GoAway);
+        await using (var unknown = await ConnectAsync(fixture, [], Put(1))) await ReadAsync(unknown, GoAway);
 
         (await CanConnectAsync(s_library, [])).ShouldBeFalse("the refused client");
-        (await CanConnectAsync(s_library, Call(1, ServerRig.Status, new StatusRequest()))).ShouldBeTrue("a proxy");
+        (await CanConnectAsync(s_library, Call(1, ServerFixture.Status, new StatusRequest()))).ShouldBeTrue("a proxy");
         (await CanConnectAsync([0, 3, 0, 0, 0, 9], [])).ShouldBeTrue("another library");
         (await CanConnectAsync([], [])).ShouldBeTrue("a probe that is written in Go");
         time.Advance(TimeSpan.FromMinutes(1));
@@ -57,7 +57,7 @@ public sealed class GrpcFailoverTests
 
         async Task<bool> CanConnectAsync(byte[] settings, byte[] call)
         {
-            await using var connection = await ConnectAsync(rig, settings, call);
+            await using var connection = await ConnectAsync(fixture, settings, call);
             return await ReadAsync(connection, Settings) is not null;
         }
     }
@@ -66,9 +66,9 @@ public sealed class GrpcFailoverTests
     public async Task A_login_fails_over_only_if_the_drained_member_is_stale()
     {
         const string Login = "/etcdserverpb.Auth/Authenticate";
-        await using var rig = await ServerRig.OpenAsync();
-        var problems = WithdrawalGateTests.Withdraw(rig);
-        await using var connection = await ConnectAsync(rig, s_library, Call(1, Login, new AuthenticateRequest()));
+        await using var fixture = await ServerFixture.OpenAsync();
+        var problems = DrainGateTests.Withdraw(fixture);
+        await using var connection = await ConnectAsync(fixture, s_library, Call(1, Login, new AuthenticateRequest()));
         (await ReadAsync(connection, Headers)).ShouldNotBeNull();
 
         problems.Set(new(ProblemKind.CannotCatchUp, "The disk is full.", "Free some space."));
@@ -77,10 +77,10 @@ public sealed class GrpcFailoverTests
         (await ReadAsync(connection, GoAway)).ShouldBe([0, 0, 0, 1, 0, 0, 0, 0], "only the first login was processed");
     }
 
-    private static async Task<NetworkStream> ConnectAsync(ServerRig rig, byte[] settings, byte[] call)
+    private static async Task<NetworkStream> ConnectAsync(ServerFixture fixture, byte[] settings, byte[] call)
     {
         var socket = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
-        await socket.ConnectAsync(IPEndPoint.Parse(rig.Server.Address));
+        await socket.ConnectAsync(IPEndPoint.Parse(fixture.Server.Address));
         byte[] bytes = [.. "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"u8, .. Frame(Settings, 0, 0, settings), .. call];
         await socket.SendAsync(bytes);
         return new NetworkStream(socket, ownsSocket: true);
@@ -100,7 +100,7 @@ public sealed class GrpcFailoverTests
         return null;
     }
 
-    private static byte[] Put(byte stream) => Call(stream, ServerRig.Put, new PutRequest { Key = ByteString.CopyFromUtf8("key") });
+    private static byte[] Put(byte stream) => Call(stream, ServerFixture.Put, new PutRequest { Key = ByteString.CopyFromUtf8("key") });
 
     private static byte[] Call(byte stream, string method, IMessage request)
     {

@@ -12,29 +12,29 @@ public sealed class LeaderRequirementTests
     [Fact]
     public async Task A_call_that_requires_a_leader_fails_without_one()
     {
-        await using var rig = await ServerRig.OpenAsync();
+        await using var fixture = await ServerFixture.OpenAsync();
         var range = new RangeRequest { Key = ByteString.CopyFromUtf8("k") };
-        (await rig.Client.CallWithLeaderAsync(ServerRig.Range, range)).Code.ShouldBe(0);
-        rig.Node.Leader = MemberId.None;
-        var reply = await rig.Client.CallWithLeaderAsync(ServerRig.Range, range);
+        (await fixture.Client.CallWithLeaderAsync(ServerFixture.Range, range)).Code.ShouldBe(0);
+        fixture.Node.Leader = MemberId.None;
+        var reply = await fixture.Client.CallWithLeaderAsync(ServerFixture.Range, range);
         (reply.Code, reply.Message).ShouldBe((14, "etcdserver: no leader"));
-        (await rig.Client.CallAsync(ServerRig.Range, range)).Code.ShouldBe(0);
+        (await fixture.Client.CallAsync(ServerFixture.Range, range)).Code.ShouldBe(0);
     }
 
     [Fact]
     public async Task A_follower_with_a_hung_disk_sends_its_clients_elsewhere()
     {
         var time = new ManualTime();
-        await using var rig = await ServerRig.OpenAsync(time: time);
-        (rig.Node.BlocksRequests, rig.Node.Leader) = (true, new MemberId(0xB2));
-        var stream = rig.Client.CallWithLeaderAsync(Snapshot, new SnapshotRequest());
-        await Eventually.ShouldBeAsync(() => rig.Node.Waiting == 1, "the stream waits");
+        await using var fixture = await ServerFixture.OpenAsync(time: time);
+        (fixture.Node.BlocksRequests, fixture.Node.Leader) = (true, new MemberId(0xB2));
+        var stream = fixture.Client.CallWithLeaderAsync(Snapshot, new SnapshotRequest());
+        await Eventually.ShouldBeAsync(() => fixture.Node.Waiting == 1, "the stream waits");
 
-        rig.Node.Trouble = MemberTrouble.DiskHung;
+        fixture.Node.Trouble = MemberTrouble.DiskHung;
         for (var i = 0; i < 3; i++) time.Advance(s_second);
 
         (await stream.InTime()).Message.ShouldBe("etcdserver: no leader");
-        (await rig.Client.CallWithLeaderAsync(Snapshot, new SnapshotRequest()).InTime()).Message.ShouldBe("etcdserver: no leader");
+        (await fixture.Client.CallWithLeaderAsync(Snapshot, new SnapshotRequest()).InTime()).Message.ShouldBe("etcdserver: no leader");
     }
 
     [Fact]
@@ -42,17 +42,17 @@ public sealed class LeaderRequirementTests
     public async Task A_stream_that_requires_a_leader_survives_a_short_election_and_ends_after_a_long_one()
     {
         var time = new ManualTime();
-        await using var rig = await ServerRig.OpenAsync(time: time);
-        rig.Node.BlocksRequests = true;
-        var stream = rig.Client.CallWithLeaderAsync(Snapshot, new SnapshotRequest());
-        await Eventually.ShouldBeAsync(() => rig.Node.Waiting == 1, "the stream waits");
+        await using var fixture = await ServerFixture.OpenAsync(time: time);
+        fixture.Node.BlocksRequests = true;
+        var stream = fixture.Client.CallWithLeaderAsync(Snapshot, new SnapshotRequest());
+        await Eventually.ShouldBeAsync(() => fixture.Node.Waiting == 1, "the stream waits");
 
-        rig.Node.Leader = MemberId.None;
+        fixture.Node.Leader = MemberId.None;
         time.Advance(s_second);
         time.Advance(s_second);
-        rig.Node.Leader = new MemberId(0xA1);
+        fixture.Node.Leader = new MemberId(0xA1);
         time.Advance(s_second);
-        rig.Node.Leader = MemberId.None;
+        fixture.Node.Leader = MemberId.None;
         time.Advance(s_second);
         time.Advance(s_second);
         stream.IsCompleted.ShouldBeFalse();

@@ -8,12 +8,12 @@ public sealed class MemoryBudgetTests
     public void A_quarter_of_the_budget_is_kept_for_small_reservations()
     {
         var budget = new MemoryBudget(limitBytes: 400_000);
-        budget.TryTake(200_000).ShouldBeTrue();
-        budget.TryTake(100_001).ShouldBeFalse();
-        budget.TryTake(100_000).ShouldBeTrue();
-        for (var i = 0; i < 10; i++) budget.TryTake(10_000).ShouldBeTrue();
-        budget.TryTake(1).ShouldBeFalse();
-        budget.TakenBytes.ShouldBe(400_000);
+        budget.TryReserve(200_000).ShouldBeTrue();
+        budget.TryReserve(100_001).ShouldBeFalse();
+        budget.TryReserve(100_000).ShouldBeTrue();
+        for (var i = 0; i < 10; i++) budget.TryReserve(10_000).ShouldBeTrue();
+        budget.TryReserve(1).ShouldBeFalse();
+        budget.ReservedBytes.ShouldBe(400_000);
     }
 
     [Fact]
@@ -23,11 +23,11 @@ public sealed class MemoryBudgetTests
         using var cancellation = new CancellationTokenSource();
         var attempts = Task.Run(() =>
         {
-            while (!cancellation.IsCancellationRequested) budget.TryTake(500_000).ShouldBeFalse();
+            while (!cancellation.IsCancellationRequested) budget.TryReserve(500_000).ShouldBeFalse();
         });
         for (var i = 0; i < 1_000_000; i++)
         {
-            budget.TryTake(1).ShouldBeTrue();
+            budget.TryReserve(1).ShouldBeTrue();
             budget.Return(1);
         }
 
@@ -40,12 +40,12 @@ public sealed class MemoryBudgetTests
     {
         var parent = new MemoryBudget(limitBytes: 1000);
         var child = new MemoryBudget(limitBytes: 500, parent);
-        child.TryTake(501).ShouldBeFalse();
-        child.TryTake(400).ShouldBeTrue();
-        parent.TryTake(550).ShouldBeTrue();
-        child.TryTake(100).ShouldBeFalse();
-        (child.TakenBytes, parent.TakenBytes).ShouldBe((400, 950));
+        child.TryReserve(501).ShouldBeFalse();
+        child.TryReserve(400).ShouldBeTrue();
+        parent.TryReserve(550).ShouldBeTrue();
+        child.TryReserve(100).ShouldBeFalse();
+        (child.ReservedBytes, parent.ReservedBytes).ShouldBe((400, 950));
         child.Return(400);
-        (child.TakenBytes, parent.TakenBytes).ShouldBe((0, 550));
+        (child.ReservedBytes, parent.ReservedBytes).ShouldBe((0, 550));
     }
 }

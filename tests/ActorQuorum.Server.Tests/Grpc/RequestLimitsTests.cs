@@ -18,11 +18,11 @@ public sealed class RequestLimitsTests
         var admission = new RequestLimits(1_000_000, budget, _time).AdmitAsync(pipe.Reader, null, CancellationToken.None).AsTask();
         await pipe.Writer.WriteAsync(WireClient.Frame(new byte[1000], claimedLength: 1_000_000));
         await Eventually.ShouldBeAsync(() => _time.Waiting.Count == 2, "the server waits for the rest");
-        budget.TakenBytes.ShouldBe(1_000_000 + MemoryBudget.CallBytes);
+        budget.ReservedBytes.ShouldBe(1_000_000 + MemoryBudget.CallBytes);
         _time.Advance(TimeSpan.FromSeconds(10));
         (await admission.InTime())
             .ShouldBe((0, new Status(StatusCode.Cancelled, "actorquorum: the request arrived too slowly: less than 32 KiB in 10 s")));
-        budget.TakenBytes.ShouldBe(0);
+        budget.ReservedBytes.ShouldBe(0);
     }
 
     [Fact]
@@ -68,7 +68,7 @@ public sealed class RequestLimitsTests
         var limits = new RequestLimits(100, budget, _time);
         (await AdmitAsync(limits)).ShouldBe((Size, Status.DefaultSuccess));
         (await AdmitAsync(limits)).ShouldBe((0, new Status(StatusCode.ResourceExhausted, "etcdserver: too many requests")));
-        budget.TakenBytes.ShouldBe(Size);
+        budget.ReservedBytes.ShouldBe(Size);
 
         budget.Return(Size);
         (await AdmitAsync(limits)).TakenBytes.ShouldBe(Size);
@@ -97,13 +97,13 @@ public sealed class RequestLimitsTests
         var (pipe, budget) = (new Pipe(), new MemoryBudget(limitBytes: 2_000_000));
         await pipe.Writer.WriteAsync(WireClient.Frame([], claimedLength: 1_000_000));
         var admission = new RequestLimits(1_000_000, budget, _time).AdmitAsync(pipe.Reader, null, CancellationToken.None).AsTask();
-        budget.TryTake(1_000_000).ShouldBeFalse();
+        budget.TryReserve(1_000_000).ShouldBeFalse();
 
-        _time.Advance(ClientWaits.Grace);
+        _time.Advance(StalledClientTracker.Grace);
 
-        budget.TryTake(1_000_000).ShouldBeTrue();
+        budget.TryReserve(1_000_000).ShouldBeTrue();
         (await admission.InTime()).Refusal.Detail.ShouldEndWith("other clients needed its memory");
-        budget.TakenBytes.ShouldBe(1_000_000);
+        budget.ReservedBytes.ShouldBe(1_000_000);
     }
 
     private static async Task<(int TakenBytes, Status Refusal)> AdmitAsync(RequestLimits limits) =>

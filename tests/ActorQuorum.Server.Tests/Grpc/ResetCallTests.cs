@@ -10,8 +10,8 @@ public sealed class ResetCallTests
 {
     /// <summary>Kestrel can fail the read of a reset stream before it cancels the call. The middleware fails only the read.</summary>
     [Theory]
-    [InlineData(ServerRig.Watch)]
-    [InlineData(ServerRig.Put)]
+    [InlineData(ServerFixture.Watch)]
+    [InlineData(ServerFixture.Put)]
     public async Task A_client_that_resets_its_stream_causes_no_internal_error(string method)
     {
         await using var program = await WebProgram.StartAsync(app => app.Use(next => context =>
@@ -38,7 +38,7 @@ public sealed class ResetCallTests
             await call;
         }));
 
-        (await program.Grpc.CallAsync(ServerRig.Status, new StatusRequest())).Code.ShouldBe((int)StatusCode.Cancelled);
+        (await program.Grpc.CallAsync(ServerFixture.Status, new StatusRequest())).Code.ShouldBe((int)StatusCode.Cancelled);
     }
 
     private sealed record BodyPipe(PipeReader Reader) : IRequestBodyPipeFeature;

@@ -206,10 +206,10 @@ public sealed class DiscoveryTests
     [Fact]
     public async Task The_list_is_read_before_the_first_call()
     {
-        await using var rig = await ServerRig.OpenAsync();
-        var before = rig.Node.Requests;
-        await using var app = await Replica.StartAsync(rig.Server.Address, builder => builder.Services.AddQuorumDiscovery());
-        await Eventually.ShouldBeAsync(() => rig.Node.Requests > before, "the host reads the replicas");
+        await using var fixture = await ServerFixture.OpenAsync();
+        var before = fixture.Node.Requests;
+        await using var app = await Replica.StartAsync(fixture.Server.Address, builder => builder.Services.AddQuorumDiscovery());
+        await Eventually.ShouldBeAsync(() => fixture.Node.Requests > before, "the host reads the replicas");
     }
 
     [Fact]
@@ -264,7 +264,7 @@ public sealed class DiscoveryTests
         await using var app = await Replica.StartAsync(served.Connection, builder => builder.Services.AddQuorumDiscovery());
         await WaitForAsync(app, "http://shop", urls);
         var calls = new int[3];
-        var reachability = new Reachability();
+        var reachability = new ReplicaHealthTable();
         using var resolver = ReplicaHandler.CreateResolver(app.Get<IServiceDiscoveryHttpMessageHandlerFactory>());
         using var http = new HttpClient(new ReplicaHandler(new(resolver), reachability, app.Services)
         {
@@ -278,13 +278,13 @@ public sealed class DiscoveryTests
         foreach (var url in areSlow ? urls.Skip(1) : [])
         {
             using var lateResponse = new HttpResponseMessage();
-            reachability.Of(new(url)).Suspect(isUnreachable: false);
-            reachability.Of(new(url)).OnAnswered(lateResponse);
+            reachability.Of(new(url)).MarkSuspect(isUnreachable: false);
+            reachability.Of(new(url)).OnResponse(lateResponse);
         }
 
         for (var i = 0; i < 60; i++)
         {
-            foreach (var url in urls.Skip(1).Take(silentReplicas)) reachability.Of(new(url)).Suspect(isUnreachable: false);
+            foreach (var url in urls.Skip(1).Take(silentReplicas)) reachability.Of(new(url)).MarkSuspect(isUnreachable: false);
             (await http.GetAsync(new Uri("http://shop")).InTime()).Dispose();
         }
 

@@ -42,7 +42,7 @@ public sealed class KeyRingTests
 
         for (var change = 0; change < 4; change++)
         {
-            await Eventually.ShouldBeAsync(() => manager.IsRead, "the ring is read");
+            await Eventually.ShouldBeAsync(() => manager.HasReloaded, "the ring is read");
             var cached = manager.GetCacheExpirationToken();
             other.Get<IKeyManager>().CreateNewKey(DateTimeOffset.UtcNow, DateTimeOffset.UtcNow.AddDays(90));
             await Eventually.ShouldBeAsync(() => cached.IsCancellationRequested, "the cache has expired");

@@ -21,35 +21,37 @@ public sealed class BrowserCheckTests
     [InlineData("GET", "/nothing", "evil.example", null)]
     public async Task A_cross_site_request_is_refused(string method, string path, string? host, string? origin)
     {
-        await using var rig = await ServerRig.OpenAsync();
+        await using var fixture = await ServerFixture.OpenAsync();
 
-        var reply = await rig.Json.BrowseAsync(new HttpMethod(method), path, host, origin);
+        var reply = await fixture.Json.BrowseAsync(new HttpMethod(method), path, host, origin);
 
-        (reply.Status, rig.Node.Requests).ShouldBe((403, 0));
+        (reply.Status, fixture.Node.Requests).ShouldBe((403, 0));
         reply.Body.ShouldContain("server.allowed-hosts");
     }
 
     [Fact]
     public async Task A_cross_site_request_is_also_refused_over_HTTP_2()
     {
-        await using var rig = await ServerRig.OpenAsync();
-        (await rig.Json.BrowseAsync(HttpMethod.Post, DeleteAll, null, "http://evil.example", HttpVersion.Version20)).Status.ShouldBe(403);
+        await using var fixture = await ServerFixture.OpenAsync();
+        (await fixture.Json.BrowseAsync(HttpMethod.Post, DeleteAll, null, "http://evil.example", HttpVersion.Version20))
+            .Status.ShouldBe(403);
     }
 
     [Fact]
     public async Task A_same_origin_request_is_served()
     {
-        await using var rig = await ServerRig.OpenAsync();
-        (await rig.Json.BrowseAsync(HttpMethod.Post, "/v3/maintenance/status", null, "http://" + rig.Server.Address)).Status.ShouldBe(200);
+        await using var fixture = await ServerFixture.OpenAsync();
+        (await fixture.Json.BrowseAsync(HttpMethod.Post, "/v3/maintenance/status", null, "http://" + fixture.Server.Address))
+            .Status.ShouldBe(200);
     }
 
     [Fact]
     public async Task Allowed_hosts_are_served_even_behind_a_proxy_that_rewrites_the_host()
     {
-        await using var rig = await ServerRig.OpenAsync(server: new ServerOptions { AllowedHosts = ["quorum.example"] });
-        (await rig.Json.BrowseAsync(HttpMethod.Get, "/health", "Quorum.Example", null)).Status.ShouldBe(200);
-        (await rig.Json.BrowseAsync(HttpMethod.Post, "/v3/maintenance/status", null, "https://quorum.example")).Status.ShouldBe(200);
-        (await rig.Json.BrowseAsync(HttpMethod.Get, "/health", "evil.quorum.example", null)).Status.ShouldBe(403);
+        await using var fixture = await ServerFixture.OpenAsync(server: new ServerOptions { AllowedHosts = ["quorum.example"] });
+        (await fixture.Json.BrowseAsync(HttpMethod.Get, "/health", "Quorum.Example", null)).Status.ShouldBe(200);
+        (await fixture.Json.BrowseAsync(HttpMethod.Post, "/v3/maintenance/status", null, "https://quorum.example")).Status.ShouldBe(200);
+        (await fixture.Json.BrowseAsync(HttpMethod.Get, "/health", "evil.quorum.example", null)).Status.ShouldBe(403);
     }
 
     [Theory]

@@ -19,11 +19,11 @@ public sealed class DrainTests
     {
         await using var node = await QuorumNode.StartLocalAsync();
         var held = new HeldWrites(node);
-        await using var server = await ServerRig.StartAsync(held, Loopback.FreeAddress());
+        await using var server = await ServerFixture.StartAsync(held, Loopback.FreeAddress());
         using var grpc = new WireClient(server.Address);
         using var json = new JsonClient(server.Address);
         var (first, second) = (
-            grpc.CallAsync(ServerRig.Put, new PutRequest { Key = ByteString.CopyFromUtf8("k") }),
+            grpc.CallAsync(ServerFixture.Put, new PutRequest { Key = ByteString.CopyFromUtf8("k") }),
             json.PostAsync("/v3/kv/put", """{"key":"aw=="}"""));
         await Eventually.ShouldBeAsync(() => held.Count == 2, "both writes reach the node");
 
@@ -39,14 +39,14 @@ public sealed class DrainTests
     public async Task Long_calls_end_with_a_status_that_clients_retry_and_a_waiter_keeps_its_place()
     {
         await using var node = await QuorumNode.StartLocalAsync();
-        await using var server = await ServerRig.StartAsync(node, "127.0.0.1:0");
+        await using var server = await ServerFixture.StartAsync(node, "127.0.0.1:0");
         using var client = new WireClient(server.Address);
         var name = ByteString.CopyFromUtf8("lock");
         (await client.CallAsync(Lock, new LockRequest { Name = name })).Code.ShouldBe(0);
         var lease = await node.Store.Leases.GrantAsync(TimeSpan.FromHours(1));
         var waiter = client.CallAsync(Lock, new LockRequest { Name = name, Lease = lease });
         var withoutLease = client.CallAsync(Lock, new LockRequest { Name = name });
-        var watch = client.CallAsync(ServerRig.Watch, new WatchRequest { CreateRequest = new() { Key = name } });
+        var watch = client.CallAsync(ServerFixture.Watch, new WatchRequest { CreateRequest = new() { Key = name } });
         await Eventually.ShouldBeAsync(
             async () => await CountKeysAsync() == 3 && ((IServedNode)node).Watches.Count >= 3, "the waiters and the watch are waiting");
 
@@ -64,23 +64,23 @@ public sealed class DrainTests
     public async Task A_TLS_connection_ends_although_its_client_sends_more_after_the_last_GOAWAY()
     {
         const byte Settings = 4, GoAway = 7;
-        await using var rig = await TlsServerRig.OpenAsync();
+        await using var fixture = await TlsServerFixture.OpenAsync();
         using var client = new TcpClient();
-        await client.ConnectAsync(IPEndPoint.Parse(rig.Server.Address));
+        await client.ConnectAsync(IPEndPoint.Parse(fixture.Server.Address));
         await using var stream = new SslStream(client.GetStream());
-        var options = rig.CreateClientOptions();
+        var options = fixture.CreateClientOptions();
         (options.TargetHost, options.ApplicationProtocols) = ("127.0.0.1", [SslApplicationProtocol.Http2]);
         await stream.AuthenticateAsClientAsync(options);
         await stream.WriteAsync("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\0\0\0\u0004\0\0\0\0\0"u8.ToArray());
         await SkipToFrameAsync(stream, Settings).InTime();
 
-        var drained = rig.Server.DrainAsync();
+        var drained = fixture.Server.DrainAsync();
         await SkipToFrameAsync(stream, GoAway).InTime();
 
         // This is more than the server buffers, so it sees the end of the connection only if it discards the bytes.
         await stream.WriteAsync(new byte[2 << 20]).AsTask().InTime();
         client.Client.Shutdown(SocketShutdown.Send);
-        await Eventually.ShouldBeAsync(() => rig.Server.Connections == 0, "the connection has ended");
+        await Eventually.ShouldBeAsync(() => fixture.Server.Connections == 0, "the connection has ended");
         await drained.InTime();
     }
 
@@ -89,10 +89,10 @@ public sealed class DrainTests
     {
         await using var node = await QuorumNode.StartLocalAsync();
         var time = new ManualTime();
-        var timeout = DrainWait.GetHandOverTimeout(electionTimeout: TimeSpan.FromSeconds(2));
+        var timeout = DrainWait.GetTransferTimeout(electionTimeout: TimeSpan.FromSeconds(2));
         var seconds = 0;
 
-        await DrainWait.ForHandOver(new Leaderless(node), timeout, time, CancellationToken.None).UntilAsync(() =>
+        await DrainWait.ForLeadershipTransfer(new Leaderless(node), timeout, time, CancellationToken.None).UntilAsync(() =>
         {
             time.Advance(TimeSpan.FromSeconds(1));
             return ++seconds == 100;

@@ -36,10 +36,10 @@ public sealed class GatewayMemoryTests
         using var requests = new GatewayRequestReader(pipe.Reader, LeaseKeepAliveRequest.Descriptor, limitBytes: 1000, budget);
         var next = requests.MoveNext(CancellationToken.None);
         await pipe.Writer.WriteAsync("""{"ID":"""u8.ToArray());
-        await Eventually.ShouldBeAsync(() => budget.TakenBytes == 6, "the partial request is charged to the budget");
+        await Eventually.ShouldBeAsync(() => budget.ReservedBytes == 6, "the partial request is charged to the budget");
         await pipe.Writer.WriteAsync("""1}"""u8.ToArray());
         (await next.InTime()).ShouldBeTrue();
-        budget.TakenBytes.ShouldBe(0);
+        budget.ReservedBytes.ShouldBe(0);
 
         next = requests.MoveNext(CancellationToken.None);
         await pipe.Writer.WriteAsync(new byte[101].Select(_ => (byte)' ').ToArray());
@@ -52,7 +52,7 @@ public sealed class GatewayMemoryTests
         var (pipe, budget, time) = (new Pipe(), new MemoryBudget(limitBytes: 10_000_000), new ManualTime());
         using var body = new HttpBody(limitBytes: 1_000_000, budget, time);
         var reading = body.ReadAsync(pipe.Reader, declaredBytes: 1_000_000, CancellationToken.None).AsTask();
-        budget.TakenBytes.ShouldBe(1_000_000);
+        budget.ReservedBytes.ShouldBe(1_000_000);
         time.Advance(TimeSpan.FromSeconds(10));
         (await reading.InTime()).Detail.ShouldBe("actorquorum: the request arrived too slowly: less than 32 KiB in 10 s");
     }
@@ -80,8 +80,8 @@ public sealed class GatewayMemoryTests
     [Fact]
     public async Task Stream_requests_have_a_lower_size_limit()
     {
-        await using var rig = await ServerRig.OpenAsync();
-        var reply = await rig.Json.PostAsync("/v3/lease/keepalive", $$"""{"x":"{{new string('x', 200_000)}}"}""");
+        await using var fixture = await ServerFixture.OpenAsync();
+        var reply = await fixture.Json.PostAsync("/v3/lease/keepalive", $$"""{"x":"{{new string('x', 200_000)}}"}""");
         reply.Status.ShouldBe(429, reply.Body);
         reply.Body.ShouldContain("actorquorum: the JSON exceeds 131072 bytes");
     }

@@ -11,26 +11,26 @@ public sealed class HealthServiceTests
     [Fact]
     public async Task A_node_that_cannot_serve_clients_is_live_but_not_ready()
     {
-        await using var rig = await ServerRig.OpenAsync();
-        (await CheckAsync(rig.Client, "")).ShouldBe(ServingStatus.Serving);
+        await using var fixture = await ServerFixture.OpenAsync();
+        (await CheckAsync(fixture.Client, "")).ShouldBe(ServingStatus.Serving);
 
-        rig.Node.CanVote = false;
-        (await CheckAsync(rig.Client, "")).ShouldBe(ServingStatus.NotServing);
-        (await CheckAsync(rig.Client, "readiness")).ShouldBe(ServingStatus.NotServing);
-        (await CheckAsync(rig.Client, "liveness")).ShouldBe(ServingStatus.Serving);
+        fixture.Node.CanVote = false;
+        (await CheckAsync(fixture.Client, "")).ShouldBe(ServingStatus.NotServing);
+        (await CheckAsync(fixture.Client, "readiness")).ShouldBe(ServingStatus.NotServing);
+        (await CheckAsync(fixture.Client, "liveness")).ShouldBe(ServingStatus.Serving);
 
-        rig.Node.Failure = new QuorumException(QuorumError.Stopped, "stopped");
-        (await CheckAsync(rig.Client, "liveness")).ShouldBe(ServingStatus.NotServing);
-        (await rig.Client.CallAsync(Check, new HealthCheckRequest { Service = "other" })).Code.ShouldBe(5);
+        fixture.Node.Failure = new QuorumException(QuorumError.Stopped, "stopped");
+        (await CheckAsync(fixture.Client, "liveness")).ShouldBe(ServingStatus.NotServing);
+        (await fixture.Client.CallAsync(Check, new HealthCheckRequest { Service = "other" })).Code.ShouldBe(5);
     }
 
     [Fact]
     public async Task A_check_needs_no_login_and_works_at_both_addresses()
     {
-        await using var rig = await ServerRig.OpenAsync(server: new() { AdminAddress = "127.0.0.1:0" });
-        rig.Node.IsLocked = true;
-        using var admin = new WireClient(rig.Server.AdminAddress!);
-        (await CheckAsync(rig.Client, "")).ShouldBe(ServingStatus.Serving);
+        await using var fixture = await ServerFixture.OpenAsync(server: new() { AdminAddress = "127.0.0.1:0" });
+        fixture.Node.IsLocked = true;
+        using var admin = new WireClient(fixture.Server.AdminAddress!);
+        (await CheckAsync(fixture.Client, "")).ShouldBe(ServingStatus.Serving);
         (await CheckAsync(admin, "")).ShouldBe(ServingStatus.Serving);
     }
 
@@ -38,17 +38,17 @@ public sealed class HealthServiceTests
     public async Task A_watch_reports_each_change_and_the_drain()
     {
         var time = new ManualTime();
-        await using var rig = await ServerRig.OpenAsync(time: time);
-        rig.Node.CanVote = false;
-        await using var watch = await rig.Client.OpenAsync(Watch, new HealthCheckRequest());
+        await using var fixture = await ServerFixture.OpenAsync(time: time);
+        fixture.Node.CanVote = false;
+        await using var watch = await fixture.Client.OpenAsync(Watch, new HealthCheckRequest());
         (await ReadAsync()).ShouldBe(ServingStatus.NotServing);
 
         await Eventually.ShouldBeAsync(() => time.Waiting.Contains(TimeSpan.FromSeconds(1)), "the next check is scheduled");
-        rig.Node.CanVote = true;
+        fixture.Node.CanVote = true;
         time.Advance(TimeSpan.FromSeconds(1));
         (await ReadAsync()).ShouldBe(ServingStatus.Serving);
 
-        await rig.Server.DrainAsync().InTime();
+        await fixture.Server.DrainAsync().InTime();
         (await ReadAsync()).ShouldBe(ServingStatus.NotServing);
 
         async Task<ServingStatus> ReadAsync() => (await WireClient.ReadAsync(watch, HealthCheckResponse.Parser)).Status;

@@ -8,7 +8,7 @@ namespace ActorQuorum.Server.Tests.Http;
 
 internal sealed record JsonReply(int Status, string? ContentType, string Body, string? Allow = null);
 
-/// <summary>An HTTP client of a <see cref="ServerRig"/>. It uses HTTP/1.1 by default.</summary>
+/// <summary>An HTTP client of a <see cref="ServerFixture"/>. It uses HTTP/1.1 by default.</summary>
 internal sealed class JsonClient(string address, SslClientAuthenticationOptions? tls = null) : IDisposable
 {
     private readonly HttpClient _http = new(new SocketsHttpHandler { SslOptions = tls ?? new(), UseProxy = false })

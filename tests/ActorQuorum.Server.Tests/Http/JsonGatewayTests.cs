@@ -10,8 +10,8 @@ public sealed class JsonGatewayTests
     [Fact]
     public async Task A_key_is_put_and_read()
     {
-        await using var rig = await ServerRig.OpenAsync();
-        using var client = new JsonClient(rig.Server.Address);
+        await using var fixture = await ServerFixture.OpenAsync();
+        using var client = new JsonClient(fixture.Server.Address);
         (await client.PostAsync("/v3/kv/put", """{"key":"Zm9v","value":"YmFy"}""")).ShouldBe(Ok(Header + "}"));
         (await client.PostAsync("/v3/kv/range", """{"key":"Zm9v"}""")).ShouldBe(Ok(
             Header + ""","kvs":[{"key":"Zm9v","create_revision":"2","mod_revision":"2","version":"1","value":"YmFy"}],"count":"1"}"""));
@@ -20,8 +20,8 @@ public sealed class JsonGatewayTests
     [Fact]
     public async Task Defragment_returns_an_empty_response()
     {
-        await using var rig = await ServerRig.OpenAsync();
-        using var client = new JsonClient(rig.Server.Address);
+        await using var fixture = await ServerFixture.OpenAsync();
+        using var client = new JsonClient(fixture.Server.Address);
         (await client.PostAsync("/v3/maintenance/defragment", "")).ShouldBe(Ok("{}"));
     }
 
@@ -42,8 +42,8 @@ public sealed class JsonGatewayTests
     [InlineData("/v3/kv/range?pretty", """{"key":"YQ=="}""")]
     public async Task Each_path_works_with_both_versions_of_HTTP(string path, string body)
     {
-        await using var rig = await ServerRig.OpenAsync();
-        using var client = new JsonClient(rig.Server.Address);
+        await using var fixture = await ServerFixture.OpenAsync();
+        using var client = new JsonClient(fixture.Server.Address);
         foreach (var version in new[] { HttpVersion.Version11, HttpVersion.Version20 })
         {
             // A second compaction is refused.
@@ -67,12 +67,12 @@ public sealed class JsonGatewayTests
     [InlineData("")]
     public async Task Invalid_input_is_refused_before_it_reaches_the_node(string body)
     {
-        await using var rig = await ServerRig.OpenAsync();
-        using var client = new JsonClient(rig.Server.Address);
+        await using var fixture = await ServerFixture.OpenAsync();
+        using var client = new JsonClient(fixture.Server.Address);
         var reply = await client.PostAsync("/v3/kv/put", body);
         reply.Status.ShouldBe(400);
         reply.Body.ShouldEndWith(",\"code\":3}");
-        await ShouldHaveNoEffectAsync(rig);
+        await ShouldHaveNoEffectAsync(fixture);
     }
 
     [Theory]
@@ -81,9 +81,9 @@ public sealed class JsonGatewayTests
     [InlineData(QuorumError.Overloaded, 429, 8, "etcdserver: too many requests")]
     public async Task A_node_error_maps_to_the_matching_HTTP_status(QuorumError error, int status, int code, string text)
     {
-        await using var rig = await ServerRig.OpenAsync();
-        using var client = new JsonClient(rig.Server.Address);
-        rig.Node.Failure = new QuorumException(error, "on purpose");
+        await using var fixture = await ServerFixture.OpenAsync();
+        using var client = new JsonClient(fixture.Server.Address);
+        fixture.Node.Failure = new QuorumException(error, "on purpose");
         (await client.PostAsync("/v3/kv/put", """{"key":"YQ=="}""")).ShouldBe(Failure(status, code, text));
     }
 
@@ -91,9 +91,9 @@ public sealed class JsonGatewayTests
     [Trait("Row", "RN-8")]
     public async Task Details_of_an_internal_error_are_hidden_from_the_client()
     {
-        await using var rig = await ServerRig.OpenAsync();
-        using var client = new JsonClient(rig.Server.Address);
-        rig.Node.Failure = new InvalidOperationException("secret");
+        await using var fixture = await ServerFixture.OpenAsync();
+        using var client = new JsonClient(fixture.Server.Address);
+        fixture.Node.Failure = new InvalidOperationException("secret");
         var reply = await client.PostAsync("/v3/kv/put", """{"key":"YQ=="}""");
         reply.ShouldBe(Failure(500, 13, "actorquorum: internal error; see the server log for details"));
     }
@@ -110,8 +110,8 @@ public sealed class JsonGatewayTests
     [InlineData("/etcdserverpb.KV/Put", "404 page not found\n")]
     public async Task An_unknown_path_is_not_found(string path, string body)
     {
-        await using var rig = await ServerRig.OpenAsync();
-        using var client = new JsonClient(rig.Server.Address);
+        await using var fixture = await ServerFixture.OpenAsync();
+        using var client = new JsonClient(fixture.Server.Address);
         (await client.PostAsync(path, "{}")).ShouldBe(new JsonReply(404, "text/plain; charset=utf-8", body));
     }
 
@@ -119,8 +119,8 @@ public sealed class JsonGatewayTests
     [Trait("Row", "RN-8")]
     public async Task Methods_other_than_POST_are_refused()
     {
-        await using var rig = await ServerRig.OpenAsync();
-        using var client = new JsonClient(rig.Server.Address);
+        await using var fixture = await ServerFixture.OpenAsync();
+        using var client = new JsonClient(fixture.Server.Address);
         (await client.GetAsync("/v3/kv/put")).ShouldBe(new JsonReply(405, "text/plain; charset=utf-8", "Method Not Allowed\n"));
     }
 
@@ -128,12 +128,12 @@ public sealed class JsonGatewayTests
     [Trait("Row", "RN-8")]
     public async Task A_request_over_the_limit_gets_the_same_error_as_with_gRPC()
     {
-        await using var rig = await ServerRig.OpenAsync();
-        using var client = new JsonClient(rig.Server.Address);
+        await using var fixture = await ServerFixture.OpenAsync();
+        using var client = new JsonClient(fixture.Server.Address);
         (await client.PostAsync("/v3/kv/put", Put(1_600_000))).ShouldBe(Failure(400, 3, "etcdserver: request is too large"));
         (await client.PostAsync("/v3/kv/put", Put(3_000_000))).ShouldBe(
             Failure(429, 8, "grpc: received message larger than max (3000008 vs. 2097152)"));
-        await ShouldHaveNoEffectAsync(rig);
+        await ShouldHaveNoEffectAsync(fixture);
     }
 
     [Theory]
@@ -142,40 +142,40 @@ public sealed class JsonGatewayTests
     [InlineData(false)]
     public async Task A_huge_body_is_refused_before_it_is_read(bool isChunked)
     {
-        await using var rig = await ServerRig.OpenAsync(new LimitOptions { RequestSizeBytes = 1000 });
-        using var client = new JsonClient(rig.Server.Address);
+        await using var fixture = await ServerFixture.OpenAsync(new LimitOptions { RequestSizeBytes = 1000 });
+        using var client = new JsonClient(fixture.Server.Address);
         var content = new ByteArrayContent(new byte[3 << 20]);
         var reply = await client.SendAsync(HttpMethod.Post, "/v3/kv/put", isChunked ? new ContentWithoutLength(content) : content);
         reply.ShouldBe(Failure(429, 8, $"actorquorum: the JSON exceeds {2 * (1000 + (512 << 10))} bytes; send less data, or use gRPC"));
-        await ShouldHaveNoEffectAsync(rig);
+        await ShouldHaveNoEffectAsync(fixture);
     }
 
     [Fact]
     public async Task The_largest_value_can_be_written_and_read_and_its_memory_is_returned()
     {
-        await using var rig = await ServerRig.OpenAsync();
-        using var client = new JsonClient(rig.Server.Address);
+        await using var fixture = await ServerFixture.OpenAsync();
+        using var client = new JsonClient(fixture.Server.Address);
         (await client.PostAsync("/v3/kv/put", Put(1_500_000))).Status.ShouldBe(200);
         (await client.PostAsync("/v3/kv/range", """{"key":"YQ=="}""")).Body.Length.ShouldBeGreaterThan(2_000_000);
-        await WaitForMemoryReleaseAsync(rig);
+        await WaitForMemoryReleaseAsync(fixture);
     }
 
     [Fact]
     public async Task The_deadline_of_a_client_applies_and_a_malformed_one_is_refused()
     {
-        await using var rig = await ServerRig.OpenAsync();
-        using var client = new JsonClient(rig.Server.Address);
-        rig.Node.BlocksRequests = true;
+        await using var fixture = await ServerFixture.OpenAsync();
+        using var client = new JsonClient(fixture.Server.Address);
+        fixture.Node.BlocksRequests = true;
         (await client.PostAsync("/v3/kv/put", """{"key":"YQ=="}""", timeout: "20m")).ShouldBe(Failure(504, 4, "context deadline exceeded"));
         (await client.PostAsync("/v3/kv/put", """{"key":"YQ=="}""", timeout: "1x")).ShouldBe(Failure(400, 3, "invalid grpc-timeout: 1x"));
-        rig.Node.Waiting.ShouldBe(0);
+        fixture.Node.Waiting.ShouldBe(0);
     }
 
     [Fact]
     public async Task A_stream_has_one_response_per_line()
     {
-        await using var rig = await ServerRig.OpenAsync();
-        using var client = new JsonClient(rig.Server.Address);
+        await using var fixture = await ServerFixture.OpenAsync();
+        using var client = new JsonClient(fixture.Server.Address);
         var reply = await client.PostAsync("/v3/maintenance/snapshot", "{}");
         (reply.Status, reply.ContentType).ShouldBe((200, "application/json"));
         var lines = reply.Body.Split('\n');
@@ -186,9 +186,9 @@ public sealed class JsonGatewayTests
     [Fact]
     public async Task A_stream_that_fails_immediately_returns_the_etcd_error_and_an_HTTP_status()
     {
-        await using var rig = await ServerRig.OpenAsync();
-        using var client = new JsonClient(rig.Server.Address);
-        rig.Node.Failure = new QuorumException(QuorumError.Overloaded, "on purpose");
+        await using var fixture = await ServerFixture.OpenAsync();
+        using var client = new JsonClient(fixture.Server.Address);
+        fixture.Node.Failure = new QuorumException(QuorumError.Overloaded, "on purpose");
         (await client.PostAsync("/v3/maintenance/snapshot", "{}")).ShouldBe(new JsonReply(429, "application/json", """
             {"error":{"grpc_code":8,"http_code":429,"message":"etcdserver: too many requests","http_status":"Too Many Requests"}}
 
@@ -198,23 +198,23 @@ public sealed class JsonGatewayTests
     [Fact]
     public async Task A_client_that_requires_a_leader_is_refused_without_one()
     {
-        await using var rig = await ServerRig.OpenAsync();
-        using var client = new JsonClient(rig.Server.Address);
-        rig.Node.Leader = default;
+        await using var fixture = await ServerFixture.OpenAsync();
+        using var client = new JsonClient(fixture.Server.Address);
+        fixture.Node.Leader = default;
         (await client.PostAsync("/v3/kv/range", """{"key":"YQ=="}""")).Status.ShouldBe(200);
         (await client.PostAsync("/v3/kv/range", """{"key":"YQ=="}""", header: "Grpc-Metadata-hasleader")).ShouldBe(
             Failure(503, 14, "etcdserver: no leader"));
     }
 
-    private static Task ShouldHaveNoEffectAsync(ServerRig rig)
+    private static Task ShouldHaveNoEffectAsync(ServerFixture fixture)
     {
-        rig.Node.Requests.ShouldBe(0);
-        return WaitForMemoryReleaseAsync(rig);
+        fixture.Node.Requests.ShouldBe(0);
+        return WaitForMemoryReleaseAsync(fixture);
     }
 
     /// <summary>Polls, because with HTTP/1 the client can receive the whole response before the server releases the memory.</summary>
-    private static Task WaitForMemoryReleaseAsync(ServerRig rig) =>
-        Eventually.ShouldBeAsync(() => rig.Server.Budget.TakenBytes == 0, "the memory is returned");
+    private static Task WaitForMemoryReleaseAsync(ServerFixture fixture) =>
+        Eventually.ShouldBeAsync(() => fixture.Server.Budget.ReservedBytes == 0, "the memory is returned");
 
     private static string Put(int valueBytes) => $$"""{"key":"YQ==","value":"{{Convert.ToBase64String(new byte[valueBytes])}}"}""";
 

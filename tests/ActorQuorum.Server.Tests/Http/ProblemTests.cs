@@ -16,7 +16,7 @@ public sealed class ProblemTests
         string problem, string kind, string? reason, int readiness)
     {
         await using var node = await QuorumNode.StartLocalAsync();
-        await using var server = await ServerRig.StartAsync(node, "127.0.0.1:0");
+        await using var server = await ServerFixture.StartAsync(node, "127.0.0.1:0");
         using var client = new JsonClient(server.Address);
         await Eventually.ShouldBeAsync(async () => (await client.GetAsync("/health")).Status == 200, "the node is healthy");
         node.Problems.Set(new(Enum.Parse<ProblemKind>(problem), "It is \"bad\".", "Act."));
@@ -39,12 +39,12 @@ public sealed class ProblemTests
     [Fact]
     public async Task The_problem_of_another_member_is_shown_but_fails_no_probe()
     {
-        await using var rig = await ServerRig.OpenAsync();
-        rig.Node.Problems = [new(new(0xB2), "cannot-catch-up", "Stuck.", "Act.")];
+        await using var fixture = await ServerFixture.OpenAsync();
+        fixture.Node.Problems = [new(new(0xB2), "cannot-catch-up", "Stuck.", "Act.")];
 
-        (await rig.Json.GetAsync("/health")).Body.ShouldBe(
+        (await fixture.Json.GetAsync("/health")).Body.ShouldBe(
             """{"health":"true","reason":"","problems":"""
             + """[{"member":"b2","kind":"cannot-catch-up","description":"Stuck.","remedy":"Act.","warning":false}]}""");
-        (await rig.Json.GetAsync("/readyz")).Status.ShouldBe(200);
+        (await fixture.Json.GetAsync("/readyz")).Status.ShouldBe(200);
     }
 }

@@ -57,7 +57,7 @@ public sealed class StartingNodeTests : IDisposable
         using var host = builder.Build();
         var node = host.Services.GetRequiredService<QuorumNode>();
         var start = host.StartAsync();
-        await using var server = await ServerRig.StartAsync(node, Address, limits);
+        await using var server = await ServerFixture.StartAsync(node, Address, limits);
         try
         {
             await _gate.Reached.InTime();
@@ -85,16 +85,16 @@ public sealed class StartingNodeTests : IDisposable
     [Fact]
     public async Task A_starting_node_answers_serializable_reads_at_once_and_other_requests_when_it_has_started()
     {
-        await using var rig = await ServerRig.OpenAsync(new() { RequestTimeout = Eventually.Deadline });
+        await using var fixture = await ServerFixture.OpenAsync(new() { RequestTimeout = Eventually.Deadline });
         var key = ByteString.CopyFrom(1);
-        rig.Node.Starting = Progress;
+        fixture.Node.Starting = Progress;
 
-        var put = rig.Client.CallAsync(ServerRig.Put, new PutRequest { Key = key });
-        (await rig.Client.CallAsync(ServerRig.Range, new RangeRequest { Key = key, Serializable = true }))
+        var put = fixture.Client.CallAsync(ServerFixture.Put, new PutRequest { Key = key });
+        (await fixture.Client.CallAsync(ServerFixture.Range, new RangeRequest { Key = key, Serializable = true }))
             .Read(RangeResponse.Parser).Count.ShouldBe(0);
         put.IsCompleted.ShouldBeFalse();
 
-        rig.Node.Starting = null;
+        fixture.Node.Starting = null;
         (await put).Code.ShouldBe(0);
     }
 
@@ -102,7 +102,7 @@ public sealed class StartingNodeTests : IDisposable
     public async Task While_a_node_loads_its_data_its_port_gives_the_progress_and_is_free_afterwards()
     {
         const string Loading = "n1 is starting: it has loaded 40% of its snapshot (9 MiB).";
-        await using (var opening = new OpeningServer(() => Loading))
+        await using (var opening = new StartupPlaceholderServer(() => Loading))
         {
             await opening.ListenAsync(_options, default);
             await ShouldReportAsync(Loading);
@@ -110,7 +110,7 @@ public sealed class StartingNodeTests : IDisposable
             (await browser.GetAsync("/")).Body.ShouldBe(Loading + "\n");
         }
 
-        await using var server = await ServerRig.StartAsync(new FakeNode(), Address);
+        await using var server = await ServerFixture.StartAsync(new FakeNode(), Address);
         using var client = new JsonClient(Address);
         (await client.GetAsync("/readyz")).Status.ShouldBe(200);
     }
@@ -118,12 +118,12 @@ public sealed class StartingNodeTests : IDisposable
     [Fact]
     public async Task While_a_node_loads_its_data_a_write_of_the_Go_client_gets_the_error_that_it_retries()
     {
-        await using var opening = new OpeningServer(() => Progress);
+        await using var opening = new StartupPlaceholderServer(() => Progress);
         await opening.ListenAsync(_options, default);
         using var wire = new WireClient(Address) { UserAgent = "grpc-go/1.59.0" };
 
-        var put = await wire.CallAsync(ServerRig.Put, new PutRequest());
-        var range = await wire.CallAsync(ServerRig.Range, new RangeRequest());
+        var put = await wire.CallAsync(ServerFixture.Put, new PutRequest());
+        var range = await wire.CallAsync(ServerFixture.Range, new RangeRequest());
 
         (put.Code, Uri.UnescapeDataString(put.Message!)).ShouldBe((14, "there is no connection available"));
         Uri.UnescapeDataString(range.Message!).ShouldContain(Progress);
@@ -146,7 +146,7 @@ public sealed class StartingNodeTests : IDisposable
         using var wire = new WireClient(Address);
         (await wire.CallAsync("/grpc.health.v1.Health/Check", new HealthCheckRequest { Service = "liveness" }))
             .Read(HealthCheckResponse.Parser).Status.ShouldBe(HealthCheckResponse.Types.ServingStatus.Serving);
-        var put = await wire.CallAsync(ServerRig.Put, new PutRequest { Key = ByteString.CopyFromUtf8("refused") });
+        var put = await wire.CallAsync(ServerFixture.Put, new PutRequest { Key = ByteString.CopyFromUtf8("refused") });
         put.Code.ShouldBe(14);
         Uri.UnescapeDataString(put.Message!).ShouldStartWith($"actorquorum: try again: {progress}");
 
@@ -156,7 +156,7 @@ public sealed class StartingNodeTests : IDisposable
             (node, options) => node.Calls.AsyncUnaryCall(EtcdMethods.Encoded("KV", "Range"), null, options, range),
             TimeSpan.FromMinutes(1)));
         var deadline = new RpcException(new(StatusCode.DeadlineExceeded, ""));
-        var cutShort = new CallFailedException(CallFailure.AnswerLost, "no answer in 0.1 s", deadline) { Address = Address };
+        var cutShort = new CallFailedException(CallFailure.ResponseLost, "no answer in 0.1 s", deadline) { Address = Address };
         ClientGateway.FormatMessage(QuorumError.NoLeader, CallFailedException.Combine([cutShort], earlier: [answered]))
             .ShouldStartWith($"starting: {Address}: actorquorum: try again: {progress}");
     }

@@ -18,37 +18,37 @@ public sealed class ConnectionLimitTests
     [Fact]
     public async Task Connections_of_both_protocols_share_one_limit()
     {
-        await using var rig = await ServerRig.OpenAsync(new LimitOptions { PendingRequests = 2 });
-        using var json = new JsonClient(rig.Server.Address);
-        (await rig.Client.CallAsync(ServerRig.Put, s_put)).Code.ShouldBe(0);
+        await using var fixture = await ServerFixture.OpenAsync(new LimitOptions { PendingRequests = 2 });
+        using var json = new JsonClient(fixture.Server.Address);
+        (await fixture.Client.CallAsync(ServerFixture.Put, s_put)).Code.ShouldBe(0);
         (await json.GetAsync("/version")).Status.ShouldBe(200);
-        rig.Server.Connections.ShouldBe(2);
+        fixture.Server.Connections.ShouldBe(2);
 
-        (await RequestOnNewConnectionAsync(rig)).ShouldBe("");
-        (await rig.Client.CallAsync(ServerRig.Put, s_put)).Code.ShouldBe(0);
+        (await RequestOnNewConnectionAsync(fixture)).ShouldBe("");
+        (await fixture.Client.CallAsync(ServerFixture.Put, s_put)).Code.ShouldBe(0);
 
         json.Dispose();
-        await Eventually.ShouldBeAsync(() => rig.Server.Connections == 1, "one connection has ended");
-        using var next = new JsonClient(rig.Server.Address);
+        await Eventually.ShouldBeAsync(() => fixture.Server.Connections == 1, "one connection has ended");
+        using var next = new JsonClient(fixture.Server.Address);
         (await next.GetAsync("/version")).Status.ShouldBe(200);
     }
 
     [Fact]
     public async Task A_new_connection_replaces_the_one_that_has_been_silent_for_the_longest_time()
     {
-        await using var rig = await ServerRig.OpenAsync(new LimitOptions { PendingRequests = 3 });
-        (await rig.Client.CallAsync(ServerRig.Put, s_put)).Code.ShouldBe(0);
-        using var oldest = await RawClient.ConnectAsync(rig);
-        await Eventually.ShouldBeAsync(() => rig.Server.Connections == 2, "the connection is accepted");
-        using var newest = await RawClient.ConnectAsync(rig);
-        await Eventually.ShouldBeAsync(() => rig.Server.Connections == 3, "the connection is accepted");
+        await using var fixture = await ServerFixture.OpenAsync(new LimitOptions { PendingRequests = 3 });
+        (await fixture.Client.CallAsync(ServerFixture.Put, s_put)).Code.ShouldBe(0);
+        using var oldest = await RawClient.ConnectAsync(fixture);
+        await Eventually.ShouldBeAsync(() => fixture.Server.Connections == 2, "the connection is accepted");
+        using var newest = await RawClient.ConnectAsync(fixture);
+        await Eventually.ShouldBeAsync(() => fixture.Server.Connections == 3, "the connection is accepted");
 
-        using var json = new JsonClient(rig.Server.Address);
+        using var json = new JsonClient(fixture.Server.Address);
         (await json.GetAsync("/version")).Status.ShouldBe(200);
         (await RawClient.ReadToEndAsync(oldest)).ShouldBe("");
         await newest.GetStream().WriteAsync("GET /version HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n"u8.ToArray());
         (await RawClient.ReadToEndAsync(newest)).ShouldStartWith("HTTP/1.1 200 OK\r\n");
-        (await rig.Client.CallAsync(ServerRig.Put, s_put)).Code.ShouldBe(0);
+        (await fixture.Client.CallAsync(ServerFixture.Put, s_put)).Code.ShouldBe(0);
     }
 
     [Theory]
@@ -76,11 +76,11 @@ public sealed class ConnectionLimitTests
         await flood.WaitForAcceptAsync(acceptedCount + 1).WaitAsync(s_timeout);
     }
 
-    private static async Task<string> RequestOnNewConnectionAsync(ServerRig rig)
+    private static async Task<string> RequestOnNewConnectionAsync(ServerFixture fixture)
     {
         try
         {
-            using var third = await RawClient.ConnectAsync(rig);
+            using var third = await RawClient.ConnectAsync(fixture);
             await third.GetStream().WriteAsync("GET /version HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n"u8.ToArray());
             return await RawClient.ReadToEndAsync(third);
         }

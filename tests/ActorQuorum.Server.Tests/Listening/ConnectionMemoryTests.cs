@@ -13,7 +13,7 @@ public sealed class ConnectionMemoryTests
     private const int ConnectionBytes = 40 << 10;
     private readonly MemoryBudget _budget = new(limitBytes: 1 << 20);
     private readonly ManualTime _time = new();
-    private readonly ConnectionAccount _account;
+    private readonly ConnectionBudget _account;
 
     public ConnectionMemoryTests() => _account = new(_budget, ConnectionBytes, _time);
 
@@ -22,14 +22,14 @@ public sealed class ConnectionMemoryTests
     {
         var connection = _account.TryOpen(_ => { })!;
         var blocks = Rent(connection, 44);
-        _budget.TakenBytes.ShouldBe(ConnectionBytes + (2 * 40 * ConnectionMemory.BlockBytes));
+        _budget.ReservedBytes.ShouldBe(ConnectionBytes + (2 * 40 * ConnectionMemory.BlockBytes));
 
         blocks[..40].ForEach(block => block.Dispose());
-        _budget.TakenBytes.ShouldBe(ConnectionBytes);
+        _budget.ReservedBytes.ShouldBe(ConnectionBytes);
 
         connection.Dispose();
         blocks[40..].ForEach(block => block.Dispose());
-        _budget.TakenBytes.ShouldBe(0);
+        _budget.ReservedBytes.ShouldBe(0);
     }
 
     [Fact]
@@ -39,12 +39,12 @@ public sealed class ConnectionMemoryTests
         using var stalled = _account.TryOpen(_ => closed.TrySetResult("stalled"))!;
         using var active = _account.TryOpen(_ => closed.TrySetResult("active"))!;
         Rent(stalled, 30);
-        _time.Advance(ClientWaits.Grace);
+        _time.Advance(StalledClientTracker.Grace);
 
         Rent(active, 100);
 
         (await closed.Task.InTime()).ShouldBe("stalled");
-        _budget.TakenBytes.ShouldBe(ConnectionBytes + (2 * 96 * ConnectionMemory.BlockBytes));
+        _budget.ReservedBytes.ShouldBe(ConnectionBytes + (2 * 96 * ConnectionMemory.BlockBytes));
     }
 
     [Fact]
@@ -56,7 +56,7 @@ public sealed class ConnectionMemoryTests
         Rent(greedy, 200);
 
         await closed.Task.InTime();
-        _budget.TakenBytes.ShouldBe(0);
+        _budget.ReservedBytes.ShouldBe(0);
     }
 
     [Fact]
@@ -67,10 +67,10 @@ public sealed class ConnectionMemoryTests
         Rent(open[0], 10);
         _account.TryOpen(_ => { }).ShouldBeNull();
 
-        _time.Advance(ClientWaits.Grace);
+        _time.Advance(StalledClientTracker.Grace);
 
         _account.TryOpen(_ => { }).ShouldNotBeNull();
-        _budget.TakenBytes.ShouldBe(19 * ConnectionBytes);
+        _budget.ReservedBytes.ShouldBe(19 * ConnectionBytes);
     }
 
     [Fact]
@@ -83,7 +83,7 @@ public sealed class ConnectionMemoryTests
         using var exemption = ConnectionMemory.Exempt(call, 500 * ConnectionMemory.BlockBytes);
         Rent(connection, 500);
 
-        _budget.TakenBytes.ShouldBe(ConnectionBytes);
+        _budget.ReservedBytes.ShouldBe(ConnectionBytes);
     }
 
     [Theory]
@@ -91,7 +91,7 @@ public sealed class ConnectionMemoryTests
     [InlineData(2048, SlowClientGuard.LargeBlockBytes)]
     public void A_long_write_gets_large_buffers_only_on_a_fast_connection(int movedBlocks, int expectedBytes)
     {
-        using var connection = new ConnectionAccount(new MemoryBudget(limitBytes: 1 << 30), ConnectionBytes, _time).TryOpen(_ => { })!;
+        using var connection = new ConnectionBudget(new MemoryBudget(limitBytes: 1 << 30), ConnectionBytes, _time).TryOpen(_ => { })!;
         _time.Advance(TimeSpan.FromSeconds(1));
         for (var i = 0; i < movedBlocks; i++) connection.Rent().Dispose();
         var pipe = new Pipe(new(connection));

@@ -8,10 +8,10 @@ public sealed class HalfCloseTests
     [Fact]
     public async Task A_half_closed_connection_with_an_open_watch_is_not_reset()
     {
-        await using var rig = await ServerRig.OpenAsync();
-        using var client = await StalledClient.ConnectAsync(rig.Server.Address);
+        await using var fixture = await ServerFixture.OpenAsync();
+        using var client = await StalledClient.ConnectAsync(fixture.Server.Address);
         var watch = new WatchRequest { CreateRequest = new() { Key = ByteString.CopyFromUtf8("a") } };
-        await client.CallAsync(ServerRig.Watch, WireClient.Frame(watch));
+        await client.CallAsync(ServerFixture.Watch, WireClient.Frame(watch));
         await client.OpenWindowAsync(stream: 1, sizeBytes: 1000);
         await Eventually.ShouldBeAsync(() => client.Received > 0, "the watch is created");
 
@@ -19,6 +19,6 @@ public sealed class HalfCloseTests
 
         await client.Closed.InTime();
         client.IsConnectionReset.ShouldBeFalse();
-        await Eventually.ShouldBeAsync(() => rig.Node.Watches.Count == 0 && rig.Server.Connections == 0, "the watch is closed");
+        await Eventually.ShouldBeAsync(() => fixture.Node.Watches.Count == 0 && fixture.Server.Connections == 0, "the watch is closed");
     }
 }

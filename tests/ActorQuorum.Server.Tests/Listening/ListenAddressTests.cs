@@ -19,7 +19,7 @@ public sealed class ListenAddressTests
     public async Task The_server_listens_on_all_listen_addresses_instead_of_the_advertised_one()
     {
         string[] listen = [.. Enumerable.Repeat("127.0.0.1:0", 8), .. HasIPv6() ? ["[::1]:0"] : Array.Empty<string>()];
-        await using var server = await ServerRig.StartAsync(
+        await using var server = await ServerFixture.StartAsync(
             new FakeNode(), OtherMachine, new() { PendingRequests = 4 }, server: new() { ListenAddresses = listen });
 
         server.Addresses.Distinct().Count().ShouldBe(listen.Length);
@@ -27,7 +27,7 @@ public sealed class ListenAddressTests
         {
             await Eventually.ShouldBeAsync(() => server.Connections == 0, "the previous client is gone");
             using var client = new WireClient(address);
-            (await client.CallAsync(ServerRig.Put, s_put)).Code.ShouldBe(0);
+            (await client.CallAsync(ServerFixture.Put, s_put)).Code.ShouldBe(0);
         }
     }
 
@@ -53,7 +53,7 @@ public sealed class ListenAddressTests
         (await FailAsync("127.0.0.1:0", new() { MonitoringAddresses = [OtherMachine] })).ShouldContain("Set server.monitoring-listen to ");
 
         static async Task<string> FailAsync(string client, ServerOptions server) =>
-            (await Should.ThrowAsync<IOException>(() => ServerRig.StartAsync(new FakeNode(), client, server: server))).Message;
+            (await Should.ThrowAsync<IOException>(() => ServerFixture.StartAsync(new FakeNode(), client, server: server))).Message;
     }
 
     [Fact]
@@ -74,16 +74,16 @@ public sealed class ListenAddressTests
     [Fact]
     public async Task A_monitoring_address_serves_only_health_and_metrics()
     {
-        await using var rig = await ServerRig.OpenAsync(
+        await using var fixture = await ServerFixture.OpenAsync(
             server: new() { MonitoringAddresses = ["127.0.0.1:0"], AdminAddress = "127.0.0.1:0" });
-        using var json = new JsonClient(rig.Server.MonitoringAddresses[0]);
-        using var grpc = new WireClient(rig.Server.MonitoringAddresses[0]);
+        using var json = new JsonClient(fixture.Server.MonitoringAddresses[0]);
+        using var grpc = new WireClient(fixture.Server.MonitoringAddresses[0]);
 
         foreach (var path in (string[])["/health", "/livez", "/readyz", "/version", "/metrics"])
             (await json.GetAsync(path)).Status.ShouldBe(200, path);
         (await json.GetAsync("/")).Status.ShouldBe(404);
         (await json.PostAsync("/v3/kv/put", """{"key":"aw=="}""")).Status.ShouldBe(404);
-        (await grpc.CallAsync(ServerRig.Put, s_put)).Http.ShouldBe(HttpStatusCode.NotFound);
+        (await grpc.CallAsync(ServerFixture.Put, s_put)).Http.ShouldBe(HttpStatusCode.NotFound);
     }
 
     [Fact]
@@ -91,12 +91,12 @@ public sealed class ListenAddressTests
     {
         const string Warning = "Warning: etcd's API is open without authentication at 0.0.0.0:";
         var (node, log) = (new FakeNode(), new RecordingLoggers());
-        await using var local = await ServerRig.StartAsync(node, "127.0.0.1:0", log: log);
+        await using var local = await ServerFixture.StartAsync(node, "127.0.0.1:0", log: log);
         using var client = new JsonClient(local.Address);
         await CallAsync("user/add", """{"name":"root","options":{"no_password":true}}""");
-        await using (await ServerRig.StartAsync(node, "127.0.0.1:0", log: log)) log.Has("is open").ShouldBeFalse();
+        await using (await ServerFixture.StartAsync(node, "127.0.0.1:0", log: log)) log.Has("is open").ShouldBeFalse();
 
-        await using (var open = await ServerRig.StartAsync(node, "0.0.0.0:0", log: log))
+        await using (var open = await ServerFixture.StartAsync(node, "0.0.0.0:0", log: log))
         {
             using var other = new JsonClient(open.Address.Replace("0.0.0.0", "127.0.0.1", StringComparison.Ordinal));
             (await other.GetAsync("/version")).Status.ShouldBe(200);
@@ -106,7 +106,7 @@ public sealed class ListenAddressTests
         await CallAsync("user/grant", """{"user":"root","role":"root"}""");
         await CallAsync("enable", "{}");
         var later = new RecordingLoggers();
-        await using (await ServerRig.StartAsync(node, "0.0.0.0:0", log: later)) later.Has(Warning).ShouldBeFalse();
+        await using (await ServerFixture.StartAsync(node, "0.0.0.0:0", log: later)) later.Has(Warning).ShouldBeFalse();
 
         async Task CallAsync(string path, string body) => (await client.PostAsync("/v3/auth/" + path, body)).Status.ShouldBe(200);
     }

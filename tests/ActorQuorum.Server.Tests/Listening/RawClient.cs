@@ -8,10 +8,10 @@ internal static class RawClient
 {
     private static readonly TimeSpan s_timeout = TimeSpan.FromSeconds(30);
 
-    public static async Task<TcpClient> ConnectAsync(ServerRig rig)
+    public static async Task<TcpClient> ConnectAsync(ServerFixture fixture)
     {
         var client = new TcpClient();
-        await client.ConnectAsync(IPEndPoint.Parse(rig.Server.Address));
+        await client.ConnectAsync(IPEndPoint.Parse(fixture.Server.Address));
         return client;
     }
 

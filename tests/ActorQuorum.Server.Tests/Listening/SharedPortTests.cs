@@ -13,19 +13,19 @@ public sealed class SharedPortTests
     [Fact]
     public async Task Both_versions_of_HTTP_share_one_port()
     {
-        await using var rig = await ServerRig.OpenAsync();
+        await using var fixture = await ServerFixture.OpenAsync();
         for (var i = 0; i < 3; i++)
         {
-            (await rig.Client.CallAsync(ServerRig.Put, s_put)).Code.ShouldBe(0);
-            (await rig.Json.PostAsync("/v3/kv/range", """{"key":"aw=="}""")).Status.ShouldBe(200);
+            (await fixture.Client.CallAsync(ServerFixture.Put, s_put)).Code.ShouldBe(0);
+            (await fixture.Json.PostAsync("/v3/kv/range", """{"key":"aw=="}""")).Status.ShouldBe(200);
         }
     }
 
     [Fact]
     public async Task A_request_that_comes_byte_by_byte_is_answered()
     {
-        await using var rig = await ServerRig.OpenAsync();
-        using var client = await RawClient.ConnectAsync(rig);
+        await using var fixture = await ServerFixture.OpenAsync();
+        using var client = await RawClient.ConnectAsync(fixture);
         client.NoDelay = true;
         foreach (var letter in "POST /nothing HTTP/1.1\r\nHost: localhost\r\nContent-Length: 0\r\nConnection: close\r\n\r\n"u8.ToArray())
         {
@@ -38,14 +38,14 @@ public sealed class SharedPortTests
     [Fact]
     public async Task An_incomplete_body_is_not_sent_to_the_node_and_its_memory_is_returned()
     {
-        await using var rig = await ServerRig.OpenAsync();
-        using var client = await RawClient.ConnectAsync(rig);
+        await using var fixture = await ServerFixture.OpenAsync();
+        using var client = await RawClient.ConnectAsync(fixture);
         await client.GetStream().WriteAsync(
             "POST /v3/kv/put HTTP/1.1\r\nHost: localhost\r\nContent-Length: 500\r\n\r\n{\"key\":"u8.ToArray());
-        await Eventually.ShouldBeAsync(() => rig.Server.Budget.TakenBytes > 0, "the body is being read");
+        await Eventually.ShouldBeAsync(() => fixture.Server.Budget.ReservedBytes > 0, "the body is being read");
         client.Dispose();
-        await Eventually.ShouldBeAsync(() => rig.Server.Budget.TakenBytes == 0, "its memory is returned");
-        rig.Node.Requests.ShouldBe(0);
+        await Eventually.ShouldBeAsync(() => fixture.Server.Budget.ReservedBytes == 0, "its memory is returned");
+        fixture.Node.Requests.ShouldBe(0);
     }
 
     [Fact]
@@ -90,20 +90,20 @@ public sealed class SharedPortTests
     [Fact]
     public async Task Stopping_closes_silent_connections()
     {
-        await using var rig = await ServerRig.OpenAsync();
-        using var silent = await RawClient.ConnectAsync(rig);
-        await Eventually.ShouldBeAsync(() => rig.Server.Connections == 1, "the connection is accepted");
-        await rig.Server.StopAsync().WaitAsync(s_timeout);
+        await using var fixture = await ServerFixture.OpenAsync();
+        using var silent = await RawClient.ConnectAsync(fixture);
+        await Eventually.ShouldBeAsync(() => fixture.Server.Connections == 1, "the connection is accepted");
+        await fixture.Server.StopAsync().WaitAsync(s_timeout);
         (await RawClient.ReadToEndAsync(silent)).ShouldBe("");
     }
 
     [Fact]
     public async Task A_gRPC_call_over_HTTP_1_returns_not_found()
     {
-        await using var rig = await ServerRig.OpenAsync();
+        await using var fixture = await ServerFixture.OpenAsync();
         var content = new ByteArrayContent(WireClient.Frame(s_put));
         content.Headers.ContentType = new("application/grpc");
-        (await rig.Json.SendAsync(HttpMethod.Post, ServerRig.Put, content)).Status.ShouldBe(404);
-        rig.Node.Requests.ShouldBe(0);
+        (await fixture.Json.SendAsync(HttpMethod.Post, ServerFixture.Put, content)).Status.ShouldBe(404);
+        fixture.Node.Requests.ShouldBe(0);
     }
 }

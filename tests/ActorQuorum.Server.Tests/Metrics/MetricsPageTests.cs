@@ -11,11 +11,11 @@ public sealed class MetricsPageTests
     [Fact]
     public async Task Calls_are_counted_by_api_method_and_outcome()
     {
-        await using var rig = await ServerRig.OpenAsync();
-        using var client = new JsonClient(rig.Server.Address);
-        for (var i = 0; i < 3; i++) await rig.Client.CallAsync(ServerRig.Put, s_put);
-        await rig.Client.CallAsync(ServerRig.Put, new PutRequest());
-        await rig.Client.CallAsync("/what.Ever/" + Guid.NewGuid(), s_put);
+        await using var fixture = await ServerFixture.OpenAsync();
+        using var client = new JsonClient(fixture.Server.Address);
+        for (var i = 0; i < 3; i++) await fixture.Client.CallAsync(ServerFixture.Put, s_put);
+        await fixture.Client.CallAsync(ServerFixture.Put, new PutRequest());
+        await fixture.Client.CallAsync("/what.Ever/" + Guid.NewGuid(), s_put);
         await client.PostAsync("/v3/kv/put", """{"key":"YQ=="}""");
         await client.PostAsync("/v3/kv/put", "{");
         var page = await client.GetAsync("/metrics");
@@ -38,9 +38,9 @@ public sealed class MetricsPageTests
     [Fact]
     public async Task Each_server_shows_the_metrics_of_its_own_node()
     {
-        await using var first = await ServerRig.OpenAsync();
-        await using var second = await ServerRig.OpenAsync();
-        await first.Client.CallAsync(ServerRig.Put, s_put);
+        await using var first = await ServerFixture.OpenAsync();
+        await using var second = await ServerFixture.OpenAsync();
+        await first.Client.CallAsync(ServerFixture.Put, s_put);
         using var client = new JsonClient(second.Server.Address);
         (await client.GetAsync("/metrics")).Body.ShouldNotContain("KV/Put");
     }
@@ -51,8 +51,8 @@ public sealed class MetricsPageTests
     [Fact]
     public async Task The_page_is_well_formed()
     {
-        await using var rig = await ServerRig.OpenAsync();
-        using var client = new JsonClient(rig.Server.Address);
+        await using var fixture = await ServerFixture.OpenAsync();
+        using var client = new JsonClient(fixture.Server.Address);
         await client.PostAsync("/v3/kv/put", """{"key":"YQ=="}""");
         var body = (await client.GetAsync("/metrics")).Body;
         body.ShouldEndWith("\n");

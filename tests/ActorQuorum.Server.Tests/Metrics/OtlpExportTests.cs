@@ -13,11 +13,11 @@ public sealed class OtlpExportTests
     public async Task Only_the_metrics_of_this_node_are_sent_to_the_collector()
     {
         using var collector = new Collector();
-        await using var otherNode = await ServerRig.OpenAsync();
+        await using var otherNode = await ServerFixture.OpenAsync();
         await using var server = await StartAsync(collector.Endpoint);
-        await otherNode.Client.CallAsync(ServerRig.DeleteRange, new DeleteRangeRequest { Key = ByteString.CopyFromUtf8("k") });
+        await otherNode.Client.CallAsync(ServerFixture.DeleteRange, new DeleteRangeRequest { Key = ByteString.CopyFromUtf8("k") });
         using var client = new WireClient(server.Address);
-        (await client.CallAsync(ServerRig.Put, new PutRequest { Key = ByteString.CopyFromUtf8("k") })).Code.ShouldBe(0);
+        (await client.CallAsync(ServerFixture.Put, new PutRequest { Key = ByteString.CopyFromUtf8("k") })).Code.ShouldBe(0);
 
         var (head, body) = await collector.Received.WaitAsync(TimeSpan.FromSeconds(30));
         head.ShouldStartWith("POST /v1/metrics HTTP/1.1\r\n");
@@ -40,11 +40,11 @@ public sealed class OtlpExportTests
         closed.Dispose();
         var server = await StartAsync(endpoint);
         using var client = new WireClient(server.Address);
-        (await client.CallAsync(ServerRig.Put, new PutRequest { Key = ByteString.CopyFromUtf8("k") })).Code.ShouldBe(0);
+        (await client.CallAsync(ServerFixture.Put, new PutRequest { Key = ByteString.CopyFromUtf8("k") })).Code.ShouldBe(0);
         await server.StopAsync().WaitAsync(TimeSpan.FromSeconds(30));
     }
 
-    private static Task<EtcdServer> StartAsync(Uri endpoint) => ServerRig.StartAsync(
+    private static Task<EtcdServer> StartAsync(Uri endpoint) => ServerFixture.StartAsync(
         new FakeNode(), "127.0.0.1:0",
         metrics: new MetricsOptions { Otlp = new OtlpOptions { Endpoint = endpoint, Interval = TimeSpan.FromSeconds(1) } });
 

@@ -19,7 +19,7 @@ public sealed class ServerInstrumentsTests
         using var reader = new MetricReader(scope);
         using var instruments = new ServerInstruments(scope, "n1", new MemoryBudget(1));
         var plain = new Method<int, int>(MethodType.Unary, "s", "m", s_marshaller, s_marshaller);
-        var tally = new MethodTally(plain);
+        var tally = new MethodMetrics(plain);
         var method = MeasuredMethod.Create(plain, tally);
         var (request, answer) = (new Request(), new Answer());
         for (var i = 0; i < 1000; i++) Count();
@@ -32,7 +32,7 @@ public sealed class ServerInstrumentsTests
         {
             instruments.RecordStart(tally);
             method.ResponseMarshaller.ContextualSerializer(method.RequestMarshaller.ContextualDeserializer(request) + 2, answer);
-            instruments.RecordCall(ServerInstruments.Grpc, ServerRig.Put, StatusCode.OK, Stopwatch.GetTimestamp());
+            instruments.RecordCall(ServerInstruments.Grpc, ServerFixture.Put, StatusCode.OK, Stopwatch.GetTimestamp());
             instruments.RecordCall(ServerInstruments.Json, null, StatusCode.Unimplemented, Stopwatch.GetTimestamp());
         }
     }

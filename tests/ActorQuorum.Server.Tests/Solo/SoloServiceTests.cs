@@ -16,7 +16,7 @@ public sealed class SoloServiceTests
     public async Task The_response_contains_the_new_cluster_id(string path, string operation)
     {
         var node = new SoloNode();
-        await using var server = await ServerRig.StartAsync(node, "127.0.0.1:0");
+        await using var server = await ServerFixture.StartAsync(node, "127.0.0.1:0");
         using var client = new WireClient(server.Address);
 
         var answer = (await client.CallAsync(path, new SoloRequest { ClusterId = Cluster, MemberId = Member })).Read(SoloResponse.Parser);
@@ -32,7 +32,7 @@ public sealed class SoloServiceTests
     public async Task A_request_for_another_node_is_refused(ulong cluster, ulong member)
     {
         var node = new SoloNode();
-        await using var server = await ServerRig.StartAsync(node, "127.0.0.1:0");
+        await using var server = await ServerFixture.StartAsync(node, "127.0.0.1:0");
         using var client = new WireClient(server.Address);
 
         var answer = await client.CallAsync("/actorquorum.v1.Solo/Reset", new SoloRequest { ClusterId = cluster, MemberId = member });
@@ -45,8 +45,8 @@ public sealed class SoloServiceTests
     [Fact]
     public async Task A_node_without_this_feature_returns_an_error()
     {
-        await using var rig = await ServerRig.OpenAsync();
-        (await rig.Client.CallAsync("/actorquorum.v1.Solo/MakeSolo", new SoloRequest { ClusterId = Cluster, MemberId = Member }))
+        await using var fixture = await ServerFixture.OpenAsync();
+        (await fixture.Client.CallAsync("/actorquorum.v1.Solo/MakeSolo", new SoloRequest { ClusterId = Cluster, MemberId = Member }))
             .Code.ShouldBe(12);
     }
 
@@ -62,7 +62,7 @@ public sealed class SoloServiceTests
     [MemberData(nameof(Failures))]
     public async Task The_error_contains_the_reason_given_by_the_node(Exception failure, int code)
     {
-        await using var server = await ServerRig.StartAsync(new SoloNode { Failure = failure }, "127.0.0.1:0");
+        await using var server = await ServerFixture.StartAsync(new SoloNode { Failure = failure }, "127.0.0.1:0");
         using var client = new WireClient(server.Address);
 
         var answer = await client.CallAsync("/actorquorum.v1.Solo/MakeSolo", new SoloRequest { ClusterId = Cluster, MemberId = Member });

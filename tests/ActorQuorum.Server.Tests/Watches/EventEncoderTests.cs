@@ -13,7 +13,7 @@ public sealed class EventEncoderTests
     {
         var encoder = new EventEncoder();
         var item = new WatchEvent(KeyVersion.Restored([1], 2, 2, 1, new ValueReference(new ColdDisk(), 1, valueBytes, 0), 0), null);
-        DiskReads.TryWithout(item, each => encoder.Encode(each)).ShouldBeNull();
+        DiskReads.TryReadFromCache(item, each => encoder.Encode(each)).ShouldBeNull();
         encoder.Encode(item)[^1].ShouldBe((byte)7);
     }
 

@@ -5,9 +5,9 @@ using Grpc.Core;
 namespace ActorQuorum.Server.Tests.Watches;
 
 /// <summary>Collects the answers of a watch stream. A blocked client does not complete their writes.</summary>
-internal sealed class FakeWatchClient : IServerStreamWriter<WatchAnswer>
+internal sealed class FakeWatchClient : IServerStreamWriter<EncodedWatchResponse>
 {
-    private readonly Channel<WatchAnswer> _answers = Channel.CreateUnbounded<WatchAnswer>();
+    private readonly Channel<EncodedWatchResponse> _answers = Channel.CreateUnbounded<EncodedWatchResponse>();
     private volatile TaskCompletionSource? _blocked;
 
     public bool IsBlocked
@@ -23,7 +23,7 @@ internal sealed class FakeWatchClient : IServerStreamWriter<WatchAnswer>
 
     public WriteOptions? WriteOptions { get; set; }
 
-    public Task WriteAsync(WatchAnswer message)
+    public Task WriteAsync(EncodedWatchResponse message)
     {
         // Read the field first, because the test may block the next write as soon as it receives this message.
         var blocked = _blocked;
@@ -31,5 +31,5 @@ internal sealed class FakeWatchClient : IServerStreamWriter<WatchAnswer>
         return blocked?.Task ?? Task.CompletedTask;
     }
 
-    public Task<WatchAnswer> NextAsync() => _answers.Reader.ReadAsync().AsTask().InTime();
+    public Task<EncodedWatchResponse> NextAsync() => _answers.Reader.ReadAsync().AsTask().InTime();
 }

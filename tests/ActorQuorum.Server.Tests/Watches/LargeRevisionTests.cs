@@ -39,8 +39,9 @@ public sealed class LargeRevisionTests : WatchStreamTestBase
         earlier.Header.Revision.ShouldBe(first);
         var large = await Client.NextAsync();
 
-        await Eventually.ShouldBeAsync(() => Body.Written.WrittenCount == earlier.LaterBytes + large.LaterBytes, "all is written");
-        WatchResponse.Parser.ParseFrom(Body.Written.WrittenSpan[earlier.LaterBytes..]).Events
+        await Eventually.ShouldBeAsync(
+            () => Body.Written.WrittenCount == earlier.TrailingEventBytes + large.TrailingEventBytes, "all is written");
+        WatchResponse.Parser.ParseFrom(Body.Written.WrittenSpan[earlier.TrailingEventBytes..]).Events
             .Select(each => each.PrevKv.Key.ToStringUtf8())
             .ShouldBe(Enumerable.Range(0, Keys).Select(i => $"a{i:D4}"));
     }
@@ -61,7 +62,7 @@ public sealed class LargeRevisionTests : WatchStreamTestBase
         Client.IsBlocked = false;
 
         await Should.ThrowAsync<StalledClientException>(() => Sending.InTime());
-        Body.Written.WrittenCount.ShouldBeLessThan(large.LaterBytes);
+        Body.Written.WrittenCount.ShouldBeLessThan(large.TrailingEventBytes);
     }
 
     [Fact]
@@ -71,14 +72,15 @@ public sealed class LargeRevisionTests : WatchStreamTestBase
         for (var i = 0; i < 3; i++) await CreateAsync(new() { Key = Text("a"), RangeEnd = Text("b") });
         DeleteAll();
 
-        WatchAnswer[] answers = [await Client.NextAsync(), await Client.NextAsync(), await Client.NextAsync()];
+        EncodedWatchResponse[] answers = [await Client.NextAsync(), await Client.NextAsync(), await Client.NextAsync()];
 
-        await Eventually.ShouldBeAsync(() => Body.Written.WrittenCount == answers.Sum(answer => answer.LaterBytes), "all is written");
+        await Eventually.ShouldBeAsync(
+            () => Body.Written.WrittenCount == answers.Sum(answer => answer.TrailingEventBytes), "all is written");
         WatchResponse.Parser.ParseFrom(Body.Written.WrittenSpan).Events.Count.ShouldBe(9000);
         Batches.ReadCount.ShouldBe(1);
         await Eventually.ShouldBeAsync(() => Time.Waiting.Count == 1, "the batch is idle, and the holds have ended");
         Time.Advance(TimeSpan.FromSeconds(1));
-        SpareMemory.TakenBytes.ShouldBe(0);
+        SpareMemory.ReservedBytes.ShouldBe(0);
     }
 
     [Fact]
@@ -126,8 +128,8 @@ public sealed class LargeRevisionTests : WatchStreamTestBase
         for (var i = 0; i < 10; i++)
             txn.Success.Add(new RequestOp { RequestPut = new() { Key = Text($"a{i}"), Value = Text("0123456789") } });
         Store.Apply(1, Command.Encode(CommandKind.Txn, txn));
-        Store.Announce();
-        var answers = new List<WatchAnswer> { await Client.NextAsync() };
+        Store.NotifyPublished();
+        var answers = new List<EncodedWatchResponse> { await Client.NextAsync() };
         while (answers[^1].IsFragment) answers.Add(await Client.NextAsync());
         answers.Count.ShouldBe(4);
         answers.Sum(answer => answer.Events.Count).ShouldBe(10);
@@ -137,6 +139,6 @@ public sealed class LargeRevisionTests : WatchStreamTestBase
     private void DeleteAll()
     {
         Store.Apply(1, Command.Encode(CommandKind.DeleteRange, new DeleteRangeRequest { Key = Text("a"), RangeEnd = Text("b") }));
-        Store.Announce();
+        Store.NotifyPublished();
     }
 }

@@ -22,13 +22,13 @@ public sealed class WatchMemoryTests : WatchStreamTestBase
         Put("a", value);
         var answer = await Client.NextAsync();
         await Eventually.ShouldBeAsync(() => Time.Waiting.Count == 1, "the sender waits for the client");
-        EventMemory.TakenBytes.ShouldBe(0);
+        EventMemory.ReservedBytes.ShouldBe(0);
         await Eventually.ShouldBeAsync(() => IsEventFreed("a"), "the event is freed");
 
         Body.IsSlow = false;
         Body.Read();
 
-        await Eventually.ShouldBeAsync(() => Body.Written.WrittenCount == answer.LaterBytes, "the event is written");
+        await Eventually.ShouldBeAsync(() => Body.Written.WrittenCount == answer.TrailingEventBytes, "the event is written");
         WatchResponse.Parser.ParseFrom(Body.Written.WrittenSpan).Events.Single().Kv.Value.ToStringUtf8().ShouldBe(value);
     }
 
@@ -67,7 +67,7 @@ public sealed class WatchMemoryTests : WatchStreamTestBase
     public async Task Large_events_wait_in_the_store_until_there_is_memory()
     {
         await CreateAsync(new() { Key = Text("a"), PrevKv = true });
-        EventMemory.TryTakeRequest(900_000).ShouldBeTrue();
+        EventMemory.TryReserveRequest(900_000).ShouldBeTrue();
         Put("a", new string('x', 100_000));
         await Eventually.ShouldBeAsync(() => Time.Waiting.Count == 1, "the sender waits for memory");
         Client.Waiting.ShouldBe(0);
@@ -75,7 +75,7 @@ public sealed class WatchMemoryTests : WatchStreamTestBase
         EventMemory.Return(900_000);
         Time.Advance(TimeSpan.FromSeconds(1));
         (await Client.NextAsync()).SizeBytes.ShouldBeInRange(100_000, 110_000);
-        await Eventually.ShouldBeAsync(() => EventMemory.TakenBytes == 0, "the client has read the event");
+        await Eventually.ShouldBeAsync(() => EventMemory.ReservedBytes == 0, "the client has read the event");
     }
 
     [Fact]
@@ -83,7 +83,7 @@ public sealed class WatchMemoryTests : WatchStreamTestBase
     {
         Store.Watches.RetainedBytes = 0;
         await CreateAsync(new() { Key = Text("a") });
-        EventMemory.TryTakeRequest(900_000).ShouldBeTrue();
+        EventMemory.TryReserveRequest(900_000).ShouldBeTrue();
         var value = PutAndForget("a", 100_000);
         await Eventually.ShouldBeAsync(() => Time.Waiting.Count == 1, "the sender waits for memory");
         Put("a");
@@ -111,7 +111,7 @@ public sealed class WatchMemoryTests : WatchStreamTestBase
             Body.Read();
         }
 
-        await Eventually.ShouldBeAsync(() => SpareMemory.TakenBytes == 0, "the client has read the event");
+        await Eventually.ShouldBeAsync(() => SpareMemory.ReservedBytes == 0, "the client has read the event");
         Sending.IsCompleted.ShouldBeFalse();
     }
 
@@ -126,7 +126,7 @@ public sealed class WatchMemoryTests : WatchStreamTestBase
         Time.Advance(SlowClientGuard.Timeout);
         (await Should.ThrowAsync<StalledClientException>(() => Sending.InTime()))
             .Message.ShouldBe("it read less than 32 KiB in 10 s");
-        (EventMemory.TakenBytes, SpareMemory.TakenBytes).ShouldBe((0, 0));
+        (EventMemory.ReservedBytes, SpareMemory.ReservedBytes).ShouldBe((0, 0));
     }
 
     [Fact]
@@ -136,14 +136,14 @@ public sealed class WatchMemoryTests : WatchStreamTestBase
         await CreateAsync(new() { Key = Text(large), WatchId = 5 });
         await Stream.EnqueueAsync(new() { CreateRequest = new() { Key = Text("a"), RangeEnd = Text(large) } }, CancellationToken.None);
         (await Client.NextAsync()).CancelReason.ShouldBe("etcdserver: too many requests");
-        WatchMemory.TakenBytes.ShouldBe(1600);
+        WatchMemory.ReservedBytes.ShouldBe(1600);
 
         await Stream.EnqueueAsync(new() { CancelRequest = new() { WatchId = 5 } }, CancellationToken.None);
         (await Client.NextAsync()).IsCanceled.ShouldBeTrue();
-        WatchMemory.TakenBytes.ShouldBe(0);
+        WatchMemory.ReservedBytes.ShouldBe(0);
         await CreateAsync(new() { Key = Text("a"), RangeEnd = Text(large) });
         Stream.Dispose();
-        WatchMemory.TakenBytes.ShouldBe(0);
+        WatchMemory.ReservedBytes.ShouldBe(0);
     }
 
     private bool IsEventFreed(string key)

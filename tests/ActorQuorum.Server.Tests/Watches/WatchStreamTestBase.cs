@@ -71,6 +71,6 @@ public abstract class WatchStreamTestBase : IDisposable
     private protected void Put(string key, string value = "")
     {
         Store.Apply(1, Command.Encode(CommandKind.Put, new PutRequest { Key = Text(key), Value = Text(value) }));
-        Store.Announce();
+        Store.NotifyPublished();
     }
 }

@@ -52,7 +52,7 @@ public sealed class WatchStreamTests : WatchStreamTestBase
         (await Client.NextAsync()).IsCreated.ShouldBeTrue();
         (await Client.NextAsync()).Events.Count.ShouldBe(5);
         var progress = await Client.NextAsync();
-        (progress.WatchId, progress.Header.Revision).ShouldBe((WatchAnswer.NoWatch, 7));
+        (progress.WatchId, progress.Header.Revision).ShouldBe((EncodedWatchResponse.NoWatch, 7));
     }
 
     [Fact]

@@ -65,7 +65,7 @@ public sealed class ConfigurationCacheTests
     {
         var set = new OperationSet(Completed, Lost);
         foreach (var at in completed) set.Add(at);
-        foreach (var at in lost) set.FlipLost(at);
+        foreach (var at in lost) set.ToggleUnknown(at);
         return set;
     }
 }

@@ -22,7 +22,7 @@ public sealed class PropertyTests
         {
             var history = RandomHistories.CreateHistory(generated);
             var timeline = Timeline<RegisterInput, RegisterOutput>.Of(history);
-            var end = new Search<long?, RegisterInput, RegisterOutput>(Model, timeline, 5_000_000).Run();
+            var end = new LinearizationSearch<long?, RegisterInput, RegisterOutput>(Model, timeline, 5_000_000).Run();
             end.Verdict.ShouldBe(Verdict.Linearizable);
             ShouldExplain(end.Order, history);
         });
@@ -89,10 +89,10 @@ public sealed class PropertyTests
     /// Checks that the linearization contains each answered operation once, respects real-time order and is legal in the model.
     /// </summary>
     private static void ShouldExplain(
-        IReadOnlyList<PlacedOperation<RegisterInput, RegisterOutput>> order, List<Operation<RegisterInput, RegisterOutput>> history)
+        IReadOnlyList<RankedOperation<RegisterInput, RegisterOutput>> order, List<Operation<RegisterInput, RegisterOutput>> history)
     {
         order.Select(o => o.Operation).Distinct().Count().ShouldBe(order.Count);
-        order.Count(o => !o.IsLost).ShouldBe(history.Count(o => o.Outcome.IsKnown));
+        order.Count(o => !o.HasUnknownOutcome).ShouldBe(history.Count(o => o.Outcome.IsKnown));
         var state = Model.Initial;
         var latestCall = long.MinValue;
         foreach (var (operation, _, _) in order)

@@ -16,9 +16,9 @@ public sealed class LoadShapeTests
         var shapes = Draw(200, scale);
 
         Enum.GetValues<LoadKind>().ShouldBeSubsetOf(shapes.SelectMany(shape => shape.Writers));
-        Enum.GetValues<Hardship>().ShouldBeSubsetOf(shapes.SelectMany(shape => shape.Hardships));
+        Enum.GetValues<AdverseCondition>().ShouldBeSubsetOf(shapes.SelectMany(shape => shape.AdverseConditions));
         Enum.GetValues<DeleteStyle>().ShouldBeSubsetOf(shapes.Select(shape => shape.Deletes));
-        shapes.ShouldContain(shape => shape.Hardships.IsEmpty);
+        shapes.ShouldContain(shape => shape.AdverseConditions.IsEmpty);
         shapes.ShouldContain(shape => shape.KeyBytes < 40 && shape.ValueBytes == 1);
         shapes.ShouldContain(shape => shape.KeyBytes > 200 && shape.KeyBytes < 1000 && shape.HasCommonPrefix);
         shapes.ShouldContain(shape => shape.KeyBytes > scale.RequestBytes / 2 && !shape.HasCommonPrefix);
@@ -51,5 +51,5 @@ public sealed class LoadShapeTests
     }
 
     private static List<LoadShape> Draw(int count, LoadScale scale) =>
-        [.. Enumerable.Range(1, count).Select(seed => LoadShape.Draw((ulong)seed, scale))];
+        [.. Enumerable.Range(1, count).Select(seed => LoadShape.CreateRandom((ulong)seed, scale))];
 }

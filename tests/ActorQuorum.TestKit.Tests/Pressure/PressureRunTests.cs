@@ -18,11 +18,11 @@ public sealed class PressureRunTests
 
     [Fact]
     [Trait("Length", "long")]
-    public void A_backlog_of_upkeep_costs_no_holder_its_lock() => Run(150, LoadKind.Overwrite, Hardship.SlowUpkeepDisk);
+    public void A_backlog_of_upkeep_costs_no_holder_its_lock() => Run(150, LoadKind.Overwrite, AdverseCondition.SlowUpkeepDisk);
 
     [Fact]
     [Trait("Length", "long")]
-    public void Slow_merges_cost_no_holder_its_lock() => Run(168, LoadKind.Churn, Hardship.SlowMerges);
+    public void Slow_merges_cost_no_holder_its_lock() => Run(168, LoadKind.Churn, AdverseCondition.SlowMerges);
 
     [Fact]
     [Trait("Length", "long")]
@@ -34,7 +34,8 @@ public sealed class PressureRunTests
 
     [Fact]
     [Trait("Length", "long")]
-    public void A_member_without_room_for_its_next_snapshot_frees_its_garbage() => Run(6181, LoadKind.LargeLease, Hardship.SharedDisk);
+    public void A_member_without_room_for_its_next_snapshot_frees_its_garbage() =>
+        Run(6181, LoadKind.LargeLease, AdverseCondition.SharedDisk);
 
     [Fact]
     [Trait("Length", "long")]
@@ -42,7 +43,7 @@ public sealed class PressureRunTests
 
     [Fact]
     [Trait("Length", "long")]
-    public void A_call_that_waits_on_a_full_leader_moves_to_its_successor() => Run(841039, LoadKind.Fill, Hardship.SharedDisk);
+    public void A_call_that_waits_on_a_full_leader_moves_to_its_successor() => Run(841039, LoadKind.Fill, AdverseCondition.SharedDisk);
 
     [Fact]
     [Trait("Length", "long")]
@@ -52,7 +53,7 @@ public sealed class PressureRunTests
     [Fact]
     [Trait("Length", "long")]
     public void The_same_seed_gives_the_same_run() =>
-        Run(4, LoadKind.Churn, Hardship.Crashes).Cluster.TraceHash.ShouldBe(Run(4, LoadKind.Churn).Cluster.TraceHash);
+        Run(4, LoadKind.Churn, AdverseCondition.Crashes).Cluster.TraceHash.ShouldBe(Run(4, LoadKind.Churn).Cluster.TraceHash);
 
     [Fact]
     [Trait("Length", "long")]
@@ -87,29 +88,29 @@ public sealed class PressureRunTests
     [Fact]
     [Trait("Length", "medium")]
     public void A_leader_whose_disk_other_files_fill_keeps_the_history_for_watches() =>
-        Should.NotThrow(new SickMinorityRun(new() { Seed = 50194 }).Execute);
+        Should.NotThrow(new DegradedMinorityRun(new() { Seed = 50194 }).Execute);
 
     [Fact]
     [Trait("Length", "long")]
     public void The_first_seeds_with_a_sick_minority_pass_and_reach_every_sickness()
     {
-        var missing = Enum.GetValues<Sickness>().ToHashSet();
+        var missing = Enum.GetValues<Degradation>().ToHashSet();
         for (ulong seed = 1; seed <= MaxSweepSeeds && missing.Count > 0; seed++)
         {
-            var run = new SickMinorityRun(new() { Seed = seed });
+            var run = new DegradedMinorityRun(new() { Seed = seed });
             Should.NotThrow(run.Execute, $"aq simulate --seed {seed} --runs sick");
-            missing.ExceptWith(run.Sicknesses);
+            missing.ExceptWith(run.Degradations);
         }
 
         missing.ShouldBeEmpty();
     }
 
-    /// <summary>Also checks the shape, because a change to <see cref="LoadShape.Draw"/> gives a seed another one.</summary>
-    private static PressureRun Run(ulong seed, LoadKind kind, params Hardship[] hardships)
+    /// <summary>Also checks the shape, because a change to <see cref="LoadShape.CreateRandom"/> gives a seed another one.</summary>
+    private static PressureRun Run(ulong seed, LoadKind kind, params AdverseCondition[] hardships)
     {
         var run = new PressureRun(new() { Seed = seed });
         run.Shape.Writers.ShouldContain(kind);
-        hardships.ShouldBeSubsetOf(run.Shape.Hardships);
+        hardships.ShouldBeSubsetOf(run.Shape.AdverseConditions);
         run.Execute();
         return run;
     }

@@ -10,7 +10,7 @@ public sealed class LeaderDelayTests
     {
         var cluster = new SimulatedCluster(1, seed: 1);
         var founder = cluster.RunUntilLeader();
-        founder.Actors!.View.MostMembers.ShouldBe(1);
+        founder.Actors!.View.MaxMemberCount.ShouldBe(1);
         SimulatedNode[] newcomers = [cluster.Add(), cluster.Add()];
         var change = cluster.Attach(founder, newcomers);
         foreach (var newcomer in newcomers) cluster.Join(newcomer);
@@ -19,7 +19,7 @@ public sealed class LeaderDelayTests
         foreach (var node in cluster.Nodes) cluster.Crash(node);
         cluster.Restart(founder);
         cluster.RunFor(TimeSpan.FromSeconds(0.1));
-        founder.Actors!.View.MostMembers.ShouldBe(3);
+        founder.Actors!.View.MaxMemberCount.ShouldBe(3);
     }
 
     [Fact]
@@ -30,6 +30,6 @@ public sealed class LeaderDelayTests
         var last = cluster.Nodes.Single(node => node != leader);
         cluster.Detach(leader, leader);
         cluster.RunUntil(() => last.Actors!.View.Status.Members.Count == 1, "the leader is removed");
-        last.Actors!.View.MostMembers.ShouldBe(2);
+        last.Actors!.View.MaxMemberCount.ShouldBe(2);
     }
 }

@@ -35,7 +35,7 @@ public sealed class LeaseTimeTests
         var cluster = StartWithLease();
         cluster.RunFor(TimeSpan.FromSeconds(TtlSeconds - 5));
         var follower = cluster.Nodes.First(node => node != cluster.Leader);
-        LeaseAnswers.Read(Answer(cluster, cluster.KeepAlive(follower, Lease)).Payload).TtlSeconds.ShouldBe(TtlSeconds);
+        LeaseResponses.Read(Answer(cluster, cluster.KeepAlive(follower, Lease)).Payload).TtlSeconds.ShouldBe(TtlSeconds);
         RestartAll(cluster);
         cluster.RunFor(TimeSpan.FromSeconds(TtlSeconds - 1));
         cluster.Leader!.Leases.ShouldBe([Lease]);

@@ -11,21 +11,21 @@ public sealed class ProcessorRangeTests
     [Fact]
     public void A_range_without_a_limit_has_every_key()
     {
-        var rig = Fill(new(), keys: 1200);
+        var fixture = Fill(new(), keys: 1200);
 
-        rig.Call(rig.Follower, "all").ShouldBe("1200");
-        rig.Call(rig.Follower, "as compiled earlier").ShouldBe("1000");
+        fixture.Call(fixture.Follower, "all").ShouldBe("1200");
+        fixture.Call(fixture.Follower, "as compiled earlier").ShouldBe("1000");
 
-        rig.Settle();
-        rig.Warnings.ShouldNotContain(line => line.Contains("processor"));
+        fixture.Settle();
+        fixture.Warnings.ShouldNotContain(line => line.Contains("processor"));
     }
 
     [Fact]
     public void A_range_beyond_the_operation_limit_fails_its_command()
     {
-        var rig = Fill(new(nodes: 1), keys: 1200);
+        var fixture = Fill(new(nodes: 1), keys: 1200);
 
-        rig.Call(rig.Leader, "near the limit").ShouldContain("more than 100000 reads and writes");
+        fixture.Call(fixture.Leader, "near the limit").ShouldContain("more than 100000 reads and writes");
     }
 
     [Theory]
@@ -33,25 +33,25 @@ public sealed class ProcessorRangeTests
     [InlineData(1001, true)]
     public void A_replayed_command_of_an_older_release_keeps_its_result_and_logs_a_truncation(int keys, bool isTruncated)
     {
-        var rig = Fill(new(nodes: 1, SimulatedReleases.Older), keys);
-        var node = rig.Leader;
-        rig.Call(node, "all").ShouldBe("1000");
-        rig.Warnings.Clear();
+        var fixture = Fill(new(nodes: 1, SimulatedReleases.Older), keys);
+        var node = fixture.Leader;
+        fixture.Call(node, "all").ShouldBe("1000");
+        fixture.Warnings.Clear();
 
         node.InstalledRelease = SimulatedReleases.Newer;
-        rig.Restart(node);
+        fixture.Restart(node);
 
         node.Content["total"].ShouldBe("1000");
-        rig.Warnings.Exists(line => line.Contains("only the first 1000 keys", StringComparison.Ordinal)).ShouldBe(isTruncated);
-        rig.Call(node, "all").ShouldBe($"{keys}");
+        fixture.Warnings.Exists(line => line.Contains("only the first 1000 keys", StringComparison.Ordinal)).ShouldBe(isTruncated);
+        fixture.Call(node, "all").ShouldBe($"{keys}");
     }
 
-    private static HandlerCluster Fill(HandlerCluster rig, int keys)
+    private static HandlerCluster Fill(HandlerCluster fixture, int keys)
     {
-        rig.Model = Handle;
-        rig.Handler = (_, store, payload) => Handle(store, payload);
-        rig.Call(rig.Leader, "fill");
-        return rig;
+        fixture.Model = Handle;
+        fixture.Handler = (_, store, payload) => Handle(store, payload);
+        fixture.Call(fixture.Leader, "fill");
+        return fixture;
 
         Bytes Handle(ProcessorTransaction store, Bytes payload)
         {

@@ -16,37 +16,37 @@ namespace ActorQuorum.TestKit.Tests.Simulation;
 [Trait("Row", "CO-2")]
 public sealed class ProcessorUpgradeTests
 {
-    private HandlerCluster _rig = new(release: SimulatedReleases.Older);
+    private HandlerCluster _fixture = new(release: SimulatedReleases.Older);
 
-    private SimulatedCluster Cluster => _rig.Cluster;
+    private SimulatedCluster Cluster => _fixture.Cluster;
 
     [Fact]
     public void A_rolling_upgrade_executes_no_old_command_again()
     {
-        _rig.Call(_rig.Leader, "1,000");
-        _rig.Call(_rig.Leader, "5");
-        _rig.Settle();
-        _rig.Calls.Clear();
+        _fixture.Call(_fixture.Leader, "1,000");
+        _fixture.Call(_fixture.Leader, "5");
+        _fixture.Settle();
+        _fixture.Calls.Clear();
 
-        _rig.Handler = AddLeniently;
+        _fixture.Handler = AddLeniently;
         foreach (var node in Cluster.Nodes)
         {
             Cluster.HandOver(node);
-            _rig.Settle();
+            _fixture.Settle();
             node.InstalledRelease = SimulatedReleases.Newer;
-            _rig.Restart(node);
+            _fixture.Restart(node);
         }
 
-        _rig.Calls.ShouldBeEmpty();
+        _fixture.Calls.ShouldBeEmpty();
         Cluster.Nodes.ShouldAllBe(node => node.Level == FeatureLevel.Current && node.Content["sum"] == "5");
     }
 
     [Fact]
     public void A_follower_that_is_elected_while_it_waits_for_the_copy_executes_its_log()
     {
-        _rig.Call(_rig.Leader, "5");
-        _rig.Settle();
-        var upgraded = _rig.Follower;
+        _fixture.Call(_fixture.Leader, "5");
+        _fixture.Settle();
+        var upgraded = _fixture.Follower;
         Cluster.Drop(message => message.Kind == nameof(SnapshotOffer));
         upgraded.InstalledRelease = SimulatedReleases.Newer;
         Cluster.Crash(upgraded);
@@ -54,23 +54,23 @@ public sealed class ProcessorUpgradeTests
         Cluster.RunFor(TimeSpan.FromSeconds(3));
         upgraded.Content.ShouldBeEmpty();
 
-        _rig.Leader.Actors!.HandOver(upgraded.Id);
-        _rig.Settle();
+        _fixture.Leader.Actors!.HandOver(upgraded.Id);
+        _fixture.Settle();
 
-        _rig.Call(upgraded, "1").ShouldBe("6");
+        _fixture.Call(upgraded, "1").ShouldBe("6");
     }
 
     [Fact]
     public void A_handler_that_changes_with_the_upgrade_yields_to_the_older_leader()
     {
-        var upgraded = _rig.Follower;
+        var upgraded = _fixture.Follower;
         upgraded.InstalledRelease = SimulatedReleases.Newer;
-        upgraded.ChangedKeys.Add("sum");
-        _rig.Handler = (node, store, payload) => node == upgraded ? AddLeniently(node, store, payload) : Add(store, payload);
-        _rig.Restart(upgraded);
+        upgraded.CorruptedKeys.Add("sum");
+        _fixture.Handler = (node, store, payload) => node == upgraded ? AddLeniently(node, store, payload) : Add(store, payload);
+        _fixture.Restart(upgraded);
 
-        _rig.Call(_rig.Leader, "1,000").ShouldContain("failed");
-        _rig.Settle();
+        _fixture.Call(_fixture.Leader, "1,000").ShouldContain("failed");
+        _fixture.Settle();
 
         Cluster.Coverage.Repairs.ShouldBe(1);
         upgraded.Content.ShouldBeEmpty();
@@ -80,7 +80,7 @@ public sealed class ProcessorUpgradeTests
     [Fact]
     public void The_members_compare_their_hashes_once_after_an_upgrade()
     {
-        _rig.Call(_rig.Leader, "5");
+        _fixture.Call(_fixture.Leader, "5");
         var replies = 0;
         Cluster.Delay(message =>
         {
@@ -89,8 +89,8 @@ public sealed class ProcessorUpgradeTests
         });
 
         foreach (var node in Cluster.Nodes) node.InstalledRelease = SimulatedReleases.Newer;
-        _rig.Restart(Cluster.Nodes);
-        _rig.Settle();
+        _fixture.Restart(Cluster.Nodes);
+        _fixture.Settle();
 
         replies.ShouldBe(2);
     }
@@ -98,17 +98,17 @@ public sealed class ProcessorUpgradeTests
     [Fact]
     public void After_an_upgrade_old_commands_reach_neither_a_restarted_member_nor_an_empty_one()
     {
-        _rig.Call(_rig.Leader, "5");
+        _fixture.Call(_fixture.Leader, "5");
         foreach (var node in Cluster.Nodes) node.InstalledRelease = SimulatedReleases.Newer;
-        _rig.Restart(Cluster.Nodes);
+        _fixture.Restart(Cluster.Nodes);
 
         foreach (var node in Cluster.Nodes) node.Builder = new();
-        _rig.Restart(Cluster.Nodes);
-        var emptied = _rig.Follower;
+        _fixture.Restart(Cluster.Nodes);
+        var emptied = _fixture.Follower;
         Cluster.Crash(emptied);
         Cluster.Wipe(emptied);
         Cluster.Restart(emptied);
-        _rig.Settle();
+        _fixture.Settle();
 
         Cluster.Nodes.ShouldAllBe(node => node.Content["sum"] == "5");
     }
@@ -116,48 +116,48 @@ public sealed class ProcessorUpgradeTests
     [Fact]
     public void A_replay_that_would_change_all_members_stops()
     {
-        _rig.Call(_rig.Leader, "1,000");
-        _rig.Call(_rig.Leader, "5");
-        _rig.Settle();
-        var former = _rig.Handler;
+        _fixture.Call(_fixture.Leader, "1,000");
+        _fixture.Call(_fixture.Leader, "5");
+        _fixture.Settle();
+        var former = _fixture.Handler;
 
-        _rig.Handler = AddLeniently;
-        Should.Throw<GuaranteeViolationException>(() => _rig.Restart(Cluster.Nodes)).Message.ShouldContain("start the previous build");
+        _fixture.Handler = AddLeniently;
+        Should.Throw<GuaranteeViolationException>(() => _fixture.Restart(Cluster.Nodes)).Message.ShouldContain("start the previous build");
 
-        _rig.Handler = former;
-        _rig.Restart(Cluster.Nodes);
+        _fixture.Handler = former;
+        _fixture.Restart(Cluster.Nodes);
         Cluster.Nodes.ShouldAllBe(node => node.Content["sum"] == "5");
     }
 
     [Fact]
     public void A_handler_that_writes_other_values_is_refused_until_the_upgrade_is_complete()
     {
-        var upgraded = _rig.Follower;
-        _rig.Handler = (node, store, payload) => Add(store, node.InstalledRelease == SimulatedReleases.Newer ? $"{payload}0" : payload);
-        upgraded.ChangedKeys.Add("sum");
+        var upgraded = _fixture.Follower;
+        _fixture.Handler = (node, store, payload) => Add(store, node.InstalledRelease == SimulatedReleases.Newer ? $"{payload}0" : payload);
+        upgraded.CorruptedKeys.Add("sum");
         Upgrade(upgraded);
 
-        _rig.Call(_rig.Leader, "5").ShouldBe("5");
-        _rig.Settle();
+        _fixture.Call(_fixture.Leader, "5").ShouldBe("5");
+        _fixture.Settle();
 
         upgraded.Content["sum"].ShouldBe("5");
         Problems(upgraded).ShouldBe(["processor-changed"]);
-        _rig.Call(_rig.Leader, "1").ShouldContain(upgraded.Name);
-        _rig.Call(upgraded, "1").ShouldStartWith("a handler produces different results");
+        _fixture.Call(_fixture.Leader, "1").ShouldContain(upgraded.Name);
+        _fixture.Call(upgraded, "1").ShouldStartWith("a handler produces different results");
         foreach (var node in Cluster.Nodes.Where(node => node != upgraded)) Upgrade(node);
-        _rig.Call(upgraded, "1").ShouldBe("15");
+        _fixture.Call(upgraded, "1").ShouldBe("15");
         Cluster.Nodes.SelectMany(Problems).ShouldBeEmpty();
     }
 
     [Fact]
     public void Upgraded_followers_stop_asking_an_older_leader_when_its_clients_rest()
     {
-        foreach (var node in Cluster.Nodes.Where(node => node != _rig.Leader).ToList()) Upgrade(node);
-        _rig.Call(_rig.Leader, "5");
-        _rig.Settle();
+        foreach (var node in Cluster.Nodes.Where(node => node != _fixture.Leader).ToList()) Upgrade(node);
+        _fixture.Call(_fixture.Leader, "5");
+        _fixture.Settle();
         var entries = Cluster.Committed;
 
-        _rig.Settle();
+        _fixture.Settle();
 
         Cluster.Committed.ShouldBe(entries);
         Cluster.Nodes.SelectMany(Problems).ShouldBeEmpty();
@@ -168,32 +168,32 @@ public sealed class ProcessorUpgradeTests
     [InlineData(3)]
     public void A_first_replay_that_would_lose_conditional_writes_stops_and_the_older_release_can_return(int nodes)
     {
-        _rig = new(nodes, SimulatedReleases.Older);
-        _rig.Call(_rig.Leader, "1,000").ShouldContain("failed");
+        _fixture = new(nodes, SimulatedReleases.Older);
+        _fixture.Call(_fixture.Leader, "1,000").ShouldContain("failed");
         var revisions = Array.ConvertAll(["a", "b"], key => Swap(key, 0, "old"));
         Swap("a", revisions[0], "new");
         Swap("b", revisions[1], "new");
-        var former = _rig.Handler;
+        var former = _fixture.Handler;
 
-        _rig.Handler = AddLeniently;
+        _fixture.Handler = AddLeniently;
         Should.Throw<GuaranteeViolationException>(() => StartWithoutNotes(SimulatedReleases.Newer))
             .Message.ShouldContain("upgrade with the previous processor handlers");
 
-        _rig.Handler = former;
+        _fixture.Handler = former;
         foreach (var node in Cluster.Nodes) node.InstalledRelease = SimulatedReleases.Older;
-        _rig.Restart(Cluster.Nodes);
+        _fixture.Restart(Cluster.Nodes);
         Cluster.Nodes.ShouldAllBe(node => node.Content["a"] == "new" && node.Content["b"] == "new");
     }
 
     [Fact]
     public void A_first_replay_stops_if_the_new_handler_refuses_an_old_command()
     {
-        _rig = new(nodes: 1, SimulatedReleases.Older);
-        _rig.Call(_rig.Leader, "5");
+        _fixture = new(nodes: 1, SimulatedReleases.Older);
+        _fixture.Call(_fixture.Leader, "5");
         var revision = 0L;
         for (var count = 1; count <= 5; count++) revision = Swap("a", revision, $"{count}");
 
-        _rig.Handler = (_, _, _) => throw new ProcessorException("no longer allowed");
+        _fixture.Handler = (_, _, _) => throw new ProcessorException("no longer allowed");
 
         Should.Throw<GuaranteeViolationException>(() => StartWithoutNotes(SimulatedReleases.Newer)).Message.ShouldContain("would lose");
     }
@@ -201,15 +201,15 @@ public sealed class ProcessorUpgradeTests
     [Fact]
     public void A_first_replay_stops_although_each_lost_write_cancels_the_shift()
     {
-        _rig = new(nodes: 1, SimulatedReleases.Older);
+        _fixture = new(nodes: 1, SimulatedReleases.Older);
         foreach (var key in (string[])["a", "b"])
         {
-            _rig.Call(_rig.Leader, "1,000");
+            _fixture.Call(_fixture.Leader, "1,000");
             Swap(key, Swap(key, 0, "old"), "new");
             Swap($"{key}2", Swap($"{key}2", 0, "old"), "new");
         }
 
-        _rig.Handler = AddLeniently;
+        _fixture.Handler = AddLeniently;
 
         Should.Throw<GuaranteeViolationException>(() => StartWithoutNotes(SimulatedReleases.Newer)).Message.ShouldContain("would lose");
     }
@@ -217,8 +217,8 @@ public sealed class ProcessorUpgradeTests
     [Fact]
     public void A_first_replay_stops_if_a_key_loses_a_chain_of_writes_between_others()
     {
-        _rig = new(nodes: 1, SimulatedReleases.Older);
-        _rig.Call(_rig.Leader, "1,000");
+        _fixture = new(nodes: 1, SimulatedReleases.Older);
+        _fixture.Call(_fixture.Leader, "1,000");
         var revision = 0L;
         for (var count = 0; count < 3; count++)
         {
@@ -226,7 +226,7 @@ public sealed class ProcessorUpgradeTests
             for (var other = 0; other < 6; other++) Swap($"other{count}{other}", 0, "");
         }
 
-        _rig.Handler = AddLeniently;
+        _fixture.Handler = AddLeniently;
 
         Should.Throw<GuaranteeViolationException>(() => StartWithoutNotes(SimulatedReleases.Newer)).Message.ShouldContain("would lose");
     }
@@ -234,30 +234,30 @@ public sealed class ProcessorUpgradeTests
     [Fact]
     public void Revisions_that_no_handler_can_explain_do_not_disturb_a_first_replay()
     {
-        _rig = new(nodes: 1, SimulatedReleases.Older);
-        _rig.Call(_rig.Leader, "5");
+        _fixture = new(nodes: 1, SimulatedReleases.Older);
+        _fixture.Call(_fixture.Leader, "5");
         var first = Swap("a", 0, "first");
         var second = Swap("a", first, "second");
         foreach (var wrong in (long[])[first, 1, second + 1, second + 2, long.MaxValue]) Swap("a", wrong, "lost");
 
         StartWithoutNotes(SimulatedReleases.Newer);
 
-        _rig.Leader.Content["a"].ShouldBe("second");
-        Problems(_rig.Leader).ShouldBeEmpty();
+        _fixture.Leader.Content["a"].ShouldBe("second");
+        Problems(_fixture.Leader).ShouldBeEmpty();
     }
 
     [Fact]
     public void An_operator_can_confirm_the_handlers_if_clients_have_made_revisions_up()
     {
-        _rig = new(nodes: 1, SimulatedReleases.Older);
-        var node = _rig.Leader;
-        _rig.Call(node, "5");
+        _fixture = new(nodes: 1, SimulatedReleases.Older);
+        var node = _fixture.Leader;
+        _fixture.Call(node, "5");
         foreach (var key in (string[])["a", "b"]) Swap(key, Swap(key, 0, "first") - 1, "lost");
         Should.Throw<GuaranteeViolationException>(() => StartWithoutNotes(SimulatedReleases.Newer))
             .Message.ShouldContain("create the empty file");
 
         node.Disk.Open(Path.Combine(node.Options.DataDirectory, "same-handlers"), create: true).Dispose();
-        _rig.Restart(node);
+        _fixture.Restart(node);
 
         (node.Content["b"], node.Level).ShouldBe(("first", FeatureLevel.Current));
     }
@@ -267,16 +267,16 @@ public sealed class ProcessorUpgradeTests
     [InlineData("0", new[] { "processor-changed" })]
     public void A_first_replay_reports_a_failed_condition_on_the_value_of_a_handler(string addedDigit, string[] expected)
     {
-        _rig = new(nodes: 1, SimulatedReleases.Older);
-        _rig.Call(_rig.Leader, "5");
+        _fixture = new(nodes: 1, SimulatedReleases.Older);
+        _fixture.Call(_fixture.Leader, "5");
         PutIf(new() { Key = ToBytes("sum"), Target = Compare.Types.CompareTarget.Value, Value = ToBytes("5") }, "a", "written");
 
-        _rig.Handler = (_, store, payload) => Add(store, $"{payload}{addedDigit}");
+        _fixture.Handler = (_, store, payload) => Add(store, $"{payload}{addedDigit}");
 
         // The newer release would take a snapshot, in which the simulator's own checks find the change.
         StartWithoutNotes(SimulatedReleases.Older);
 
-        Problems(_rig.Leader).ShouldBe(expected);
+        Problems(_fixture.Leader).ShouldBe(expected);
     }
 
     private static ByteString ToBytes(string text) => ByteString.CopyFromUtf8(text);
@@ -284,7 +284,7 @@ public sealed class ProcessorUpgradeTests
     private void Upgrade(SimulatedNode node)
     {
         node.InstalledRelease = SimulatedReleases.Newer;
-        _rig.Restart(node);
+        _fixture.Restart(node);
     }
 
     /// <summary>The real older release has noted no revisions.</summary>
@@ -293,12 +293,12 @@ public sealed class ProcessorUpgradeTests
         foreach (var node in Cluster.Nodes)
         {
             Cluster.Crash(node, CrashMode.ProcessOnly);
-            node.Disk.Delete(Path.Combine(node.Options.DataDirectory, RevisionNote.FileName));
+            node.Disk.Delete(Path.Combine(node.Options.DataDirectory, RevisionHintFile.FileName));
             node.InstalledRelease = release;
         }
 
         foreach (var node in Cluster.Nodes) Cluster.Restart(node);
-        _rig.Settle();
+        _fixture.Settle();
     }
 
     private long Swap(string key, long revision, string value) =>
@@ -312,8 +312,8 @@ public sealed class ProcessorUpgradeTests
             Compare = { condition },
             Success = { new RequestOp { RequestPut = new() { Key = ToBytes(key), Value = ToBytes(value) } } },
         };
-        var request = Cluster.Send(_rig.Leader, RequestKind.Command, Consistency.Linearizable, Command.Encode(CommandKind.Txn, txn));
-        _rig.Await(request);
+        var request = Cluster.Send(_fixture.Leader, RequestKind.Command, Consistency.Linearizable, Command.Encode(CommandKind.Txn, txn));
+        _fixture.Await(request);
         return request.Result!.Revision;
     }
 }

@@ -48,7 +48,7 @@ public sealed class RolloutTests
     {
         var leader = new HandlerCluster().Leader.Actors!.Replica;
         var now = TimeSpan.Zero;
-        var context = new DutyContext(leader, () => now += leader.Options.Election.Timeout * 0.6, _ => { });
+        var context = new BackgroundTaskContext(leader, () => now += leader.Options.Election.Timeout * 0.6, _ => { });
         context.Update(leader.View.Core);
         var rollout = new ProcessorRollout(context);
         rollout.Handle(new Elected());

@@ -110,7 +110,7 @@ public sealed class SnapshotTests
         var laggingNode = IsolateFollower(cluster);
         Fill(cluster, 300, "meanwhile", laggingNode, valueBytes: 200);
         cluster.Heal();
-        (cluster.Network.SnapshotCutPerThousand, cluster.Network.DamagedPerThousand) = (20, 20);
+        (cluster.Network.SnapshotCutPerThousand, cluster.Network.CorruptedPerThousand) = (20, 20);
         cluster.RunUntilConverged(60);
 
         cluster.Coverage.ChunksDamaged.ShouldBeGreaterThan(0);
@@ -243,7 +243,7 @@ public sealed class SnapshotTests
     {
         var cluster = Cluster(seed: 9);
         Fill(cluster, 30);
-        cluster.Nodes[0].Forge("nobody put this");
+        cluster.Nodes[0].PutBypassingLog("nobody put this");
         Should.Throw<GuaranteeViolationException>(() => Fill(cluster, 60, "more")).Message.ShouldContain("SnapshotEqualsLog");
     }
 

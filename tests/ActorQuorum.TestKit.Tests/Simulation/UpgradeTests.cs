@@ -53,12 +53,12 @@ public sealed class UpgradeTests
         Install(SimulatedReleases.Newer, "n3");
         Lead("n3");
         ShouldStayAt(Older);
-        _cluster.Coverage.TooOld.ShouldBe(0);
+        _cluster.Coverage.ReleasesTooOld.ShouldBe(0);
 
         Install(SimulatedReleases.Newer, "n1", "n2");
         ShouldStayAt(Newer);
         Install(SimulatedReleases.Older, "n1");
-        _cluster.Coverage.TooOld.ShouldBe(1);
+        _cluster.Coverage.ReleasesTooOld.ShouldBe(1);
     }
 
     [Fact]

@@ -33,7 +33,7 @@ public sealed class ValueFileTests
 
     [Fact]
     public void About_a_third_of_the_seeds_have_value_files() =>
-        Enumerable.Range(1, 300).Count(seed => RandomSettings.ChoosesValueFiles((ulong)seed)).ShouldBeInRange(75, 125);
+        Enumerable.Range(1, 300).Count(seed => RandomSettings.UsesValueFiles((ulong)seed)).ShouldBeInRange(75, 125);
 
     private static IEnumerable<string> FindMissed(ValueCounts counts) =>
         typeof(ValueCounts).GetProperties().Where(count => count.GetValue(counts) is 0L).Select(count => count.Name);

@@ -87,6 +87,6 @@ public sealed class WindowsRuleTests
 
         run.Execute();
 
-        run.Cluster.Nodes.Sum(node => node.Disk.Windows?.Refusals).ShouldNotBeNull().ShouldBeGreaterThan(0);
+        run.Cluster.Nodes.Sum(node => node.Disk.Windows?.Rejections).ShouldNotBeNull().ShouldBeGreaterThan(0);
     }
 }

@@ -11,8 +11,8 @@ public sealed class SharedOutcomeTests
         CommandResult first = new(0, null, 2, default);
         waiters.AddOutcomes(index: 5, term: 1, [7, 7]);
 
-        waiters.EndCommands(new(5, 1, default, default), result: null, [first, null]);
+        waiters.CompleteCommands(new(5, 1, default, default), result: null, [first, null]);
 
-        waiters.TakeEnded(5).ShouldBe([new(7, WaitEnd.Applied, 5, first)]);
+        waiters.TakeCompleted(5).ShouldBe([new(7, WaitOutcome.Applied, 5, first)]);
     }
 }

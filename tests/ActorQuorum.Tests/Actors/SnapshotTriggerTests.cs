@@ -12,12 +12,12 @@ namespace ActorQuorum.Tests.Actors;
 
 public sealed class SnapshotTriggerTests
 {
-    private readonly ActorRig _rig = new();
+    private readonly ActorFixture _fixture = new();
     private readonly Replica _node = TestReplica.Create(new RecordedPeers(), snapshots: new SnapshotFiles(new MemoryFiles(), "s", 1));
     private readonly SnapshotTrigger _trigger;
     private long _index;
 
-    public SnapshotTriggerTests() => _trigger = new(_rig.Context, _node);
+    public SnapshotTriggerTests() => _trigger = new(_fixture.Context, _node);
 
     [Fact]
     public void A_few_entries_with_many_changes_lead_to_a_snapshot()
@@ -32,13 +32,13 @@ public sealed class SnapshotTriggerTests
     public void A_needed_snapshot_that_has_failed_is_repeated_after_a_second()
     {
         Apply(entries: 1, puts: 1);
-        _trigger.Need(1);
+        _trigger.RequireCovering(1);
         CountSnapshots().ShouldBe(1);
 
         _trigger.OnEnded(TimeSpan.Zero);
-        _rig.Advance(TimeSpan.FromMilliseconds(999));
+        _fixture.Advance(TimeSpan.FromMilliseconds(999));
         CountSnapshots().ShouldBe(1);
-        _rig.Advance(TimeSpan.FromMilliseconds(1));
+        _fixture.Advance(TimeSpan.FromMilliseconds(1));
         CountSnapshots().ShouldBe(2);
     }
 
@@ -52,7 +52,7 @@ public sealed class SnapshotTriggerTests
         node.View.DiskSpace = hasRoom ? DiskSpace.Enough : DiskSpace.Low;
         node.View.State = node.View.State with { SizeBytes = 1 << 20 };
         node.View.Core = node.View.Core with { LastIndex = lastIndex };
-        var trigger = new SnapshotTrigger(_rig.Context, node);
+        var trigger = new SnapshotTrigger(_fixture.Context, node);
 
         for (var index = 1; index <= lastIndex; index++)
         {
@@ -60,8 +60,8 @@ public sealed class SnapshotTriggerTests
             trigger.TakeIfDue();
         }
 
-        _rig.Advance(TimeSpan.Zero);
-        _rig.Snapshots.OfType<TakeSnapshot>().Single().Metadata.Index.ShouldBe(expected);
+        _fixture.Advance(TimeSpan.Zero);
+        _fixture.Snapshots.OfType<TakeSnapshot>().Single().Metadata.Index.ShouldBe(expected);
     }
 
     private void Apply(int entries, int puts)
@@ -77,7 +77,7 @@ public sealed class SnapshotTriggerTests
     private int CountSnapshots()
     {
         _trigger.TakeIfDue();
-        _rig.Advance(TimeSpan.Zero);
-        return _rig.Snapshots.OfType<TakeSnapshot>().Count();
+        _fixture.Advance(TimeSpan.Zero);
+        return _fixture.Snapshots.OfType<TakeSnapshot>().Count();
     }
 }

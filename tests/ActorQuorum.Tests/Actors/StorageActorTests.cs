@@ -22,22 +22,22 @@ namespace ActorQuorum.Tests.Actors;
 public sealed class StorageActorTests
 {
     private readonly FakeTimeProvider _clock = new();
-    private readonly ActorRig _rig;
+    private readonly ActorFixture _fixture;
     private readonly KeyValueStore _store = new();
     private readonly Replica _node;
-    private readonly ActorTally _tally;
+    private readonly NodeMetrics _tally;
 
     public StorageActorTests()
     {
-        _rig = new(_clock);
+        _fixture = new(_clock);
         _node = TestReplica.Create(new RecordedPeers(), TestReplica.Options with { Limits = new() { ApplyWindow = 200 } }, _store);
-        _tally = _node.Tally;
-        _rig.Context.Storage = _rig.Context.Start("storage", () => new StorageActor(_rig.Context, _node));
+        _tally = _node.Metrics;
+        _fixture.Context.Storage = _fixture.Context.Start("storage", () => new StorageActor(_fixture.Context, _node));
     }
 
     private PublishedState State => _node.View.State;
 
-    private IEnumerable<EndedWait> EndedWaits => _rig.Node.OfType<StateApplied>().SelectMany(applied => applied.Waits);
+    private IEnumerable<CompletedWait> EndedWaits => _fixture.Node.OfType<StateApplied>().SelectMany(applied => applied.Waits);
 
     /// <summary>
     /// A new leader's first entry often replaces the last command of the former leader. The caller of that command needs an answer.
@@ -47,27 +47,27 @@ public sealed class StorageActorTests
     {
         Await(2, 3, 4);
         Apply(Put(1), Put(2), new(3, 2, EntryKind.Noop, default), Put(4) with { Term = 2 });
-        EndedWaits.Select(wait => (wait.RequestId, wait.End, wait.Result?.Revision))
-            .ShouldBe([(2, WaitEnd.Applied, 3), (3, WaitEnd.Replaced, null), (4, WaitEnd.Replaced, null)]);
+        EndedWaits.Select(wait => (wait.RequestId, wait.Outcome, wait.Result?.Revision))
+            .ShouldBe([(2, WaitOutcome.Applied, 3), (3, WaitOutcome.Replaced, null), (4, WaitOutcome.Replaced, null)]);
     }
 
     [Fact]
     public void The_core_is_woken_only_when_half_of_the_apply_window_is_used()
     {
         Apply([.. Enumerable.Range(1, 99).Select(index => Put(index))]);
-        _rig.Election.ShouldBeEmpty();
+        _fixture.Election.ShouldBeEmpty();
         Apply(Put(100));
-        _rig.Election.ShouldBe([new Applied(100)]);
+        _fixture.Election.ShouldBe([new Applied(100)]);
     }
 
     [Fact]
     public void A_durable_batch_is_reported_and_the_next_one_is_written()
     {
         foreach (var index in new[] { 1, 2 })
-            _rig.Tell(_rig.Context.Storage, new PersistWork(new(0, null, 0, [Put(index)], index, 0, index, []), []));
-        _rig.Election.ShouldBeEmpty();
-        _rig.Advance(TimeSpan.FromSeconds(1));
-        _rig.Election.ShouldBe([new Persisted(1, 0, 1), new Persisted(2, 0, 2)]);
+            _fixture.Tell(_fixture.Context.Storage, new PersistWork(new(0, null, 0, [Put(index)], index, 0, index, []), []));
+        _fixture.Election.ShouldBeEmpty();
+        _fixture.Advance(TimeSpan.FromSeconds(1));
+        _fixture.Election.ShouldBe([new Persisted(1, 0, 1), new Persisted(2, 0, 2)]);
     }
 
     [Fact]
@@ -76,8 +76,8 @@ public sealed class StorageActorTests
         var compact = Command.Encode(CommandKind.Compact, new CompactionRequest { Revision = 20_001 });
         Apply([.. Enumerable.Range(1, 20_000).Select(index => Put(1) with { Index = index }), new(20_001, 1, EntryKind.Command, compact)]);
         var size = State.SizeBytes;
-        (State.IsFreeing, _rig.Context.IsStorageBusy).ShouldBe((true, true));
-        for (var i = 0; i < 2; i++) _rig.Tell(_rig.Context.Storage, NodeTick.Instance);
+        (State.IsFreeing, _fixture.Context.IsStorageBusy).ShouldBe((true, true));
+        for (var i = 0; i < 2; i++) _fixture.Tell(_fixture.Context.Storage, NodeTick.Instance);
         State.IsFreeing.ShouldBeFalse();
         State.SizeBytes.ShouldBeLessThan(size / 100);
     }
@@ -87,8 +87,8 @@ public sealed class StorageActorTests
     public void The_next_answers_are_computed_after_the_previous_ones_were_sent()
     {
         var backlogs = new List<long>();
-        _rig.Context.Node = _rig.Context.Start("node", () => new AnsweringNode(_rig.Context, _tally, backlogs));
-        var large = new Entry(1, 1, EntryKind.Command, SnapshotRig.Put("key", new string('v', 1 << 20)));
+        _fixture.Context.Node = _fixture.Context.Start("node", () => new AnsweringNode(_fixture.Context, _tally, backlogs));
+        var large = new Entry(1, 1, EntryKind.Command, SnapshotFixture.Put("key", new string('v', 1 << 20)));
         ImmutableArray<Entry> entries = [large, .. Enumerable.Range(2, 99).Select(index => Get(index))];
         Await([.. entries.Select(entry => entry.Index)]);
         Apply(entries);
@@ -102,7 +102,7 @@ public sealed class StorageActorTests
     public void Other_messages_are_processed_after_each_slow_command()
     {
         var pauses = new List<long>();
-        _rig.Context.Node = _rig.Context.Start("node", () => new AnsweringNode(_rig.Context, _tally, []) { Pauses = pauses });
+        _fixture.Context.Node = _fixture.Context.Start("node", () => new AnsweringNode(_fixture.Context, _tally, []) { Pauses = pauses });
         _clock.AutoAdvanceAmount = TimeSpan.FromMilliseconds(20);
         Apply(Put(1), Put(2), Put(3));
         pauses.ShouldBe([1, 2]);
@@ -114,7 +114,8 @@ public sealed class StorageActorTests
     public void Other_messages_are_processed_while_a_command_deletes_many_keys()
     {
         var (pauses, backlogs) = (new List<long>(), new List<long>());
-        _rig.Context.Node = _rig.Context.Start("node", () => new AnsweringNode(_rig.Context, _tally, backlogs) { Pauses = pauses });
+        _fixture.Context.Node = _fixture.Context.Start(
+            "node", () => new AnsweringNode(_fixture.Context, _tally, backlogs) { Pauses = pauses });
         ImmutableArray<Entry> entries =
         [
             .. Enumerable.Range(0, 100).Select(i => new Entry(i + 1, 1, EntryKind.Command, Command.Encode(
@@ -126,7 +127,7 @@ public sealed class StorageActorTests
         Await(101);
         Apply(entries);
         _tally.Applied.ShouldBe(100, "the keys are deleted on another thread");
-        _rig.Advance(TimeSpan.FromSeconds(1));
+        _fixture.Advance(TimeSpan.FromSeconds(1));
         pauses.Count(applied => applied == 100).ShouldBe(4, "2,000 versions in each step");
         (_tally.Applied, backlogs.Count).ShouldBe((102, 1));
     }
@@ -135,11 +136,11 @@ public sealed class StorageActorTests
     public void Reads_are_served_while_an_expensive_transaction_runs_and_later_commands_wait()
     {
         Apply(Put(1), ExpensiveTxn(2), Put(3));
-        _rig.Tell(_rig.Context.Storage, ApplyMore.Instance);
-        _rig.Tell(_rig.Context.Storage, new AwaitIndexes([(7, 1)]));
+        _fixture.Tell(_fixture.Context.Storage, ApplyMore.Instance);
+        _fixture.Tell(_fixture.Context.Storage, new AwaitIndexes([(7, 1)]));
         (EndedWaits.Single().RequestId, State.View.Revision).ShouldBe((7, 2));
 
-        _rig.Advance(TimeSpan.FromSeconds(1));
+        _fixture.Advance(TimeSpan.FromSeconds(1));
         (State.AppliedIndex, State.View.Revision).ShouldBe((3, 4));
     }
 
@@ -155,10 +156,10 @@ public sealed class StorageActorTests
         Apply(Put(1), ExpensiveTxn(2));
 
         _clock.Advance(TimeSpan.FromMilliseconds(milliseconds));
-        _rig.Tell(_rig.Context.Storage, NodeTick.Instance);
+        _fixture.Tell(_fixture.Context.Storage, NodeTick.Instance);
         lanes.PauseMilliseconds.ShouldBe(pauseMilliseconds);
 
-        _rig.Advance(TimeSpan.FromSeconds(1));
+        _fixture.Advance(TimeSpan.FromSeconds(1));
         (State.AppliedIndex, lanes.PauseMilliseconds).ShouldBe((2, 0));
     }
 
@@ -169,10 +170,10 @@ public sealed class StorageActorTests
     {
         _clock.AutoAdvanceAmount = TimeSpan.FromSeconds(seconds);
         Apply(ExpensiveTxn(1));
-        _rig.Advance(TimeSpan.FromSeconds(1));
+        _fixture.Advance(TimeSpan.FromSeconds(1));
         Apply(Put(2));
 
-        _rig.Election.OfType<SnapshotTaken>().Count().ShouldBe(snapshots);
+        _fixture.Election.OfType<SnapshotTaken>().Count().ShouldBe(snapshots);
     }
 
     [Fact]
@@ -181,12 +182,12 @@ public sealed class StorageActorTests
         Apply(ExpensiveTxn(1));
         Await(1);
         var metadata = SnapshotMetadata.None.After([Put(1), Put(2)]);
-        _rig.Tell(_rig.Context.Storage, new InstallState(Restore: new EmptyState(_store, revision: 10), Metadata: metadata));
+        _fixture.Tell(_fixture.Context.Storage, new InstallState(Restore: new EmptyState(_store, revision: 10), Metadata: metadata));
         Apply(Put(3));
 
-        _rig.Advance(TimeSpan.FromSeconds(1));
+        _fixture.Advance(TimeSpan.FromSeconds(1));
         (State.AppliedIndex, State.View.Revision, _store.Index.Current.Live).ShouldBe((3, 11, 1));
-        EndedWaits.ShouldHaveSingleItem().End.ShouldBe(WaitEnd.Unknown);
+        EndedWaits.ShouldHaveSingleItem().Outcome.ShouldBe(WaitOutcome.Unknown);
     }
 
     /// <summary>
@@ -197,8 +198,8 @@ public sealed class StorageActorTests
     public void The_applied_index_is_known_before_a_read_that_waited_for_it_is_answered()
     {
         var appliedIndexes = new List<long>();
-        _rig.Context.Node = _rig.Context.Start("node", () => new ReadingNode(_node.View, appliedIndexes));
-        _rig.Tell(_rig.Context.Storage, new AwaitIndexes([(7, 2)]));
+        _fixture.Context.Node = _fixture.Context.Start("node", () => new ReadingNode(_node.View, appliedIndexes));
+        _fixture.Tell(_fixture.Context.Storage, new AwaitIndexes([(7, 2)]));
         Apply(Put(1), Put(2));
         appliedIndexes.ShouldBe([2]);
     }
@@ -208,7 +209,7 @@ public sealed class StorageActorTests
     {
         Apply(Put(1), Get(2), Get(3));
         State.AppliedIndex.ShouldBe(3);
-        _rig.Node.ShouldBeEmpty();
+        _fixture.Node.ShouldBeEmpty();
     }
 
     /// <summary>An empty batch skips the disk, so the actor receives no completion message for it.</summary>
@@ -216,22 +217,22 @@ public sealed class StorageActorTests
     public void The_log_is_closed_after_an_empty_batch()
     {
         var isStopped = false;
-        _rig.Context.Storage.Tell(new PersistWork(new PersistRequest(0, null, 0, [], 0, 0, 1, []), []));
-        _rig.Tell(_rig.Context.Storage, new StopStorage(() => isStopped = true));
-        _rig.Advance(TimeSpan.FromSeconds(1));
+        _fixture.Context.Storage.Tell(new PersistWork(new PersistRequest(0, null, 0, [], 0, 0, 1, []), []));
+        _fixture.Tell(_fixture.Context.Storage, new StopStorage(() => isStopped = true));
+        _fixture.Advance(TimeSpan.FromSeconds(1));
         isStopped.ShouldBeTrue();
     }
 
-    private void Apply(params ImmutableArray<Entry> entries) => _rig.Tell(_rig.Context.Storage, new ApplyWork(entries));
+    private void Apply(params ImmutableArray<Entry> entries) => _fixture.Tell(_fixture.Context.Storage, new ApplyWork(entries));
 
     /// <summary>Registers commands of term 1 whose request ids are their indexes.</summary>
-    private void Await(params long[] indexes) => _rig.Tell(
-        _rig.Context.Storage, new PersistWork(new(0, null, 0, [], 0, 0, 1, []), [.. indexes.Select(at => new Accepted(at, at, 1))]));
+    private void Await(params long[] indexes) => _fixture.Tell(
+        _fixture.Context.Storage, new PersistWork(new(0, null, 0, [], 0, 0, 1, []), [.. indexes.Select(at => new Accepted(at, at, 1))]));
 
     private static Entry Get(long index) =>
         new(index, 1, EntryKind.Command, Command.Encode(CommandKind.Txn, Txns.Do(Txns.Get("key"))));
 
-    private static Entry Put(long index) => new(index, 1, EntryKind.Command, SnapshotRig.Put($"key{index}", "value"));
+    private static Entry Put(long index) => new(index, 1, EntryKind.Command, SnapshotFixture.Put($"key{index}", "value"));
 
     private static Entry ExpensiveTxn(long index) =>
         new(index, 1, EntryKind.Command, Command.Encode(CommandKind.Txn, Txns.Do(Txns.Put("txn"), Txns.Get("key", revision: 1))));
@@ -253,7 +254,7 @@ public sealed class StorageActorTests
     }
 
     /// <summary>Records, for each batch of answers, how many applied entries were still unanswered.</summary>
-    private sealed class AnsweringNode(ActorHost context, ActorTally tally, List<long> backlogs) : UntypedActor
+    private sealed class AnsweringNode(ActorHost context, NodeMetrics tally, List<long> backlogs) : UntypedActor
     {
         private long _sent;
 

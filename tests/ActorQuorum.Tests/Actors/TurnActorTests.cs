@@ -8,7 +8,7 @@ namespace ActorQuorum.Tests.Actors;
 public sealed class TurnActorTests
 {
     private const int Limit = 8;
-    private readonly ActorRig _rig = new();
+    private readonly ActorFixture _fixture = new();
     private readonly List<int> _messages = [];
     private readonly List<int> _turns = [];
 
@@ -17,7 +17,7 @@ public sealed class TurnActorTests
     {
         var actor = Start("actor", _messages, _turns);
         for (var i = 0; i < 20; i++) actor.Tell(i);
-        _rig.Advance(TimeSpan.Zero);
+        _fixture.Advance(TimeSpan.Zero);
         _messages.ShouldBe(Enumerable.Range(0, 20));
         _turns.ShouldBe([8, 8, 4]);
     }
@@ -26,7 +26,7 @@ public sealed class TurnActorTests
     public void A_single_message_is_a_turn()
     {
         var actor = Start("actor", _messages, _turns);
-        for (var i = 0; i < 3; i++) _rig.Tell(actor, i);
+        for (var i = 0; i < 3; i++) _fixture.Tell(actor, i);
         _turns.ShouldBe([1, 1, 1]);
     }
 
@@ -34,10 +34,10 @@ public sealed class TurnActorTests
     public void An_exception_stops_all_actors_of_the_node()
     {
         var (failing, healthy) = (Start("failing", [], []), Start("healthy", _messages, _turns));
-        Should.Throw<InvalidOperationException>(() => _rig.Tell(failing, "unknown")).Message.ShouldBe("TestActor cannot handle String");
+        Should.Throw<InvalidOperationException>(() => _fixture.Tell(failing, "unknown")).Message.ShouldBe("TestActor cannot handle String");
         healthy.Tell(1);
         failing.Tell(1);
-        Should.Throw<InvalidOperationException>(() => _rig.Advance(TimeSpan.FromSeconds(1)));
+        Should.Throw<InvalidOperationException>(() => _fixture.Advance(TimeSpan.FromSeconds(1)));
         _messages.ShouldBeEmpty();
     }
 
@@ -45,8 +45,8 @@ public sealed class TurnActorTests
     public void A_message_from_a_peer_that_the_actor_does_not_know_is_ignored()
     {
         var actor = Start("actor", _messages, _turns);
-        _rig.Tell(actor, RefusedMessage.Instance);
-        _rig.Tell(actor, new FromPeer(new(2), new ProcessorsRequest(1)));
+        _fixture.Tell(actor, IgnoredMessage.Instance);
+        _fixture.Tell(actor, new FromPeer(new(2), new ProcessorsRequest(1)));
         _messages.ShouldBeEmpty();
         _turns.ShouldBe([0, 0], "the turn still ends");
     }
@@ -54,12 +54,12 @@ public sealed class TurnActorTests
     [Fact]
     public void An_actor_that_cannot_be_created_stops_the_node()
     {
-        _rig.Context.Start("broken", () => throw new InvalidOperationException("no thread can be started"));
-        Should.Throw<InvalidOperationException>(() => _rig.Advance(TimeSpan.Zero)).Message.ShouldBe("no thread can be started");
+        _fixture.Context.Start("broken", () => throw new InvalidOperationException("no thread can be started"));
+        Should.Throw<InvalidOperationException>(() => _fixture.Advance(TimeSpan.Zero)).Message.ShouldBe("no thread can be started");
     }
 
     private IActorRef Start(string name, List<int> messages, List<int> turns) =>
-        _rig.Context.Start(name, () => new TestActor(_rig.Context, messages, turns));
+        _fixture.Context.Start(name, () => new TestActor(_fixture.Context, messages, turns));
 
     private sealed class TestActor(ActorHost environment, List<int> messages, List<int> turns) : TurnActor(environment, Limit)
     {

@@ -21,7 +21,7 @@ public sealed class ClusterSurveyTests
         client.SetAll(areMany ? NodeCondition.Slow : NodeCondition.Hung);
         client.Nodes[0].Condition = NodeCondition.Healthy;
         if (areMany) client.Nodes[0].Cluster = new(7);
-        var call = client.CallAsync(isStream ? CreateRules(Repetition.Stream, 2) : CreateRules(Repetition.Numbered));
+        var call = client.CallAsync(isStream ? CreateRules(RetryMode.Stream, 2) : CreateRules(RetryMode.Deduplicated));
         await PassAsync(0.5);
         client.SetAll(NodeCondition.Healthy);
         (await call).RequireSuccess(areMany ? 1.4 : 1.1);
@@ -36,7 +36,7 @@ public sealed class ClusterSurveyTests
             ? throw new RpcException(new(StatusCode.Unauthenticated, EtcdErrors.BadToken))
             : Task.CompletedTask;
         client.Nodes[1].BeforeAsync = call => PassAsync(0.1, call.Ended);
-        var rules = CreateRules(isWatch ? Repetition.Stream : Repetition.Harmless) with { AdmitsItself = isWatch };
+        var rules = CreateRules(isWatch ? RetryMode.Stream : RetryMode.Idempotent) with { AdmitsItself = isWatch };
         foreach (var end in await Task.WhenAll(client.CallAsync(rules), client.CallAsync(rules))) end.RequireSuccess(0.2);
         client.Nodes[1].Count(List).ShouldBe(triesOnce || isWatch ? 0 : 1);
     });
@@ -49,12 +49,12 @@ public sealed class ClusterSurveyTests
         if (!checksClusterId) client.Cluster.Founding = 0;
         if (!checksClusterId && isNew) client.Cluster.Term = 0;
         if (!checksClusterId || isNew) client.Cluster.Level = 1;
-        await client.RequireServiceAsync(Repetition.Harmless, 0.1);
+        await client.RequireServiceAsync(RetryMode.Idempotent, 0.1);
         var calls = isBusy ? 18 : 6;
         for (var call = 0; call < calls; call++)
         {
             await PassAsync(isBusy ? 0.4 : 1.2);
-            await client.RequireServiceAsync(Repetition.Harmless, 0.1);
+            await client.RequireServiceAsync(RetryMode.Idempotent, 0.1);
         }
 
         var couldBeReplaced = !checksClusterId && addresses == 1 && !isBusy;
@@ -67,7 +67,7 @@ public sealed class ClusterSurveyTests
     {
         using var client = new SessionFixture(new(1), addresses: 3);
         if (!checksClusterId) client.Cluster.Founding = 0;
-        await client.RequireServiceAsync(Repetition.Harmless, 0.1);
+        await client.RequireServiceAsync(RetryMode.Idempotent, 0.1);
         await PassAsync(0.01);
         for (var response = 0; response < 4; response++)
         {
@@ -77,23 +77,23 @@ public sealed class ClusterSurveyTests
 
         await PassAsync(0.1);
         (client.Nodes[0].Count(List), client.Session.Home.Current!.Addresses.Length).ShouldBe((checksClusterId ? 3 : 5, 3));
-        AnswerHeaders.FindClusterId(new LeaseKeepAliveResponse { Header = new() { ClusterId = 7 } }, default).ShouldBe(7ul);
-        AnswerHeaders.FindClusterId(client.Cluster.Answer, default).ShouldBeNull();
+        ResponseHeaders.FindClusterId(new LeaseKeepAliveResponse { Header = new() { ClusterId = 7 } }, default).ShouldBe(7ul);
+        ResponseHeaders.FindClusterId(client.Cluster.Answer, default).ShouldBeNull();
     });
 
     [Theory, AllCombinations]
     public void A_replaced_endpoint_is_retired_once_the_cluster_responds_at_the_new_one(bool responds, bool onlyWatches) => Run(async () =>
     {
         using var client = new SessionFixture(new(1), addresses: 1);
-        await client.RequireServiceAsync(Repetition.Harmless, 0.1);
+        await client.RequireServiceAsync(RetryMode.Idempotent, 0.1);
         var old = client.Session.Endpoints[0];
         client.Settings = [GetAddress(1)];
         client.Routes[GetAddress(1)] = [new(client.Cluster, 2) { Condition = responds ? NodeCondition.Healthy : NodeCondition.Down }];
         for (var step = 0; step < 2; step++)
         {
             await PassAsync(1.1);
-            if (onlyWatches) client.Session.OnClusterAnswered(old, hasQuorum: false);
-            else await client.RequireServiceAsync(Repetition.Harmless, 0.1);
+            if (onlyWatches) client.Session.OnClusterResponse(old, hasQuorum: false);
+            else await client.RequireServiceAsync(RetryMode.Idempotent, 0.1);
         }
 
         (!client.Session.Endpoints.Contains(old), client.Channels[0].Reconnects > 0).ShouldBe((responds, responds));
@@ -105,12 +105,12 @@ public sealed class ClusterSurveyTests
     {
         using var client = new SessionFixture(new(1), addresses: 3);
         client.Cluster.Founding = 0;
-        await client.RequireServiceAsync(Repetition.Harmless, 0.1);
+        await client.RequireServiceAsync(RetryMode.Idempotent, 0.1);
         await PassAsync(61);
         client.Cluster.Founding = client.Cluster.Id;
         client.Nodes[1].Condition = NodeCondition.Hung;
-        await client.RequireServiceAsync(Repetition.Harmless, 0.1);
+        await client.RequireServiceAsync(RetryMode.Idempotent, 0.1);
         await PassAsync(0.1);
-        client.Session.Home.Current!.Mark.Founding.ShouldBe(client.Cluster.Founding);
+        client.Session.Home.Current!.Mark.BootstrapId.ShouldBe(client.Cluster.Founding);
     });
 }

@@ -7,7 +7,7 @@ using Grpc.Core;
 namespace ActorQuorum.Tests.Clients;
 
 /// <summary>An address with fake nodes behind it. Each new connection reaches the next node.</summary>
-internal sealed class FakeChannel(List<FakeServer> nodes, MarkSource marks) : CallInvoker, IChannel
+internal sealed class FakeChannel(List<FakeServer> nodes, ClusterHeaderSource marks) : CallInvoker, IChannel
 {
     private int _connection;
 
@@ -63,7 +63,7 @@ internal sealed class FakeChannel(List<FakeServer> nodes, MarkSource marks) : Ca
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(late.Token, call.Ended);
         try
         {
-            var mark = call.Headers.GetValue(ClusterMark.Header) ?? marks();
+            var mark = call.Headers.GetValue(ClusterFingerprint.Header) ?? marks();
             return (T)await nodes[_connection % nodes.Count].AnswerAsync(call with { Ended = ended.Token }, mark);
         }
         catch (OperationCanceledException)

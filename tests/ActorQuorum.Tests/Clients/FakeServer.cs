@@ -57,7 +57,7 @@ internal sealed class FakeServer(FakeClusterState cluster, ulong id)
         if (!call.Request.IsEmpty) Requests++;
         if (BeforeAsync is not null) await BeforeAsync(call);
         if (Condition == NodeCondition.Hung || (Condition == NodeCondition.Leaderless && call.IsQuorumCheck)) await call.HangAsync();
-        if (Cluster.Founding != 0 && ClusterMark.TryParse(mark, out var wanted) && wanted.Id != Cluster.Id)
+        if (Cluster.Founding != 0 && ClusterFingerprint.TryParse(mark, out var wanted) && wanted.Id != Cluster.Id)
             throw new RpcException(new(StatusCode.Unavailable, EtcdErrors.OtherCluster));
         var header = new ResponseHeader { ClusterId = Cluster.Id, MemberId = id, RaftTerm = Cluster.Term };
         return call.Method switch

@@ -32,7 +32,7 @@ public sealed class HealthProbeTests
             "other cluster" => throw Endpoint.OtherCluster(),
             _ => call.HangAsync(),
         };
-        (await client.CallAsync(CreateRules(Repetition.Harmless, timeoutSeconds))).RequireSuccess(1.1);
+        (await client.CallAsync(CreateRules(RetryMode.Idempotent, timeoutSeconds))).RequireSuccess(1.1);
         (client.Nodes[0].Requests > 0).ShouldBe(isUsed);
         (client.Session.InOrder().Last() == client.Session.Endpoints[0]).ShouldBe(isDemoted);
         (client.Channels[0].Reconnects > 0).ShouldBe(isReconnected);
@@ -51,7 +51,7 @@ public sealed class HealthProbeTests
             client.SetAll(isDown ? NodeCondition.Down : NodeCondition.Healthy);
             throw error switch { "reset" => FakeServer.Reset(), "not connected" => FakeServer.NotConnected(), _ => FakeServer.NoMethod() };
         };
-        await client.CallAsync(CreateRules(Repetition.AfterNoEffect));
+        await client.CallAsync(CreateRules(RetryMode.AfterNoEffect));
         await PassAsync(0.1);
         (client.Nodes[0].Count(Status), client.Session.State).ShouldBe((probes, state));
     });
@@ -64,7 +64,7 @@ public sealed class HealthProbeTests
         using var client = await ConnectAsync(addresses: 1);
         using var caller = new CancellationTokenSource(TimeSpan.FromSeconds(seconds), Scheduler.Time);
         HangFirstAttempt(client);
-        await Task.WhenAny(client.CallAsync(CreateRules(Repetition.Harmless, 10, Supervision.None), caller.Token));
+        await Task.WhenAny(client.CallAsync(CreateRules(RetryMode.Idempotent, 10, Supervision.None), caller.Token));
         await PassAsync(0.1);
         client.Nodes[0].Count(Status).ShouldBe(probes);
     });
@@ -74,7 +74,7 @@ public sealed class HealthProbeTests
     {
         using var client = await ConnectAsync(addresses: 3);
         client.Nodes[0].Condition = NodeCondition.Leaderless;
-        await client.RequireServiceAsync(Repetition.Stream, 0.1);
+        await client.RequireServiceAsync(RetryMode.Stream, 0.1);
         client.Session.Responsive.ShouldBeSameAs(client.Session.Endpoints[0]);
     });
 
@@ -87,9 +87,9 @@ public sealed class HealthProbeTests
         if (hangs) _ = Task.WhenAny(endpoint.Login!.GetTokenAsync(endpoint.Calls, _ => Task.FromResult(false), default).AsTask());
         await PassAsync(1.1);
         if (!isStream) HangFirstAttempt(client);
-        await client.RequireServiceAsync(isStream ? Repetition.Stream : Repetition.Harmless, 2.2);
+        await client.RequireServiceAsync(isStream ? RetryMode.Stream : RetryMode.Idempotent, 2.2);
         await PassAsync(0.1);
-        endpoint.Login!.IsWaitingAt(endpoint.Calls).ShouldBeFalse();
+        endpoint.Login!.IsPendingOn(endpoint.Calls).ShouldBeFalse();
         if (isStream) client.Nodes[0].Count(Status).ShouldBe(hangs ? 2 : 1);
     });
 
@@ -100,7 +100,7 @@ public sealed class HealthProbeTests
         var endpoint = client.Session.Endpoints[0];
         await endpoint.Health.CheckAsync();
         HangFirstAttempt(client);
-        var call = client.CallAsync(CreateRules(Repetition.Harmless, seconds: 3));
+        var call = client.CallAsync(CreateRules(RetryMode.Idempotent, seconds: 3));
         await PassAsync(0.5);
         endpoint.Link.Replace(endpoint.Link.Generation);
         if (!isHealthy) client.SetAll(NodeCondition.Leaderless);
@@ -112,12 +112,12 @@ public sealed class HealthProbeTests
     {
         using var client = new SessionFixture(new(1), addresses: 1);
         client.Cluster.Founding = 0;
-        await client.RequireServiceAsync(Repetition.Numbered, 0.1);
+        await client.RequireServiceAsync(RetryMode.Deduplicated, 0.1);
         var home = client.Session.Home;
         var stay = home.Stay;
         var node = client.Nodes[0];
-        client.Session.Endpoints[0].Health.OnAnswerFrom(member: 8);
-        client.Session.Endpoints[0].Health.OnAnswerFrom(member: 9);
+        client.Session.Endpoints[0].Health.OnResponseFrom(member: 8);
+        client.Session.Endpoints[0].Health.OnResponseFrom(member: 9);
         node.Requests = 0;
         node.BeforeAsync = call =>
         {
@@ -125,7 +125,7 @@ public sealed class HealthProbeTests
             if (call.Request.IsEmpty || node.Requests > 1) return Task.CompletedTask;
             return hangs ? call.HangAsync() : throw FakeServer.Reset();
         };
-        var end = await client.CallAsync(CreateRules(isRead ? Repetition.Harmless : Repetition.Numbered, seconds: 2));
+        var end = await client.CallAsync(CreateRules(isRead ? RetryMode.Idempotent : RetryMode.Deduplicated, seconds: 2));
         (end.Error is null, node.Requests).ShouldBe((isRead, isRead ? 2 : 1));
     });
 
@@ -141,7 +141,7 @@ public sealed class HealthProbeTests
         client.Cluster.Leader = (ulong)leader;
         for (var step = 0; step < 30; step++)
         {
-            var rules = CreateRules(Repetition.Harmless) with { NeedsLeader = needsLeader };
+            var rules = CreateRules(RetryMode.Idempotent) with { NeedsLeader = needsLeader };
             await Task.WhenAll(client.CallAsync(rules), client.CallAsync(rules));
             await PassAsync(0.3);
         }
@@ -159,7 +159,7 @@ public sealed class HealthProbeTests
     private static async Task<SessionFixture> ConnectAsync(int addresses, bool triesOnce = false)
     {
         var client = new SessionFixture(new(1), addresses, triesOnce: triesOnce, hasLogin: addresses == 1);
-        await client.RequireServiceAsync(Repetition.Numbered, 0.1);
+        await client.RequireServiceAsync(RetryMode.Deduplicated, 0.1);
         client.Nodes[0].Methods.Clear();
         client.Nodes[0].Requests = 0;
         return client;

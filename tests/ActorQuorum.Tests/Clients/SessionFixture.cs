@@ -54,8 +54,8 @@ internal sealed class SessionFixture : IDisposable
 
     public static string GetAddress(int index) => $"n{index + 1}:2379";
 
-    public static CallRules CreateRules(Repetition kind, double seconds = 10, Supervision supervision = Supervision.Copies) =>
-        new(kind, Deadline.After(TimeSpan.FromSeconds(seconds)), kind == Repetition.AfterNoEffect ? Supervision.None : supervision)
+    public static CallRules CreateRules(RetryMode kind, double seconds = 10, Supervision supervision = Supervision.Hedges) =>
+        new(kind, Deadline.After(TimeSpan.FromSeconds(seconds)), kind == RetryMode.AfterNoEffect ? Supervision.None : supervision)
         {
             HasEncodedHeader = true, NeedsLeader = true,
         };
@@ -70,7 +70,7 @@ internal sealed class SessionFixture : IDisposable
         foreach (var node in Nodes) node.Condition = condition;
     }
 
-    public async Task RequireServiceAsync(Repetition kind, double withinSeconds) =>
+    public async Task RequireServiceAsync(RetryMode kind, double withinSeconds) =>
         (await CallAsync(CreateRules(kind))).RequireSuccess(withinSeconds);
 
     /// <summary>Checks the promises that hold for each call.</summary>
@@ -78,14 +78,14 @@ internal sealed class SessionFixture : IDisposable
     {
         var request = ByteString.CopyFromUtf8($"{++_requests}");
         var stay = Session.Home.Stay;
-        var call = rules.Repetition == Repetition.Stream
+        var call = rules.RetryMode == RetryMode.Stream
             ? Session.Runner.StreamAsync(ServeAsync, rules, Scheduler.Time, cancellationToken)
             : Session.Runner.CallAsync(StartAttempt, rules, cancellationToken);
         await Task.WhenAny(call);
         var end = new CallEnd(call.Exception?.InnerException as CallFailedException, rules.Deadline.Elapsed.TotalSeconds);
         if (end.Error is null && !stay.HasEnded) (await call).ShouldBe(Cluster.Answer, "another cluster has responded");
-        if (rules.Repetition != Repetition.Stream) end.Seconds.ShouldBeInRange(0, rules.Deadline.Timeout.TotalSeconds + 0.05);
-        if (rules.Repetition is Repetition.Harmless or Repetition.Stream) return end;
+        if (rules.RetryMode != RetryMode.Stream) end.Seconds.ShouldBeInRange(0, rules.Deadline.Timeout.TotalSeconds + 0.05);
+        if (rules.RetryMode is RetryMode.Idempotent or RetryMode.Stream) return end;
 
         var clusters = stay.HasEnded ? Nodes.Select(node => node.Cluster).Append(Cluster).Distinct() : [Cluster];
         var effects = clusters.Sum(cluster => cluster.CountEffects(request));

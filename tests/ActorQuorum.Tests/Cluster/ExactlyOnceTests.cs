@@ -145,7 +145,7 @@ public sealed class ExactlyOnceTests
     [Fact]
     public void A_key_outlives_its_leader_and_then_expires_and_the_log_stops_growing()
     {
-        var command = WriteEnvelope.AddKey(StoredText.Put("a", "1").Span, "key"u8);
+        var command = WriteEnvelope.AddKey(StringCommands.Put("a", "1").Span, "key"u8);
         long Write(SimulatedNode node) =>
             Finish(_cluster.Send(node, RequestKind.Command, Consistency.Serializable, command)).Result!.Revision;
         Write(_leader).ShouldBe(2);
@@ -170,7 +170,7 @@ public sealed class ExactlyOnceTests
 
         // A seed can leave the fault out.
         Enumerable.Range(1, 10).Select(seed => new SimulationRun(options with { Seed = (ulong)seed }).Execute().Coverage)
-            .Any(reached => reached.RepeatedWrites > 0).ShouldBeTrue();
+            .Any(reached => reached.DuplicateWrites > 0).ShouldBeTrue();
     }
 
     /// <summary>Lets the leader apply a write, and cuts its follower off before the answer arrives.</summary>

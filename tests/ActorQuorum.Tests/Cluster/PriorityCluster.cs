@@ -42,15 +42,15 @@ internal sealed class PriorityCluster
     /// <summary>Starts a cluster in which n1 is down, and has never been the leader. Another member leads.</summary>
     public static PriorityCluster StartWithoutFirst(params int[] priorities)
     {
-        var rig = Start(priorities);
-        rig.Cluster.Drop(message => message is { From: "n1", Kind: "RequestVote" });
-        rig.Cluster.RunUntilLeader();
-        rig.Cluster.RunUntilConverged();
-        rig.Cluster.Crash(rig["n1"]);
-        rig.Cluster.Heal();
-        rig.Run(1);
-        rig.Forget();
-        return rig;
+        var fixture = Start(priorities);
+        fixture.Cluster.Drop(message => message is { From: "n1", Kind: "RequestVote" });
+        fixture.Cluster.RunUntilLeader();
+        fixture.Cluster.RunUntilConverged();
+        fixture.Cluster.Crash(fixture["n1"]);
+        fixture.Cluster.Heal();
+        fixture.Run(1);
+        fixture.Forget();
+        return fixture;
     }
 
     public void Forget() => _leaders.Clear();

@@ -57,7 +57,7 @@ public sealed class PromptAnswerTests
         _cluster.Put(_leader, "first", "v");
         _cluster.RunFor(TimeSpan.FromMilliseconds(1));
 
-        alone.ShouldBeLessThan(Round.SlowTime);
+        alone.ShouldBeLessThan(GroupCommitGate.SlowTime);
         Measure(_cluster.Put(_leader, "second", "v")).ShouldBeLessThan(alone * 1.3);
     }
 

@@ -15,17 +15,17 @@ public sealed class SlowLeaderTests
     [InlineData(5, 2000)]
     public void A_leader_with_a_slow_disk_hands_over_once_and_says_why(int members, int milliseconds)
     {
-        var rig = Start([.. Enumerable.Repeat(1, members)]);
-        var slow = rig.Cluster.Leader!;
-        var client = rig.Cluster.Nodes.First(node => node != slow).Name;
+        var fixture = Start([.. Enumerable.Repeat(1, members)]);
+        var slow = fixture.Cluster.Leader!;
+        var client = fixture.Cluster.Nodes.First(node => node != slow).Name;
         slow.DiskLatency = Latency(milliseconds);
 
-        rig.RunWithWrites(client, seconds: 6);
-        var later = rig.RunWithWrites(client, seconds: 10);
+        fixture.RunWithWrites(client, seconds: 6);
+        var later = fixture.RunWithWrites(client, seconds: 10);
 
-        rig.NewLeaders.ShouldHaveSingleItem().ShouldNotBe(slow.Name);
+        fixture.NewLeaders.ShouldHaveSingleItem().ShouldNotBe(slow.Name);
         later.ShouldAllBe(write => write.IsEnded && write.Error == null);
-        rig.Log.Warnings.ShouldContain(line => line.Contains($"The disk of {slow.Name}", StringComparison.Ordinal));
+        fixture.Log.Warnings.ShouldContain(line => line.Contains($"The disk of {slow.Name}", StringComparison.Ordinal));
     }
 
     [Theory]
@@ -35,61 +35,61 @@ public sealed class SlowLeaderTests
     [InlineData(2, 250)]
     public void Nothing_changes_if_every_quorum_is_slow(int slowMembers, int milliseconds)
     {
-        var rig = Start(1, 1, 1);
-        var leader = rig.Cluster.Leader!;
-        foreach (var node in rig.Cluster.Nodes.OrderBy(node => node != leader).Take(slowMembers))
+        var fixture = Start(1, 1, 1);
+        var leader = fixture.Cluster.Leader!;
+        foreach (var node in fixture.Cluster.Nodes.OrderBy(node => node != leader).Take(slowMembers))
             node.DiskLatency = Latency(milliseconds) with { Min = TimeSpan.Zero };
 
-        rig.RunWithWrites(leader.Name, seconds: 60);
+        fixture.RunWithWrites(leader.Name, seconds: 60);
 
-        rig.NewLeaders.ShouldBeEmpty();
+        fixture.NewLeaders.ShouldBeEmpty();
     }
 
     [Fact]
     [Trait("Length", "medium")]
     public void The_preferred_member_returns_only_once_its_disk_is_fast()
     {
-        var rig = Start(5, 1, 1);
-        rig.RunUntilLeads("n1", 10);
-        rig.Forget();
-        rig["n1"].DiskLatency = Latency(120);
+        var fixture = Start(5, 1, 1);
+        fixture.RunUntilLeads("n1", 10);
+        fixture.Forget();
+        fixture["n1"].DiskLatency = Latency(120);
 
-        rig.RunWithWrites("n2", seconds: 90);
-        rig.NewLeaders.ShouldHaveSingleItem().ShouldNotBe("n1");
-        Problems(rig["n1"]).ShouldBe([ProblemKind.Withdrawn, ProblemKind.SlowDisk, ProblemKind.NoSpareVoter]);
+        fixture.RunWithWrites("n2", seconds: 90);
+        fixture.NewLeaders.ShouldHaveSingleItem().ShouldNotBe("n1");
+        Problems(fixture["n1"]).ShouldBe([ProblemKind.Withdrawn, ProblemKind.SlowDisk, ProblemKind.NoSpareVoter]);
 
-        rig["n1"].DiskLatency = DiskLatency.Fast;
-        rig.RunWithWrites("n2", seconds: 30);
-        rig.Cluster.Leader!.Name.ShouldBe("n1");
-        Problems(rig["n1"]).ShouldBeEmpty();
+        fixture["n1"].DiskLatency = DiskLatency.Fast;
+        fixture.RunWithWrites("n2", seconds: 30);
+        fixture.Cluster.Leader!.Name.ShouldBe("n1");
+        Problems(fixture["n1"]).ShouldBeEmpty();
     }
 
     [Fact]
     public void A_slow_member_is_passed_over_when_a_later_leader_ends()
     {
-        var rig = Start(1, 1, 1, 1, 1);
-        var slow = rig.Cluster.Leader!;
+        var fixture = Start(1, 1, 1, 1, 1);
+        var slow = fixture.Cluster.Leader!;
         slow.DiskLatency = Latency(120);
-        rig.RunWithWrites(slow.Name, seconds: 8);
+        fixture.RunWithWrites(slow.Name, seconds: 8);
 
         for (var round = 0; round < 12; round++)
         {
-            rig.Run(2);
-            if (round % 2 == 0) rig.Cluster.HandOver(rig.Cluster.Leader!);
-            else rig.Cluster.Pause(rig.Cluster.Leader!, TimeSpan.FromSeconds(1));
+            fixture.Run(2);
+            if (round % 2 == 0) fixture.Cluster.HandOver(fixture.Cluster.Leader!);
+            else fixture.Cluster.Pause(fixture.Cluster.Leader!, TimeSpan.FromSeconds(1));
         }
 
-        rig.NewLeaders.Count.ShouldBeGreaterThan(10);
-        rig.NewLeaders.ShouldNotContain(slow.Name);
+        fixture.NewLeaders.Count.ShouldBeGreaterThan(10);
+        fixture.NewLeaders.ShouldNotContain(slow.Name);
     }
 
     private static PriorityCluster Start(params int[] priorities)
     {
-        var rig = PriorityCluster.Start(priorities);
-        rig.Cluster.RunUntilLeader();
-        rig.Run(2);
-        rig.Forget();
-        return rig;
+        var fixture = PriorityCluster.Start(priorities);
+        fixture.Cluster.RunUntilLeader();
+        fixture.Run(2);
+        fixture.Forget();
+        return fixture;
     }
 
     /// <summary>The write and the flush each take this long.</summary>

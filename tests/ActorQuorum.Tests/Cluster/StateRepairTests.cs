@@ -44,7 +44,7 @@ public sealed class StateRepairTests
         _cluster.RunToCompletion(_cluster.Put(wrong, "k", "v")).ShouldBe(QuorumError.NoLeader);
 
         ShouldBeRepaired(wrong);
-        wrong.Disk.Bytes(Path.Combine("data", ReplacedState.FileName)).AsSpan().IndexOf("forged"u8).ShouldBePositive();
+        wrong.Disk.Bytes(Path.Combine("data", DivergedStateBackup.FileName)).AsSpan().IndexOf("forged"u8).ShouldBePositive();
         _cluster.Crash(wrong, CrashMode.ProcessOnly);
         _cluster.Restart(wrong);
         _cluster.RunUntilConverged();
@@ -87,7 +87,7 @@ public sealed class StateRepairTests
         Fork(wrong);
 
         _cluster.RunUntil(() => _cluster.Coverage.Repairs == 1 && !HasWithdrawn(wrong), "the repair ends");
-        wrong.Disk.List("data").ShouldNotContain(name => name.StartsWith(ReplacedState.FileName, StringComparison.Ordinal));
+        wrong.Disk.List("data").ShouldNotContain(name => name.StartsWith(DivergedStateBackup.FileName, StringComparison.Ordinal));
     }
 
     [Fact]
@@ -95,7 +95,7 @@ public sealed class StateRepairTests
     {
         var node = _followers[0];
         _cluster.Crash(node, CrashMode.ProcessOnly);
-        new RevisionNote(node.Disk, "data", node.Incarnation).Save([new(_leader.AppliedIndex + 1, Revision: 99)]);
+        new RevisionHintFile(node.Disk, "data", node.Incarnation).Save([new(_leader.AppliedIndex + 1, Revision: 99)]);
 
         _cluster.Restart(node);
 
@@ -108,7 +108,7 @@ public sealed class StateRepairTests
     private void Fork(params SimulatedNode[] nodes)
     {
         var put = _cluster.Put(_leader, "k", "v");
-        foreach (var node in nodes) node.Forge("forged");
+        foreach (var node in nodes) node.PutBypassingLog("forged");
         _cluster.RunUntilEnded(put);
     }
 

@@ -196,7 +196,7 @@ public sealed class DataDirectoryTests
         DataDirectory.Open(files, Home, 0xC1, new MemberId(0xA1), "n1", () => incarnation);
 
     private static WriteAheadLog OpenLog(IFileSystem files, DataDirectory directory, out RecoveredLog recovered) => WriteAheadLog.Open(
-        files, directory.LogDirectory, LogRig.Options with { Incarnation = directory.Incarnation }, out recovered);
+        files, directory.LogDirectory, LogFixture.Options with { Incarnation = directory.Incarnation }, out recovered);
 
     private static void WriteOneEntry(IFileSystem files, DataDirectory directory)
     {

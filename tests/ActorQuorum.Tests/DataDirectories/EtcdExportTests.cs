@@ -23,18 +23,18 @@ public sealed class EtcdExportTests : IDisposable
     [InlineData(true)]
     public void A_history_with_two_changes_of_a_key_in_one_revision_returns_from_an_export(bool hasFiles)
     {
-        var (rig, key) = (IndexRig.Create(), ByteString.CopyFromUtf8("z"));
+        var (fixture, key) = (IndexFixture.Create(), ByteString.CopyFromUtf8("z"));
         RequestOp put = new() { RequestPut = new() { Key = key } };
         RequestOp delete = new() { RequestDeleteRange = new() { Key = key, RangeEnd = ByteString.CopyFrom(0) } };
-        rig.Put("z", "");
-        rig.Apply(Command.Encode(CommandKind.Txn, new TxnRequest { Success = { delete, put } }));
-        rig.Apply(Command.Encode(CommandKind.Txn, new TxnRequest { Success = { put, delete } }));
-        for (var i = 0; i < 2000; i++) rig.Put($"{i * 7 % 300}", new('v', i % 100 == 0 ? 9000 : 300));
-        if (hasFiles) rig.Flush();
+        fixture.Put("z", "");
+        fixture.Apply(Command.Encode(CommandKind.Txn, new TxnRequest { Success = { delete, put } }));
+        fixture.Apply(Command.Encode(CommandKind.Txn, new TxnRequest { Success = { put, delete } }));
+        for (var i = 0; i < 2000; i++) fixture.Put($"{i * 7 % 300}", new('v', i % 100 == 0 ? 9000 : 300));
+        if (hasFiles) fixture.Flush();
 
-        Export(rig.Store, out var imported).ShouldBeEmpty();
+        Export(fixture.Store, out var imported).ShouldBeEmpty();
 
-        foreach (var store in new[] { rig.Store, imported })
+        foreach (var store in new[] { fixture.Store, imported })
         {
             List<KeyVersion> changes = [];
             using var watch = store.Watches.Open(new(new(key.Memory, default)), 1, static () => { });
@@ -46,11 +46,11 @@ public sealed class EtcdExportTests : IDisposable
     [Fact]
     public async Task A_history_that_etcd_cannot_hold_is_cut_with_a_warning()
     {
-        var rig = new DiskJournalCluster();
-        await rig.WriteAsync("a", 1, 3);
-        rig.Disk.Put("later", "");
+        var fixture = new DiskJournalCluster();
+        await fixture.WriteAsync("a", 1, 3);
+        fixture.Disk.Put("later", "");
 
-        Export(rig.Disk.Store, out var imported).ShouldHaveSingleItem().ShouldStartWith("The history begins at revision 2");
+        Export(fixture.Disk.Store, out var imported).ShouldHaveSingleItem().ShouldStartWith("The history begins at revision 2");
 
         (imported.Compacted, imported.Revision).ShouldBe((2, 3));
     }
@@ -58,12 +58,12 @@ public sealed class EtcdExportTests : IDisposable
     [Fact]
     public void A_lease_has_no_remaining_time_which_etcd_would_use_for_each_renewal()
     {
-        var rig = IndexRig.Create();
-        rig.Apply(LeaseRequests.Grant(7, 30));
-        rig.Apply(LeaseRequests.RecordTimes([new(7, 3000)]));
-        rig.Store.View.Keys.Leases.All.ShouldHaveSingleItem().RemainingMilliseconds.ShouldBe(3000);
+        var fixture = IndexFixture.Create();
+        fixture.Apply(LeaseRequests.Grant(7, 30));
+        fixture.Apply(LeaseRequests.RecordTimes([new(7, 3000)]));
+        fixture.Store.View.Keys.Leases.All.ShouldHaveSingleItem().RemainingMilliseconds.ShouldBe(3000);
 
-        Export(rig.Store, out var imported);
+        Export(fixture.Store, out var imported);
 
         var lease = imported.View.Keys.Leases.All.ShouldHaveSingleItem();
         (lease.TtlSeconds, lease.RemainingMilliseconds).ShouldBe((30, 0));
@@ -78,8 +78,8 @@ public sealed class EtcdExportTests : IDisposable
         File.WriteAllBytes(_path, output.ToArray());
         using var file = LocalFile.OpenRead(_path);
         imported = EtcdSnapshotReader.Read(file, _path, new(long.MaxValue)).Store;
-        ContentDigest.Compute(imported.View.Keys, imported.Revision, imported.View.Horizon)
-            .ShouldBe(ContentDigest.Compute(store.View.Keys, store.Revision, imported.View.Horizon));
+        ContentDigest.Compute(imported.View.Keys, imported.Revision, imported.View.Watermark)
+            .ShouldBe(ContentDigest.Compute(store.View.Keys, store.Revision, imported.View.Watermark));
         return warnings;
     }
 }

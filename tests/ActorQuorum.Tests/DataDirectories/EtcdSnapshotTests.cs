@@ -71,11 +71,11 @@ public sealed class EtcdSnapshotTests
         var store = _etcd.Read().Store;
         PasswordHash.Matches("apple", store.View.Auth.Users["root"].PasswordHash.Span).ShouldBeTrue();
         PasswordHash.Matches("", store.View.Auth.Users["root"].PasswordHash.Span).ShouldBeFalse();
-        StateStream.Of(store).Bytes[0].ShouldBe(StateHead.FormatWithBcrypt);
+        StateStream.Of(store).Bytes[0].ShouldBe(StateHeader.FormatWithBcrypt);
 
-        store.Apply(41, Command.Encode(CommandKind.Auth, AuthRig.Parse("user password root"), Caller.Process));
+        store.Apply(41, Command.Encode(CommandKind.Auth, AuthFixture.Parse("user password root"), Caller.Process));
 
-        StateStream.Of(store).Bytes[0].ShouldBe(StateHead.FormatWithLeaseTimes);
+        StateStream.Of(store).Bytes[0].ShouldBe(StateHeader.FormatWithLeaseTimes);
     }
 
     [Fact]

@@ -47,7 +47,7 @@ public sealed class JoinFileTests
         JoinFile.Read(disk, Home).ShouldBeNull();
         disk.CreateDirectory(Home);
         JoinFile.Read(disk, Home).ShouldBeNull();
-        OwnIdentity.FindPreviousJoin(disk, ClusterJoinTests.Options()).ShouldBeNull();
+        NodeIdentityResolver.FindPreviousJoin(disk, ClusterJoinTests.Options()).ShouldBeNull();
     }
 
     [Fact]
@@ -80,7 +80,8 @@ public sealed class JoinFileTests
             offlineStore.Reset(() => 0x333);
         }
 
-        OwnIdentity.Find(disk, options).ClusterId.ShouldBe(0xC1UL, "reset deletes the data, but not the membership in the cluster");
+        NodeIdentityResolver.Find(disk, options)
+            .ClusterId.ShouldBe(0xC1UL, "reset deletes the data, but not the membership in the cluster");
         Start(disk, options);
     }
 
@@ -98,14 +99,14 @@ public sealed class JoinFileTests
 
         Start(disk, options with { Join = other });
 
-        OwnIdentity.FindPreviousJoin(disk, options).ShouldBeNull("a node without data can still join another cluster");
-        var identity = OwnIdentity.Find(disk, options);
+        NodeIdentityResolver.FindPreviousJoin(disk, options).ShouldBeNull("a node without data can still join another cluster");
+        var identity = NodeIdentityResolver.Find(disk, options);
         (identity.ClusterId, identity.Self.Id, identity.IsJoining).ShouldBe((0xC2UL, new MemberId(0xE5), true));
         Start(disk, options);
         Start(disk, options with { Join = s_join });
-        OwnIdentity.Find(disk, options).ClusterId.ShouldBe(0xC1UL);
+        NodeIdentityResolver.Find(disk, options).ClusterId.ShouldBe(0xC1UL);
         Reset(disk, options);
-        OwnIdentity.Find(disk, options).ClusterId.ShouldBe(0xC1UL);
+        NodeIdentityResolver.Find(disk, options).ClusterId.ShouldBe(0xC1UL);
     }
 
     [Fact]
@@ -119,15 +120,16 @@ public sealed class JoinFileTests
         using (var storage = Open(disk, options))
         {
             storage.IsReset.ShouldBeTrue();
-            var entry = new Entry(1, 3, EntryKind.Command, SnapshotRig.Put("a", "b"));
+            var entry = new Entry(1, 3, EntryKind.Command, SnapshotFixture.Put("a", "b"));
             storage.Log.Write([new PersistRequest(0, new HardState(3, MemberId.None, false, []), 0, [entry], 1, 0, 1, [])]);
             storage.Log.Close();
             storage.Log.Dispose();
         }
 
-        Should.Throw<DataDirectoryException>(() => OwnIdentity.Find(disk, options with { Join = s_join with { ClusterId = 0xC2 } }))
+        Should.Throw<DataDirectoryException>(
+            () => NodeIdentityResolver.Find(disk, options with { Join = s_join with { ClusterId = 0xC2 } }))
             .Message.ShouldContain("belongs to member");
-        OwnIdentity.FindPreviousJoin(disk, options)!.ClusterId.ShouldBe(0xC1UL);
+        NodeIdentityResolver.FindPreviousJoin(disk, options)!.ClusterId.ShouldBe(0xC1UL);
         using var reopened = Open(disk, options);
         reopened.Log.Dispose();
         reopened.Durable.Entries.ShouldHaveSingleItem();
@@ -154,7 +156,7 @@ public sealed class JoinFileTests
                 OfflineNodeStore.Open(disk, options).Dispose();
                 var isKnown = disk.List(Home).Contains(JoinFile.Name);
                 Start(disk, isKnown ? options : options with { Join = s_join });
-                OwnIdentity.Find(disk, options).ClusterId.ShouldBe(0xC1UL, $"{steps} steps, {mode}");
+                NodeIdentityResolver.Find(disk, options).ClusterId.ShouldBe(0xC1UL, $"{steps} steps, {mode}");
             }
 
             if (!isDone) continue;
@@ -170,11 +172,11 @@ public sealed class JoinFileTests
         var options = ClusterJoinTests.Options();
         Start(disk, options with { Join = s_join });
 
-        var identity = OwnIdentity.Find(disk, options);
+        var identity = NodeIdentityResolver.Find(disk, options);
 
         (identity.ClusterId, identity.Self.Id, identity.IsJoining).ShouldBe((0xC1UL, new MemberId(0xD4), true));
-        OwnIdentity.FindPreviousJoin(disk, options)!.ClusterId.ShouldBe(0xC1UL);
-        OwnIdentity.Find(disk, options with { Join = s_join }).Self.Id.ShouldBe(new MemberId(0xD4));
+        NodeIdentityResolver.FindPreviousJoin(disk, options)!.ClusterId.ShouldBe(0xC1UL);
+        NodeIdentityResolver.Find(disk, options with { Join = s_join }).Self.Id.ShouldBe(new MemberId(0xD4));
     }
 
     [Fact]
@@ -182,9 +184,9 @@ public sealed class JoinFileTests
     {
         var disk = new SimulatedDisk(1);
         var options = ClusterJoinTests.Options();
-        OwnIdentity.Find(disk, options with { Join = s_join });
-        OwnIdentity.Find(disk, options with { Join = s_join with { ClusterId = 0xC2 } }).ClusterId.ShouldBe(0xC2UL);
-        OwnIdentity.Find(disk, options).ClusterId.ShouldBe(0xC2UL);
+        NodeIdentityResolver.Find(disk, options with { Join = s_join });
+        NodeIdentityResolver.Find(disk, options with { Join = s_join with { ClusterId = 0xC2 } }).ClusterId.ShouldBe(0xC2UL);
+        NodeIdentityResolver.Find(disk, options).ClusterId.ShouldBe(0xC2UL);
     }
 
     [Fact]
@@ -193,9 +195,10 @@ public sealed class JoinFileTests
         var options = ClusterJoinTests.Options();
         var other = new SimulatedDisk(2);
         Start(other, options with { Join = s_join });
-        Should.Throw<DataDirectoryException>(() => OwnIdentity.Find(other, options with { Join = s_join with { ClusterId = 0xC2 } }))
+        Should.Throw<DataDirectoryException>(
+            () => NodeIdentityResolver.Find(other, options with { Join = s_join with { ClusterId = 0xC2 } }))
             .Message.ShouldContain("belongs to member");
-        OwnIdentity.Find(other, options).ClusterId.ShouldBe(0xC1UL);
+        NodeIdentityResolver.Find(other, options).ClusterId.ShouldBe(0xC1UL);
     }
 
     [Fact]
@@ -203,8 +206,8 @@ public sealed class JoinFileTests
     {
         var disk = new SimulatedDisk(1);
         var options = ClusterJoinTests.Options() with { Storage = StorageKind.Memory };
-        OwnIdentity.Find(disk, options with { Join = s_join }).IsJoining.ShouldBeTrue();
-        OwnIdentity.Find(disk, options).IsJoining.ShouldBeFalse();
+        NodeIdentityResolver.Find(disk, options with { Join = s_join }).IsJoining.ShouldBeTrue();
+        NodeIdentityResolver.Find(disk, options).IsJoining.ShouldBeFalse();
     }
 
     private static void Reset(SimulatedDisk disk, NodeOptions options)
@@ -228,11 +231,11 @@ public sealed class JoinFileTests
     }
 
     private static LiveStorage Open(SimulatedDisk disk, NodeOptions options) =>
-        LiveStorage.Open(disk, options, OwnIdentity.Find(disk, options), () => 7, new KeyValueStore());
+        LiveStorage.Open(disk, options, NodeIdentityResolver.Find(disk, options), () => 7, new KeyValueStore());
 
     private static void Start(SimulatedDisk disk, NodeOptions options)
     {
-        var identity = OwnIdentity.Find(disk, options);
+        var identity = NodeIdentityResolver.Find(disk, options);
         DataDirectory
             .Open(disk, options.DataDirectory, identity.ClusterId, identity.Self.Id, identity.Self.Name, () => 7)
             .Dispose();

@@ -11,40 +11,40 @@ namespace ActorQuorum.Tests.DataDirectories;
 [Trait("Row", "RP-7")]
 public sealed class LiveStorageTests
 {
-    private const string Home = LiveStorageRig.Home;
+    private const string Home = LiveStorageFixture.Home;
     private static readonly string SnapshotHome = Path.Combine(Home, "snapshots");
 
     [Fact]
     public void A_directory_without_a_snapshot_returns_its_whole_log()
     {
         var disk = new SimulatedDisk(1);
-        var rig = new LiveStorageRig(disk);
-        rig.Write(5);
-        rig.Crash();
+        var fixture = new LiveStorageFixture(disk);
+        fixture.Write(5);
+        fixture.Crash();
 
-        rig.Start();
-        rig.Durable.Entries.Count.ShouldBe(5);
-        rig.Durable.Snapshot.ShouldBe(SnapshotMetadata.None);
-        rig.Durable.Base.Index.ShouldBe(0);
+        fixture.Start();
+        fixture.Durable.Entries.Count.ShouldBe(5);
+        fixture.Durable.Snapshot.ShouldBe(SnapshotMetadata.None);
+        fixture.Durable.Base.Index.ShouldBe(0);
     }
 
     [Fact]
     public void A_start_reads_the_snapshot_and_the_entries_after_it()
     {
         var disk = new SimulatedDisk(1);
-        var rig = new LiveStorageRig(disk);
-        rig.Write(50);
-        rig.TakeSnapshot();
-        rig.Write(20);
-        rig.Compact(trailing: 10);
-        rig.Crash();
+        var fixture = new LiveStorageFixture(disk);
+        fixture.Write(50);
+        fixture.TakeSnapshot();
+        fixture.Write(20);
+        fixture.Compact(trailing: 10);
+        fixture.Crash();
 
-        rig.Start();
-        rig.Durable.Snapshot.Index.ShouldBe(50);
-        rig.Durable.Snapshot.Membership.Encode().ShouldBe(SnapshotRig.Members.Encode());
-        rig.Durable.Base.ShouldBe(new LogBase(40, 1, IsReset: false));
-        rig.Durable.Entries.Select(entry => entry.Index).ShouldBe(Enumerable.Range(41, 30).Select(index => (long)index));
-        rig.Storage.Log.SizeBytes.ShouldBe(disk.FilesUnder(Path.Combine(Home, "log")).Sum(file => file.Length));
+        fixture.Start();
+        fixture.Durable.Snapshot.Index.ShouldBe(50);
+        fixture.Durable.Snapshot.Membership.Encode().ShouldBe(SnapshotFixture.Members.Encode());
+        fixture.Durable.Base.ShouldBe(new LogBase(40, 1, IsReset: false));
+        fixture.Durable.Entries.Select(entry => entry.Index).ShouldBe(Enumerable.Range(41, 30).Select(index => (long)index));
+        fixture.Storage.Log.SizeBytes.ShouldBe(disk.FilesUnder(Path.Combine(Home, "log")).Sum(file => file.Length));
     }
 
     /// <summary>The machine crashes at each step of a run with snapshots, compactions and an installed snapshot.</summary>
@@ -58,12 +58,12 @@ public sealed class LiveStorageTests
             foreach (CrashMode mode in Enum.GetValues<CrashMode>())
             {
                 var disk = new SimulatedDisk((ulong)steps + 1);
-                var rig = new LiveStorageRig(disk);
+                var fixture = new LiveStorageFixture(disk);
                 disk.LosePowerAfter(steps);
-                bool hasCrashed = !TryRunWorkload(rig);
-                rig.Crash(mode);
-                rig.Start();
-                rig.CheckNothingIsLost($"{steps} steps, {mode}");
+                bool hasCrashed = !TryRunWorkload(fixture);
+                fixture.Crash(mode);
+                fixture.Start();
+                fixture.CheckNothingIsLost($"{steps} steps, {mode}");
                 crashes++;
                 if (hasCrashed)
                     continue;
@@ -77,16 +77,16 @@ public sealed class LiveStorageTests
     public void A_start_that_crashes_at_any_step_can_be_repeated()
     {
         var disk = new SimulatedDisk(1);
-        var rig = new LiveStorageRig(disk);
-        rig.Write(30);
-        rig.TakeSnapshot();
-        rig.Compact(trailing: 3);
-        rig.Receive(200, isReset: false);
-        rig.Crash();
+        var fixture = new LiveStorageFixture(disk);
+        fixture.Write(30);
+        fixture.TakeSnapshot();
+        fixture.Compact(trailing: 3);
+        fixture.Receive(200, isReset: false);
+        fixture.Crash();
         IReadOnlyDictionary<string, byte[]> image = disk.Image();
         for (int steps = 0; ; steps++)
         {
-            var restarted = new LiveStorageRig(SimulatedDisk.Restore((ulong)steps, image), rig);
+            var restarted = new LiveStorageFixture(SimulatedDisk.Restore((ulong)steps, image), fixture);
             restarted.Disk.LosePowerAfter(steps);
             bool isStarted = restarted.TryStart();
             restarted.Crash(CrashMode.Tear);
@@ -102,40 +102,40 @@ public sealed class LiveStorageTests
     [Fact]
     public void A_received_snapshot_replaces_a_log_that_ends_before_it()
     {
-        var rig = new LiveStorageRig(new SimulatedDisk(1));
-        rig.Write(10);
-        rig.Receive(200, isReset: false);
-        rig.Crash();
+        var fixture = new LiveStorageFixture(new SimulatedDisk(1));
+        fixture.Write(10);
+        fixture.Receive(200, isReset: false);
+        fixture.Crash();
 
-        rig.Start();
-        rig.Durable.Snapshot.Index.ShouldBe(200);
-        rig.Durable.Base.ShouldBe(new LogBase(200, 3, IsReset: false));
-        rig.Durable.Entries.ShouldBeEmpty();
-        rig.Durable.State.Term.ShouldBe(3, "the node's term must be at least the snapshot's term");
-        rig.Storage.Notes.ShouldContain(note => note.Contains("continues after entry 200"));
-        rig.Write(3);
-        rig.Crash();
-        rig.Start();
-        rig.Durable.Entries.Select(entry => entry.Index).ShouldBe([201, 202, 203]);
+        fixture.Start();
+        fixture.Durable.Snapshot.Index.ShouldBe(200);
+        fixture.Durable.Base.ShouldBe(new LogBase(200, 3, IsReset: false));
+        fixture.Durable.Entries.ShouldBeEmpty();
+        fixture.Durable.State.Term.ShouldBe(3, "the node's term must be at least the snapshot's term");
+        fixture.Storage.Notes.ShouldContain(note => note.Contains("continues after entry 200"));
+        fixture.Write(3);
+        fixture.Crash();
+        fixture.Start();
+        fixture.Durable.Entries.Select(entry => entry.Index).ShouldBe([201, 202, 203]);
     }
 
     [Fact]
     public void A_log_with_the_last_entry_of_the_snapshot_continues_after_it()
     {
-        var rig = new LiveStorageRig(new SimulatedDisk(1));
-        rig.Write(10);
-        SnapshotRig.Take(rig.Storage.Snapshots!, SnapshotRig.Head(7, term: 1, rig.Storage.ClusterId), rig.Machine);
-        rig.Crash();
-        rig.Start();
-        rig.Durable.Entries.Count.ShouldBe(10);
+        var fixture = new LiveStorageFixture(new SimulatedDisk(1));
+        fixture.Write(10);
+        SnapshotFixture.Take(fixture.Storage.Snapshots!, SnapshotFixture.Head(7, term: 1, fixture.Storage.ClusterId), fixture.Machine);
+        fixture.Crash();
+        fixture.Start();
+        fixture.Durable.Entries.Count.ShouldBe(10);
 
         // The log has an entry with the same index, but a different term.
-        rig.Storage.Snapshots!.Newest.ShouldNotBeNull();
-        SnapshotRig.Take(rig.Storage.Snapshots, SnapshotRig.Head(8, term: 2, rig.Storage.ClusterId), rig.Machine);
-        rig.Crash();
-        rig.Start();
-        rig.Durable.Entries.ShouldBeEmpty();
-        rig.Durable.Base.Index.ShouldBe(8);
+        fixture.Storage.Snapshots!.Newest.ShouldNotBeNull();
+        SnapshotFixture.Take(fixture.Storage.Snapshots, SnapshotFixture.Head(8, term: 2, fixture.Storage.ClusterId), fixture.Machine);
+        fixture.Crash();
+        fixture.Start();
+        fixture.Durable.Entries.ShouldBeEmpty();
+        fixture.Durable.Base.Index.ShouldBe(8);
     }
 
     [Theory]
@@ -144,21 +144,21 @@ public sealed class LiveStorageTests
     public void Without_a_valid_snapshot_a_compacted_log_is_refused_and_nothing_is_changed(bool isDeleted)
     {
         var disk = new SimulatedDisk(1);
-        var rig = new LiveStorageRig(disk);
-        rig.Write(50);
-        rig.TakeSnapshot();
-        rig.Compact(trailing: 0);
-        string newest = rig.Storage.Snapshots!.Newest!.Path;
-        rig.Crash();
-        rig.Start();
-        rig.Crash();
+        var fixture = new LiveStorageFixture(disk);
+        fixture.Write(50);
+        fixture.TakeSnapshot();
+        fixture.Compact(trailing: 0);
+        string newest = fixture.Storage.Snapshots!.Newest!.Path;
+        fixture.Crash();
+        fixture.Start();
+        fixture.Crash();
         if (isDeleted)
             disk.Delete(newest);
         else
             disk.FlipBit(newest, 150);
         Dictionary<string, string> before = Image();
 
-        var refusal = Should.Throw<StorageDamagedException>(rig.Start);
+        var refusal = Should.Throw<StorageDamagedException>(fixture.Start);
         refusal.File.ShouldBe(newest);
         refusal.Message.ShouldContain("the log starts after entry 50, but no valid snapshot contains the earlier ones");
         refusal.Message.Contains("the checksum of", StringComparison.Ordinal)
@@ -173,56 +173,56 @@ public sealed class LiveStorageTests
     public void A_missing_segment_is_detected_even_if_there_is_a_snapshot()
     {
         var disk = new SimulatedDisk(1);
-        var rig = new LiveStorageRig(disk);
-        rig.Write(10);
-        rig.TakeSnapshot();
-        rig.Write(60);
-        rig.Crash();
+        var fixture = new LiveStorageFixture(disk);
+        fixture.Write(10);
+        fixture.TakeSnapshot();
+        fixture.Write(60);
+        fixture.Crash();
         var segments = disk.FilesUnder(Path.Combine(Home, "log"));
         foreach (var segment in segments.Take(segments.Count - 1))
             disk.Delete(segment.Path);
 
-        Should.Throw<StorageDamagedException>(rig.Start).Message.ShouldContain("but the newest valid snapshot ends with entry 10");
+        Should.Throw<StorageDamagedException>(fixture.Start).Message.ShouldContain("but the newest valid snapshot ends with entry 10");
     }
 
     [Fact]
     public void A_snapshot_of_another_cluster_is_refused()
     {
-        var rig = new LiveStorageRig(new SimulatedDisk(1));
-        rig.Write(5);
-        SnapshotRig.Take(rig.Storage.Snapshots!, SnapshotRig.Head(4, clusterId: 0xBAD), rig.Machine);
-        rig.Crash();
+        var fixture = new LiveStorageFixture(new SimulatedDisk(1));
+        fixture.Write(5);
+        SnapshotFixture.Take(fixture.Storage.Snapshots!, SnapshotFixture.Head(4, clusterId: 0xBAD), fixture.Machine);
+        fixture.Crash();
 
-        Should.Throw<DataDirectoryException>(rig.Start).Message.ShouldContain("is a snapshot of cluster 0000000000000bad");
+        Should.Throw<DataDirectoryException>(fixture.Start).Message.ShouldContain("is a snapshot of cluster 0000000000000bad");
     }
 
     [Fact]
     public void A_misnamed_snapshot_is_skipped()
     {
         var disk = new SimulatedDisk(1);
-        var rig = new LiveStorageRig(disk);
-        rig.Write(20);
-        rig.TakeSnapshot();
-        disk.Rename(rig.Storage.Snapshots!.Newest!.Path, rig.Storage.Snapshots.GetPath(19));
-        rig.Crash(CrashMode.KeepAll);
+        var fixture = new LiveStorageFixture(disk);
+        fixture.Write(20);
+        fixture.TakeSnapshot();
+        disk.Rename(fixture.Storage.Snapshots!.Newest!.Path, fixture.Storage.Snapshots.GetPath(19));
+        fixture.Crash(CrashMode.KeepAll);
 
-        rig.Start();
-        rig.Durable.Snapshot.ShouldBe(SnapshotMetadata.None);
-        rig.Storage.Notes.ShouldContain(note => note.Contains("its name does not match its content"));
+        fixture.Start();
+        fixture.Durable.Snapshot.ShouldBe(SnapshotMetadata.None);
+        fixture.Storage.Notes.ShouldContain(note => note.Contains("its name does not match its content"));
     }
 
     [Fact]
     public void Old_and_unfinished_snapshots_are_deleted_unless_they_are_being_read()
     {
         var disk = new SimulatedDisk(1);
-        var rig = new LiveStorageRig(disk);
-        rig.Write(10);
-        rig.TakeSnapshot();
-        SnapshotFiles snapshots = rig.Storage.Snapshots!;
+        var fixture = new LiveStorageFixture(disk);
+        fixture.Write(10);
+        fixture.TakeSnapshot();
+        SnapshotFiles snapshots = fixture.Storage.Snapshots!;
         SnapshotFile first = snapshots.Newest!;
         using IFile reading = snapshots.Open(first);
-        rig.Write(10);
-        rig.TakeSnapshot();
+        fixture.Write(10);
+        fixture.TakeSnapshot();
         Names().ShouldBe([first.Path, snapshots.Newest!.Path]);
 
         snapshots.Release(first);
@@ -230,27 +230,27 @@ public sealed class LiveStorageTests
         Names().ShouldBe([snapshots.Newest.Path]);
 
         disk.Open(snapshots.GetPath(99) + ".tmp", create: true).Dispose();
-        rig.Crash(CrashMode.KeepAll);
-        rig.Start();
+        fixture.Crash(CrashMode.KeepAll);
+        fixture.Start();
         Names().ShouldBe([snapshots.Newest.Path]);
 
         IEnumerable<string> Names() => disk.FilesUnder(SnapshotHome).Select(file => file.Path);
     }
 
-    private static bool TryRunWorkload(LiveStorageRig rig)
+    private static bool TryRunWorkload(LiveStorageFixture fixture)
     {
         try
         {
-            rig.Write(12);
-            rig.TakeSnapshot();
-            rig.Compact(trailing: 2);
-            rig.Write(12);
-            rig.Write(3);
-            rig.TakeSnapshot();
-            rig.Compact(trailing: 5);
-            rig.Write(2);
-            rig.Receive(60, isReset: true);
-            rig.Write(9);
+            fixture.Write(12);
+            fixture.TakeSnapshot();
+            fixture.Compact(trailing: 2);
+            fixture.Write(12);
+            fixture.Write(3);
+            fixture.TakeSnapshot();
+            fixture.Compact(trailing: 5);
+            fixture.Write(2);
+            fixture.Receive(60, isReset: true);
+            fixture.Write(9);
             return true;
         }
         catch (IOException)

@@ -47,7 +47,7 @@ public sealed class MissingProcessorTests
         Write("lost", "there", "gone");
         using (var storage = Open("lost", "there", "gone"))
         {
-            SnapshotRig.Take(storage.Snapshots!, SnapshotRig.Head(2, term: 1, storage.ClusterId), new KeyValueStore());
+            SnapshotFixture.Take(storage.Snapshots!, SnapshotFixture.Head(2, term: 1, storage.ClusterId), new KeyValueStore());
             storage.Log.Dispose();
         }
 

@@ -70,14 +70,14 @@ public sealed class MistakenDirectoryTests : IDisposable
     {
         var join = new ClusterJoin(7, new(8), [new(new(8), "n1", "127.0.0.1:1", "127.0.0.1:2")]);
         Create(Options("waiting"));
-        OwnIdentity.Find(_files, Options("waiting") with { Join = join });
+        NodeIdentityResolver.Find(_files, Options("waiting") with { Join = join });
         IdentityFile.Read(_files, InRoot("waiting")).ClusterId.ShouldBe(7UL);
         UnusedDirectory.IsUnused(_files, Options("waiting")).ShouldBeFalse();
 
         var founder = NodeOptions.Local(InRoot("founded"));
         await using (var node = await QuorumNode.StartAsync(founder, NullLoggerFactory.Instance))
             await node.Store.PutAsync("k", "v").InTime();
-        Should.Throw<DataDirectoryException>(() => OwnIdentity.Find(_files, founder with { Join = join }))
+        Should.Throw<DataDirectoryException>(() => NodeIdentityResolver.Find(_files, founder with { Join = join }))
             .Message.ShouldContain("belongs to an initial member, but the node was asked to join cluster 7 as member");
         _files.List(founder.DataDirectory).ShouldNotContain(JoinFile.Name);
     }

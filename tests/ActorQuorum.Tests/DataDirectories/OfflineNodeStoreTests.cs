@@ -56,7 +56,7 @@ public sealed class OfflineNodeStoreTests
         (storage.Durable.State.Term, storage.Durable.State.Vote, storage.Durable.State.Proven)
             .ShouldBe((6 + TermSkip, MemberId.None, true));
         storage.Durable.Snapshot.Index.ShouldBe(5);
-        SnapshotRig.Digest(machine).ShouldBe(SnapshotRig.Digest(Expected(5)));
+        SnapshotFixture.Digest(machine).ShouldBe(SnapshotFixture.Digest(Expected(5)));
         storage.Durable.Entries.Take(9).Select(Text).ShouldBe(Enumerable.Range(1, 9).Select(index => Text(EntryAt(index))));
         Entry last = storage.Durable.Entries[9];
         (last.Index, last.Term, last.Kind).ShouldBe((10, 6 + TermSkip, EntryKind.Configuration));
@@ -82,7 +82,7 @@ public sealed class OfflineNodeStoreTests
         storage.Incarnation.ShouldBe(0x333UL);
         storage.Durable.State.ShouldBe(HardState.Initial);
         storage.Durable.Entries.ShouldBeEmpty();
-        SnapshotRig.Digest(machine).ShouldBe(SnapshotRig.Digest(new KeyValueStore()));
+        SnapshotFixture.Digest(machine).ShouldBe(SnapshotFixture.Digest(new KeyValueStore()));
     }
 
     [Fact]
@@ -124,7 +124,7 @@ public sealed class OfflineNodeStoreTests
                 long snapshotIndex = storage.Durable.Snapshot.Index;
                 foreach (Entry entry in storage.Durable.Entries.Take(9).Where(e => e.Index > snapshotIndex))
                     machine.Apply(entry.Index, entry.Payload);
-                SnapshotRig.Digest(machine).ShouldBe(SnapshotRig.Digest(Expected(entries)), $"{steps} steps, {mode}");
+                SnapshotFixture.Digest(machine).ShouldBe(SnapshotFixture.Digest(Expected(entries)), $"{steps} steps, {mode}");
                 storage.ClusterId.ShouldBe(isNew && !isReset ? 0xA10EUL : s_configured.ClusterId);
                 if (!isDone || mode != CrashMode.Tear)
                     continue;
@@ -188,13 +188,13 @@ public sealed class OfflineNodeStoreTests
         using LiveStorage solo = Open(disk, out KeyValueStore machine);
         solo.Durable.Base.ShouldBe(new LogBase(3, 4, IsReset: false));
         (solo.Durable.Snapshot.Index, solo.Durable.LastIndex, solo.Durable.LastTerm).ShouldBe((5, 112, 6 + TermSkip));
-        solo.Durable.Entries.SkipLast(OfflineNodeStore.FoundingEntries).Select(Text).ShouldBe(
+        solo.Durable.Entries.SkipLast(OfflineNodeStore.BootstrapEntries).Select(Text).ShouldBe(
         [
             .. Enumerable.Range(4, 6).Select(index => Text(EntryAt(index))),
             .. Enumerable.Range(10, 100).Select(index => Text(LargeAt(index))),
         ]);
         disk.FilesUnder(Path.Combine(Home, "log-1")).Count.ShouldBeGreaterThan(3);
-        SnapshotRig.Digest(machine).ShouldBe(SnapshotRig.Digest(Expected(5)));
+        SnapshotFixture.Digest(machine).ShouldBe(SnapshotFixture.Digest(Expected(5)));
     }
 
     [Fact]
@@ -217,7 +217,7 @@ public sealed class OfflineNodeStoreTests
     public void A_snapshot_can_be_restored_to_a_new_data_directory()
     {
         var disk = new SimulatedDisk(1);
-        SnapshotRig.Write(disk, "backup/a.snap", SnapshotRig.Head(41, term: 3, clusterId: 0xBEEF), Expected(9));
+        SnapshotFixture.Write(disk, "backup/a.snap", SnapshotFixture.Head(41, term: 3, clusterId: 0xBEEF), Expected(9));
 
         (SnapshotHeader head, IdentityFile identity) = new SnapshotRestore(disk, s_options, () => 0x444).RestoreAlone(
             disk.Open("backup/a.snap", create: false), "backup/a.snap", () => 0xCAFE, DateTimeOffset.UnixEpoch);
@@ -228,7 +228,7 @@ public sealed class OfflineNodeStoreTests
             storage.Durable.Snapshot.Founding.ShouldBe([new Voter(s_configured.Self.Id, 0x444)]);
             storage.Durable.Entries.Select(entry => (entry.Index, entry.Kind))
                 .ShouldBe([(42, EntryKind.Configuration), (43, EntryKind.FeatureLevel), (44, EntryKind.Command)]);
-            SnapshotRig.Digest(machine).ShouldBe(SnapshotRig.Digest(Expected(9)));
+            SnapshotFixture.Digest(machine).ShouldBe(SnapshotFixture.Digest(Expected(9)));
         }
 
         Should.Throw<DataDirectoryException>(() => new SnapshotRestore(disk, s_options, () => 0x555).RestoreAlone(
@@ -243,7 +243,7 @@ public sealed class OfflineNodeStoreTests
     public void A_snapshot_is_not_restored_over_leftover_files(string leftover)
     {
         var disk = SimulatedDisk.Restore(1, new Dictionary<string, byte[]> { [leftover] = [1, 2, 3] });
-        SnapshotRig.Write(disk, "backup/a.snap", SnapshotRig.Head(41), Expected(9));
+        SnapshotFixture.Write(disk, "backup/a.snap", SnapshotFixture.Head(41), Expected(9));
 
         Should.Throw<DataDirectoryException>(() => new SnapshotRestore(disk, s_options, () => 0x444).RestoreAlone(
                 disk.Open("backup/a.snap", create: false), "backup/a.snap", () => 0xCAFE, DateTimeOffset.UnixEpoch))
@@ -292,7 +292,7 @@ public sealed class OfflineNodeStoreTests
         storage.Log.Write([new PersistRequest(0, state with { Term = 6 }, 0, [], 9, 0, 2, [])]);
         storage.Log.Flush();
         if (withSnapshot)
-            SnapshotRig.Take(storage.Snapshots!, SnapshotRig.Head(5, term: 4, storage.ClusterId), Expected(5));
+            SnapshotFixture.Take(storage.Snapshots!, SnapshotFixture.Head(5, term: 4, storage.ClusterId), Expected(5));
         storage.Log.Dispose();
         storage.Dispose();
         disk.Crash(CrashMode.LoseUnsynced);
@@ -307,9 +307,9 @@ public sealed class OfflineNodeStoreTests
         return store;
     }
 
-    private static Entry LargeAt(int index) => new(index, 4, EntryKind.Command, SnapshotRig.Put($"key{index}", new string('v', 4096)));
+    private static Entry LargeAt(int index) => new(index, 4, EntryKind.Command, SnapshotFixture.Put($"key{index}", new string('v', 4096)));
 
     private static string Text(Entry entry) => $"{entry.Index}:{entry.Term}:{entry.Kind}:{Convert.ToHexString(entry.Payload.Span)}";
 
-    private static Entry EntryAt(long index) => new(index, 4, EntryKind.Command, SnapshotRig.Put($"key{index}", $"value{index}"));
+    private static Entry EntryAt(long index) => new(index, 4, EntryKind.Command, SnapshotFixture.Put($"key{index}", $"value{index}"));
 }

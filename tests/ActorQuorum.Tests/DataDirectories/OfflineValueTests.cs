@@ -26,7 +26,7 @@ public sealed class OfflineValueTests
         Log = new() { InlineBytes = 8, LogMemoryBytes = 1000, ReserveBytes = 0 },
     };
 
-    private static readonly KeyValueStore s_state = SnapshotRig.Store(Puts, valueBytes: 50);
+    private static readonly KeyValueStore s_state = SnapshotFixture.Store(Puts, valueBytes: 50);
     private static readonly string s_values = Path.Combine("data", "values");
 
     private readonly SimulatedDisk _disk = new(1);
@@ -48,8 +48,8 @@ public sealed class OfflineValueTests
 
         _disk.FilesUnder(s_values).ShouldBeEmpty();
         using var storage = Open(out var store);
-        SnapshotRig.Digest(store).ShouldBe(SnapshotRig.Digest(s_state));
-        storage.ReadEntries(Puts).SkipLast(OfflineNodeStore.FoundingEntries).Select(entry => Crc32C.Append(0, entry.Payload.Span))
+        SnapshotFixture.Digest(store).ShouldBe(SnapshotFixture.Digest(s_state));
+        storage.ReadEntries(Puts).SkipLast(OfflineNodeStore.BootstrapEntries).Select(entry => Crc32C.Append(0, entry.Payload.Span))
             .ShouldBe(CreateEntries(1 << 20).Select(entry => Crc32C.Append(0, entry.Payload.Span)));
     }
 
@@ -72,9 +72,9 @@ public sealed class OfflineValueTests
     public void A_restore_needs_room_for_one_copy_of_the_values()
     {
         const int ValueBytes = 10_000;
-        var state = SnapshotRig.Store(Puts, ValueBytes);
+        var state = SnapshotFixture.Store(Puts, ValueBytes);
         state.RaiseLevel(Puts, FeatureLevel.Current);
-        SnapshotRig.Write(_disk, Backup, SnapshotRig.Head(Puts), state);
+        SnapshotFixture.Write(_disk, Backup, SnapshotFixture.Head(Puts), state);
         _disk.CapacityBytes = _disk.UsedBytes / 10 * 22;
         var options = s_options with { Log = s_options.Log with { ReserveBytes = 0 } };
         var restore = new SnapshotRestore(_disk, options, () => 1);
@@ -85,7 +85,7 @@ public sealed class OfflineValueTests
         var store = new KeyValueStore();
         using var storage = LiveStorage.Open(_disk, options, ClusterIdentity.Create(options), () => 1, store);
         store.View.Index.All().ShouldAllBe(slot => slot.Newest.Reference != null);
-        SnapshotRig.Digest(store).ShouldBe(SnapshotRig.Digest(state));
+        SnapshotFixture.Digest(store).ShouldBe(SnapshotFixture.Digest(state));
     }
 
     [Fact]
@@ -103,14 +103,14 @@ public sealed class OfflineValueTests
     [InlineData(SnapshotFormat.BlockBytes)]
     public void The_values_of_a_backup_stay_in_its_file(int blockBytes)
     {
-        SnapshotRig.Write(_disk, Backup, SnapshotRig.Head(Puts), s_state, blockBytes);
+        SnapshotFixture.Write(_disk, Backup, SnapshotFixture.Head(Puts), s_state, blockBytes);
 
         using var backup = BackupFile.Read(_disk, _disk.OpenRead(Backup), Backup, inlineBytes: 8);
 
         backup.Store.View.Index.All().ShouldAllBe(slot => slot.Newest.Reference != null);
-        SnapshotRig.Digest(backup.Store).ShouldBe(SnapshotRig.Digest(s_state));
+        SnapshotFixture.Digest(backup.Store).ShouldBe(SnapshotFixture.Digest(s_state));
         foreach (var at in Enumerable.Range(0, _disk.Bytes(Backup).Length)) _disk.FlipBit(Backup, at);
-        Should.Throw<SnapshotRefusedException>(() => SnapshotRig.Digest(backup.Store)).Message.ShouldContain("has changed");
+        Should.Throw<SnapshotRefusedException>(() => SnapshotFixture.Digest(backup.Store)).Message.ShouldContain("has changed");
     }
 
     [Theory]
@@ -118,17 +118,17 @@ public sealed class OfflineValueTests
     [InlineData(1L << 50)]
     public void A_restore_warns_if_the_first_start_lacks_disk_space(long reserveBytes)
     {
-        SnapshotRig.Write(_disk, Backup, SnapshotRig.Head(Puts), s_state);
+        SnapshotFixture.Write(_disk, Backup, SnapshotFixture.Head(Puts), s_state);
         _disk.CapacityBytes = 1 << 30;
         var restore = new SnapshotRestore(_disk, s_options with { Log = new() { ReserveBytes = reserveBytes } }, () => 1);
 
-        restore.RestoreFounder(_disk.OpenRead(Backup), Backup);
+        restore.RestoreInitialMember(_disk.OpenRead(Backup), Backup);
 
         (restore.FindSpaceWarning() is not null).ShouldBe(reserveBytes > 0);
     }
 
     private static IEnumerable<Entry> CreateEntries(int commandBytes) => Enumerable.Range(Puts + 1, LastIndex - Puts)
-        .Select(index => new Entry(index, 3, EntryKind.Command, SnapshotRig.Put($"key{index}", new string('v', commandBytes))));
+        .Select(index => new Entry(index, 3, EntryKind.Command, SnapshotFixture.Put($"key{index}", new string('v', commandBytes))));
 
     private LiveStorage Open(out KeyValueStore store) =>
         LiveStorage.Open(_disk, s_options, ClusterIdentity.Create(s_options), () => 1, store = new());
@@ -138,7 +138,7 @@ public sealed class OfflineValueTests
         SnapshotHeader head;
         using (var storage = Open(out _))
         {
-            SnapshotRig.Take(storage.Snapshots!, head = SnapshotRig.Head(Puts, clusterId: storage.ClusterId), s_state);
+            SnapshotFixture.Take(storage.Snapshots!, head = SnapshotFixture.Head(Puts, clusterId: storage.ClusterId), s_state);
             var state = HardState.Initial with { Term = 3 };
             storage.Log.Write(
                 [new PersistRequest(0, state, 0, [.. CreateEntries(commandBytes)], LastIndex, 0, 0, []) { Base = new(Puts, 3, true) }]);

@@ -61,6 +61,6 @@ public sealed class OriginStampTests : IDisposable
             later = $"{path}.{Guid.NewGuid():n}";
             File.WriteAllText(later, "");
         }
-        while (FileIdentity.FindBirth(later) <= FileIdentity.FindBirth(path));
+        while (FileIdentity.FindCreationTime(later) <= FileIdentity.FindCreationTime(path));
     }
 }

@@ -65,7 +65,7 @@ public sealed class PartialLossTests
         disk.Delete(s_identityPath);
         var join = new ClusterJoin(0xC1, new MemberId(7), [new(new(8), "n8", "h8:1", "h8:2")]);
 
-        ShouldRefuseWithoutChanges(disk, () => OwnIdentity.Find(disk, s_options with { Join = join }))
+        ShouldRefuseWithoutChanges(disk, () => NodeIdentityResolver.Find(disk, s_options with { Join = join }))
             .ShouldContain("data in log-1 and snapshots-1,");
     }
 
@@ -105,7 +105,7 @@ public sealed class PartialLossTests
 
         using LiveStorage storage = Open(disk, out _);
 
-        storage.Durable.LastIndex.ShouldBe(9 + OfflineNodeStore.FoundingEntries);
+        storage.Durable.LastIndex.ShouldBe(9 + OfflineNodeStore.BootstrapEntries);
         disk.FilesUnder(Path.Combine(Home, "log")).ShouldBeEmpty();
     }
 

@@ -67,7 +67,7 @@ public sealed class RestoredClusterTests
                 var store = new KeyValueStore();
                 using var storage = LiveStorage.Open(disk, options, ClusterIdentity.Create(options), () => 2, store);
                 (storage.ClusterId, store.Revision).ShouldBe((clusterId, 7), $"{steps} steps, {mode}");
-                RestoreMark.Exists(disk, options.DataDirectory).ShouldBeFalse();
+                RestoreMarker.Exists(disk, options.DataDirectory).ShouldBeFalse();
             }
         }
     }
@@ -97,9 +97,9 @@ public sealed class RestoredClusterTests
         var seeds = s_names.Select(name =>
         {
             var disk = new SimulatedDisk(1);
-            SnapshotRig.Write(disk, "backup/a.snap", SnapshotRig.Head(41, term: 3), EtcdDatabase.CreateSample().Read().Store);
+            SnapshotFixture.Write(disk, "backup/a.snap", SnapshotFixture.Head(41, term: 3), EtcdDatabase.CreateSample().Read().Store);
             var options = CreateOptions(s_names) with { Name = name };
-            new SnapshotRestore(disk, options, () => 1).RestoreFounder(disk.OpenRead("backup/a.snap"), "backup/a.snap");
+            new SnapshotRestore(disk, options, () => 1).RestoreInitialMember(disk.OpenRead("backup/a.snap"), "backup/a.snap");
 
             var store = new KeyValueStore();
             using var storage = LiveStorage.Open(disk, options, ClusterIdentity.Create(options), () => 2, store);
@@ -119,13 +119,14 @@ public sealed class RestoredClusterTests
         var before = new FreshNumbers(DateTimeOffset.UtcNow);
         var store = EtcdDatabase.CreateSample().Read().Store;
         store.RaiseLevel(40, 2);
-        if (wasRecoveredBefore) store.Apply(41, SkipCommand.Encode(before.Revision));
+        if (wasRecoveredBefore) store.Apply(41, SkipRevisionsCommand.Encode(before.Revision));
         var disk = new SimulatedDisk(1);
-        SnapshotRig.Write(disk, "backup/a.snap", SnapshotRig.Head(41, term: wasRecoveredBefore ? before.Term.Target : 3), store);
+        SnapshotFixture.Write(disk, "backup/a.snap", SnapshotFixture.Head(41, term: wasRecoveredBefore ? before.Term.Target : 3), store);
         await using var cluster = new DiskCluster(3);
         foreach (var name in s_names)
         {
-            new SnapshotRestore(new LocalFileSystem(), cluster.Options(name), () => 1).RestoreFounder(disk.OpenRead("backup/a.snap"), "a");
+            new SnapshotRestore(new LocalFileSystem(), cluster.Options(name), () => 1)
+                .RestoreInitialMember(disk.OpenRead("backup/a.snap"), "a");
             await cluster.StartAsync(name);
         }
 
@@ -157,7 +158,7 @@ public sealed class RestoredClusterTests
 
     private static ulong Restore(IFileSystem files, NodeOptions options, EtcdDatabase? etcd = null, RevisionChange change = default) =>
         new SnapshotRestore(files, options, new Incarnations(TimeProvider.System).Next) { Change = change }
-            .RestoreFounder((etcd ?? EtcdDatabase.CreateSample()).Read()).ClusterId;
+            .RestoreInitialMember((etcd ?? EtcdDatabase.CreateSample()).Read()).ClusterId;
 
     private static async Task ShouldHaveAllDataAsync(QuorumNode node)
     {

@@ -21,7 +21,7 @@ public sealed class RestoredNumberTests
         Name = "n1", ClusterName = "c", DataDirectory = "data", Members = [new("n1", "h1:1", "h1:2")],
     };
 
-    private readonly Numbers _original = new(SnapshotRig.Store(5), Term: 3);
+    private readonly Numbers _original = new(SnapshotFixture.Store(5), Term: 3);
 
     [Theory]
     [InlineData(1970)]
@@ -88,7 +88,7 @@ public sealed class RestoredNumberTests
     private static Numbers Restore(Numbers source, DateTimeOffset savedAt, DateTimeOffset now)
     {
         var disk = new SimulatedDisk(1);
-        SnapshotRig.Write(disk, Backup, SnapshotRig.Head(41, source.Term) with { Created = savedAt }, source.Store);
+        SnapshotFixture.Write(disk, Backup, SnapshotFixture.Head(41, source.Term) with { Created = savedAt }, source.Store);
         new SnapshotRestore(disk, s_options, () => 1).RestoreAlone(disk.OpenRead(Backup), Backup, () => 2, now);
         var store = new KeyValueStore();
         using var storage = LiveStorage.Open(disk, s_options, ClusterIdentity.Create(s_options), () => 3, store);

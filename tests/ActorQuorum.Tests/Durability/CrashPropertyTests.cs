@@ -120,7 +120,7 @@ public sealed class CrashPropertyTests
             RecoveredLog recovered;
             try
             {
-                _log = LogRig.Open(_disk, out recovered, segmentSizeBytes: 700);
+                _log = LogFixture.Open(_disk, out recovered, segmentSizeBytes: 700);
             }
             catch (IOException error) when (error is not StorageDamagedException)
             {

@@ -31,7 +31,7 @@ public sealed class DamagedSnapshotTests
     public void A_damaged_backup_is_not_restored()
     {
         var disk = new SimulatedDisk(1);
-        SnapshotRig.Write(disk, Backup, SnapshotRig.Head(9), SnapshotRig.Store(5));
+        SnapshotFixture.Write(disk, Backup, SnapshotFixture.Head(9), SnapshotFixture.Store(5));
         Restore(disk);
         disk.List(Home).ShouldContain(IdentityFile.Name, "the undamaged backup is restored");
         ForEachDamage(disk.Bytes(Backup), (damaged, description) =>
@@ -69,7 +69,7 @@ public sealed class DamagedSnapshotTests
             using var storage = Start(CreateDisk(image, damaged), out var machine);
             storage.Durable.Snapshot.ShouldBe(SnapshotMetadata.None, description);
             storage.Durable.Entries.Count.ShouldBe(9, description);
-            SnapshotRig.Digest(machine).ShouldBe(SnapshotRig.Digest(new KeyValueStore()), "no data of the snapshot was used");
+            SnapshotFixture.Digest(machine).ShouldBe(SnapshotFixture.Digest(new KeyValueStore()), "no data of the snapshot was used");
             machine.Revision.ShouldBe(new KeyValueStore().Revision, description);
             storage.Notes.ShouldContain(note => note.Contains($"{s_newest} is corrupt at offset", StringComparison.Ordinal), description);
             storage.Notes.ShouldContain(note => note.Contains("Skipped a corrupt snapshot", StringComparison.Ordinal), description);
@@ -101,7 +101,7 @@ public sealed class DamagedSnapshotTests
             var state = new HardState(1, new MemberId(7), true, []);
             storage.Log.Write([new PersistRequest(0, state, 0, [.. Enumerable.Range(1, 9).Select(CreateEntry)], 9, 0, 0, [])]);
             foreach (var index in Enumerable.Range(1, 9)) machine.Apply(index, CreateEntry(index).Payload);
-            SnapshotRig.Take(storage.Snapshots!, SnapshotRig.Head(9, term: 1), machine);
+            SnapshotFixture.Take(storage.Snapshots!, SnapshotFixture.Head(9, term: 1), machine);
             if (isCompacted)
                 storage.Log.Write([new PersistRequest(0, null, 0, [], 9, 0, 0, []) { Base = new LogBase(9, 1, IsReset: false) }]);
             storage.Log.Flush();
@@ -111,12 +111,12 @@ public sealed class DamagedSnapshotTests
         return disk.Image();
     }
 
-    private static Entry CreateEntry(int index) => new(index, 1, EntryKind.Command, SnapshotRig.Put($"key{index}", "value"));
+    private static Entry CreateEntry(int index) => new(index, 1, EntryKind.Command, SnapshotFixture.Put($"key{index}", "value"));
 
     private static LiveStorage Start(SimulatedDisk disk, out KeyValueStore machine)
     {
         machine = new KeyValueStore();
-        var directory = DataDirectory.Open(disk, Home, SnapshotRig.ClusterId, new MemberId(0xA1), "n1", () => 0xABC);
+        var directory = DataDirectory.Open(disk, Home, SnapshotFixture.ClusterId, new MemberId(0xA1), "n1", () => 0xABC);
         try
         {
             return LiveStorage.Open(disk, directory, new() { SegmentSizeBytes = 65_536 }, machine);

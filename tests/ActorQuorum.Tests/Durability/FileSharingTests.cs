@@ -25,8 +25,8 @@ public sealed class FileSharingTests
     [Fact]
     public void A_snapshot_can_have_several_readers()
     {
-        var snapshots = new SnapshotFiles(_disk, SnapshotRig.Directory, SnapshotRig.ClusterId);
-        SnapshotFile snapshot = SnapshotRig.Take(snapshots, SnapshotRig.Head(5), SnapshotRig.Store(5));
+        var snapshots = new SnapshotFiles(_disk, SnapshotFixture.Directory, SnapshotFixture.ClusterId);
+        SnapshotFile snapshot = SnapshotFixture.Take(snapshots, SnapshotFixture.Head(5), SnapshotFixture.Store(5));
 
         using IFile first = snapshots.Open(snapshot);
         using IFile second = snapshots.Open(snapshot);

@@ -20,15 +20,15 @@ public sealed class InterruptedTrimTests
         for (var seed = firstSeed; seed < firstSeed + 40; seed++)
         {
             var random = new Random(seed);
-            var rig = new LogRig();
+            var fixture = new LogFixture();
             var script = new GroupScript(1);
             for (var step = 0; step < 30; step++)
             {
-                if (hasEarlierCrashes && step > 0 && random.Next(4) == 0) AddEmptySegment(rig);
-                using var log = LogRig.Open(rig.Disk, out var recovered, SegmentBytes);
-                rig.Write(log, step == 0 ? [script.Next(1)] : DrawChange(random, script, recovered.Groups[1], hasResets));
+                if (hasEarlierCrashes && step > 0 && random.Next(4) == 0) AddEmptySegment(fixture);
+                using var log = LogFixture.Open(fixture.Disk, out var recovered, SegmentBytes);
+                fixture.Write(log, step == 0 ? [script.Next(1)] : DrawChange(random, script, recovered.Groups[1], hasResets));
                 log.Flush();
-                recoveries += TrimAndRecover(rig, log);
+                recoveries += TrimAndRecover(fixture, log);
                 log.Close();
             }
         }
@@ -46,17 +46,17 @@ public sealed class InterruptedTrimTests
         var recoveries = 0;
         for (var sizeBytes = 0; sizeBytes < SegmentBytes; sizeBytes += 5)
         {
-            var rig = new LogRig();
+            var fixture = new LogFixture();
             var script = new GroupScript(1);
-            using var log = LogRig.Open(rig.Disk, out _, SegmentBytes);
-            rig.Write(log, [script.Next(5)]);
-            if (isSnapshotInFirstSegment) rig.Write(log, [script.Rebase(5)]);
-            rig.Write(log, [script.Next(1, SegmentBytes)]);
-            rig.Write(log, [script.Next(1, sizeBytes)]);
-            if (!isSnapshotInFirstSegment) rig.Write(log, [script.Rebase(5)]);
-            rig.Write(log, [script.Next(1, newTerm: true, truncateFrom: 6)]);
+            using var log = LogFixture.Open(fixture.Disk, out _, SegmentBytes);
+            fixture.Write(log, [script.Next(5)]);
+            if (isSnapshotInFirstSegment) fixture.Write(log, [script.Rebase(5)]);
+            fixture.Write(log, [script.Next(1, SegmentBytes)]);
+            fixture.Write(log, [script.Next(1, sizeBytes)]);
+            if (!isSnapshotInFirstSegment) fixture.Write(log, [script.Rebase(5)]);
+            fixture.Write(log, [script.Next(1, newTerm: true, truncateFrom: 6)]);
             log.Flush();
-            recoveries += TrimAndRecover(rig, log);
+            recoveries += TrimAndRecover(fixture, log);
         }
 
         recoveries.ShouldBePositive();
@@ -77,20 +77,21 @@ public sealed class InterruptedTrimTests
     }
 
     /// <summary>Leaves what a crash leaves before the first flush of a new segment.</summary>
-    private static void AddEmptySegment(LogRig rig)
+    private static void AddEmptySegment(LogFixture fixture)
     {
-        var last = rig.Disk.List(LogRig.Directory).Max(SegmentHeader.ParseFileName)!.Value;
-        var owner = LogRig.Options;
-        var lastBytes = rig.Disk.Bytes(LogRig.GetPath(last)).Length;
-        SegmentFile.Create(rig.Disk, LogRig.Directory, new(owner.ClusterId, owner.Member, owner.Incarnation, last + 1, lastBytes), out _)
+        var last = fixture.Disk.List(LogFixture.Directory).Max(SegmentHeader.ParseFileName)!.Value;
+        var owner = LogFixture.Options;
+        var lastBytes = fixture.Disk.Bytes(LogFixture.GetPath(last)).Length;
+        SegmentFile.Create(fixture.Disk, LogFixture.Directory, new(owner.ClusterId, owner.Member, owner.Incarnation, last + 1, lastBytes),
+            out _)
             .Dispose();
     }
 
-    private static int TrimAndRecover(LogRig rig, WriteAheadLog log)
+    private static int TrimAndRecover(LogFixture fixture, WriteAheadLog log)
     {
-        var image = rig.Disk.Image().ToDictionary();
+        var image = fixture.Disk.Image().ToDictionary();
         var isDeleteUnflushed = false;
-        rig.Disk.LosesPowerAt = call =>
+        fixture.Disk.LosesPowerAt = call =>
         {
             var isDelete = call.StartsWith("delete", StringComparison.Ordinal);
             (isDelete && isDeleteUnflushed).ShouldBeFalse("a file system may keep only the later delete, which leaves a hole");
@@ -98,16 +99,16 @@ public sealed class InterruptedTrimTests
             return false;
         };
         log.TakeTrimJob()?.Invoke();
-        rig.Disk.CancelFaults();
-        var deleted = image.Keys.Except(rig.Disk.Image().Keys).Order(StringComparer.Ordinal).ToList();
+        fixture.Disk.CancelFaults();
+        var deleted = image.Keys.Except(fixture.Disk.Image().Keys).Order(StringComparer.Ordinal).ToList();
         foreach (var path in deleted)
         {
             image.Remove(path);
             var disk = SimulatedDisk.Restore(1, image);
-            using var reopened = LogRig.Open(disk, out var recovered, SegmentBytes);
-            LogModel.Text(recovered).ShouldBe(rig.Model.After(rig.Model.Count));
+            using var reopened = LogFixture.Open(disk, out var recovered, SegmentBytes);
+            LogModel.Text(recovered).ShouldBe(fixture.Model.After(fixture.Model.Count));
             reopened.TakeTrimJob()?.Invoke();
-            disk.List(LogRig.Directory).ShouldBe(rig.Disk.List(LogRig.Directory), "the next trim deletes the rest");
+            disk.List(LogFixture.Directory).ShouldBe(fixture.Disk.List(LogFixture.Directory), "the next trim deletes the rest");
         }
 
         return deleted.Count;

@@ -12,7 +12,7 @@ namespace ActorQuorum.Tests.Durability;
 public sealed class LogCompactionTests
 {
     private const int SegmentBytes = 600;
-    private readonly LogRig _rig = new();
+    private readonly LogFixture _fixture = new();
     private readonly GroupScript _one = new(1);
     private readonly GroupScript _two = new(2);
 
@@ -21,32 +21,32 @@ public sealed class LogCompactionTests
     {
         using (WriteAheadLog log = CreateLog(10))
         {
-            _rig.Write(log, _one.Rebase(7));
+            _fixture.Write(log, _one.Rebase(7));
             log.Flush();
         }
 
         using WriteAheadLog reopened = Open(out RecoveredLog recovered);
         recovered.Groups[1].Base.ShouldBe(new LogPosition(7, 1));
         recovered.Groups[1].Entries.Select(entry => entry.Index).ShouldBe([8, 9, 10]);
-        LogModel.Text(recovered).ShouldBe(_rig.Model.After(_rig.Model.Count));
+        LogModel.Text(recovered).ShouldBe(_fixture.Model.After(_fixture.Model.Count));
     }
 
     [Fact]
     public void A_segment_is_deleted_when_snapshots_of_all_groups_replace_it()
     {
         using WriteAheadLog log = CreateLog(100, both: true);
-        int before = _rig.Disk.FilesUnder(LogRig.Directory).Count;
+        int before = _fixture.Disk.FilesUnder(LogFixture.Directory).Count;
         long size = log.SizeBytes;
-        _rig.Write(log, _one.Rebase(90));
+        _fixture.Write(log, _one.Rebase(90));
         log.Flush();
         log.TakeTrimJob().ShouldBeNull("the other group still needs the segments");
 
-        _rig.Write(log, _two.Rebase(50));
+        _fixture.Write(log, _two.Rebase(50));
         log.TakeTrimJob().ShouldBeNull("the base is not durable yet");
         log.Flush();
         log.TakeTrimJob().ShouldNotBeNull().Invoke();
 
-        var remaining = _rig.Disk.FilesUnder(LogRig.Directory);
+        var remaining = _fixture.Disk.FilesUnder(LogFixture.Directory);
         remaining.Count.ShouldBeInRange(3, before * 2 / 3);
         log.SizeBytes.ShouldBe(remaining.Sum(file => file.Length));
         log.SizeBytes.ShouldBeLessThan(size);
@@ -59,19 +59,19 @@ public sealed class LogCompactionTests
     {
         using (WriteAheadLog log = CreateLog(100))
         {
-            _rig.Write(log, _one.Rebase(60));
+            _fixture.Write(log, _one.Rebase(60));
             log.Flush();
             log.TakeTrimJob().ShouldNotBeNull().Invoke();
-            _rig.Write(log, _one.Next(3, newTerm: true), _one.Next(4, newTerm: true, truncateFrom: 80));
+            _fixture.Write(log, _one.Next(3, newTerm: true), _one.Next(4, newTerm: true, truncateFrom: 80));
             log.Flush();
         }
 
         using (WriteAheadLog reopened = Open(out RecoveredLog recovered))
         {
-            LogModel.Text(recovered).ShouldBe(_rig.Model.After(_rig.Model.Count));
+            LogModel.Text(recovered).ShouldBe(_fixture.Model.After(_fixture.Model.Count));
             recovered.Groups[1].State.Term.ShouldBe(3);
-            _rig.Write(reopened, _one.Next(60));
-            _rig.Write(reopened, _one.Rebase(100, 3));
+            _fixture.Write(reopened, _one.Next(60));
+            _fixture.Write(reopened, _one.Rebase(100, 3));
             reopened.Flush();
             reopened.TakeTrimJob().ShouldNotBeNull().Invoke();
         }
@@ -88,17 +88,17 @@ public sealed class LogCompactionTests
         // segment boundary, and the node later rejected its own log.
         using (WriteAheadLog log = CreateLog(60))
         {
-            var segments = _rig.Disk.FilesUnder(LogRig.Directory).Count;
-            while (_rig.Disk.FilesUnder(LogRig.Directory).Count == segments)
-                _rig.Write(log, _one.Next(1));
+            var segments = _fixture.Disk.FilesUnder(LogFixture.Directory).Count;
+            while (_fixture.Disk.FilesUnder(LogFixture.Directory).Count == segments)
+                _fixture.Write(log, _one.Next(1));
             var end = _one.LastIndex - 1;
-            _rig.Write(log, _one.Next(6, newTerm: true, truncateFrom: end - furtherBack));
+            _fixture.Write(log, _one.Next(6, newTerm: true, truncateFrom: end - furtherBack));
             log.Flush();
-            _rig.Write(log, _one.Rebase(end, 2));
+            _fixture.Write(log, _one.Rebase(end, 2));
             log.Flush();
             log.TakeTrimJob().ShouldNotBeNull().Invoke();
-            _rig.Disk.FilesUnder(LogRig.Directory)
-                .ShouldNotContain(file => file.Path == LogRig.GetPath(segments), "the segment with the truncated entries is deleted");
+            _fixture.Disk.FilesUnder(LogFixture.Directory)
+                .ShouldNotContain(file => file.Path == LogFixture.GetPath(segments), "the segment with the truncated entries is deleted");
         }
 
         ShouldRecover();
@@ -109,12 +109,12 @@ public sealed class LogCompactionTests
     {
         using (WriteAheadLog log = CreateLog(40))
         {
-            _rig.Write(log, _one.Next(0, newTerm: true), _one.Reset(500, 2));
+            _fixture.Write(log, _one.Next(0, newTerm: true), _one.Reset(500, 2));
             log.Flush();
-            _rig.Write(log, _one.Next(2));
+            _fixture.Write(log, _one.Next(2));
             log.Flush();
             log.TakeTrimJob().ShouldNotBeNull().Invoke();
-            _rig.Disk.FilesUnder(LogRig.Directory).Count.ShouldBe(1, "only the segment that the reset started is needed");
+            _fixture.Disk.FilesUnder(LogFixture.Directory).Count.ShouldBe(1, "only the segment that the reset started is needed");
         }
 
         ShouldRecover();
@@ -129,10 +129,10 @@ public sealed class LogCompactionTests
     public void An_invalid_base_is_refused_before_anything_is_written(long index, long term, bool isReset, string message)
     {
         using WriteAheadLog log = CreateLog(10);
-        byte[] before = _rig.Disk.Bytes(LogRig.GetPath(1));
+        byte[] before = _fixture.Disk.Bytes(LogFixture.GetPath(1));
         var persist = new PersistRequest(1, null, 0, [], isReset ? index : 10, 0, 99, []) { Base = new LogBase(index, term, isReset) };
         Should.Throw<InvalidOperationException>(() => log.Write([persist])).Message.ShouldContain(message);
-        _rig.Disk.Bytes(LogRig.GetPath(1)).ShouldBe(before);
+        _fixture.Disk.Bytes(LogFixture.GetPath(1)).ShouldBe(before);
     }
 
     [Fact]
@@ -148,20 +148,20 @@ public sealed class LogCompactionTests
     public void A_gap_between_segments_and_a_first_segment_without_its_position_are_refused()
     {
         CreateLog(100).Dispose();
-        var image = _rig.Disk.Image();
-        var first = LogRig.GetPath(1);
-        var second = LogRig.GetPath(2);
+        var image = _fixture.Disk.Image();
+        var first = LogFixture.GetPath(1);
+        var second = LogFixture.GetPath(2);
 
         var gap = SimulatedDisk.Restore(1, image.Where(file => file.Key != second).ToDictionary());
-        Should.Throw<StorageDamagedException>(() => LogRig.Open(gap, out _)).File.ShouldBe(second);
+        Should.Throw<StorageDamagedException>(() => LogFixture.Open(gap, out _)).File.ShouldBe(second);
 
         var headless = SimulatedDisk.Restore(1, image.Where(file => file.Key != first).ToDictionary());
-        LogRig.Open(headless, out RecoveredLog recovered).Dispose();
+        LogFixture.Open(headless, out RecoveredLog recovered).Dispose();
         recovered.Groups[1].Base.Index.ShouldBeGreaterThan(0, "the missing entries are detected when log and snapshot are combined");
 
         byte[] cut = image[second][..64];
         var empty = SimulatedDisk.Restore(1, new Dictionary<string, byte[]> { [second] = cut });
-        Should.Throw<StorageDamagedException>(() => LogRig.Open(empty, out _))
+        Should.Throw<StorageDamagedException>(() => LogFixture.Open(empty, out _))
             .Message.ShouldContain("does not contain the position of the log");
     }
 
@@ -170,9 +170,9 @@ public sealed class LogCompactionTests
     {
         using (WriteAheadLog log = Open(out _))
         {
-            _rig.Write(log, _one.Next(1), new PersistRequest(2, null, 0, [], 0, 0, 1, []));
+            _fixture.Write(log, _one.Next(1), new PersistRequest(2, null, 0, [], 0, 0, 1, []));
             for (int i = 0; i < 30; i++)
-                _rig.Write(log, _one.Next(1));
+                _fixture.Write(log, _one.Next(1));
             log.Flush();
         }
 
@@ -209,12 +209,12 @@ public sealed class LogCompactionTests
 
     private static bool CrashesAfter(int steps, CrashMode mode)
     {
-        var rig = new LogRig { Disk = new SimulatedDisk((ulong)steps) };
-        WriteAheadLog log = LogRig.Open(rig.Disk, out _, SegmentBytes);
+        var fixture = new LogFixture { Disk = new SimulatedDisk((ulong)steps) };
+        WriteAheadLog log = LogFixture.Open(fixture.Disk, out _, SegmentBytes);
         var script = new GroupScript(1);
         int flushed = 0;
         bool hasCrashed = false;
-        rig.Disk.LosePowerAfter(steps);
+        fixture.Disk.LosePowerAfter(steps);
         try
         {
             for (int round = 1; round <= 8; round++)
@@ -225,7 +225,7 @@ public sealed class LogCompactionTests
                 if (round == 7)
                     Write(script.Reset(100, 2));
                 log.Flush();
-                flushed = rig.Model.Count;
+                flushed = fixture.Model.Count;
                 log.TakeTrimJob()?.Invoke();
             }
         }
@@ -235,33 +235,33 @@ public sealed class LogCompactionTests
         }
 
         log.Dispose();
-        rig.Disk.Crash(mode);
-        using WriteAheadLog reopened = LogRig.Open(rig.Disk, out RecoveredLog recovered, SegmentBytes);
+        fixture.Disk.Crash(mode);
+        using WriteAheadLog reopened = LogFixture.Open(fixture.Disk, out RecoveredLog recovered, SegmentBytes);
         string text = LogModel.Text(recovered);
-        int count = rig.Model.Count;
-        while (count > flushed && rig.Model.After(count) != text)
+        int count = fixture.Model.Count;
+        while (count > flushed && fixture.Model.After(count) != text)
             count--;
-        text.ShouldBe(rig.Model.After(count), $"{flushed} of {rig.Model.Count} records were flushed; {steps} steps, {mode}");
+        text.ShouldBe(fixture.Model.After(count), $"{flushed} of {fixture.Model.Count} records were flushed; {steps} steps, {mode}");
         return hasCrashed;
 
         void Write(PersistRequest persist)
         {
             // Update the model first, because a failed write may still reach the disk in part.
-            rig.Model.Add([persist]);
+            fixture.Model.Add([persist]);
             log.Write([persist]);
         }
     }
 
-    private WriteAheadLog Open(out RecoveredLog recovered) => LogRig.Open(_rig.Disk, out recovered, SegmentBytes);
+    private WriteAheadLog Open(out RecoveredLog recovered) => LogFixture.Open(_fixture.Disk, out recovered, SegmentBytes);
 
     private WriteAheadLog CreateLog(int entries, bool both = false)
     {
         WriteAheadLog log = Open(out _);
         for (int i = 0; i < entries; i++)
         {
-            _rig.Write(log, _one.Next(1));
+            _fixture.Write(log, _one.Next(1));
             if (both)
-                _rig.Write(log, _two.Next(1));
+                _fixture.Write(log, _two.Next(1));
         }
 
         log.Flush();
@@ -270,8 +270,8 @@ public sealed class LogCompactionTests
 
     private void ShouldRecover()
     {
-        SimulatedDisk copy = SimulatedDisk.Restore(1, _rig.Disk.Image());
-        LogRig.Open(copy, out RecoveredLog recovered, SegmentBytes).Dispose();
-        LogModel.Text(recovered).ShouldBe(_rig.Model.After(_rig.Model.Count));
+        SimulatedDisk copy = SimulatedDisk.Restore(1, _fixture.Disk.Image());
+        LogFixture.Open(copy, out RecoveredLog recovered, SegmentBytes).Dispose();
+        LogModel.Text(recovered).ShouldBe(_fixture.Model.After(_fixture.Model.Count));
     }
 }

@@ -12,13 +12,13 @@ namespace ActorQuorum.Tests.Durability;
 public sealed class SnapshotFormatTests
 {
     private const string File = "snapshots/a.snap";
-    private readonly KeyValueStore _store = SnapshotRig.Store(40);
+    private readonly KeyValueStore _store = SnapshotFixture.Store(40);
     private readonly byte[] _whole;
 
     public SnapshotFormatTests()
     {
         var disk = new SimulatedDisk(1);
-        SnapshotRig.Write(disk, File, SnapshotRig.Head(41), _store);
+        SnapshotFixture.Write(disk, File, SnapshotFixture.Head(41), _store);
         _whole = disk.Bytes(File);
     }
 
@@ -27,9 +27,9 @@ public sealed class SnapshotFormatTests
     {
         var restored = Read(_whole, out SnapshotHeader head);
 
-        SnapshotRig.Digest(restored).ShouldBe(SnapshotRig.Digest(_store));
-        head.ShouldBe(SnapshotRig.Head(41) with { Metadata = head.Metadata });
-        head.Metadata.Encode().ShouldBe(SnapshotRig.Metadata(41).Encode());
+        SnapshotFixture.Digest(restored).ShouldBe(SnapshotFixture.Digest(_store));
+        head.ShouldBe(SnapshotFixture.Head(41) with { Metadata = head.Metadata });
+        head.Metadata.Encode().ShouldBe(SnapshotFixture.Metadata(41).Encode());
     }
 
     [Fact]
@@ -129,8 +129,8 @@ public sealed class SnapshotFormatTests
     public void A_snapshot_of_an_empty_store_is_valid()
     {
         var disk = new SimulatedDisk(1);
-        SnapshotRig.Write(disk, File, SnapshotRig.Head(1), new KeyValueStore());
-        SnapshotRig.Digest(Read(disk.Bytes(File), out _)).ShouldBe(SnapshotRig.Digest(new KeyValueStore()));
+        SnapshotFixture.Write(disk, File, SnapshotFixture.Head(1), new KeyValueStore());
+        SnapshotFixture.Digest(Read(disk.Bytes(File), out _)).ShouldBe(SnapshotFixture.Digest(new KeyValueStore()));
     }
 
     private sealed class DisposalTrackingFile(IFile file) : IFile

@@ -13,7 +13,7 @@ public sealed class WriteAheadLogTests
     [Fact]
     public void A_new_log_is_empty()
     {
-        using WriteAheadLog log = LogRig.Open(new SimulatedDisk(1), out RecoveredLog recovered);
+        using WriteAheadLog log = LogFixture.Open(new SimulatedDisk(1), out RecoveredLog recovered);
 
         recovered.Groups.ShouldBeEmpty();
         recovered.Notes.ShouldBeEmpty();
@@ -25,12 +25,12 @@ public sealed class WriteAheadLogTests
     [InlineData(false)]
     public void Records_can_be_read_back(bool cleanStop)
     {
-        LogRig rig = LogRig.FourBatches(cleanStop);
-        rig.Disk.Crash(CrashMode.LoseUnsynced);
+        LogFixture fixture = LogFixture.FourBatches(cleanStop);
+        fixture.Disk.Crash(CrashMode.LoseUnsynced);
 
-        using WriteAheadLog log = LogRig.Open(rig.Disk, out RecoveredLog recovered);
+        using WriteAheadLog log = LogFixture.Open(fixture.Disk, out RecoveredLog recovered);
 
-        LogModel.Text(recovered).ShouldBe(rig.Model.After(rig.Model.Count));
+        LogModel.Text(recovered).ShouldBe(fixture.Model.After(fixture.Model.Count));
         recovered.Notes.ShouldBeEmpty();
         recovered.Groups[1].State.Term.ShouldBe(3);
         recovered.Groups[1].Entries.Select(entry => entry.Index).ShouldBe([1, 2, 3, 4, 5, 6]);
@@ -39,50 +39,50 @@ public sealed class WriteAheadLogTests
     [Fact]
     public void Unflushed_records_can_be_lost()
     {
-        var rig = new LogRig();
-        using (WriteAheadLog log = LogRig.Open(rig.Disk, out _))
+        var fixture = new LogFixture();
+        using (WriteAheadLog log = LogFixture.Open(fixture.Disk, out _))
         {
             var one = new GroupScript(1);
-            rig.Write(log, one.Next(2));
+            fixture.Write(log, one.Next(2));
             log.Flush();
             log.Write([one.Next(2)]);
         }
 
-        rig.Disk.Crash(CrashMode.LoseUnsynced);
+        fixture.Disk.Crash(CrashMode.LoseUnsynced);
 
-        using WriteAheadLog reopened = LogRig.Open(rig.Disk, out RecoveredLog recovered);
-        LogModel.Text(recovered).ShouldBe(rig.Model.After(rig.Model.Count));
+        using WriteAheadLog reopened = LogFixture.Open(fixture.Disk, out RecoveredLog recovered);
+        LogModel.Text(recovered).ShouldBe(fixture.Model.After(fixture.Model.Count));
     }
 
     [Fact]
     public void Recovered_records_survive_another_power_failure()
     {
-        var rig = new LogRig();
-        WriteAheadLog log = LogRig.Open(rig.Disk, out _);
-        rig.Write(log, new GroupScript(1).Next(3));
-        rig.Disk.Crash(CrashMode.ProcessOnly);
+        var fixture = new LogFixture();
+        WriteAheadLog log = LogFixture.Open(fixture.Disk, out _);
+        fixture.Write(log, new GroupScript(1).Next(3));
+        fixture.Disk.Crash(CrashMode.ProcessOnly);
 
-        LogRig.Open(rig.Disk, out RecoveredLog first).Dispose();
-        rig.Disk.Crash(CrashMode.LoseUnsynced);
-        LogRig.Open(rig.Disk, out RecoveredLog second).Dispose();
+        LogFixture.Open(fixture.Disk, out RecoveredLog first).Dispose();
+        fixture.Disk.Crash(CrashMode.LoseUnsynced);
+        LogFixture.Open(fixture.Disk, out RecoveredLog second).Dispose();
 
-        LogModel.Text(first).ShouldBe(rig.Model.After(rig.Model.Count));
+        LogModel.Text(first).ShouldBe(fixture.Model.After(fixture.Model.Count));
         LogModel.Text(second).ShouldBe(LogModel.Text(first));
     }
 
     [Fact]
     public void Recovery_after_a_failed_flush_returns_only_durable_records()
     {
-        var rig = new LogRig();
-        WriteAheadLog log = LogRig.Open(rig.Disk, out _);
-        rig.Write(log, new GroupScript(1).Next(3));
-        rig.Disk.FailNextFlush();
+        var fixture = new LogFixture();
+        WriteAheadLog log = LogFixture.Open(fixture.Disk, out _);
+        fixture.Write(log, new GroupScript(1).Next(3));
+        fixture.Disk.FailNextFlush();
         Should.Throw<IOException>(log.Flush);
-        rig.Disk.Crash(CrashMode.ProcessOnly);
+        fixture.Disk.Crash(CrashMode.ProcessOnly);
 
-        LogRig.Open(rig.Disk, out RecoveredLog first).Dispose();
-        rig.Disk.Crash(CrashMode.LoseUnsynced);
-        LogRig.Open(rig.Disk, out RecoveredLog second).Dispose();
+        LogFixture.Open(fixture.Disk, out RecoveredLog first).Dispose();
+        fixture.Disk.Crash(CrashMode.LoseUnsynced);
+        LogFixture.Open(fixture.Disk, out RecoveredLog second).Dispose();
 
         LogModel.Text(second).ShouldBe(LogModel.Text(first));
     }
@@ -90,14 +90,14 @@ public sealed class WriteAheadLogTests
     [Fact]
     public void The_sync_mark_of_the_next_batch_covers_all_recovered_records()
     {
-        LogRig rig = LogRig.FourBatches();
-        byte[] before = rig.Disk.Bytes(LogRig.GetPath(1));
-        LogRig.HighestMark(before).ShouldBeLessThan(before.Length);
+        LogFixture fixture = LogFixture.FourBatches();
+        byte[] before = fixture.Disk.Bytes(LogFixture.GetPath(1));
+        LogFixture.HighestMark(before).ShouldBeLessThan(before.Length);
 
-        using (WriteAheadLog log = LogRig.Open(rig.Disk, out RecoveredLog recovered))
+        using (WriteAheadLog log = LogFixture.Open(fixture.Disk, out RecoveredLog recovered))
             log.Write([new GroupScript(1, recovered.Groups[1]).Next(1)]);
 
-        LogRig.HighestMark(rig.Disk.Bytes(LogRig.GetPath(1))).ShouldBe(before.Length);
+        LogFixture.HighestMark(fixture.Disk.Bytes(LogFixture.GetPath(1))).ShouldBe(before.Length);
     }
 
     [Fact]
@@ -106,12 +106,12 @@ public sealed class WriteAheadLogTests
         bool isDone = false;
         for (int steps = 0; !isDone; steps++)
         {
-            var rig = new LogRig();
+            var fixture = new LogFixture();
             var one = new GroupScript(1);
-            WriteAheadLog log = LogRig.Open(rig.Disk, out _, segmentSizeBytes: 256);
-            rig.Write(log, one.Next(1, commandBytes: 200));
+            WriteAheadLog log = LogFixture.Open(fixture.Disk, out _, segmentSizeBytes: 256);
+            fixture.Write(log, one.Next(1, commandBytes: 200));
             log.Flush();
-            rig.Disk.LosePowerAfter(steps);
+            fixture.Disk.LosePowerAfter(steps);
             try
             {
                 log.Write([one.Next(1)]);
@@ -121,14 +121,14 @@ public sealed class WriteAheadLogTests
             {
             }
 
-            rig.Disk.Crash(CrashMode.ProcessOnly);
-            log = LogRig.Open(rig.Disk, out RecoveredLog recovered, segmentSizeBytes: 256);
+            fixture.Disk.Crash(CrashMode.ProcessOnly);
+            log = LogFixture.Open(fixture.Disk, out RecoveredLog recovered, segmentSizeBytes: 256);
             one = new GroupScript(1, recovered.Groups[1]);
             log.Write([one.Next(1, newTerm: true)]);
             log.Flush();
-            rig.Disk.Crash(CrashMode.LoseUnsynced);
+            fixture.Disk.Crash(CrashMode.LoseUnsynced);
 
-            LogRig.Open(rig.Disk, out RecoveredLog reopened, segmentSizeBytes: 256).Dispose();
+            LogFixture.Open(fixture.Disk, out RecoveredLog reopened, segmentSizeBytes: 256).Dispose();
             reopened.Groups[1].Entries.Count.ShouldBe((int)one.LastIndex, $"after {steps} steps");
             reopened.Groups[1].State.Term.ShouldBe(2);
         }
@@ -137,45 +137,45 @@ public sealed class WriteAheadLogTests
     [Fact]
     public void Entries_after_a_truncation_replace_the_previous_ones()
     {
-        var rig = new LogRig();
+        var fixture = new LogFixture();
         var one = new GroupScript(1);
-        using (WriteAheadLog log = LogRig.Open(rig.Disk, out _))
+        using (WriteAheadLog log = LogFixture.Open(fixture.Disk, out _))
         {
-            rig.Write(log, one.Next(5));
-            rig.Write(log, one.Next(1, newTerm: true, truncateFrom: 2), one.Next(0, truncateFrom: 1), one.Next(2));
+            fixture.Write(log, one.Next(5));
+            fixture.Write(log, one.Next(1, newTerm: true, truncateFrom: 2), one.Next(0, truncateFrom: 1), one.Next(2));
             log.Close();
         }
 
-        using WriteAheadLog reopened = LogRig.Open(rig.Disk, out RecoveredLog recovered);
+        using WriteAheadLog reopened = LogFixture.Open(fixture.Disk, out RecoveredLog recovered);
         recovered.Groups[1].Entries.Select(entry => (entry.Index, entry.Term)).ShouldBe([(1, 2), (2, 2)]);
-        rig.Write(reopened, one.Next(1));
+        fixture.Write(reopened, one.Next(1));
     }
 
     [Fact]
     public void A_full_segment_is_followed_by_a_new_one()
     {
-        var rig = new LogRig();
+        var fixture = new LogFixture();
         var one = new GroupScript(1);
         long size;
-        using (WriteAheadLog log = LogRig.Open(rig.Disk, out _, segmentSizeBytes: 512))
+        using (WriteAheadLog log = LogFixture.Open(fixture.Disk, out _, segmentSizeBytes: 512))
         {
             for (int i = 0; i < 20; i++)
             {
-                rig.Write(log, one.Next(3, newTerm: i % 4 == 0), one.Next(1));
+                fixture.Write(log, one.Next(3, newTerm: i % 4 == 0), one.Next(1));
                 log.Flush();
             }
 
             size = log.SizeBytes;
         }
 
-        IReadOnlyList<string> names = rig.Disk.List(LogRig.Directory);
+        IReadOnlyList<string> names = fixture.Disk.List(LogFixture.Directory);
         names.Count.ShouldBeGreaterThan(5);
         names.ShouldBe(Enumerable.Range(1, names.Count).Select(number => $"{number:D16}.wal"));
-        names.Sum(name => rig.Disk.Bytes(Path.Combine(LogRig.Directory, name)).LongLength).ShouldBe(size);
-        names.SkipLast(1).ShouldAllBe(name => rig.Disk.Bytes(Path.Combine(LogRig.Directory, name)).Length < 512 + 100);
-        rig.Disk.Crash(CrashMode.LoseUnsynced);
-        using WriteAheadLog reopened = LogRig.Open(rig.Disk, out RecoveredLog recovered, segmentSizeBytes: 512);
-        LogModel.Text(recovered).ShouldBe(rig.Model.After(rig.Model.Count));
+        names.Sum(name => fixture.Disk.Bytes(Path.Combine(LogFixture.Directory, name)).LongLength).ShouldBe(size);
+        names.SkipLast(1).ShouldAllBe(name => fixture.Disk.Bytes(Path.Combine(LogFixture.Directory, name)).Length < 512 + 100);
+        fixture.Disk.Crash(CrashMode.LoseUnsynced);
+        using WriteAheadLog reopened = LogFixture.Open(fixture.Disk, out RecoveredLog recovered, segmentSizeBytes: 512);
+        LogModel.Text(recovered).ShouldBe(fixture.Model.After(fixture.Model.Count));
         reopened.SizeBytes.ShouldBe(size);
     }
 
@@ -183,16 +183,16 @@ public sealed class WriteAheadLogTests
     [Trait("Length", "medium")]
     public void A_batch_can_span_segments_and_chunks()
     {
-        var rig = new LogRig();
-        using (WriteAheadLog log = LogRig.Open(rig.Disk, out _, segmentSizeBytes: 16 << 20))
+        var fixture = new LogFixture();
+        using (WriteAheadLog log = LogFixture.Open(fixture.Disk, out _, segmentSizeBytes: 16 << 20))
         {
-            rig.Write(log, new GroupScript(1).Next(30, commandBytes: 1 << 20));
+            fixture.Write(log, new GroupScript(1).Next(30, commandBytes: 1 << 20));
             log.Close();
         }
 
-        rig.Disk.List(LogRig.Directory).Count.ShouldBe(2);
-        LogRig.Open(rig.Disk, out RecoveredLog recovered).Dispose();
-        LogModel.Text(recovered).ShouldBe(rig.Model.After(rig.Model.Count));
+        fixture.Disk.List(LogFixture.Directory).Count.ShouldBe(2);
+        LogFixture.Open(fixture.Disk, out RecoveredLog recovered).Dispose();
+        LogModel.Text(recovered).ShouldBe(fixture.Model.After(fixture.Model.Count));
     }
 
     [Fact]
@@ -202,17 +202,17 @@ public sealed class WriteAheadLogTests
         {
             for (ulong seed = 0; seed < 20; seed++)
             {
-                var rig = new LogRig { Disk = new SimulatedDisk(seed) };
-                WriteAheadLog log = LogRig.Open(rig.Disk, out _);
+                var fixture = new LogFixture { Disk = new SimulatedDisk(seed) };
+                WriteAheadLog log = LogFixture.Open(fixture.Disk, out _);
                 var one = new GroupScript(1);
-                rig.Write(log, one.Next(1));
+                fixture.Write(log, one.Next(1));
                 log.Flush();
-                rig.Write(log, one.Next(2, commandBytes: 600));
-                rig.Disk.LosePowerAfter(steps);
+                fixture.Write(log, one.Next(2, commandBytes: 600));
+                fixture.Disk.LosePowerAfter(steps);
                 Should.Throw<IOException>(log.Close);
-                rig.Disk.Crash(CrashMode.Sectors);
+                fixture.Disk.Crash(CrashMode.Sectors);
 
-                LogRig.Open(rig.Disk, out RecoveredLog recovered).Dispose();
+                LogFixture.Open(fixture.Disk, out RecoveredLog recovered).Dispose();
 
                 // The first step flushes the entries. If the power fails after that, only the mark is lost.
                 recovered.Groups[1].Entries.Count.ShouldBeInRange(steps == 0 ? 1 : 3, 3);
@@ -223,20 +223,20 @@ public sealed class WriteAheadLogTests
     [Fact]
     public void Starting_and_stopping_without_work_does_not_grow_the_log()
     {
-        LogRig rig = LogRig.FourBatches(cleanStop: true);
-        long size = rig.Disk.UsedBytes;
+        LogFixture fixture = LogFixture.FourBatches(cleanStop: true);
+        long size = fixture.Disk.UsedBytes;
 
         for (int i = 0; i < 3; i++)
-            LogRig.Open(rig.Disk, out _).Close();
+            LogFixture.Open(fixture.Disk, out _).Close();
 
-        rig.Disk.UsedBytes.ShouldBe(size);
+        fixture.Disk.UsedBytes.ShouldBe(size);
     }
 
     [Fact]
     public void An_empty_batch_writes_nothing()
     {
         var disk = new SimulatedDisk(1);
-        using WriteAheadLog log = LogRig.Open(disk, out _);
+        using WriteAheadLog log = LogFixture.Open(disk, out _);
         int steps = disk.Steps;
 
         log.Write([]);
@@ -250,7 +250,7 @@ public sealed class WriteAheadLogTests
     public void A_flushed_batch_costs_one_write_and_one_flush()
     {
         var disk = new SimulatedDisk(1);
-        using WriteAheadLog log = LogRig.Open(disk, out _);
+        using WriteAheadLog log = LogFixture.Open(disk, out _);
         var (one, two) = (new GroupScript(1), new GroupScript(2));
         log.Write([one.Next(1)]);
         log.Flush();
@@ -267,7 +267,7 @@ public sealed class WriteAheadLogTests
     public void The_log_is_unusable_after_a_failed_flush()
     {
         var disk = new SimulatedDisk(1);
-        using WriteAheadLog log = LogRig.Open(disk, out _);
+        using WriteAheadLog log = LogFixture.Open(disk, out _);
         var one = new GroupScript(1);
         log.Write([one.Next(1)]);
         disk.FailNextFlush();
@@ -283,7 +283,7 @@ public sealed class WriteAheadLogTests
     public void The_log_is_unusable_after_a_failed_write()
     {
         var disk = new SimulatedDisk(1);
-        using WriteAheadLog log = LogRig.Open(disk, out _);
+        using WriteAheadLog log = LogFixture.Open(disk, out _);
         var one = new GroupScript(1);
         disk.FailWritesAfter(10);
 
@@ -291,7 +291,7 @@ public sealed class WriteAheadLogTests
 
         Should.Throw<IOException>(log.Flush).Message.ShouldContain("after a failure");
         disk.Crash(CrashMode.KeepAll);
-        LogRig.Open(disk, out RecoveredLog recovered).Dispose();
+        LogFixture.Open(disk, out RecoveredLog recovered).Dispose();
         recovered.Groups.ShouldBeEmpty();
         recovered.Notes.ShouldHaveSingleItem().ShouldContain("Removed an incomplete write");
     }
@@ -299,25 +299,25 @@ public sealed class WriteAheadLogTests
     [Fact]
     public void The_log_stops_on_a_full_disk_without_losing_records()
     {
-        var rig = new LogRig { Disk = new SimulatedDisk(1, capacityBytes: 1000) };
-        WriteAheadLog log = LogRig.Open(rig.Disk, out _);
+        var fixture = new LogFixture { Disk = new SimulatedDisk(1, capacityBytes: 1000) };
+        WriteAheadLog log = LogFixture.Open(fixture.Disk, out _);
         var one = new GroupScript(1);
-        rig.Write(log, one.Next(3));
+        fixture.Write(log, one.Next(3));
         log.Flush();
 
-        Should.Throw<DiskFullException>(() => log.Write([one.Next(1, commandBytes: 2000)])).Message.ShouldContain(LogRig.GetPath(1));
+        Should.Throw<DiskFullException>(() => log.Write([one.Next(1, commandBytes: 2000)])).Message.ShouldContain(LogFixture.GetPath(1));
 
         Should.Throw<IOException>(log.Flush).Message.ShouldContain("disk is full");
-        rig.Disk.Crash(CrashMode.LoseUnsynced);
-        LogRig.Open(rig.Disk, out RecoveredLog recovered).Dispose();
-        LogModel.Text(recovered).ShouldBe(rig.Model.After(rig.Model.Count));
+        fixture.Disk.Crash(CrashMode.LoseUnsynced);
+        LogFixture.Open(fixture.Disk, out RecoveredLog recovered).Dispose();
+        LogModel.Text(recovered).ShouldBe(fixture.Model.After(fixture.Model.Count));
     }
 
     [Fact]
     public void An_oversized_record_is_refused_before_any_part_of_its_batch_is_written()
     {
         var disk = new SimulatedDisk(1);
-        using WriteAheadLog log = WriteAheadLog.Open(disk, LogRig.Directory, LogRig.Options with { MaxRecordBytes = 1000 }, out _);
+        using WriteAheadLog log = WriteAheadLog.Open(disk, LogFixture.Directory, LogFixture.Options with { MaxRecordBytes = 1000 }, out _);
         var one = new GroupScript(1);
 
         Should.Throw<InvalidOperationException>(() => log.Write([one.Next(1), one.Next(1, commandBytes: 1000)]))
@@ -346,7 +346,7 @@ public sealed class WriteAheadLogTests
     [MemberData(nameof(InvalidBatchErrors))]
     public void A_batch_that_could_not_be_read_back_is_not_written(string error)
     {
-        using WriteAheadLog log = LogRig.Open(new SimulatedDisk(1), out _);
+        using WriteAheadLog log = LogFixture.Open(new SimulatedDisk(1), out _);
         log.Write([new PersistRequest(1, HardState.Initial with { Term = 2 }, 0, [new Entry(1, 2, EntryKind.Noop, default)], 1, 0, 1, [])]);
 
         Should.Throw<InvalidOperationException>(() => log.Write([InvalidBatches[error]])).Message.ShouldContain(error);
@@ -357,7 +357,7 @@ public sealed class WriteAheadLogTests
     [Fact]
     public void A_closed_log_accepts_no_batches()
     {
-        WriteAheadLog log = LogRig.Open(new SimulatedDisk(1), out _);
+        WriteAheadLog log = LogFixture.Open(new SimulatedDisk(1), out _);
         log.Close();
 
         Should.Throw<ObjectDisposedException>(() => log.Write([new GroupScript(1).Next(1)]));

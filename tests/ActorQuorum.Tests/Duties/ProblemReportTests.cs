@@ -10,11 +10,11 @@ public sealed class ProblemReportTests
 {
     private static readonly TimeSpan s_second = TimeSpan.FromSeconds(1);
 
-    private readonly NodeRig _node = new();
+    private readonly NodeFixture _node = new();
 
     public ProblemReportTests()
     {
-        _node.Turn(NodeRig.Other);
+        _node.Turn(NodeFixture.Other);
         _node.Peers.Level = FeatureLevel.Current;
         View.Core = View.Core with { CanVote = true };
     }
@@ -27,7 +27,7 @@ public sealed class ProblemReportTests
         TakeReports().ShouldBeEmpty();
 
         View.Problems.Set(new(ProblemKind.LostValues, "Lost.", "Restore."));
-        TakeReports().ShouldHaveSingleItem().Problems.ShouldBe([new(NodeRig.Self, "lost-values", "Lost.", "Restore.")]);
+        TakeReports().ShouldHaveSingleItem().Problems.ShouldBe([new(NodeFixture.Self, "lost-values", "Lost.", "Restore.")]);
         TakeReports().ShouldHaveSingleItem();
 
         View.Problems.Clear(ProblemKind.LostValues);
@@ -40,7 +40,7 @@ public sealed class ProblemReportTests
     {
         MemberProblem problem = new(MemberId.None, "of-a-later-release", "Bad.", "Repair.");
         Receive(problem);
-        View.Status.Problems.ShouldBe([problem with { Member = NodeRig.Other }]);
+        View.Status.Problems.ShouldBe([problem with { Member = NodeFixture.Other }]);
         TakeReports().ShouldBeEmpty("a report is not passed on");
         Receive();
         View.Status.Problems.ShouldBeEmpty();
@@ -71,7 +71,7 @@ public sealed class ProblemReportTests
     [Fact]
     public void A_request_that_a_starting_leader_does_not_answer_names_that_start()
     {
-        _node.Turn(NodeRig.Other);
+        _node.Turn(NodeFixture.Other);
         var (_, reply) = _node.Ask(s_second);
         Receive(new MemberProblem(MemberId.None, "starting", "n2 is starting: 40%.", "Wait."));
 
@@ -81,7 +81,7 @@ public sealed class ProblemReportTests
     }
 
     private void Receive(params MemberProblem[] problems) =>
-        _node.Tell(new FromPeer(NodeRig.Other, new SummaryReply(0, new() { Version = "1", Problems = [.. problems] })));
+        _node.Tell(new FromPeer(NodeFixture.Other, new SummaryReply(0, new() { Version = "1", Problems = [.. problems] })));
 
     private PeerSummary[] TakeReports()
     {

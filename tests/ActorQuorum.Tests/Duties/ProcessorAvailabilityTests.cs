@@ -138,7 +138,7 @@ public sealed class ProcessorAvailabilityTests
         _requests.Where(request => request.To == Three).Select(request => request.Number).Distinct()
             .ShouldHaveSingleItem("retries use the same request number");
         _requests.Clear();
-        AdvanceInContactWith(2 * ProcessorAvailability.RepeatPeriod, Two, Three);
+        AdvanceInContactWith(2 * ProcessorAvailability.PollPeriod, Two, Three);
         _requests.Count(request => request.To == Two).ShouldBe(2);
         _requests.Count(request => request.To == Three).ShouldBe(2, "a member that never answers is asked less often");
     }

@@ -102,7 +102,8 @@ public sealed class QuorumProblemTests
     public void A_late_member_becomes_a_voter_under_another_leader_although_its_companion_never_starts()
     {
         SimulatedNode[] added = [_cluster.Add(), _cluster.Add()];
-        _cluster.RunUntilEnded(_cluster.Change(_leader, new AttachMembers(SimulatedCluster.ToNewcomers(added), AttachMembers.Forever)));
+        _cluster.RunUntilEnded(
+            _cluster.RequestMembershipChange(_leader, new AttachMembers(SimulatedCluster.ToNewcomers(added), AttachMembers.Forever)));
         _cluster.HandOver(_leader);
         Pass(11 * 60);
 

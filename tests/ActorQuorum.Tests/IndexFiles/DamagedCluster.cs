@@ -63,18 +63,18 @@ internal sealed class DamagedCluster
     public static string GetKey(int number) => $"k{number:D3}";
 
     /// <summary>Unlike a digest, it does not change with the remaining time of the leases.</summary>
-    public static uint HashKeys(SimulatedNode node) => ContentDigest.Compute(node.View.Keys, node.Revision, node.View.Horizon);
+    public static uint HashKeys(SimulatedNode node) => ContentDigest.Compute(node.View.Keys, node.Revision, node.View.Watermark);
 
-    public static RunSet GetLayers(SimulatedNode node) => node.View.Index.Older;
+    public static LayerStack GetLayers(SimulatedNode node) => node.View.Index.Older;
 
     public static NodeProblem? FindProblem(SimulatedNode node) => node.Actors!.View.Problems.Find(ProblemKind.DamagedIndex);
 
-    public static string GetPath(KeyFile file) => file.Store.Files.GetPath(file.File.Number);
+    public static string GetPath(SSTable file) => file.Store.Files.GetPath(file.File.Number);
 
-    public static void Damage(SimulatedNode node, KeyFile file, long offset)
+    public static void Damage(SimulatedNode node, SSTable file, long offset)
     {
         node.Disk.FlipBit(GetPath(file), offset);
-        node.Values.RecordDamage(GetPath(file));
+        node.Values.RecordCorruption(GetPath(file));
     }
 
     /// <summary>Damages the block with the newest version of a live key.</summary>
@@ -85,7 +85,7 @@ internal sealed class DamagedCluster
         for (var offset = 12; ; offset += 16)
         {
             Damage(node, file, offset);
-            if (file.FindDamagedHeads().Any(range => range.Contains(key))) return;
+            if (file.FindCorruptHeads().Any(range => range.Contains(key))) return;
             node.Disk.FlipBit(GetPath(file), offset);
         }
     }
@@ -109,7 +109,7 @@ internal sealed class DamagedCluster
     /// <summary>Also restarts all members, so that they must read what the repairs have written.</summary>
     public void ShouldHeal(int withinSeconds = 30)
     {
-        Cluster.RunUntil(() => Cluster.Nodes.All(node => !node.Values.HasDamagedIndex), "the damage is repaired", withinSeconds);
+        Cluster.RunUntil(() => Cluster.Nodes.All(node => !node.Values.HasCorruptIndex), "the damage is repaired", withinSeconds);
         Cluster.RunFor(TimeSpan.FromSeconds(3));
         Cluster.RunUntilConverged();
         var digest = Leader.Digest;

@@ -22,37 +22,37 @@ public sealed class IndexCostTests
     private const int MemoryBytes = 50_000;
     private const long Lease = -5;
 
-    private readonly ValueRig _rig = IndexRig.Create(MemoryBytes, segmentBytes: 16 << 20);
+    private readonly ValueFixture _fixture = IndexFixture.Create(MemoryBytes, segmentBytes: 16 << 20);
     private readonly long _fileBytes;
 
     public IndexCostTests()
     {
-        _rig.Apply(LeaseRequests.Grant(Lease, 60));
-        for (var i = 0; i < Keys; i++) _rig.Apply(StoredText.Put(ValueRig.Key(i), "v", i % 2 * Lease));
-        _rig.Flush();
-        _fileBytes = _rig.Store.View.Index.Older.FileBytes;
+        _fixture.Apply(LeaseRequests.Grant(Lease, 60));
+        for (var i = 0; i < Keys; i++) _fixture.Apply(StringCommands.Put(ValueFixture.Key(i), "v", i % 2 * Lease));
+        _fixture.Flush();
+        _fileBytes = _fixture.Store.View.Index.Older.FileBytes;
     }
 
     [Fact]
     public void A_restart_reads_no_keys()
     {
-        _rig.Snapshots.Newest!.SizeBytes.ShouldBeLessThan(_fileBytes / 50);
-        _rig.CountReadBytes(_rig.Restart).ShouldBe(0);
-        _rig.Get(ValueRig.Key(77)).ShouldBe("v");
+        _fixture.Snapshots.Newest!.SizeBytes.ShouldBeLessThan(_fileBytes / 50);
+        _fixture.CountReadBytes(_fixture.Restart).ShouldBe(0);
+        _fixture.Get(ValueFixture.Key(77)).ShouldBe("v");
     }
 
     [Fact]
     public void A_range_that_no_file_has_is_searched_in_the_files_only_once()
     {
-        var prefix = ValueRig.Key(4000) + "/";
+        var prefix = ValueFixture.Key(4000) + "/";
         var keys = new KeyInterval(Encoding.UTF8.GetBytes(prefix), Encoding.UTF8.GetBytes(prefix + "z"));
-        _rig.Apply(StoredText.Put(prefix + "a", "old"));
-        var before = _rig.Store.View.Index;
-        _rig.CountReadBytes(() => before.Count(keys).ShouldBe(1)).ShouldBePositive();
-        _rig.Apply(StoredText.Put(prefix + "a", "new"));
-        _rig.Apply(StoredText.Put(prefix + "b", "new"));
+        _fixture.Apply(StringCommands.Put(prefix + "a", "old"));
+        var before = _fixture.Store.View.Index;
+        _fixture.CountReadBytes(() => before.Count(keys).ShouldBe(1)).ShouldBePositive();
+        _fixture.Apply(StringCommands.Put(prefix + "a", "new"));
+        _fixture.Apply(StringCommands.Put(prefix + "b", "new"));
 
-        _rig.CountReadBytes(() => List(_rig.Store.View.Index).ShouldBe(["new", "new"])).ShouldBe(0);
+        _fixture.CountReadBytes(() => List(_fixture.Store.View.Index).ShouldBe(["new", "new"])).ShouldBe(0);
         List(before).ShouldBe(["old"]);
 
         List<string> List(KeyIndexRoot root)
@@ -67,24 +67,24 @@ public sealed class IndexCostTests
     [Fact]
     public void A_page_is_counted_without_reading_its_range_also_at_an_old_revision()
     {
-        var revision = _rig.Store.Revision;
-        _rig.Apply(StoredText.Delete(ValueRig.Key(5000)));
+        var revision = _fixture.Store.Revision;
+        _fixture.Apply(StringCommands.Delete(ValueFixture.Key(5000)));
 
-        _rig.CountReadBytes(() => ReadPage().Count.ShouldBe(Keys - 1)).ShouldBeLessThan(_fileBytes / 50);
-        _rig.CountReadBytes(() => ReadPage(revision).Count.ShouldBe(Keys)).ShouldBeLessThan(_fileBytes / 50);
+        _fixture.CountReadBytes(() => ReadPage().Count.ShouldBe(Keys - 1)).ShouldBeLessThan(_fileBytes / 50);
+        _fixture.CountReadBytes(() => ReadPage(revision).Count.ShouldBe(Keys)).ShouldBeLessThan(_fileBytes / 50);
     }
 
     [Fact]
     public void A_short_range_is_read_in_one_pass_without_a_count()
     {
-        var range = Command.Encode(CommandKind.Range, Txns.Get(ValueRig.Key(4000), ValueRig.Key(4010)).RequestRange);
-        var keys = new KeyInterval(Encoding.UTF8.GetBytes(ValueRig.Key(4000)), Encoding.UTF8.GetBytes(ValueRig.Key(4010)));
-        var scanBytes = _rig.CountReadBytes(() =>
+        var range = Command.Encode(CommandKind.Range, Txns.Get(ValueFixture.Key(4000), ValueFixture.Key(4010)).RequestRange);
+        var keys = new KeyInterval(Encoding.UTF8.GetBytes(ValueFixture.Key(4000)), Encoding.UTF8.GetBytes(ValueFixture.Key(4010)));
+        var scanBytes = _fixture.CountReadBytes(() =>
         {
-            foreach (var slot in _rig.Store.View.Index.Scan(keys)) slot.Key.ShouldNotBeEmpty();
+            foreach (var slot in _fixture.Store.View.Index.Scan(keys)) slot.Key.ShouldNotBeEmpty();
         });
 
-        _rig.CountReadBytes(() => _rig.Store.View.Query(range).Error.ShouldBeNull()).ShouldBe(scanBytes);
+        _fixture.CountReadBytes(() => _fixture.Store.View.Query(range).Error.ShouldBeNull()).ShouldBe(scanBytes);
     }
 
     [Fact]
@@ -94,45 +94,46 @@ public sealed class IndexCostTests
 
         int CountReads(string suffix)
         {
-            _rig.Files.ReadSizes.Clear();
-            for (var i = 0; i < 1000; i++) _rig.Get(ValueRig.Key(i) + suffix);
-            return _rig.Files.ReadSizes.Count;
+            _fixture.Files.ReadSizes.Clear();
+            for (var i = 0; i < 1000; i++) _fixture.Get(ValueFixture.Key(i) + suffix);
+            return _fixture.Files.ReadSizes.Count;
         }
     }
 
     [Fact]
     public void A_put_to_a_recent_key_copies_no_nodes_and_changes_no_view()
     {
-        _rig.Put("a", "old");
-        var (view, digest) = (_rig.Store.View, _rig.Digest);
+        _fixture.Put("a", "old");
+        var (view, digest) = (_fixture.Store.View, _fixture.Digest);
 
-        _rig.Put("a", "new");
+        _fixture.Put("a", "new");
 
-        _rig.Store.View.Index.Node.ShouldBeSameAs(view.Index.Node);
-        (StoredText.ReadValue(view.Query(StoredText.Get("a"))), _rig.Get("a")).ShouldBe(("old", "new"));
+        _fixture.Store.View.Index.Node.ShouldBeSameAs(view.Index.Node);
+        (StringCommands.ReadValue(view.Query(StringCommands.Get("a"))), _fixture.Get("a")).ShouldBe(("old", "new"));
         ContentDigest.Compute(view).ShouldBe(digest);
     }
 
     [Fact]
     public void Giving_up_a_value_reads_the_files_on_another_thread()
     {
-        var lost = _rig.Find(ValueRig.Key(77));
-        _rig.Apply(new GiveUpCommand(0, [(lost.Key, lost.ModRevision)]).Encode())!.Error.ShouldBeNull();
+        var lost = _fixture.Find(ValueFixture.Key(77));
+        _fixture.Apply(new DiscardValuesCommand(0, [(lost.Key, lost.ModRevision)]).Encode())!.Error.ShouldBeNull();
 
-        (_rig.BytesReadWhileApplying, _rig.Get(ValueRig.Key(77)), ReadPage().Count).ShouldBe((0, null, Keys - 1));
+        (_fixture.BytesReadWhileApplying, _fixture.Get(ValueFixture.Key(77)), ReadPage().Count).ShouldBe((0, null, Keys - 1));
     }
 
     [Fact]
     public void Refusing_a_write_reads_the_files_on_another_thread()
     {
-        var (lost, store, revision) = (_rig.Find(ValueRig.Key(77)), _rig.Store, _rig.Store.Revision);
+        var (lost, store, revision) = (_fixture.Find(ValueFixture.Key(77)), _fixture.Store, _fixture.Store.Revision);
 
-        _rig.CountReadBytes(() => store.Refuse(_rig.Index + 1, StoredText.Put("a", "v"), [(lost.Key, lost.ModRevision)]).ShouldBeNull())
+        _fixture.CountReadBytes(() => store.RejectAndDiscardLostValues(
+            _fixture.Index + 1, StringCommands.Put("a", "v"), [(lost.Key, lost.ModRevision)]).ShouldBeNull())
             .ShouldBe(0);
         store.Current.BackgroundWork!();
-        _rig.CountReadBytes(() => store.Continue().ShouldBe(Refusal.ValueLost.At(revision))).ShouldBe(0);
+        _fixture.CountReadBytes(() => store.Continue().ShouldBe(Rejection.ValueLost.At(revision))).ShouldBe(0);
 
-        (_rig.Get("a"), _rig.Get(ValueRig.Key(77))).ShouldBe((null, null));
+        (_fixture.Get("a"), _fixture.Get(ValueFixture.Key(77))).ShouldBe((null, null));
     }
 
     [Theory]
@@ -140,12 +141,12 @@ public sealed class IndexCostTests
     [InlineData(2, true)]
     public void A_write_may_sort_as_many_keys_as_fit_into_the_quota(int divisor, bool isRefused)
     {
-        _rig.Store.Limits.QuotaBytes = _rig.Store.Space.SizeBytes / divisor;
-        _rig.Put("a", "v");
+        _fixture.Store.Limits.QuotaBytes = _fixture.Store.Space.SizeBytes / divisor;
+        _fixture.Put("a", "v");
         var sorted = Txns.Get("key", "kez");
         (sorted.RequestRange.SortOrder, sorted.RequestRange.Limit) = (RangeRequest.Types.SortOrder.Descend, Keys - 1);
 
-        var refusal = _rig.Store.View.RefuseIfExcessive(Command.Encode(CommandKind.Txn, Txns.Do(sorted, Txns.Put("b"))));
+        var refusal = _fixture.Store.View.RejectIfExcessive(Command.Encode(CommandKind.Txn, Txns.Do(sorted, Txns.Put("b"))));
         (refusal is not null).ShouldBe(isRefused);
     }
 
@@ -155,26 +156,27 @@ public sealed class IndexCostTests
     [InlineData(1 << 16, 1, false)]
     public void A_small_store_searches_its_files_once_for_a_short_key(long cacheBytes, int keyBytes, bool isKept)
     {
-        var (rig, key) = (new ValueRig(ValueRig.Options with { CacheBytes = cacheBytes }), new string('a', keyBytes));
-        rig.Fill(200);
-        foreach (var value in (string[])["short", ValueRig.Text("long")])
+        var (fixture, key) = (new ValueFixture(ValueFixture.Options with { CacheBytes = cacheBytes }), new string('a', keyBytes));
+        fixture.Fill(200);
+        foreach (var value in (string[])["short", ValueFixture.Text("long")])
         {
-            rig.Put(key, value);
-            rig.Flush();
+            fixture.Put(key, value);
+            fixture.Flush();
 
-            ReferenceEquals(rig.Find(key).Key, rig.Find(key).Key).ShouldBe(isKept);
-            rig.Get(key).ShouldBe(value);
-            for (var i = 0; i < 400; i++) rig.Find(ValueRig.Key(i % 200)).ModRevision.ShouldBe(2 + (i % 200));
+            ReferenceEquals(fixture.Find(key).Key, fixture.Find(key).Key).ShouldBe(isKept);
+            fixture.Get(key).ShouldBe(value);
+            for (var i = 0; i < 400; i++) fixture.Find(ValueFixture.Key(i % 200)).ModRevision.ShouldBe(2 + (i % 200));
         }
     }
 
     [Fact]
     public void A_scan_jumps_over_deleted_keys()
     {
-        Delete("key", ValueRig.Key(7000));
-        _rig.Merge(count: _rig.Store.View.Index.Older.All.Length - 1);
+        Delete("key", ValueFixture.Key(7000));
+        _fixture.Merge(count: _fixture.Store.View.Index.Older.All.Length - 1);
 
-        _rig.CountReadBytes(() => ReadPage().Kvs[0].Key.ToStringUtf8().ShouldBe(ValueRig.Key(7000))).ShouldBeLessThan(_fileBytes / 8);
+        _fixture.CountReadBytes(() => ReadPage().Kvs[0].Key.ToStringUtf8().ShouldBe(ValueFixture.Key(7000)))
+            .ShouldBeLessThan(_fileBytes / 8);
     }
 
     [Theory]
@@ -182,16 +184,16 @@ public sealed class IndexCostTests
     [InlineData(true, Keys / 2)]
     public void A_huge_delete_is_one_revision_and_takes_little_memory(bool isByLease, int deleted)
     {
-        var revision = (isByLease ? _rig.Apply(LeaseRequests.Revoke(Lease)) : Delete("key", "kez"))!.Revision;
+        var revision = (isByLease ? _fixture.Apply(LeaseRequests.Revoke(Lease)) : Delete("key", "kez"))!.Revision;
 
-        _rig.Store.Publish(1, 1).MemoryBytes.ShouldBeLessThan(MemoryBytes);
-        _rig.BytesReadWhileApplying.ShouldBe(0);
+        _fixture.Store.Publish(1, 1).MemoryBytes.ShouldBeLessThan(MemoryBytes);
+        _fixture.BytesReadWhileApplying.ShouldBe(0);
         ReadPage().Count.ShouldBe(Keys - deleted);
-        using var watch = _rig.Store.Watches.Open(new(new("key"u8.ToArray(), "kez"u8.ToArray())), revision, static () => { });
+        using var watch = _fixture.Store.Watches.Open(new(new("key"u8.ToArray(), "kez"u8.ToArray())), revision, static () => { });
         watch.ReadRevision(revision).Count(change => !change.IsLive && watch.GetPrevious(change) is not null).ShouldBe(deleted);
-        using var narrow = _rig.Store.Watches.Open(new(new("key4001"u8.ToArray(), default)), revision, static () => { });
-        _rig.CountReadBytes(() => narrow.ReadRevision(revision).Count().ShouldBe(1)).ShouldBeLessThan(_fileBytes / 6);
-        _rig.Store.Watches.MaxLoadedBytes = MemoryBytes;
+        using var narrow = _fixture.Store.Watches.Open(new(new("key4001"u8.ToArray(), default)), revision, static () => { });
+        _fixture.CountReadBytes(() => narrow.ReadRevision(revision).Count().ShouldBe(1)).ShouldBeLessThan(_fileBytes / 6);
+        _fixture.Store.Watches.MaxLoadedBytes = MemoryBytes;
         Should.Throw<QuorumException>(() => watch.Read(new List<KeyVersion>(), 1, 1)).Error.ShouldBe(QuorumError.TooLarge);
     }
 
@@ -200,16 +202,16 @@ public sealed class IndexCostTests
     {
         string[] lines = ["user add root", "user grant root root", "user add a", "role add r", "user grant a r", "role grant r k key5 2"];
         foreach (var line in lines.Append("enable")) Change(line);
-        var caller = new Caller(CallerKind.User, "a", _rig.Store.View.Auth.Users["a"].CredentialRevision);
+        var caller = new Caller(CallerKind.User, "a", _fixture.Store.View.Auth.Users["a"].CredentialRevision);
 
-        _rig.Apply(LeaseRequests.Revoke(Lease, caller))!.Error!.ShouldContain("permission denied");
+        _fixture.Apply(LeaseRequests.Revoke(Lease, caller))!.Error!.ShouldContain("permission denied");
         Change("role grant r key5 l 2");
-        _rig.Apply(LeaseRequests.Revoke(Lease, caller))!.Error.ShouldBeNull();
+        _fixture.Apply(LeaseRequests.Revoke(Lease, caller))!.Error.ShouldBeNull();
 
-        (_rig.Store.View.Index.Live, _rig.BytesReadWhileApplying).ShouldBe((Keys / 2, 0));
+        (_fixture.Store.View.Index.Live, _fixture.BytesReadWhileApplying).ShouldBe((Keys / 2, 0));
 
         void Change(string line) =>
-            _rig.Apply(Command.Encode(CommandKind.Auth, AuthRig.Parse(line), Caller.Process))!.Error.ShouldBeNull(line);
+            _fixture.Apply(Command.Encode(CommandKind.Auth, AuthFixture.Parse(line), Caller.Process))!.Error.ShouldBeNull(line);
     }
 
     [Theory]
@@ -218,25 +220,26 @@ public sealed class IndexCostTests
     public void A_permission_check_does_not_walk_the_deleted_keys_of_a_lease(string permitted)
     {
         string[] lines = ["user add root", "user grant root root", "user add a", "role add r", "user grant a r", "role grant r own owo 2"];
-        foreach (var line in lines.Append($"role grant r {permitted} 2")) _rig.Apply(Command.Encode(CommandKind.Auth, AuthRig.Parse(line)));
-        _rig.Apply(StoredText.Put("own1", "v", Lease));
-        _rig.Flush();
+        foreach (var line in lines.Append($"role grant r {permitted} 2"))
+            _fixture.Apply(Command.Encode(CommandKind.Auth, AuthFixture.Parse(line)));
+        _fixture.Apply(StringCommands.Put("own1", "v", Lease));
+        _fixture.Flush();
         Delete("k", "l");
-        _rig.Apply(Command.Encode(CommandKind.Auth, AuthRig.Parse("enable")));
+        _fixture.Apply(Command.Encode(CommandKind.Auth, AuthFixture.Parse("enable")));
         var request = new PutRequest { Key = Google.Protobuf.ByteString.CopyFromUtf8("own2"), Lease = Lease };
-        var put = Command.Encode(CommandKind.Put, request, _rig.Store.View.Auth.Users["a"].ToCaller());
+        var put = Command.Encode(CommandKind.Put, request, _fixture.Store.View.Auth.Users["a"].ToCaller());
 
-        _rig.Files.ReadSizes.Clear();
-        _rig.Apply(put)!.Error.ShouldBeNull();
+        _fixture.Files.ReadSizes.Clear();
+        _fixture.Apply(put)!.Error.ShouldBeNull();
 
-        _rig.Files.ReadSizes.Count.ShouldBeLessThan(Keys / 4);
+        _fixture.Files.ReadSizes.Count.ShouldBeLessThan(Keys / 4);
     }
 
     [Fact]
     public void A_merge_is_dropped_unless_all_its_inputs_are_still_in_the_index()
     {
         Delete("key", "key1");
-        var runs = _rig.Store.View.Index.Older;
+        var runs = _fixture.Store.View.Index.Older;
 
         runs.Replace([runs.All[^1], runs.All[0]], [runs.All[0]]).ShouldBeSameAs(runs);
     }
@@ -244,26 +247,26 @@ public sealed class IndexCostTests
     [Fact]
     public void No_flipped_bit_is_believed()
     {
-        var run = _rig.Store.View.Index.Older.Files[0];
-        var path = _rig.Values.Files.GetPath(run.File.Number);
+        var run = _fixture.Store.View.Index.Older.Files[0];
+        var path = _fixture.Values.Files.GetPath(run.File.Number);
         for (var offset = 0L; offset < run.Summary.SizeBytes; offset += (run.Summary.SizeBytes - 1) / 7)
         {
-            _rig.Disk.FlipBit(path, offset);
+            _fixture.Disk.FlipBit(path, offset);
             run.Verify().ShouldContain((int?)null);
-            _rig.Disk.FlipBit(path, offset);
+            _fixture.Disk.FlipBit(path, offset);
         }
 
         run.Verify().ShouldNotContain((int?)null);
-        _rig.Disk.FlipBit(path, 100);
-        Should.Throw<ValueUnavailableException>(() => _rig.Merge()).Problem.ShouldBe(ValueProblem.Damaged);
+        _fixture.Disk.FlipBit(path, 100);
+        Should.Throw<ValueUnavailableException>(() => _fixture.Merge()).Problem.ShouldBe(ValueProblem.Corrupt);
     }
 
     private CommandResult? Delete(string key, string end) =>
-        _rig.Apply(Command.Encode(CommandKind.DeleteRange, Txns.Delete(key, end).RequestDeleteRange));
+        _fixture.Apply(Command.Encode(CommandKind.DeleteRange, Txns.Delete(key, end).RequestDeleteRange));
 
     private RangeResponse ReadPage(long revision = 0)
     {
         var page = new RangeRequest { Key = Txns.Bytes("key"), RangeEnd = Txns.Bytes("key7999+"), Limit = 10, Revision = revision };
-        return RangeResponse.Parser.ParseFrom(_rig.Store.View.Query(Command.Encode(CommandKind.Range, page)).Payload.Span);
+        return RangeResponse.Parser.ParseFrom(_fixture.Store.View.Query(Command.Encode(CommandKind.Range, page)).Payload.Span);
     }
 }

@@ -5,7 +5,7 @@ using ActorQuorum.StateMachine.Runs;
 
 namespace ActorQuorum.Tests.IndexFiles;
 
-/// <summary>An index and its views, with every kind of <see cref="IKeyRun"/>, answer like a plain list of the changes.</summary>
+/// <summary>An index and its views, with every kind of <see cref="IVersionLayer"/>, answer like a plain list of the changes.</summary>
 public sealed class IndexModelTests
 {
     private const int Keys = 1200;
@@ -20,7 +20,7 @@ public sealed class IndexModelTests
     [InlineData(true, 300, 3)]
     public void Runs_find_count_and_list_what_was_written(bool isInFiles, int prefixBytes, int seed)
     {
-        var (index, random, rig, live) = (new KeyIndex(), new Random(seed), IndexRig.Create(), new HashSet<int>());
+        var (index, random, fixture, live) = (new KeyIndex(), new Random(seed), IndexFixture.Create(), new HashSet<int>());
         for (var run = 0; run < 5; run++)
         {
             for (var i = 0; i < 1500; i++) Change(i % 5 == 0 ? 7 : random.Next(Keys), isDelete: random.Next(4) == 0);
@@ -29,7 +29,7 @@ public sealed class IndexModelTests
             index.Seal();
             if (!isInFiles) continue;
             var choice = new MergeChoice(0, run == 2 ? 2 : 1);
-            using var merge = new MergeStep(rig.Values, index.Older, choice, new(CompactedRevision.None));
+            using var merge = new MergeStep(fixture.Values, index.Older, choice, new(CompactedRevision.None));
             merge.Advance(long.MaxValue);
             index.Replace(merge.Inputs, merge.Outputs!.Value);
         }

@@ -17,7 +17,7 @@ public sealed class IndexOnDiskTests : IAsyncLifetime
     public async Task InitializeAsync()
     {
         await Cluster.StartAllAsync(WithIndexFiles);
-        foreach (var keys in Enumerable.Range(0, Keys).Select(ValueRig.Key).Chunk(100))
+        foreach (var keys in Enumerable.Range(0, Keys).Select(ValueFixture.Key).Chunk(100))
             await Node.Store.CommitAsync(keys.Aggregate(new StoreTransaction(), (all, key) => all.Put(key, key))).InTime();
         await Cluster.ExportAsync("n1");
         await Cluster.StopAsync("n1");
@@ -46,7 +46,7 @@ public sealed class IndexOnDiskTests : IAsyncLifetime
         await Cluster.StartAsync("n1", WithIndexFiles);
 
         await Eventually.ShouldBeAsync(() => Node.Problems.Find(ProblemKind.DamagedIndex) is not null, "the node reports it");
-        (await Should.ThrowAsync<QuorumException>(() => Cluster.GetAsync("n1", ValueRig.Key(5)))).Message.ShouldContain("key index");
+        (await Should.ThrowAsync<QuorumException>(() => Cluster.GetAsync("n1", ValueFixture.Key(5)))).Message.ShouldContain("key index");
     }
 
     private static NodeOptions WithIndexFiles(NodeOptions options) =>

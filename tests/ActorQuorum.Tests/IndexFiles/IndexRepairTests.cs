@@ -64,7 +64,7 @@ public sealed class IndexRepairTests
         var path = GetPath(ChooseFile(fixture, node));
         fixture.Cluster.Crash(node);
         node.Disk.Unlink(path);
-        node.Values.RecordDamage(path);
+        node.Values.RecordCorruption(path);
 
         fixture.Cluster.Restart(node);
 
@@ -120,7 +120,7 @@ public sealed class IndexRepairTests
 
         Damage(node, file, file.Summary.Roots[0].Offset);
 
-        fixture.Cluster.RunUntil(() => !node.Values.HasDamagedIndex, "the first member is repaired");
+        fixture.Cluster.RunUntil(() => !node.Values.HasCorruptIndex, "the first member is repaired");
         fixture.SnapshotMessages.ShouldBe(0);
         fixture.Cluster.Drop(null);
         fixture.ShouldHeal();
@@ -135,10 +135,10 @@ public sealed class IndexRepairTests
         var fixture = new DamagedCluster(seed);
         var node = fixture.Cluster["n2"];
         fixture.RevokeLease();
-        fixture.Cluster.RunUntil(() => GetLayers(node).HasRemovals, "the index has a removal");
+        fixture.Cluster.RunUntil(() => GetLayers(node).HasRangeTombstones, "the index has a removal");
 
         DamageKey(node, 10 * fixture.Random.Next(30));
-        GetLayers(node).FindDamaged().ShouldNotBeNull();
+        GetLayers(node).FindCorruptFile().ShouldNotBeNull();
 
         fixture.ShouldHeal();
         fixture.SnapshotMessages.ShouldBe(0);
@@ -155,16 +155,16 @@ public sealed class IndexRepairTests
         for (var i = 0; i < 500 && FindMerge() is null; i++) fixture.Change();
         var output = FindMerge().ShouldNotBeNull();
         var layers = GetLayers(node).All.SkipWhile(layer => layer != output).Take(output.PendingInputs + 1);
-        var files = layers.OfType<FileRun>().Where(run => !run.Files.IsEmpty).Select(run => run.Files[0]).ToList();
+        var files = layers.OfType<SortedRun>().Where(run => !run.Files.IsEmpty).Select(run => run.Files[0]).ToList();
         var file = files[fixture.Random.Next(files.Count)];
 
         Damage(node, file, fixture.Random.NextInt64(file.Summary.SizeBytes));
-        GetLayers(node).FindDamaged().ShouldNotBeNull();
+        GetLayers(node).FindCorruptFile().ShouldNotBeNull();
 
         fixture.ShouldHeal();
         fixture.SnapshotMessages.ShouldBe(0);
 
-        FileRun? FindMerge() => GetLayers(node).All.OfType<FileRun>().FirstOrDefault(run => run.PendingInputs > 0);
+        SortedRun? FindMerge() => GetLayers(node).All.OfType<SortedRun>().FirstOrDefault(run => run.PendingInputs > 0);
     }
 
     [Theory]
@@ -267,13 +267,13 @@ public sealed class IndexRepairTests
     private static bool AdvisesRecovery(SimulatedNode node) =>
         FindProblem(node)?.Remedy.Contains("aq recover", StringComparison.Ordinal) == true;
 
-    private static List<int> ListUnchangedKeys(KeyFile file) =>
+    private static List<int> ListUnchangedKeys(SSTable file) =>
     [
         .. Enumerable.Range(0, Keys)
             .Where(number => number % 10 == 0 && file.Summary.GetRange().Contains(Encoding.UTF8.GetBytes(GetKey(number)))),
     ];
 
-    private static KeyFile ChooseFile(DamagedCluster fixture, SimulatedNode node)
+    private static SSTable ChooseFile(DamagedCluster fixture, SimulatedNode node)
     {
         var files = GetLayers(node).Files;
         return files[fixture.Random.Next(files.Length)];

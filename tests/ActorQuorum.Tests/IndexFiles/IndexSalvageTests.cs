@@ -21,16 +21,17 @@ public sealed class IndexSalvageTests
     [InlineData(2)]
     public void Each_key_keeps_its_newest_version_or_lies_in_a_named_range(int seed)
     {
-        var rig = new DamagedCluster(seed, nodes: 1);
-        rig.RevokeLease();
-        rig.Cluster.RunUntil(() => GetLayers(rig.Leader) is { HasRemovals: true, HasTrees: false }, "the index has a removal");
-        var node = rig.Leader;
+        var fixture = new DamagedCluster(seed, nodes: 1);
+        fixture.RevokeLease();
+        fixture.Cluster.RunUntil(
+            () => GetLayers(fixture.Leader) is { HasRangeTombstones: true, HasMemtables: false }, "the index has a removal");
+        var node = fixture.Leader;
         var live = GetLayers(node).ScanNewest(KeyRange.All).ToList();
         var expected = live.Select(Describe).ToHashSet();
         List<int> losses = [];
         foreach (var file in GetLayers(node).Files)
         {
-            for (var offset = rig.Random.Next(100); offset < file.Summary.SizeBytes; offset += 300)
+            for (var offset = fixture.Random.Next(100); offset < file.Summary.SizeBytes; offset += 300)
             {
                 node.Disk.FlipBit(GetPath(file), offset);
 
@@ -59,7 +60,7 @@ public sealed class IndexSalvageTests
         var store = cluster["n1"].Store;
         var large = await cluster.PutAsync("large");
         var damagedValue = await cluster.PutAsync("damaged");
-        var keys = Enumerable.Range(0, 2000).Select(ValueRig.Key).ToList();
+        var keys = Enumerable.Range(0, 2000).Select(ValueFixture.Key).ToList();
         foreach (var batch in keys.Chunk(100))
             await store.CommitAsync(batch.Aggregate(new StoreTransaction(), (all, key) => all.Put(key, $"old {key};"))).InTime();
         await cluster.ExportAsync("n1");

@@ -12,7 +12,7 @@ namespace ActorQuorum.Tests.IndexFiles;
 [Trait("Kind", "gate")]
 public sealed class IndexSpaceTests
 {
-    private readonly ValueRig _node = IndexRig.Create(memoryBytes: 80_000);
+    private readonly ValueFixture _node = IndexFixture.Create(memoryBytes: 80_000);
 
     [Theory]
     [InlineData(50, 0)]
@@ -20,9 +20,10 @@ public sealed class IndexSpaceTests
     [InlineData(250, 1000)]
     public void A_compaction_turns_its_share_of_the_change_list_into_garbage(long compacted, int compactedBytes)
     {
-        var file = new KeyFileSummary { SizeBytes = 9192, Bytes = new(8192, 0), ChangeBytes = 1000, FirstChange = 100, LastRevision = 199 };
+        var file =
+            new SSTableMetadata { SizeBytes = 9192, Bytes = new(8192, 0), ChangeBytes = 1000, FirstChange = 100, LastRevision = 199 };
 
-        var use = IndexUse.Of(CreateIndex(file, liveBytes: 2048, historyBytes: 2048, compacted).Current);
+        var use = IndexDiskUsage.Of(CreateIndex(file, liveBytes: 2048, historyBytes: 2048, compacted).Current);
 
         use.ShouldBe(new(HistoryBytes: 2048 + 1000 - compactedBytes, GarbageBytes: 4096 + compactedBytes));
     }
@@ -41,13 +42,13 @@ public sealed class IndexSpaceTests
         var index = CreateIndex(new() { SizeBytes = sizeBytes, Bytes = new(sizeBytes, 0) }, liveBytes: 10_000, historyBytes, compacted: 0);
         ActiveAlarm alarm = new(hasNoSpaceAlarm ? AlarmType.Nospace : AlarmType.Corrupt, 1);
         _node.Store.ReplaceState(new(index, 300, 0, AuthState.Initial, new([], [alarm]), FeatureLevel.BoundedSteps));
-        _node.Store.Limits.DiskRoomBytes = freeBytes;
+        _node.Store.Limits.FreeDiskBytes = freeBytes;
 
         _node.Store.Space.IsNearQuota.ShouldBe(isNearQuota);
         _node.Store.Publish(1, 1).FootprintBytes.ShouldBe(2 * sizeBytes, "a merge may need a second copy of the files");
     }
 
-    private KeyIndex CreateIndex(KeyFileSummary file, long liveBytes, long historyBytes, long compacted) => new(
-        new([new FileRun([new KeyFile(_node.Values, new(1), file)])]), new KeySizes(0, liveBytes).WithHistory(new(historyBytes, 0)),
+    private KeyIndex CreateIndex(SSTableMetadata file, long liveBytes, long historyBytes, long compacted) => new(
+        new([new SortedRun([new SSTable(_node.Values, new(1), file)])]), new KeySizes(0, liveBytes).WithHistory(new(historyBytes, 0)),
         compacted, new([], 300, compacted), LeaseTable.Empty);
 }

@@ -80,12 +80,12 @@ public sealed class IndexUpkeepTests
         {
             var path = node.Values.Store!.Files.GetPath(GetRuns(node).Files[^1].File.Number);
             node.Disk.FlipBit(path, 100);
-            node.Values.RecordDamage(path);
+            node.Values.RecordCorruption(path);
 
             _cluster.RunUntil(() => node.Actors!.View.Problems.Find(ProblemKind.DamagedIndex) is not null, "the node reports it");
             _cluster.RunUntil(() => node.Actors!.View.Problems.Find(ProblemKind.DamagedIndex) is null, "it is repaired");
             _cluster.RunFor(TimeSpan.FromSeconds(7));
-            _cluster.RunUntilValuesAreSound(1);
+            _cluster.RunUntilValueFilesAreHealthy(1);
         }
 
         (node.Digest, node.CanVote).ShouldBe((digest, true));
@@ -221,7 +221,7 @@ public sealed class IndexUpkeepTests
         foreach (var node in nodes) node.Content.ShouldBe(content, ignoreOrder: true);
     }
 
-    private static RunSet GetRuns(SimulatedNode node) => node.View.Index.Older;
+    private static LayerStack GetRuns(SimulatedNode node) => node.View.Index.Older;
 
     private static long GetFileBytes(SimulatedNode node) => node.Disk.FilesUnder(node.ValueDirectory).Sum(file => file.Length);
 

@@ -15,36 +15,36 @@ public sealed class LeaseScanTests
     private const int Keys = 2000;
     private const int Runs = 4;
 
-    private readonly ValueRig _rig = IndexRig.Create(memoryBytes: 50_000, segmentBytes: 64_000);
+    private readonly ValueFixture _fixture = IndexFixture.Create(memoryBytes: 50_000, segmentBytes: 64_000);
 
-    public LeaseScanTests() => _rig.Apply(LeaseRequests.Grant(Lease, 60));
+    public LeaseScanTests() => _fixture.Apply(LeaseRequests.Grant(Lease, 60));
 
-    private RunSet Layers => _rig.Store.View.Index.Runs;
+    private LayerStack Layers => _fixture.Store.View.Index.Runs;
 
     [Fact]
     public void The_end_of_a_lease_reads_adjacent_keys_in_one_pass()
     {
         Fill(gap: 1);
-        var passBytes = _rig.CountReadBytes(() => Layers.ScanNewest(KeyRange.All).Count().ShouldBe(Keys));
+        var passBytes = _fixture.CountReadBytes(() => Layers.ScanNewest(KeyRange.All).Count().ShouldBe(Keys));
 
         // The runs also list the keys of each lease.
-        _rig.CountReadBytes(() => _rig.Apply(LeaseRequests.Revoke(Lease))).ShouldBeLessThan(3 * passBytes);
+        _fixture.CountReadBytes(() => _fixture.Apply(LeaseRequests.Revoke(Lease))).ShouldBeLessThan(3 * passBytes);
 
-        _rig.Store.View.Index.Live.ShouldBe(0);
+        _fixture.Store.View.Index.Live.ShouldBe(0);
     }
 
     [Fact]
     public void The_keys_between_those_of_a_lease_are_not_read()
     {
         Fill(gap: Keys);
-        for (var i = 0; i < 40; i++) _rig.Apply(StoredText.Put($"a{i}", "v", Lease));
-        _rig.Flush();
-        var nearBytes = _rig.CountReadBytes(() => ListKeys().Count.ShouldBe(41));
-        var passBytes = _rig.CountReadBytes(() => Layers.ScanNewest(KeyRange.All).Count().ShouldBe(Keys + 40));
+        for (var i = 0; i < 40; i++) _fixture.Apply(StringCommands.Put($"a{i}", "v", Lease));
+        _fixture.Flush();
+        var nearBytes = _fixture.CountReadBytes(() => ListKeys().Count.ShouldBe(41));
+        var passBytes = _fixture.CountReadBytes(() => Layers.ScanNewest(KeyRange.All).Count().ShouldBe(Keys + 40));
 
-        _rig.Apply(StoredText.Put("z", "v", Lease));
+        _fixture.Apply(StringCommands.Put("z", "v", Lease));
 
-        _rig.CountReadBytes(() => ListKeys().Count.ShouldBe(42)).ShouldBeLessThan(nearBytes + (passBytes / 10));
+        _fixture.CountReadBytes(() => ListKeys().Count.ShouldBe(42)).ShouldBeLessThan(nearBytes + (passBytes / 10));
     }
 
     [Theory]
@@ -58,23 +58,23 @@ public sealed class LeaseScanTests
         SortedSet<string> expected = new(StringComparer.Ordinal);
         for (var run = 0; run < Runs; run++)
         {
-            _rig.Flush();
-            _rig.Apply(LeaseRequests.Grant(OtherLease, 60));
+            _fixture.Flush();
+            _fixture.Apply(LeaseRequests.Grant(OtherLease, 60));
             for (var i = 0; i < Keys / Runs; i++)
             {
                 var key = Key(random.Next(Keys / 2));
                 var isLeased = random.Next(100) < leasedPercent;
-                _rig.Apply(StoredText.Put(key, "v", isLeased ? Lease : OtherLease));
+                _fixture.Apply(StringCommands.Put(key, "v", isLeased ? Lease : OtherLease));
                 if (isLeased) expected.Add(key);
                 else expected.Remove(key);
             }
 
             ListKeys().ShouldBe(expected);
-            _rig.Apply(LeaseRequests.Revoke(OtherLease));
+            _fixture.Apply(LeaseRequests.Revoke(OtherLease));
             ListKeys().ShouldBe(expected);
             if (run != 1) continue;
-            _rig.Apply(LeaseRequests.Revoke(Lease));
-            _rig.Apply(LeaseRequests.Grant(Lease, 60));
+            _fixture.Apply(LeaseRequests.Revoke(Lease));
+            _fixture.Apply(LeaseRequests.Grant(Lease, 60));
             expected.Clear();
         }
     }
@@ -87,8 +87,8 @@ public sealed class LeaseScanTests
     {
         for (var run = 0; run < Runs; run++)
         {
-            for (var i = run; i < Keys; i += Runs) _rig.Apply(StoredText.Put(Key(i), "v", i % gap == 0 ? Lease : 0));
-            _rig.Flush();
+            for (var i = run; i < Keys; i += Runs) _fixture.Apply(StringCommands.Put(Key(i), "v", i % gap == 0 ? Lease : 0));
+            _fixture.Flush();
         }
     }
 }

@@ -13,15 +13,15 @@ public sealed class MergeAtRestTests
     [InlineData(new[] { 1600, 100, 100 }, 0)]
     public void It_leaves_large_runs_alone_and_rewrites_none_for_a_much_smaller_one(int[] keysFromOldest, int merged)
     {
-        var rig = IndexRig.Create(memoryBytes: 50_000, segmentBytes: 64_000);
+        var fixture = IndexFixture.Create(memoryBytes: 50_000, segmentBytes: 64_000);
         foreach (var (run, keys) in keysFromOldest.Index())
         {
-            for (var i = 0; i < keys; i++) rig.Apply(StoredText.Put($"key{i:D5}-{run}", "v"));
-            rig.Flush();
+            for (var i = 0; i < keys; i++) fixture.Apply(StringCommands.Put($"key{i:D5}-{run}", "v"));
+            fixture.Flush();
         }
 
-        rig.Plan().ChooseRoutine().ShouldBeNull();
-        rig.Plan().ChooseAtRest().ShouldBe(merged == 0 ? null : new MergeChoice(0, merged));
+        fixture.Plan().ChooseRoutine().ShouldBeNull();
+        fixture.Plan().ChooseIdleMerge().ShouldBe(merged == 0 ? null : new MergeChoice(0, merged));
     }
 
     [Fact]

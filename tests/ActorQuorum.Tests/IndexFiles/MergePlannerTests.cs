@@ -28,7 +28,7 @@ public sealed class MergePlannerTests : IDisposable
     [Fact]
     public void No_merge_reads_a_corrupt_run_or_a_memtable()
     {
-        foreach (var unreadable in (ILayer[])[Run(isCorrupt: true), new MemoryRun(new KeyIndex().Current)])
+        foreach (var unreadable in (ILayer[])[Run(isCorrupt: true), new Memtable(new KeyIndex().Current)])
         {
             Plan(Run(), Run(), unreadable, Run()).ChooseRoutine().ShouldBeNull();
             Plan(Run(), Run(), unreadable, Run()).ChooseSweep(out _).ShouldBe(new(3, 1));
@@ -39,8 +39,8 @@ public sealed class MergePlannerTests : IDisposable
     [Fact]
     public void An_unfinished_merge_continues_and_keeps_its_inputs()
     {
-        Plan(Run(), Run(), Run(pendingInputs: 1), Run()).ChooseRoutine().ShouldBe(new(2, 2, Continues: true));
-        Plan([Run(), Run(pendingInputs: 1), .. Runs(10)]).ChooseSweep(out _).ShouldBe(new(1, 2, Continues: true));
+        Plan(Run(), Run(), Run(pendingInputs: 1), Run()).ChooseRoutine().ShouldBe(new(2, 2, IsContinuation: true));
+        Plan([Run(), Run(pendingInputs: 1), .. Runs(10)]).ChooseSweep(out _).ShouldBe(new(1, 2, IsContinuation: true));
     }
 
     [Theory]
@@ -60,7 +60,7 @@ public sealed class MergePlannerTests : IDisposable
     [InlineData(false, 19, false)]
     public void A_merge_needs_free_space_for_one_step_or_else_for_all_inputs(bool isBounded, int freeFiles, bool begins)
     {
-        var planner = new MergePlanner(Index(Runs(4, files: 5)), _store) { IsBounded = isBounded, RoomBytes = freeFiles * FileBytes };
+        var planner = new MergePlanner(Index(Runs(4, files: 5)), _store) { IsBounded = isBounded, TemporaryBytes = freeFiles * FileBytes };
 
         planner.ChooseRoutine().HasValue.ShouldBe(begins);
     }
@@ -77,7 +77,7 @@ public sealed class MergePlannerTests : IDisposable
         var planner = Plan([.. Enumerable.Range(0, layers).Select(at => Run(20_000L << at, blockBytes: blockBytes))]);
 
         planner.ChooseRoutine().ShouldBe(merges ? new(0, 2) : null);
-        planner.LacksRoom().ShouldBe(isBehind);
+        planner.LacksSpace().ShouldBe(isBehind);
     }
 
     [Theory]
@@ -87,7 +87,7 @@ public sealed class MergePlannerTests : IDisposable
     [InlineData(Compacted - 1, false, true)]
     public void The_tombstones_of_a_large_delete_take_at_most_half_of_the_spare_space(long revision, bool hasSpace, bool isMerged)
     {
-        var removal = new Removal(revision, 0, [new(KeyRange.All, 1, 100_000)]);
+        var removal = new RangeTombstone(revision, 0, [new(KeyRange.All, 1, 100_000)]);
         var planner = new MergePlanner(Index(removal, Run()), _store) { SpareBytes = (2 * removal.WrittenBytes) - (hasSpace ? 0 : 1) };
 
         planner.ChooseSweep(out _).ShouldBe(isMerged ? new(0, 2) : new(1, 1));
@@ -109,7 +109,7 @@ public sealed class MergePlannerTests : IDisposable
     public void A_run_of_the_first_format_is_rewritten_once_merges_are_bounded()
     {
         var outdated = Run();
-        outdated.Files[0].Summary.Format = KeyFileSummary.FirstFormat;
+        outdated.Files[0].Summary.Format = SSTableMetadata.FirstFormat;
 
         Plan(Run(), outdated).ChooseRoutine().ShouldBe(new(1, 1));
         new MergePlanner(Index(outdated), _store) { IsBounded = false }.ChooseRoutine().ShouldBeNull();
@@ -120,11 +120,11 @@ public sealed class MergePlannerTests : IDisposable
     [InlineData(3, 2)]
     public void An_unfinished_merge_ends_when_another_merge_replaces_one_of_its_inputs(int firstReplaced, int pendingInputs)
     {
-        var layers = new RunSet([Run(pendingInputs: 2), .. Runs(5)]);
+        var layers = new LayerStack([Run(pendingInputs: 2), .. Runs(5)]);
 
         var merged = layers.Replace(layers.All.Slice(firstReplaced, 2), [Run()]);
 
-        ((FileRun)merged.All[0]).PendingInputs.ShouldBe(pendingInputs);
+        ((SortedRun)merged.All[0]).PendingInputs.ShouldBe(pendingInputs);
         if (pendingInputs > 0) merged.All[0].ShouldBeSameAs(layers.All[0], "the running step must still find its output");
     }
 
@@ -138,10 +138,10 @@ public sealed class MergePlannerTests : IDisposable
 
     private ILayer[] Runs(int count, int files = 1) => [.. Enumerable.Range(0, count).Select(_ => Run(files: files))];
 
-    private FileRun Run(long sizeBytes = FileBytes, int files = 1, int blockBytes = 2000, bool isCorrupt = false, int pendingInputs = 0)
+    private SortedRun Run(long sizeBytes = FileBytes, int files = 1, int blockBytes = 2000, bool isCorrupt = false, int pendingInputs = 0)
     {
-        var summary = new KeyFileSummary { SizeBytes = sizeBytes, Bytes = new(sizeBytes, 0), LargestBlockBytes = blockBytes };
-        var slices = Enumerable.Range(1, files).Select(file => new FileSlice(new(_store, new(file) { IsDamaged = isCorrupt }, summary)));
+        var summary = new SSTableMetadata { SizeBytes = sizeBytes, Bytes = new(sizeBytes, 0), LargestBlockBytes = blockBytes };
+        var slices = Enumerable.Range(1, files).Select(file => new SSTableSlice(new(_store, new(file) { IsCorrupt = isCorrupt }, summary)));
         return new([.. slices], null, pendingInputs);
     }
 }

@@ -23,12 +23,12 @@ public sealed class StoredTransferTests : IDisposable
     public void A_stored_transfer_leads_to_the_state_of_its_sender(string example)
     {
         ZipFile.ExtractToDirectory(Path.Combine(s_examples, example), _files.Path);
-        var sender = IndexRig.Create();
+        var sender = IndexFixture.Create();
         Import(sender, "after.snap");
-        var follower = IndexRig.Create();
+        var follower = IndexFixture.Create();
         Import(follower, "before.snap");
         follower.Flush();
-        using (var transfer = Open("transfer.snap")) StateHead.Read(transfer).Since.ShouldBe(follower.Store.Revision);
+        using (var transfer = Open("transfer.snap")) StateHeader.Read(transfer).Since.ShouldBe(follower.Store.Revision);
         follower.Digest.ShouldNotBe(sender.Digest);
 
         Import(follower, "transfer.snap");
@@ -38,10 +38,10 @@ public sealed class StoredTransferTests : IDisposable
 
     public void Dispose() => _files.Dispose();
 
-    private void Import(ValueRig rig, string name)
+    private void Import(ValueFixture fixture, string name)
     {
         using var reader = Open(name);
-        rig.Import(reader);
+        fixture.Import(reader);
         reader.Finish();
     }
 

@@ -14,18 +14,18 @@ namespace ActorQuorum.Tests.Journals;
 
 public sealed class AppendTests
 {
-    private readonly DiskJournalCluster _rig = new();
+    private readonly DiskJournalCluster _fixture = new();
 
     [Fact]
     public async Task A_refused_record_takes_only_the_later_ones_of_its_id_with_it()
     {
-        await _rig.WriteAsync("b", 1, 1);
+        await _fixture.WriteAsync("b", 1, 1);
 
         var records = "b1 c1 a1 b2 c2".Split().Select(at => TestEvents.Record(at[..1], at[1] - '0', "t", ""));
-        var result = _rig.Disk.Apply(TestEvents.Encode([.. records]))!;
+        var result = _fixture.Disk.Apply(TestEvents.Encode([.. records]))!;
 
         result.Payload.ToArray().ShouldBe([1, 0, 0, 1, 0]);
-        (await _rig.ReadAsync()).Select(found => $"{found.PersistenceId}{found.Event.SequenceNr}").ShouldBe(["b1", "c1", "a1", "c2"]);
+        (await _fixture.ReadAsync()).Select(found => $"{found.PersistenceId}{found.Event.SequenceNr}").ShouldBe(["b1", "c1", "a1", "c2"]);
     }
 
     [Theory]
@@ -35,13 +35,13 @@ public sealed class AppendTests
     [InlineData(false, "new")]
     public async Task A_writer_that_is_ahead_changes_nothing(bool canAppend, string id)
     {
-        _rig.MaxLevel = canAppend ? FeatureLevel.Current : FeatureLevel.Appends - 1;
-        await _rig.WriteAsync("a", 1, 3);
-        var digest = _rig.Disk.Digest;
+        _fixture.MaxLevel = canAppend ? FeatureLevel.Current : FeatureLevel.Appends - 1;
+        await _fixture.WriteAsync("a", 1, 3);
+        var digest = _fixture.Disk.Digest;
 
-        (await Should.ThrowAsync<QuorumException>(() => _rig.WriteAsync(id, 5, 1))).Message.ShouldContain("would leave a gap");
+        (await Should.ThrowAsync<QuorumException>(() => _fixture.WriteAsync(id, 5, 1))).Message.ShouldContain("would leave a gap");
 
-        _rig.Disk.Digest.ShouldBe(digest);
+        _fixture.Disk.Digest.ShouldBe(digest);
     }
 
     [Fact]
@@ -50,17 +50,17 @@ public sealed class AppendTests
         var command = TestEvents.Encode(TestEvents.Record("a", 5, "t", ""));
 
         CommandSet.Current.GetLevel(command).ShouldBe(FeatureLevel.Appends);
-        _rig.Disk.Apply(command)!.Payload.ToArray().ShouldBe([0]);
+        _fixture.Disk.Apply(command)!.Payload.ToArray().ShouldBe([0]);
     }
 
     [Fact]
     public async Task A_server_of_version_0_9_gets_appends_instead_of_transactions()
     {
-        _rig.MaxLevel = FeatureLevel.StrictAppends - 1;
+        _fixture.MaxLevel = FeatureLevel.StrictAppends - 1;
 
-        await _rig.WriteAsync("a", 1, 1);
+        await _fixture.WriteAsync("a", 1, 1);
 
-        Epoch.GetMark((await _rig.ReadAsync()).ShouldHaveSingleItem().Offset).ShouldBeGreaterThan(Epoch.Revisions);
+        Epoch.GetMarker((await _fixture.ReadAsync()).ShouldHaveSingleItem().Offset).ShouldBeGreaterThan(Epoch.Revisions);
     }
 
     [Theory]
@@ -72,11 +72,11 @@ public sealed class AppendTests
         store.RaiseLevel(1, level - 1);
         var request = AppendBatch.Begin(TestEvents.Keys, records: 1, capacity: 100, level: level);
         AppendBatch.Write(request, KeyName.Of("a"), knownHighest: 0, last: 1, [], [1, 0, 0, 1, 1]);
-        if (level >= FeatureLevel.IdRecords) AppendBatch.WriteWriters(request, writer: 7, knownWriter: null);
+        if (level >= FeatureLevel.IdRecords) AppendBatch.WriteFingerprints(request, writer: 7, knownWriter: null);
 
         var result = store.Apply(2, Command.Encode(CommandKind.Append, request.Written, default));
 
-        result.Error.ShouldBe(Refusal.MalformedMessage.Error);
+        result.Error.ShouldBe(Rejection.MalformedMessage.Error);
     }
 
     [Theory]
@@ -86,45 +86,45 @@ public sealed class AppendTests
     [InlineData("Off", true, 40)]
     public async Task Entries_are_shared_unless_an_earlier_release_may_read_them_and_deleted_singly(string sharing, bool isNew, int keys)
     {
-        _rig.MaxLevel = isNew ? FeatureLevel.Current : FeatureLevel.Appends - 1;
-        await _rig.WriteAsync("first", 1, 1);
+        _fixture.MaxLevel = isNew ? FeatureLevel.Current : FeatureLevel.Appends - 1;
+        await _fixture.WriteAsync("first", 1, 1);
         await DeleteAsync("first");
-        _rig.MaxLevel = FeatureLevel.Current;
-        await new RecordCommitter(_rig.Store, TestEvents.Keys, Enum.Parse<Sharing>(sharing))
+        _fixture.MaxLevel = FeatureLevel.Current;
+        await new RecordCommitter(_fixture.Store, TestEvents.Keys, Enum.Parse<Sharing>(sharing))
             .CommitAsync([.. Enumerable.Range(0, 40).Select(i => TestEvents.Record($"{i * 7 % 40}", 1, "t", ""))]);
-        _rig.Disk.Flush();
+        _fixture.Disk.Flush();
         (Count('a'), Count('t')).ShouldBe((keys, keys));
 
-        for (var rest = await _rig.ReadAsync(); rest is [var (offset, id, _), ..]; rest.RemoveAt(0))
+        for (var rest = await _fixture.ReadAsync(); rest is [var (offset, id, _), ..]; rest.RemoveAt(0))
         {
-            (await _rig.ReadAsync()).Select(found => found.Offset).ShouldBe(rest.Select(found => found.Offset));
-            (await new EventReader(new(_rig.Store), TestEvents.Keys).FindOffsetAsync(KeyName.Of(id), 1)).ShouldBe(offset);
+            (await _fixture.ReadAsync()).Select(found => found.Offset).ShouldBe(rest.Select(found => found.Offset));
+            (await new EventReader(new(_fixture.Store), TestEvents.Keys).FindOffsetAsync(KeyName.Of(id), 1)).ShouldBe(offset);
             await DeleteAsync(id);
         }
 
         (Count('a'), Count('t'), Count('e')).ShouldBe((0, 0, 0));
 
-        int Count(char kind) => _rig.Disk.Store.View.Keys.Count(PersistenceKeys.WithPrefix(TestEvents.Keys.Key(kind)));
+        int Count(char kind) => _fixture.Disk.Store.View.Keys.Count(PersistenceKeys.WithPrefix(TestEvents.Keys.Key(kind)));
 
-        Task DeleteAsync(string id) => new EventDeleter(_rig.Store, TestEvents.Keys).DeleteAsync(KeyName.Of(id), 1, default);
+        Task DeleteAsync(string id) => new EventDeleter(_fixture.Store, TestEvents.Keys).DeleteAsync(KeyName.Of(id), 1, default);
     }
 
     [Fact]
     public async Task A_series_of_events_stops_searching_the_index_files()
     {
-        await _rig.WriteAsync("a", 1, 100);
-        _rig.Disk.Flush();
-        await _rig.WriteAsync("a", 101, 10);
+        await _fixture.WriteAsync("a", 1, 100);
+        _fixture.Disk.Flush();
+        await _fixture.WriteAsync("a", 101, 10);
 
-        var (one, many) = (await CountAsync(111, 2), await CountAsync(113, SharedEntry.MaxEntries));
+        var (one, many) = (await CountAsync(111, 2), await CountAsync(113, SharedIndexEntry.MaxEntries));
 
-        (many, _rig.Disk.BytesReadWhileApplying).ShouldBe((one, 0));
+        (many, _fixture.Disk.BytesReadWhileApplying).ShouldBe((one, 0));
 
         async Task<long> CountAsync(long first, int count)
         {
-            var before = _rig.Disk.Files.ReadBytes;
-            await _rig.WriteAsync("a", first, count);
-            return _rig.Disk.Files.ReadBytes - before;
+            var before = _fixture.Disk.Files.ReadBytes;
+            await _fixture.WriteAsync("a", first, count);
+            return _fixture.Disk.Files.ReadBytes - before;
         }
     }
 
@@ -132,12 +132,12 @@ public sealed class AppendTests
     public async Task A_series_finds_a_key_that_was_put_ahead_of_it()
     {
         var ahead = TestEvents.Keys.Record(KeyName.Of("a"), 50).Memory;
-        await _rig.Store.PutAsync(ahead, "foreign");
-        _rig.Disk.Flush();
+        await _fixture.Store.PutAsync(ahead, "foreign");
+        _fixture.Disk.Flush();
 
-        await _rig.WriteAsync("a", 1, 60);
+        await _fixture.WriteAsync("a", 1, 60);
 
-        (await _rig.Store.GetAsync(ahead))!.Version.ShouldBe(2);
+        (await _fixture.Store.GetAsync(ahead))!.Version.ShouldBe(2);
     }
 
     [Theory]
@@ -154,12 +154,12 @@ public sealed class AppendTests
     [Fact]
     public async Task A_damaged_key_refuses_the_append_and_changes_nothing()
     {
-        await _rig.Store.PutAsync(TestEvents.Keys.LastWrite.Memory, "text");
-        var digest = _rig.Disk.Digest;
+        await _fixture.Store.PutAsync(TestEvents.Keys.LastWrite.Memory, "text");
+        var digest = _fixture.Disk.Digest;
 
-        (await Should.ThrowAsync<QuorumException>(() => _rig.WriteAsync("a", 1, 1))).Message.ShouldContain("unknown format");
+        (await Should.ThrowAsync<QuorumException>(() => _fixture.WriteAsync("a", 1, 1))).Message.ShouldContain("unknown format");
 
-        _rig.Disk.Digest.ShouldBe(digest);
+        _fixture.Disk.Digest.ShouldBe(digest);
     }
 
     [Fact]
@@ -180,7 +180,7 @@ public sealed class AppendTests
         {
             foreach (var node in cluster.Nodes) cluster.Crash(node);
             foreach (var node in cluster.Nodes.Take(2)) cluster.Restart(node);
-            var change = new JournalChange(TestEvents.Keys, ShareId: 0, new IdErasure(KeyName.Of("a"), IsForOwner: true));
+            var change = new JournalChange(TestEvents.Keys, ShareId: 0, new BeginErasureStep(KeyName.Of("a"), RequiresOwnership: true));
             var command = Command.Encode(CommandKind.ChangeJournal, change.Encode().Written, Caller.Process);
             var request = cluster.Send(cluster.Nodes[0], RequestKind.Command, Consistency.Linearizable, command);
             cluster.RunUntil(() => request.IsEnded, "the command ends");

@@ -14,7 +14,7 @@ public sealed class DeleteTests
 
     private static readonly string s_id = new('a', 70);
 
-    private readonly DiskJournalCluster _rig = new();
+    private readonly DiskJournalCluster _fixture = new();
 
     [Theory]
     [InlineData(1)]
@@ -27,15 +27,15 @@ public sealed class DeleteTests
         await StoreAsync(earlier, CreateTags);
         earlier.MaxLevel = FeatureLevel.Appends - 1;
         await DeleteAsync(earlier, to);
-        await StoreAsync(_rig, CreateTags);
-        _rig.Disk.Flush();
-        var offsets = (await _rig.ReadAsync()).ConvertAll(found => found.Offset);
+        await StoreAsync(_fixture, CreateTags);
+        _fixture.Disk.Flush();
+        var offsets = (await _fixture.ReadAsync()).ConvertAll(found => found.Offset);
         RaiseAlarm();
 
-        await DeleteAsync(_rig, to);
+        await DeleteAsync(_fixture, to);
 
-        (await ReadRecordAsync(_rig)).ShouldBe(await ReadRecordAsync(earlier));
-        (await _rig.ReadAsync()).Select(found => found.Offset).ShouldBe(offsets.Skip(to));
+        (await ReadRecordAsync(_fixture)).ShouldBe(await ReadRecordAsync(earlier));
+        (await _fixture.ReadAsync()).Select(found => found.Offset).ShouldBe(offsets.Skip(to));
         CountKeys('t').ShouldBe(to < 2 ? 2 : 1);
 
         static string[] CreateTags(int sequenceNr) => sequenceNr <= 2 ? ["t", "early"] : ["t"];
@@ -44,9 +44,9 @@ public sealed class DeleteTests
     [Fact]
     public async Task A_repeated_trim_changes_nothing()
     {
-        await StoreAsync(_rig, _ => []);
-        await DeleteAsync(_rig, 3);
-        var revision = _rig.Revision;
+        await StoreAsync(_fixture, _ => []);
+        await DeleteAsync(_fixture, 3);
+        var revision = _fixture.Revision;
 
         Trim(lastSequenceNr: Events, toSequenceNr: 2).ShouldBe(new(0, null, revision, default));
         Trim(lastSequenceNr: 99, toSequenceNr: 2).ShouldBe(new(0, null, revision, default));
@@ -55,7 +55,8 @@ public sealed class DeleteTests
     [Fact]
     public async Task A_trim_of_a_damaged_record_is_refused()
     {
-        await _rig.Store.PutAsync(TestEvents.Keys.Record(KeyName.Of(s_id), Events).Memory, new byte[] { PackedWriter.Format, 0, 0, 1, 1 });
+        await _fixture.Store.PutAsync(
+            TestEvents.Keys.Record(KeyName.Of(s_id), Events).Memory, new byte[] { PackedWriter.Format, 0, 0, 1, 1 });
 
         Trim(lastSequenceNr: Events, toSequenceNr: 2).Error!.ShouldContain("is damaged");
     }
@@ -65,40 +66,40 @@ public sealed class DeleteTests
     [InlineData(Events, 0)]
     public async Task Thousands_of_tags_are_deleted_with_small_commands(int to, int records)
     {
-        await StoreAsync(_rig, sequenceNr => sequenceNr == 1 ? [.. Enumerable.Range(0, 3000).Select(i => $"{i,60}")] : []);
+        await StoreAsync(_fixture, sequenceNr => sequenceNr == 1 ? [.. Enumerable.Range(0, 3000).Select(i => $"{i,60}")] : []);
         RaiseAlarm();
-        _rig.LargestCommandBytes = 0;
+        _fixture.LargestCommandBytes = 0;
 
-        await DeleteAsync(_rig, to);
+        await DeleteAsync(_fixture, to);
 
-        _rig.LargestCommandBytes.ShouldBeLessThan(16 << 10);
+        _fixture.LargestCommandBytes.ShouldBeLessThan(16 << 10);
         CountKeys('t').ShouldBe(0);
         CountKeys('e').ShouldBe(records);
     }
 
     /// <summary>Stores one record. Its timestamps go back and forth.</summary>
-    private static Task StoreAsync(FakeJournalCluster rig, Func<int, string[]> createTags)
+    private static Task StoreAsync(FakeJournalCluster fixture, Func<int, string[]> createTags)
     {
         var write = new RecordWrite(s_id, 0, default);
         for (var number = 1; number <= Events; number++)
             write.Add([new(number, 1000 + (number % 2 * 500), "writer", "", createTags(number), new(4, "", new byte[20 * number]))], 0);
-        return TestEvents.StoreAsync(rig.Store, write);
+        return TestEvents.StoreAsync(fixture.Store, write);
     }
 
-    private static Task DeleteAsync(FakeJournalCluster rig, long to) =>
-        new EventDeleter(rig.Store, TestEvents.Keys).DeleteAsync(KeyName.Of(s_id), to, default);
+    private static Task DeleteAsync(FakeJournalCluster fixture, long to) =>
+        new EventDeleter(fixture.Store, TestEvents.Keys).DeleteAsync(KeyName.Of(s_id), to, default);
 
-    private static async Task<Bytes> ReadRecordAsync(FakeJournalCluster rig) =>
-        (await rig.Store.GetAsync(TestEvents.Keys.Record(KeyName.Of(s_id), Events).Memory))!.Value;
+    private static async Task<Bytes> ReadRecordAsync(FakeJournalCluster fixture) =>
+        (await fixture.Store.GetAsync(TestEvents.Keys.Record(KeyName.Of(s_id), Events).Memory))!.Value;
 
     private CommandResult Trim(long lastSequenceNr, long toSequenceNr)
     {
         var trim = new RecordTrim(TestEvents.Keys, KeyName.Of(s_id), lastSequenceNr, toSequenceNr);
-        return _rig.Disk.Apply(Command.Encode(CommandKind.TrimEvents, trim.Encode().Written, Caller.Process))!;
+        return _fixture.Disk.Apply(Command.Encode(CommandKind.TrimEvents, trim.Encode().Written, Caller.Process))!;
     }
 
-    private void RaiseAlarm() => _rig.Disk.Apply(Command.Encode(
+    private void RaiseAlarm() => _fixture.Disk.Apply(Command.Encode(
         CommandKind.ClusterAlarm, new AlarmRequest { Action = AlarmRequest.Types.AlarmAction.Activate, Alarm = AlarmType.Nospace }));
 
-    private int CountKeys(char kind) => _rig.Disk.Store.View.Keys.Count(PersistenceKeys.WithPrefix(TestEvents.Keys.Key(kind)));
+    private int CountKeys(char kind) => _fixture.Disk.Store.View.Keys.Count(PersistenceKeys.WithPrefix(TestEvents.Keys.Key(kind)));
 }

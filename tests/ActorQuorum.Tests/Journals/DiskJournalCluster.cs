@@ -11,7 +11,7 @@ internal sealed class DiskJournalCluster : FakeJournalCluster
     public DiskJournalCluster(ulong clusterId = 1)
         : base(clusterId) => Now = new(2026, 1, 1, 0, 0, 0, TimeSpan.Zero);
 
-    public ValueRig Disk { get; } = IndexRig.Create();
+    public ValueFixture Disk { get; } = IndexFixture.Create();
 
     /// <summary>The commands that were passed to <see cref="Apply"/>.</summary>
     public List<ReadOnlyMemory<byte>> Log { get; } = [];

@@ -30,7 +30,7 @@ public sealed class ImportTests : VirtualTimeTests
     {
         var events = CreateFile(deletedTo: 2);
         (await Journal.Connect().ImportAsync(events)).IncompleteIds.Count.ShouldBe(1);
-        EventMark? basis = writer switch { null => null, "" => new(sequenceNr, Writer: 0), _ => ToMark(sequenceNr, writer) };
+        EventFingerprint? basis = writer switch { null => null, "" => new(sequenceNr, Writer: 0), _ => ToMark(sequenceNr, writer) };
         var snapshot = new ExportedSnapshot(Id, sequenceNr, ToSnapshot(sequenceNr).Whole with { Basis = basis });
 
         var import = await Journal.Connect().ImportAsync(hasEvents ? [.. events, snapshot] : [snapshot]);
@@ -110,7 +110,7 @@ public sealed class ImportTests : VirtualTimeTests
     public void Without_projections_an_import_needs_only_the_clusters_of_its_ids() => Run(async () =>
     {
         var process = Journal.Connect();
-        var map = await new JournalGrowth(process.Journal).AddAsync("second", "second", relieves: null, default);
+        var map = await new JournalGrowth(process.Journal).AddAsync("second", "second", clusterToDrain: null, default);
         await process.SettleAsync();
         var id = FakeJournalClusters.FindId(map, "first");
         Journal.Stopped.Add("second");
@@ -136,7 +136,7 @@ public sealed class ImportTests : VirtualTimeTests
         lines.ShouldBeInRange(2, maxLines);
     });
 
-    private static EventMark ToMark(int number, string writer = "writer") => new(number, ListActor.ToEvent(1, 1, writer).Writer);
+    private static EventFingerprint ToMark(int number, string writer = "writer") => new(number, ListActor.ToEvent(1, 1, writer).Writer);
 
     private static ExportedSnapshot ToSnapshot(int number) =>
         new(Id, number, ListActor.ToSnapshot(s_state[..number]) with { Basis = ToMark(number) });

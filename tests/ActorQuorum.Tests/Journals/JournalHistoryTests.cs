@@ -19,9 +19,9 @@ namespace ActorQuorum.Tests.Journals;
 /// <summary>The journals' keys lose their history early, and all other keys keep theirs.</summary>
 public sealed class JournalHistoryTests
 {
-    private readonly DiskJournalCluster _rig = new();
+    private readonly DiskJournalCluster _fixture = new();
 
-    private ValueRig Disk => _rig.Disk;
+    private ValueFixture Disk => _fixture.Disk;
 
     [Theory]
     [InlineData(false)]
@@ -29,11 +29,11 @@ public sealed class JournalHistoryTests
     public async Task Deleted_events_leave_the_index_and_other_keys_keep_their_history(bool hasFiles)
     {
         Disk.Put("other", "first");
-        await _rig.WriteAsync("a", 1, 400);
+        await _fixture.WriteAsync("a", 1, 400);
         Disk.Put("other", "second");
         if (hasFiles) Disk.Flush();
         using var open = Disk.Store.Watches.Open(new(TestEvents.Keys.All), 2, static () => { });
-        await new EventDeleter(_rig.Store, TestEvents.Keys).DeleteAsync(KeyName.Of("a"), 399, default);
+        await new EventDeleter(_fixture.Store, TestEvents.Keys).DeleteAsync(KeyName.Of("a"), 399, default);
         Disk.Put("other", "third");
 
         CompactJournals();
@@ -48,7 +48,7 @@ public sealed class JournalHistoryTests
         Disk.Store.View.Keys.Versions().Count().ShouldBe(3 + 8);
         (Disk.Store.Space.SizeBytes + Disk.UsedBytes).ShouldBeLessThan(3000);
         open.Read([], 9, long.MaxValue).ShouldBe(WatchState.Compacted);
-        foreach (var store in new[] { Disk.Store, _rig.Copy(2).State })
+        foreach (var store in new[] { Disk.Store, _fixture.Copy(2).State })
         {
             ContentDigest.Compute(store.View).ShouldBe(digest);
             (CanRead(store, "b", "z"), CanRead(store, "a", "akka-persistence/")).ShouldBe((true, true));
@@ -63,9 +63,9 @@ public sealed class JournalHistoryTests
     [Fact]
     public async Task A_watch_finds_a_change_beside_dropped_versions_and_a_hash_depends_on_the_reported_compaction()
     {
-        await _rig.Store.PutAsync("b", "0");
+        await _fixture.Store.PutAsync("b", "0");
         for (var i = 0; i < 600; i++)
-            await _rig.Store.CommitAsync(new StoreTransaction().Put("akka-persistence/a", "").Put(i % 2 == 0 ? "a" : "b", ""));
+            await _fixture.Store.CommitAsync(new StoreTransaction().Put("akka-persistence/a", "").Put(i % 2 == 0 ? "a" : "b", ""));
         CompactJournals();
 
         for (var revision = 3; revision < 603; revision++)
@@ -85,19 +85,19 @@ public sealed class JournalHistoryTests
     [Fact]
     public async Task A_transfer_is_whole_only_if_it_would_miss_a_delete()
     {
-        await _rig.WriteAsync("a", 1, 1);
+        await _fixture.WriteAsync("a", 1, 1);
         CompactJournals();
         var (index, revision) = (Disk.Index, Disk.Store.Revision);
 
-        await _rig.WriteAsync("a", 2, 1);
+        await _fixture.WriteAsync("a", 2, 1);
         Continues().ShouldBeTrue();
-        await new EventDeleter(_rig.Store, TestEvents.Keys).DeleteAsync(KeyName.Of("a"), 1, default);
+        await new EventDeleter(_fixture.Store, TestEvents.Keys).DeleteAsync(KeyName.Of("a"), 1, default);
         Continues().ShouldBeFalse();
 
         bool Continues()
         {
             CompactJournals();
-            return ((FileList)Disk.Flush().References!.Keys!).Continues(index, revision);
+            return ((SSTableManifest)Disk.Flush().References!.Keys!).CanSendIncrementally(index, revision);
         }
     }
 
@@ -137,7 +137,7 @@ public sealed class JournalHistoryTests
             cluster.Send(leader, RequestKind.Command, Consistency.Linearizable, TestEvents.Encode(batch));
         cluster.RunFor(TimeSpan.FromSeconds(4));
 
-        (leader.Actors!.View.State.View.Horizon.Journals > 0).ShouldBe(isCompacted);
+        (leader.Actors!.View.State.View.Watermark.Journals > 0).ShouldBe(isCompacted);
     }
 
     [Fact]
@@ -145,7 +145,7 @@ public sealed class JournalHistoryTests
     {
         var all = new StoreTransaction()
             .Put("a", "").Put("akka-persistence/1", "").Put("akka-persistence/2", "").Put("akka-persistence0", "");
-        for (var i = 0; i < 20; i++) await _rig.Store.CommitAsync(all);
+        for (var i = 0; i < 20; i++) await _fixture.Store.CommitAsync(all);
         Disk.Flush();
         CompactJournals();
         Disk.Merge();
@@ -160,7 +160,7 @@ public sealed class JournalHistoryTests
         Disk.Flush();
         for (var i = 0; i < 16; i++)
         {
-            await _rig.WriteAsync("a", 1 + (500 * i), 500);
+            await _fixture.WriteAsync("a", 1 + (500 * i), 500);
             if (i == 4) Disk.Put("b", "");
             if (i == 10) CompactJournals();
         }

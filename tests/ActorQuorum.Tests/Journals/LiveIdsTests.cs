@@ -5,7 +5,7 @@ namespace ActorQuorum.Tests.Journals;
 
 public sealed class LiveIdsTests
 {
-    private readonly DiskJournalCluster _rig = new();
+    private readonly DiskJournalCluster _fixture = new();
     private readonly ManualTime _time = new();
 
     /// <summary>The rig's watches end at once, like one that begins at a compacted revision.</summary>
@@ -15,12 +15,12 @@ public sealed class LiveIdsTests
     [InlineData(3_600_000, 60_000)]
     public async Task A_query_whose_watch_fails_pauses_before_it_scans_again(int scanMilliseconds, int pauseMilliseconds)
     {
-        await _rig.WriteAsync("a", 1, 1);
-        var pages = new JournalQueries(_rig.Store, TestEvents.Keys, isLive: true).PersistenceIdsAsync().GetAsyncEnumerator();
+        await _fixture.WriteAsync("a", 1, 1);
+        var pages = new JournalQueries(_fixture.Store, TestEvents.Keys, isLive: true).PersistenceIdsAsync().GetAsyncEnumerator();
         await MoveNextAsync(pages);
         pages.Current.ShouldBe(["a"]);
         _time.Advance(TimeSpan.FromMilliseconds(scanMilliseconds));
-        await _rig.WriteAsync("b", 1, 1);
+        await _fixture.WriteAsync("b", 1, 1);
 
         var next = MoveNextAsync(pages);
 

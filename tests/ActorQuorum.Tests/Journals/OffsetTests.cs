@@ -11,7 +11,7 @@ namespace ActorQuorum.Tests.Journals;
 
 public sealed class OffsetTests
 {
-    private readonly DiskJournalCluster _rig = new();
+    private readonly DiskJournalCluster _fixture = new();
 
     /// <summary>The revisions do not jump here, as after an import from etcd.</summary>
     [Theory]
@@ -20,22 +20,22 @@ public sealed class OffsetTests
     [InlineData(false, 5)]
     public async Task After_a_restore_offsets_are_new_and_a_lost_one_says_where_to_continue(bool wasAppended, int clockSeconds)
     {
-        _rig.MaxLevel = wasAppended ? FeatureLevel.Current : FeatureLevel.Appends - 1;
-        await _rig.WriteAsync("a", 1, 20);
-        FakeJournalCluster[] restored = [_rig.Copy(clusterId: 2), _rig.Copy(clusterId: 3)];
-        _rig.Now += TimeSpan.FromSeconds(2);
-        await _rig.WriteAsync("a", 21, 30);
-        var issued = (await _rig.ReadAsync()).ConvertAll(found => found.Offset);
+        _fixture.MaxLevel = wasAppended ? FeatureLevel.Current : FeatureLevel.Appends - 1;
+        await _fixture.WriteAsync("a", 1, 20);
+        FakeJournalCluster[] restored = [_fixture.Copy(clusterId: 2), _fixture.Copy(clusterId: 3)];
+        _fixture.Now += TimeSpan.FromSeconds(2);
+        await _fixture.WriteAsync("a", 21, 30);
+        var issued = (await _fixture.ReadAsync()).ConvertAll(found => found.Offset);
 
-        foreach (var rig in restored)
+        foreach (var fixture in restored)
         {
-            await Should.ThrowAsync<UnknownOffsetException>(() => rig.ReadAsync(issued[49]));
-            rig.Now += TimeSpan.FromSeconds(clockSeconds);
-            await rig.WriteAsync("a", 21, 50);
-            foreach (var lost in issued[20..]) await Should.ThrowAsync<UnknownOffsetException>(() => rig.ReadAsync(lost));
-            var error = await Should.ThrowAsync<UnknownOffsetException>(() => rig.ReadAsync(issued[49]));
-            (await rig.ReadAsync(issued[9])).Count.ShouldBe(60);
-            issued.AddRange((await rig.ReadAsync(error.ResumeOffset)).Select(found => found.Offset));
+            await Should.ThrowAsync<UnknownOffsetException>(() => fixture.ReadAsync(issued[49]));
+            fixture.Now += TimeSpan.FromSeconds(clockSeconds);
+            await fixture.WriteAsync("a", 21, 50);
+            foreach (var lost in issued[20..]) await Should.ThrowAsync<UnknownOffsetException>(() => fixture.ReadAsync(lost));
+            var error = await Should.ThrowAsync<UnknownOffsetException>(() => fixture.ReadAsync(issued[49]));
+            (await fixture.ReadAsync(issued[9])).Count.ShouldBe(60);
+            issued.AddRange((await fixture.ReadAsync(error.ResumeOffset)).Select(found => found.Offset));
         }
 
         (issued.Count, issued.Distinct().Count()).ShouldBe((150, 150));
@@ -46,14 +46,14 @@ public sealed class OffsetTests
     [InlineData(7)]
     public async Task A_live_query_of_an_id_fails_when_the_id_is_erased(int newEvents)
     {
-        await _rig.WriteAsync("a", 1, 5);
-        var router = new JournalRouter(new(new Dictionary<string, QuorumStore> { ["first"] = _rig.Store }), TestEvents.Keys);
-        await using var live = new JournalQueries(_rig.Store, TestEvents.Keys, isLive: true).ByPersistenceIdAsync("a", 1, 7)
+        await _fixture.WriteAsync("a", 1, 5);
+        var router = new JournalRouter(new(new Dictionary<string, QuorumStore> { ["first"] = _fixture.Store }), TestEvents.Keys);
+        await using var live = new JournalQueries(_fixture.Store, TestEvents.Keys, isLive: true).ByPersistenceIdAsync("a", 1, 7)
             .GetAsyncEnumerator();
         await live.MoveNextAsync();
 
         await new IdEraser(router, "a").EraseAsync(waitsForFiles: false, default);
-        await _rig.WriteAsync("a", 1, newEvents);
+        await _fixture.WriteAsync("a", 1, newEvents);
 
         (await Should.ThrowAsync<UnknownOffsetException>(() => live.MoveNextAsync().AsTask())).Message.ShouldContain("was erased");
     }
@@ -61,16 +61,16 @@ public sealed class OffsetTests
     [Fact]
     public async Task A_live_query_does_not_take_the_first_append_after_transactions_for_a_restore()
     {
-        _rig.MaxLevel = FeatureLevel.Appends - 1;
-        await _rig.WriteAsync("a", 1, 1);
-        _rig.BeforeRead = async query =>
+        _fixture.MaxLevel = FeatureLevel.Appends - 1;
+        await _fixture.WriteAsync("a", 1, 1);
+        _fixture.BeforeRead = async query =>
         {
-            if (_rig.MaxLevel >= FeatureLevel.Appends || query.Span.IndexOf(TestEvents.Keys.Epoch.Span) < 0) return;
-            _rig.MaxLevel = FeatureLevel.Current;
-            await _rig.WriteAsync("a", 2, 1);
+            if (_fixture.MaxLevel >= FeatureLevel.Appends || query.Span.IndexOf(TestEvents.Keys.Epoch.Span) < 0) return;
+            _fixture.MaxLevel = FeatureLevel.Current;
+            await _fixture.WriteAsync("a", 2, 1);
         };
 
-        var pages = new JournalQueries(_rig.Store, TestEvents.Keys, isLive: true).ByPersistenceIdAsync("a", 1, 2);
+        var pages = new JournalQueries(_fixture.Store, TestEvents.Keys, isLive: true).ByPersistenceIdAsync("a", 1, 2);
 
         (await pages.SelectMany(page => page).CountAsync()).ShouldBe(2);
     }
@@ -80,41 +80,43 @@ public sealed class OffsetTests
     [InlineData(false)]
     public async Task A_live_query_that_has_seen_lost_events_fails(bool isByTag)
     {
-        await _rig.WriteAsync("a", 1, 1);
-        var backup = StateStream.Of(_rig.Disk.Store);
-        await _rig.WriteAsync("a", 2, 1);
-        var queries = new JournalQueries(_rig.Store, TestEvents.Keys, isLive: true);
+        await _fixture.WriteAsync("a", 1, 1);
+        var backup = StateStream.Of(_fixture.Disk.Store);
+        await _fixture.WriteAsync("a", 2, 1);
+        var queries = new JournalQueries(_fixture.Store, TestEvents.Keys, isLive: true);
         await using var live = (isByTag ? queries.ByTagAsync("t", 0) : queries.ByPersistenceIdAsync("a", 1, 9)).GetAsyncEnumerator();
         await live.MoveNextAsync();
-        _rig.Disk.Import(backup);
-        _rig.ClusterId++;
-        await _rig.WriteAsync("a", 2, 1);
-        await _rig.WriteAsync("a", 3, 1);
+        _fixture.Disk.Import(backup);
+        _fixture.ClusterId++;
+        await _fixture.WriteAsync("a", 2, 1);
+        await _fixture.WriteAsync("a", 3, 1);
 
         var error = await Should.ThrowAsync<UnknownOffsetException>(() => live.MoveNextAsync().AsTask());
-        error.ResumeOffset.ShouldBe(isByTag ? (await _rig.ReadAsync())[0].Offset : 0);
+        error.ResumeOffset.ShouldBe(isByTag ? (await _fixture.ReadAsync())[0].Offset : 0);
     }
 
     [Fact]
     public async Task Index_entries_without_events_do_not_count_from_the_end()
     {
-        await _rig.WriteAsync("a", 1, 20);
-        await _rig.Store.DeleteAsync(TestEvents.Keys.Record(KeyName.Of("a"), 20).Memory);
+        await _fixture.WriteAsync("a", 1, 20);
+        await _fixture.Store.DeleteAsync(TestEvents.Keys.Record(KeyName.Of("a"), 20).Memory);
 
-        (await _rig.ReadAsync(await _rig.Queries.FindFromEndAsync("t", 2, default)))[0].Event.SequenceNr.ShouldBe(18);
+        (await _fixture.ReadAsync(await _fixture.Queries.FindFromEndAsync("t", 2, default)))[0].Event.SequenceNr.ShouldBe(18);
     }
 
     [Fact]
     public async Task An_offset_of_another_journal_is_refused()
     {
-        var other = new DiskJournalCluster(2) { Now = _rig.Now + TimeSpan.FromMinutes(1) };
+        var other = new DiskJournalCluster(2) { Now = _fixture.Now + TimeSpan.FromMinutes(1) };
         await other.WriteAsync("a", 1, 1);
-        await _rig.WriteAsync("a", 1, 1);
-        _rig.Now += TimeSpan.FromHours(1);
-        await _rig.WriteAsync("a", 2, 1);
+        await _fixture.WriteAsync("a", 1, 1);
+        _fixture.Now += TimeSpan.FromHours(1);
+        await _fixture.WriteAsync("a", 2, 1);
 
-        foreach (var offset in new[] { 1234, (await other.ReadAsync())[0].Offset, (await _rig.ReadAsync())[1].Offset + 1, long.MaxValue })
-            (await Should.ThrowAsync<UnknownOffsetException>(() => _rig.ReadAsync(offset))).Message.ShouldContain($"the offset {offset}");
+        foreach (var offset in new[] { 1234, (await other.ReadAsync())[0].Offset, (await _fixture.ReadAsync())[1].Offset + 1,
+            long.MaxValue })
+            (await Should.ThrowAsync<UnknownOffsetException>(() => _fixture.ReadAsync(offset)))
+                .Message.ShouldContain($"the offset {offset}");
     }
 
     [Fact]
@@ -122,15 +124,15 @@ public sealed class OffsetTests
     {
         for (var i = 1; i <= 60; i++)
         {
-            _rig.MaxLevel = i % 3 != 1 ? FeatureLevel.Current : FeatureLevel.Appends - 1;
-            await _rig.WriteAsync("a", i, 1);
-            if (i == 20) _rig.Now += TimeSpan.FromMinutes(2);
-            if (i is 30 or 40) _rig.Disk.Fill(Epoch.Revisions, valueBytes: 1);
+            _fixture.MaxLevel = i % 3 != 1 ? FeatureLevel.Current : FeatureLevel.Appends - 1;
+            await _fixture.WriteAsync("a", i, 1);
+            if (i == 20) _fixture.Now += TimeSpan.FromMinutes(2);
+            if (i is 30 or 40) _fixture.Disk.Fill(Epoch.Revisions, valueBytes: 1);
         }
 
-        var all = await _rig.ReadAsync();
+        var all = await _fixture.ReadAsync();
         all.Select(found => found.Event.SequenceNr).ShouldBe(Enumerable.Range(1, 60).Select(i => (long)i));
-        foreach (var (i, found) in all.Index()) (await _rig.ReadAsync(found.Offset)).Count.ShouldBe(59 - i);
+        foreach (var (i, found) in all.Index()) (await _fixture.ReadAsync(found.Offset)).Count.ShouldBe(59 - i);
         all.DistinctBy(found => Epoch.GetNumber(found.Offset)).Count().ShouldBeLessThan(10);
     }
 
@@ -145,17 +147,17 @@ public sealed class OffsetTests
             for (var i = 0; i < batches; i++)
             {
                 ids.Add($"{99 - ids.Count}");
-                _rig.MaxLevel = ids.Count > 1 ? FeatureLevel.Current : FeatureLevel.Appends - 1;
-                await _rig.WriteAsync(ids[^1], 1, 500);
+                _fixture.MaxLevel = ids.Count > 1 ? FeatureLevel.Current : FeatureLevel.Appends - 1;
+                await _fixture.WriteAsync(ids[^1], 1, 500);
             }
 
-            _rig.Now += TimeSpan.FromSeconds(3);
+            _fixture.Now += TimeSpan.FromSeconds(3);
         }
 
-        var all = await _rig.ReadAsync();
+        var all = await _fixture.ReadAsync();
         all.Select(found => found.PersistenceId).SequenceEqual(ids.SelectMany(id => Enumerable.Repeat(id, 500))).ShouldBeTrue();
         foreach (var count in new[] { 1, 500, 1001, int.MaxValue })
-            (await _rig.ReadAsync(await _rig.Queries.FindFromEndAsync("t", count, default)))[0].Offset
+            (await _fixture.ReadAsync(await _fixture.Queries.FindFromEndAsync("t", count, default)))[0].Offset
                 .ShouldBe(all.TakeLast(count).First().Offset);
     }
 }

@@ -58,7 +58,7 @@ public sealed class ReadFaultTests : VirtualTimeTests
     [Fact]
     public void Concurrent_callers_share_the_first_read_that_begins_after_their_call() => Run(async () =>
     {
-        var shared = new SharedRead(new(new StubGateway(RespondAsync)), new(new byte[1], default));
+        var shared = new CoalescedRead(new(new StubGateway(RespondAsync)), new(new byte[1], default));
 
         await Task.WhenAll(Enumerable.Range(0, 20).Select(async caller =>
         {
@@ -81,7 +81,7 @@ public sealed class ReadFaultTests : VirtualTimeTests
     public void Busy_sources_take_turns_and_all_sources_are_closed_at_the_end() => Run(async () =>
     {
         var pages = new int[3];
-        await using (var feeds = new Feeds<string>(default, default))
+        await using (var feeds = new AsyncPageMerger<string>(default, default))
         {
             feeds.Add(-1, stop => ProduceAsync(silentSeconds: 99, failure: null, stop));
             for (var key = 0; key < pages.Length; key++) feeds.Add(key, stop => ProduceAsync(silentSeconds: 0, failure: null, stop));
@@ -106,7 +106,7 @@ public sealed class ReadFaultTests : VirtualTimeTests
             [(new StaleRouteException(), true), (new OperationCanceledException(), isOutdated), (new IOException(), false)];
         foreach (var (failure, hasNewerMap) in failures)
         {
-            await using var feeds = new Feeds<string>(new(isCancelled), new(isOutdated));
+            await using var feeds = new AsyncPageMerger<string>(new(isCancelled), new(isOutdated));
             feeds.Add(0, stop => ProduceAsync(silentSeconds: 0, failure, stop));
             (await Task.WhenAny(feeds.NextAsync())).IsCompletedSuccessfully.ShouldBe(hasNewerMap && !isCancelled, failure.Message);
         }

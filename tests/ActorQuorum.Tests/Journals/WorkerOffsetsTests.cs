@@ -7,7 +7,7 @@ namespace ActorQuorum.Tests.Journals;
 public sealed class WorkerOffsetsTests
 {
     private const string Prefix = "p/";
-    private readonly DiskJournalCluster _rig = new();
+    private readonly DiskJournalCluster _fixture = new();
 
     [Fact]
     public async Task One_worker_takes_over_from_more_than_a_transaction_can_hold_and_fences_them()
@@ -15,24 +15,25 @@ public sealed class WorkerOffsetsTests
         List<WorkerOffsets> many = [];
         for (var worker = 0; worker < 256; worker++)
         {
-            many.Add(await WorkerOffsets.ClaimAsync(_rig.Store, Prefix, SliceRange.ForWorker(worker, 256), default));
+            many.Add(await WorkerOffsets.ClaimAsync(_fixture.Store, Prefix, SliceRange.ForWorker(worker, 256), default));
             await many[^1].TryCommitAsync(new(), many[^1].Advance(JournalPosition.After(10 + worker)), default);
         }
 
-        var one = await WorkerOffsets.ClaimAsync(_rig.Store, Prefix, SliceRange.All, default);
+        var one = await WorkerOffsets.ClaimAsync(_fixture.Store, Prefix, SliceRange.All, default);
 
         one.Start.ToString().ShouldBe("0-1023:0:10");
         await Should.ThrowAsync<WorkerReplacedException>(many[0].TryCommitAsync(new(), many[0].Positions, default));
         await one.TryCommitAsync(new(), one.Advance(JournalPosition.After(300)), default);
-        (await _rig.Store.RangeAsync(StoreRange.StartingWith(Prefix))).Entries.Single().Value.ToString().ShouldBe("0-1023:0:300");
+        (await _fixture.Store.RangeAsync(StoreRange.StartingWith(Prefix))).Entries.Single().Value.ToString().ShouldBe("0-1023:0:300");
     }
 
     [Fact]
     public async Task Offsets_that_lack_some_slices_are_refused()
     {
-        await _rig.Store.PutAsync($"{Prefix}0512", "512-1023:0:7");
+        await _fixture.Store.PutAsync($"{Prefix}0512", "512-1023:0:7");
 
-        var error = await Should.ThrowAsync<InvalidDataException>(WorkerOffsets.ClaimAsync(_rig.Store, Prefix, SliceRange.All, default));
+        var error = await Should.ThrowAsync<InvalidDataException>(
+            WorkerOffsets.ClaimAsync(_fixture.Store, Prefix, SliceRange.All, default));
 
         error.Message.ShouldContain("each slice once");
     }

@@ -120,14 +120,15 @@ public sealed class WriteBatchingTests : VirtualTimeTests
         [
             (CommandKind.Append, AppendBatch.Begin(s_keys, 0, 100, Sharing.Auto, FeatureLevel.Appends), false),
             (CommandKind.Append, AppendBatch.Begin(s_keys, 0, 100, Sharing.Auto, FeatureLevel.IdRecords), true),
-            (CommandKind.ChangeJournal, new JournalChange(s_keys, 0, new IdErasure(name, IsForOwner: true)).Encode(), false),
-            (CommandKind.ChangeJournal, new JournalChange(s_keys, 0, new SlotRelease(name, ModifiedAt: 1, [])).Encode(), true),
+            (CommandKind.ChangeJournal, new JournalChange(s_keys, 0, new BeginErasureStep(name, RequiresOwnership: true)).Encode(), false),
+            (CommandKind.ChangeJournal, new JournalChange(s_keys, 0, new ReleaseRetainedEventsStep(name, ModifiedAt: 1, [])).Encode(),
+                true),
         ];
         foreach (var (kind, request, isNewer) in commands)
         {
-            await SendAsync(() => Refusal.MalformedMessage.At(1)).ShouldSucceedIfAsync(isNewer, $"{kind}");
-            await SendAsync(() => Refusal.TooMuchWork.At(1)).ShouldFailAsync();
-            (await SendAsync(() => Refusal.UnknownCommand.At(1))).ShouldBeNull();
+            await SendAsync(() => Rejection.MalformedMessage.At(1)).ShouldSucceedIfAsync(isNewer, $"{kind}");
+            await SendAsync(() => Rejection.TooMuchWork.At(1)).ShouldFailAsync();
+            (await SendAsync(() => Rejection.UnknownCommand.At(1))).ShouldBeNull();
             (await SendAsync(() => throw new QuorumException(QuorumError.UpgradeNeeded, "the level is too low"))).ShouldBeNull();
 
             Task<ReadOnlyMemory<byte>?> SendAsync(Func<CommandResult> respond) =>

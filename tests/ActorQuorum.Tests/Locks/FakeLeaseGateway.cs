@@ -12,7 +12,7 @@ internal sealed class FakeLeaseGateway(Func<CommandKind, bool, bool> answers) : 
     /// <summary>Delivers an answer that avoids the pool. It can do so later.</summary>
     public Action<Action> Deliver { get; init; } = deliver => deliver();
 
-    public void AskWithoutPool(UrgentQuery query)
+    public void QueryWithoutPool(UrgentQuery query)
     {
         var answer = Answer(query.Query, avoidsPool: true);
         Deliver(() => query.Done(answer));

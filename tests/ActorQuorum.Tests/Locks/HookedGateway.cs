@@ -13,7 +13,7 @@ internal sealed class HookedGateway(IStoreGateway inner) : IStoreGateway
 
     public Func<CancellationToken, Task>? BeforeWatchAsync { get; set; }
 
-    public ClusterStay? Stay { get; set; }
+    public ClusterEpoch? Epoch { get; set; }
 
     public int Requests { get; private set; }
 

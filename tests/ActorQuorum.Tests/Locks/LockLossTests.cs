@@ -49,8 +49,8 @@ public sealed class LockLossTests : IAsyncLifetime
     {
         await using var locks = new QuorumLocks(new(new UnreliableGateway(Node) { AreWatchesSilent = true }), Options);
         List<QuorumLock> held = [];
-        for (var i = 0; i <= HeldKeys.MaxWatches; i++) held.Add(await locks.AcquireAsync($"{i}").InTime());
-        await Node.Store.DeleteAsync(StoreRange.StartingWith($"{HeldKeys.MaxWatches}/")).InTime();
+        for (var i = 0; i <= HeldKeyMonitor.MaxWatches; i++) held.Add(await locks.AcquireAsync($"{i}").InTime());
+        await Node.Store.DeleteAsync(StoreRange.StartingWith($"{HeldKeyMonitor.MaxWatches}/")).InTime();
 
         _time.Advance(TimeSpan.FromSeconds(2));
 

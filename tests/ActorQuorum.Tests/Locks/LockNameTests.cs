@@ -58,7 +58,8 @@ public sealed class LockNameTests : IAsyncLifetime
         await using var locks = new QuorumLocks(Node.Store, s_longLease);
         await Node.Leases.GrantAsync(TimeSpan.FromMinutes(10), lease).InTime();
         await Node.Store.PutAsync($"orders/{suffix}", "", lease).InTime();
-        await Task.WhenAll(Enumerable.Range(0, CandidateSearch.PageKeys + 1).Select(i => Node.Store.PutAsync($"orders/0{i}", ""))).InTime();
+        await Task.WhenAll(Enumerable.Range(0, LockQueueScanner.PageKeys + 1).Select(i => Node.Store.PutAsync($"orders/0{i}", "")))
+            .InTime();
 
         (await locks.TryAcquireAsync("orders").InTime()).ShouldBeNull();
         var waiting = locks.AcquireAsync("orders");

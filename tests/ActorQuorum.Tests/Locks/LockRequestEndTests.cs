@@ -124,7 +124,7 @@ public sealed class LockRequestEndTests : SimulatedLockTests
     public void Only_the_first_key_of_a_command_is_named_like_etcdctls(bool isCommand, bool namesHolder) => Run(async () =>
     {
         var options = namesHolder ? new() { Holder = "holder" } : new QuorumLockOptions();
-        await using var locks = new QuorumLocks(Store, options with { Command = isCommand ? (TimeSpan.FromSeconds(10), null) : null });
+        await using var locks = new QuorumLocks(Store, options with { CliOverrides = isCommand ? (TimeSpan.FromSeconds(10), null) : null });
         for (var number = 1; number <= 2; number++)
         {
             await using var held = await locks.AcquireAsync(Name);
@@ -136,15 +136,15 @@ public sealed class LockRequestEndTests : SimulatedLockTests
     [Theory, AllCombinations]
     public void A_candidate_that_joins_again_keeps_its_position_unless_its_key_was_deleted(bool hasData, bool hasValue) => Run(async () =>
     {
-        var queue = new CandidateQueue(Store);
+        var queue = new LockQueue(Store);
         var election = ByteString.CopyFromUtf8(Name);
         var lease = await Store.Leases.GrantAsync(TimeSpan.FromSeconds(10));
-        var key = Candidate.CreateKey(election, lease);
+        var key = LockWaiter.CreateKey(election, lease);
         if (hasData) await Store.PutAsync($"{Name}/data", "");
         var first = await queue.JoinAsync(election, key, lease, ByteString.Empty, default);
         var value = hasValue ? election : ByteString.Empty;
         var again = await queue.JoinAsync(election, key, lease, value, default);
-        (again.Candidate, again.HasOtherValue, again.IsFirst).ShouldBe((first.Candidate, hasValue, false));
+        (again.Waiter, again.HasOtherValue, again.IsFirst).ShouldBe((first.Waiter, hasValue, false));
         (await queue.WaitAsync(again, default)).ShouldNotBeNull();
 
         await Store.DeleteAsync(key.Memory);

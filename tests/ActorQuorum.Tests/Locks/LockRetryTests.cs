@@ -35,12 +35,12 @@ public sealed class LockRetryTests : SimulatedLockTests
         var failures = 2;
         Gateway.BeforeWatchAsync = stop =>
             failures-- > 0 ? throw new QuorumException(QuorumError.NoLeader, "no leader") : PassAsync(watchesHang ? 3600 : 0, stop);
-        var count = holdsMany ? HeldKeys.MaxWatches + 4 : 3;
+        var count = holdsMany ? HeldKeyMonitor.MaxWatches + 4 : 3;
         List<QuorumLock> held = [.. await Task.WhenAll(Enumerable.Range(0, count).Select(key => Locks.AcquireAsync($"{Name}/{key}")))];
         for (var step = 0; step < Math.Min(count, 7); step++)
         {
             var next = step % 2 == 0 ? held[^1] : held[0];
-            var isWatched = !watchesHang && held.Count <= HeldKeys.MaxWatches;
+            var isWatched = !watchesHang && held.Count <= HeldKeyMonitor.MaxWatches;
             var isLost = isWatched || step % 3 == 0;
             held.Remove(next);
             if (isLost) await (step % 2 == 0 ? Store.DeleteAsync(next.Key.Memory) : (Task)Store.PutAsync(next.Key.Memory, ""));
@@ -50,7 +50,7 @@ public sealed class LockRetryTests : SimulatedLockTests
             Assert.Throws<InvalidOperationException>(() => { _ = next.ReleaseAsync(); });
             await Store.DeleteAsync(next.Key.Memory);
             await PassAsync(0.4);
-            Gateway.OpenWatches.ShouldBe(Math.Min(held.Count, HeldKeys.MaxWatches));
+            Gateway.OpenWatches.ShouldBe(Math.Min(held.Count, HeldKeyMonitor.MaxWatches));
             (await Locks.GetSessionAsync()).IsUsed(next.Key).ShouldBeFalse();
             held.ShouldAllBe(other => other.IsHeld);
         }

@@ -97,7 +97,7 @@ public sealed class RenewedLeaseTests
     public async Task A_lease_that_no_longer_exists_is_lost_immediately()
     {
         await using var lease = await GrantAsync();
-        _cluster.KeepAlive = () => Task.FromResult(Refusal.NoSuchLease.At(1));
+        _cluster.KeepAlive = () => Task.FromResult(Rejection.NoSuchLease.At(1));
         _time.Advance(s_timeToLive / 3);
         await Eventually.ShouldBeAsync(() => !lease.IsValid, "the lease is lost");
     }
@@ -119,7 +119,7 @@ public sealed class RenewedLeaseTests
     {
         private int _keepAlives;
 
-        public CommandResult LeaseResult { get; } = new(0, null, 1, LeaseAnswers.Encode(1, (long)s_timeToLive.TotalSeconds));
+        public CommandResult LeaseResult { get; } = new(0, null, 1, LeaseResponses.Encode(1, (long)s_timeToLive.TotalSeconds));
 
         public int KeepAlives => Volatile.Read(ref _keepAlives);
 

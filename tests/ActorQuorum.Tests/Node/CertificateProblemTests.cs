@@ -11,10 +11,12 @@ public sealed class CertificateProblemTests : IDisposable
     private static readonly DateTimeOffset s_start = DateTimeOffset.UtcNow.AddDays(-1);
 
     private readonly ScratchFolder _folder = ScratchFolder.InTemp();
-    private readonly DevelopmentAuthority _authority = DevelopmentAuthority.Create("ca", s_start, s_start.AddDays(100));
-    private readonly DevelopmentAuthority _namesake = DevelopmentAuthority.Create("ca", s_start, s_start.AddDays(100));
+    private readonly DevelopmentCertificateAuthority _authority = DevelopmentCertificateAuthority.Create(
+        "ca", s_start, s_start.AddDays(100));
+    private readonly DevelopmentCertificateAuthority _namesake = DevelopmentCertificateAuthority.Create(
+        "ca", s_start, s_start.AddDays(100));
     private readonly ManualTime _time = new();
-    private readonly ProblemBoard _problems = new(new(new(1), "n1", "", ""), logger: null);
+    private readonly ProblemRegistry _problems = new(new(new(1), "n1", "", ""), logger: null);
     private PortTls _port = null!;
     private string[] _allowedNames = [];
     private string? _peerHost = "127.0.0.1";
@@ -97,7 +99,7 @@ public sealed class CertificateProblemTests : IDisposable
 
         Open();
 
-        _port.Loaded.JudgeMember(revoked, null).Refusal.ShouldNotBeNull().ShouldContain("revoked");
+        _port.Loaded.ValidateMember(revoked, null).Rejection.ShouldNotBeNull().ShouldContain("revoked");
     }
 
     [Fact]
@@ -111,7 +113,7 @@ public sealed class CertificateProblemTests : IDisposable
         await CheckAsync();
 
         _problems.All.ShouldHaveSingleItem().Description.ShouldContain("which no CA");
-        _port.Loaded.JudgeMember(member, null).Refusal.ShouldNotBeNull().ShouldContain("revoked");
+        _port.Loaded.ValidateMember(member, null).Rejection.ShouldNotBeNull().ShouldContain("revoked");
     }
 
     [Theory]
@@ -126,7 +128,7 @@ public sealed class CertificateProblemTests : IDisposable
         Open();
 
         _problems.All.ShouldHaveSingleItem().Description.ShouldContain("which no CA");
-        _port.Loaded.JudgeMember(member, null).Refusal.ShouldBeNull();
+        _port.Loaded.ValidateMember(member, null).Rejection.ShouldBeNull();
     }
 
     [Fact]
@@ -154,7 +156,7 @@ public sealed class CertificateProblemTests : IDisposable
     public async Task Through_any_changes_and_restarts_only_the_newest_list_of_its_authority_decides_about_a_member(int seed)
     {
         var random = new Random(seed);
-        using var second = DevelopmentAuthority.Create("second", s_start, s_start.AddDays(100));
+        using var second = DevelopmentCertificateAuthority.Create("second", s_start, s_start.AddDays(100));
         using var member = second.IssueForNode("n2", ["127.0.0.1"], s_start, s_start.AddDays(50));
         if (seed % 2 == 0) _peerHost = null;
         Open();
@@ -183,7 +185,7 @@ public sealed class CertificateProblemTests : IDisposable
 
             await CheckAsync();
 
-            (_port.Loaded.JudgeMember(member, null).Refusal is not null).ShouldBe(isRevoked);
+            (_port.Loaded.ValidateMember(member, null).Rejection is not null).ShouldBe(isRevoked);
             _problems.All.Any().ShouldBe(isOutdated || (signer != second && (isRevoked || signer == _namesake || !keepsFirst)));
         }
     }
@@ -236,7 +238,7 @@ public sealed class CertificateProblemTests : IDisposable
         };
         _port = new(settings, _ => { }, _time);
         _port.Start();
-        _ = new NodeCertificates("n1", () => _problems, _time) { DataDirectory = _folder.Path, Peers = _port };
+        _ = new CertificateMonitor("n1", () => _problems, _time) { DataDirectory = _folder.Path, Peers = _port };
     }
 
     private async Task CheckAsync()
@@ -248,14 +250,14 @@ public sealed class CertificateProblemTests : IDisposable
     }
 
     private void WriteCertificate(
-        DevelopmentAuthority signer, string host = "127.0.0.1", int days = 50, string name = "n1", DateTimeOffset? from = null)
+        DevelopmentCertificateAuthority signer, string host = "127.0.0.1", int days = 50, string name = "n1", DateTimeOffset? from = null)
     {
         using var certificate = signer.IssueForNode(name, [host], from ?? s_start, s_start.AddDays(days));
         using var key = certificate.GetECDsaPrivateKey()!;
         Write("certificate", $"{certificate.ExportCertificatePem()}\n{key.ExportPkcs8PrivateKeyPem()}");
     }
 
-    private void WriteList(DevelopmentAuthority signer, X509Certificate2? revoked = null, int minute = 0)
+    private void WriteList(DevelopmentCertificateAuthority signer, X509Certificate2? revoked = null, int minute = 0)
     {
         var list = new CertificateRevocationListBuilder();
         if (revoked is not null) list.AddEntry(revoked);

@@ -10,25 +10,25 @@ namespace ActorQuorum.Tests.Node;
 public sealed class HarmlessBackupTests : IAsyncLifetime, IDisposable
 {
     private readonly TaskCompletionSource _diskAnswers = new();
-    private readonly BackupRig _rig = new();
+    private readonly BackupFixture _fixture = new();
 
-    public Task InitializeAsync() => _rig.StartNodeAsync();
+    public Task InitializeAsync() => _fixture.StartNodeAsync();
 
     public Task DisposeAsync()
     {
         _diskAnswers.TrySetResult();
-        return _rig.WipeAsync();
+        return _fixture.WipeAsync();
     }
 
-    public void Dispose() => _rig.Dispose();
+    public void Dispose() => _fixture.Dispose();
 
     [Fact]
     public async Task A_hung_directory_does_not_block_the_start()
     {
-        var options = _rig.Options with { Backup = new() { Directory = _rig.Folder } };
+        var options = _fixture.Options with { Backup = new() { Directory = _fixture.Folder } };
 
-        var check = BackupSettings.CheckAsync(options, _rig.Time, _ => Hang());
-        _rig.Time.Advance(BackupSettings.DiskTimeout);
+        var check = BackupSettingsValidator.CheckAsync(options, _fixture.Time, _ => Hang());
+        _fixture.Time.Advance(BackupSettingsValidator.DiskTimeout);
 
         await check.InTime();
     }
@@ -38,14 +38,14 @@ public sealed class HarmlessBackupTests : IAsyncLifetime, IDisposable
     {
         var backups = await StartHangingAsync();
 
-        _rig.Time.Advance(BackupThread.StallTimeout);
+        _fixture.Time.Advance(BackupThread.StallTimeout);
 
-        await _rig.TickUntilAsync(() => backups.FailureCount > 1);
-        _rig.Held.ShouldBeNull();
-        _rig.Problem!.Description.ShouldContain("has not responded");
+        await _fixture.TickUntilAsync(() => backups.FailureCount > 1);
+        _fixture.Held.ShouldBeNull();
+        _fixture.Problem!.Description.ShouldContain("has not responded");
         _diskAnswers.SetResult();
-        await _rig.TickUntilAsync(() => _rig.Problem is null);
-        _rig.Files.ShouldHaveSingleItem().ShouldEndWith(".snap");
+        await _fixture.TickUntilAsync(() => _fixture.Problem is null);
+        _fixture.Files.ShouldHaveSingleItem().ShouldEndWith(".snap");
     }
 
     [Fact]
@@ -53,9 +53,9 @@ public sealed class HarmlessBackupTests : IAsyncLifetime, IDisposable
     {
         await StartHangingAsync();
 
-        _rig.Held!.Abort("the disk is full");
+        _fixture.Held!.Abort("the disk is full");
 
-        await Eventually.ShouldBeAsync(() => _rig.Held is null, "the snapshot is released");
+        await Eventually.ShouldBeAsync(() => _fixture.Held is null, "the snapshot is released");
     }
 
     [Fact]
@@ -65,43 +65,43 @@ public sealed class HarmlessBackupTests : IAsyncLifetime, IDisposable
 
         await backups.StopAsync().InTime();
 
-        await Eventually.ShouldBeAsync(() => _rig.Held is null, "the snapshot is released");
+        await Eventually.ShouldBeAsync(() => _fixture.Held is null, "the snapshot is released");
     }
 
     [Fact]
     public async Task A_drill_leaves_the_backups_of_the_original_alone()
     {
-        var original = _rig.Start();
-        for (var i = 0; i < 2; i++) await _rig.NextBackupAsync(original);
-        var originals = _rig.Files;
+        var original = _fixture.Start();
+        for (var i = 0; i < 2; i++) await _fixture.NextBackupAsync(original);
+        var originals = _fixture.Files;
         await RestoreAsync(originals[1]);
 
-        var drill = _rig.Start(keep: 1);
-        for (var i = 0; i < 2; i++) await _rig.NextBackupAsync(drill);
+        var drill = _fixture.Start(keep: 1);
+        for (var i = 0; i < 2; i++) await _fixture.NextBackupAsync(drill);
 
-        originals.ShouldBeSubsetOf(_rig.Files);
-        _rig.Files.Length.ShouldBe(3);
-        _rig.Node.Problems.Find(ProblemKind.BackupsOfOtherData).ShouldBeNull();
+        originals.ShouldBeSubsetOf(_fixture.Files);
+        _fixture.Files.Length.ShouldBe(3);
+        _fixture.Node.Problems.Find(ProblemKind.BackupsOfOtherData).ShouldBeNull();
     }
 
     [SkippableFact]
     public async Task A_drill_uploads_under_another_name_once_the_original_has_taken_another_backup()
     {
         Skip.If(OperatingSystem.IsWindows(), "The command is a shell script.");
-        var command = Path.Combine(_rig.Root.FullName, "upload");
+        var command = Path.Combine(_fixture.Root.FullName, "upload");
         await File.WriteAllTextAsync(command, "#!/bin/sh\necho $ACTORQUORUM_CLUSTER $ACTORQUORUM_CLUSTER_ID >> \"$0.log\"\n");
         if (!OperatingSystem.IsWindows()) File.SetUnixFileMode(command, UnixFileMode.UserRead | UnixFileMode.UserExecute);
-        var name = _rig.Options.ClusterName;
-        var folder = new BackupFolder(_rig.Folder, name, "n1");
-        await _rig.NextBackupAsync(_rig.Start());
+        var name = _fixture.Options.ClusterName;
+        var folder = new BackupFolder(_fixture.Folder, name, "n1");
+        await _fixture.NextBackupAsync(_fixture.Start());
         var original = folder.List().Single();
         await RestoreAsync(original.Path);
-        _rig.Time.SetUtcNow(DateTimeOffset.UtcNow.AddMinutes(1));
+        _fixture.Time.SetUtcNow(DateTimeOffset.UtcNow.AddMinutes(1));
 
-        var drill = _rig.Start(command: command);
-        await _rig.NextBackupAsync(drill);
-        File.Copy(original.Path, folder.Name(_rig.Time.GetUtcNow(), original.Revision, original.Incarnation).Path);
-        await _rig.NextBackupAsync(drill);
+        var drill = _fixture.Start(command: command);
+        await _fixture.NextBackupAsync(drill);
+        File.Copy(original.Path, folder.CreateEntry(_fixture.Time.GetUtcNow(), original.Revision, original.Incarnation).Path);
+        await _fixture.NextBackupAsync(drill);
 
         (await File.ReadAllLinesAsync($"{command}.log")).ShouldBe([$"{name} d1", $"{name}-d1 d1"]);
     }
@@ -109,16 +109,16 @@ public sealed class HarmlessBackupTests : IAsyncLifetime, IDisposable
     [Fact]
     public async Task A_wiped_cluster_reports_the_backups_of_its_earlier_data_until_they_are_moved()
     {
-        await _rig.NextBackupAsync(_rig.Start());
-        var earlier = _rig.Files.ShouldHaveSingleItem();
-        await _rig.WipeAsync();
-        await _rig.StartNodeAsync();
+        await _fixture.NextBackupAsync(_fixture.Start());
+        var earlier = _fixture.Files.ShouldHaveSingleItem();
+        await _fixture.WipeAsync();
+        await _fixture.StartNodeAsync();
 
-        await _rig.NextBackupAsync(_rig.Start());
+        await _fixture.NextBackupAsync(_fixture.Start());
 
-        _rig.Node.Problems.Find(ProblemKind.BackupsOfOtherData).ShouldNotBeNull().Description.ShouldContain(earlier);
+        _fixture.Node.Problems.Find(ProblemKind.BackupsOfOtherData).ShouldNotBeNull().Description.ShouldContain(earlier);
         File.Delete(earlier);
-        await _rig.TickUntilAsync(() => _rig.Node.Problems.Find(ProblemKind.BackupsOfOtherData) is null);
+        await _fixture.TickUntilAsync(() => _fixture.Node.Problems.Find(ProblemKind.BackupsOfOtherData) is null);
     }
 
     private bool Hang() => _diskAnswers.Task.Wait(Timeout.Infinite);
@@ -126,21 +126,21 @@ public sealed class HarmlessBackupTests : IAsyncLifetime, IDisposable
     private async Task<AutomaticBackups> StartHangingAsync()
     {
         var isReached = false;
-        _rig.OnDiskUse = () =>
+        _fixture.OnDiskUse = () =>
         {
             Volatile.Write(ref isReached, true);
             Hang();
         };
-        var backups = _rig.Start();
-        await _rig.TickUntilAsync(() => Volatile.Read(ref isReached));
+        var backups = _fixture.Start();
+        await _fixture.TickUntilAsync(() => Volatile.Read(ref isReached));
         return backups;
     }
 
     private async Task RestoreAsync(string backup)
     {
-        await _rig.WipeAsync();
-        new SnapshotRestore(new LocalFileSystem(), _rig.Options, new Incarnations(TimeProvider.System).Next)
+        await _fixture.WipeAsync();
+        new SnapshotRestore(new LocalFileSystem(), _fixture.Options, new Incarnations(TimeProvider.System).Next)
             .RestoreAlone(LocalFile.OpenRead(backup), backup, () => 0xd1, DateTimeOffset.UtcNow);
-        await _rig.StartNodeAsync();
+        await _fixture.StartNodeAsync();
     }
 }

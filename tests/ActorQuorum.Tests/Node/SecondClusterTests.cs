@@ -101,10 +101,10 @@ public sealed class SecondClusterTests : IAsyncLifetime
         var header = new MessageHeader(ClusterId: 5, new(9), self, Incarnation: 1, Process: 1);
         var election = node.Actors.Context.Election;
 
-        election.Tell(new FromStranger(header, new RequestVote(0, header.From, self, 9, 1, 99, 9, true, false)));
+        election.Tell(new FromForeignNode(header, new RequestVote(0, header.From, self, 9, 1, 99, 9, true, false)));
         await ShouldOnlyReportAsync(node);
 
-        election.Tell(new FromStranger(header, new Heartbeat(0, header.From, self, 9, 1, 0, 1)));
+        election.Tell(new FromForeignNode(header, new Heartbeat(0, header.From, self, 9, 1, 0, 1)));
         await ShouldStopAsync(node);
     }
 
@@ -116,7 +116,8 @@ public sealed class SecondClusterTests : IAsyncLifetime
         await node.Store.PutAsync("key", "real").InTime();
         var header = new MessageHeader(ClusterId: 5, new(9), node.Status.Self.Id, Incarnation: 1, Process: 1);
 
-        node.Actors.Context.Election.Tell(new FromStranger(header, new RequestVote(0, header.From, header.To, 9, 1, 99, 9, true, false)));
+        node.Actors.Context.Election.Tell(
+            new FromForeignNode(header, new RequestVote(0, header.From, header.To, 9, 1, 99, 9, true, false)));
 
         await ShouldOnlyReportAsync(node);
     }

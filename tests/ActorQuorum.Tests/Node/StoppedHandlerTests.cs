@@ -17,7 +17,7 @@ public sealed class StoppedHandlerTests
         await begun.Task.InTime();
 
         await cluster.StopAsync("n1");
-        using var note = new CallNote(new LocalFileSystem(), cluster.Options("n1").DataDirectory);
+        using var note = new HandlerCrashMarker(new LocalFileSystem(), cluster.Options("n1").DataDirectory);
         released.SetResult(default);
 
         note.FatalCalls.Length.ShouldBe(0);

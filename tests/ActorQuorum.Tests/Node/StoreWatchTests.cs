@@ -51,7 +51,7 @@ public sealed class StoreWatchTests : IAsyncLifetime
     {
         var leader = await _cluster.LeaderAsync();
         for (var i = 0; i < 5; i++) await leader.Store.PutAsync("a", $"{i}").InTime();
-        await leader.ProposeAsync(TestKit.Cluster.StoredText.Compact(4)).InTime();
+        await leader.ProposeAsync(TestKit.Cluster.StringCommands.Compact(4)).InTime();
         await WaitUntilAppliedAsync(leader);
         var compacted = await Should.ThrowAsync<CompactedException>(
             () => NextAsync(leader.Store.WatchAsync(StoreRange.All, 3).GetAsyncEnumerator()));

@@ -11,7 +11,8 @@ public sealed class CertificateFileTests : IDisposable
     private static readonly PbeParameters s_encryption = new(PbeEncryptionAlgorithm.Aes256Cbc, HashAlgorithmName.SHA256, 1000);
 
     private readonly ScratchFolder _directory = ScratchFolder.InTemp();
-    private readonly DevelopmentAuthority _authority = DevelopmentAuthority.Create("ours", s_now.AddDays(-1), s_now.AddDays(1));
+    private readonly DevelopmentCertificateAuthority _authority = DevelopmentCertificateAuthority.Create(
+        "ours", s_now.AddDays(-1), s_now.AddDays(1));
     private readonly X509Certificate2 _certificate;
 
     public CertificateFileTests() =>
@@ -66,11 +67,11 @@ public sealed class CertificateFileTests : IDisposable
     [Fact]
     public void A_CA_file_must_contain_at_least_one_certificate()
     {
-        using var other = DevelopmentAuthority.Create("theirs", s_now.AddDays(-1), s_now.AddDays(1));
+        using var other = DevelopmentCertificateAuthority.Create("theirs", s_now.AddDays(-1), s_now.AddDays(1));
         var bundle = Write("two.crt", $"{_authority.Certificate.ExportCertificatePem()}\n{other.Certificate.ExportCertificatePem()}");
-        CertificateFile.ReadAuthorities(bundle).Count.ShouldBe(2);
-        Should.Throw<CryptographicException>(() => CertificateFile.ReadAuthorities(Write("none.crt", KeyPem())));
-        Should.Throw<CryptographicException>(() => CertificateFile.ReadAuthorities(Write("text.crt", "hello")));
+        CertificateFile.ReadCaCertificates(bundle).Count.ShouldBe(2);
+        Should.Throw<CryptographicException>(() => CertificateFile.ReadCaCertificates(Write("none.crt", KeyPem())));
+        Should.Throw<CryptographicException>(() => CertificateFile.ReadCaCertificates(Write("text.crt", "hello")));
     }
 
     private string KeyPem()

@@ -262,5 +262,5 @@ public sealed class LocalFileSystemTests : IDisposable
         _files, GetPath("node"), 0xC1, new MemberId(0xA1), "n1", () => BitConverter.ToUInt64(Guid.NewGuid().ToByteArray()));
 
     private WriteAheadLog OpenLog(DataDirectory home, out RecoveredLog recovered) => WriteAheadLog.Open(
-        _files, home.LogDirectory, LogRig.Options with { Incarnation = home.Incarnation, SegmentSizeBytes = 1024 }, out recovered);
+        _files, home.LogDirectory, LogFixture.Options with { Incarnation = home.Incarnation, SegmentSizeBytes = 1024 }, out recovered);
 }

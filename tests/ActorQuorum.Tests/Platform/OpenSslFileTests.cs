@@ -65,7 +65,7 @@ public sealed class OpenSslFileTests : IDisposable
         bytes[^1] ^= 1;
         using var forged = X509CertificateLoader.LoadCertificate(bytes);
 
-        port.Loaded.JudgeMember(forged, null).Refusal.ShouldNotBeNull().ShouldContain("not signed");
+        port.Loaded.ValidateMember(forged, null).Rejection.ShouldNotBeNull().ShouldContain("not signed");
     }
 
     [SkippableFact]
@@ -161,7 +161,7 @@ public sealed class OpenSslFileTests : IDisposable
     {
         using var presented = new X509Chain();
         presented.ChainPolicy.ExtraStore.ImportFromPemFile(_files.GetPath(file));
-        return port.Loaded.JudgeMember(presented.ChainPolicy.ExtraStore[0], presented).Refusal;
+        return port.Loaded.ValidateMember(presented.ChainPolicy.ExtraStore[0], presented).Rejection;
     }
 
     private PortTls Open(string certificate, string authority, string? list = null)
@@ -173,7 +173,7 @@ public sealed class OpenSslFileTests : IDisposable
             RevocationList = list is null ? null : new("list", _files.GetPath(list)),
         };
         var port = new PortTls(settings, _ => { }, TimeProvider.System);
-        port.KeepListsIn(_files.GetPath(""));
+        port.PersistRevocationListsIn(_files.GetPath(""));
         return port;
     }
 }

@@ -45,7 +45,7 @@ public sealed class OtherSystemTests : IDisposable
         var directory = Path.Combine(prefix + _root, new string('a', 200), new string('b', 100));
         _files.CreateDirectory(directory);
 
-        WholeFile.Write(Path.Combine(directory, "file"), "text", isPrivate: true);
+        AtomicFile.Write(Path.Combine(directory, "file"), "text", isPrivate: true);
 
         _files.List(directory).ShouldBe(["file"]);
         _files.GetFreeBytes(directory).ShouldBeGreaterThan(0);

@@ -18,8 +18,8 @@ public sealed class RevocationListTests : IDisposable
     [InlineData(false)]
     public void A_list_with_another_issuer_applies_only_if_the_authority_has_signed_it(bool isSignedByAuthority)
     {
-        using var authority = DevelopmentAuthority.Create("own", s_now.AddDays(-2), s_now.AddDays(2));
-        using var stranger = DevelopmentAuthority.Create("other", s_now.AddDays(-2), s_now.AddDays(2));
+        using var authority = DevelopmentCertificateAuthority.Create("own", s_now.AddDays(-2), s_now.AddDays(2));
+        using var stranger = DevelopmentCertificateAuthority.Create("other", s_now.AddDays(-2), s_now.AddDays(2));
         using var user = authority.IssueForUser("alice", s_now.AddDays(-1), s_now.AddDays(1));
         using var chain = new X509Chain { ChainPolicy = CertificateFile.CreatePolicy([authority.Certificate]) };
         chain.Build(user).ShouldBeTrue();

@@ -83,7 +83,7 @@ internal static class MessageGenerators
         from number in Number from values in WantedValues.ListOf() select (PeerMessage)new ValueRequest(number, [.. values]),
         from number in Number from count in Gen.Choose(0, 3) from pieces in Pieces.ListOf(count)
         select (PeerMessage)new ValueReply(number, [.. pieces]),
-                from writes in Number from deletes in Number select (PeerMessage)new WritePace(writes + 1, deletes),
+                from writes in Number from deletes in Number select (PeerMessage)new WriteRateLimits(writes + 1, deletes),
         from number in Number from start in Payload from end in Payload from revision in Number
         select (PeerMessage)new IndexRangeRequest(number, start, revision / 2, end, revision)
         {
@@ -121,7 +121,7 @@ internal static class MessageGenerators
         {
             Version = version, Role = role, Term = term, Leader = new(leader), CanVote = canVote, CommitIndex = commit, AppliedIndex = term,
             Uptime = TimeSpan.FromMilliseconds(uptime), FreeBytes = free, StateSizeBytes = size, StateQuotaBytes = commit, Requests = size,
-            ValueBytes = term, DiskQuotaBytes = size, DamagedValues = commit, HealedValues = uptime,
+            ValueBytes = term, DiskQuotaBytes = size, CorruptValues = commit, RepairedValues = uptime,
             WriteDurations = [.. Enumerable.Repeat(term, DurationBuckets.Seconds.Length + 1)],
             FlushDurations = [.. Enumerable.Repeat(size, DurationBuckets.Seconds.Length + 1)],
             Elections = [.. elections.Take(PeerSummary.MaxElections)], Trouble = (MemberTrouble)(term % 4),
@@ -140,7 +140,7 @@ internal static class MessageGenerators
         from timeout in Gen.OneOf(
             Gen.Constant(0L), Gen.Choose(0, int.MaxValue).Select(n => (long)n), Gen.Constant(MessageEncoding.TimeoutLimit.Ticks))
         from term in Number from incarnation in Founding from isOwn in Gen.Elements(false, true)
-        select new Forward(id, kind, payload, new TimeSpan(timeout)) { Term = term, Incarnation = incarnation, AnswersItself = isOwn };
+        select new Forward(id, kind, payload, new TimeSpan(timeout)) { Term = term, Incarnation = incarnation, CompletesLocally = isOwn };
 
     private static Gen<ForwardReply> Replies => Gen.OneOf(
         from id in Number from code in Gen.OneOf(Gen.Choose(-3, 20), Gen.Choose(int.MinValue, int.MaxValue))

@@ -55,7 +55,7 @@ public sealed class MutualTlsTests : IDisposable
     {
         await using var systems = new NodeSystems();
         var (from, until) = (DateTimeOffset.UtcNow.AddDays(-1), DateTimeOffset.UtcNow.AddDays(1));
-        using var authority = DevelopmentAuthority.Create("ours", from, until);
+        using var authority = DevelopmentCertificateAuthority.Create("ours", from, until);
         using var user = authority.IssueForUser("alice", from, until);
         var member = systems.Create(_certificates.Settings(authority.Certificate));
         await ShouldRejectPeerAsync(systems, systems.Create(_certificates.Settings(authority.Certificate, user)), member);
@@ -75,7 +75,7 @@ public sealed class MutualTlsTests : IDisposable
     {
         await using var systems = new NodeSystems();
         var (from, until) = (DateTimeOffset.UtcNow.AddDays(-2), DateTimeOffset.UtcNow.AddDays(1));
-        using var authority = DevelopmentAuthority.Create("ours", from, until);
+        using var authority = DevelopmentCertificateAuthority.Create("ours", from, until);
         using var valid = authority.IssueForNode("n1", ["127.0.0.1"], from, until);
         using var expired = authority.IssueForNode("n2", ["127.0.0.1"], from, from.AddDays(1));
         var member = systems.Create(_certificates.Settings(authority.Certificate, valid));
@@ -145,7 +145,7 @@ public sealed class MutualTlsTests : IDisposable
     {
         await using var systems = new NodeSystems();
         var from = DateTimeOffset.UtcNow.AddDays(-9);
-        using var authority = DevelopmentAuthority.Create("ours", from, from.AddDays(20));
+        using var authority = DevelopmentCertificateAuthority.Create("ours", from, from.AddDays(20));
         using var valid = authority.IssueForNode("n1", ["127.0.0.1"], from, from.AddDays(20));
         var member = systems.Create(_certificates.Settings(authority.Certificate, valid));
         for (var days = 1; days <= 4; days++)

@@ -23,8 +23,8 @@ public sealed class PeerNameTests
     {
         PeerContact.ValidateName(name)!.ShouldContain("invisible");
         PeerContact.Validate(new VotingMember(new(1), name, "", 8080, 1)).ShouldNotBeNull();
-        PeerGate.Sanitize(name).ShouldContain('?');
-        PeerContact.ValidateName(PeerGate.Sanitize(name)).ShouldBeNull();
+        PeerMessageValidator.Sanitize(name).ShouldContain('?');
+        PeerContact.ValidateName(PeerMessageValidator.Sanitize(name)).ShouldBeNull();
     }
 
     [Theory]
@@ -35,6 +35,6 @@ public sealed class PeerNameTests
     public void A_name_in_any_script_is_accepted_and_shown_unchanged(string name)
     {
         PeerContact.ValidateName(name).ShouldBeNull();
-        PeerGate.Sanitize(name).ShouldBe(name);
+        PeerMessageValidator.Sanitize(name).ShouldBe(name);
     }
 }

@@ -16,7 +16,7 @@ public sealed class PeerNamesTests
     {
         var slow = new TaskCompletionSource<IPAddress[]>();
         var lookups = new Queue<Task<IPAddress[]>>([slow.Task, Task.FromResult(s_new)]);
-        var names = new PeerNames(_ => lookups.Dequeue());
+        var names = new PeerHostResolver(_ => lookups.Dequeue());
 
         await Should.ThrowAsync<SocketException>(() => names.ResolveAsync(s_peer, new CancellationToken(canceled: true)));
         slow.SetResult(s_old);
@@ -29,7 +29,7 @@ public sealed class PeerNamesTests
     public async Task A_name_has_moved_only_after_two_misses_in_a_row()
     {
         var answers = new Queue<IPAddress[]?>([s_new, s_old, null, null, s_new, s_new]);
-        var names = new PeerNames(_ => answers.Dequeue() is { } answer ? Task.FromResult(answer) : throw new SocketException());
+        var names = new PeerHostResolver(_ => answers.Dequeue() is { } answer ? Task.FromResult(answer) : throw new SocketException());
 
         (await names.WaitForMoveAsync(s_peer, s_old[0], TimeSpan.Zero, new TaskCompletionSource().Task)).ShouldBe(s_new);
 

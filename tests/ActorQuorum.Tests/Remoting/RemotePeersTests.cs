@@ -133,7 +133,7 @@ public sealed class RemotePeersTests : IAsyncLifetime, IAsyncDisposable
         two.Peers.Send(two.Heartbeat(one)).ShouldBeTrue();
         await Eventually.ShouldBeAsync(() => one.Refused > 0, "the heartbeat is refused");
         one.Warnings[0].ShouldContain("n2 at 127.0.0.1");
-        one.Messages.ShouldAllBe(m => m == RefusedMessage.Instance || m is FromStranger);
+        one.Messages.ShouldAllBe(m => m == IgnoredMessage.Instance || m is FromForeignNode);
     }
 
     [Fact]

@@ -56,7 +56,7 @@ public sealed class SendBufferTests
                 sent.Write(slice.Span);
             }
 
-            buffer.Count.ShouldBe((int)expected.Length);
+            buffer.SizeBytes.ShouldBe((int)expected.Length);
             sent.ToArray().AsSpan().SequenceEqual(expected.ToArray()).ShouldBeTrue($"round {round}");
             buffer.Clear();
         }

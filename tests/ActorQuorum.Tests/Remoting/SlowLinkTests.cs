@@ -68,11 +68,12 @@ public sealed class SlowLinkTests
             await Eventually.ShouldBeAsync(() => CountingDetector.Count(two) > receiverBefore, "the receiver notices the piece");
             if (step < stepsBeforeReceipts) continue;
             await Eventually.ShouldBeAsync(
-                () => SendQueues.Get(one).GetReceiptAge(GetAddress(two)) == TimeSpan.Zero && CountingDetector.Count(one) > senderBefore,
+                () => PeerSocketRegistry.Get(one).GetReceiptAge(GetAddress(two)) == TimeSpan.Zero
+                    && CountingDetector.Count(one) > senderBefore,
                 "the sender gets a receipt");
         }
 
-        SendQueues.Get(two).IsSlowFrameArriving.ShouldBeTrue();
+        PeerSocketRegistry.Get(two).IsSlowFrameArriving.ShouldBeTrue();
         _ = near.GetStream().CopyToAsync(far.GetStream());
         await Eventually.ShouldBeAsync(() => Volatile.Read(ref received) == messages, "all messages arrive");
     }

@@ -117,7 +117,7 @@ public sealed class SocketTransportTests
         var stuck = systems.Create(TestPeerMessage.Settings, NodeRuntime.Threads, new() { PeerQueue = PeerQueue });
         using var gate = new Gate();
         Start(stuck, "receiver", (_, _) => gate.Wait());
-        var (queues, peer) = (SendQueues.Get(one), GetAddress(stuck));
+        var (queues, peer) = (PeerSocketRegistry.Get(one), GetAddress(stuck));
 
         await FloodAsync(
             one, stuck, () => queues.Measure(peer) is { Messages: > 100 } queue && queue.Bytes > 100 * MessageBytes, "messages wait");
@@ -340,7 +340,7 @@ public sealed class SocketTransportTests
     private static Task FloodAsync(ActorSystem sender, ActorSystem stuck, Func<bool> until, string description) => Eventually.ShouldBeAsync(
         () =>
         {
-            for (var i = 0; i < 4 && SendQueues.Get(sender).Measure(GetAddress(stuck)).Messages < 200; i++)
+            for (var i = 0; i < 4 && PeerSocketRegistry.Get(sender).Measure(GetAddress(stuck)).Messages < 200; i++)
                 ResolveRemote(sender, stuck, "receiver").Tell(new TestPeerMessage(new byte[MessageBytes]));
             return until();
         },

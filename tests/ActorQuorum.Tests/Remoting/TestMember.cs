@@ -58,7 +58,7 @@ internal sealed class TestMember
 
     public PeerAddress Address => new(Options.Contact.Name, new HostAndPort(_dialedHost, Port).ToString());
 
-    public long Refused => InboundPeers.Get(System).RefusedCount;
+    public long Refused => PeerMessageReceiver.Get(System).RejectedCount;
 
     public bool IsConnectedTo(TestMember other) => Peers.GetConnectionStatus(other.Id).IsConnected;
 

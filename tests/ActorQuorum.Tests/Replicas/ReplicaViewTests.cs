@@ -20,7 +20,7 @@ public sealed class ReplicaViewTests
             new(Role.Follower, role, 1, MemberId.None, RoleCause.VotesWon, MemberId.None, TimeSpan.Zero, ImmutableArray<MemberId>.Empty);
 
         view.Announce(To(Role.Candidate));
-        view.Silence();
+        view.SuppressNotifications();
         view.Announce(To(Role.Leader));
 
         reportedRoles.ShouldBe([Role.Candidate]);

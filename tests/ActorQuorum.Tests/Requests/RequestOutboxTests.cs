@@ -20,11 +20,11 @@ public sealed class RequestOutboxTests
     public void Queued_answers_count_against_the_memory_budget_until_they_are_sent_or_dropped()
     {
         for (var i = 0; i < 3; i++) Answer(4 << 20);
-        _memory.TakenBytes.ShouldBe(8 << 20);
+        _memory.ReservedBytes.ShouldBe(8 << 20);
         _outbox.Tick();
-        _memory.TakenBytes.ShouldBe(4 << 20);
+        _memory.ReservedBytes.ShouldBe(4 << 20);
         _outbox.DropWaiting();
-        _memory.TakenBytes.ShouldBe(0);
+        _memory.ReservedBytes.ShouldBe(0);
     }
 
     [Theory]
@@ -71,7 +71,7 @@ public sealed class RequestOutboxTests
         outbox.Tick();
         outbox.Flush();
         var lost = _peers.Sent.ShouldHaveSingleItem().ShouldBeOfType<ForwardReply>();
-        (lost.RequestId, lost.Error, memory.TakenBytes).ShouldBe((2, QuorumError.OutcomeUnknown, 0));
+        (lost.RequestId, lost.Error, memory.ReservedBytes).ShouldBe((2, QuorumError.OutcomeUnknown, 0));
     }
 
     [Theory]
@@ -79,7 +79,7 @@ public sealed class RequestOutboxTests
     [InlineData(256, null)]
     public void An_answer_whose_copies_would_not_fit_into_the_heap_is_replaced_by_an_error(long heapMiB, QuorumError? expected)
     {
-        var outbox = new RequestOutbox(_peers, _memory, new HeapAccount(heapMiB << 20).ForwardedAnswerBytes);
+        var outbox = new RequestOutbox(_peers, _memory, new HeapBudget(heapMiB << 20).MaxForwardedResponseBytes);
 
         outbox.Send(s_leader, new ForwardReply(1, new(0, null, 1, new byte[7 << 20]), null, null));
         outbox.Flush();

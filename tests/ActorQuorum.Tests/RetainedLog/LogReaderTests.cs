@@ -57,8 +57,8 @@ public sealed class LogReaderTests : IDisposable
     public void No_bit_of_a_record_can_change_unnoticed()
     {
         Write(_script.Next(3, commandBytes: 20));
-        var path = LogRig.GetPath(1);
-        var (start, end, _) = LogRig.Layout(_disk.Bytes(path)).Where(record => record.Kind == (byte)RecordKind.Entry).ElementAt(1);
+        var path = LogFixture.GetPath(1);
+        var (start, end, _) = LogFixture.Layout(_disk.Bytes(path)).Where(record => record.Kind == (byte)RecordKind.Entry).ElementAt(1);
         for (var bit = 8 * start; bit < 8 * end; bit++)
         {
             _disk.FlipBit(path, bit / 8, bit % 8);
@@ -72,7 +72,7 @@ public sealed class LogReaderTests : IDisposable
 
     private static string Format(Entry entry) => $"{entry.Index}/{entry.Term} {entry.Kind} {Convert.ToHexString(entry.Payload.Span)}";
 
-    private WriteAheadLog Open() => LogRig.Open(_disk, out _, segmentSizeBytes: 1000);
+    private WriteAheadLog Open() => LogFixture.Open(_disk, out _, segmentSizeBytes: 1000);
 
     private void Restart()
     {

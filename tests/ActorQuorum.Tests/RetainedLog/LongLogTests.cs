@@ -73,7 +73,7 @@ public sealed class LongLogTests
     {
         var files = new CountingFiles(_disk, ".wal");
         using var storage = Open(files);
-        var entry = new Entry(1, 1, EntryKind.Command, SnapshotRig.Put("key", new string('v', valueBytes)));
+        var entry = new Entry(1, 1, EntryKind.Command, SnapshotFixture.Put("key", new string('v', valueBytes)));
 
         storage.Log.Write([new PersistRequest(0, HardState.Initial with { Term = 1 }, 0, [entry], 1, 0, 1, [])]);
         storage.Log.Flush();
@@ -81,7 +81,8 @@ public sealed class LongLogTests
         files.Uncachings.ShouldBe(uncachings);
     }
 
-    private static ReadOnlyMemory<byte> Put(int i) => SnapshotRig.Put($"key{i}", ValueRig.Text($"{i}", i == 3 ? LargestBytes : 50_000 + i));
+    private static ReadOnlyMemory<byte> Put(int i) =>
+        SnapshotFixture.Put($"key{i}", ValueFixture.Text($"{i}", i == 3 ? LargestBytes : 50_000 + i));
 
     private static uint Checksum(Entry entry) => Crc32C.Append(0, entry.Payload.Span);
 

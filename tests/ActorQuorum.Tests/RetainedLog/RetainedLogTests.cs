@@ -22,11 +22,11 @@ public sealed class RetainedLogTests
         await Eventually.ShouldBeAsync(() => cluster.Nodes.All(node => node.Status.CanVote), "all members can vote");
         await cluster.StopAsync("n3");
         List<string> values = [];
-        for (var i = 0; i < 10; i++) values.Add(await cluster.PutAsync(ValueRig.Key(i)));
+        for (var i = 0; i < 10; i++) values.Add(await cluster.PutAsync(ValueFixture.Key(i)));
         foreach (var name in isDamaged ? new[] { "n1", "n2" } : []) cluster.Damage(name, values[3], "log");
 
         await cluster.StartAsync("n3");
-        for (var i = 0; i < 10; i++) (await cluster.GetAsync("n3", ValueRig.Key(i))).ShouldBe(values[i]);
+        for (var i = 0; i < 10; i++) (await cluster.GetAsync("n3", ValueFixture.Key(i))).ShouldBe(values[i]);
         (cluster.Loggers.Has("cannot read entry"), cluster.Loggers.Has("n3 is installing a snapshot")).ShouldBe((isDamaged, isDamaged));
     }
 
@@ -39,7 +39,7 @@ public sealed class RetainedLogTests
         var leader = await cluster.LeaderAsync();
         foreach (var line in new[] { "user add root", "user grant root root", "enable" })
         {
-            var change = AuthRig.Parse(line);
+            var change = AuthFixture.Parse(line);
             change.Secret = ByteString.CopyFrom(7, 7, 7);
             (await leader.ProposeAsync(Command.Encode(CommandKind.Auth, change, Caller.Process)).InTime()).Error.ShouldBeNull();
         }

@@ -24,7 +24,7 @@ public sealed class UnloadedEntryTests
     [Fact]
     public void Recovery_loads_only_its_limit_and_the_rest_can_be_read()
     {
-        var written = Write(i => SnapshotRig.Put($"key{i}", new('v', 100)), snapshotIndex: 0);
+        var written = Write(i => SnapshotFixture.Put($"key{i}", new('v', 100)), snapshotIndex: 0);
         using var storage = Open();
         storage.Durable.Entries.Sum(entry => entry.Payload.Length).ShouldBeInRange(1, 300);
         storage.Durable.Entries.Select(entry => entry.SizeBytes).ShouldBe(written.Select(entry => entry.SizeBytes));
@@ -35,7 +35,7 @@ public sealed class UnloadedEntryTests
     [Fact]
     public void A_missing_processor_is_reported_unless_the_snapshot_covers_its_entry()
     {
-        Write(i => i is 20 or 21 ? ProcessFields.Encode($"p{i}", default) : SnapshotRig.Put("key", new('v', 100)), snapshotIndex: 20);
+        Write(i => i is 20 or 21 ? ProcessFields.Encode($"p{i}", default) : SnapshotFixture.Put("key", new('v', 100)), snapshotIndex: 20);
         Should.Throw<DataDirectoryException>(Open).Message.ShouldContain("does not have: the processor 'p21' (entry 21).");
     }
 
@@ -46,7 +46,8 @@ public sealed class UnloadedEntryTests
         Entry[] entries = [.. Enumerable.Range(1, 30).Select(i => new Entry(i, 1, EntryKind.Command, getCommand(i)))];
         log.Write([new PersistRequest(0, HardState.Initial with { Term = 1 }, 0, [.. entries], entries.Length, 0, 1, [])]);
         log.Flush();
-        if (snapshotIndex > 0) SnapshotRig.Take(storage.Snapshots!, SnapshotRig.Head(snapshotIndex, term: 1, storage.ClusterId), new());
+        if (snapshotIndex > 0)
+            SnapshotFixture.Take(storage.Snapshots!, SnapshotFixture.Head(snapshotIndex, term: 1, storage.ClusterId), new());
         return entries;
     }
 

@@ -15,7 +15,7 @@ public sealed class AccessControlTests
 {
     private const string Root = "root";
 
-    private readonly AuthRig _auth = new();
+    private readonly AuthFixture _auth = new();
     private readonly Dictionary<string, HashSet<string>> _users = [];
     private readonly Dictionary<string, Dictionary<(string Key, string End), KeyAccess>> _roles = [];
     private readonly List<Login> _logins = [];
@@ -106,7 +106,7 @@ public sealed class AccessControlTests
 
     private bool Try(string line, bool isValid)
     {
-        var change = AuthRig.Parse(line);
+        var change = AuthFixture.Parse(line);
         change.Secret = ByteString.CopyFromUtf8($"{_random.Next()}");
         _log.Add((1, Command.Encode(CommandKind.Auth, change, Caller.Process)));
         _auth.Apply(change, Caller.Process).IsSuccess.ShouldBe(isValid, line);
@@ -144,9 +144,9 @@ public sealed class AccessControlTests
         var view = _auth.Store.View;
         var result = isQuery ? view.Query(command) : _auth.Store.Apply(1, command);
 
-        if (Permits(login, needs)) (result.Error == AuthRefusal.Denied.Error || result.Code == 16).ShouldBeFalse($"{request}");
+        if (Permits(login, needs)) (result.Error == AuthRejection.Denied.Error || result.Code == 16).ShouldBeFalse($"{request}");
         else (result.IsSuccess, _auth.Store.Revision).ShouldBe((false, view.Revision), $"{kind} {request}");
-        if (result.IsSuccess) view.RefuseIfExcessive(command).ShouldBeNull();
+        if (result.IsSuccess) view.RejectIfExcessive(command).ShouldBeNull();
 
         var (key, end) = PickRange();
         var watch = AccessRules.CheckKeys(_auth.State, caller, KeyAccess.Read, new(Txns.Bytes(key).Memory, Txns.Bytes(end).Memory));

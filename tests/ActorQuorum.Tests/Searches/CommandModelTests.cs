@@ -71,9 +71,9 @@ public sealed class CommandModelTests
 
     private string PickKey() => _random.Pick("a", "b/", "-", "c d=", new('k', 210)) + _random.Next(12);
 
-    private string PickValue() => ValueRig.Text($"{_sent.Count}", _random.OneIn(40) ? 5000 : _random.Pick(8, 100));
+    private string PickValue() => ValueFixture.Text($"{_sent.Count}", _random.OneIn(40) ? 5000 : _random.Pick(8, 100));
 
-    private ReadOnlyMemory<byte> PickPut() => StoredText.Put(PickKey(), $"{_sent.Count}");
+    private ReadOnlyMemory<byte> PickPut() => StringCommands.Put(PickKey(), $"{_sent.Count}");
 
     private byte[] AddNumber(ReadOnlyMemory<byte> command, int place = 0) =>
         WriteEnvelope.AddNumber(command.Span, new(_session, (_sent.Count * 10) + place + 1, Floor: 0, Since: _pair.Disk.Index));
@@ -120,7 +120,7 @@ public sealed class CommandModelTests
         Store.Revision.ShouldBe(expected);
 
         var isLost = _random.OneIn(5);
-        batch.ReplyTo.Answer(isLost ? Refusal.AnswerLost.At(result.Revision) : result);
+        batch.ReplyTo.Respond(isLost ? Rejection.ResponseLost.At(result.Revision) : result);
         foreach (var (put, caller) in puts.Zip(callers))
             caller.ShouldBe([isLost ? $"{QuorumError.OutcomeUnknown}" : $"{Store.Retries.FindEarlierResult(put)!.Revision}"]);
     }
@@ -134,13 +134,13 @@ public sealed class CommandModelTests
         var again = Apply(command);
 
         (again.Revision, Store.Revision).ShouldBe((first.Revision, before));
-        if (first.Payload.Length > KeptResults.MaxPayloadBytes) again.Error.ShouldStartWith(EtcdErrors.TookEffect);
+        if (first.Payload.Length > ResultBudget.MaxPayloadBytes) again.Error.ShouldStartWith(EtcdErrors.TookEffect);
         else again.Payload.ToArray().ShouldBe(first.Payload.ToArray());
     }
 
     private void Forget()
     {
-        Apply(PastWrites.EncodeForget(_pair.Disk.Index, _pair.Disk.Index)).Error.ShouldBeNull();
+        Apply(DeduplicationTables.EncodeForget(_pair.Disk.Index, _pair.Disk.Index)).Error.ShouldBeNull();
         foreach (var (command, _) in _repeatable.Where(write => WriteEnvelope.Open(write.Command, out _).Number is not null))
             Apply(command).Error.ShouldBe(EtcdErrors.SessionExpired);
         _repeatable.Clear();
@@ -155,10 +155,10 @@ public sealed class CommandModelTests
         if (_random.OneIn(3)) operations = [Txns.Nested(operations)];
         var compares = _random.Few(1, () => Txns.Value(PickKey(), Compare.Types.CompareResult.Less, "z"));
         var command = Command.Encode(CommandKind.Txn, Txns.Txn(compares, operations));
-        Store.View.RefuseIfExcessive(command).ShouldBeNull();
+        Store.View.RejectIfExcessive(command).ShouldBeNull();
         var result = Apply(command);
         if (_random.OneIn(3)) Watch();
-        if (isTooWide) result.Error.ShouldBe(Refusal.TooManyOperations.Error);
+        if (isTooWide) result.Error.ShouldBe(Rejection.TooManyOperations.Error);
     }
 
     private RequestOp PickOperation()
@@ -209,7 +209,7 @@ public sealed class CommandModelTests
         Read([1], 0).IsSuccess.ShouldBe(!isCorrupt);
         Apply(_random.OneIn(2) ? PickPut() : Command.Encode(CommandKind.Txn, Txns.Do(Txns.Put("t"))))
             .IsSuccess.ShouldBe(!isCorrupt && type != AlarmType.Nospace);
-        Apply(StoredText.Delete(PickKey())).Error.ShouldBeNull();
+        Apply(StringCommands.Delete(PickKey())).Error.ShouldBeNull();
 
         alarm.Action = AlarmRequest.Types.AlarmAction.Deactivate;
         Apply(Command.Encode(kind, alarm));
@@ -220,8 +220,8 @@ public sealed class CommandModelTests
     {
         var before = Store.Revision;
         var count = _random.OneIn(10) ? RevisionGaps.MaxCount + 1 : 1;
-        for (var i = 0; i < count; i++) Apply(SkipCommand.Encode(new(before + _random.Next(5), Fallback: 2))).Error.ShouldBeNull();
-        Read([1], before + 1).Error.ShouldBe(Refusal.Compacted.Error);
+        for (var i = 0; i < count; i++) Apply(SkipRevisionsCommand.Encode(new(before + _random.Next(5), Fallback: 2))).Error.ShouldBeNull();
+        Read([1], before + 1).Error.ShouldBe(Rejection.Compacted.Error);
         Store.Revision.ShouldBeGreaterThan(before + 1);
         using var watch = Store.Watches.Open(new(StoreRange.All.Interval), Store.Revision - 1, static () => { });
         if (Store.Revision - 1 > before + 1 && count == 1) watch.Read([], int.MaxValue, long.MaxValue).ShouldBe(WatchState.Compacted);
@@ -240,10 +240,11 @@ public sealed class CommandModelTests
             key.IsAmong(others.ToHashSet()).ShouldBeFalse();
         }
 
-        foreach (var part in GiveUpCommand.Split(blockedIndex: 0, lost, _random.Pick(30, 1000))) Apply(part.Encode()).Error.ShouldBeNull();
+        foreach (var part in DiscardValuesCommand.Split(blockedIndex: 0, lost, _random.Pick(30, 1000)))
+            Apply(part.Encode()).Error.ShouldBeNull();
 
         ListKeys().Select(version => version.ModRevision).ShouldBe(before.Except(current).Select(version => version.ModRevision));
-        foreach (var (key, revision) in lost) Read(key, revision).Error.ShouldBe(Refusal.Compacted.Error);
+        foreach (var (key, revision) in lost) Read(key, revision).Error.ShouldBe(Rejection.Compacted.Error);
         current.Where(version => LostKey.IsInUse(Store.View, version)).Select(version => version.ModRevision).ShouldBeEmpty();
     }
 
@@ -266,7 +267,7 @@ public sealed class CommandModelTests
     {
         var revision = Store.Revision;
         var before = Get(0);
-        Query(CommandKind.HashKV, new HashKVRequest { Revision = revision + 1 }).Error.ShouldBe(Refusal.FutureRevision.Error);
+        Query(CommandKind.HashKV, new HashKVRequest { Revision = revision + 1 }).Error.ShouldBe(Rejection.FutureRevision.Error);
         Query(CommandKind.HashKV, new HashKVRequest { Revision = revision - _random.Next(30) });
         Put();
         Get(revision).ShouldBe(before);
@@ -307,10 +308,10 @@ public sealed class CommandModelTests
         using (var watch = store.Watches.Open(new(new(Encoding.UTF8.GetBytes(key), default)), 0, () => woken.TrySetResult()))
         {
             watch.Read(changes, int.MaxValue, long.MaxValue).ShouldBe(WatchState.UpToDate);
-            Apply(StoredText.Put("unwatched", ""));
-            var revisions = _random.Few(3, () => Apply(StoredText.Put(key, "")).Revision);
+            Apply(StringCommands.Put("unwatched", ""));
+            var revisions = _random.Few(3, () => Apply(StringCommands.Put(key, "")).Revision);
             if (revisions.Length > 0 && watch.TryWait()) woken.Task.Wait(Eventually.Deadline).ShouldBeTrue("a put must wake its watch");
-            if (_random.OneIn(3)) Apply(StoredText.Compact(Store.Revision));
+            if (_random.OneIn(3)) Apply(StringCommands.Compact(Store.Revision));
             watch.Read(changes, int.MaxValue, long.MaxValue).ShouldBe(WatchState.UpToDate);
             changes.Select(change => change.ModRevision).ShouldBe(revisions);
         }
@@ -320,9 +321,9 @@ public sealed class CommandModelTests
 
     private sealed class Answers : List<string>, IReplyTo
     {
-        public void Answer(CommandResult result) => Add(result.Error ?? $"{result.Revision}");
+        public void Respond(CommandResult result) => Add(result.Error ?? $"{result.Revision}");
 
-        public void AnswerFrom(KeyValueView view) => throw new NotSupportedException();
+        public void RespondFrom(KeyValueView view) => throw new NotSupportedException();
 
         public void Fail(QuorumError error, string message) => Add($"{error}");
     }

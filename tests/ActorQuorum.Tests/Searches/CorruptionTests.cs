@@ -48,9 +48,9 @@ public sealed class CorruptionTests
 
     private void DamageLog()
     {
-        var node = new LogRig();
+        var node = new LogFixture();
         var script = new GroupScript(0);
-        using var log = LogRig.Open(node.Disk, out _, segmentSizeBytes: _random.Pick(300, 1000));
+        using var log = LogFixture.Open(node.Disk, out _, segmentSizeBytes: _random.Pick(300, 1000));
         for (var batch = 0; batch < 12; batch++)
         {
             var from = script.LastIndex > 0 && _random.OneIn(5) ? 1 + _random.NextInt64(script.LastIndex) : 0;
@@ -61,7 +61,7 @@ public sealed class CorruptionTests
         var entries = ReadAll(log, script.LastIndex);
         if (_random.OneIn(10))
         {
-            node.Disk.Unlink(node.Disk.FilesUnder(LogRig.Directory)[^1].Path);
+            node.Disk.Unlink(node.Disk.FilesUnder(LogFixture.Directory)[^1].Path);
             Should.Throw<FileLostException>(
                 _random.Pick<Action>(log.WriteSyncMark, log.Close, log.ThrowIfLost, () => node.Write(log, script.Next(1))));
             return;
@@ -77,12 +77,12 @@ public sealed class CorruptionTests
         {
             _random.Pick<Action>(log.Close, log.Dispose)();
             if (_random.OneIn(2)) node.Disk.Crash(CrashMode.LoseUnsynced);
-            LogRig.Open(node.Disk, out _).Close();
+            LogFixture.Open(node.Disk, out _).Close();
             node.Disk.Crash(CrashMode.LoseUnsynced);
             entries = null;
         }
 
-        var files = node.Disk.FilesUnder(LogRig.Directory);
+        var files = node.Disk.FilesUnder(LogFixture.Directory);
         var (path, length) = _random.Pick(files);
 
         // Only the leader can notice that the end of a log is gone, and only a snapshot that its start is.
@@ -90,7 +90,7 @@ public sealed class CorruptionTests
         {
             case < 2: node.Disk.FlipBit(path, _random.Next(length), _random.Next(8)); break;
             case 2:
-                node.Disk.Truncate(path, _random.Pick(_random.Next(length), _random.Pick(LogRig.Layout(node.Disk.Bytes(path))).Start));
+                node.Disk.Truncate(path, _random.Pick(_random.Next(length), _random.Pick(LogFixture.Layout(node.Disk.Bytes(path))).Start));
                 break;
             case 3: node.Disk.Unlink(path); break;
             default:
@@ -103,7 +103,7 @@ public sealed class CorruptionTests
         if (entries is not null) RequireSameOrDamaged(entries, () => ReadAll(log, script.LastIndex));
         RequireSameOrDamaged(node.Model.After(node.Model.Count), () =>
         {
-            LogRig.Open(SimulatedDisk.Restore(1, node.Disk.Image()), out var recovered).Dispose();
+            LogFixture.Open(SimulatedDisk.Restore(1, node.Disk.Image()), out var recovered).Dispose();
             return LogModel.Text(recovered);
         });
     }
@@ -111,8 +111,8 @@ public sealed class CorruptionTests
     private void DamageStore()
     {
         var hasIndexFiles = _random.OneIn(2);
-        var node = hasIndexFiles ? IndexRig.Create() : new ValueRig();
-        for (var i = 0; i < 30; i++) node.Put(ValueRig.Key(_random.Next(20)), ValueRig.Text($"{i}", _random.Pick(5, 300, 1500)));
+        var node = hasIndexFiles ? IndexFixture.Create() : new ValueFixture();
+        for (var i = 0; i < 30; i++) node.Put(ValueFixture.Key(_random.Next(20)), ValueFixture.Text($"{i}", _random.Pick(5, 300, 1500)));
         _ = hasIndexFiles ? node.Flush() : node.TakeSnapshot();
         var state = Describe(node.Store);
         var values = ReadValues();
@@ -136,7 +136,7 @@ public sealed class CorruptionTests
 
         static string Describe(KeyValueStore store) => Convert.ToBase64String(StateStream.Of(store).Bytes);
 
-        string ReadValues() => string.Join(' ', Enumerable.Range(0, 20).Select(key => node.Get(ValueRig.Key(key))));
+        string ReadValues() => string.Join(' ', Enumerable.Range(0, 20).Select(key => node.Get(ValueFixture.Key(key))));
 
         string Transfer()
         {

@@ -17,7 +17,7 @@ namespace ActorQuorum.Tests.Searches;
 /// <summary>
 /// Actors and tools take turns on a journal that grows and is upgraded. There are no faults, so that a model knows each result exactly.
 /// </summary>
-public sealed class JournalModelTests : ActorsRig
+public sealed class JournalModelTests : ActorsFixture
 {
     private readonly List<string> _clusters = ["first"];
     private Random _random = null!;

@@ -69,10 +69,10 @@ internal sealed class JournalReaders(Random random, PluginProcess program, IdMod
 
     public async Task CheckClustersAsync(int count)
     {
-        var clusters = await JournalSurvey.RunAsync(program.Journal, Timeout.InfiniteTimeSpan, default);
+        var clusters = await JournalStatusPoll.RunAsync(program.Journal, Timeout.InfiniteTimeSpan, default);
         (clusters.Count(next => next.Problem is null), clusters.Sum(next => next.Slices)).ShouldBe((count, SliceRange.Count));
         if (count == 1) return;
-        (await JournalBrowser.ListJournalsAsync(new(program.Journal.Current!.Parts[0].Other)).ToListAsync())
+        (await JournalBrowser.ListJournalsAsync(new(program.Journal.Current!.Parts[0].NonUrgent)).ToListAsync())
             .ShouldBe(program.Routers.Select(router => router.Keys.Prefix), ignoreOrder: true);
     }
 
@@ -85,9 +85,10 @@ internal sealed class JournalReaders(Random random, PluginProcess program, IdMod
         var isValid = first <= last && last < SliceRange.Count && moves == "1" && offset == "7";
         (JournalPosition.Parse($"{first}-{last}:{moves}:5,{offset}") is not null).ShouldBe(isValid);
         var withOtherMark = Enumerable.Range(0, 62).Select(bit => found.Offset | (1L << bit))
-            .FirstOrDefault(offset => Epoch.GetMark(offset) != Epoch.GetMark(found.Offset) && Epoch.GetMark(offset) > Epoch.Revisions);
+            .FirstOrDefault(
+                offset => Epoch.GetMarker(offset) != Epoch.GetMarker(found.Offset) && Epoch.GetMarker(offset) > Epoch.Revisions);
         var foreign = random.Pick(position with { PassedMoves = 99 }, position.With(9, 1), position.With(found.Cluster, withOtherMark));
-        if (withOtherMark == 0 || Epoch.GetMark(found.Offset) <= Epoch.Revisions) return;
+        if (withOtherMark == 0 || Epoch.GetMarker(found.Offset) <= Epoch.Revisions) return;
         (await Should.ThrowAsync<UnknownOffsetException>(ListAsync(queries.ByTagAsync(null, foreign)).AsTask())).ResumeText.ShouldBeNull();
     }
 

@@ -33,19 +33,19 @@ public sealed class LoggedRevocationTests
 
     private static void CheckReplay(Random random, int seed)
     {
-        var rig = AuthRig.Enabled();
-        rig.Add("ann", (KeyAccess.ReadWrite, "k", ""));
+        var fixture = AuthFixture.Enabled();
+        fixture.Add("ann", (KeyAccess.ReadWrite, "k", ""));
         var lines = random.Few(6, () => random.Pick(s_changes));
         List<Entry> log = [];
-        List<PublishedState> states = [rig.Store.Publish(0, 1)];
-        foreach (var change in lines.Select(AuthRig.Parse))
+        List<PublishedState> states = [fixture.Store.Publish(0, 1)];
+        foreach (var change in lines.Select(AuthFixture.Parse))
         {
             if (random.OneIn(20)) change.Permission = null;
             log.Add(new(log.Count + 1, 1, EntryKind.Command, Command.Encode(CommandKind.Auth, change, Caller.Process)));
 
             // The state machine skips a duplicate, and rejects the change of a caller who is no longer root.
-            if (!random.OneIn(5)) rig.Apply(change, Caller.Process);
-            states.Add(rig.Store.Publish(log.Count, 1));
+            if (!random.OneIn(5)) fixture.Apply(change, Caller.Process);
+            states.Add(fixture.Store.Publish(log.Count, 1));
         }
 
         var guard = new StartupAuthGuard(log);
@@ -62,7 +62,7 @@ public sealed class LoggedRevocationTests
     {
         var guard = new StartupAuthGuard([]);
         var reported = random.Few(3, () => random.Next(4));
-        foreach (var index in reported) guard.HearMember(index == 0 ? default : new(index, 1), isLeader: random.OneIn(2));
+        foreach (var index in reported) guard.OnMemberReport(index == 0 ? default : new(index, 1), isLeader: random.OneIn(2));
         var applied = random.Next(4);
         guard.MayHaveMissedEnable(new KeyValueStore().Publish(applied, 1), mayHaveMissedEntries: random.OneIn(2)).ShouldBe(
             reported.Any(index => index > applied), $"seed {seed}: at {applied}, members report users at [{string.Join(", ", reported)}]");

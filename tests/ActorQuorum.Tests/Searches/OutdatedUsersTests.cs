@@ -206,7 +206,7 @@ public sealed class OutdatedUsersTests
     {
         foreach (var line in lines)
         {
-            var change = AuthRig.Parse(line);
+            var change = AuthFixture.Parse(line);
             change.Secret = ByteString.CopyFrom(PasswordHash.Create(change.Secret.IsEmpty ? change.User : "new", iterations: 1));
             Commit(Command.Encode(CommandKind.Auth, change, Caller.Process));
         }
@@ -276,9 +276,9 @@ public sealed class OutdatedUsersTests
         byte[]? response = null;
         var hasEnded = false;
         Metadata headers = token is null ? [] : [new("token", token)];
-        var call = new ServedCall(headers, bytes => response ??= bytes, CancellationToken.None) { GoAway = () => { } };
+        var call = new SimulatedServerCall(headers, bytes => response ??= bytes, CancellationToken.None) { GoAway = () => { } };
         call.Requests.Add(request.ToByteArray());
-        _cluster.Servers.Of(_member).Serve($"/etcdserverpb.{method}", call, (_, _) => hasEnded = true);
+        _cluster.Servers.GetServer(_member).Serve($"/etcdserverpb.{method}", call, (_, _) => hasEnded = true);
         _cluster.RunUntil(() => hasEnded || response is not null, $"{method} responds", withinSeconds: 30);
         return response;
     }

@@ -20,13 +20,13 @@ internal sealed class StorePair
     public StorePair(Random random)
     {
         _random = random;
-        Disk = IndexRig.Create(memoryBytes: random.Pick(100, 2000, 1 << 20), segmentBytes: random.Pick(600, 16_000));
+        Disk = IndexFixture.Create(memoryBytes: random.Pick(100, 2000, 1 << 20), segmentBytes: random.Pick(600, 16_000));
         Memory.RaiseLevel(1, FeatureLevel.Current);
     }
 
     public KeyValueStore Memory { get; private set; } = new();
 
-    public ValueRig Disk { get; }
+    public ValueFixture Disk { get; }
 
     /// <summary>The commands and the queries so far.</summary>
     public List<(long Index, ReadOnlyMemory<byte> Command)> Log { get; } = [];
@@ -37,7 +37,7 @@ internal sealed class StorePair
         var before = (Memory.Revision, Memory.Index.Live);
         var result = Compare(Disk.Apply(command)!, Memory.Apply(Disk.Index, command), command);
         if (!result.IsSuccess) (Memory.Revision, Memory.Index.Live).ShouldBe(before, result.Error);
-        Memory.Announce();
+        Memory.NotifyPublished();
         return result;
     }
 
@@ -67,7 +67,7 @@ internal sealed class StorePair
         try
         {
             Query(garbled);
-            if (RequestCost.NeedsEstimate(garbled)) Memory.View.RefuseIfExcessive(garbled).ShouldBeNull();
+            if (RequestCost.NeedsEstimate(garbled)) Memory.View.RejectIfExcessive(garbled).ShouldBeNull();
             CommandGrowth.GetMaxBytes(garbled).ShouldBeGreaterThanOrEqualTo(0);
             if (Memory.Commands.Validate(garbled, out var processor, isFromMember: true) is null && processor is null) Apply(garbled);
         }
@@ -89,7 +89,7 @@ internal sealed class StorePair
         if (_random.OneIn(2)) Disk.Merge(_random.Next(2), 1 + _random.Next(6), steps: _random.Pick(1, int.MaxValue));
         else if (_random.OneIn(2)) Disk.Restart();
         else Memory = StoreHelpers.Restore(StateStream.Of(Memory));
-        Memory.Announce();
+        Memory.NotifyPublished();
         Disk.Digest.ShouldBe(ContentDigest.Compute(Memory.View));
         Disk.Store.View.Writes.ShouldBe(Memory.View.Writes);
     }

@@ -45,13 +45,13 @@ public sealed class CompactionTests
     public void Only_existing_revisions_can_be_compacted_and_only_once()
     {
         Write(Put("a"));
-        Compact(_store, 3).ShouldBe(Refusal.FutureRevision.At(2));
-        Compact(_store, -1).ShouldBe(Refusal.Compacted.At(2));
+        Compact(_store, 3).ShouldBe(Rejection.FutureRevision.At(2));
+        Compact(_store, -1).ShouldBe(Rejection.Compacted.At(2));
         Compact(_store, 0).IsSuccess.ShouldBeTrue();
-        Compact(_store, 0).ShouldBe(Refusal.Compacted.At(2));
+        Compact(_store, 0).ShouldBe(Rejection.Compacted.At(2));
         Compact(_store, 2).IsSuccess.ShouldBeTrue();
-        Compact(_store, 1).ShouldBe(Refusal.Compacted.At(2));
-        _store.Apply(1, (byte[])[1, (byte)CommandKind.Compact, 8]).ShouldBe(Refusal.MalformedMessage.At(2));
+        Compact(_store, 1).ShouldBe(Rejection.Compacted.At(2));
+        _store.Apply(1, (byte[])[1, (byte)CommandKind.Compact, 8]).ShouldBe(Rejection.MalformedMessage.At(2));
     }
 
     [Fact]
@@ -59,7 +59,7 @@ public sealed class CompactionTests
     {
         var lazy = CreateOverwrittenStore();
         Compact(lazy, Large);
-        Query(lazy.View, Get("k", revision: Large - 1)).ShouldBe(Refusal.Compacted.At(Large + 1));
+        Query(lazy.View, Get("k", revision: Large - 1)).ShouldBe(Rejection.Compacted.At(Large + 1));
 
         var remaining = CountStored(lazy).Versions;
         remaining.ShouldBeGreaterThan(Large / 2, "the command itself deletes only a limited number of versions");
@@ -153,8 +153,8 @@ public sealed class CompactionTests
         var view = _store.View;
         Compact(_store, 3);
 
-        Query(view, Get("a", revision: 2)).ShouldBe(Refusal.Compacted.At(4));
-        Ask(view, Do(Get("a", revision: 2))).ShouldBe(Refusal.Compacted.At(4));
+        Query(view, Get("a", revision: 2)).ShouldBe(Rejection.Compacted.At(4));
+        Ask(view, Do(Get("a", revision: 2))).ShouldBe(Rejection.Compacted.At(4));
         Query(view, Get("a", revision: 3)).IsSuccess.ShouldBeTrue();
         Ask(view, Do(Get("a", revision: 3), Get("a"))).IsSuccess.ShouldBeTrue();
     }

@@ -33,7 +33,7 @@ public sealed class FeatureLevelTests
     [Theory]
     [MemberData(nameof(UnknownCommands))]
     public void An_unknown_command_in_a_log_without_levels_has_no_effect(byte[] command, string problem) =>
-        _store.Apply(7, command).ShouldBe(Refusal.UnknownCommand.At(1), problem);
+        _store.Apply(7, command).ShouldBe(Rejection.UnknownCommand.At(1), problem);
 
     [Theory]
     [MemberData(nameof(UnknownCommands))]
@@ -41,7 +41,7 @@ public sealed class FeatureLevelTests
     {
         await using var node = await QuorumNode.StartLocalAsync();
         await Eventually.ShouldBeAsync(() => node.Status.FeatureLevel == FeatureLevel.Current, "the level rises");
-        (await node.ProposeAsync(command)).Error.ShouldBe(Refusal.UnknownCommand.Error, problem);
+        (await node.ProposeAsync(command)).Error.ShouldBe(Rejection.UnknownCommand.Error, problem);
         (await node.Store.PutAsync("k", "v")).ShouldBe(2);
     }
 

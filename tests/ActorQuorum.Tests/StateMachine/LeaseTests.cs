@@ -64,7 +64,7 @@ public sealed class LeaseTests
         ShouldBeRefused(
             Command.Encode(CommandKind.Put, new PutRequest { Key = Bytes("a"), Lease = 8 }), 5,
             "etcdserver: requested lease not found");
-        LeaseAnswers.Read(_store.Apply(1, LeaseRequests.Grant(8, -5)).Payload).TtlSeconds.ShouldBe(LeaseTable.MinTtlSeconds);
+        LeaseResponses.Read(_store.Apply(1, LeaseRequests.Grant(8, -5)).Payload).TtlSeconds.ShouldBe(LeaseTable.MinTtlSeconds);
         _store.Revision.ShouldBe(1);
     }
 
@@ -180,7 +180,7 @@ public sealed class LeaseTests
     {
         var result = _store.Apply(1, LeaseRequests.Grant(id, 5));
         result.Error.ShouldBeNull();
-        LeaseAnswers.Read(result.Payload).TtlSeconds.ShouldBe(5);
+        LeaseResponses.Read(result.Payload).TtlSeconds.ShouldBe(5);
     }
 
     private CommandResult Run(params RequestOp[] operations)

@@ -23,7 +23,7 @@ public sealed class PutBatchTests
         var store = new KeyValueStore();
         store.RaiseLevel(1, FeatureLevel.Current);
         var number = new WriteNumber(1, 1, 0, 0);
-        var put = WriteEnvelope.AddNumber(StoredText.Put("a", "").Span, number);
+        var put = WriteEnvelope.AddNumber(StringCommands.Put("a", "").Span, number);
         var batch = WriteEnvelope.AddNumber(PutBatch.Encode([put], next => next), number with { IsFromNode = true });
 
         store.Apply(2, batch).Error.ShouldBeNull();
@@ -50,7 +50,7 @@ public sealed class PutBatchTests
             results.ShouldBe(puts.Select(put => alone.Store.Apply(index, put)));
             if (random.Next(10) > 0) continue;
             var alarm = new AlarmRequest { Action = (AlarmRequest.Types.AlarmAction)random.Next(1, 3), Alarm = AlarmType.Nospace };
-            foreach (var rig in new[] { alone, batched }) rig.Apply(CommandKind.Alarm, alarm, Caller.Process).Error.ShouldBeNull();
+            foreach (var fixture in new[] { alone, batched }) fixture.Apply(CommandKind.Alarm, alarm, Caller.Process).Error.ShouldBeNull();
         }
 
         // The snapshot has sessions that were last used in the same entry.
@@ -72,20 +72,20 @@ public sealed class PutBatchTests
     public void A_batch_over_index_files_reads_first_and_then_changes_all_keys(int seed)
     {
         var random = new Random(seed);
-        var (alone, batched) = (IndexRig.Create(), IndexRig.Create());
+        var (alone, batched) = (IndexFixture.Create(), IndexFixture.Create());
         var batches = 0;
         for (; batches < 12; batches++)
         {
             var puts = Enumerable.Range(0, random.Next(2, 60))
-                .Select(_ => StoredText.Put(ValueRig.Key(random.Next(200)), new string('v', random.Next(300)))).ToArray();
+                .Select(_ => StringCommands.Put(ValueFixture.Key(random.Next(200)), new string('v', random.Next(300)))).ToArray();
             foreach (var put in puts) alone.Apply(put);
             batched.Apply(Batch(puts))!.Payload.IsEmpty.ShouldBeTrue();
-            var delete = StoredText.Delete(ValueRig.Key(random.Next(200)));
-            foreach (var rig in new[] { alone, batched })
+            var delete = StringCommands.Delete(ValueFixture.Key(random.Next(200)));
+            foreach (var fixture in new[] { alone, batched })
             {
-                rig.Apply(delete);
-                rig.Publish();
-                if (batches % 3 == 0) rig.Flush();
+                fixture.Apply(delete);
+                fixture.Publish();
+                if (batches % 3 == 0) fixture.Flush();
             }
         }
 
@@ -98,16 +98,16 @@ public sealed class PutBatchTests
     [Fact]
     public void A_repeated_batch_returns_the_first_results()
     {
-        var rig = CreateStore();
-        var ann = rig.GetCaller("ann");
+        var fixture = CreateStore();
+        var ann = fixture.GetCaller("ann");
         var puts = Batch(Put("a1", "", ann), Put("b", "", ann), Put("a2", "", ann));
         var batch = WriteEnvelope.AddNumber(puts.Span, new(Session: 1, 0, 0, Since: 1) { IsFromNode = true });
-        rig.Store.Apply(100, batch);
+        fixture.Store.Apply(100, batch);
 
-        var results = PutResults.Decode(rig.Store.Apply(101, batch), 3);
+        var results = PutResults.Decode(fixture.Store.Apply(101, batch), 3);
 
         results.Select(result => (result.Revision, result.Error)).ShouldBe([(2, null), (2, EtcdErrors.Denied), (3, null)]);
-        rig.Store.Revision.ShouldBe(3);
+        fixture.Store.Revision.ShouldBe(3);
     }
 
     [Fact]
@@ -135,17 +135,17 @@ public sealed class PutBatchTests
         var store = CreateStore().Store;
         var put = Put("a", "1", Caller.Process);
 
-        var results = PutResults.Decode(store.Apply(100, Batch(put, StoredText.Delete("a"), put, put)[..^1]), 4);
+        var results = PutResults.Decode(store.Apply(100, Batch(put, StringCommands.Delete("a"), put, put)[..^1]), 4);
 
         results.Select(result => result.Error).ShouldBe([null, EtcdErrors.Malformed, null, EtcdErrors.Malformed]);
     }
 
-    private static AuthRig CreateStore()
+    private static AuthFixture CreateStore()
     {
-        var rig = AuthRig.Enabled();
-        rig.Store.RaiseLevel(1, FeatureLevel.Current);
-        rig.Add("ann", (KeyAccess.Write, "a", "b"));
-        return rig;
+        var fixture = AuthFixture.Enabled();
+        fixture.Store.RaiseLevel(1, FeatureLevel.Current);
+        fixture.Add("ann", (KeyAccess.Write, "a", "b"));
+        return fixture;
     }
 
     private static ReadOnlyMemory<byte> Batch(params ReadOnlyMemory<byte>[] puts) =>

@@ -50,7 +50,7 @@ public sealed class RevisionGapTests
                 store.View.Query(Command.Encode(CommandKind.Range, range)), store.View.Query(txn), store.Apply(1, txn),
                 store.View.Query(Command.Encode(CommandKind.HashKV, new HashKVRequest { Revision = revision })),
             ];
-            foreach (var result in results) result.Error.ShouldBe(isReadable ? null : Refusal.Compacted.Error);
+            foreach (var result in results) result.Error.ShouldBe(isReadable ? null : Rejection.Compacted.Error);
         }
     }
 
@@ -78,7 +78,7 @@ public sealed class RevisionGapTests
 
         Skip(100);
         if (isCompacted) Compact(100);
-        _store.Announce();
+        _store.NotifyPublished();
 
         _wakeUps.ShouldBe(1);
         watch.Read([], 10, 1000).ShouldBe(WatchState.Compacted);
@@ -100,7 +100,8 @@ public sealed class RevisionGapTests
     [Fact]
     public async Task An_embedded_watch_from_now_continues_across_the_gap()
     {
-        var changes = StoreWatch.ReadAsync(_store.Watches, new(s_key.Memory, default), from: 0, now: 4, CancellationToken.None);
+        var changes = StoreWatch.ReadAsync(
+            _store.Watches, new(s_key.Memory, default), fromRevision: 0, currentRevision: 4, CancellationToken.None);
         Skip(100);
         Put();
 
@@ -111,12 +112,12 @@ public sealed class RevisionGapTests
     public void A_compaction_at_a_skipped_revision_ends_after_the_gap()
     {
         Skip(100);
-        StateStream.Of(_store).Bytes[0].ShouldBe(StateHead.FormatWithGaps);
+        StateStream.Of(_store).Bytes[0].ShouldBe(StateHeader.FormatWithGaps);
 
         Compact(50);
 
         _store.Compacted.ShouldBe(100);
-        StateStream.Of(_store).Bytes[0].ShouldBe(StateHead.FormatWithLevel);
+        StateStream.Of(_store).Bytes[0].ShouldBe(StateHeader.FormatWithLevel);
     }
 
     [Fact]
@@ -140,7 +141,7 @@ public sealed class RevisionGapTests
         Skip(10_000);
 
         (_store.Compacted, _store.Gaps.All.Length).ShouldBe((100, RevisionGaps.MaxCount));
-        SnapshotRig.Digest(Restore(StateStream.Of(_store))).ShouldBe(SnapshotRig.Digest(_store));
+        SnapshotFixture.Digest(Restore(StateStream.Of(_store))).ShouldBe(SnapshotFixture.Digest(_store));
     }
 
     [Fact]
@@ -155,7 +156,8 @@ public sealed class RevisionGapTests
     }
 
     [Fact]
-    public void A_program_cannot_propose_a_skip() => _store.Commands.Validate(SkipCommand.Encode(new(100, 10)), out _).ShouldNotBeNull();
+    public void A_program_cannot_propose_a_skip() =>
+        _store.Commands.Validate(SkipRevisionsCommand.Encode(new(100, 10)), out _).ShouldNotBeNull();
 
     [Theory]
     [InlineData(0, 1)]
@@ -164,7 +166,7 @@ public sealed class RevisionGapTests
     [InlineData(0, long.MaxValue)]
     public void A_malformed_skip_changes_nothing(long target, long fallback)
     {
-        _store.Apply(1, SkipCommand.Encode(new(target, fallback))).IsSuccess.ShouldBeFalse();
+        _store.Apply(1, SkipRevisionsCommand.Encode(new(target, fallback))).IsSuccess.ShouldBeFalse();
         _store.Revision.ShouldBe(4);
     }
 
@@ -194,9 +196,9 @@ public sealed class RevisionGapTests
 
     private Watch Open(long from) => _store.Watches.Open(new(new(s_key.Memory, default)), from, () => _wakeUps++);
 
-    private void Put() => Apply(SnapshotRig.Put("k", "v"));
+    private void Put() => Apply(SnapshotFixture.Put("k", "v"));
 
-    private void Skip(long target) => Apply(SkipCommand.Encode(new(target, 10)));
+    private void Skip(long target) => Apply(SkipRevisionsCommand.Encode(new(target, 10)));
 
     private void Compact(long revision) => Apply(Command.Encode(CommandKind.Compact, new CompactionRequest { Revision = revision }));
 

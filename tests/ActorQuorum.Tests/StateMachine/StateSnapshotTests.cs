@@ -168,7 +168,7 @@ public sealed class StateSnapshotTests
     [Fact]
     public void A_state_of_a_newer_format_is_not_reported_as_damage()
     {
-        const byte Newer = StateHead.NewestFormat + 1;
+        const byte Newer = StateHeader.NewestFormat + 1;
         Should.Throw<NewerFormatException>(() => Restore(new StateStream([Newer, 1, 0, 0, 0])))
             .Message.ShouldContain($"the state has format {Newer}");
     }

@@ -67,7 +67,7 @@ public sealed class StoreSizeTests
         {
             Write(store, "key", ValueBytes);
             store.Space.SizeBytes.ShouldBeLessThan(store.Limits.QuotaBytes);
-            var revision = store.Compactions.FindSurplus();
+            var revision = store.Compactions.FindRevisionToCompact();
             if (revision == 0) continue;
             compactions++;
             Compact(store, revision);
@@ -85,7 +85,7 @@ public sealed class StoreSizeTests
         for (var i = 0; i < 5_000; i++)
         {
             Write(store, "key", ValueBytes);
-            if (store.Compactions.FindSurplus() is > 0 and var revision) Compact(store, revision);
+            if (store.Compactions.FindRevisionToCompact() is > 0 and var revision) Compact(store, revision);
             store.Space.SizeBytes.ShouldBeLessThan(store.Limits.QuotaBytes);
         }
     }
@@ -96,7 +96,7 @@ public sealed class StoreSizeTests
         var store = new KeyValueStore { Limits = { QuotaBytes = 1 << 20 } };
         for (var i = 0; i < 2_000; i++) Write(store, $"{i}", ValueBytes);
         store.Space.SizeBytes.ShouldBeGreaterThan(store.Limits.QuotaBytes);
-        store.Compactions.FindSurplus().ShouldBe(0);
+        store.Compactions.FindRevisionToCompact().ShouldBe(0);
     }
 
     [Fact]
@@ -105,7 +105,7 @@ public sealed class StoreSizeTests
         var store = new KeyValueStore { Limits = { QuotaBytes = 1 << 20 } };
         for (var i = 0; store.Space.SizeBytes < store.Limits.QuotaBytes; i++) Write(store, $"{i}", ValueBytes);
         store.Apply(1, Command.Encode(CommandKind.Txn, Do(Delete("\0", ToTheEnd)))).IsSuccess.ShouldBeTrue();
-        Compact(store, store.Compactions.FindSurplus());
+        Compact(store, store.Compactions.FindRevisionToCompact());
         store.Space.SizeBytes.ShouldBeLessThan(store.Limits.QuotaBytes / 4);
         store.Index.Current.Sizes.ShouldBe(RecountSizes(store));
     }

@@ -121,7 +121,7 @@ public sealed class WatchTests
         using var watch = _store.Watches.Open(new(new(Latin("b"), default)), 0, () => woken++);
         watch.TryWait().ShouldBeTrue();
         for (var i = 2; i <= 3000; i++) _store.Apply(1, Command.Encode(CommandKind.Txn, Do(Put("a"))));
-        _store.Announce();
+        _store.NotifyPublished();
         Compact(3000);
         _store.Watches.Source.History.Oldest.ShouldBeGreaterThan(1000);
         RunScheduled();
@@ -173,7 +173,7 @@ public sealed class WatchTests
         for (var i = 0; i < Puts; i++)
         {
             _store.Apply(1, Command.Encode(CommandKind.Put, new PutRequest { Key = Bytes($"k{i % 4}"), Value = Bytes($"{i}") }));
-            if (i % 3 == 0 || i == Puts - 1) _store.Announce();
+            if (i % 3 == 0 || i == Puts - 1) _store.NotifyPublished();
             if (i % 5000 == 4999) _store.Apply(1, Command.Encode(CommandKind.Compact, new CompactionRequest { Revision = i - 4500 }));
 
             // Let the readers catch up, because a compaction would cancel watches that are too far behind.
@@ -231,7 +231,7 @@ public sealed class WatchTests
     private void Apply(TxnRequest txn)
     {
         _store.Apply(1, Command.Encode(CommandKind.Txn, txn)).IsSuccess.ShouldBeTrue();
-        _store.Announce();
+        _store.NotifyPublished();
         RunScheduled();
     }
 
@@ -279,7 +279,7 @@ public sealed class WatchTests
         {
             _store.Watches.Run = _scheduled.Enqueue;
             for (var step = 0; step < 300; step++) Step();
-            _store.Announce();
+            _store.NotifyPublished();
             while (_scheduled.TryDequeue(out var action)) action();
             foreach (var reader in _readers)
             {
@@ -293,7 +293,7 @@ public sealed class WatchTests
             switch (_random.Next(10))
             {
                 case 0: Open(); break;
-                case 1: _store.Announce(); break;
+                case 1: _store.NotifyPublished(); break;
                 case 2: if (_scheduled.TryDequeue(out var action)) action(); break;
                 case 3 or 4: if (_readers.Count > 0) _readers[_random.Next(_readers.Count)].Read(this, _store); break;
                 case 5: if (_random.Next(8) == 0) Compact(); break;
@@ -380,7 +380,7 @@ public sealed class WatchTests
             {
                 if (!CanRead) return;
                 var changes = new List<KeyVersion>();
-                var next = _watch!.Next;
+                var next = _watch!.NextRevision;
                 var state = _watch.Read(changes, run._random.Next(1, 5), 100);
                 Changes.AddRange(changes.Select(FormatChange));
                 if (state == WatchState.Compacted)

@@ -10,9 +10,9 @@ namespace ActorQuorum.Tests.Values;
 /// <summary>A write that needs a damaged value has no effect until the value is healed.</summary>
 public sealed class BlockedWriteTests
 {
-    private static readonly string s_value = ValueRig.Text("a", 20_000);
+    private static readonly string s_value = ValueFixture.Text("a", 20_000);
 
-    private readonly ValueRig _rig = Create();
+    private readonly ValueFixture _fixture = Create();
 
     public static TheoryData<string> Names => [.. Commands.Keys];
 
@@ -20,7 +20,7 @@ public sealed class BlockedWriteTests
     {
         ["put with the previous value"] = Command.Encode(CommandKind.Put, Txns.Put("a", wantsPrevious: true).RequestPut),
         ["delete"] = Command.Encode(CommandKind.DeleteRange, Txns.Delete("a", "z", wantsPrevious: true).RequestDeleteRange),
-        ["comparison"] = StoredText.CompareAndSet("a", s_value, "new"),
+        ["comparison"] = StringCommands.CompareAndSet("a", s_value, "new"),
         ["read after a write"] = Command.Encode(CommandKind.Txn, Txns.Do(Txns.Put("b", s_value), Txns.Nested(Txns.Get("a", "z")))),
         ["processor that catches"] = ProcessFields.Encode("catch", default),
     };
@@ -32,39 +32,39 @@ public sealed class BlockedWriteTests
         var intact = Create();
         var expected = intact.Apply(Commands[name])!;
 
-        _rig.Damage("a");
-        _rig.Apply(Commands[name]).ShouldBeNull();
-        _rig.Store.Current.BlockingValue.ShouldBeSameAs(_rig.Find("a"));
-        _rig.Damage("a");
-        _rig.Digest.ShouldBe(Create().Digest);
+        _fixture.Damage("a");
+        _fixture.Apply(Commands[name]).ShouldBeNull();
+        _fixture.Store.Current.BlockingValue.ShouldBeSameAs(_fixture.Find("a"));
+        _fixture.Damage("a");
+        _fixture.Digest.ShouldBe(Create().Digest);
 
-        var result = _rig.Store.Continue();
-        for (; result is null; result = _rig.Store.Continue()) _rig.Store.Current.BackgroundWork?.Invoke();
+        var result = _fixture.Store.Continue();
+        for (; result is null; result = _fixture.Store.Continue()) _fixture.Store.Current.BackgroundWork?.Invoke();
         (result.Error, result.Revision).ShouldBe((null, expected.Revision));
         result.Payload.Span.SequenceEqual(expected.Payload.Span).ShouldBeTrue();
-        (_rig.Digest, _rig.UsedBytes, _rig.Memory.TakenBytes).ShouldBe((intact.Digest, intact.UsedBytes, 0));
+        (_fixture.Digest, _fixture.UsedBytes, _fixture.Memory.ReservedBytes).ShouldBe((intact.Digest, intact.UsedBytes, 0));
     }
 
     [Theory]
     [MemberData(nameof(Names))]
     public void A_refused_write_has_no_effect(string name)
     {
-        _rig.Damage("a");
-        _rig.Apply(Commands[name]).ShouldBeNull();
-        _rig.Store.RefuseBlocked().ShouldBe(Refusal.ValueLost.At(2));
-        _rig.Damage("a");
+        _fixture.Damage("a");
+        _fixture.Apply(Commands[name]).ShouldBeNull();
+        _fixture.Store.RejectBlocked().ShouldBe(Rejection.ValueLost.At(2));
+        _fixture.Damage("a");
 
         var intact = Create();
-        foreach (var rig in new[] { intact, _rig }) rig.Put("c", "later");
-        (_rig.Digest, _rig.UsedBytes, _rig.Values.New.SizeBytes).ShouldBe((intact.Digest, intact.UsedBytes, 0));
+        foreach (var fixture in new[] { intact, _fixture }) fixture.Put("c", "later");
+        (_fixture.Digest, _fixture.UsedBytes, _fixture.Values.WriteBuffer.SizeBytes).ShouldBe((intact.Digest, intact.UsedBytes, 0));
     }
 
-    private static ValueRig Create()
+    private static ValueFixture Create()
     {
-        var rig = new ValueRig(processors: new([KeyValuePair.Create<string, ProcessorHandler>("catch", Catch)]));
-        rig.Put("a", s_value);
-        rig.Values.New.WriteAll();
-        return rig;
+        var fixture = new ValueFixture(processors: new([KeyValuePair.Create<string, ProcessorHandler>("catch", Catch)]));
+        fixture.Put("a", s_value);
+        fixture.Values.WriteBuffer.WriteAll();
+        return fixture;
     }
 
     private static Bytes Catch(ProcessorTransaction store, Bytes payload)

@@ -19,7 +19,8 @@ public sealed class DiskQuotaTests
         var store = cluster["n1"].Store;
 
         // Keys stay in memory, and large values do not.
-        Task<long> PutAsync(int i) => store.PutAsync(ValueRig.Text($"{i}", isMemory ? ItemBytes : 10), ValueRig.Text("v", ItemBytes));
+        Task<long> PutAsync(int i) =>
+            store.PutAsync(ValueFixture.Text($"{i}", isMemory ? ItemBytes : 10), ValueFixture.Text("v", ItemBytes));
         for (var i = 0; i < QuotaBytes / ItemBytes; i++) await PutAsync(i).InTime();
         var refusal = await Should.ThrowAsync<QuorumException>(PutAsync(99).InTime());
         refusal.Error.ShouldBe(QuorumError.NoSpace);
@@ -35,7 +36,7 @@ public sealed class DiskQuotaTests
     {
         await using var cluster = await StartAsync(isMemory: false);
         for (var i = 0; i < 2 * QuotaBytes / ItemBytes; i++)
-            await cluster["n1"].Store.PutAsync("a", ValueRig.Text("a", ItemBytes)).InTime();
+            await cluster["n1"].Store.PutAsync("a", ValueFixture.Text("a", ItemBytes)).InTime();
         cluster["n1"].Status.StoreSizeBytes.ShouldBeLessThan(QuotaBytes + (2 * ItemBytes));
     }
 

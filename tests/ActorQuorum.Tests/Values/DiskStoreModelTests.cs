@@ -39,7 +39,7 @@ public sealed class DiskStoreModelTests
         from lease in Gen.Elements(0, 0, 0, Lease)
         select new PutRequest
         {
-            Key = key, Value = Txns.Bytes(keepsValue ? "" : ValueRig.Text($"{name}", length)), IgnoreValue = keepsValue,
+            Key = key, Value = Txns.Bytes(keepsValue ? "" : ValueFixture.Text($"{name}", length)), IgnoreValue = keepsValue,
             PrevKv = wantsPrevious, Lease = lease,
         };
 
@@ -61,7 +61,7 @@ public sealed class DiskStoreModelTests
                 (3, Gen.Constant(new Step("watch", pair => pair.Watch([0], [0])))),
         (3, from key in Keys.Few from end in Keys.RangeEnd select new Step("watch a range", pair => pair.Watch(key, end))),
 
-        (25, Gen.Constant(new Step("write", pair => pair.Disk.Values.New.WriteAll()))));
+        (25, Gen.Constant(new Step("write", pair => pair.Disk.Values.WriteBuffer.WriteAll()))));
 
     private static readonly Gen<Step> s_indexStep = Gen.Frequency(
         (120, s_request),
@@ -96,12 +96,12 @@ public sealed class DiskStoreModelTests
         var (forks, movedBytes) = (0, 0L);
         Prop.ForAll(Gen.ArrayOf(s_step, 300).ToArbitrary(), script =>
         {
-            var pair = new Pair(new(ValueRig.Options with { CacheBytes = cacheBytes, InlineBytes = inlineBytes }, s_processors));
+            var pair = new Pair(new(ValueFixture.Options with { CacheBytes = cacheBytes, InlineBytes = inlineBytes }, s_processors));
             foreach (var step in script) step.Run(pair);
             pair.CheckState();
             pair.CheckValuesAreWritten(inlineBytes);
-            pair.Disk.Memory.TakenBytes.ShouldBe(0);
-            pair.Disk.Values.Damaged.Count.ShouldBe(0);
+            pair.Disk.Memory.ReservedBytes.ShouldBe(0);
+            pair.Disk.Values.RepairQueue.Count.ShouldBe(0);
             (forks, movedBytes) = (forks + pair.Disk.Forks, movedBytes + pair.MovedBytes);
         }).Check(FixedCases.From(firstSeed).WithMaxTest(5));
         Math.Min(forks, movedBytes).ShouldBeGreaterThan(0, "the scripts miss the cache and move values");
@@ -118,7 +118,7 @@ public sealed class DiskStoreModelTests
     public void Index_files_change_no_result_digest_or_size(
         int cacheBytes, int memoryBytes, int blockBytes, int segmentBytes, ulong firstSeed = FixedCases.Seed)
     {
-        var options = ValueRig.Options with
+        var options = ValueFixture.Options with
         {
             CacheBytes = cacheBytes, IndexMemoryBytes = memoryBytes, BlockBytes = blockBytes, FileBytes = segmentBytes,
         };
@@ -130,7 +130,7 @@ public sealed class DiskStoreModelTests
             foreach (var step in script) step.Run(pair);
             pair.Reopen();
             steps += pair.Steps;
-            pair.Disk.Memory.TakenBytes.ShouldBe(0);
+            pair.Disk.Memory.ReservedBytes.ShouldBe(0);
             (forks, movedBytes) = (forks + pair.Disk.Forks, movedBytes + pair.MovedBytes);
         }).Check(FixedCases.From(firstSeed).WithMaxTest(4));
         if (segmentBytes < 1000) steps.ShouldBeGreaterThan(0, "the scripts interrupt merges");
@@ -156,13 +156,13 @@ public sealed class DiskStoreModelTests
     {
         private readonly KeyValueStore _memory = new(processors: s_processors);
 
-        public Pair(ValueRig disk)
+        public Pair(ValueFixture disk)
         {
             Disk = disk;
             _memory.RaiseLevel(1, FeatureLevel.Current);
         }
 
-        public ValueRig Disk { get; }
+        public ValueFixture Disk { get; }
 
         public long MovedBytes { get; private set; }
 
@@ -178,7 +178,7 @@ public sealed class DiskStoreModelTests
 
         public void Process(byte[] key) => Apply(ProcessFields.Encode("copy", key));
 
-        public void Compact(int kept) => Write(StoredText.Compact(_memory.Revision - kept));
+        public void Compact(int kept) => Write(StringCommands.Compact(_memory.Revision - kept));
 
         public void Query(RangeRequest range)
         {
@@ -197,7 +197,7 @@ public sealed class DiskStoreModelTests
         public void Restart(bool hasReferences)
         {
             // A snapshot without references does not replace another one with the same index.
-            Write(StoredText.Put("restart", "now"));
+            Write(StringCommands.Put("restart", "now"));
             Disk.TakeSnapshot(hasReferences);
             Disk.Restart();
             CheckState();
@@ -217,7 +217,7 @@ public sealed class DiskStoreModelTests
             if (Disk.Flush().References!.Keys is null) return;
 
             // The size depends only on the content, so a store that has just imported it has the same.
-            var fresh = IndexRig.Create();
+            var fresh = IndexFixture.Create();
             fresh.Import(StateStream.Of(_memory));
             Disk.Measure().ShouldBe(fresh.Store.View.Index.Sizes);
             CheckState();
@@ -247,8 +247,8 @@ public sealed class DiskStoreModelTests
 
         public void Transfer(bool isWhole)
         {
-            var known = (Disk.Snapshots.Newest?.References?.Keys as FileList)?.Head.Revision;
-            var sender = IndexRig.Create();
+            var known = (Disk.Snapshots.Newest?.References?.Keys as SSTableManifest)?.Header.Revision;
+            var sender = IndexFixture.Create();
             sender.Import(StateStream.Of(_memory));
             var file = (ExpandedSnapshot)sender.Snapshots.Open(sender.Flush());
             file.Since = !isWhole && known >= _memory.Compacted ? known : 0;
@@ -267,7 +267,7 @@ public sealed class DiskStoreModelTests
 
         public void CheckValuesAreWritten(int inlineBytes)
         {
-            Disk.Values.New.WriteAll();
+            Disk.Values.WriteBuffer.WriteAll();
             var diskBytes = 0L;
             foreach (var slot in Disk.Store.View.Index.All())
             {

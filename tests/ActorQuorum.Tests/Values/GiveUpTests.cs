@@ -19,16 +19,16 @@ public sealed class GiveUpTests
     [Fact]
     public void Giving_up_deletes_a_current_value_compacts_an_old_one_and_can_be_repeated()
     {
-        var rig = new ValueRig();
-        foreach (var key in new[] { "old", "current", "old", "kept" }) rig.Put(key, ValueRig.Text(key));
+        var fixture = new ValueFixture();
+        foreach (var key in new[] { "old", "current", "old", "kept" }) fixture.Put(key, ValueFixture.Text(key));
 
-        rig.Apply(new GiveUpCommand(0, [("old"u8.ToArray(), 2)]).Encode())!.Error.ShouldBeNull();
-        (rig.Store.Revision, rig.Store.Compacted, rig.Store.View.Index.Live).ShouldBe((5, 4, 3));
+        fixture.Apply(new DiscardValuesCommand(0, [("old"u8.ToArray(), 2)]).Encode())!.Error.ShouldBeNull();
+        (fixture.Store.Revision, fixture.Store.Compacted, fixture.Store.View.Index.Live).ShouldBe((5, 4, 3));
 
-        var both = new GiveUpCommand(0, [("old"u8.ToArray(), 2), ("current"u8.ToArray(), 3), ("kept"u8.ToArray(), 4)]).Encode();
-        foreach (var _ in s_names) rig.Apply(both);
-        (rig.Store.Revision, rig.Store.Compacted).ShouldBe((6, 6));
-        StoredText.ReadContent(rig.Store).Keys.ShouldBe(["kept", "old"], ignoreOrder: true);
+        var both = new DiscardValuesCommand(0, [("old"u8.ToArray(), 2), ("current"u8.ToArray(), 3), ("kept"u8.ToArray(), 4)]).Encode();
+        foreach (var _ in s_names) fixture.Apply(both);
+        (fixture.Store.Revision, fixture.Store.Compacted).ShouldBe((6, 6));
+        StringCommands.ReadContent(fixture.Store).Keys.ShouldBe(["kept", "old"], ignoreOrder: true);
     }
 
     [Theory]
@@ -51,12 +51,12 @@ public sealed class GiveUpTests
         foreach (var name in s_names) (await cluster.GetAsync(name, "returned")).ShouldBe("");
 
         foreach (var name in s_names) cluster.Damage(name, compared);
-        var write = n1.ProposeAsync(StoredText.CompareAndSet("compared", compared, "swapped"));
+        var write = n1.ProposeAsync(StringCommands.CompareAndSet("compared", compared, "swapped"));
         await cluster.WaitUntilBlockedAsync(s_names);
         (await Should.ThrowAsync<QuorumException>(() => GiveUpAsync(n1, "returned"))).Message.ShouldContain("until the key compared");
 
-        (await GiveUpAsync(n1, "compared")).RefusedIndex.ShouldBeGreaterThan(0);
-        (await write.InTime()).Error.ShouldBe(Refusal.ValueLost.Error);
+        (await GiveUpAsync(n1, "compared")).RejectedIndex.ShouldBeGreaterThan(0);
+        (await write.InTime()).Error.ShouldBe(Rejection.ValueLost.Error);
         await n1.Store.PutAsync("later", "1").InTime();
         foreach (var name in s_names)
             (await cluster.GetAsync(name, "compared"), await cluster.GetAsync(name, "later")).ShouldBe((null, "1"));
@@ -82,7 +82,7 @@ public sealed class GiveUpTests
         await cluster.WaitUntilBlockedAsync(s_names[..2]);
 
         (await Should.ThrowAsync<QuorumException>(() => GiveUpAsync(cluster["n1"], "a"))).Message.ShouldContain("n3 did not respond");
-        await cluster["n1"].LostKeys.GiveUpAsync(null, ignoresAbsent: true, default).InTime();
+        await cluster["n1"].LostKeys.DiscardAsync(null, ignoresAbsent: true, default).InTime();
         await cluster.StartAsync("n3");
 
         foreach (var name in s_names) (await cluster.GetAsync(name, "a"), await cluster.GetAsync(name, "b")).ShouldBe((null, null));
@@ -115,7 +115,7 @@ public sealed class GiveUpTests
 
         if (isAppliedAfterTheSurvey)
         {
-            var command = new GiveUpCommand(cluster["n1"].Status.AppliedIndex + 1, [("a"u8.ToArray(), 2)]);
+            var command = new DiscardValuesCommand(cluster["n1"].Status.AppliedIndex + 1, [("a"u8.ToArray(), 2)]);
             await cluster["n1"].ProposeAsync(command.Encode()).InTime();
             foreach (var name in s_names) (await cluster.GetAsync(name, "a"), await cluster.GetAsync(name, "b")).ShouldBe((null, null));
             cluster.Loggers.Has("n3 has applied entry").ShouldBeTrue();
@@ -158,6 +158,6 @@ public sealed class GiveUpTests
         await cluster.ExportAsync("n1");
     }
 
-    private static Task<ActorQuorum.Node.GivenUp> GiveUpAsync(QuorumNode node, string key) =>
-        node.LostKeys.GiveUpAsync(new HashSet<string> { key }, ignoresAbsent: false, default).InTime();
+    private static Task<ActorQuorum.Node.DiscardResult> GiveUpAsync(QuorumNode node, string key) =>
+        node.LostKeys.DiscardAsync(new HashSet<string> { key }, ignoresAbsent: false, default).InTime();
 }

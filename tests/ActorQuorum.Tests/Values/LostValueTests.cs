@@ -23,7 +23,7 @@ public sealed class LostValueTests
         await cluster.StopAsync("n3");
 
         var revision = await cluster["n1"].Store.PutAsync("b", "later").InTime();
-        (await cluster["n1"].ProposeAsync(StoredText.Compact(revision)).InTime()).Error.ShouldBeNull();
+        (await cluster["n1"].ProposeAsync(StringCommands.Compact(revision)).InTime()).Error.ShouldBeNull();
         foreach (var name in new[] { "n1", "n2" }) await cluster.GetAsync(name, "b");
         cluster.Damage("n3", value);
 
@@ -41,9 +41,9 @@ public sealed class LostValueTests
         var (node, value) = (cluster["n1"], await cluster.PutAsync("a"));
         cluster.Damage("n1", value);
 
-        var read = await node.QueryAsync(StoredText.Get("a"), Consistency.Linearizable).InTime();
-        var write = await node.ProposeAsync(StoredText.CompareAndSet("a", value, "swapped")).InTime();
-        new[] { read, write }.ShouldAllBe(result => result == Refusal.ValueLost.At(2));
+        var read = await node.QueryAsync(StringCommands.Get("a"), Consistency.Linearizable).InTime();
+        var write = await node.ProposeAsync(StringCommands.CompareAndSet("a", value, "swapped")).InTime();
+        new[] { read, write }.ShouldAllBe(result => result == Rejection.ValueLost.At(2));
         cluster.Loggers.Has("No member has supplied an intact copy of the corrupt value of key a, revision 2").ShouldBeTrue();
 
         // Without a snapshot, replaying the log would restore the value, and then apply the write that was refused.

@@ -18,7 +18,7 @@ public sealed class SnapshotInstallTests
         var kept = await cluster.PutAsync("kept", 100_000);
         await cluster.SnapshotAsync(name);
         await cluster.StopAsync(name);
-        for (var i = 0; i < 10; i++) await leader.Store.PutAsync($"added{i}", ValueRig.Text($"{i}")).InTime();
+        for (var i = 0; i < 10; i++) await leader.Store.PutAsync($"added{i}", ValueFixture.Text($"{i}")).InTime();
         foreach (var other in cluster.Nodes) await cluster.SnapshotAsync(other.Status.Self.Name);
 
         var member = await cluster.StartAsync(name, Change);
@@ -28,7 +28,7 @@ public sealed class SnapshotInstallTests
             "the member has caught up");
         member.Status.ValueFilesSizeBytes.ShouldBeLessThan(150_000);
         (await cluster.GetAsync(name, "kept")).ShouldBe(kept);
-        (await cluster.GetAsync(name, "added9")).ShouldBe(ValueRig.Text("9"));
+        (await cluster.GetAsync(name, "added9")).ShouldBe(ValueFixture.Text("9"));
         cluster.Loggers.Has("is restarting to load the snapshot").ShouldBe(lacksMemory);
 
         NodeOptions Change(NodeOptions options) => options with

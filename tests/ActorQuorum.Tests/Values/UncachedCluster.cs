@@ -54,7 +54,7 @@ internal sealed class UncachedCluster(int count) : DiskCluster(count)
     public async Task<string> PutAsync(string key, int length = 1000)
     {
         // The first value has left memory by the time the second one is in a file.
-        var (value, next) = (ValueRig.Text(key, length), ValueRig.Text($"after {key}", 100));
+        var (value, next) = (ValueFixture.Text(key, length), ValueFixture.Text($"after {key}", 100));
         await Nodes.First().Store.CommitAsync(new StoreTransaction().Put(key, value).Put("next", next)).InTime();
         await Eventually.ShouldBeAsync(() => Nodes.All(node => Find(node.Status.Self.Name, "values", next) is not null), "it is written");
         return value;

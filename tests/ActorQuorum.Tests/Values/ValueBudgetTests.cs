@@ -24,13 +24,13 @@ public sealed class ValueBudgetTests
     [Fact]
     public void A_processor_reads_only_the_values_of_a_range_that_it_uses()
     {
-        var rig = new ValueRig(processors: new([KeyValuePair.Create<string, ProcessorHandler>("last", Last)]));
-        rig.Fill(keys: 20);
-        var readBefore = rig.Files.ReadBytes;
+        var fixture = new ValueFixture(processors: new([KeyValuePair.Create<string, ProcessorHandler>("last", Last)]));
+        fixture.Fill(keys: 20);
+        var readBefore = fixture.Files.ReadBytes;
 
-        var result = rig.Apply(ProcessFields.Encode("last", []))!;
+        var result = fixture.Apply(ProcessFields.Encode("last", []))!;
 
-        (result.Payload.Length, rig.Files.ReadBytes - readBefore, rig.BytesReadWhileApplying).ShouldBe((1000, 1000, 0));
+        (result.Payload.Length, fixture.Files.ReadBytes - readBefore, fixture.BytesReadWhileApplying).ShouldBe((1000, 1000, 0));
 
         static Bytes Last(ProcessorTransaction store, Bytes payload) => store.Range(StoreRange.All)[19].Value;
     }
@@ -42,8 +42,8 @@ public sealed class ValueBudgetTests
     {
         // The estimate reads no values, so these gigabytes need not exist.
         var index = new KeyIndexBuilder(minDiskBytes: 65);
-        var value = new ValueReference(new ValueRig().Values, Location: 0, Length: 1 << 20, Crc: 0);
-        foreach (var key in Enumerable.Range(0, 2000).Select(number => Encoding.UTF8.GetBytes(ValueRig.Key(number))))
+        var value = new ValueReference(new ValueFixture().Values, Location: 0, Length: 1 << 20, Crc: 0);
+        foreach (var key in Enumerable.Range(0, 2000).Select(number => Encoding.UTF8.GetBytes(ValueFixture.Key(number))))
             index.Add(key, KeyVersion.Restored(key, revision: 1, createRevision: 1, version: 1, value, lease: 0));
         var root = index.Build(revision: 1, compacted: 1, RevisionGaps.None, leases: []).Current;
         var txn = Txns.Txn([.. Enumerable.Repeat(Txns.Value("a", Compare.Types.CompareResult.Equal, "v", "z"), passes)], []);
@@ -71,11 +71,12 @@ public sealed class ValueBudgetTests
     [Fact]
     public async Task A_watch_whose_revision_can_never_be_loaded_says_so()
     {
-        var rig = new ValueRig();
-        rig.Fill(keys: 20);
-        rig.Store.Watches.MaxLoadedBytes = 999;
+        var fixture = new ValueFixture();
+        fixture.Fill(keys: 20);
+        fixture.Store.Watches.MaxLoadedBytes = 999;
 
-        var changes = StoreWatch.ReadAsync(rig.Store.Watches, StoreRange.All.Interval, from: 2, now: 0, CancellationToken.None);
+        var changes = StoreWatch.ReadAsync(
+            fixture.Store.Watches, StoreRange.All.Interval, fromRevision: 2, currentRevision: 0, CancellationToken.None);
 
         var refused = await Should.ThrowAsync<QuorumException>(() => changes.FirstAsync().AsTask().InTime());
         refused.Error.ShouldBe(QuorumError.TooLarge);
@@ -86,14 +87,14 @@ public sealed class ValueBudgetTests
     public void Reclaiming_leaves_room_for_the_snapshot()
     {
         const int snapshotBytes = 30_000;
-        var rig = new ValueRig();
-        rig.Fill(keys: 200);
-        rig.Fill(keys: 200, every: 2);
-        rig.Compact();
-        rig.Disk.CapacityBytes = rig.Disk.UsedBytes + 50_000;
+        var fixture = new ValueFixture();
+        fixture.Fill(keys: 200);
+        fixture.Fill(keys: 200, every: 2);
+        fixture.Compact();
+        fixture.Disk.CapacityBytes = fixture.Disk.UsedBytes + 50_000;
 
-        var pass = new ReclaimPass(rig.Values, mergesBelowBytes: 0) { SnapshotBytes = snapshotBytes };
-        while (!pass.IsFinished) pass.Advance(() => rig.Store.View.Index, budgetBytes: 500);
+        var pass = new ValueFileGcPass(fixture.Values, mergesBelowBytes: 0) { SnapshotBytes = snapshotBytes };
+        while (!pass.IsFinished) pass.Advance(() => fixture.Store.View.Index, budgetBytes: 500);
 
         pass.MovedBytes.ShouldBeInRange(1, (50_000 - snapshotBytes) / 2);
     }
@@ -103,12 +104,12 @@ public sealed class ValueBudgetTests
     [InlineData(FeatureLevel.ValueFiles, false)]
     public void Until_all_members_have_value_files_the_leader_compacts_for_their_memory(int level, bool compacts)
     {
-        var store = new KeyValueStore { Values = new(new SimulatedDisk(1), "data/values", ValueRig.Options) };
-        store.Limits.FormerQuotaBytes = 100_000;
+        var store = new KeyValueStore { Values = new(new SimulatedDisk(1), "data/values", ValueFixture.Options) };
+        store.Limits.LegacyQuotaBytes = 100_000;
         store.RaiseLevel(1, level);
 
-        for (var i = 0; i < 80; i++) store.Apply(2 + i, StoredText.Put("key", ValueRig.Text($"{i}")));
+        for (var i = 0; i < 80; i++) store.Apply(2 + i, StringCommands.Put("key", ValueFixture.Text($"{i}")));
 
-        (store.Compactions.FindSurplus() > 0).ShouldBe(compacts);
+        (store.Compactions.FindRevisionToCompact() > 0).ShouldBe(compacts);
     }
 }

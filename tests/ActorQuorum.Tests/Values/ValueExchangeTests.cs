@@ -7,16 +7,16 @@ namespace ActorQuorum.Tests.Values;
 /// <summary>The requests and replies that heal a damaged value.</summary>
 public sealed class ValueExchangeTests
 {
-    private static readonly byte[] s_value = Encoding.UTF8.GetBytes(ValueRig.Text("a"));
+    private static readonly byte[] s_value = Encoding.UTF8.GetBytes(ValueFixture.Text("a"));
 
-    private readonly ValueRig _rig = new();
-    private readonly ValueActorRig _actor;
+    private readonly ValueFixture _fixture = new();
+    private readonly ValueActorFixture _actor;
 
     public ValueExchangeTests()
     {
-        _rig.Put("a", ValueRig.Text("a"));
-        _rig.Values.New.WriteAll();
-        _actor = new(_rig);
+        _fixture.Put("a", ValueFixture.Text("a"));
+        _fixture.Values.WriteBuffer.WriteAll();
+        _actor = new(_fixture);
     }
 
     [Fact]
@@ -29,8 +29,8 @@ public sealed class ValueExchangeTests
 
         _actor.Receive(new ValueReply(first.Number, [new(new byte[700], IsCompacted: false)]));
         _actor.Receive(new ValueReply(second.Number, [new(s_value.AsMemory(300), IsCompacted: false)]));
-        _rig.Get("a").ShouldBe(ValueRig.Text("a"));
-        (_rig.Values.Damaged.Totals, _actor.WantsSnapshot).ShouldBe(((1, 1), true));
+        _fixture.Get("a").ShouldBe(ValueFixture.Text("a"));
+        (_fixture.Values.RepairQueue.Totals, _actor.WantsSnapshot).ShouldBe(((1, 1), true));
     }
 
     [Theory]
@@ -41,7 +41,7 @@ public sealed class ValueExchangeTests
     {
         _actor.Receive(new ValueReply(AskForDamagedValue().Number, [new(new byte[length], IsCompacted: false)]));
         _actor.Log.Errors.ShouldHaveSingleItem().ShouldContain("corrupt value of key a, revision 2");
-        (_rig.FileBytes, _rig.Values.Damaged.Totals.Healed).ShouldBe((1000, 0));
+        (_fixture.FileBytes, _fixture.Values.RepairQueue.Totals.Repaired).ShouldBe((1000, 0));
 
         _actor.Run(TimeSpan.FromSeconds(10.5));
         TakeSent<ValueRequest>().Values.ShouldHaveSingleItem().Offset.ShouldBe(0);
@@ -63,17 +63,17 @@ public sealed class ValueExchangeTests
         _actor.Run(TimeSpan.FromSeconds(20));
         _actor.Peers.Sent.ShouldBeEmpty();
         _actor.Receive(new ValueReply(request.Number, [new(s_value, IsCompacted: false)]));
-        _rig.Values.Damaged.Totals.Healed.ShouldBe(1);
+        _fixture.Values.RepairQueue.Totals.Repaired.ShouldBe(1);
     }
 
     [Fact]
     public void A_member_supplies_only_intact_values_and_says_which_are_compacted()
     {
-        _rig.Put("b", ValueRig.Text("old"));
-        _rig.Put("b", ValueRig.Text("b"));
-        _rig.Values.New.WriteAll();
-        _rig.Compact();
-        _rig.Damage("b");
+        _fixture.Put("b", ValueFixture.Text("old"));
+        _fixture.Put("b", ValueFixture.Text("b"));
+        _fixture.Values.WriteBuffer.WriteAll();
+        _fixture.Compact();
+        _fixture.Damage("b");
         _actor.Run(TimeSpan.Zero);
 
         byte[] a = [(byte)'a'], b = [(byte)'b'];
@@ -103,8 +103,8 @@ public sealed class ValueExchangeTests
 
     private ValueRequest AskForDamagedValue()
     {
-        _rig.Damage("a");
-        Should.Throw<ValueUnavailableException>(() => _rig.Get("a"));
+        _fixture.Damage("a");
+        Should.Throw<ValueUnavailableException>(() => _fixture.Get("a"));
         _actor.Run(TimeSpan.FromSeconds(0.1));
         return TakeSent<ValueRequest>();
     }

@@ -9,12 +9,12 @@ namespace ActorQuorum.Voting.Tests.Actors;
 [Trait("Row", "QC-14")]
 public sealed class EpochActorTests
 {
-    private readonly ActorRig _rig = new();
+    private readonly ActorFixture _fixture = new();
     private readonly ManualDisk _disk = new();
     private readonly IActorRef _actor;
 
     public EpochActorTests() =>
-        _actor = _rig.Context.Storage = _rig.Context.Start("storage", () => new EpochActor(_rig.Context, Store, _disk, 100));
+        _actor = _fixture.Context.Storage = _fixture.Context.Start("storage", () => new EpochActor(_fixture.Context, Store, _disk, 100));
 
     private MemoryEpochStore Store { get; } = new();
 
@@ -22,10 +22,10 @@ public sealed class EpochActorTests
     public void The_election_actor_is_notified_when_an_epoch_is_durable()
     {
         Save(1);
-        _rig.SentMessages.ShouldBeEmpty();
+        _fixture.SentMessages.ShouldBeEmpty();
         FinishJob();
         Store.Current.Counter.ShouldBe(1);
-        _rig.SentMessages.ShouldBe([new EpochDurable(1)]);
+        _fixture.SentMessages.ShouldBe([new EpochDurable(1)]);
     }
 
     [Fact]
@@ -38,7 +38,7 @@ public sealed class EpochActorTests
         FinishJob();
         Store.Current.Counter.ShouldBe(3);
         _disk.HasJob.ShouldBeFalse();
-        _rig.SentMessages.ShouldBe([new EpochDurable(1), new EpochDurable(3)]);
+        _fixture.SentMessages.ShouldBe([new EpochDurable(1), new EpochDurable(3)]);
     }
 
     [Fact]
@@ -46,7 +46,7 @@ public sealed class EpochActorTests
     {
         var stops = 0;
         Save(1);
-        _rig.Tell(_actor, new StopEpochs(() => stops++));
+        _fixture.Tell(_actor, new StopEpochs(() => stops++));
         stops.ShouldBe(0);
         FinishJob();
         stops.ShouldBe(1);
@@ -54,12 +54,12 @@ public sealed class EpochActorTests
         _disk.HasJob.ShouldBeFalse();
     }
 
-    private void Save(long sequence) => _rig.Tell(_actor, new SaveEpoch(new(new(new(1, 1), sequence), sequence)));
+    private void Save(long sequence) => _fixture.Tell(_actor, new SaveEpoch(new(new(new(1, 1), sequence), sequence)));
 
     private void FinishJob()
     {
         _disk.Finish();
-        _rig.Advance(TimeSpan.Zero);
+        _fixture.Advance(TimeSpan.Zero);
     }
 
     /// <summary>A disk that completes its current job only when the test calls <see cref="Finish"/>.</summary>

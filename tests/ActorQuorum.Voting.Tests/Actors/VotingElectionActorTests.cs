@@ -14,13 +14,13 @@ namespace ActorQuorum.Voting.Tests.Actors;
 /// <summary>The tests record each outgoing message together with the role that the application sees when it is sent.</summary>
 public sealed class VotingElectionActorTests
 {
-    private readonly ActorRig _rig = new();
+    private readonly ActorFixture _fixture = new();
     private readonly List<string> _actions = [];
     private readonly VotingActors _actors;
 
-    public VotingElectionActorTests() => _actors = VotingActors.Start(_rig.Context, new()
+    public VotingElectionActorTests() => _actors = VotingActors.Start(_fixture.Context, new()
     {
-        Options = new() { Self = ActorRig.Self, Seed = 1 }, Epochs = new MemoryEpochStore(), Peers = new RecordingPeers(this),
+        Options = new() { Self = ActorFixture.Self, Seed = 1 }, Epochs = new MemoryEpochStore(), Peers = new RecordingPeers(this),
         Logger = NullLogger.Instance, Stopped = stop => _actions.Add($"stop {stop.Reason}"),
     });
 
@@ -29,15 +29,15 @@ public sealed class VotingElectionActorTests
     [Trait("Row", "QC-14")]
     public void A_master_that_leaves_stops_acting_then_says_goodbye_and_then_stops()
     {
-        _rig.Advance(TimeSpan.FromSeconds(3));
+        _fixture.Advance(TimeSpan.FromSeconds(3));
         _actors.View.Status.Role.ShouldBe(VotingRole.Master);
-        _rig.Tell(_actors.Election, Connected(ActorRig.Other));
-        _rig.Advance(TimeSpan.FromSeconds(1));
+        _fixture.Tell(_actors.Election, Connected(ActorFixture.Other));
+        _fixture.Advance(TimeSpan.FromSeconds(1));
         _actors.View.Status.Connected.ShouldBe(["B"]);
         _actions.Clear();
 
         _actors.Leave();
-        _rig.Advance(TimeSpan.FromSeconds(3));
+        _fixture.Advance(TimeSpan.FromSeconds(3));
 
         _actions[0].ShouldBe("send Goodbye to B as None");
         _actions[..^1].ShouldAllBe(action => action == _actions[0]);
@@ -48,17 +48,17 @@ public sealed class VotingElectionActorTests
     [Trait("Row", "QC-1")]
     public void The_actor_connects_to_an_unknown_peer_before_replying()
     {
-        _rig.Tell(_actors.Election, Connected(ActorRig.Other));
+        _fixture.Tell(_actors.Election, Connected(ActorFixture.Other));
         _actions[..2].ShouldBe(["connect B 10.0.0.2:2", "send Beat to B as None"]);
     }
 
     [Fact]
     public void Raft_messages_are_ignored()
     {
-        var message = new Consensus(new TimeoutNow(0, ActorRig.Other.Id, ActorRig.Self.Id, 1, 1));
-        _rig.Tell(_actors.Election, PeerRouting.ToActorMessage(ActorRig.Other.Id, message));
-        _rig.Tell(_actors.Election, RefusedMessage.Instance);
-        _rig.Lifetime.HasEnded.ShouldBeFalse();
+        var message = new Consensus(new TimeoutNow(0, ActorFixture.Other.Id, ActorFixture.Self.Id, 1, 1));
+        _fixture.Tell(_actors.Election, PeerRouting.ToActorMessage(ActorFixture.Other.Id, message));
+        _fixture.Tell(_actors.Election, IgnoredMessage.Instance);
+        _fixture.Lifetime.HasEnded.ShouldBeFalse();
     }
 
     private static UnknownPeerConnected Connected(VotingMember member) =>

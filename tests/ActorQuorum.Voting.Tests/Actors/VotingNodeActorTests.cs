@@ -11,16 +11,16 @@ namespace ActorQuorum.Voting.Tests.Actors;
 
 public sealed class VotingNodeActorTests
 {
-    private readonly ActorRig _rig = new();
-    private readonly VotingView _view = new(ActorRig.Self);
+    private readonly ActorFixture _fixture = new();
+    private readonly VotingView _view = new(ActorFixture.Self);
     private readonly List<VotingStop> _stops = [];
     private readonly IActorRef _actor;
 
     public VotingNodeActorTests()
     {
-        Discovery = new(new NoBroadcast(), 1, ActorRig.Self, NullLogger.Instance, new(TimeProvider.System, TimeSpan.FromSeconds(10)));
+        Discovery = new(new NoBroadcast(), 1, ActorFixture.Self, NullLogger.Instance, new(TimeProvider.System, TimeSpan.FromSeconds(10)));
         var schedule = new AnnouncementSchedule(TimeSpan.FromMilliseconds(100), TimeSpan.FromSeconds(5), seed: 1);
-        _actor = _rig.Context.Start("node", () => new VotingNodeActor(_rig.Context, _view, Discovery, schedule, _stops.Add, 100));
+        _actor = _fixture.Context.Start("node", () => new VotingNodeActor(_fixture.Context, _view, Discovery, schedule, _stops.Add, 100));
     }
 
     private PeerDiscovery Discovery { get; }
@@ -30,9 +30,9 @@ public sealed class VotingNodeActorTests
     public void The_node_announces_itself_sooner_when_it_is_alone_or_has_lost_a_peer()
     {
         AnnouncementsWithin(ticks: 10).ShouldBe(4);
-        _view.Update(new ElectionSnapshot(default, null, default, [new(ActorRig.Other, MemberState.Live, false)]));
+        _view.Update(new ElectionSnapshot(default, null, default, [new(ActorFixture.Other, MemberState.Live, false)]));
         AnnouncementsWithin(ticks: 40).ShouldBe(1);
-        _rig.Tell(_actor, AnnounceSoon.Instance);
+        _fixture.Tell(_actor, AnnounceSoon.Instance);
         AnnouncementsWithin(ticks: 1).ShouldBe(1);
     }
 
@@ -40,23 +40,23 @@ public sealed class VotingNodeActorTests
     [Trait("Row", "QC-1")]
     public void Discovered_nodes_are_forwarded_to_the_election_actor()
     {
-        _rig.Tell(_actor, new NodeFound(ActorRig.Other));
-        _rig.SentMessages.ShouldBe([new PeerFound(ActorRig.Other)]);
+        _fixture.Tell(_actor, new NodeFound(ActorFixture.Other));
+        _fixture.SentMessages.ShouldBe([new PeerFound(ActorFixture.Other)]);
     }
 
     [Fact]
     public void The_node_stops_when_the_election_has_ended()
     {
         var stop = new VotingStop(VotingStopReason.Dispatched, "");
-        _rig.Tell(_actor, new ElectionEnded(stop));
+        _fixture.Tell(_actor, new ElectionEnded(stop));
         _stops.ShouldBe([stop]);
     }
 
     [Fact]
     public void A_Raft_message_is_ignored()
     {
-        _rig.Tell(_actor, new FromPeer(ActorRig.Other.Id, new Forward(1, RequestKind.Query, default, TimeSpan.Zero)));
-        (_rig.Lifetime.HasEnded, _rig.SentMessages.Count).ShouldBe((false, 0));
+        _fixture.Tell(_actor, new FromPeer(ActorFixture.Other.Id, new Forward(1, RequestKind.Query, default, TimeSpan.Zero)));
+        (_fixture.Lifetime.HasEnded, _fixture.SentMessages.Count).ShouldBe((false, 0));
     }
 
     private long AnnouncementsWithin(int ticks)
@@ -64,8 +64,8 @@ public sealed class VotingNodeActorTests
         var before = Discovery.Counters.Sent;
         for (var i = 0; i < ticks; i++)
         {
-            _rig.Advance(TimeSpan.FromMilliseconds(100));
-            _rig.Tell(_actor, NodeTick.Instance);
+            _fixture.Advance(TimeSpan.FromMilliseconds(100));
+            _fixture.Tell(_actor, NodeTick.Instance);
         }
 
         return Discovery.Counters.Sent - before;

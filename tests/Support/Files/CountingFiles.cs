@@ -23,7 +23,7 @@ internal sealed class CountingFiles(IFileSystem inner, string suffix = ".val") :
     /// <summary>Called on the reading thread before each read of a value file.</summary>
     public Action? BeforeRead { get; set; }
 
-    public DescriptorAccount Descriptors => inner.Descriptors;
+    public FileDescriptorBudget Descriptors => inner.Descriptors;
 
     public void CreateDirectory(string directory) => inner.CreateDirectory(directory);
 

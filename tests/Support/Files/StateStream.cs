@@ -39,14 +39,14 @@ internal sealed class StateStream(byte[] bytes) : ISnapshotSink, ISnapshotSource
     {
         if (into.Length > MaxRemainingBytes)
         {
-            throw Damaged("the state is incomplete");
+            throw CorruptionError("the state is incomplete");
         }
 
         CollectionsMarshal.AsSpan(_bytes).Slice(_read, into.Length).CopyTo(into);
         _read += into.Length;
     }
 
-    public SnapshotDamagedException Damaged(string what) => new("memory", _read, what);
+    public SnapshotDamagedException CorruptionError(string what) => new("memory", _read, what);
 
-    public NewerFormatException Newer(string what) => new("memory", _read, what);
+    public NewerFormatException NewerFormatError(string what) => new("memory", _read, what);
 }

@@ -69,7 +69,7 @@ internal class FakeJournalCluster(ulong clusterId) : IStoreGateway
         return id =>
         {
             var copy = createCopy(id);
-            copy.Apply(SkipCommand.Encode(new(Target: (long)id << 20, Fallback: 2)));
+            copy.Apply(SkipRevisionsCommand.Encode(new(Target: (long)id << 20, Fallback: 2)));
             return copy.Raise(Level);
         };
     }
@@ -85,11 +85,11 @@ internal class FakeJournalCluster(ulong clusterId) : IStoreGateway
 
     public KeyValue? Get(ByteString key)
     {
-        var request = new RangeRequest { Key = key, Revision = ShareGuard.MappedRevision };
+        var request = new RangeRequest { Key = key, Revision = JournalRoutingGuard.MappedRevision };
         return RangeResponse.Parser.ParseFrom(Query(Command.Encode(CommandKind.Range, request)).Payload.Span).Kvs.FirstOrDefault();
     }
 
-    public void SkipRevisions(int count) => Apply(SkipCommand.Encode(new(Target: Revision + count, Fallback: 2)));
+    public void SkipRevisions(int count) => Apply(SkipRevisionsCommand.Encode(new(Target: Revision + count, Fallback: 2)));
 
     public CommandResult Propose(ReadOnlyMemory<byte> command)
     {
@@ -99,8 +99,8 @@ internal class FakeJournalCluster(ulong clusterId) : IStoreGateway
 
         // An older leader accepts an append with newer flags, and finds it malformed only when it applies the append.
         var needed = CommandSet.Current.GetLevel(command);
-        if ((kind == CommandKind.Append ? FeatureLevel.Appends : needed) > Math.Min(Level, MaxLevel)) return Refusal.UnknownCommand.At(0);
-        if (needed > MaxLevel) return Refusal.MalformedMessage.At(0);
+        if ((kind == CommandKind.Append ? FeatureLevel.Appends : needed) > Math.Min(Level, MaxLevel)) return Rejection.UnknownCommand.At(0);
+        if (needed > MaxLevel) return Rejection.MalformedMessage.At(0);
         if (kind == CommandKind.PurgeJournal && JournalPurge.Read(request) is { Revision: > 0 })
             command = JournalPurge.AddReport(command, PurgeReports-- > 0 ? ["slow"] : []);
         var now = Now ?? Scheduler.Time.GetUtcNow();

@@ -66,7 +66,7 @@ internal class FakeJournalClusters(Func<ulong, FakeJournalCluster> create, int l
 
     public QuorumStore Open(string name, Func<Task>? beforeRequest = null) => new(new Gateway(this, name, beforeRequest));
 
-    public ClusterLinks Link(IEnumerable<string> named, Func<Task>? beforeRequest = null) =>
+    public ClusterConnections Link(IEnumerable<string> named, Func<Task>? beforeRequest = null) =>
         new(named.ToDictionary(name => name, name => Open(name, beforeRequest)), cluster => Open(cluster.Endpoints, beforeRequest));
 
     /// <summary>Starts a process. It names the first cluster and the given ones, and finds the others in the map.</summary>
@@ -76,7 +76,7 @@ internal class FakeJournalClusters(Func<ulong, FakeJournalCluster> create, int l
         new JournalGrowth(Start().Router) { FirstEndpoints = "first" }.AddAsync(name, name, relieves, default);
 
     public Task<JournalMap> AcceptAsync(string name, params string[] named) =>
-        new JournalGrowth(new(Link(["first", .. named]), TestEvents.Keys) { TakesAnyMap = true }).AcceptAsync(name, null, default);
+        new JournalGrowth(new(Link(["first", .. named]), TestEvents.Keys) { AcceptsAnyMap = true }).AcceptAsync(name, null, default);
 
     private sealed class Gateway(FakeJournalClusters clusters, string name, Func<Task>? beforeRequest) : IStoreGateway
     {

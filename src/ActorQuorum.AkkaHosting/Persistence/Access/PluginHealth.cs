@@ -16,13 +16,14 @@ internal static class PluginHealth
     /// cluster.
     /// </summary>
     public static async Task<PersistenceHealthCheckResult> CheckAsync(
-        ActorSystem system, PluginSettings settings, Task<PersistenceHealthCheckResult> breaker, CancellationToken cancellationToken)
+        ActorSystem system, PluginSettings settings, Task<PersistenceHealthCheckResult> circuitBreakerCheck,
+        CancellationToken cancellationToken)
     {
-        var result = await breaker.ConfigureAwait(false);
+        var result = await circuitBreakerCheck.ConfigureAwait(false);
         try
         {
-            var router = PluginStore.Of(system).GetRouter(settings.KeyPrefix);
-            var clusters = await JournalSurvey.RunAsync(router, s_timeout, cancellationToken).ConfigureAwait(false);
+            var router = PluginConnections.Of(system).GetRouter(settings.KeyPrefix);
+            var clusters = await JournalStatusPoll.RunAsync(router, s_timeout, cancellationToken).ConfigureAwait(false);
             var problems = clusters.Select(cluster => cluster.Problem).OfType<QuorumException>().ToList();
             if (problems.Count == 0) return result;
             var status = problems.Count < clusters.Count ? PersistenceHealthStatus.Degraded : PersistenceHealthStatus.Unhealthy;

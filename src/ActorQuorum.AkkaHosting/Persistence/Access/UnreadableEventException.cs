@@ -27,5 +27,5 @@ public sealed class UnreadableEventException : SerializationException
     /// Returns the exception to throw. Corruption is wrapped in an <see cref="InvalidDataException"/>, because applications catch that
     /// type.
     /// </summary>
-    internal Exception For(StoredEvent stored) => stored.Damage is null ? this : new InvalidDataException(Message, this);
+    internal Exception WrapIfCorrupt(StoredEvent stored) => stored.Corruption is null ? this : new InvalidDataException(Message, this);
 }

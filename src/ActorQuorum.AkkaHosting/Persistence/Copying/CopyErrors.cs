@@ -9,10 +9,10 @@ internal static class CopyErrors
     /// <summary>
     /// Whether an error may be caused by a single item that still has to be identified. ActorQuorum's own errors already name the item.
     /// </summary>
-    public static bool CanBeOfOneItem(Exception error) =>
+    public static bool MayBeCausedByOneItem(Exception error) =>
         error is not (OperationCanceledException or TimeoutException or QuorumException or UnreadableEventException);
 
-    public static async Task NameAsync(Task work, string action)
+    public static async Task AddContextAsync(Task work, string action)
     {
         try
         {

@@ -33,20 +33,20 @@ internal sealed class CopyRun
 
     private readonly ExtendedActorSystem _system;
     private readonly JournalCopyOptions _options;
-    private readonly CopyCounter _counter;
+    private readonly CopyProgressTracker _counter;
     private readonly CopySide _from;
     private readonly CopySide _to;
     private readonly CopySource _source;
-    private readonly PayloadProof _proof;
+    private readonly PayloadVerifier _verifier;
     private readonly ParallelOptions _parallel;
 
     /// <summary>The highest sequence number of each persistence ID in the target, after which the copy continues.</summary>
     private readonly ConcurrentDictionary<string, long> _copied = new();
 
-    public CopyRun(CopySystems systems, JournalCopyOptions options, CopyCounter counter, CancellationToken stop)
+    public CopyRun(CopySystems systems, JournalCopyOptions options, CopyProgressTracker counter, CancellationToken stop)
     {
         _system = systems.Events;
-        _proof = new(systems);
+        _verifier = new(systems);
         _options = options;
         _counter = counter;
         _from = new(systems, options.From, stop);
@@ -69,8 +69,8 @@ internal sealed class CopyRun
 
     private async Task<HashSet<string>> ListIdsAsync()
     {
-        await _from.ReadHighestAsync(CopySide.UnusedId).ConfigureAwait(false);
-        await _to.ReadHighestAsync(CopySide.UnusedId).ConfigureAwait(false);
+        await _from.ReadHighestAsync(CopySide.ProbePersistenceId).ConfigureAwait(false);
+        await _to.ReadHighestAsync(CopySide.ProbePersistenceId).ConfigureAwait(false);
         HashSet<string> ids = [.. _options.PersistenceIds ?? (_from.ListsAllIds ? [] : throw new ArgumentException(
             $"{_from.Name} may not list persistence IDs that have only snapshots, or whose events are all deleted. "
             + "Set PersistenceIds to the IDs in its tables, or to an empty list if there are no such IDs."))];
@@ -143,7 +143,7 @@ internal sealed class CopyRun
         {
             return await pages.MoveNextAsync();
         }
-        catch (Exception e) when (e is not (OperationCanceledException or QuorumException) && ByteSystem.FindUnknownId(e) is null)
+        catch (Exception e) when (e is not (OperationCanceledException or QuorumException) && RawPayloadSystem.FindUnknownId(e) is null)
         {
             foreach (var (id, copied) in _copied)
             {
@@ -176,7 +176,7 @@ internal sealed class CopyRun
         var page = await _source.ReadAsync(id, 1, highest).ConfigureAwait(false);
         if (page.Count == 0 && _copied[id] < highest)
             await _to.WriteAsync([new(new Persistent(Placeholder, highest, id, writerGuid: "copy"), [])], _copied).ConfigureAwait(false);
-        var endsEarlier = page.Count > 0 && _source.SkipsEvent(id, highest);
+        var isLastEventSkipped = page.Count > 0 && _source.SkipsEvent(id, highest);
         var newestSnapshot = await CopySnapshotsAsync(id).ConfigureAwait(false);
         var deletedTo = page is [var first, ..] ? first.Event.SequenceNr - 1 : highest;
         if (deletedTo > 0) await _to.DeleteAsync(id, deletedTo).ConfigureAwait(false);
@@ -195,7 +195,7 @@ internal sealed class CopyRun
             from = to + 1;
         }
 
-        var expected = endsEarlier ? _copied[id] : highest;
+        var expected = isLastEventSkipped ? _copied[id] : highest;
         if (await _to.ReadHighestAsync(id).ConfigureAwait(false) is var stored && stored != expected)
             throw Differs(id, $"the highest sequence number is {stored} instead of {expected}");
         _counter.Count(counts => counts with { VerifiedIds = counts.VerifiedIds + 1 });
@@ -222,7 +222,7 @@ internal sealed class CopyRun
                 _counter.Count(counts => counts with { ChangedTimestamps = counts.ChangedTimestamps + 1 });
 
             bool IsCopy(SelectedSnapshot? other) =>
-                other?.Metadata.SequenceNr == to && _proof.Compare(snapshot.Snapshot, other.Snapshot) is null;
+                other?.Metadata.SequenceNr == to && _verifier.Compare(snapshot.Snapshot, other.Snapshot) is null;
         }
 
         // Fail if the target has a newer snapshot than the source, because an actor would recover from it. It is not deleted, because it
@@ -247,14 +247,14 @@ internal sealed class CopyRun
         {
             if (source.SequenceNr != target.SequenceNr)
                 throw OnlyOneHas(id, Math.Min(source.SequenceNr, target.SequenceNr), isInSource: source.SequenceNr < target.SequenceNr);
-            var part = !PayloadProof.IsSameManifest(source.Manifest ?? "", target.Manifest ?? "") ? "the manifest"
+            var part = !PayloadVerifier.IsSameManifest(source.Manifest ?? "", target.Manifest ?? "") ? "the manifest"
                 : _to.ReadsTags && !tags.SequenceEqual(storedTags) ? "a tag"
-                : _proof.Compare(source.Payload, target.Payload);
+                : _verifier.Compare(source.Payload, target.Payload);
             if (part is not null) throw Differs(id, $"{part} of event {source.SequenceNr} is not the same");
         }
 
-        if ((expected.Skip(actual.Count).FirstOrDefault() ?? actual.Skip(expected.Count).FirstOrDefault()) is { } lone)
-            throw OnlyOneHas(id, lone.Event.SequenceNr, isInSource: expected.Count > actual.Count);
+        if ((expected.Skip(actual.Count).FirstOrDefault() ?? actual.Skip(expected.Count).FirstOrDefault()) is { } unmatched)
+            throw OnlyOneHas(id, unmatched.Event.SequenceNr, isInSource: expected.Count > actual.Count);
         return expected.Zip(actual).Count(pair => pair.First.Event.Timestamp is not 0 and var time && time != pair.Second.Event.Timestamp);
     }
 

@@ -11,10 +11,10 @@ namespace ActorQuorum.AkkaHosting.Persistence.Copying;
 /// <summary>
 /// Inspects and validates the HOCON configuration of the persistence plugins on one side (source or target) of a <see cref="JournalCopy"/>.
 /// </summary>
-/// <param name="all">The configuration of the actor system.</param>
+/// <param name="systemConfig">The configuration of the actor system.</param>
 /// <param name="plugins">The plugin IDs of this side.</param>
 /// <param name="side">The name of the option for this side (<c>From</c> or <c>To</c>), for error messages.</param>
-internal sealed class CopySettings(Config all, PersistencePlugins plugins, string side)
+internal sealed class CopySettings(Config systemConfig, PersistencePlugins plugins, string side)
 {
     public bool UsesQuorum => ListClasses().Any(type => type == typeof(QuorumJournal) || type == typeof(QuorumSnapshotStore));
 
@@ -28,7 +28,7 @@ internal sealed class CopySettings(Config all, PersistencePlugins plugins, strin
         var journal = GetClass(plugins.Journal, nameof(plugins.Journal), typeof(SnapshotStore), typeof(IReadJournalProvider));
         if (plugins.SnapshotStore is { } store)
             GetClass(store, nameof(plugins.SnapshotStore), typeof(AsyncWriteJournal), typeof(IReadJournalProvider));
-        if (all.GetConfig(plugins.Journal).GetConfig("event-adapter-bindings") is { IsEmpty: false })
+        if (systemConfig.GetConfig(plugins.Journal).GetConfig("event-adapter-bindings") is { IsEmpty: false })
         {
             throw new ArgumentException(
                 $"{plugins.Journal} has event adapters, which would change the copied events. Copy in an actor system without them.");
@@ -36,8 +36,10 @@ internal sealed class CopySettings(Config all, PersistencePlugins plugins, strin
 
         if (plugins.ReadJournal is not { } queries) return;
         GetClass(queries, nameof(plugins.ReadJournal), typeof(AsyncWriteJournal), typeof(SnapshotStore));
-        if (!all.HasPath($"{queries}.write-plugin")) return;
-        var read = all.GetString($"{queries}.write-plugin") is { Length: > 0 } id ? id : all.GetString("akka.persistence.journal.plugin");
+        if (!systemConfig.HasPath($"{queries}.write-plugin")) return;
+        var read = systemConfig.GetString($"{queries}.write-plugin") is { Length: > 0 } id
+            ? id
+            : systemConfig.GetString("akka.persistence.journal.plugin");
         if (FindClass(read) != journal || (journal == typeof(QuorumJournal) && GetKeyPrefix(read) != GetKeyPrefix(plugins.Journal)))
         {
             throw new ArgumentException(
@@ -45,23 +47,23 @@ internal sealed class CopySettings(Config all, PersistencePlugins plugins, strin
         }
     }
 
-    /// <summary>Returns the lines of HOCON that the plugins need in a <see cref="ByteSystem"/>.</summary>
+    /// <summary>Returns the lines of HOCON that the plugins need in a <see cref="RawPayloadSystem"/>.</summary>
     public IEnumerable<string> ListOverrides()
     {
         // Akka's replay filter would drop the events of an old writer that wrote again after a newer one.
         yield return $"{plugins.Journal}.replay-filter.mode = off";
 
         // Akka caches the first serializer that it finds for a type, so a query must select the same serializer as a replay.
-        var serializer = all.GetString($"{plugins.Journal}.serializer");
+        var serializer = systemConfig.GetString($"{plugins.Journal}.serializer");
         if (plugins.ReadJournal is not null && serializer is not null) yield return $"{plugins.ReadJournal}.serializer = \"{serializer}\"";
     }
 
     public IEnumerable<Type> ListClasses() => new[] { plugins.Journal, plugins.SnapshotStore }.Select(FindClass).OfType<Type>();
 
-    private string GetKeyPrefix(string id) => new PluginSettings(all.GetConfig(id), PluginSettings.JournalSection).KeyPrefix;
+    private string GetKeyPrefix(string id) => new PluginSettings(systemConfig.GetConfig(id), PluginSettings.JournalSection).KeyPrefix;
 
     private Type? FindClass(string? id) =>
-        !string.IsNullOrEmpty(id) && all.GetString($"{id}.class") is { Length: > 0 } name ? Type.GetType(name) : null;
+        !string.IsNullOrEmpty(id) && systemConfig.GetString($"{id}.class") is { Length: > 0 } name ? Type.GetType(name) : null;
 
     private Type GetClass(string id, string part, params Type[] otherKinds)
     {

@@ -30,11 +30,11 @@ internal sealed record CopiedEvent(IPersistentRepresentation Event, string[] Tag
 internal sealed class CopySide
 {
     public const int PageEvents = 500;
-    public const string UnusedId = "JournalCopy";
+    public const string ProbePersistenceId = "JournalCopy";
     private static readonly TimeSpan s_timeout = TimeSpan.FromMinutes(5);
 
     private readonly ExtendedActorSystem _system;
-    private readonly PayloadProof _proof;
+    private readonly PayloadVerifier _verifier;
     private readonly IActorRef _journal;
     private readonly IActorRef? _snapshots;
     private readonly string? _readJournal;
@@ -45,7 +45,7 @@ internal sealed class CopySide
     {
         var system = systems.Events;
         _system = system;
-        _proof = new(systems);
+        _verifier = new(systems);
         _cancellation = cancellation;
         Name = plugins.Journal;
         _journal = Akka.Persistence.Persistence.Instance.Apply(system).JournalFor(plugins.Journal);
@@ -54,7 +54,7 @@ internal sealed class CopySide
         if (Type.GetType(config.GetString("class")) == typeof(QuorumJournal))
         {
             var own = new PluginSettings(config, PluginSettings.JournalSection);
-            var router = PluginStore.Of(system).GetRouter(own.KeyPrefix);
+            var router = PluginConnections.Of(system).GetRouter(own.KeyPrefix);
             _quorum = (new(router, own.Sharing), own.GetSize("max-write-size"), own.KeyPrefix.Length);
         }
 
@@ -63,7 +63,7 @@ internal sealed class CopySide
         config = system.Settings.Config.GetConfig(store);
         if (Type.GetType(config.GetString("class")) != typeof(Snapshots.QuorumSnapshotStore)) return;
         var prefix = new PluginSettings(config, PluginSettings.SnapshotSection).KeyPrefix;
-        SnapshotIds = new SlicedBrowser(PluginStore.Of(systems.Snapshots).GetRouter(prefix)).ListSnapshotIdsAsync();
+        SnapshotIds = new SlicedBrowser(PluginConnections.Of(systems.Snapshots).GetRouter(prefix)).ListSnapshotIdsAsync();
     }
 
     public string Name { get; }
@@ -79,7 +79,7 @@ internal sealed class CopySide
     public bool ReadsTags => Queries is ICurrentEventsByPersistenceIdQuery;
 
     public async Task<long> ReadHighestAsync(string id) =>
-        ((RecoverySuccess)(await ReplayNamedAsync(id, 1, 0).ConfigureAwait(false))[^1]).HighestSequenceNr;
+        ((RecoverySuccess)(await ReplayWithDiagnosisAsync(id, 1, 0).ConfigureAwait(false))[^1]).HighestSequenceNr;
 
     /// <summary>
     /// Reads a page of events. It combines a replay with a query, because only a replay returns the manifests and only a query returns the
@@ -87,7 +87,7 @@ internal sealed class CopySide
     /// </summary>
     public async Task<List<CopiedEvent>> ReadAsync(string id, long from, long to)
     {
-        var events = (await ReplayNamedAsync(id, from, to).ConfigureAwait(false))
+        var events = (await ReplayWithDiagnosisAsync(id, from, to).ConfigureAwait(false))
             .OfType<ReplayedMessage>().Select(next => next.Persistent).ToList();
         Dictionary<long, string[]> tags = [];
         if (events.Count > 0 && Queries is ICurrentEventsByPersistenceIdQuery query)
@@ -129,25 +129,26 @@ internal sealed class CopySide
                 .TakeWhile((next, i) => next.Event.PersistenceId == first.PersistenceId && next.Event.SequenceNr == first.SequenceNr + i)
                 .Select(IPersistentRepresentation (next) => new TimedEvent(next.ToWrite())).ToImmutableList();
             var item = new JournalItem(first.PersistenceId, first.SequenceNr);
-            var writing = AskAsync(_journal, self => new WriteMessages([new AtomicWrite(run)], self, 1), answers: run.Count + 1);
-            await CopyErrors.NameAsync(writing, $"write {item}{(run.Count > 1 ? $" and the next {run.Count - 1}" : "")} to {Name}")
+            var writing = AskAsync(_journal, self => new WriteMessages([new AtomicWrite(run)], self, 1), responses: run.Count + 1);
+            await CopyErrors.AddContextAsync(writing, $"write {item}{(run.Count > 1 ? $" and the next {run.Count - 1}" : "")} to {Name}")
                 .ConfigureAwait(false);
-            RequireTaken(events[done].Event.Payload, item);
+            RequireBytesWereRead(events[done].Event.Payload, item);
             done += run.Count;
         }
     }
 
     public Task DeleteAsync(string id, long to) =>
-        CopyErrors.NameAsync(AskAsync(_journal, self => new DeleteMessagesTo(id, to, self)), $"delete up to {new JournalItem(id, to)}");
+        CopyErrors.AddContextAsync(
+            AskAsync(_journal, self => new DeleteMessagesTo(id, to, self)), $"delete up to {new JournalItem(id, to)}");
 
     /// <summary>Returns the newest snapshot between two sequence numbers, or null.</summary>
     public async Task<SelectedSnapshot?> LoadAsync(string id, long to, long from = 0)
     {
         try
         {
-            return await LoadUnnamedAsync(id, from, to).ConfigureAwait(false);
+            return await LoadCoreAsync(id, from, to).ConfigureAwait(false);
         }
-        catch (Exception e) when (CopyErrors.CanBeOfOneItem(e))
+        catch (Exception e) when (CopyErrors.MayBeCausedByOneItem(e))
         {
             var number = await CopyErrors.FindFailingAsync(from, to, LoadOrResetAsync).ConfigureAwait(false);
             throw CopyErrors.Unreadable(e, Name, number is { } found ? new JournalItem(id, found, IsSnapshot: true) : null, id);
@@ -156,8 +157,8 @@ internal sealed class CopySide
         // Precede each probe with a load that succeeds, because several failures in a row would open the plugin's circuit breaker.
         async Task LoadOrResetAsync(long last)
         {
-            await LoadUnnamedAsync(UnusedId, 0, 0).ConfigureAwait(false);
-            await LoadUnnamedAsync(id, from, last).ConfigureAwait(false);
+            await LoadCoreAsync(ProbePersistenceId, 0, 0).ConfigureAwait(false);
+            await LoadCoreAsync(id, from, last).ConfigureAwait(false);
         }
     }
 
@@ -167,15 +168,15 @@ internal sealed class CopySide
 
         // Check only for ActorQuorum's store. Other stores may choose a different serializer, so only the comparison after the save can
         // verify them.
-        if (SnapshotIds is not null) _proof.RequireRoundTrip(snapshot.Snapshot, item);
+        if (SnapshotIds is not null) _verifier.RequireRoundTrip(snapshot.Snapshot, item);
         var saving = AskAsync(_snapshots!, _ => new SaveSnapshot(snapshot.Metadata, snapshot.Snapshot));
-        await CopyErrors.NameAsync(saving, $"save {item}").ConfigureAwait(false);
-        RequireTaken(snapshot.Snapshot, item);
+        await CopyErrors.AddContextAsync(saving, $"save {item}").ConfigureAwait(false);
+        RequireBytesWereRead(snapshot.Snapshot, item);
     }
 
-    private static void RequireTaken(object payload, JournalItem item)
+    private static void RequireBytesWereRead(object payload, JournalItem item)
     {
-        if (payload is not StoredPayload { WasTaken: false }) return;
+        if (payload is not StoredPayload { WereBytesRead: false }) return;
         throw new InvalidDataException(
             $"The target has not taken the bytes of {item}, because its plugin does not use Akka's serializers. "
             + "Empty the target, and set CopiesObjects.");
@@ -185,12 +186,12 @@ internal sealed class CopySide
     /// Loads a snapshot and checks the bounds again, because some plugins ignore the lower bound, and the in-memory plugin ignores an upper
     /// bound of zero.
     /// </summary>
-    private async Task<SelectedSnapshot?> LoadUnnamedAsync(string id, long from, long to)
+    private async Task<SelectedSnapshot?> LoadCoreAsync(string id, long from, long to)
     {
         if (_snapshots is null || to < from) return null;
         var criteria = new SnapshotSelectionCriteria(to, DateTime.MaxValue, from);
-        var answers = await AskAsync(_snapshots, _ => new LoadSnapshot(id, criteria, to)).ConfigureAwait(false);
-        var found = ((LoadSnapshotResult)answers[0]).Snapshot;
+        var responses = await AskAsync(_snapshots, _ => new LoadSnapshot(id, criteria, to)).ConfigureAwait(false);
+        var found = ((LoadSnapshotResult)responses[0]).Snapshot;
         return found?.Metadata.SequenceNr >= from && found.Metadata.SequenceNr <= to ? found : null;
     }
 
@@ -202,7 +203,7 @@ internal sealed class CopySide
         foreach (var next in events)
         {
             var item = new JournalItem(next.Event.PersistenceId, next.Event.SequenceNr);
-            _proof.RequireRoundTrip(next.Event.Payload, item);
+            _verifier.RequireRoundTrip(next.Event.Payload, item);
             var write = Serialize(next, item);
             var highest = queued.GetValueOrDefault(item.PersistenceId, stored[item.PersistenceId]);
             var record = new RecordWrite(item.PersistenceId, highest, default);
@@ -212,9 +213,9 @@ internal sealed class CopySide
             queued[item.PersistenceId] = item.SequenceNr;
         }
 
-        await CopyErrors.NameAsync(_quorum!.Value.Writer.WriteInOrderAsync(records), $"write to {Name}").ConfigureAwait(false);
+        await CopyErrors.AddContextAsync(_quorum!.Value.Writer.WriteInOrderAsync(records), $"write to {Name}").ConfigureAwait(false);
         if (records.Find(record => record.Task.Exception is not null) is { } failed)
-            await CopyErrors.NameAsync(failed.Task, $"write {items[failed]} to {Name}").ConfigureAwait(false);
+            await CopyErrors.AddContextAsync(failed.Task, $"write {items[failed]} to {Name}").ConfigureAwait(false);
     }
 
     private SerializedWrite Serialize(CopiedEvent next, JournalItem item)
@@ -229,13 +230,13 @@ internal sealed class CopySide
         }
     }
 
-    private async Task<List<object>> ReplayNamedAsync(string id, long from, long to)
+    private async Task<List<object>> ReplayWithDiagnosisAsync(string id, long from, long to)
     {
         try
         {
             return await ReplayAsync(id, from, to).ConfigureAwait(false);
         }
-        catch (Exception e) when (CopyErrors.CanBeOfOneItem(e))
+        catch (Exception e) when (CopyErrors.MayBeCausedByOneItem(e))
         {
             var number = await CopyErrors.FindFailingAsync(from, to, last => ReplayAsync(id, from, last)).ConfigureAwait(false);
             throw CopyErrors.Unreadable(e, Name, number is { } found ? new JournalItem(id, found) : null, id);
@@ -243,17 +244,17 @@ internal sealed class CopySide
     }
 
     private Task<List<object>> ReplayAsync(string id, long from, long to) =>
-        AskAsync(_journal, self => new ReplayMessages(from, to, PageEvents, id, self), answers: int.MaxValue);
+        AskAsync(_journal, self => new ReplayMessages(from, to, PageEvents, id, self), responses: int.MaxValue);
 
     /// <summary>
     /// Sends a request to a plugin and collects its responses. Cancellation is checked only before sending, so that no write is still in
     /// flight when the copy is resumed.
     /// </summary>
-    private async Task<List<object>> AskAsync(IActorRef plugin, Func<IActorRef, object> request, int answers = 1)
+    private async Task<List<object>> AskAsync(IActorRef plugin, Func<IActorRef, object> request, int responses = 1)
     {
         _cancellation.ThrowIfCancellationRequested();
         var result = new TaskCompletionSource<List<object>>(TaskCreationOptions.RunContinuationsAsynchronously);
-        var collector = _system.ActorOf(Props.Create<Collector>(result, answers));
+        var collector = _system.ActorOf(Props.Create<ResponseCollector>(result, responses));
         try
         {
             plugin.Tell(request(collector), collector);
@@ -269,14 +270,14 @@ internal sealed class CopySide
         }
     }
 
-    private sealed class Collector(TaskCompletionSource<List<object>> result, int expected) : UntypedActor
+    private sealed class ResponseCollector(TaskCompletionSource<List<object>> result, int expected) : UntypedActor
     {
-        private readonly List<object> _answers = [];
+        private readonly List<object> _responses = [];
 
         protected override void OnReceive(object message)
         {
             if (result.Task.IsCompleted) return;
-            _answers.Add(message);
+            _responses.Add(message);
             var failure = message switch
             {
                 ReplayMessagesFailure failed => failed.Cause,
@@ -288,7 +289,7 @@ internal sealed class CopySide
                 _ => null,
             };
             if (failure is not null) result.SetException(failure);
-            else if (message is RecoverySuccess || _answers.Count == expected) result.SetResult(_answers);
+            else if (message is RecoverySuccess || _responses.Count == expected) result.SetResult(_responses);
         }
 
         protected override void PostStop() => result.TrySetCanceled();

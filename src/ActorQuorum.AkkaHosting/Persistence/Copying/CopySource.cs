@@ -70,5 +70,5 @@ internal sealed class CopySource(CopySide side, IReadOnlyCollection<JournalItem>
     /// Whether the error is an unknown serializer ID, which <see cref="JournalCopy"/> handles by restarting with that ID added.
     /// </summary>
     private bool IsFixedByRestart(Exception error, JournalItem item) =>
-        systems.Of(item) != systems.Caller && ByteSystem.FindUnknownId(error) is not null;
+        systems.Of(item) != systems.Caller && RawPayloadSystem.FindUnknownId(error) is not null;
 }

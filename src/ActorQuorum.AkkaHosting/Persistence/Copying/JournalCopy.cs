@@ -36,39 +36,39 @@ public sealed class JournalCopy
         var to = new CopySettings(system.Settings.Config, options.To, nameof(options.To));
         from.Check();
         to.Check();
-        var counter = new CopyCounter(system.Log, options);
+        var counter = new CopyProgressTracker(system.Log, options);
         var caller = (ExtendedActorSystem)system;
 
         // An in-memory plugin holds objects that another actor system cannot reach, so it cannot be copied as bytes.
-        var hasEventBytes = !options.CopiesObjects && !from.HasEventsInMemory && !to.HasEventsInMemory;
-        var hasSnapshotBytes =
+        var copiesEventBytes = !options.CopiesObjects && !from.HasEventsInMemory && !to.HasEventsInMemory;
+        var copiesSnapshotBytes =
             !options.CopiesObjects && options.From.SnapshotStore is not null && !from.HasSnapshotsInMemory && !to.HasSnapshotsInMemory;
-        if (!hasEventBytes && !hasSnapshotBytes)
+        if (!copiesEventBytes && !copiesSnapshotBytes)
             return await new CopyRun(new(caller, caller, caller), options, counter, cancellationToken).RunAsync().ConfigureAwait(false);
 
         // The source can contain serializer IDs that the caller no longer has. Each shows up only as an error, so add the ID and restart
         // the copy.
-        for (HashSet<int> moreIds = []; ; counter.BeginAgain())
+        for (HashSet<int> extraSerializerIds = []; ; counter.BeginAgain())
         {
-            var bytes = ByteSystem.Start(caller, [from, to], moreIds);
-            var systems = new CopySystems(caller, hasEventBytes ? bytes : caller, hasSnapshotBytes ? bytes : caller);
+            var rawSystem = RawPayloadSystem.Start(caller, [from, to], extraSerializerIds);
+            var systems = new CopySystems(caller, copiesEventBytes ? rawSystem : caller, copiesSnapshotBytes ? rawSystem : caller);
             try
             {
                 return await new CopyRun(systems, options, counter, cancellationToken).RunAsync().ConfigureAwait(false);
             }
-            catch (Exception e) when (ByteSystem.FindUnknownId(e) is { } id && !moreIds.Contains(id))
+            catch (Exception e) when (RawPayloadSystem.FindUnknownId(e) is { } id && !extraSerializerIds.Contains(id))
             {
-                moreIds.Add(id);
+                extraSerializerIds.Add(id);
             }
-            catch (InvalidDataException e) when (hasSnapshotBytes && ByteSystem.NeedsObject(e))
+            catch (InvalidDataException e) when (copiesSnapshotBytes && RawPayloadSystem.NeedsObject(e))
             {
                 // Copy snapshots as objects instead. Akka unwraps a PersistentFSM snapshot whose row has no serializer ID, and that wrapper
                 // cannot hold raw bytes.
-                hasSnapshotBytes = false;
+                copiesSnapshotBytes = false;
             }
             finally
             {
-                await bytes.Terminate().ConfigureAwait(false);
+                await rawSystem.Terminate().ConfigureAwait(false);
             }
         }
     }

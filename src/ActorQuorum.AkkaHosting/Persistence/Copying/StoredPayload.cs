@@ -7,7 +7,7 @@ namespace ActorQuorum.AkkaHosting.Persistence.Copying;
 
 /// <summary>
 /// The serialized form of an event or a snapshot (bytes, serializer ID and manifest), which <see cref="JournalCopy"/> moves between plugins
-/// in place of the deserialized object. Only a <see cref="PassingSerializer"/> can create or read one.
+/// in place of the deserialized object. Only a <see cref="PassThroughSerializer"/> can create or read one.
 /// </summary>
 internal abstract class StoredPayload
 {
@@ -19,7 +19,7 @@ internal abstract class StoredPayload
     /// <summary>
     /// Whether a plugin has requested the bytes. If it has not after a write, it bypassed Akka's serializers and stored the wrong data.
     /// </summary>
-    public bool WasTaken { get; private set; }
+    public bool WereBytesRead { get; private set; }
 
     /// <summary>Returns the object that an application with these serializers would read.</summary>
     public object Deserialize(Serialization serializers) =>
@@ -38,8 +38,8 @@ internal abstract class StoredPayload
         : null;
 
     /// <summary>
-    /// Akka selects a serializer by the object's type, so each serializer ID needs its own subclass. <see cref="ByteSystem"/> creates them
-    /// by nesting this generic type.
+    /// Akka selects a serializer by the object's type, so each serializer ID needs its own subclass. <see cref="RawPayloadSystem"/> creates
+    /// them by nesting this generic type.
     /// </summary>
     internal sealed class Of<TDistinct> : StoredPayload;
 
@@ -50,7 +50,7 @@ internal abstract class StoredPayload
     /// <param name="replaced">
     /// The real serializer whose type bindings this one has taken over, if any. It still serializes ordinary objects.
     /// </param>
-    internal sealed class PassingSerializer(ExtendedActorSystem owner, int id, Type storedType, Serializer? replaced = null)
+    internal sealed class PassThroughSerializer(ExtendedActorSystem owner, int id, Type storedType, Serializer? replaced = null)
         : SerializerWithStringManifest(owner)
     {
         public override int Identifier => id;
@@ -61,7 +61,7 @@ internal abstract class StoredPayload
         public override byte[] ToBinary(object obj)
         {
             if (obj is not StoredPayload stored) return replaced!.ToBinary(obj);
-            stored.WasTaken = true;
+            stored.WereBytesRead = true;
             return stored._payload.Bytes;
         }
 
@@ -73,7 +73,8 @@ internal abstract class StoredPayload
             {
                 var unwrapper = system.Serialization.FindSerializerForType(wrapper);
                 var isAkkas = unwrapper.GetType().Assembly == wrapper.Assembly;
-                if (isAkkas && unwrapper.Identifier == id && Names(manifest, wrapper)) return unwrapper.FromBinary(bytes, wrapper);
+                if (isAkkas && unwrapper.Identifier == id && MatchesManifest(manifest, wrapper))
+                    return unwrapper.FromBinary(bytes, wrapper);
             }
 
             var stored = (StoredPayload)Activator.CreateInstance(storedType)!;
@@ -81,7 +82,7 @@ internal abstract class StoredPayload
             return stored;
         }
 
-        private static bool Names(string? manifest, Type wrapper) =>
+        private static bool MatchesManifest(string? manifest, Type wrapper) =>
             string.IsNullOrEmpty(manifest) || manifest.StartsWith($"{wrapper.FullName},", StringComparison.Ordinal);
     }
 }

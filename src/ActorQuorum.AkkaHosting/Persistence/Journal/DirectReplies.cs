@@ -35,35 +35,35 @@ internal sealed class DirectReplies(IActorRef journal)
         var writer = request.PersistentActor;
         if (!_pending.TryGetValue(writer, out var queue)) queue = _pending[writer] = new(1);
         queue.Enqueue(new(request, writing));
-        writing.ConfigureAwait(false).GetAwaiter().OnCompleted(() => journal.Tell(new Ended(writer), ActorRefs.NoSender));
+        writing.ConfigureAwait(false).GetAwaiter().OnCompleted(() => journal.Tell(new WriteCompleted(writer), ActorRefs.NoSender));
     }
 
     public bool TryHandle(object message)
     {
         switch (message)
         {
-            case Ended(var writer):
-                AnswerEnded(writer);
+            case WriteCompleted(var writer):
+                ReplyToCompleted(writer);
                 return true;
             case WriteMessagesSuccessful or WriteMessagesFailed:
                 _hasBaseFinished = true;
-                foreach (var writer in _pending.Keys.ToList()) AnswerEnded(writer);
+                foreach (var writer in _pending.Keys.ToList()) ReplyToCompleted(writer);
                 return true;
             default:
                 return false;
         }
     }
 
-    private void AnswerEnded(IActorRef writer)
+    private void ReplyToCompleted(IActorRef writer)
     {
         if (!_hasBaseFinished || !_pending.TryGetValue(writer, out var queue)) return;
-        while (queue.TryPeek(out var next) && next.Writing.IsCompleted) Answer(queue.Dequeue());
+        while (queue.TryPeek(out var next) && next.Writing.IsCompleted) Reply(queue.Dequeue());
         if (queue.Count == 0) _pending.Remove(writer);
     }
 
-    private void Answer(Pending ended)
+    private void Reply(Pending completed)
     {
-        var (request, writing) = ended;
+        var (request, writing) = completed;
         var writer = request.PersistentActor;
         var failure = writing.IsCompletedSuccessfully ? null : writing.Exception?.InnerException ?? new OperationCanceledException();
         var rejections = failure is null ? writing.Result : null;
@@ -80,11 +80,11 @@ internal sealed class DirectReplies(IActorRef journal)
 
             var rejection = rejections?[number++];
             foreach (var next in (IEnumerable<IPersistentRepresentation>)atomic.Payload)
-                writer.Tell(CreateAnswer(next, failure, rejection, request.ActorInstanceId), next.Sender);
+                writer.Tell(CreateReply(next, failure, rejection, request.ActorInstanceId), next.Sender);
         }
     }
 
-    private static object CreateAnswer(IPersistentRepresentation written, Exception? failure, Exception? rejection, int instance)
+    private static object CreateReply(IPersistentRepresentation written, Exception? failure, Exception? rejection, int instance)
     {
         if (failure is not null) return new WriteMessageFailure(written, failure, instance);
         return rejection is null ? new WriteMessageSuccess(written, instance) : new WriteMessageRejected(written, rejection, instance);
@@ -92,5 +92,5 @@ internal sealed class DirectReplies(IActorRef journal)
 
     private sealed record Pending(WriteMessages Request, Task<IImmutableList<Exception?>?> Writing);
 
-    private sealed record Ended(IActorRef Writer) : INoSerializationVerificationNeeded;
+    private sealed record WriteCompleted(IActorRef Writer) : INoSerializationVerificationNeeded;
 }

@@ -19,11 +19,11 @@ internal sealed class JournalWriter(
     ExtendedActorSystem system, JournalRouter router, SlicedWriter writer, int maxWriteBytes, int keyPrefixBytes)
 {
     private readonly int _maxSharedBytes = Math.Min(maxWriteBytes, WriteBatcher.MaxBatchBytes);
-    private readonly IdQueue _queue = new();
+    private readonly PersistenceIdQueue _queue = new();
 
     public SequenceGaps Gaps { get; } = new();
 
-    /// <inheritdoc cref="IdQueue.WaitAsync"/>
+    /// <inheritdoc cref="PersistenceIdQueue.WaitAsync"/>
     public Task WaitAsync(string persistenceId) => _queue.WaitAsync(persistenceId);
 
     /// <summary>Stores a batch of atomic writes. Returns the reason for each rejected write, or null if none was rejected.</summary>

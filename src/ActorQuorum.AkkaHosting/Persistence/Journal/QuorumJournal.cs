@@ -93,7 +93,7 @@ internal sealed class QuorumJournal : AsyncWriteJournal
                     catch (Exception e)
                     {
                         var offset = await recovery.FindOffsetAsync(next.SequenceNr).ConfigureAwait(false);
-                        throw new UnreadableEventException(persistenceId, next.SequenceNr, offset, e).For(next);
+                        throw new UnreadableEventException(persistenceId, next.SequenceNr, offset, e).WrapIfCorrupt(next);
                     }
 
                     if (--max == 0) return;
@@ -135,7 +135,7 @@ internal sealed class QuorumJournal : AsyncWriteJournal
         {
             var (router, writer) = _parts.Value;
             var written = writer.WaitAsync(persistenceId);
-            await PluginStore.Of(_system).Deletes.RunAsync(persistenceId, async () =>
+            await PluginConnections.Of(_system).Deletes.RunAsync(persistenceId, async () =>
             {
                 await written.ConfigureAwait(false);
                 await new IdDeleter(router, persistenceId, actor?.Journal == router ? actor : null).DeleteAsync(
@@ -169,7 +169,7 @@ internal sealed class QuorumJournal : AsyncWriteJournal
         var replay = s_replay.Value ?? new(new(persistenceId));
 
         // Without a snapshot, the recovered state depends on which events remain, so wait for the deletes of the previous incarnation.
-        if (replay.Actor.Snapshot is null) await PluginStore.Of(_system).Deletes.WaitAsync(persistenceId).ConfigureAwait(false);
+        if (replay.Actor.Snapshot is null) await PluginConnections.Of(_system).Deletes.WaitAsync(persistenceId).ConfigureAwait(false);
         return replay.Recovery = await IdRecovery.BeginAsync(_parts.Value.Router, replay.Actor, cancellationToken).ConfigureAwait(false);
     }
 
@@ -203,7 +203,7 @@ internal sealed class QuorumJournal : AsyncWriteJournal
 
     private Parts CreateParts()
     {
-        var router = PluginStore.Of(_system).GetRouter(_settings.KeyPrefix);
+        var router = PluginConnections.Of(_system).GetRouter(_settings.KeyPrefix);
         var writer = new JournalWriter(
             _system, router, new(router, _settings.Sharing), _settings.GetSize("max-write-size"), _settings.KeyPrefix.Length);
         return new(router, writer) { CallTimeout = _settings.CallTimeout };

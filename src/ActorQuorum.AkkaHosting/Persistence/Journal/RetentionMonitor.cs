@@ -38,7 +38,7 @@ internal sealed class RetentionMonitor(ILoggingAdapter log)
         _pendingClusters.TryRemove(part.Name, out _);
         try
         {
-            foreach (var stored in await Registration.ListAsync(part, default).ConfigureAwait(false))
+            foreach (var stored in await ProjectionRegistration.ListAsync(part, default).ConfigureAwait(false))
             {
                 var key = (part.Name, stored.Name);
                 if (!await ProjectionProgress.IsAbandonedAsync(router, stored, default).ConfigureAwait(false))

@@ -41,7 +41,7 @@ internal readonly record struct SerializedWrite(StoredEvent[] Events, HashSet<st
         {
             var next = events[count] = Serialize(system, message, now);
             sizeBytes += EventOverheadBytes + next.Payload.Bytes.Length;
-            if (count++ > 0 && next.HasSameDescription(events[count - 2])) continue;
+            if (count++ > 0 && next.HasSameMetadata(events[count - 2])) continue;
             sizeBytes += EventOverheadBytes + GetSize(next.WriterGuid) + GetSize(next.Manifest) + GetSize(next.Payload.Manifest);
             foreach (var tag in next.Tags)
                 sizeBytes += GetSize(tag) + ((tags ??= []).Add(tag) ? keyBytes + Math.Min(GetSize(tag), KeyName.MaxBytes) : 0);

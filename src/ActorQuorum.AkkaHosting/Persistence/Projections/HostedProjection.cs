@@ -33,7 +33,7 @@ internal sealed class HostedProjection(
     /// How long startup waits for projections to register with the journal. Until a new projection has registered, the journal does not
     /// retain deleted events for it.
     /// </summary>
-    private static readonly TimeSpan s_startPatience = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan s_registrationTimeout = TimeSpan.FromSeconds(3);
 
     private static readonly TimeSpan s_outageCheckPeriod = TimeSpan.FromMilliseconds(100);
 
@@ -45,7 +45,7 @@ internal sealed class HostedProjection(
     /// </summary>
     public static string PhaseSettings { get; } = $$"""
         akka.coordinated-shutdown.phases {
-          {{Phase}} { timeout = {{(int)ProjectionPlan.Grace.TotalSeconds + 5}}s, depends-on = [service-requests-done] }
+          {{Phase}} { timeout = {{(int)ProjectionPlan.StopGracePeriod.TotalSeconds + 5}}s, depends-on = [service-requests-done] }
           service-stop.depends-on = [service-requests-done, {{Phase}}]
         }
         """;
@@ -84,10 +84,10 @@ internal sealed class HostedProjection(
     public async Task WaitForRegistrationAsync(ActorSystem system, List<HostedProjection> all)
     {
         var process = _process!;
-        for (; all.Sum(next => next._waited.Ticks) < s_startPatience.Ticks && !process.IsClusterDown; _waited += s_outageCheckPeriod)
+        for (; all.Sum(next => next._waited.Ticks) < s_registrationTimeout.Ticks && !process.IsClusterDown; _waited += s_outageCheckPeriod)
         {
-            await process.Begun.WaitAsync(s_outageCheckPeriod, Scheduler.Time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            if (process.Begun.IsCompleted) return;
+            await process.Started.WaitAsync(s_outageCheckPeriod, Scheduler.Time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            if (process.Started.IsCompleted) return;
 
             // Return as soon as it is registered. Begun also waits for a crashed replica's lease to expire, which would use up the shared
             // time limit.

@@ -42,7 +42,7 @@ public sealed class QuorumReadJournal
         if (!system.Settings.Config.HasPath(journal))
             throw new ConfigurationException($"The read journal's write-plugin '{journal}' does not exist: name the path of a journal.");
         var settings = new PluginSettings(system.Settings.Config.GetConfig(journal), PluginSettings.JournalSection);
-        var router = PluginStore.Of(system).GetRouter(settings.KeyPrefix);
+        var router = PluginConnections.Of(system).GetRouter(settings.KeyPrefix);
         (_system, _adapters) = (system, Akka.Persistence.Persistence.Instance.Apply(system).AdaptersFor(journal));
         (_current, _live) = (new(router, IsLive: false), new(router, IsLive: true));
     }
@@ -182,7 +182,7 @@ public sealed class QuorumReadJournal
         catch (Exception e)
         {
             var unreadable = new UnreadableEventException(id, stored.SequenceNr, offset, e);
-            return _skips?.Invoke(unreadable) == true ? [] : throw unreadable.For(stored);
+            return _skips?.Invoke(unreadable) == true ? [] : throw unreadable.WrapIfCorrupt(stored);
         }
     }
 }

@@ -22,7 +22,7 @@ internal sealed class QuorumSnapshotStore : SnapshotStore
 {
     private readonly ExtendedActorSystem _system = (ExtendedActorSystem)Context.System;
     private readonly ILoggingAdapter _log = Context.GetLogger();
-    private readonly IdQueue _queue = new();
+    private readonly PersistenceIdQueue _queue = new();
     private readonly ConditionalWeakTable<SnapshotMetadata, SaveSnapshotFailure> _failedSaves = [];
     private readonly PluginSettings _settings;
     private readonly CancellationTokenSource _stopped = new();
@@ -111,8 +111,8 @@ internal sealed class QuorumSnapshotStore : SnapshotStore
         return RunAsync(persistenceId, "delete snapshots", snapshots =>
         {
             var deleter = new SnapshotDeleter(snapshots, persistenceId, actor);
-            var keepsOne = deleter.FindKept(Convert(criteria)) is not null;
-            return keepsOne ? DeleteAsync() : PluginStore.Of(_system).Deletes.RunAsync(persistenceId, DeleteAsync);
+            var keepsOne = deleter.FindSurvivingSnapshot(Convert(criteria)) is not null;
+            return keepsOne ? DeleteAsync() : PluginConnections.Of(_system).Deletes.RunAsync(persistenceId, DeleteAsync);
 
             async Task<bool> DeleteAsync()
             {
@@ -139,7 +139,7 @@ internal sealed class QuorumSnapshotStore : SnapshotStore
 
     private SlicedSnapshots Open()
     {
-        var store = PluginStore.Of(_system);
+        var store = PluginConnections.Of(_system);
         var snapshots = new SlicedSnapshots(store.GetRouter(_settings.KeyPrefix), _settings.GetSize("chunk-size"), store.GetRouter);
         _ = SweepAsync(snapshots, _settings.AbandonedAfter, _stopped.Token);
         return snapshots;

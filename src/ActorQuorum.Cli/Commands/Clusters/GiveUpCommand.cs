@@ -67,7 +67,7 @@ internal static class GiveUpCommand
                     hasMore = response.More && !isListing;
                 }
             }
-            catch (CallFailedException e) when (e.Failure is CallFailure.AnswerLost or CallFailure.Unavailable || found.Count > 0)
+            catch (CallFailedException e) when (e.Failure is CallFailure.ResponseLost or CallFailure.Unavailable || found.Count > 0)
             {
                 throw new CommandFailedException(
                     ExitCode.OutcomeUnknown, $"outcome unknown: {endpoint.Address}: {e.Message}. It is safe to retry the command.", e);

@@ -36,13 +36,14 @@ internal static class HealthCommand
             var needsWrites = !isLive && !parsed.GetValue(ready);
             var results = await Task.WhenAll(etcd.Endpoints.Select(async endpoint =>
             {
-                var answer = await HealthAnswer.AskAsync(endpoint, isLive, client.Timeout(parsed));
-                return new Result(endpoint.Address, needsWrites ? answer with { Failure = answer.Failure ?? answer.Refusal } : answer);
+                var health = await NodeHealthResult.CheckAsync(endpoint, isLive, client.Timeout(parsed));
+                return new Result(
+                    endpoint.Address, needsWrites ? health with { Failure = health.Failure ?? health.WriteRejection } : health);
             }));
             Print(results, isLive ? "live" : "ready", client.Format(parsed));
 
             // Every failure exits with 1, because Docker reserves the other exit codes of a health check.
-            return Array.TrueForAll(results, result => result.Answer.Failure is null) ? ExitCode.Ok : ExitCode.Failed;
+            return Array.TrueForAll(results, result => result.Health.Failure is null) ? ExitCode.Ok : ExitCode.Failed;
         });
         return command;
     }
@@ -54,9 +55,9 @@ internal static class HealthCommand
             JsonOutput.Print(json => json.WriteObjects(results, result =>
             {
                 json.WriteString("endpoint", result.Address);
-                json.WriteBoolean("health", result.Answer.Failure is null);
-                if (result.Answer.Failure is { } failure) json.WriteString("error", failure);
-                if (result.Answer.Problems.Count > 0) json.WriteStrings("problems", result.Answer.Problems);
+                json.WriteBoolean("health", result.Health.Failure is null);
+                if (result.Health.Failure is { } failure) json.WriteString("error", failure);
+                if (result.Health.Problems.Count > 0) json.WriteStrings("problems", result.Health.Problems);
             }));
             return;
         }
@@ -64,24 +65,24 @@ internal static class HealthCommand
         if (format == OutputFormat.Table)
         {
             var table = Tables.Create("endpoint", state, "problem");
-            foreach (var (address, problem) in results.Select(result => (result.Address, result.Answer.Failure)))
+            foreach (var (address, problem) in results.Select(result => (result.Address, result.Health.Failure)))
                 table.AddRow(Tables.Escape(address), problem is null ? "yes" : "no", Tables.Escape(problem ?? ""));
             Tables.Print(table);
         }
         else
         {
-            foreach (var (address, answer) in results)
+            foreach (var (address, health) in results)
             {
-                var failure = answer.Failure == answer.Refusal ? "rejects writes" : $"is not {state}";
-                TerminalText.WriteLine(answer.Failure is null ? $"{address} is {state}" : $"{address} {failure}: {answer.Failure}");
+                var failure = health.Failure == health.WriteRejection ? "rejects writes" : $"is not {state}";
+                TerminalText.WriteLine(health.Failure is null ? $"{address} is {state}" : $"{address} {failure}: {health.Failure}");
             }
         }
 
         // Print each problem once, because several members can report the same problem.
-        foreach (var problem in results.SelectMany(result => result.Answer.Problems).Distinct())
-            if (!results.Any(result => result.Answer.Failure?.Contains(problem, StringComparison.Ordinal) == true))
+        foreach (var problem in results.SelectMany(result => result.Health.Problems).Distinct())
+            if (!results.Any(result => result.Health.Failure?.Contains(problem, StringComparison.Ordinal) == true))
                 TerminalText.WriteLine(problem);
     }
 
-    private sealed record Result(string Address, HealthAnswer Answer);
+    private sealed record Result(string Address, NodeHealthResult Health);
 }

@@ -47,10 +47,11 @@ internal static class MemberCommand
                     Name = members[0].Name, PeerURLs = { members[0].PeerURL }, ClientURL = members[0].ClientURL,
                     IsLearner = parsed.GetValue(learner), Others = { members[1..] },
                 };
-                var answer = await etcd.MemberAddAsync(request);
+                var response = await etcd.MemberAddAsync(request);
                 var names = members.Select(member => member.Name).ToHashSet();
                 return new(
-                    answer.Members, [.. answer.Members.Where(member => names.Contains(member.Name))], "added to", answer.Header.ClusterId);
+                    response.Members, [.. response.Members.Where(member => names.Contains(member.Name))], "added to",
+                    response.Header.ClusterId);
             });
     }
 
@@ -71,8 +72,8 @@ internal static class MemberCommand
             {
                 var targets = await FindAsync(etcd, parsed.GetRequiredValue(removed));
                 var request = new MemberRemoveRequest { ID = targets[0].ID, Others = { targets.Skip(1).Select(member => member.ID) } };
-                var answer = await etcd.MemberRemoveAsync(request);
-                return new(answer.Members, targets, "removed from", answer.Header.ClusterId);
+                var response = await etcd.MemberRemoveAsync(request);
+                return new(response.Members, targets, "removed from", response.Header.ClusterId);
             });
     }
 
@@ -85,8 +86,8 @@ internal static class MemberCommand
             {
                 var voters = await FindAsync(etcd, parsed.GetRequiredValue(promoted));
                 var request = new MemberPromoteRequest { ID = voters[0].ID, Others = { voters.Skip(1).Select(member => member.ID) } };
-                var answer = await etcd.MemberPromoteAsync(request);
-                return new(answer.Members, voters, "promoted in", answer.Header.ClusterId);
+                var response = await etcd.MemberPromoteAsync(request);
+                return new(response.Members, voters, "promoted in", response.Header.ClusterId);
             });
     }
 
@@ -115,8 +116,8 @@ internal static class MemberCommand
                 ID = members[0].ID, ClientURL = parsed.GetValue(client) is { } url ? MemberSyntax.ToUrl(url) : "",
             };
             if (parsed.GetValue(peer) is { } address) request.PeerURLs.Add(MemberSyntax.ToUrl(address));
-            var answer = await etcd.MemberUpdateAsync(request);
-            return new(answer.Members, members, "updated in", answer.Header.ClusterId);
+            var response = await etcd.MemberUpdateAsync(request);
+            return new(response.Members, members, "updated in", response.Header.ClusterId);
         });
     }
 

@@ -10,15 +10,15 @@ internal static class MembersCommand
 {
     public static Command Build() => Build("members", "aq members");
 
-    public static Command Build(string name, string words)
+    public static Command Build(string name, string commandLine)
     {
         var client = new ClientOptions(OutputFormat.Table);
         var command = new DocumentedCommand(
             name,
             "Lists the cluster's members and their addresses.",
-            words,
-            $"{words} -o json",
-            $"{words} --endpoints 127.0.0.1:2392");
+            commandLine,
+            $"{commandLine} -o json",
+            $"{commandLine} --endpoints 127.0.0.1:2392");
         client.AddTo(command);
         command.SetAction(async (parsed, _) =>
         {

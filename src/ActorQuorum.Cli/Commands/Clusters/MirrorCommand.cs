@@ -30,17 +30,17 @@ internal static class MirrorCommand
         {
             Description = "Copy the remaining changes, verify that both clusters have the same keys, copy the leases, and end the mirror.",
         };
-        var alone = new Option<bool>("--without-source")
+        var withoutSource = new Option<bool>("--without-source")
         {
             Description = "Use with --finish when the source is lost: end the mirror with the keys that the target already has.",
         };
         var timeout = new DurationOption("--timeout", "How long to retry requests to a cluster", TimeSpan.FromMinutes(1));
         command.Add(finish);
-        command.Add(alone);
+        command.Add(withoutSource);
         command.Add(timeout);
         command.SetAction(async (parsed, stop) =>
         {
-            if (parsed.GetValue(alone) && !parsed.GetValue(finish))
+            if (parsed.GetValue(withoutSource) && !parsed.GetValue(finish))
                 throw new CommandFailedException(ExitCode.Usage, "--without-source needs --finish.");
             using var source = from.Connect(parsed, timeout.GetValue(parsed), stop);
             using var target = to.Connect(parsed, timeout.GetValue(parsed), stop);
@@ -49,7 +49,7 @@ internal static class MirrorCommand
                 var path = parsed.GetValue(file) is [_, ..] given ? given : "mirror.state";
                 using var state = new MirrorState(path, (await target.ReadHeaderAsync()).ClusterId, to.ListAddresses(parsed));
                 if (state.EndedAt != 0) ReportEnded(state, parsed.GetValue(finish));
-                else if (parsed.GetValue(alone)) await FinishWithoutSourceAsync(target, state);
+                else if (parsed.GetValue(withoutSource)) await FinishWithoutSourceAsync(target, state);
                 else await RunAsync(source, target, state, parsed.GetValue(finish), stop);
             }
             catch (OperationCanceledException) when (stop.IsCancellationRequested)
@@ -71,22 +71,22 @@ internal static class MirrorCommand
     /// Reports that the mirror has already finished. It never writes to the target, because a supervisor may restart the command at any
     /// time.
     /// </summary>
-    private static void ReportEnded(MirrorState state, bool finishes)
+    private static void ReportEnded(MirrorState state, bool shouldFinish)
     {
         var text = $"this mirror has finished at revision {state.Revision} of the source, and does not copy later changes. To mirror "
             + "again, use an empty target and a new --state.";
-        if (!finishes) throw new CommandFailedException(ExitCode.Failed, text);
+        if (!shouldFinish) throw new CommandFailedException(ExitCode.Failed, text);
         Console.WriteLine($"Nothing to do: {text}");
     }
 
     private static async Task FinishWithoutSourceAsync(MirrorSide target, MirrorState state)
     {
         if (state.IsNew) throw new CommandFailedException(ExitCode.Usage, $"{state.Path} is missing. Pass the --state of the mirror.");
-        using var notes = new LeaseNotes($"{state.Path}.leases");
-        await new MirrorFinish(target, state, notes).FinishWithoutSourceAsync();
+        using var leaseRecords = new LeaseRecordFile($"{state.Path}.leases");
+        await new MirrorFinish(target, state, leaseRecords).FinishWithoutSourceAsync();
     }
 
-    private static async Task RunAsync(MirrorSide source, MirrorSide target, MirrorState state, bool finishes, CancellationToken stop)
+    private static async Task RunAsync(MirrorSide source, MirrorSide target, MirrorState state, bool shouldFinish, CancellationToken stop)
     {
         if (state.IsNew) state.Source = (await source.ReadHeaderAsync()).ClusterId;
         if (state.Source == state.Target && await target.IsSameClusterAsync(source))
@@ -98,10 +98,10 @@ internal static class MirrorCommand
                     + "mirror that wrote these keys.");
         }
 
-        using var notes = new LeaseNotes($"{state.Path}.leases");
-        var copier = new KeyCopier(source, target, state, notes);
-        var history = new SourceCheck(source, state);
-        if (finishes) await new MirrorFinish(target, state, notes).FinishAsync(source, copier, history);
+        using var leaseRecords = new LeaseRecordFile($"{state.Path}.leases");
+        var copier = new KeyCopier(source, target, state, leaseRecords);
+        var history = new SourceHistoryCheck(source, state);
+        if (shouldFinish) await new MirrorFinish(target, state, leaseRecords).FinishAsync(source, copier, history);
         else await new MirrorFollower(source, target, state, copier, history).FollowAsync(stop);
     }
 
@@ -135,10 +135,10 @@ internal static class MirrorCommand
                 var tls = TlsClient.Read(parsed.GetValue(_authority), parsed.GetValue(_certificate), parsed.GetValue(_key), names);
                 var login = parsed.GetValue(_user) is { } user ? Login.Parse(user) : null;
                 var home = new HomeCluster();
-                return new(name, Open(maxAnswerBytes: null), Open(MirrorSide.MaxPageBytes), timeout, stop);
+                return new(name, Open(maxResponseBytes: null), Open(MirrorSide.MaxPageBytes), timeout, stop);
 
-                Session Open(int? maxAnswerBytes) =>
-                    new([.. addresses.Select(address => new Endpoint(address, login, tls, names, maxAnswerBytes))], home: home);
+                Session Open(int? maxResponseBytes) =>
+                    new([.. addresses.Select(address => new Endpoint(address, login, tls, names, maxResponseBytes))], home: home);
             }
             catch (ArgumentException e)
             {

@@ -50,10 +50,11 @@ internal static class MoveLeaderCommand
     private static async Task<Endpoint> FindLeaderAsync(EtcdClient etcd, IEnumerable<Member> members)
     {
         var hint = "";
-        await foreach (var asked in Task.WhenEach(etcd.Endpoints.Select(async endpoint => (endpoint, await etcd.StatusAsync(endpoint)))))
+        await foreach (var statusCall in Task.WhenEach(
+            etcd.Endpoints.Select(async endpoint => (endpoint, await etcd.StatusAsync(endpoint)))))
         {
-            if (!asked.IsCompletedSuccessfully) continue;
-            var (endpoint, status) = await asked;
+            if (!statusCall.IsCompletedSuccessfully) continue;
+            var (endpoint, status) = await statusCall;
             if (status.Leader == status.Header.MemberId) return endpoint;
             if (members.FirstOrDefault(member => member.ID == status.Leader) is { ClientURLs: [var url, ..] } leader)
                 hint = $" The leader is {leader.Name}: pass --endpoints {url}.";

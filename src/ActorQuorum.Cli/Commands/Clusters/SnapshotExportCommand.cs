@@ -45,7 +45,7 @@ internal static class SnapshotExportCommand
 
     private static int Export(string source, string path, string[] users)
     {
-        var scratch = $"{path}.part";
+        var temporaryFolder = $"{path}.part";
         NewFile.Check(path, createsFolder: true);
         using var file = SnapshotSummary.Open(source);
         if (BoltHeader.IsPresent(file)) throw new CommandFailedException(ExitCode.Usage, $"{source} is already an etcd snapshot.");
@@ -56,59 +56,61 @@ internal static class SnapshotExportCommand
                 throw new CommandFailedException(ExitCode.Usage, $"the password is missing: pass --password {name}:PASSWORD.");
         }
 
-        var claim = Claim(scratch);
+        var lockFile = LockTemporaryFolder(temporaryFolder);
         try
         {
             using var backup = BackupFile.Read(
                 new LocalFileSystem(), file, source, inlineBytes: 0, MemoryBytes / 4,
-                () => new(new LocalFileSystem(), Path.Combine(scratch, "index"), new() { IndexMemoryBytes = MemoryBytes }));
-            Write(backup, path, scratch, passwords);
+                () => new(new LocalFileSystem(), Path.Combine(temporaryFolder, "index"), new() { IndexMemoryBytes = MemoryBytes }));
+            Write(backup, path, temporaryFolder, passwords);
             return ExitCode.Ok;
         }
         finally
         {
-            Clear(scratch);
-            claim.Dispose();
-            Directory.Delete(scratch, recursive: true);
+            Clear(temporaryFolder);
+            lockFile.Dispose();
+            Directory.Delete(temporaryFolder, recursive: true);
         }
     }
 
     /// <summary>
     /// Creates and locks the temporary folder, and returns the lock file. A folder left behind by a killed export is reused.
     /// </summary>
-    private static FileStream Claim(string scratch)
+    private static FileStream LockTemporaryFolder(string temporaryFolder)
     {
-        var lockPath = Path.Combine(scratch, LockName);
-        var isForeign = Directory.Exists(scratch) && Directory.EnumerateFileSystemEntries(scratch).Any() && !File.Exists(lockPath);
-        if (isForeign || File.Exists(scratch))
-            throw new CommandFailedException(ExitCode.Usage, $"{scratch} already exists. Delete it, unless another export is running.");
-        new LocalFileSystem().CreateDirectory(scratch);
-        FileStream claim;
+        var lockPath = Path.Combine(temporaryFolder, LockName);
+        var isForeign = Directory.Exists(temporaryFolder) && Directory.EnumerateFileSystemEntries(temporaryFolder).Any()
+            && !File.Exists(lockPath);
+        if (isForeign || File.Exists(temporaryFolder))
+            throw new CommandFailedException(
+                ExitCode.Usage, $"{temporaryFolder} already exists. Delete it, unless another export is running.");
+        new LocalFileSystem().CreateDirectory(temporaryFolder);
+        FileStream lockFile;
         try
         {
-            claim = PrivateFiles.Open(lockPath, FileMode.OpenOrCreate, FileShare.None);
+            lockFile = PrivateFiles.Open(lockPath, FileMode.OpenOrCreate, FileShare.None);
         }
         catch (IOException e)
         {
             throw new CommandFailedException(ExitCode.Failed, $"{e.Message} Check that no other export is writing this file.", e);
         }
 
-        Clear(scratch);
-        return claim;
+        Clear(temporaryFolder);
+        return lockFile;
     }
 
     /// <summary>Deletes everything except the lock file, which identifies the folder as belonging to an export.</summary>
-    private static void Clear(string scratch)
+    private static void Clear(string temporaryFolder)
     {
-        foreach (var folder in Directory.GetDirectories(scratch)) Directory.Delete(folder, recursive: true);
-        foreach (var file in Directory.GetFiles(scratch).Where(file => Path.GetFileName(file) != LockName)) File.Delete(file);
+        foreach (var folder in Directory.GetDirectories(temporaryFolder)) Directory.Delete(folder, recursive: true);
+        foreach (var file in Directory.GetFiles(temporaryFolder).Where(file => Path.GetFileName(file) != LockName)) File.Delete(file);
     }
 
-    private static void Write(BackupFile backup, string path, string scratch, Dictionary<string, string> passwords)
+    private static void Write(BackupFile backup, string path, string temporaryFolder, Dictionary<string, string> passwords)
     {
         var (view, runs) = (backup.Store.View, 0);
-        using var file = new WholeFile(path, Path.Combine(scratch, "db"));
-        using (var sort = new ChangeSort(() => Create(Path.Combine(scratch, $"{runs++}")), MemoryBytes))
+        using var file = new AtomicFile(path, Path.Combine(temporaryFolder, "db"));
+        using (var sort = new ChangeSort(() => Create(Path.Combine(temporaryFolder, $"{runs++}")), MemoryBytes))
         {
             var output = new BufferedStream(file.Stream, BufferBytes);
             foreach (var warning in new EtcdSnapshotWriter(view, passwords).Write(output, sort)) ErrorLine.Write($"WARNING. {warning}");

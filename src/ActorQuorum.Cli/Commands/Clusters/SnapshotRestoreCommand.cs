@@ -20,7 +20,7 @@ namespace ActorQuorum.Cli.Commands.Clusters;
 /// </remarks>
 internal sealed class SnapshotRestoreCommand
 {
-    private const string JumpNote =
+    private const string RevisionBumpNotice =
         "Its revision and term jump ahead, so that fencing tokens keep increasing and watches of lost changes end as compacted.";
 
     private readonly Argument<string> _file = new("FILE") { Description = "An ActorQuorum or etcd snapshot file." };
@@ -58,7 +58,7 @@ internal sealed class SnapshotRestoreCommand
 
     private static void Print(FormattableString text) => Console.WriteLine(text.ToString(CultureInfo.InvariantCulture));
 
-    private static void PrintFounders(NodeOptions options, IdentityFile identity)
+    private static void PrintInitialMembers(NodeOptions options, IdentityFile identity)
     {
         var names = string.Join(", ", options.Members.Select(member => member.Name).Order(StringComparer.Ordinal));
         Print($"The new cluster is named {options.ClusterName}, and has the ID {identity.ClusterId:x16}. Its members are: {names}.");
@@ -124,10 +124,10 @@ internal sealed class SnapshotRestoreCommand
         }
         else if (options.Members.Count > 1 && (parsed.GetValue(_allMembers) || _etcd.HasMembers(parsed)))
         {
-            var (head, identity) = restore.RestoreFounder(file, path);
-            PrintOrigin(options, head);
+            var (header, identity) = restore.RestoreInitialMember(file, path);
+            PrintOrigin(options, header);
             Console.WriteLine("Its revision and term jump ahead of the backup's. After a later restore or recovery, use --bump-revision.");
-            PrintFounders(options, identity);
+            PrintInitialMembers(options, identity);
         }
         else
         {
@@ -136,14 +136,14 @@ internal sealed class SnapshotRestoreCommand
 
         OfflineNode.AdviseJoin(options);
         if (restore.FindSpaceWarning() is { } warning) Warn(warning);
-        if (Path.GetFullPath(options.DataDirectory) != Path.GetFullPath(configured.DataDirectory)) PrintStart(parsed, options);
+        if (Path.GetFullPath(options.DataDirectory) != Path.GetFullPath(configured.DataDirectory)) PrintStartCommand(parsed, options);
         return ExitCode.Ok;
     }
 
     private bool IsConfigured(ParseResult parsed) => _etcd.FindGiven(parsed) is null
         && _configuration.GetSources(parsed) is var sources && (sources.Files.Count > 0 || EtcdRestoreFlags.NamesNodeOrCluster(sources));
 
-    private void PrintStart(ParseResult parsed, NodeOptions options)
+    private void PrintStartCommand(ParseResult parsed, NodeOptions options)
     {
         if (!IsConfigured(parsed)) return;
 
@@ -151,13 +151,13 @@ internal sealed class SnapshotRestoreCommand
         List<string> settings = [$"node.data-dir={options.DataDirectory}"];
         if (_configuration.GetName(parsed) is not null) settings.Insert(0, $"node.name={options.Name}");
         Console.WriteLine("The configuration names a different data directory. Change it, or always start the node with this command:");
-        Console.WriteLine($"  {ThisProgram.FormatCommandLine(["run", .. _configuration.Repeat(parsed, settings)])}");
+        Console.WriteLine($"  {ThisProgram.FormatCommandLine(["run", .. _configuration.ToArguments(parsed, settings)])}");
     }
 
     private static void Import(EtcdSnapshot snapshot, SnapshotRestore restore, NodeOptions options)
     {
         var view = snapshot.Store.View;
-        var identity = restore.RestoreFounder(snapshot);
+        var identity = restore.RestoreInitialMember(snapshot);
         foreach (var warning in snapshot.Warnings) Warn(warning);
         if (snapshot.LargestBytes > options.Limits.RequestSizeBytes)
         {
@@ -173,27 +173,27 @@ internal sealed class SnapshotRestoreCommand
             """);
         if (restore.Change.Bump > 0) Print($"It continues at revision {snapshot.Store.Revision}.");
         else Console.WriteLine("If etcd accepted writes after the snapshot, use --bump-revision, so that no revision is used twice.");
-        PrintFounders(options, identity);
+        PrintInitialMembers(options, identity);
     }
 
     private static void RestoreAlone(IFile file, string path, SnapshotRestore restore, NodeOptions options)
     {
         var now = DateTimeOffset.UtcNow;
-        var (head, identity) = restore.RestoreAlone(file, path, OfflineNode.NewClusterId, now);
-        OfflineNode.WarnAboutClock(new(now, head.Created));
-        PrintOrigin(options, head);
+        var (header, identity) = restore.RestoreAlone(file, path, OfflineNode.NewClusterId, now);
+        OfflineNode.WarnAboutClock(new(now, header.Created));
+        PrintOrigin(options, header);
         Print($"""
             It is now a single-node cluster with ID {identity.ClusterId:x16}, and cannot communicate with nodes of the old cluster.
-            {JumpNote}
+            {RevisionBumpNotice}
             Restore only this member: without --all-members, every restore creates a separate cluster.
             Start it, add the other members with `aq member add`, and start them with --join and empty data directories.
             """);
     }
 
-    private static void PrintOrigin(NodeOptions options, SnapshotHeader head)
+    private static void PrintOrigin(NodeOptions options, SnapshotHeader header)
     {
         // Print the absolute path, because a node that runs as a service has a different working directory.
         var directory = Path.GetFullPath(options.DataDirectory);
-        Print($"Restored {options.Name} to {directory} from the snapshot of cluster {head.ClusterId:x16}, up to entry {head.Index}.");
+        Print($"Restored {options.Name} to {directory} from the snapshot of cluster {header.ClusterId:x16}, up to entry {header.Index}.");
     }
 }

@@ -23,7 +23,7 @@ internal static class ElectCommand
         {
             Description = "The value that other clients see while this process is the leader.", Arity = ArgumentArity.ZeroOrOne,
         };
-        var (session, space, client) = (new SessionOptions(), new NamespaceOption(), new ClientOptions(OutputFormat.Simple));
+        var (session, namespaceOption, client) = (new SessionOptions(), new NamespaceOption(), new ClientOptions(OutputFormat.Simple));
         var command = new DocumentedCommand(
             "elect",
             "Campaigns in a leader election among clients, or observes the election. With VALUE, the command prints its key and VALUE when "
@@ -34,11 +34,11 @@ internal static class ElectCommand
             name, value,
         };
         session.AddTo(command);
-        space.AddTo(command);
+        namespaceOption.AddTo(command);
         client.AddTo(command);
         command.SetAction(async (parsed, stop) =>
         {
-            var (keys, election) = (space.GetValue(parsed), parsed.GetRequiredValue(name));
+            var (keys, election) = (namespaceOption.GetValue(parsed), parsed.GetRequiredValue(name));
             var output = new KeyOutput(client.Format(parsed), keys);
             if (parsed.GetValue(value) is not { } proposal)
             {
@@ -64,7 +64,7 @@ internal static class ElectCommand
         return etcd.FollowAsync((node, options) => node.Election.Observe(request, options), response =>
         {
             // After a failover, the new stream starts by repeating the current leader.
-            if (response.Kv.Equals(last) || !CandidateKey.Matches(name, response.Kv)) return;
+            if (response.Kv.Equals(last) || !LockWaiterKey.Matches(name, response.Kv)) return;
             last = response.Kv;
             output.Print(
                 new RangeResponse { Header = response.Header, Kvs = { response.Kv }, Count = 1 }, isCount: false, isValueOnly: false);

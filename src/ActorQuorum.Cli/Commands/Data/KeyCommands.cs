@@ -22,13 +22,13 @@ internal static class KeyCommands
             "aq put settings --file settings.json",
             "date | aq put today --file -",
             "aq put --endpoints 127.0.0.1:2391 balance -- -5");
-        var (syntax, space, client) = (new PutSyntax(), new NamespaceOption(), new ClientOptions(OutputFormat.Simple));
+        var (syntax, namespaceOption, client) = (new PutSyntax(), new NamespaceOption(), new ClientOptions(OutputFormat.Simple));
         syntax.AddTo(command);
-        space.AddTo(command);
+        namespaceOption.AddTo(command);
         client.AddTo(command);
         command.SetAction(async (parsed, _) =>
         {
-            var keys = space.GetValue(parsed);
+            var keys = namespaceOption.GetValue(parsed);
             var request = syntax.Read(parsed, keys);
             using var etcd = client.Connect(parsed);
             return new KeyOutput(client.Format(parsed), keys).Print(await etcd.PutAsync(request));
@@ -50,18 +50,18 @@ internal static class KeyCommands
             "aq get \"\" --prefix --namespace shop",
             "aq get greeting --rev 7 -o json",
             "aq get greeting --serializable --endpoints 127.0.0.1:2392");
-        var (syntax, space, client) = (new RangeSyntax(), new NamespaceOption(), new ClientOptions(OutputFormat.Simple));
+        var (syntax, namespaceOption, client) = (new RangeSyntax(), new NamespaceOption(), new ClientOptions(OutputFormat.Simple));
         syntax.AddTo(command);
         command.Add(valueOnly);
-        space.AddTo(command);
+        namespaceOption.AddTo(command);
         client.AddTo(command);
         command.SetAction(async (parsed, _) =>
         {
-            var keys = space.GetValue(parsed);
+            var keys = namespaceOption.GetValue(parsed);
             var request = syntax.Read(parsed, keys);
             using var etcd = client.Connect(parsed);
-            var answer = await etcd.GetAsync(request);
-            return new KeyOutput(client.Format(parsed), keys).Print(answer, request.CountOnly, parsed.GetValue(valueOnly));
+            var response = await etcd.GetAsync(request);
+            return new KeyOutput(client.Format(parsed), keys).Print(response, request.CountOnly, parsed.GetValue(valueOnly));
         });
         return command;
     }
@@ -74,13 +74,13 @@ internal static class KeyCommands
             "aq del greeting",
             "aq del user/ --prefix --prev-kv",
             "aq del \"\" --prefix --namespace shop");
-        var (syntax, space, client) = (new DeleteSyntax(), new NamespaceOption(), new ClientOptions(OutputFormat.Simple));
+        var (syntax, namespaceOption, client) = (new DeleteSyntax(), new NamespaceOption(), new ClientOptions(OutputFormat.Simple));
         syntax.AddTo(command);
-        space.AddTo(command);
+        namespaceOption.AddTo(command);
         client.AddTo(command);
         command.SetAction(async (parsed, _) =>
         {
-            var keys = space.GetValue(parsed);
+            var keys = namespaceOption.GetValue(parsed);
             var request = syntax.Read(parsed, keys);
             using var etcd = client.Connect(parsed);
             return new KeyOutput(client.Format(parsed), keys).Print(await etcd.DeleteAsync(request));

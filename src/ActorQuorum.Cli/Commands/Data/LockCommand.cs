@@ -16,12 +16,12 @@ internal static class LockCommand
     public static Command Build()
     {
         var name = new Argument<string>("NAME") { Description = "The name of the lock." };
-        var words = new Argument<string[]>("COMMAND")
+        var commandArgument = new Argument<string[]>("COMMAND")
         {
             Description = "The command to run while the lock is held. Put it after --.", Arity = ArgumentArity.ZeroOrMore,
         };
         var wait = new DurationOption("--wait", "How long to wait for the lock", Timeout.InfiniteTimeSpan);
-        var (session, space, client) = (new SessionOptions(), new NamespaceOption(), new ClientOptions(OutputFormat.Simple));
+        var (session, namespaceOption, client) = (new SessionOptions(), new NamespaceOption(), new ClientOptions(OutputFormat.Simple));
         var command = new DocumentedCommand(
             "lock",
             "Runs a command while holding a distributed lock. Without a command, aq prints the lock's key and holder, and holds the lock "
@@ -30,18 +30,18 @@ internal static class LockCommand
             "aq lock backup --wait 1s -- ./backup.sh",
             "aq lock backup")
         {
-            name, words, wait,
+            name, commandArgument, wait,
         };
         session.AddTo(command);
-        space.AddTo(command);
+        namespaceOption.AddTo(command);
         client.AddTo(command);
         command.SetAction(async (parsed, _) =>
         {
-            var (keys, lockName) = (space.GetValue(parsed), parsed.GetRequiredValue(name));
+            var (keys, lockName) = (namespaceOption.GetValue(parsed), parsed.GetRequiredValue(name));
             await using var lockSession = session.Create(parsed, client, $"the lock {lockName}");
             var key = await lockSession.AcquireAsync(keys, lockName, wait.GetValue(parsed));
             if (key is null) return ExitCode.Failed;
-            if (parsed.GetValue(words) is { Length: > 0 } run)
+            if (parsed.GetValue(commandArgument) is { Length: > 0 } run)
             {
                 return await GuardedProcess.RunAsync(run, lockSession, new()
                 {

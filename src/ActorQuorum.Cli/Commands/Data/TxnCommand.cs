@@ -21,7 +21,7 @@ internal static class TxnCommand
         {
             Description = "Prompt for each part, even if standard input is not a terminal.",
         };
-        var (space, client) = (new NamespaceOption(), new ClientOptions(OutputFormat.Simple));
+        var (namespaceOption, client) = (new NamespaceOption(), new ClientOptions(OutputFormat.Simple));
         var command = new DocumentedCommand(
             "txn",
             "Runs an atomic transaction, such as a compare-and-swap. The transaction executes its success requests if all comparisons are "
@@ -43,11 +43,11 @@ internal static class TxnCommand
         };
         command.Add(file);
         command.Add(interactive);
-        space.AddTo(command);
+        namespaceOption.AddTo(command);
         client.AddTo(command);
         command.SetAction(async (parsed, _) =>
         {
-            var keys = space.GetValue(parsed);
+            var keys = namespaceOption.GetValue(parsed);
             var txn = Read(parsed.GetValue(file), parsed.GetValue(interactive), keys);
 
             // Connect after reading, so that time spent typing does not count against the timeout.

@@ -26,15 +26,15 @@ internal static class WatchCommand
             "aq watch user/ --prefix --prev-kv",
             "aq watch \"\" --prefix --rev 1 -o json",
             "aq watch \"\" --prefix --namespace shop -o table");
-        var (span, space, client) = (new SpanSyntax(), new NamespaceOption(), new ClientOptions(OutputFormat.Simple));
+        var (span, namespaceOption, client) = (new KeyRangeSyntax(), new NamespaceOption(), new ClientOptions(OutputFormat.Simple));
         span.AddTo(command);
         command.Add(revision);
         command.Add(previous);
-        space.AddTo(command);
+        namespaceOption.AddTo(command);
         client.AddTo(command);
         command.SetAction(async (parsed, cancellationToken) =>
         {
-            var keys = space.GetValue(parsed);
+            var keys = namespaceOption.GetValue(parsed);
             var (first, end) = span.Read(parsed, keys);
             var request = new WatchCreateRequest
             {

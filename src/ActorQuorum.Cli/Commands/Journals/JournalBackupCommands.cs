@@ -25,7 +25,7 @@ internal static class JournalBackupCommands
         {
             folder,
         };
-        var options = new JournalOptions(OutputFormat.Simple) { RefusesEmptyJournal = true, HasSnapshots = true };
+        var options = new JournalOptions(OutputFormat.Simple) { FailsIfEmpty = true, HasSnapshots = true };
         return options.Attach(command, (parsed, journal) => BackUpAsync(journal, parsed.GetRequiredValue(folder)));
     }
 
@@ -68,7 +68,7 @@ internal static class JournalBackupCommands
     /// </summary>
     private static async Task BackUpAsync(OpenJournal journal, string folder)
     {
-        if (Path.Exists(folder)) throw Refuse($"{folder} already exists. Choose a new folder");
+        if (Path.Exists(folder)) throw UsageError($"{folder} already exists. Choose a new folder");
         NewFile.Check(folder);
         List<JournalConnection> connections = [.. new[] { journal.Connection, journal.SnapshotConnection }.OfType<JournalConnection>()];
         var views = await Task.WhenAll(connections.Select(connection => connection.Router.RequireAllAsync(CancellationToken.None)));
@@ -76,10 +76,10 @@ internal static class JournalBackupCommands
         if (Array.Exists(views, view => view.Map?.NextMove is not null || !view.Parts.Select(part => part.Name).SequenceEqual(names)))
             throw Fail("adding a cluster has not finished for each key prefix. Run `aq journal grow` again");
         var index = new BackupIndex(Guid.NewGuid().ToString("N"), connections.ConvertAll(next => next.Router.Keys.Prefix), []);
-        var others = await FindOthersAsync(journal.Connection, views[0], index.KeyPrefixes);
+        var otherJournals = await FindOtherJournalsAsync(journal.Connection, views[0], index.KeyPrefixes);
         try
         {
-            WholeFile.CreateDirectory(folder, isPrivate: true);
+            AtomicFile.CreateDirectory(folder, isPrivate: true);
             foreach (var (_, name, recorded) in views[0].Parts.Select(part => part.Cluster))
             {
                 var client = journal.Connection.Connect(name, recorded.Split(','));
@@ -90,9 +90,10 @@ internal static class JournalBackupCommands
             foreach (var (connection, view) in connections.Zip(views))
                 if (await connection.Router.RequireAllAsync(CancellationToken.None) != view)
                     throw Fail($"the journal's clusters changed during the backup. Delete {folder}, and run the command again");
-            var unchanged = (await FindOthersAsync(journal.Connection, views[0], index.KeyPrefixes)).Intersect(others).ToList();
+            var unchanged = (await FindOtherJournalsAsync(journal.Connection, views[0], index.KeyPrefixes)).Intersect(otherJournals)
+                .ToList();
             index.KeyPrefixes.AddRange(unchanged.Where(other => other.Version is not null).Select(other => other.Prefix));
-            foreach (var prefix in others.Select(other => other.Prefix).Except(index.KeyPrefixes))
+            foreach (var prefix in otherJournals.Select(other => other.Prefix).Except(index.KeyPrefixes))
                 ErrorLine.Write($"The journal '{prefix}' also has other clusters, or is changing. Back it up separately.");
             index.Write(folder);
         }
@@ -109,7 +110,7 @@ internal static class JournalBackupCommands
     /// Finds the other journals (key prefixes) that have a cluster map. The map's version is returned if this backup includes all clusters
     /// of that journal, and is null otherwise.
     /// </summary>
-    private static async Task<List<(string Prefix, long? Version)>> FindOthersAsync(
+    private static async Task<List<(string Prefix, long? Version)>> FindOtherJournalsAsync(
         JournalConnection connection, JournalView own, List<string> known)
     {
         List<(string, long?)> found = [];
@@ -140,13 +141,13 @@ internal static class JournalBackupCommands
         OrderedDictionary<string, NodeOptions> targets = [];
         foreach (var (name, options) in nodes.Select(LoadNode))
             if (!targets.TryAdd(name, options))
-                throw Refuse($"cluster '{name}' is named twice. Restore one member, and add the others");
+                throw UsageError($"cluster '{name}' is named twice. Restore one member, and add the others");
         if (targets.Keys.Concat(given.Keys).FirstOrDefault(name => !index.Endpoints.ContainsKey(name)) is { } unknown)
-            throw Refuse($"the backup has no cluster '{unknown}', only {string.Join(", ", index.Endpoints.Keys)}");
+            throw UsageError($"the backup has no cluster '{unknown}', only {string.Join(", ", index.Endpoints.Keys)}");
         if (targets.Values.DistinctBy(options => Path.GetFullPath(options.DataDirectory)).Count() < targets.Count)
-            throw Refuse("two clusters have the same data directory. Give each its own node.data-dir");
+            throw UsageError("two clusters have the same data directory. Give each its own node.data-dir");
         var endpoints = index.Endpoints.ToDictionary(cluster => cluster.Key, cluster => ChooseEndpoints(cluster.Key, cluster.Value));
-        RequireApart(index, endpoints, targets, isCopy);
+        ValidateEndpoints(index, endpoints, targets, isCopy);
         foreach (var name in targets.Keys) OfflineNode.Run(() => Verify(BackupIndex.GetPath(folder, name)));
         foreach (var (name, options) in targets)
         {
@@ -177,20 +178,20 @@ internal static class JournalBackupCommands
     /// Validates the endpoints of the restored clusters. A copy (<c>--copy</c>) must not use any address of the original, because
     /// applications would then reach the wrong clusters.
     /// </summary>
-    private static void RequireApart(
+    private static void ValidateEndpoints(
         BackupIndex index, Dictionary<string, string> endpoints, OrderedDictionary<string, NodeOptions> targets, bool isCopy)
     {
         var original = index.Endpoints.Values.SelectMany(Split).ToList();
         foreach (var (name, list) in endpoints)
         {
             if (list.Length > JournalMap.MaxEndpointsLength)
-                throw Refuse($"cluster '{name}' has too many endpoints. Pass --cluster with fewer");
+                throw UsageError($"cluster '{name}' has too many endpoints. Pass --cluster with fewer");
             var own = targets.GetValueOrDefault(name)?.Members.Select(member => member.ClientAddress).SelectMany(Split).ToList() ?? [];
             if (isCopy && own.Intersect(original).FirstOrDefault() is { } configured)
-                throw Refuse($"the configuration of cluster '{name}' has the original's address {configured}. Give the copy its own");
+                throw UsageError($"the configuration of cluster '{name}' has the original's address {configured}. Give the copy its own");
             if (isCopy && Split(list).Intersect(original).FirstOrDefault() is { } shared)
             {
-                throw Refuse(
+                throw UsageError(
                     $"applications would look for the copy of cluster '{name}' at the original's {shared}. "
                     + "Give the configurations of all clusters, or pass --cluster NAME=ENDPOINTS for each");
             }
@@ -206,7 +207,7 @@ internal static class JournalBackupCommands
     private static (string Cluster, NodeOptions Options) LoadNode(string text)
     {
         if (text.Split('=', 2) is not [var target, { Length: > 0 } file] || target.Split('/', 2) is not [var cluster, .. var node])
-            throw Refuse($"'{text}' is not CLUSTER=FILE, such as second=second.conf");
+            throw UsageError($"'{text}' is not CLUSTER=FILE, such as second=second.conf");
         var configuration = new ConfigurationOptions();
         var loader = new System.CommandLine.Command("node");
         configuration.AddTo(loader);
@@ -223,5 +224,5 @@ internal static class JournalBackupCommands
 
     private static CommandFailedException Fail(string problem) => new(ExitCode.Failed, $"{problem}.");
 
-    private static CommandFailedException Refuse(string problem) => new(ExitCode.Usage, $"{problem}. Nothing was changed.");
+    private static CommandFailedException UsageError(string problem) => new(ExitCode.Usage, $"{problem}. Nothing was changed.");
 }

@@ -16,7 +16,7 @@ namespace ActorQuorum.Cli.Commands.Journals;
 /// </summary>
 internal static class JournalClusterCommands
 {
-    private static readonly TimeSpan s_plainTimeout = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan s_anonymousReadTimeout = TimeSpan.FromSeconds(3);
     private static readonly TimeSpan s_warningTime = TimeSpan.FromSeconds(5);
 
     public static DocumentedCommand BuildClusters()
@@ -25,9 +25,9 @@ internal static class JournalClusterCommands
         var command = new DocumentedCommand(
             "clusters", "Lists the journal's clusters and their slices. Exits with 1 if a cluster cannot serve the journal.",
             "aq journal clusters", "aq journal clusters alice") { id };
-        return new JournalOptions(OutputFormat.Table) { IsTolerant = true }.Attach(command, async (parsed, journal) =>
+        return new JournalOptions(OutputFormat.Table) { AcceptsAnyMap = true }.Attach(command, async (parsed, journal) =>
         {
-            var clusters = await JournalSurvey.RunAsync(journal.Router, journal.Timeout, CancellationToken.None);
+            var clusters = await JournalStatusPoll.RunAsync(journal.Router, journal.Timeout, CancellationToken.None);
             if (parsed.GetValue(id) is { } only)
             {
                 var chain = journal.Router.Current!.GetChain(KeyName.Of(only)).Select(part => part.Name).ToList();
@@ -67,17 +67,19 @@ internal static class JournalClusterCommands
         command.Add(relieves);
         var options = new JournalOptions(OutputFormat.Table)
         {
-            NotesEmptyJournal = true,
-            FindCluster = parsed => parsed.GetRequiredValue(name) is not JournalMap.FirstName and var added ? (added, List(parsed)) : null,
+            WarnsIfEmpty = true,
+            FindCluster = parsed => parsed.GetRequiredValue(name) is not JournalMap.FirstName and var added
+                ? (added, GetEndpoints(parsed))
+                : null,
         };
         return options.Attach(command, async (parsed, journal) =>
         {
-            RequireNewName(journal.Router.Current?.Map, parsed.GetRequiredValue(name), List(parsed));
-            await WarnOfLoginAsync(journal, parsed.GetRequiredValue(name));
+            RequireNewName(journal.Router.Current?.Map, parsed.GetRequiredValue(name), GetEndpoints(parsed));
+            await WarnIfLoginRequiredAsync(journal, parsed.GetRequiredValue(name));
             var growth = new JournalGrowth(journal.Router) { FirstEndpoints = string.Join(',', journal.Endpoints) };
             var relieved = parsed.GetValue(relieves);
-            await growth.AddAsync(parsed.GetRequiredValue(name), string.Join(',', List(parsed)), relieved, default);
-            var clusters = JournalSurvey.Describe(journal.Router.Current!);
+            await growth.AddAsync(parsed.GetRequiredValue(name), string.Join(',', GetEndpoints(parsed)), relieved, default);
+            var clusters = JournalStatusPoll.Describe(journal.Router.Current!);
             JournalOutput.Print(clusters, journal.Format);
             if (relieved is not null && !clusters.Exists(cluster => cluster.Name == relieved && cluster.Slices == 0))
             {
@@ -89,7 +91,7 @@ internal static class JournalClusterCommands
             ErrorLine.Write("Back up every cluster now, because earlier backups do not include the new cluster.");
         });
 
-        string[] List(ParseResult parsed) => ClusterOptions.ParseEndpoints("the new cluster", parsed.GetRequiredValue(endpoints));
+        string[] GetEndpoints(ParseResult parsed) => ClusterOptions.ParseEndpoints("the new cluster", parsed.GetRequiredValue(endpoints));
     }
 
     public static DocumentedCommand BuildAccept()
@@ -102,23 +104,23 @@ internal static class JournalClusterCommands
             "aq journal accept second", "aq journal accept second 10.0.3.1:2391 --yes") { name, endpoints, confirmation.Option };
         var options = new JournalOptions(OutputFormat.Table)
         {
-            IsTolerant = true, FindCluster = parsed => List(parsed) is { } list ? (parsed.GetRequiredValue(name), list) : null,
+            AcceptsAnyMap = true, FindCluster = parsed => GetEndpoints(parsed) is { } list ? (parsed.GetRequiredValue(name), list) : null,
         };
         return options.Attach(command, async (parsed, journal) =>
         {
             confirmation.Require(
                 parsed, $"The journal will continue without the events that cluster '{parsed.GetRequiredValue(name)}' has lost. "
                 + "If that cluster is a replacement, the former cluster must be stopped permanently.");
-            var recorded = List(parsed) is { } list ? string.Join(',', list) : null;
+            var recorded = GetEndpoints(parsed) is { } list ? string.Join(',', list) : null;
             await new JournalGrowth(journal.Router).AcceptAsync(parsed.GetRequiredValue(name), recorded, CancellationToken.None);
-            var clusters = await JournalSurvey.RunAsync(journal.Router, journal.Timeout, CancellationToken.None);
+            var clusters = await JournalStatusPoll.RunAsync(journal.Router, journal.Timeout, CancellationToken.None);
             JournalOutput.Print(clusters, journal.Format);
             foreach (var other in clusters.Where(cluster => cluster.Name != parsed.GetRequiredValue(name) && cluster.Problem is not null))
                 ErrorLine.Write($"{other.Problem!.Message.TrimEnd('.')}.");
             RequireServing(clusters.FindAll(cluster => cluster.Name == parsed.GetRequiredValue(name)));
         });
 
-        string[]? List(ParseResult parsed) =>
+        string[]? GetEndpoints(ParseResult parsed) =>
             parsed.GetValue(endpoints) is { } text ? ClusterOptions.ParseEndpoints("the cluster", text) : null;
     }
 
@@ -126,19 +128,19 @@ internal static class JournalClusterCommands
     /// Warns, and pauses for Ctrl-C, if the new cluster requires a login or certificates. To find out, it reads from the cluster without
     /// credentials, as an application without <c>ConfigureClient</c> would.
     /// </summary>
-    private static async Task WarnOfLoginAsync(OpenJournal journal, string name)
+    private static async Task WarnIfLoginRequiredAsync(OpenJournal journal, string name)
     {
         var added = journal.Connection.Connect(name, []);
         if (journal.Router.Current?.Map?.Find(name) >= 0 || name == JournalMap.FirstName) return;
         var part = journal.Router.Open(new(0, name, ""));
         await part.ReadShareAsync(part.Unqueued, CancellationToken.None);
-        using var plain = new QuorumClient(new QuorumClientOptions
+        using var anonymousClient = new QuorumClient(new QuorumClientOptions
         {
-            Endpoints = [.. added.Endpoints.Select(endpoint => endpoint.Address)], RequestTimeout = s_plainTimeout,
+            Endpoints = [.. added.Endpoints.Select(endpoint => endpoint.Address)], RequestTimeout = s_anonymousReadTimeout,
         });
         try
         {
-            await plain.Store.GetAsync(journal.Router.Keys.Share.Memory);
+            await anonymousClient.Store.GetAsync(journal.Router.Keys.Share.Memory);
         }
         catch (QuorumException)
         {

@@ -50,7 +50,7 @@ internal static class JournalCommand
         var command = new DocumentedCommand(
             "show", "Prints the events of a persistence ID, a tag or the whole journal.",
             "aq journal show alice", "aq journal show --tag deposits --last 10 --follow", "aq journal show -o json");
-        var selection = new Selection(command);
+        var selection = new EventSelection(command);
         command.Add(follow);
         return WithAction(command, OutputFormat.Simple, async (parsed, journal) =>
         {
@@ -70,9 +70,9 @@ internal static class JournalCommand
             Details = ["With --tag, --after or --last, the file contains only events."],
         };
         command.Add(file);
-        var selection = new Selection(command);
+        var selection = new EventSelection(command);
         command.Add(eventsOnly);
-        var options = new JournalOptions(OutputFormat.Simple) { NotesEmptyJournal = true, HasSnapshots = true };
+        var options = new JournalOptions(OutputFormat.Simple) { WarnsIfEmpty = true, HasSnapshots = true };
         return options.Attach(command, async (parsed, open) =>
         {
             var path = parsed.GetRequiredValue(file);
@@ -80,9 +80,9 @@ internal static class JournalCommand
             (long Events, long Snapshots) counts = default;
             try
             {
-                using var output = new WholeFile(path, $"{path}.{Environment.ProcessId}.part");
+                using var output = new AtomicFile(path, $"{path}.{Environment.ProcessId}.part");
                 var stream = new BufferedStream(output.Stream);
-                if (parsed.GetValue(eventsOnly) || !selection.IsWhole(parsed))
+                if (parsed.GetValue(eventsOnly) || !selection.IsUnfiltered(parsed))
                     counts.Events = await selection.WriteAsync(parsed, new(open.Router, open.Format), stream, isLive: false, isExact: true);
                 else counts = await ExportFile.WriteAsync(open.Router, open.Snapshots, selection.GetId(parsed), stream);
                 output.Commit(replaces: false);
@@ -105,16 +105,16 @@ internal static class JournalCommand
         return WithAction(command, OutputFormat.Table, async (parsed, journal) =>
         {
             (char Kind, string Name)[] parts = [('e', "events"), ('s', "snapshots"), ('a', "index keys"), ('t', "tag keys"), ('n', "ids")];
-            var (only, rows) = (parsed.GetValue(id), new List<(string Name, long Count, long Bytes)>());
-            if (only is not null && await journal.Browser.SummarizeAsync(only) is { Highest: 0, Snapshots: 0 })
+            var (persistenceId, rows) = (parsed.GetValue(id), new List<(string Name, long Count, long Bytes)>());
+            if (persistenceId is not null && await journal.Browser.SummarizeAsync(persistenceId) is { Highest: 0, Snapshots: 0 })
             {
                 throw new CommandFailedException(
-                    ExitCode.Failed, $"'{TerminalText.Escape(only)}' has no events and no snapshots. Try: aq journal list");
+                    ExitCode.Failed, $"'{TerminalText.Escape(persistenceId)}' has no events and no snapshots. Try: aq journal list");
             }
 
-            foreach (var (kind, name) in only is null ? parts : parts[..2])
+            foreach (var (kind, name) in persistenceId is null ? parts : parts[..2])
             {
-                var (count, bytes) = await journal.Browser.MeasureAsync(kind, only is null ? default : KeyName.Of(only));
+                var (count, bytes) = await journal.Browser.MeasureAsync(kind, persistenceId is null ? default : KeyName.Of(persistenceId));
                 rows.Add((name, count, bytes));
             }
 
@@ -125,7 +125,7 @@ internal static class JournalCommand
     private static Argument<string?> IdArgument() => new("id") { Description = "A persistence ID.", Arity = ArgumentArity.ZeroOrOne };
 
     private static DocumentedCommand WithAction(DocumentedCommand command, OutputFormat format, Func<ParseResult, Journal, Task> run) =>
-        new JournalOptions(format) { NotesEmptyJournal = true }
+        new JournalOptions(format) { WarnsIfEmpty = true }
             .Attach(command, (parsed, open) => run(parsed, new(open.Router, open.Format)));
 
     private sealed record Journal(JournalRouter Router, OutputFormat Format)
@@ -140,7 +140,7 @@ internal static class JournalCommand
     }
 
     /// <summary>The options with which <c>show</c> and <c>export</c> select events, and the query that they translate to.</summary>
-    private sealed class Selection
+    private sealed class EventSelection
     {
         private readonly Argument<string?> _id = IdArgument();
         private readonly Option<string?> _tag = new("--tag") { Description = "Only the events with this tag." };
@@ -151,7 +151,7 @@ internal static class JournalCommand
             Description = "Begin after this offset or, with a persistence ID, after this sequence number.", HelpName = "N",
         };
 
-        public Selection(Command command)
+        public EventSelection(Command command)
         {
             command.Add(_id);
             foreach (var option in (Option[])[_tag, _after, _last]) command.Add(option);
@@ -160,7 +160,7 @@ internal static class JournalCommand
         public string? GetId(ParseResult parsed) => parsed.GetValue(_id);
 
         /// <summary>Whether all events of a persistence ID or of the journal are selected, without a filter.</summary>
-        public bool IsWhole(ParseResult parsed) =>
+        public bool IsUnfiltered(ParseResult parsed) =>
             parsed.GetValue(_tag) is null && parsed.GetValue(_after) is null && parsed.GetValue(_last) is null;
 
         /// <summary>
@@ -172,13 +172,13 @@ internal static class JournalCommand
             var (id, tag, start, last) = (parsed.GetValue(_id), parsed.GetValue(_tag), parsed.GetValue(_after), parsed.GetValue(_last));
             long? after = long.TryParse(start, CultureInfo.InvariantCulture, out var number) ? number : null;
             var position = after is null && start is not null ? JournalPosition.Parse(start) : JournalPosition.After(after ?? 0);
-            var mistake = id is not null && tag is not null ? "Pass a persistence ID or --tag, but not both."
+            var usageError = id is not null && tag is not null ? "Pass a persistence ID or --tag, but not both."
                 : start is not null && last is not null ? "Pass --after or --last, but not both."
                 : after < 0 || last < 0 ? "--after and --last cannot be negative."
                 : position is null || (id is not null && start is not null && after is null)
                     ? "--after needs an offset that this command has printed, or a sequence number if you pass a persistence ID."
                 : null;
-            if (mistake is not null) throw new CommandFailedException(ExitCode.Usage, mistake);
+            if (usageError is not null) throw new CommandFailedException(ExitCode.Usage, usageError);
             var highest = id is null ? 0 : (await journal.Browser.SummarizeAsync(id)).Highest;
             if (id is not null && highest == 0 && !isLive)
                 throw new CommandFailedException(ExitCode.Failed, $"'{TerminalText.Escape(id)}' has no events. Try: aq journal list");

@@ -55,13 +55,13 @@ internal sealed class JournalOptions(OutputFormat defaultFormat)
     public bool HasSnapshots { get; init; }
 
     /// <summary>Whether the command prints a notice if the journal has no keys.</summary>
-    public bool NotesEmptyJournal { get; init; }
+    public bool WarnsIfEmpty { get; init; }
 
     /// <summary>Whether the command fails if the journal has no keys, so that a mistyped key prefix does not look like a success.</summary>
-    public bool RefusesEmptyJournal { get; init; }
+    public bool FailsIfEmpty { get; init; }
 
-    /// <inheritdoc cref="JournalRouter.TakesAnyMap"/>
-    public bool IsTolerant { get; init; }
+    /// <inheritdoc cref="JournalRouter.AcceptsAnyMap"/>
+    public bool AcceptsAnyMap { get; init; }
 
     /// <summary>Returns the name and endpoints of an additional cluster that is given in the command's arguments, or null.</summary>
     public Func<ParseResult, (string Name, string[] Endpoints)?>? FindCluster { get; init; }
@@ -81,9 +81,9 @@ internal sealed class JournalOptions(OutputFormat defaultFormat)
             using var etcd = _client.Connect(parsed);
             try
             {
-                using var connection = await JournalConnection.OpenAsync(etcd, keys, clusters, IsTolerant);
+                using var connection = await JournalConnection.OpenAsync(etcd, keys, clusters, AcceptsAnyMap);
                 using var snapshots = snapshotKeys is null ? null : await JournalConnection.OpenAsync(etcd, snapshotKeys, clusters, false);
-                if (NotesEmptyJournal || RefusesEmptyJournal) await NoteIfEmptyAsync(new(etcd.Store()), connection.Router.Keys);
+                if (WarnsIfEmpty || FailsIfEmpty) await ReportIfEmptyAsync(new(etcd.Store()), connection.Router.Keys);
                 if (HasSnapshots) await OtherPrefixes.WarnOfSnapshotsAsync(etcd.Store(), keys, snapshotKeys);
                 var journal = new OpenJournal(connection, _client.Format(parsed), _client.Timeout(parsed), _client.Endpoints(parsed));
                 await run(parsed, journal with { SnapshotConnection = snapshots });
@@ -106,7 +106,7 @@ internal sealed class JournalOptions(OutputFormat defaultFormat)
         _ => ExitCode.Failed,
     };
 
-    private async Task NoteIfEmptyAsync(StoreReader reader, PersistenceKeys keys)
+    private async Task ReportIfEmptyAsync(StoreReader reader, PersistenceKeys keys)
     {
         if (await reader.FindFirstAsync(keys.All, CancellationToken.None) is not null) return;
         List<string> others = [];
@@ -121,7 +121,7 @@ internal sealed class JournalOptions(OutputFormat defaultFormat)
 
         var advice = others.Count == 0 ? "" : $" Pass --key-prefix to choose another one: {string.Join(", ", others)}.";
         var note = $"The journal '{keys.Prefix}' is empty.{advice}";
-        if (RefusesEmptyJournal) throw new CommandFailedException(ExitCode.Failed, note);
+        if (FailsIfEmpty) throw new CommandFailedException(ExitCode.Failed, note);
         ErrorLine.Write(note);
     }
 

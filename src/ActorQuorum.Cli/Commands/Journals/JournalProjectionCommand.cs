@@ -16,10 +16,10 @@ namespace ActorQuorum.Cli.Commands.Journals;
 /// </summary>
 internal sealed class JournalProjectionCommand
 {
-    private const string DeletedEvents = "Actors have deleted events of this journal. A rebuilt read model will lack them.";
+    private const string DeletedEventsWarning = "Actors have deleted events of this journal. A rebuilt read model will lack them.";
 
-    private static readonly TimeSpan s_stopPatience = ProjectionPlan.Grace + TimeSpan.FromSeconds(5);
-    private static readonly TimeSpan s_pollPause = TimeSpan.FromMilliseconds(200);
+    private static readonly TimeSpan s_stopTimeout = ProjectionPlan.StopGracePeriod + TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan s_pollInterval = TimeSpan.FromMilliseconds(200);
 
     private readonly Argument<string?> _name = new("name") { Description = "The projection's name.", Arity = ArgumentArity.ZeroOrOne };
     private readonly Option<bool> _stop = new("--stop") { Description = "Stop its workers, and wait for their last batches." };
@@ -50,17 +50,17 @@ internal sealed class JournalProjectionCommand
         {
             _name, _stop, _rebuild, _from, _continue, _skip, _remove, _confirmation.Option,
         };
-        return new JournalOptions(OutputFormat.Table) { NotesEmptyJournal = true }.Attach(command, RunAsync);
+        return new JournalOptions(OutputFormat.Table) { WarnsIfEmpty = true }.Attach(command, RunAsync);
     }
 
-    private static CommandFailedException Misuse(string problem) => new(ExitCode.Usage, problem);
+    private static CommandFailedException UsageError(string problem) => new(ExitCode.Usage, problem);
 
     private static async Task StopAsync(ProjectionAdmin admin, string name)
     {
         await admin.StopAsync(name, default);
-        for (var waited = TimeSpan.Zero; !(await admin.ReadAsync(name, default)).All(stored => stored.IsIdle); waited += s_pollPause)
+        for (var waited = TimeSpan.Zero; !(await admin.ReadAsync(name, default)).All(stored => stored.IsIdle); waited += s_pollInterval)
         {
-            if (waited > s_stopPatience)
+            if (waited > s_stopTimeout)
             {
                 throw new CommandFailedException(
                     ExitCode.OutcomeUnknown,
@@ -68,7 +68,7 @@ internal sealed class JournalProjectionCommand
                     + "Otherwise a handler hangs, or a replica is older than version 0.12: stop that replica.");
             }
 
-            await Task.Delay(s_pollPause);
+            await Task.Delay(s_pollInterval);
         }
     }
 
@@ -78,9 +78,9 @@ internal sealed class JournalProjectionCommand
         var name = parsed.GetValue(_name);
         var actions = new[] { _stop, _rebuild, _continue, _remove }.Count(parsed.GetValue)
             + new[] { _from, _skip }.Count(option => parsed.GetValue(option) is not null);
-        if (actions > 1) throw Misuse("give only one of --stop, --rebuild, --from, --continue, --skip and --remove.");
-        if (actions > 0 && name is null) throw Misuse("name the projection. `aq journal projections` lists them.");
-        if (name is not null && !PersistenceKeys.IsName(name)) throw Misuse($"the projection's name: {PersistenceKeys.NameRule}.");
+        if (actions > 1) throw UsageError("give only one of --stop, --rebuild, --from, --continue, --skip and --remove.");
+        if (actions > 0 && name is null) throw UsageError("name the projection. `aq journal projections` lists them.");
+        if (name is not null && !PersistenceKeys.IsName(name)) throw UsageError($"the projection's name: {PersistenceKeys.NameRule}.");
 
         var names = await admin.ListNamesAsync(default);
         if (name is not null && !names.Contains(name))
@@ -91,19 +91,19 @@ internal sealed class JournalProjectionCommand
             ErrorLine.Write($"The {unknown} The offset will apply when an application adds this projection.");
         }
 
-        if (actions > 0) await ActAsync(parsed, admin, new(name!, journal.Router.Keys.Prefix));
+        if (actions > 0) await ExecuteActionAsync(parsed, admin, new(name!, journal.Router.Keys.Prefix));
         List<ProjectionReport> reports = [];
         foreach (var next in name is null ? names : [name]) reports.Add(await admin.DescribeAsync(next, default));
         if (name is null) reports.RemoveAll(report => report.Clusters.All(stored => stored.Halt == Halt.Removed));
         ProjectionOutput.Print(reports, journal.Format);
     }
 
-    private async Task ActAsync(ParseResult parsed, ProjectionAdmin admin, Remedies projection)
+    private async Task ExecuteActionAsync(ParseResult parsed, ProjectionAdmin admin, Remedies projection)
     {
         var name = projection.Name;
         if (parsed.GetValue(_stop))
         {
-            if (await admin.HasDeletedEventsAsync(default)) ErrorLine.Write(DeletedEvents);
+            if (await admin.HasDeletedEventsAsync(default)) ErrorLine.Write(DeletedEventsWarning);
             await StopAsync(admin, name);
         }
         else if (parsed.GetValue(_remove))
@@ -115,7 +115,7 @@ internal sealed class JournalProjectionCommand
         {
             var colon = skipped.LastIndexOf(':');
             if (colon < 0 || !long.TryParse(skipped[(colon + 1)..], CultureInfo.InvariantCulture, out var sequenceNr))
-                throw Misuse("--skip needs a persistence ID and a sequence number, such as alice:7.");
+                throw UsageError("--skip needs a persistence ID and a sequence number, such as alice:7.");
             _confirmation.Require(parsed, $"The read model of '{name}' will lack this event.");
             await admin.SkipAsync(name, skipped[..colon], sequenceNr, default);
             ErrorLine.Write("The projection will skip the event at its next retry.");
@@ -141,7 +141,7 @@ internal sealed class JournalProjectionCommand
 
         var text = parsed.GetValue(_from)?.Trim();
         var position = text == "end" ? await admin.FindEndAsync(default) : JournalPosition.Parse(text ?? "0");
-        if (position is null) throw Misuse("--from needs 'end', or an offset from `aq journal show`.");
+        if (position is null) throw UsageError("--from needs 'end', or an offset from `aq journal show`.");
         if (position.Slices == SliceRange.All && position.Offsets.All(offset => offset == 0)) position = JournalPosition.Start;
 
         // A running worker would write into the read model that the operator has just prepared, which would then receive those events
@@ -152,7 +152,7 @@ internal sealed class JournalProjectionCommand
                 ExitCode.Failed, $"the projection may be running. Run `{projection.Command} --stop`, prepare its read model, and retry.");
         }
 
-        if (text != "end" && await admin.HasDeletedEventsAsync(default)) ErrorLine.Write(DeletedEvents);
+        if (text != "end" && await admin.HasDeletedEventsAsync(default)) ErrorLine.Write(DeletedEventsWarning);
         _confirmation.Require(parsed, position == JournalPosition.Start
             ? "The handler will receive all stored events again. Empty the read model now, unless the handler is idempotent."
             : "The read model must contain exactly the events up to this offset.");

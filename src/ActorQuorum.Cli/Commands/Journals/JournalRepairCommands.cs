@@ -31,11 +31,11 @@ internal static class JournalRepairCommands
             "Permanently removes a persistence ID and all its data. That includes its events, snapshots and index entries. "
             + "If the command is interrupted, run it again.",
             "aq journal erase alice", "aq journal erase alice --wait --yes") { id, waits, exported, confirmation.Option };
-        var options = new JournalOptions(OutputFormat.Simple) { RefusesEmptyJournal = true, HasSnapshots = true };
+        var options = new JournalOptions(OutputFormat.Simple) { FailsIfEmpty = true, HasSnapshots = true };
         return options.Attach(command, async (parsed, journal) =>
         {
             var persistenceId = parsed.GetRequiredValue(id);
-            await ProjectionOutput.WarnOfCopiesAsync(journal.Router, persistenceId);
+            await ProjectionOutput.WarnOfRetainedEventsAsync(journal.Router, persistenceId);
             confirmation.Require(parsed, $"This permanently removes all events and snapshots of '{TerminalText.Escape(persistenceId)}'.");
             if (parsed.GetValue(exported) is { } path) await RequireExportedAsync(journal, persistenceId, path);
             var eraser = new IdEraser(journal.Router, persistenceId)

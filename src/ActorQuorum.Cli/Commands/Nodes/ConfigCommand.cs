@@ -35,7 +35,7 @@ internal static class ConfigCommand
             SettingsOutput.Print(
                 [.. settings.Where(s => !parsed.GetValue(changed) || s.Source != EffectiveSettings.Default)], output.GetValue(parsed));
             List<string> warnings = [.. options.Warnings];
-            if (!parsed.GetValue(strict)) options = DeploymentGaps.Excuse(options, warnings);
+            if (!parsed.GetValue(strict)) options = DeploymentGaps.DowngradeToWarnings(options, warnings);
             var problems = await StartCheck.FindProblemsAsync(options);
             var faults = parsed.GetValue(strict) ? problems : warnings;
             if (problems.Count == 0) faults.AddRange(StartCheck.FindTlsFaults(options));

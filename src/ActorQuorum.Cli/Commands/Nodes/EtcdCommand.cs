@@ -49,7 +49,7 @@ internal static class EtcdCommand
     /// <exception cref="ConfigurationException">A flag is unknown, invalid or rejected.</exception>
     public static (NodeOptions Options, SettingSources Sources) Load(FlagSet flags, IReadOnlyDictionary<string, string> variables)
     {
-        var translation = Translation.Of(flags);
+        var translation = FlagTranslation.Of(flags);
         var sources = new SettingSources
         {
             Layers = [translation.Settings, BitnamiScripts.GetSettings(variables), EnvironmentSettings.Read(variables)],
@@ -66,7 +66,7 @@ internal static class EtcdCommand
         // As in etcd, the --initial-* flags apply only to the first start. Afterwards the stored identity wins, whether or not the operator
         // keeps the flags up to date.
         var stored = FindIdentity(options);
-        if (stored is not null) options = Adopt(options, stored, flags);
+        if (stored is not null) options = ApplyStoredIdentity(options, stored, flags);
         var state = flags["initial-cluster-state"];
         var joins = state?.Text == "existing" && (stored is null || (options.Members.Count > 1 && IsUnused(options)));
         var addresses = options.JoinAddresses.Count > 0 || !joins ? options.JoinAddresses : translation.JoinAddresses;
@@ -74,7 +74,7 @@ internal static class EtcdCommand
         return (options with { JoinAddresses = addresses, Warnings = [.. flags.Notices, .. options.Warnings] }, sources);
     }
 
-    private static NodeOptions Adopt(NodeOptions options, IdentityFile stored, FlagSet flags)
+    private static NodeOptions ApplyStoredIdentity(NodeOptions options, IdentityFile stored, FlagSet flags)
     {
         // A single etcd node is usually restored with only --data-dir, so it has the default name while its deployment manifest still
         // passes --name.
@@ -84,10 +84,10 @@ internal static class EtcdCommand
             return renamed;
         }
 
-        var kept = StoredIdentity.Keep(options, stored);
-        if (kept.KeptIdentity is not null && OwnIdentity.FindPreviousJoin(new LocalFileSystem(), options) is null)
+        var kept = StoredIdentity.KeepIdentity(options, stored);
+        if (kept.KeptIdentity is not null && NodeIdentityResolver.FindPreviousJoin(new LocalFileSystem(), options) is null)
         {
-            flags.Note("ignores --initial-cluster and its token, because they differ from the values in the data directory. "
+            flags.AddNotice("ignores --initial-cluster and its token, because they differ from the values in the data directory. "
                 + "A restored cluster elects no leader until it has started once with the values that were used to restore it.");
         }
 
@@ -144,11 +144,11 @@ internal static class EtcdCommand
             return ExitCode.Ok;
         }
 
-        var others = options.JoinAddresses is [_, ..] configured ? configured : Translation.Of(flags).JoinAddresses;
+        var others = options.JoinAddresses is [_, ..] configured ? configured : FlagTranslation.Of(flags).JoinAddresses;
         if (BitnamiScripts.AreInUse(variables)) _ = BitnamiScripts.ReportMembershipAsync(options with { JoinAddresses = others });
         try
         {
-            options = await ClusterJoinCheck.PrepareAsync(options with { Warnings = [] }, refusesFounder: false);
+            options = await ClusterJoinCheck.PrepareAsync(options with { Warnings = [] }, rejectsInitialMember: false);
         }
         catch (CommandFailedException e) when (e.ExitCode == ExitCode.NoQuorum)
         {
@@ -156,6 +156,6 @@ internal static class EtcdCommand
                 e.ExitCode, $"{e.Message} If those are not the members' client addresses, set ACTORQUORUM__CLUSTER__JOIN.", e);
         }
 
-        return await RaftRun.RunAsync(options, debug: false, follow: false);
+        return await RaftRun.RunAsync(options, debug: false, belongsToCluster: false);
     }
 }

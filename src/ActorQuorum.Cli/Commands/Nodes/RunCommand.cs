@@ -64,7 +64,7 @@ internal static class RunCommand
     /// </summary>
     private static NodeOptions LoadChild(SettingSources sources)
     {
-        var settings = sources.Layers.SelectMany(layer => layer).ToLookup(setting => setting.Path.Select(KeyNames.Fold).ToArray()
+        var settings = sources.Layers.SelectMany(layer => layer).ToLookup(setting => setting.Path.Select(KeyNames.Normalize).ToArray()
             is [_, "node" or "cluster", ..] or [_, _, "listen" or "monitoringlisten" or "adminaddress", ..]);
         var options = NodeOptionsReader.Load(sources with { Layers = [[.. settings[false]]] });
         var ignored = settings[true].Select(setting => $"{setting.Origin} has no effect, because aq cluster controls this setting.");
@@ -73,7 +73,7 @@ internal static class RunCommand
 
     private static async Task<int> RunAsync(NodeOptions options, string? runtime, string? join, bool debug, bool follow)
     {
-        if (runtime is not null && OldRuntimes.Find(runtime) is { } chosen)
+        if (runtime is not null && LegacyRuntimeNames.Find(runtime) is { } chosen)
             options = options with { Runtime = chosen };
         if (join is not null && options.Election.Protocol == ElectionProtocol.Constant)
             throw new CommandFailedException(
@@ -87,6 +87,6 @@ internal static class RunCommand
         SocketThreads.HandleInline();
         if (join is not null)
             options = options with { JoinAddresses = [join] };
-        return await RaftRun.RunAsync(await ClusterJoinCheck.PrepareAsync(options, refusesFounder: join is not null), debug, follow);
+        return await RaftRun.RunAsync(await ClusterJoinCheck.PrepareAsync(options, rejectsInitialMember: join is not null), debug, follow);
     }
 }

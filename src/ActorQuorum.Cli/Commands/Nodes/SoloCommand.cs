@@ -20,7 +20,7 @@ internal static class SoloCommand
 {
     public static Command Build()
     {
-        var (node, giveUp) = (new OfflineNode(), new GiveUpOptions());
+        var (node, discardOptions) = (new OfflineNode(), new GiveUpOptions());
         var command = new DocumentedCommand(
             "solo",
             "Detaches a node from its cluster, and makes it a single-node cluster. The node can be stopped or running, and does not need "
@@ -29,7 +29,7 @@ internal static class SoloCommand
             "aq solo -c config/n1.conf",
             "aq solo -c config/cluster.conf -n n2 --yes");
         node.AddTo(command);
-        giveUp.AddTo(command);
+        discardOptions.AddTo(command);
         command.SetAction((parsed, _) =>
         {
             var options = node.LoadOptions(parsed);
@@ -38,8 +38,8 @@ internal static class SoloCommand
                 + $"It continues alone with its log entries up to {lastIndex}. If the cluster has a quorum, the other members "
                 + "continue without it. Otherwise this is a recovery, and they must stay stopped.";
             return OfflineNode.RunAsync(
-                () => MakeSolo(node, giveUp, parsed, options, state => Warning(state.LastIndex)),
-                inUse => giveUp.IsUsed(parsed)
+                () => MakeSolo(node, discardOptions, parsed, options, state => Warning(state.LastIndex)),
+                inUse => discardOptions.IsUsed(parsed)
                     ? throw new CommandFailedException(
                         ExitCode.Usage, $"{options.Name} is running. Run `aq solo` without discarding keys, and then `aq give-up`.")
                     : MakeSoloAsync(node, parsed, new(options, inUse), Warning));
@@ -49,7 +49,7 @@ internal static class SoloCommand
 
     public static Command BuildRecover()
     {
-        var (node, giveUp) = (new OfflineNode(), new GiveUpOptions());
+        var (node, discardOptions) = (new OfflineNode(), new GiveUpOptions());
         var command = new DocumentedCommand(
             "recover",
             "Rebuilds a cluster from one node after the PERMANENT loss of a majority. The surviving node must be stopped. Writes that "
@@ -57,11 +57,11 @@ internal static class SoloCommand
             "aq recover -c config/n1.conf",
             "aq recover -c config/cluster.conf -n n2 --yes");
         node.AddTo(command);
-        giveUp.AddTo(command);
+        discardOptions.AddTo(command);
         command.SetAction(parsed =>
         {
             var options = node.LoadOptions(parsed);
-            return OfflineNode.Run(() => MakeSolo(node, giveUp, parsed, options, state =>
+            return OfflineNode.Run(() => MakeSolo(node, discardOptions, parsed, options, state =>
                 $"""
                 WARNING. This creates a new cluster from the data on {options.Name} alone. Continue only if a majority of the members is
                 permanently lost. Run this command on each surviving node and answer no. Choose the node whose last entry has the
@@ -73,19 +73,20 @@ internal static class SoloCommand
     }
 
     private static int MakeSolo(
-        OfflineNode node, GiveUpOptions giveUp, ParseResult parsed, NodeOptions options, Func<OfflineNodeStore.StoredState, string> warning,
+        OfflineNode node, GiveUpOptions discardOptions, ParseResult parsed, NodeOptions options,
+        Func<OfflineNodeStore.StoredState, string> warning,
         bool isRecovery = false)
     {
         using var store = OfflineNodeStore.Open(new LocalFileSystem(), options);
         var state = store.Read().CheckIndex();
-        Describe(state.LastIndex, state.LastTerm, state.CommittedIndex, state.CommittedIndex == 0
+        PrintLogState(state.LastIndex, state.LastTerm, state.CommittedIndex, state.CommittedIndex == 0
             ? "nothing: the node has no snapshot yet"
             : $"up to entry {state.CommittedIndex}, revision {state.Snapshot.Revision}: committed, according to the newest snapshot");
         var others = state.Durable.LatestMembership().Members.Where(member => member.Id != store.Identity.Member).ToArray();
         var addresses = others.Select(member => member.Contact.ClientAddress);
         var clusters = ServingCluster.FindAsync(options, addresses, tls: null, CancellationToken.None).GetAwaiter().GetResult();
-        if (isRecovery) ThrowIfServed(options, store.Identity, [.. others.Select(member => member.Id)], clusters);
-        var lost = giveUp.Choose(parsed, state, options.Name);
+        if (isRecovery) ThrowIfClusterIsServing(options, store.Identity, [.. others.Select(member => member.Id)], clusters);
+        var lost = discardOptions.Choose(parsed, state, options.Name);
         OfflineNode.WarnAboutClock(new(DateTimeOffset.UtcNow));
         node.Confirm(parsed, warning(state));
 
@@ -108,7 +109,7 @@ internal static class SoloCommand
     }
 
     /// <summary>Rejects a recovery if the cluster still has a quorum, or if another member has already been recovered.</summary>
-    private static void ThrowIfServed(NodeOptions options, IdentityFile identity, MemberId[] others, ServingCluster[] clusters)
+    private static void ThrowIfClusterIsServing(NodeOptions options, IdentityFile identity, MemberId[] others, ServingCluster[] clusters)
     {
         foreach (var cluster in clusters)
         {
@@ -127,14 +128,14 @@ internal static class SoloCommand
     {
         using var connection = running;
         var dump = await running.GetDumpAsync();
-        Describe(
+        PrintLogState(
             dump.LastIndex, dump.LastTerm, dump.CommitIndex,
             $"up to entry {dump.CommitIndex}: committed, according to the running node");
         node.Confirm(parsed, warning(dump.LastIndex));
-        var answer = await running.MakeSoloAsync();
+        var response = await running.MakeSoloAsync();
         Console.WriteLine(string.Create(
             CultureInfo.InvariantCulture,
-            $"{dump.Name} now forms cluster {answer.Header.ClusterId:x16} alone, in term {answer.Header.RaftTerm} or later. "
+            $"{dump.Name} now forms cluster {response.Header.ClusterId:x16} alone, in term {response.Header.RaftTerm} or later. "
             + $"It is still running. You can add members now."));
         return ExitCode.Ok;
     }
@@ -142,7 +143,7 @@ internal static class SoloCommand
     /// <summary>
     /// Prints which entries are known to be committed. The node's current term is left out, because it says nothing about the log.
     /// </summary>
-    private static void Describe(long lastIndex, long lastTerm, long committed, string certain)
+    private static void PrintLogState(long lastIndex, long lastTerm, long committed, string certain)
     {
         Console.WriteLine($"has       entries up to index {lastIndex}; the last entry has term {lastTerm}");
         Console.WriteLine($"certain   {certain}");

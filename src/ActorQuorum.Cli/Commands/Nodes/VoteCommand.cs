@@ -104,7 +104,7 @@ internal static class VoteCommand
         Description = "The directory in which to store the epoch [default: it is kept only in memory].", HelpName = "DIR",
     };
 
-    private static readonly Option<string?> Authority = new("--cacert")
+    private static readonly Option<string?> CaCertificate = new("--cacert")
     {
         Description = "The certificate of the CA that signs the nodes' certificates. Only nodes with a certificate from this CA can join.",
         HelpName = "FILE",
@@ -137,7 +137,7 @@ internal static class VoteCommand
             "aq vote --cacert certs/ca.crt --cert certs/db1.crt --key certs/db1.key -n db1")
         {
             Address, Port, BroadcastAddress, BroadcastPort, Name, Cluster, Debug, MasterScript, SlaveScript, ScriptTimeout,
-            ByPort, Minority, DiscoveryWindow, Lost, Advertise, DataDirectory, Authority, Certificate, Key,
+            ByPort, Minority, DiscoveryWindow, Lost, Advertise, DataDirectory, CaCertificate, Certificate, Key,
             MasterScriptAlias, SlaveScriptAlias, ByPortAlias,
         };
         command.SetAction((parsed, _) =>
@@ -180,7 +180,7 @@ internal static class VoteCommand
     /// <summary>Returns Akka's settings for TLS, or null without certificates.</summary>
     private static Config? CreateTlsConfig(ParseResult parsed)
     {
-        var (authority, certificate, key) = (parsed.GetValue(Authority), parsed.GetValue(Certificate), parsed.GetValue(Key));
+        var (authority, certificate, key) = (parsed.GetValue(CaCertificate), parsed.GetValue(Certificate), parsed.GetValue(Key));
         if (authority is null && certificate is null && key is null) return null;
         if (authority is null || certificate is null)
             throw new CommandFailedException(ExitCode.Usage, "TLS needs both --cacert and --cert.");

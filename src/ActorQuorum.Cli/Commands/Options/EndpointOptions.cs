@@ -43,7 +43,7 @@ internal sealed class EndpointOptions(string description)
     /// </summary>
     private static bool NamesCluster(SettingSources sources)
     {
-        var keys = sources.Layers.SelectMany(layer => layer).SelectMany(setting => setting.Path).Select(KeyNames.Fold).ToHashSet();
+        var keys = sources.Layers.SelectMany(layer => layer).SelectMany(setting => setting.Path).Select(KeyNames.Normalize).ToHashSet();
         return keys.Contains("id") && keys.Contains("members");
     }
 

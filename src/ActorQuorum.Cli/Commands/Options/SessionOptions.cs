@@ -23,6 +23,6 @@ internal sealed class SessionOptions
     {
         var timeToLive = _timeToLive.GetValue(parsed);
         var limit = client.Timeout(parsed);
-        return new(client.Connect(parsed, timeToLive < limit ? timeToLive : limit), new() { Command = (timeToLive, value) }, subject);
+        return new(client.Connect(parsed, timeToLive < limit ? timeToLive : limit), new() { CliOverrides = (timeToLive, value) }, subject);
     }
 }

@@ -111,9 +111,9 @@ internal static class CertsCommand
             Console.Error.WriteLine(
                 $"warning: the certificate of {name} omits {wildcards[0]}, because clients cannot connect to a wildcard address. "
                 + $"If other machines connect to the node, pass its host name or IP address: {name}=HOST.");
-        string[] dialled = [.. hosts.Except(wildcards)];
-        folder.AddNode(name, dialled);
-        if (folder.FindMissingHosts(name, dialled) is not [_, ..] missing) return;
+        string[] connectableHosts = [.. hosts.Except(wildcards)];
+        folder.AddNode(name, connectableHosts);
+        if (folder.FindMissingHosts(name, connectableHosts) is not [_, ..] missing) return;
         Console.Error.WriteLine(
             $"warning: {folder.Paths.GetCertificatePath(name)} exists, but is not valid for {string.Join(", ", missing)}. "
             + "Delete it, and run this command again.");

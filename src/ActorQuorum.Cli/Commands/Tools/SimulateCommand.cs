@@ -227,13 +227,13 @@ internal static class SimulateCommand
             + $"{coverage.Faults} faults, {coverage.CrashesMidWrite} crashes mid-write, {coverage.PartitionsHealed} network faults healed, "
             + $"{coverage.CleanStops} clean stops, {coverage.Wipes} disks lost, {coverage.DamageRefused} corrupt logs rejected, "
             + $"{coverage.Resets} resets, {coverage.OldCopies} old copies, {coverage.Restores} restores, {coverage.HungDisks} hung disks, "
-            + $"{coverage.RepeatedWrites} retried writes, "
+            + $"{coverage.DuplicateWrites} retried writes, "
             + $"{coverage.LateAcknowledgements} late disk acknowledgements, {coverage.UnneededSnapshots} unneeded snapshots, "
             + $"{coverage.StaleLeaseDecisions} lease decisions of an earlier term, "
             + $"{coverage.Solos} nodes that left their cluster, {coverage.AnsweredAlone} operations served by them, "
             + $"{coverage.Snapshots} snapshots, {coverage.Installs} installed, {coverage.SnapshotsCut} interrupted, "
             + $"{coverage.ChunksDamaged} chunks corrupted, {coverage.ChunksMisread} misread, "
-            + $"{coverage.Values.DamagedFiles} value files corrupted, {coverage.Values.Healed} values repaired, "
+            + $"{coverage.Values.CorruptedFiles} value files corrupted, {coverage.Values.Repaired} values repaired, "
             + $"{coverage.Values.InterruptedReclaims} power losses while space was reclaimed, "
             + $"{coverage.Changes} membership changes, {coverage.JointChanges} voter changes, {coverage.Joins} joins, "
             + $"{coverage.LeasesGranted} leases, {coverage.KeepAlives} keep-alives, {coverage.LeasesExpired} leases expired, "
@@ -265,7 +265,7 @@ internal static class SimulateCommand
         var path = Path.GetFullPath(string.Create(CultureInfo.InvariantCulture, $"history-of-seed-{seed}.html"));
         try
         {
-            WholeFile.Write(path, verdict.ToHtml(), isPrivate: false);
+            AtomicFile.Write(path, verdict.ToHtml(), isPrivate: false);
             Console.WriteLine($"a diagram of the history: {path}");
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)

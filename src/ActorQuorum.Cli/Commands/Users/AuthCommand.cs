@@ -82,8 +82,8 @@ internal static class AuthCommand
         command.SetAction(async (parsed, _) =>
         {
             using var etcd = client.Connect(parsed);
-            var answer = await etcd.CallAsync((node, options) => node.Auth.AuthStatusAsync(new(), options), isWrite: false);
-            AuthOutput.PrintStatus(answer.Enabled, answer.AuthRevision, client.Format(parsed));
+            var response = await etcd.CallAsync((node, options) => node.Auth.AuthStatusAsync(new(), options), isWrite: false);
+            AuthOutput.PrintStatus(response.Enabled, response.AuthRevision, client.Format(parsed));
             return ExitCode.Ok;
         });
         return command;

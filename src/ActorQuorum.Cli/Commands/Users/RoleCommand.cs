@@ -73,8 +73,8 @@ internal static class RoleCommand
         {
             var name = parsed.GetRequiredValue(role);
             using var etcd = client.Connect(parsed);
-            var answer = await etcd.CallAsync((node, options) => node.Auth.RoleGetAsync(new() { Role = name }, options), isWrite: false);
-            AuthOutput.PrintRole(name, answer.Perm, client.Format(parsed));
+            var response = await etcd.CallAsync((node, options) => node.Auth.RoleGetAsync(new() { Role = name }, options), isWrite: false);
+            AuthOutput.PrintRole(name, response.Perm, client.Format(parsed));
             return ExitCode.Ok;
         });
         return command;
@@ -82,7 +82,7 @@ internal static class RoleCommand
 
     private static DocumentedCommand BuildGrant()
     {
-        var (role, keys, space) = (Name(), new SpanSyntax(), new NamespaceOption());
+        var (role, keys, namespaceOption) = (Name(), new KeyRangeSyntax(), new NamespaceOption());
         var access = new Argument<string>("ACCESS") { Description = $"{Read} (includes watch), {Write} (includes delete) or {ReadWrite}." };
         access.AcceptOnlyFromAmong(Read, Write, ReadWrite);
         var command = new DocumentedCommand(
@@ -96,11 +96,11 @@ internal static class RoleCommand
         };
         command.Aliases.Add("grant-permission");
         keys.AddTo(command);
-        space.AddTo(command);
+        namespaceOption.AddTo(command);
         return AuthCommand.WithChangeAction(command, async (parsed, etcd) =>
         {
             var name = parsed.GetRequiredValue(role);
-            var (first, end) = keys.Read(parsed, space.GetValue(parsed));
+            var (first, end) = keys.Read(parsed, namespaceOption.GetValue(parsed));
             var permission = new Permission { PermType = ParseAccess(parsed.GetRequiredValue(access)), Key = first, RangeEnd = end };
             using var client = etcd();
             await client.CallAsync(
@@ -111,7 +111,7 @@ internal static class RoleCommand
 
     private static DocumentedCommand BuildRevoke()
     {
-        var (role, keys, space) = (Name(), new SpanSyntax(), new NamespaceOption());
+        var (role, keys, namespaceOption) = (Name(), new KeyRangeSyntax(), new NamespaceOption());
         var command = new DocumentedCommand(
             "revoke",
             "Revokes a permission from a role. The range must be the same as in `aq role grant`.",
@@ -122,11 +122,11 @@ internal static class RoleCommand
         };
         command.Aliases.Add("revoke-permission");
         keys.AddTo(command);
-        space.AddTo(command);
+        namespaceOption.AddTo(command);
         return AuthCommand.WithChangeAction(command, async (parsed, etcd) =>
         {
             var name = parsed.GetRequiredValue(role);
-            var (first, end) = keys.Read(parsed, space.GetValue(parsed));
+            var (first, end) = keys.Read(parsed, namespaceOption.GetValue(parsed));
             using var client = etcd();
             await client.CallAsync(
                 (node, options) => node.Auth.RoleRevokePermissionAsync(new() { Role = name, Key = first, RangeEnd = end }, options),

@@ -120,8 +120,8 @@ internal static class UserCommand
         {
             var name = parsed.GetRequiredValue(user);
             using var etcd = client.Connect(parsed);
-            var answer = await etcd.CallAsync((node, options) => node.Auth.UserGetAsync(new() { Name = name }, options), isWrite: false);
-            AuthOutput.PrintUser(name, answer.Roles, client.Format(parsed));
+            var response = await etcd.CallAsync((node, options) => node.Auth.UserGetAsync(new() { Name = name }, options), isWrite: false);
+            AuthOutput.PrintUser(name, response.Roles, client.Format(parsed));
             return ExitCode.Ok;
         });
         return command;

@@ -33,19 +33,19 @@ internal readonly record struct MembershipPlan(Membership? Next, MembershipRefus
 
     private static MembershipPlan Add(Membership current, ImmutableArray<Newcomer> newcomers, TimeSpan timeout, long index)
     {
-        if (newcomers.IsEmpty) return Refuse(MembershipRefusal.NoSuchMember, "the request contains no members");
+        if (newcomers.IsEmpty) return Reject(MembershipRefusal.NoSuchMember, "the request contains no members");
         if (current.Members.Length + newcomers.Length > Membership.MaxMembers)
-            return Refuse(MembershipRefusal.TooMany, $"a cluster has at most {Membership.MaxMembers} members");
+            return Reject(MembershipRefusal.TooMany, $"a cluster has at most {Membership.MaxMembers} members");
         var added = new List<ClusterMember>();
         foreach (var newcomer in newcomers)
         {
-            if (newcomer.Id.IsNone) return Refuse(MembershipRefusal.Malformed, "a member's ID cannot be zero");
+            if (newcomer.Id.IsNone) return Reject(MembershipRefusal.Malformed, "a member's ID cannot be zero");
             if (!newcomer.Contact.IsWithinBounds) return TooLong();
             foreach (var member in current.Members.Concat(added))
             {
-                if (member.Id == newcomer.Id) return Refuse(MembershipRefusal.AlreadyMember, $"{GetName(member)} is already a member");
+                if (member.Id == newcomer.Id) return Reject(MembershipRefusal.AlreadyMember, $"{GetName(member)} is already a member");
                 if (newcomer.Contact.PeerAddress.Length > 0 && member.Contact.PeerAddress == newcomer.Contact.PeerAddress)
-                    return Refuse(
+                    return Reject(
                         MembershipRefusal.AlreadyMember, $"{newcomer.Contact.PeerAddress} is already the address of {GetName(member)}");
             }
 
@@ -60,11 +60,11 @@ internal readonly record struct MembershipPlan(Membership? Next, MembershipRefus
         foreach (var id in ids)
         {
             if (current.Find(id) is not { } member) return NoSuchMember(id);
-            if (!member.IsLearner) return Refuse(MembershipRefusal.NotLearner, $"{GetName(member)} is already a voter");
+            if (!member.IsLearner) return Reject(MembershipRefusal.NotLearner, $"{GetName(member)} is already a voter");
         }
 
         return ids.IsEmpty
-            ? Refuse(MembershipRefusal.NoSuchMember, "the request contains no members")
+            ? Reject(MembershipRefusal.NoSuchMember, "the request contains no members")
             : Accept(Joint(current, member => member.IsVoter || ids.Contains(member.Id)));
     }
 
@@ -73,8 +73,8 @@ internal readonly record struct MembershipPlan(Membership? Next, MembershipRefus
         foreach (var id in ids)
             if (current.Find(id) is null)
                 return NoSuchMember(id);
-        if (ids.IsEmpty) return Refuse(MembershipRefusal.NoSuchMember, "the request contains no members");
-        if (current.Voters.All(voter => ids.Contains(voter.Id))) return Refuse(MembershipRefusal.LastVoter, "no voter would remain");
+        if (ids.IsEmpty) return Reject(MembershipRefusal.NoSuchMember, "the request contains no members");
+        if (current.Voters.All(voter => ids.Contains(voter.Id))) return Reject(MembershipRefusal.LastVoter, "no voter would remain");
         var withoutLearners = current.Select(member => member.IsLearner && ids.Contains(member.Id) ? null : member);
         var areLearners = withoutLearners.Members.All(member => !ids.Contains(member.Id));
         return Accept(areLearners ? withoutLearners : Joint(withoutLearners, member => member.IsVoter && !ids.Contains(member.Id)));
@@ -86,7 +86,7 @@ internal readonly record struct MembershipPlan(Membership? Next, MembershipRefus
         if (!update.Contact.IsWithinBounds) return TooLong();
         foreach (var other in current.Members)
             if (other.Id != member.Id && update.Contact.PeerAddress.Length > 0 && other.Contact.PeerAddress == update.Contact.PeerAddress)
-                return Refuse(MembershipRefusal.AlreadyMember, $"{update.Contact.PeerAddress} is already the address of {GetName(other)}");
+                return Reject(MembershipRefusal.AlreadyMember, $"{update.Contact.PeerAddress} is already the address of {GetName(other)}");
         return Accept(current.Select(each => each.Id == member.Id ? each with { Contact = update.Contact.Or(each.Contact) } : each));
     }
 
@@ -94,10 +94,10 @@ internal readonly record struct MembershipPlan(Membership? Next, MembershipRefus
 
     private static MembershipPlan Accept(Membership next) => new(next, default, "");
 
-    private static MembershipPlan NoSuchMember(MemberId id) => Refuse(MembershipRefusal.NoSuchMember, $"no member has the ID {id}");
+    private static MembershipPlan NoSuchMember(MemberId id) => Reject(MembershipRefusal.NoSuchMember, $"no member has the ID {id}");
 
     private static MembershipPlan TooLong() =>
-        Refuse(MembershipRefusal.Malformed, $"a member's name and addresses can have at most {MemberContact.MaxTextBytes} bytes each");
+        Reject(MembershipRefusal.Malformed, $"a member's name and addresses can have at most {MemberContact.MaxTextBytes} bytes each");
 
-    private static MembershipPlan Refuse(MembershipRefusal refusal, string text) => new(null, refusal, text);
+    private static MembershipPlan Reject(MembershipRefusal refusal, string text) => new(null, refusal, text);
 }

@@ -18,9 +18,9 @@ internal sealed class ClientLink(Simulation simulation, SplitMix64 random)
     public TimeSpan CutUntil { get; set; }
 
     /// <summary>Until this time, requests arrive, but all responses are dropped (a one-way partition).</summary>
-    public TimeSpan DeafUntil { get; set; }
+    public TimeSpan InboundCutUntil { get; set; }
 
-    public bool IsDeaf => simulation.Now < DeafUntil;
+    public bool IsInboundCut => simulation.Now < InboundCutUntil;
 
     /// <summary>Until this time, reads and writes do not arrive, as with an overloaded proxy. Keep-alives and watches still work.</summary>
     public TimeSpan DropsRequestsUntil { get; set; }

@@ -24,21 +24,21 @@ internal sealed class SimulatedCall
         EtcdMethods.OpenSession.FullName,
     ];
 
-    private readonly Entrance _entrance;
+    private readonly ClientRouter _router;
     private readonly ClientLink _link;
     private readonly SimulatedProcess _process;
     private readonly CancellationTokenSource _reset = new();
     private readonly CancellationTokenRegistration[] _cancellations = [];
 
     /// <summary>The messages that the client sent before the connection was established.</summary>
-    private readonly List<Action<Inbox>> _early = [];
-    private Line? _up;
-    private ServedCall? _served;
-    private TimeSpan _heardAt;
+    private readonly List<Action<CallInbox>> _pendingSends = [];
+    private SimulatedStream? _toServer;
+    private SimulatedServerCall? _serverCall;
+    private TimeSpan _lastReceivedAt;
 
-    public SimulatedCall(Entrance entrance, ClientLink link, SimulatedProcess process, CallOptions options, CancellationToken closed)
+    public SimulatedCall(ClientRouter router, ClientLink link, SimulatedProcess process, CallOptions options, CancellationToken closed)
     {
-        _entrance = entrance;
+        _router = router;
         _link = link;
         _process = process;
         _cancellations = [options.CancellationToken.Register(Cancel), closed.Register(Cancel)];
@@ -47,66 +47,68 @@ internal sealed class SimulatedCall
         process.After(process.Clock.ToVirtual(timeLeft), () => End(new(StatusCode.DeadlineExceeded, "")));
     }
 
-    public Inbox Answers { get; } = new();
+    public CallInbox Responses { get; } = new();
 
     /// <summary>Called with each response message, and with null when the server's final status arrives.</summary>
-    public Action<byte[]?>? Answered { get; set; }
+    public Action<byte[]?>? ResponseReceived { get; set; }
 
     public Action? Ended { get; set; }
 
-    private TimeSpan Now => _entrance.Cluster.Now;
+    private TimeSpan Now => _router.Cluster.Now;
 
     public void Open(SimulatedServer server, string method, Metadata headers, Action onBroken)
     {
-        _heardAt = Now;
+        _lastReceivedAt = Now;
         var carriesData = !s_controlMethods.Contains(method);
-        var down = new Line(_link, server.Node, _process, carriesAnswers: true) { CarriesData = carriesData };
-        _up = new(_link, server.Node, server.Process) { CarriesData = carriesData };
-        _served = new(headers, answer => down.Send(() => Receive(answer)), _reset.Token) { GoAway = () => down.Send(onBroken) };
-        _up.Send(() => server.Serve(method, _served, (status, trailers) => down.Send(() => Receive(status, trailers))));
-        _early.ForEach(Send);
+        var toClient = new SimulatedStream(_link, server.Node, _process, carriesResponses: true) { CarriesData = carriesData };
+        _toServer = new(_link, server.Node, server.Process) { CarriesData = carriesData };
+        _serverCall =
+            new(headers, response => toClient.Send(() => Receive(response)), _reset.Token) { GoAway = () => toClient.Send(onBroken) };
+        _toServer.Send(() => server.Serve(method, _serverCall, (status, trailers) => toClient.Send(() => Receive(status, trailers))));
+        _pendingSends.ForEach(Send);
         CheckConnection(server, onBroken);
     }
 
-    public void Send(Action<Inbox> arrive)
+    public void Send(Action<CallInbox> arrive)
     {
-        if (_up is null) _early.Add(arrive);
-        else if (!Answers.HasEnded) _up.Send(() => arrive(_served!.Requests));
+        if (_toServer is null) _pendingSends.Add(arrive);
+        else if (!Responses.HasEnded) _toServer.Send(() => arrive(_serverCall!.Requests));
     }
 
     public void End(Status status, Metadata? trailers = null)
     {
-        if (Answers.HasEnded) return;
+        if (Responses.HasEnded) return;
         foreach (var cancellation in _cancellations) cancellation.Unregister();
-        Answers.End(status.StatusCode == StatusCode.OK ? null : new(status, trailers ?? Metadata.Empty));
-        if (_up is { CarriesData: true } && _link.DropsRequests) _up.DropUndelivered();
-        _up?.Send(() => _reset.SignalAsync());
+        Responses.End(status.StatusCode == StatusCode.OK ? null : new(status, trailers ?? Metadata.Empty));
+        if (_toServer is { CarriesData: true } && _link.DropsRequests) _toServer.DropUndelivered();
+        _toServer?.Send(() => _reset.SignalAsync());
         Ended?.Invoke();
     }
 
     public void Cancel() => End(Status.DefaultCancelled);
 
-    private void Receive(byte[] answer)
+    private void Receive(byte[] response)
     {
-        _heardAt = Now;
-        Answered?.Invoke(answer);
-        Answers.Add(answer);
+        _lastReceivedAt = Now;
+        ResponseReceived?.Invoke(response);
+        Responses.Add(response);
     }
 
     private void Receive(Status status, Metadata trailers)
     {
-        Answered?.Invoke(null);
+        ResponseReceived?.Invoke(null);
         End(status, trailers);
     }
 
     private void CheckConnection(SimulatedServer server, Action onBroken)
     {
-        if (Answers.HasEnded) return;
+        if (Responses.HasEnded) return;
         var isCut = !_link.Reaches(server.Node);
-        var serverAnswersPings = _entrance.Kind != EntranceKind.Proxy && !isCut && !_link.IsDeaf && server.Process.PausedUntil <= Now;
-        if (serverAnswersPings) _heardAt = Now;
+        var serverAnswersPings = _router.Kind != ClientRouterKind.Proxy && !isCut && !_link.IsInboundCut
+            && server.Process.PausedUntil <= Now;
+        if (serverAnswersPings) _lastReceivedAt = Now;
         var isReset = isCut ? _link.ResetsConnections : server.Process.IsStopped;
-        if (isReset || Now - _heardAt > s_maxSilence)
+        if (isReset || Now - _lastReceivedAt > s_maxSilence)
         {
             onBroken();
             End(new(StatusCode.Unavailable, "", new IOException("the connection broke")));

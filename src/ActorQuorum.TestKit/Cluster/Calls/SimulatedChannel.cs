@@ -12,7 +12,7 @@ namespace ActorQuorum.TestKit.Cluster.Calls;
 /// reports failures with the same status codes as Grpc.Net.Client.
 /// </summary>
 internal sealed class SimulatedChannel(
-    Entrance entrance, ClientLink link, Func<SimulatedProcess> process, string address, TokenSource? tokens, MarkSource marks)
+    ClientRouter router, ClientLink link, Func<SimulatedProcess> process, string address, TokenSource? tokens, ClusterHeaderSource marks)
     : CallInvoker, IChannel
 {
     /// <summary>A task that never completes, because a simulated response arrives in one piece, with no headers before it.</summary>
@@ -20,14 +20,14 @@ internal sealed class SimulatedChannel(
 
     private readonly CancellationTokenSource _closed = new();
     private SimulatedServer? _server;
-    private uint _dials;
-    private TimeSpan _opensUntil;
+    private uint _connectionAttempts;
+    private TimeSpan _openingDeadline;
 
     public CallInvoker Calls => this;
 
     public bool HasEverConnected { get; private set; }
 
-    public bool IsOpening => _server is not null && entrance.Cluster.Now < _opensUntil;
+    public bool IsOpening => _server is not null && router.Cluster.Now < _openingDeadline;
 
     public long ReceivedBytes => 0;
 
@@ -42,11 +42,11 @@ internal sealed class SimulatedChannel(
     public void CallWithoutPool(UrgentCall urgent)
     {
         var options = new CallOptions(deadline: Scheduler.UtcNow + urgent.Timeout);
-        var call = new SimulatedCall(entrance, link, SimulatedProcess.Current, options, CancellationToken.None);
+        var call = new SimulatedCall(router, link, SimulatedProcess.Current, options, CancellationToken.None);
         byte[]? received = null;
-        call.Answered = answer => received ??= answer ?? [];
+        call.ResponseReceived = response => received ??= response ?? [];
         call.Ended = () => urgent.Done(received);
-        if (_closed.IsCancellationRequested || entrance.Dial(address, urgent.DialNumber) is not { IsRunning: true } node)
+        if (_closed.IsCancellationRequested || router.Dial(address, urgent.DialNumber) is not { IsRunning: true } node)
         {
             call.Cancel();
             return;
@@ -54,8 +54,8 @@ internal sealed class SimulatedChannel(
 
         Metadata headers = [.. WatchProtocol.RequireLeader];
         if (urgent.Token is not null) headers.Add("authorization", urgent.Token);
-        if (urgent.Cluster is { } cluster) headers.Add(ClusterMark.Header, cluster.ToString());
-        call.Open(entrance.GetServer(node), urgent.Method, headers, onBroken: static () => { });
+        if (urgent.Cluster is { } cluster) headers.Add(ClusterFingerprint.Header, cluster.ToString());
+        call.Open(router.GetServer(node), urgent.Method, headers, onBroken: static () => { });
         call.Send(requests => requests.Add(urgent.Request));
         call.Send(requests => requests.End());
     }
@@ -78,10 +78,10 @@ internal sealed class SimulatedChannel(
         Method<TRequest, TResponse> method, string? host, CallOptions options)
     {
         ObjectDisposedException.ThrowIf(_closed.IsCancellationRequested, this);
-        var call = new SimulatedCall(entrance, link, process(), options, _closed.Token);
+        var call = new SimulatedCall(router, link, process(), options, _closed.Token);
         _ = OpenAsync(call, method.FullName, [.. options.Headers ?? []]);
         return new(
-            new RequestWriter<TRequest>(call, method.RequestMarshaller), call.Answers.Read(method.ResponseMarshaller),
+            new RequestWriter<TRequest>(call, method.RequestMarshaller), call.Responses.Read(method.ResponseMarshaller),
             s_noHeaders, () => throw new NotSupportedException(), () => Metadata.Empty, call.Cancel);
     }
 
@@ -101,14 +101,14 @@ internal sealed class SimulatedChannel(
     {
         try
         {
-            if (headers.Get(ClusterMark.Header) is null && marks() is { } mark) headers.Add(ClusterMark.Header, mark);
+            if (headers.Get(ClusterFingerprint.Header) is null && marks() is { } mark) headers.Add(ClusterFingerprint.Header, mark);
             var isProbe = headers.Get(IChannel.ProbeHeader) is not null;
             var token = tokens is null ? null : await tokens(method, isProbe, CancellationToken.None).AnyContext();
             if (token is not null) headers.Add("authorization", token);
-            if (call.Answers.HasEnded) return;
+            if (call.Responses.HasEnded) return;
             var server = await ConnectAsync().AnyContext();
-            if (call.Answers.HasEnded) return;
-            call.Answered = _ => _opensUntil = _server == server ? default : _opensUntil;
+            if (call.Responses.HasEnded) return;
+            call.ResponseReceived = _ => _openingDeadline = _server == server ? default : _openingDeadline;
             call.Open(server, method, headers, onBroken: () => _server = _server == server ? null : _server);
         }
         catch (RpcException error)
@@ -123,18 +123,18 @@ internal sealed class SimulatedChannel(
 
     private async Task<SimulatedServer> ConnectAsync()
     {
-        var isProxy = entrance.Kind == EntranceKind.Proxy;
+        var isProxy = router.Kind == ClientRouterKind.Proxy;
         var isNew = _server is null || (_server.Process.IsStopped && link.Reaches(_server.Node));
         if (!isNew && !isProxy) return _server!;
 
-        var node = entrance.Dial(address, _dials++);
+        var node = router.Dial(address, _connectionAttempts++);
         if (isNew && node is not null && !await WaitForHandshakeAsync(node).AnyContext()) throw NotConnected("no connection in 2 s");
         HasEverConnected |= isProxy;
-        if (node is not { IsRunning: true }) throw isProxy ? ForeignResponse.ToException(503) : NotConnected("Connection refused");
+        if (node is not { IsRunning: true }) throw isProxy ? NonGrpcResponse.ToException(503) : NotConnected("Connection refused");
 
         HasEverConnected = true;
-        if (isNew) _opensUntil = entrance.Cluster.Now + Dialer.Timeout;
-        return _server = entrance.GetServer(node);
+        if (isNew) _openingDeadline = router.Cluster.Now + Dialer.Timeout;
+        return _server = router.GetServer(node);
     }
 
     /// <summary>Simulates the TCP handshake, which is retransmitted once after a second. Returns false if both attempts are lost.</summary>

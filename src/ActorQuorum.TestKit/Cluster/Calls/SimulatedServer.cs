@@ -17,7 +17,7 @@ namespace ActorQuorum.TestKit.Cluster.Calls;
 internal sealed class SimulatedServer : ServiceBinderBase, IServiceRegistry, ILogger
 #pragma warning restore CA1001
 {
-    private readonly Dictionary<string, (IMethod Method, Func<ServedCall, Task> HandleAsync)> _methods = [];
+    private readonly Dictionary<string, (IMethod Method, Func<SimulatedServerCall, Task> HandleAsync)> _methods = [];
     private readonly ProgramProcess _program;
     private readonly NodeServices _services;
 
@@ -32,7 +32,7 @@ internal sealed class SimulatedServer : ServiceBinderBase, IServiceRegistry, ILo
         using var instruments = new ServerInstruments(this, node.Name, MemoryBudget.Unlimited);
 
         var server = new ServiceHost(MemoryBudget.Unlimited, instruments, _program.Time, this);
-        _services = new(new ServedNode(host.Cluster, node), node.Options.Limits, node.Options.Server, server);
+        _services = new(new SimulatedNodeAdapter(host.Cluster, node), node.Options.Limits, node.Options.Server, server);
         _services.AddTo(this);
     }
 
@@ -40,20 +40,20 @@ internal sealed class SimulatedServer : ServiceBinderBase, IServiceRegistry, ILo
 
     public SimulatedProcess Process => _program.Process;
 
-    public void Serve(string path, ServedCall call, Action<Status, Metadata> end) => _program.Start(async () =>
+    public void Serve(string path, SimulatedServerCall call, Action<Status, Metadata> end) => _program.Start(async () =>
     {
         try
         {
             var (method, handleAsync) = _methods[path];
-            var refusal = _services.Startup.IsStarting ? await _services.Handler.WaitForStartAsync(call, method)
+            var rejection = _services.Startup.IsStarting ? await _services.Handler.WaitForStartAsync(call, method)
                 : _services.Leader.ShouldReject(call) ? ErrorTable.NoLeader
                 : Status.DefaultSuccess;
-            if (refusal.StatusCode != StatusCode.OK) throw refusal.ToException();
+            if (rejection.StatusCode != StatusCode.OK) throw rejection.ToException();
 
             await using var supervision = method.Type == MethodType.Unary ? null : _services.Leader.Supervise(call);
             call.Begin(path, DateTime.MaxValue, call.Aborted);
             await handleAsync(call);
-            await _services.Clients.WriteAsync(call, call.LongAnswer ?? default);
+            await _services.Clients.WriteAsync(call, call.LargeResponse ?? default);
             end(Status.DefaultSuccess, Metadata.Empty);
         }
         catch (RpcException error)
@@ -78,15 +78,15 @@ internal sealed class SimulatedServer : ServiceBinderBase, IServiceRegistry, ILo
     {
         var requests = call.Requests.Read(method.RequestMarshaller);
         await requests.MoveNext(call.Aborted);
-        var answer = await _services.Handler.HandleAsync(requests.Current, call, handler!);
-        await new FrameWriter<TResponse>(call.Body, method.ResponseMarshaller).WriteAsync(answer);
+        var response = await _services.Handler.HandleAsync(requests.Current, call, handler!);
+        await new FrameWriter<TResponse>(call.Body, method.ResponseMarshaller).WriteAsync(response);
     });
 
     public override void AddMethod<TRequest, TResponse>(
         Method<TRequest, TResponse> method, DuplexStreamingServerMethod<TRequest, TResponse>? handler) => Add(method, call =>
     {
-        var answers = new FrameWriter<TResponse>(call.Body, method.ResponseMarshaller);
-        return _services.Handler.HandleAsync(call.Requests.Read(method.RequestMarshaller), answers, call, handler!);
+        var responses = new FrameWriter<TResponse>(call.Body, method.ResponseMarshaller);
+        return _services.Handler.HandleAsync(call.Requests.Read(method.RequestMarshaller), responses, call, handler!);
     });
 
     public override void AddMethod<TRequest, TResponse>(
@@ -105,5 +105,5 @@ internal sealed class SimulatedServer : ServiceBinderBase, IServiceRegistry, ILo
         if (logLevel >= LogLevel.Error) Process.Lifetime.Fail(new InvalidOperationException(formatter(state, error), error));
     }
 
-    private void Add(IMethod method, Func<ServedCall, Task> handleAsync) => _methods[method.FullName] = (method, handleAsync);
+    private void Add(IMethod method, Func<SimulatedServerCall, Task> handleAsync) => _methods[method.FullName] = (method, handleAsync);
 }

@@ -20,7 +20,7 @@ internal sealed class SimulatedServers(SimulatedCluster cluster)
     public bool HasUsers { get; set; }
 
     /// <summary>Returns the server of a node, which must be running.</summary>
-    public SimulatedServer Of(SimulatedNode node)
+    public SimulatedServer GetServer(SimulatedNode node)
     {
         if (_servers.TryGetValue(node, out var server) && !server.Process.IsStopped) return server;
         return _servers[node] = new(_host, node);

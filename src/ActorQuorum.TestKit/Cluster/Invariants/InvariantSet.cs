@@ -107,7 +107,7 @@ internal sealed class InvariantSet
         Recorder?.Stepped(node);
         if (AllowsForks) return;
         Failures.Check(node);
-        if (node.Failure is ReleaseTooOldException) Features.FoundTooOld(node, node.Release);
+        if (node.Failure is ReleaseTooOldException) Features.OnReleaseTooOld(node, node.Release);
         if (!node.IsRunning) return;
         Snapshots.CheckNewSnapshot(node);
         _values.Check(node);

@@ -21,7 +21,7 @@ internal sealed class NetworkEndpoint(
 
     public string Name => identity.Contact.Name;
 
-    public MemberNotice? Notice => identity.GetNotice();
+    public MembershipAnnouncement? Notice => identity.GetNotice();
 
     public long Number => number;
 
@@ -47,7 +47,7 @@ internal sealed class NetworkEndpoint(
         var actor = PeerRouting.ActorFor(message) switch
         {
             PeerRouting.Election => actors.Election,
-            PeerRouting.Snapshots => actors.Upkeep,
+            PeerRouting.Snapshots => actors.Maintenance,
             _ => actors.Node,
         };
         actor.Tell(PeerRouting.ToActorMessage(from, message));
@@ -60,22 +60,23 @@ internal sealed class NetworkEndpoint(
     }
 
     /// <summary>
-    /// Records the sender's feature level, and returns whether the production <see cref="PeerGate"/> accepts the sender's software version.
+    /// Records the sender's feature level, and returns whether the production <see cref="PeerMessageValidator"/> accepts the sender's
+    /// software version.
     /// </summary>
     public bool AcceptsRelease(in MessageHeader header)
     {
         SupportedLevels[header.From] = header.SupportedLevel;
-        return PeerGate.ValidateRelease(identity, header) is null;
+        return PeerMessageValidator.ValidateRelease(identity, header) is null;
     }
 
     /// <summary>
-    /// Returns whether the real <see cref="PeerGate"/> accepts the sender's identity. The result is cached, because an identity is
-    /// fixed for the life of a process. Membership can change at any time, so <see cref="IsPeer"/> checks it separately.
+    /// Returns whether the real <see cref="PeerMessageValidator"/> accepts the sender's identity. The result is cached, because an identity
+    /// is fixed for the life of a process. Membership can change at any time, so <see cref="IsPeer"/> checks it separately.
     /// </summary>
     public bool Admits(NetworkEndpoint caller)
     {
         if (_admitted.TryGetValue(caller, out var known)) return known;
-        var isAdmitted = PeerGate.ValidateIdentity(identity, caller.HeaderTo(identity.Self)) is null;
+        var isAdmitted = PeerMessageValidator.ValidateIdentity(identity, caller.HeaderTo(identity.Self)) is null;
         if (isAdmitted && caller.Cluster != Cluster)
             throw new GuaranteeViolationException(
                 nameof(ClustersStaySeparate), $"{Name} accepts {caller.Name}, although they belong to different clusters");

@@ -21,7 +21,7 @@ internal sealed partial class SimulatedNetwork
     /// <summary>The rate at which snapshot messages break their connection. All snapshot messages in flight are then lost.</summary>
     public int SnapshotCutPerThousand { get; set; }
 
-    public int DamagedPerThousand { get; set; }
+    public int CorruptedPerThousand { get; set; }
 
     /// <summary>
     /// The rate at which the sender misreads a chunk. The chunk's checksum then matches, but the snapshot's hash does not.
@@ -43,7 +43,7 @@ internal sealed partial class SimulatedNetwork
             return true;
         }
 
-        if (Loses(source, target, message)) return true;
+        if (TryLose(source, target, message)) return true;
         var outgoing = message is SnapshotChunk chunk ? MaybeCorrupt(chunk) : message;
         var transmission = TimeSpan.FromMilliseconds(
             message is SnapshotChunk { Bytes.Length: var bytes } ? bytes / BytesPerMillisecond : 0);
@@ -66,7 +66,7 @@ internal sealed partial class SimulatedNetwork
 
     private SnapshotChunk MaybeCorrupt(SnapshotChunk chunk)
     {
-        if (Chance(DamagedPerThousand)) return Damage(chunk);
+        if (Chance(CorruptedPerThousand)) return Corrupt(chunk);
         return Chance(MisreadPerThousand) ? Misread(chunk) : chunk;
     }
 
@@ -74,20 +74,20 @@ internal sealed partial class SimulatedNetwork
     private SnapshotChunk Misread(SnapshotChunk chunk)
     {
         coverage.ChunksMisread++;
-        var at = simulation.Random.Below(chunk.Bytes.Length * 8L);
+        var bitIndex = simulation.Random.Below(chunk.Bytes.Length * 8L);
         var bytes = chunk.Bytes.ToArray();
-        bytes[at / 8] ^= (byte)(1 << (int)(at % 8));
+        bytes[bitIndex / 8] ^= (byte)(1 << (int)(bitIndex % 8));
         return chunk with { Bytes = bytes, Crc = SnapshotChunks.ComputeCrc(chunk.Offset, bytes) };
     }
 
     /// <summary>Flips one bit in the data or in its checksum.</summary>
-    private SnapshotChunk Damage(SnapshotChunk chunk)
+    private SnapshotChunk Corrupt(SnapshotChunk chunk)
     {
         coverage.ChunksDamaged++;
-        var at = simulation.Random.Below((chunk.Bytes.Length + sizeof(uint)) * 8L);
-        if (at < sizeof(uint) * 8) return chunk with { Crc = chunk.Crc ^ (1U << (int)at) };
+        var bitIndex = simulation.Random.Below((chunk.Bytes.Length + sizeof(uint)) * 8L);
+        if (bitIndex < sizeof(uint) * 8) return chunk with { Crc = chunk.Crc ^ (1U << (int)bitIndex) };
         var bytes = chunk.Bytes.ToArray();
-        bytes[(at / 8) - sizeof(uint)] ^= (byte)(1 << (int)(at % 8));
+        bytes[(bitIndex / 8) - sizeof(uint)] ^= (byte)(1 << (int)(bitIndex % 8));
         return chunk with { Bytes = bytes };
     }
 }

@@ -18,7 +18,7 @@ internal sealed partial class SimulatedNetwork(Simulation simulation, CoverageCo
     /// <summary>
     /// The maximum delay of a duplicated write. It is long enough for the write's deduplication session to expire in a simulated run.
     /// </summary>
-    private static readonly TimeSpan MaxCopyDelay = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan MaxDuplicateDelay = TimeSpan.FromSeconds(10);
     private readonly SortedDictionary<MemberId, NetworkEndpoint> _endpoints = [];
     private readonly Links<MemberId> _links = new(simulation);
 
@@ -103,7 +103,7 @@ internal sealed partial class SimulatedNetwork(Simulation simulation, CoverageCo
     /// <summary>Whether a connection from one node to another could be open.</summary>
     public bool AreLinked(MemberId from, MemberId to) => _endpoints.ContainsKey(to) && !IsCut(from, to) && !IsCut(to, from);
 
-    public MemberNotice? GetNotice(MemberId member) => _endpoints[member].Notice;
+    public MembershipAnnouncement? GetNotice(MemberId member) => _endpoints[member].Notice;
 
     /// <summary>Restores all links, and stops dropping, duplicating, reordering and delaying messages.</summary>
     public void Heal()
@@ -121,11 +121,11 @@ internal sealed partial class SimulatedNetwork(Simulation simulation, CoverageCo
         if (!target.Admits(source) || !target.IsPeer(from)) return false;
         if (EncodesMessages) message = RoundTrip(source, target, message);
         if (message is SnapshotOffer or SnapshotChunk) return SendSnapshot(source, target, (SnapshotMessage)message);
-        if (Loses(source, target, message)) return true;
+        if (TryLose(source, target, message)) return true;
         var delay = Rules.GetDelay(source.Name, target.Name, message);
         if (message is Forward or RequestBatch && (Rules.Duplicates(source.Name, target.Name, message) || Chance(DuplicatedPerThousand)))
             foreach (var forward in message is RequestBatch batch ? batch.Forwards : [(Forward)message])
-                RepeatLater((from, to), forward);
+                DuplicateLater((from, to), forward);
 
         var isRaftMessage = message is Consensus;
         if (isRaftMessage && Chance(ReorderedPerThousand)) DeliverLate((from, to), message, target);
@@ -146,7 +146,7 @@ internal sealed partial class SimulatedNetwork(Simulation simulation, CoverageCo
     /// <summary>
     /// Decides whether a message is lost at the time of sending, and if so reports the loss to the recorder and the subscribers.
     /// </summary>
-    private bool Loses(NetworkEndpoint source, NetworkEndpoint target, PeerMessage message)
+    private bool TryLose(NetworkEndpoint source, NetworkEndpoint target, PeerMessage message)
     {
         var from = source.Identity.Self;
         var to = target.Identity.Self;
@@ -163,8 +163,8 @@ internal sealed partial class SimulatedNetwork(Simulation simulation, CoverageCo
     /// duplicate is dropped unless the write is committed by then, because a real node that has abandoned an attempt never reports the
     /// write as having had no effect, whereas the simulated sender may have done so.
     /// </summary>
-    private void RepeatLater((MemberId From, MemberId To) link, Forward forward) =>
-        simulation.After(MaxCopyDelay / (1 << (int)simulation.Random.Below(10)), () =>
+    private void DuplicateLater((MemberId From, MemberId To) link, Forward forward) =>
+        simulation.After(MaxDuplicateDelay / (1 << (int)simulation.Random.Below(10)), () =>
         {
             if (_endpoints.TryGetValue(link.From, out var sender) && _endpoints.TryGetValue(link.To, out var receiver)
                 && receiver.Admits(sender) && IsCommitted(forward.Payload))

@@ -18,7 +18,7 @@ internal sealed class ProgramHost(SimulatedCluster cluster)
     /// <summary>
     /// Fails the run if a process has run code on a thread other than the simulation's, which would make the run impossible to replay.
     /// </summary>
-    public void ThrowIfLeft()
+    public void ThrowIfRanOnOtherThread()
     {
         if (Thread.ForeignStack is not { } stack) return;
 

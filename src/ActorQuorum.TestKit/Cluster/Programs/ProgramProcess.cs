@@ -20,12 +20,12 @@ internal sealed class ProgramProcess
     /// The context in which ActorQuorum's libraries await. It is never the current synchronization context, so their continuations are
     /// always posted and never run inline.
     /// </summary>
-    private readonly Context _library;
+    private readonly Context _libraryContext;
 
     public ProgramProcess(ProgramHost host, string name, SimulatedProcess process)
     {
         (_host, Name, Process, _context) = (host, name, process, new(this));
-        _library = new(this);
+        _libraryContext = new(this);
         process.RunStep = step => Run(_context, step);
         process.Stepped = EndStep;
     }
@@ -74,7 +74,7 @@ internal sealed class ProgramProcess
         var previous = SynchronizationContext.Current;
         var previousAmbient = SchedulingContext.Ambient;
         SynchronizationContext.SetSynchronizationContext(context);
-        SchedulingContext.Ambient = _library;
+        SchedulingContext.Ambient = _libraryContext;
         Process.Lifetime.Guard(() => _host.Thread.Run(action));
         SchedulingContext.Ambient = previousAmbient;
         SynchronizationContext.SetSynchronizationContext(previous);
@@ -83,7 +83,7 @@ internal sealed class ProgramProcess
     private void EndStep()
     {
         if (Stepped is { } stepped) Run(stepped);
-        _host.ThrowIfLeft();
+        _host.ThrowIfRanOnOtherThread();
         if (Process.Failure is { } error)
             throw error as GuaranteeViolationException ?? new GuaranteeViolationException("NoUnexpectedError", $"{Name} failed: {error}");
     }

@@ -14,7 +14,7 @@ namespace ActorQuorum.TestKit.Cluster.Programs;
 internal sealed class SimulationThread(Simulation simulation)
 {
     /// <summary>.NET's default host starts these threads. They inherit the program's context, but run none of its code.</summary>
-    private static readonly string?[] s_harmless = ["Console logger queue processing thread", ".NET File Watcher"];
+    private static readonly string?[] s_harmlessThreadNames = ["Console logger queue processing thread", ".NET File Watcher"];
 
     // The value flows into every task and continuation, and the handler runs on the thread that executes them.
     private static readonly AsyncLocal<SimulationThread?> s_owner = new(static change =>
@@ -68,7 +68,7 @@ internal sealed class SimulationThread(Simulation simulation)
     /// runs.
     /// </summary>
     private static bool IsHarmless() =>
-        s_harmless.Contains(Thread.CurrentThread.Name)
+        s_harmlessThreadNames.Contains(Thread.CurrentThread.Name)
         || (OperatingSystem.IsWindows() && Environment.StackTrace.Contains("IOCompletionPoller", StringComparison.Ordinal));
 
     private ExecutionContext CreateContext()

@@ -13,10 +13,10 @@ namespace ActorQuorum.TestKit.Cluster.Recording;
 internal static class RecordedJson
 {
     /// <summary>Pass each anonymous object through this method, so that trimming preserves its properties.</summary>
-    public static object Keep<[DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicProperties)] T>(T value)
+    public static object PreserveProperties<[DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicProperties)] T>(T value)
         where T : class => value;
 
-    public static byte[] From(object value)
+    public static byte[] Serialize(object value)
     {
         var bytes = new ArrayBufferWriter<byte>();
         using (var writer = new Utf8JsonWriter(bytes)) Write(writer, value);

@@ -14,7 +14,7 @@ internal sealed class RecordedSlice
     private readonly ArrayBufferWriter<byte> _events = new();
     private readonly byte[] _state;
 
-    public RecordedSlice(TimeSpan start, object state) => (Start, _state) = (start, RecordedJson.From(state));
+    public RecordedSlice(TimeSpan start, object state) => (Start, _state) = (start, RecordedJson.Serialize(state));
 
     public TimeSpan Start { get; }
 
@@ -26,7 +26,7 @@ internal sealed class RecordedSlice
     {
         if (IsFull) return;
         if (_events.WrittenCount > 0) _events.Write(","u8);
-        _events.Write(RecordedJson.From(recordedEvent));
+        _events.Write(RecordedJson.Serialize(recordedEvent));
     }
 
     public void WriteTo(Utf8JsonWriter writer)

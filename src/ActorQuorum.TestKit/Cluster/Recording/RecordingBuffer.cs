@@ -11,23 +11,23 @@ internal sealed class RecordingBuffer(RecordingWindow window, Func<object> captu
     private readonly List<RecordedSlice> _first = [];
     private readonly Queue<RecordedSlice> _last = [];
     private RecordedSlice? _current;
-    private TimeSpan _next;
+    private TimeSpan _nextSliceStart;
 
     /// <summary>Returns the slice for an event, or null if the event is outside the window.</summary>
-    public RecordedSlice? At(TimeSpan now)
+    public RecordedSlice? GetSlice(TimeSpan now)
     {
-        if (now >= _next) Begin(new(now.Ticks - (now.Ticks % s_second.Ticks)));
+        if (now >= _nextSliceStart) BeginSlice(new(now.Ticks - (now.Ticks % s_second.Ticks)));
         return _current;
     }
 
     public IReadOnlyCollection<RecordedSlice> Choose(bool isFailed) => isFailed && window.From is null ? _last : _first;
 
-    private void Begin(TimeSpan start)
+    private void BeginSlice(TimeSpan start)
     {
-        _next = start + s_second;
+        _nextSliceStart = start + s_second;
         _current = null;
         var from = window.From ?? TimeSpan.Zero;
-        var isInWindow = _next > from && start < from + window.Length && _first.Sum(slice => (long)slice.SizeBytes) < MaxBytes;
+        var isInWindow = _nextSliceStart > from && start < from + window.Length && _first.Sum(slice => (long)slice.SizeBytes) < MaxBytes;
         if (!isInWindow && window.From is not null) return;
         _current = new(start, captureState());
         if (isInWindow) _first.Add(_current);

@@ -16,7 +16,7 @@ internal sealed class RunRecorder
     private readonly RecordingBuffer _slices;
     private readonly List<object> _marks = [];
     private readonly Dictionary<MemberId, string> _names = [];
-    private readonly Dictionary<string, (long Term, MemberId Vote, long Commit)> _known = [];
+    private readonly Dictionary<string, (long Term, MemberId Vote, long Commit)> _lastRecorded = [];
     private readonly Dictionary<string, TimeSpan> _pausedUntil = [];
     private readonly List<string[]> _cuts = [];
     private Exception? _lastFailure;
@@ -31,7 +31,7 @@ internal sealed class RunRecorder
     private long Now => ToMicroseconds(_cluster.Now);
 
     public RunRecording End(GuaranteeViolationException? violation) =>
-        new(_cluster.Now, violation, RecordedJson.From(_marks), _slices.Choose(violation is not null));
+        new(_cluster.Now, violation, RecordedJson.Serialize(_marks), _slices.Choose(violation is not null));
 
     /// <summary>Adds a line of narration to the replay.</summary>
     public void Narrate(string text) => Add(new { at = Now, @is = "say", text });
@@ -49,7 +49,7 @@ internal sealed class RunRecorder
     {
         var (name, core) = (node.Name, node.Core);
         foreach (var change in effects.RoleChanges) Add(name, change);
-        var known = _known.GetValueOrDefault(name);
+        var known = _lastRecorded.GetValueOrDefault(name);
         if (known.Term != core.Term || known.Vote != core.Vote)
             Add(new { at = Now, @is = "vote", node = name, term = core.Term, vote = GetName(core.Vote) });
         if (effects.Configuration is { Latest: var latest })
@@ -59,12 +59,12 @@ internal sealed class RunRecorder
             });
         if (effects.Persist is { } persist) Add(name, persist);
         if (known.Commit != core.CommitIndex) Add(new { at = Now, @is = "commit", node = name, commit = core.CommitIndex });
-        _known[name] = (core.Term, core.Vote, core.CommitIndex);
+        _lastRecorded[name] = (core.Term, core.Vote, core.CommitIndex);
     }
 
     public void Started(SimulatedNode node)
     {
-        _known.Remove(node.Name);
+        _lastRecorded.Remove(node.Name);
         Add(new { at = Now, @is = "start", node = RecordedNode.Of(node, GetName) });
         Mark("start", node.Name);
     }
@@ -112,7 +112,7 @@ internal sealed class RunRecorder
     /// <summary>Records a sent message and returns its id. <paramref name="delay"/> is null if the network drops the message.</summary>
     public long Sent(MemberId from, MemberId to, PeerMessage message, TimeSpan? delay)
     {
-        var due = delay is { } flight ? ToMicroseconds(_cluster.Now + flight) : (long?)null;
+        var due = delay is { } latency ? ToMicroseconds(_cluster.Now + latency) : (long?)null;
         Add(new
         {
             at = Now, @is = "send", id = ++_messages, from = GetName(from), to = GetName(to), due, message = RecordedMessage.Of(message),
@@ -149,15 +149,15 @@ internal sealed class RunRecorder
     }
 
     private void Add<[DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicProperties)] T>(T recordedEvent)
-        where T : class => _slices.At(_cluster.Now)?.Add(recordedEvent);
+        where T : class => _slices.GetSlice(_cluster.Now)?.Add(recordedEvent);
 
     /// <summary>Records a key event as a marker. Markers cover the whole run, including the time outside the recording window.</summary>
     private void Mark(string what, string? node)
     {
-        if (_marks.Count < MaxMarks) _marks.Add(RecordedJson.Keep(new { at = Now, @is = what, node }));
+        if (_marks.Count < MaxMarks) _marks.Add(RecordedJson.PreserveProperties(new { at = Now, @is = what, node }));
     }
 
-    private object CaptureState() => RecordedJson.Keep(new
+    private object CaptureState() => RecordedJson.PreserveProperties(new
     {
         nodes = _cluster.Nodes.Where(node => node.Incarnation != 0).Select(node => RecordedNode.Of(node, GetName) with
         {

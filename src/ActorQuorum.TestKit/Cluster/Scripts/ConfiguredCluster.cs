@@ -14,16 +14,16 @@ internal static class ConfiguredCluster
         SettingSources sources, ulong seed, Func<NodeOptions, NodeOptions>? configure, Action<QuorumBuilder>? build)
     {
         var members = NodeOptionsReader.LoadMembers(sources);
-        var founders = members.Select(member => NodeOptionsReader.Load(sources with { NodeName = member.Name })).ToList();
-        if (founders[0].Election.Protocol != ElectionProtocol.Raft)
+        var initialMembers = members.Select(member => NodeOptionsReader.Load(sources with { NodeName = member.Name })).ToList();
+        if (initialMembers[0].Election.Protocol != ElectionProtocol.Raft)
             throw new ConfigurationException(sources.Name, 0, "a SimulatedCluster runs Raft: set election.protocol = raft.");
         return new(CommandSet.Current, members.Count, seed, Configure, build: build, founders: members);
 
         NodeOptions Configure(NodeOptions simulated)
         {
             // A node that the test adds later gets the settings of the first initial member.
-            var read = founders.Find(founder => founder.Name == simulated.Name) ?? founders[0];
-            var options = read with { Name = simulated.Name, Members = simulated.Members, DataDirectory = simulated.DataDirectory };
+            var configured = initialMembers.Find(initial => initial.Name == simulated.Name) ?? initialMembers[0];
+            var options = configured with { Name = simulated.Name, Members = simulated.Members, DataDirectory = simulated.DataDirectory };
             return configure?.Invoke(options) ?? options;
         }
     }

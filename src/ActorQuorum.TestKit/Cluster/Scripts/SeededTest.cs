@@ -30,11 +30,11 @@ internal static class SeededTest
         }
         finally
         {
-            End(cluster);
+            DisposeResources(cluster);
         }
 
         WarnOfLostException(cluster);
-        if (cluster.HasUserCode && FindDisagreement(cluster) is { } disagreement) cluster.UserHost.Suspect(disagreement);
+        if (cluster.HasUserCode && FindDisagreement(cluster) is { } disagreement) cluster.UserHost.ReportSuspicious(disagreement);
     }
 
     public static void RequireSynchronous(Delegate test)
@@ -53,7 +53,7 @@ internal static class SeededTest
             : throw new ArgumentException($"the cluster has the seed {cluster.Seed}: start it with the given seed, {seed}", nameof(start));
     }
 
-    public static void End(SimulatedCluster cluster)
+    public static void DisposeResources(SimulatedCluster cluster)
     {
         if (cluster.HasUserCode) cluster.UserHost.Resources.ForEach(resource => resource.Dispose());
     }
@@ -67,8 +67,8 @@ internal static class SeededTest
         try
         {
             return cluster.Nodes.Where(node => node.IsRunning).GroupBy(GetProgress)
-                .Where(equal => equal.DistinctBy(node => node.Digest).Count() > 1)
-                .Select(equal => $"the members {string.Join(", ", equal)} disagree about the keys at revision {equal.Key.Revision}")
+                .Where(group => group.DistinctBy(node => node.Digest).Count() > 1)
+                .Select(group => $"the members {string.Join(", ", group)} disagree about the keys at revision {group.Key.Revision}")
                 .FirstOrDefault();
         }
         catch (Exception unreadable) when (!cluster.UserHost.IsStrict)
@@ -103,6 +103,6 @@ internal static class SeededTest
     private static void WarnOfLostException(SimulatedCluster cluster)
     {
         if (cluster.HasUserCode && cluster.UserHost.Exceptions.FindFirst() is { } lost)
-            cluster.UserHost.Suspect(LostExceptions.Describe(lost));
+            cluster.UserHost.ReportSuspicious(UnobservedExceptionTracker.Describe(lost));
     }
 }

@@ -60,7 +60,7 @@ internal sealed class CallSite(CallKind kind, string description, bool isForAppl
 /// <item>A call that a library makes by itself, such as a projection's commit, is identified by that library's async method.</item>
 /// </list>
 /// </remarks>
-internal sealed class CallSites
+internal sealed class CallSiteRegistry
 {
     private const int MaxSites = 1000;
     private const int FramesPerSite = 2;
@@ -76,7 +76,7 @@ internal sealed class CallSites
     public CallSite? Find(CallKind kind, string operation, string keyWord, string text)
     {
         var stack = ListFrames(withLines: false).ToList();
-        var frames = stack.Where(IsOfApplication).Select(Identify).OfType<Frame>().Take(FramesPerSite).ToList();
+        var frames = stack.Where(IsApplicationFrame).Select(Identify).OfType<Frame>().Take(FramesPerSite).ToList();
         var isForApplication = frames.Count > 0 || kind == CallKind.Lock || operation == nameof(CommandKind.Append);
         var library = frames.Count > 0 ? null : stack.Select(frame => frame.GetMethod()!.DeclaringType!).FirstOrDefault(IsLibraryMethod);
 
@@ -85,7 +85,7 @@ internal sealed class CallSites
         var key = (operation, hasLines ? "" : keyWord, frames.ElementAtOrDefault(0), frames.ElementAtOrDefault(1), library);
         if (_known.TryGetValue(key, out var site) || _known.Count == MaxSites) return site;
 
-        var places = ListFrames(withLines: true).Where(IsOfApplication).Take(FramesPerSite).Select(Describe).ToList();
+        var places = ListFrames(withLines: true).Where(IsApplicationFrame).Take(FramesPerSite).Select(Describe).ToList();
         var place = places.Count > 0 ? $"at {string.Join(", called at ", places)}" : $"by {library?.DeclaringType?.Name ?? "a library"}";
         var line = frames is [{ Offset: not NoOffset } inner, ..] ? $"{operation} {inner}" : null;
         return _known[key] = new(kind, $"{text} {place}", isForApplication) { Line = line, HasCaller = frames.Count > 1 };
@@ -103,7 +103,7 @@ internal sealed class CallSites
     /// Whether a frame is application code. An async method appears twice in a stack, as its state machine and as the stub that started it,
     /// so the stub is excluded.
     /// </summary>
-    private static bool IsOfApplication(StackFrame frame) =>
+    private static bool IsApplicationFrame(StackFrame frame) =>
         frame.GetMethod() is { } method && UserAssemblies.IsApplication(method.DeclaringType!)
         && !method.IsDefined(typeof(AsyncStateMachineAttribute), inherit: false);
 
@@ -111,7 +111,7 @@ internal sealed class CallSites
     /// Whether a type is the state machine of an async method in a library that builds on the store, such as the journal plugin.
     /// </summary>
     private static bool IsLibraryMethod(Type type) =>
-        IsAsyncMethod(type) && type.Assembly != typeof(QuorumStore).Assembly && type.Assembly != typeof(CallSites).Assembly;
+        IsAsyncMethod(type) && type.Assembly != typeof(QuorumStore).Assembly && type.Assembly != typeof(CallSiteRegistry).Assembly;
 
     private static bool IsAsyncMethod(Type type) => type.IsAssignableTo(typeof(IAsyncStateMachine));
 

@@ -21,34 +21,35 @@ internal static class EscapeGuard
     /// Whether the code is starting an Akka.Streams materializer, which sends a request to its own actor and blocks until the reply
     /// arrives.
     /// </summary>
-    public static bool IsStartOfStream(UserSite site) => site.Passes("Akka.Streams.Implementation.ActorMaterializerImpl");
+    public static bool IsStartOfStream(UserSite site) => site.GoesThrough("Akka.Streams.Implementation.ActorMaterializerImpl");
 
     public static bool IsWatchdog(UserSite site) =>
-        IsStartOfStream(site) || site.Passes("Microsoft.Extensions.Http.DefaultHttpClientFactory")
+        IsStartOfStream(site) || site.GoesThrough("Microsoft.Extensions.Http.DefaultHttpClientFactory")
         || s_watchdogs.Any(library => site.Caller.StartsWith(library, StringComparison.Ordinal));
 
     public static string Explain(EscapeKind kind, UserSite site) => kind switch
     {
-        _ when site.Passes("Kestrel") => $"starts Kestrel {site}, which the simulator cannot run. Test the services without the server.",
-        _ when site.Passes("ActorQuorum.QuorumNode") =>
+        _ when site.GoesThrough("Kestrel") =>
+            $"starts Kestrel {site}, which the simulator cannot run. Test the services without the server.",
+        _ when site.GoesThrough("ActorQuorum.QuorumNode") =>
             $"starts a real node {site}. Let your classes take a QuorumStore, and pass program.Store instead of node.Store.",
-        _ when site.Passes("HashedWheelTimerScheduler") || site.Passes("Akka.Event.LoggingBus") =>
+        _ when site.GoesThrough("HashedWheelTimerScheduler") || site.GoesThrough("Akka.Event.LoggingBus") =>
             $"starts an actor system with real threads {site}. Use program.CreateActorSystem, or StartHost for Akka.Hosting.",
         EscapeKind.Timer when site.Caller.StartsWith("System.Net.Http.HttpClient", StringComparison.Ordinal) =>
             $"sends a request {site} with HttpClient.Timeout, which is a real timer. Set that property to Timeout.InfiniteTimeSpan, or "
             + "configure the timeout with AddHttpClient in a host of StartHost, where it uses virtual time.",
-        EscapeKind.Timer when site.Passes("Polly.Utils") || site.Passes("Polly.Timeout.TimeoutResilienceStrategy") =>
+        EscapeKind.Timer when site.GoesThrough("Polly.Utils") || site.GoesThrough("Polly.Timeout.TimeoutResilienceStrategy") =>
             $"runs a Polly pipeline on the real clock {site}. Create it with new ResiliencePipelineBuilder {{ TimeProvider = time }}, "
             + "where time is program.Time or the host's TimeProvider, or register it with AddResiliencePipeline.",
-        EscapeKind.Timer when site.Passes("Polly.") =>
+        EscapeKind.Timer when site.GoesThrough("Polly.") =>
             $"runs a policy of Polly's v7 API {site}, which only uses the real clock. Replace the policy with "
             + "new ResiliencePipelineBuilder { TimeProvider = time }, or AddPolicyHandler with AddResilienceHandler.",
-        EscapeKind.Timer when site.Passes("HealthCheckPublisher") =>
+        EscapeKind.Timer when site.GoesThrough("HealthCheckPublisher") =>
             "has an IHealthCheckPublisher, which .NET runs on a real timer. Leave it out, and call HealthCheckService in the test.",
-        EscapeKind.Timer when site.Passes("GracefulStop") || site.Passes("Akka.Actor.ActorSelection") =>
+        EscapeKind.Timer when site.GoesThrough("GracefulStop") || site.GoesThrough("Akka.Actor.ActorSelection") =>
             $"starts Akka's real timer {site}. Use Stop and WatchAsync instead of GracefulStop. "
             + "Instead of ResolveOne, use Ask with an Identify message and a cancellation token.",
-        EscapeKind.Timer when site.Passes("Akka.Actor.Futures") =>
+        EscapeKind.Timer when site.GoesThrough("Akka.Actor.Futures") =>
             $"gives Ask a timeout {site}, which is a real timer. Pass the token of a new CancellationTokenSource(timeout, time) instead, "
             + "where time is program.Time or the host's TimeProvider. Leave akka.actor.ask-timeout unset, and avoid routers that use Ask.",
         EscapeKind.Timer =>

@@ -6,7 +6,7 @@ namespace ActorQuorum.TestKit.Cluster.UserCode;
 /// </summary>
 internal interface IProgramObserver
 {
-    CallSites Sites { get; }
+    CallSiteRegistry Sites { get; }
 
     /// <summary>Whether calls belong to the test's checks after a period of faults, where reading their stacks would be wasted.</summary>
     bool IsAfterFaults { get; }

@@ -26,9 +26,9 @@ internal sealed class LibraryContext(UserProcess process, ClientLink link, Simul
 
     public override string ProcessName => process.Name;
 
-    public ILockObserver Locks => process.Story;
+    public ILockObserver Locks => process.Calls;
 
-    private Entrance Entrance => field ??= new(process.Host.Cluster, EntranceKind.Direct);
+    private ClientRouter Router => field ??= new(process.Host.Cluster, ClientRouterKind.Direct);
 
     public override ulong NewId() => process.Host.Random.Next();
 
@@ -40,22 +40,22 @@ internal sealed class LibraryContext(UserProcess process, ClientLink link, Simul
 
     public override void Block(Task task) => process.Threads.Block(task);
 
-    public override void Note(string text) => process.Story.Note(text);
+    public override void Note(string text) => process.Calls.Note(text);
 
-    public QuorumClient CreateClient() => new(Redirect(Entrance.Options), Open, Decorate);
+    public QuorumClient CreateClient() => new(Redirect(Router.Options), Open, Decorate);
 
     public QuorumClientOptions Redirect(QuorumClientOptions options)
     {
         if (options.RequestTimeout > process.Host.RequestTimeout) process.Host.RequestTimeout = options.RequestTimeout;
         return options with
         {
-            Endpoints = Entrance.Options.Endpoints, ReadAgain = null,
+            Endpoints = Router.Options.Endpoints, ReadAgain = null,
             User = null, Password = null, AuthorityFile = null, CertificateFile = null, KeyFile = null,
         };
     }
 
-    public IChannel Open(string address, TokenSource? tokens, MarkSource marks) =>
-        new SimulatedChannel(Entrance, link, () => process.Process, address, tokens, marks);
+    public IChannel Open(string address, TokenSource? tokens, ClusterHeaderSource marks) =>
+        new SimulatedChannel(Router, link, () => process.Process, address, tokens, marks);
 
     public IStoreGateway Decorate(IStoreGateway gateway) => new UserGateway(gateway, process);
 }

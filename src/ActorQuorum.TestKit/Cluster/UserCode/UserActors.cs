@@ -42,10 +42,10 @@ internal sealed class UserActors(UserProcess process)
     };
 
     private readonly HashSet<IRunnable> _streams = [];
-    private UserSite? _lastStart;
+    private UserSite? _lastStreamStart;
 
     /// <summary>Returns the reason why the simulator cannot run this actor ref provider, or null if it can.</summary>
-    public static string? FindRefusal(string? provider)
+    public static string? FindUnsupportedReason(string? provider)
     {
         var module = provider?.Contains("cluster", StringComparison.OrdinalIgnoreCase) == true ? "Akka.Cluster"
             : provider?.Contains("remote", StringComparison.OrdinalIgnoreCase) == true ? "Akka.Remote"
@@ -62,13 +62,14 @@ internal sealed class UserActors(UserProcess process)
         return ConfigurationFactory.ParseString($$"""
             akka { loglevel = INFO, coordinated-shutdown { run-by-actor-system-terminate = off, exit-clr = off } }
             {{string.Join('\n', dispatchers)}}
-            """).WithFallback(SimulatedProcess.Simulated);
+            """).WithFallback(SimulatedProcess.SimulatedConfig);
     }
 
     public ActorSystem Create(Config? config, Setup[] setups)
     {
         config ??= Config.Empty;
-        if (FindRefusal(config.GetString("akka.actor.provider", null)) is { } refusal) process.Host.Suspect($"{process.Name}: {refusal}");
+        if (FindUnsupportedReason(config.GetString("akka.actor.provider", null)) is { } reason)
+            process.Host.ReportSuspicious($"{process.Name}: {reason}");
         var settings = SimulatedProcess.CreateSetup(CreateOverrides(config), config);
         return Adopt(() => ActorSystem.Create(process.Name, ActorSystemSetup.Create([.. setups, settings])));
     }
@@ -93,12 +94,12 @@ internal sealed class UserActors(UserProcess process)
     /// </summary>
     public void Inspect(IRunnable mailbox)
     {
-        if (AkkaInternals.SupervisesStreams(mailbox) && UserSite.Here() is { HasUserCode: true } here) _lastStart = here;
+        if (AkkaInternals.SupervisesStreams(mailbox) && UserSite.Here() is { HasUserCode: true } here) _lastStreamStart = here;
         if (AkkaInternals.FindStages(mailbox) is not { } stages || !_streams.Add(mailbox)) return;
         foreach (var (name, instead) in stages.Where(s_realTimeStages.ContainsKey).Select(stage => s_realTimeStages[stage]))
         {
-            var site = process.Threads.BlockedAt ?? _lastStart ?? UserSite.Here();
-            process.Host.Suspect($"{process.Name} runs a stream with {name} {site}, which reads the real clock. Use {instead}.");
+            var site = process.Threads.BlockedAt ?? _lastStreamStart ?? UserSite.Here();
+            process.Host.ReportSuspicious($"{process.Name} runs a stream with {name} {site}, which reads the real clock. Use {instead}.");
         }
     }
 
@@ -110,7 +111,7 @@ internal sealed class UserActors(UserProcess process)
     {
         if (!process.Host.IsStrict) return;
         foreach (var error in AkkaInternals.FindFailuresOfChildren(mailbox))
-            process.OnSupervised(error, isOfUser: error is ActorInitializationException);
+            process.OnSwallowedException(error, isUserError: error is ActorInitializationException);
     }
 
     private static IEnumerable<string> FindDispatchers(string path, HoconValue value)
@@ -118,9 +119,10 @@ internal sealed class UserActors(UserProcess process)
         if (value.GetObject() is not { Items: var items }) return [];
         var type = items.GetValueOrDefault("type")?.GetString();
         var executor = items.GetValueOrDefault("executor")?.GetString();
-        var isOne = type is "Dispatcher" or "PinnedDispatcher" or "ForkJoinDispatcher" or "TaskDispatcher" or "SynchronizedDispatcher"
+        var isDispatcher =
+            type is "Dispatcher" or "PinnedDispatcher" or "ForkJoinDispatcher" or "TaskDispatcher" or "SynchronizedDispatcher"
             || executor is "default-executor" or "thread-pool-executor" or "fork-join-executor" or "task-executor" or "channel-executor";
-        if (isOne && path.Length > 0) return [path[1..]];
+        if (isDispatcher && path.Length > 0) return [path[1..]];
         return items.Where(item => item.Key.All(next => char.IsLetterOrDigit(next) || next is '-' or '_'))
             .SelectMany(item => FindDispatchers($"{path}.{item.Key}", item.Value));
     }
@@ -129,7 +131,7 @@ internal sealed class UserActors(UserProcess process)
     {
         process.Host.Log(process.Name, line);
         if (line.Cause is { } error && (line is Error || line.LogSource.StartsWith("ActorQuorum.", StringComparison.Ordinal)))
-            process.OnSupervised(error, isOfUser: error is ActorInitializationException);
+            process.OnSwallowedException(error, isUserError: error is ActorInitializationException);
     }
 
     /// <summary>Reports the exception of a failed task that was piped to an actor which does not handle <c>Status.Failure</c>.</summary>
@@ -141,7 +143,8 @@ internal sealed class UserActors(UserProcess process)
 
         protected override void TellInternal(object message, IActorRef sender)
         {
-            if (message is UnhandledMessage { Message: Status.Failure { Cause: { } error } }) process.OnSupervised(error, isOfUser: false);
+            if (message is UnhandledMessage { Message: Status.Failure { Cause: { } error } })
+                process.OnSwallowedException(error, isUserError: false);
         }
     }
 }

@@ -12,21 +12,21 @@ internal sealed class UserGateway(IStoreGateway inner, UserProcess owner) : Gate
     public override Task<CommandResult> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken)
     {
         CheckOwner();
-        return owner.Story.Follow(command, CallKind.Write, () => base.ProposeAsync(command, cancellationToken));
+        return owner.Calls.Track(command, CallKind.Write, () => base.ProposeAsync(command, cancellationToken));
     }
 
     public override Task<CommandResult> QueryAsync(ReadOnlyMemory<byte> query, Consistency consistency, CancellationToken cancellationToken)
     {
         CheckOwner();
         var kind = consistency == Consistency.Serializable ? CallKind.SerializableRead : CallKind.Read;
-        return owner.Story.Follow(query, kind, () => base.QueryAsync(query, consistency, cancellationToken));
+        return owner.Calls.Track(query, kind, () => base.QueryAsync(query, consistency, cancellationToken));
     }
 
     public override IAsyncEnumerable<StoreChanges> WatchAsync(
         KeyInterval keys, long fromRevision, WatchKind kind, CancellationToken cancellationToken)
     {
         CheckOwner();
-        return owner.Story.Follow(keys, fromRevision, () => base.WatchAsync(keys, fromRevision, kind, cancellationToken));
+        return owner.Calls.Track(keys, fromRevision, () => base.WatchAsync(keys, fromRevision, kind, cancellationToken));
     }
 
     private void CheckOwner()

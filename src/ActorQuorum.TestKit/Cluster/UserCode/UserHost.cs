@@ -21,7 +21,7 @@ internal sealed class UserHost
 {
     private const int MaxWarnings = 20;
 
-    private readonly ConcurrentQueue<Action> _fromTest = [];
+    private readonly ConcurrentQueue<Action> _deferredWork = [];
     private readonly Dictionary<string, string> _stableIds = [];
     private ExceptionDispatchInfo? _failure;
     private volatile bool _isRunning;
@@ -48,9 +48,9 @@ internal sealed class UserHost
 
     public SeededRandoms Randoms { get; }
 
-    public BlockedSteps Blocked { get; } = new();
+    public BlockedStepMonitor Blocked { get; } = new();
 
-    public LostExceptions Exceptions { get; } = new();
+    public UnobservedExceptionTracker Exceptions { get; } = new();
 
     public List<string> Warnings { get; } = [];
 
@@ -91,7 +91,7 @@ internal sealed class UserHost
         try
         {
             Cluster.Simulation.ThreadId = Environment.CurrentManagedThreadId;
-            while (_fromTest.TryDequeue(out var work)) work();
+            while (_deferredWork.TryDequeue(out var work)) work();
             var result = Cluster.Simulation.RunUntil(isReached, within);
             ThrowIfFailed();
             return result;
@@ -109,26 +109,26 @@ internal sealed class UserHost
     /// If the caller is the test itself and the simulation is not running, queues the work for the next run and returns true. This is
     /// needed because an async test can continue on any thread.
     /// </summary>
-    public bool TryTakeFromTest(Action work)
+    public bool TryDeferWorkFromTest(Action work)
     {
         if (_isRunning || Thread.IsInProgram) return false;
-        _fromTest.Enqueue(work);
+        _deferredWork.Enqueue(work);
         return true;
     }
 
     /// <summary>
     /// Reports suspicious behaviour that may be harmless. It fails the run if <see cref="IsStrict"/> is set, and is otherwise a warning.
     /// </summary>
-    public void Suspect(string slip, Exception? cause = null)
+    public void ReportSuspicious(string problem, Exception? cause = null)
     {
         if (IsStrict)
         {
-            Fail(slip, cause);
+            Fail(problem, cause);
         }
-        else if (Warnings.Count < MaxWarnings && !Warnings.Contains(slip))
+        else if (Warnings.Count < MaxWarnings && !Warnings.Contains(problem))
         {
-            Warnings.Add(slip);
-            SeededTest.PrintOnce(slip);
+            Warnings.Add(problem);
+            SeededTest.PrintOnce(problem);
         }
     }
 
@@ -138,15 +138,15 @@ internal sealed class UserHost
     /// </summary>
     /// <param name="error">The exception.</param>
     /// <param name="source">The program or the processor (command handler) that threw it.</param>
-    /// <param name="isOfUser">Whether to report it even if its stack has no user code, as when a service cannot be constructed.</param>
-    public void OnSupervised(Exception error, string source, bool isOfUser)
+    /// <param name="isUserError">Whether to report it even if its stack has no user code, as when a service cannot be constructed.</param>
+    public void OnSwallowedException(Exception error, string source, bool isUserError)
     {
-        if (LostExceptions.IsAllowed(error, Tolerates)) return;
+        if (UnobservedExceptionTracker.IsAllowed(error, Tolerates)) return;
 
         var root = error.GetBaseException();
         var site = UserSite.Of(root);
-        if (!isOfUser && !site.HasUserCode) return;
-        Suspect(
+        if (!isUserError && !site.HasUserCode) return;
+        ReportSuspicious(
             $"{source} threw an exception {site}, and only a supervisor or the log saw it: {root.GetType().Name}: {root.Message}\n"
             + "If this exception is expected, allow it with SearchOptions.Tolerates.",
             root);
@@ -155,7 +155,7 @@ internal sealed class UserHost
     /// <summary>Records an exception that the application has caught and logged as an error, as a retry loop does.</summary>
     public void OnLoggedError(Exception error)
     {
-        if (Observer is null || LostExceptions.IsAllowed(error, Tolerates)) return;
+        if (Observer is null || UnobservedExceptionTracker.IsAllowed(error, Tolerates)) return;
         var root = error.GetBaseException();
         if (UserSite.Of(root) is { HasUserCode: true } site) Observer.OnLoggedError($"{root.GetType().Name} {site}");
     }
@@ -184,7 +184,7 @@ internal sealed class UserHost
     {
         if (!Thread.CheckCurrent()) return;
         var cause = line.Cause is { } error ? $" ({error.GetType().Name}: {error.Message})" : "";
-        Cluster.Simulation.Timeline.Note(Cluster.Now, StoryKind.Note, program, $"{line.Message}{cause}");
+        Cluster.Simulation.Timeline.Note(Cluster.Now, TimelineEntryKind.Note, program, $"{line.Message}{cause}");
         Cluster.Log.Publish(line);
     }
 

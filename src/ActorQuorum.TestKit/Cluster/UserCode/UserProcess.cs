@@ -27,7 +27,7 @@ internal sealed class UserProcess
         Name = name;
         Threads = new(this);
         Actors = new(this);
-        Story = new(this);
+        Calls = new(this);
         _main = new(this);
         Process = CreateProcess(within: null);
         Library = new(this, link, urgent: CreateProcess(within: Process));
@@ -43,7 +43,7 @@ internal sealed class UserProcess
 
     public UserActors Actors { get; }
 
-    public ProgramStory Story { get; }
+    public ProgramCallTracker Calls { get; }
 
     public LibraryContext Library { get; }
 
@@ -114,7 +114,7 @@ internal sealed class UserProcess
     public void Exit()
     {
         Process.Crash();
-        Story.OnEnded();
+        Calls.OnEnded();
     }
 
     /// <summary>
@@ -130,8 +130,8 @@ internal sealed class UserProcess
         Crash();
     }
 
-    /// <inheritdoc cref="UserHost.OnSupervised"/>
-    public void OnSupervised(Exception error, bool isOfUser) => Host.OnSupervised(error, Name, isOfUser);
+    /// <inheritdoc cref="UserHost.OnSwallowedException"/>
+    public void OnSwallowedException(Exception error, bool isUserError) => Host.OnSwallowedException(error, Name, isUserError);
 
     private SimulatedProcess CreateProcess(SimulatedProcess? within) => new(Simulation, new(Simulation))
     {
@@ -147,7 +147,7 @@ internal sealed class UserProcess
     private bool Accepts(IRunnable? mailbox)
     {
         if (mailbox is null) return Host.Thread.CheckCurrent();
-        if (!Host.Thread.IsCurrent) return !Host.TryTakeFromTest(() => Process.Execute(mailbox)) && Host.Thread.CheckCurrent();
+        if (!Host.Thread.IsCurrent) return !Host.TryDeferWorkFromTest(() => Process.Execute(mailbox)) && Host.Thread.CheckCurrent();
         Actors.Inspect(mailbox);
         return true;
     }

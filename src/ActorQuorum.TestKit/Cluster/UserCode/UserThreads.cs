@@ -67,7 +67,7 @@ internal sealed class UserThreads(UserProcess owner) : IThreadObserver
     public void Block(Task task)
     {
         var process = owner.Process;
-        if (!RunOthers(() => process.IsStopped || (task.IsCompleted && process.PausedUntil <= Simulation.Now), s_maxBlock))
+        if (!RunNestedSimulation(() => process.IsStopped || (task.IsCompleted && process.PausedUntil <= Simulation.Now), s_maxBlock))
             owner.Fail(new TimeoutException($"it has waited for the cluster for 10 virtual minutes {UserSite.Here()}"));
         if (process.IsStopped) throw new OperationCanceledException("the process has ended");
     }
@@ -90,13 +90,13 @@ internal sealed class UserThreads(UserProcess owner) : IThreadObserver
         if (isWait && EscapeGuard.IsStartOfStream(site))
         {
             BlockedAt = site;
-            RunOthers(() => !Simulation.HasReadyActors, TimeSpan.Zero);
+            RunNestedSimulation(() => !Simulation.HasReadyActors, TimeSpan.Zero);
             BlockedAt = null;
             if (owner.Process.IsStopped) Host.Blocked.Interrupt();
             return;
         }
 
-        Host.Suspect($"{owner.Name} {EscapeGuard.Explain(kind, site)}");
+        Host.ReportSuspicious($"{owner.Name} {EscapeGuard.Explain(kind, site)}");
         if (isWait && Host.IsStrict) Host.Blocked.Interrupt();
     }
 
@@ -111,7 +111,7 @@ internal sealed class UserThreads(UserProcess owner) : IThreadObserver
         _pool.Ready[index] = _pool.Ready[^1];
         _pool.Ready.RemoveAt(_pool.Ready.Count - 1);
         if (work.GetType().DeclaringType == typeof(SafeFileHandle))
-            Host.Suspect($"{owner.Name} uses a file. Real I/O cannot be replayed: replace it with an in-memory fake.");
+            Host.ReportSuspicious($"{owner.Name} uses a file. Real I/O cannot be replayed: replace it with an in-memory fake.");
 
         // In a fault search, half of the tasks are postponed to a later step, so that actor messages and responses can overtake them.
         if (Host.IsStrict && BlockedAt is null && Host.TaskOrder.Next(2) == 0) owner.RunLater(() => _pool.Execute(work));
@@ -134,7 +134,7 @@ internal sealed class UserThreads(UserProcess owner) : IThreadObserver
     /// Runs the simulation from within a step that is blocked. It uses a new thread, because the current thread holds the step's contexts
     /// and locks.
     /// </summary>
-    private bool RunOthers(Func<bool> isReached, TimeSpan within)
+    private bool RunNestedSimulation(Func<bool> isReached, TimeSpan within)
     {
         var result = false;
         var other = new Thread(RunAndCatch) { IsBackground = true };

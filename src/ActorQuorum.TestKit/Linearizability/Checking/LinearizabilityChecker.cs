@@ -42,7 +42,7 @@ public static class LinearizabilityChecker
         {
             // Only the earliest violation is reported, so once one is found, check the remaining keys only up to that point.
             var timeline = earliestFailure is { } known ? part.UpTo(known.Prefix.LastReturn) : part;
-            var result = new Search<TState, TInput, TOutput>(model, timeline, maxSteps).Run(cancellationToken);
+            var result = new LinearizationSearch<TState, TInput, TOutput>(model, timeline, maxSteps).Run(cancellationToken);
             steps += result.Steps;
             if (result.Verdict == Verdict.GivenUp) giveUpMessage ??= FormatGiveUpMessage(key, timeline, result.Steps);
             if (result.Verdict == Verdict.NotLinearizable)
@@ -56,6 +56,6 @@ public static class LinearizabilityChecker
 
     private static string FormatGiveUpMessage<TInput, TOutput>(object? key, Timeline<TInput, TOutput> timeline, long steps) =>
         $"The check gave up after {steps:N0} steps{(key is null ? "" : $" of key '{key}'")}: {timeline.Operations.Count:N0} operations, " +
-        $"{timeline.Operations.Count(o => o.IsLost):N0} of them with an unknown outcome, have too many possible orders. " +
+        $"{timeline.Operations.Count(o => o.HasUnknownOutcome):N0} of them with an unknown outcome, have too many possible orders. " +
         "Allow more steps (maxSteps), spread the operations over more keys, or check a shorter history.";
 }

@@ -42,14 +42,14 @@ public sealed class KeyValueModel(string? initial = null) : Model<string?, KeyVa
     /// <inheritdoc/>
     public override string Describe(KeyValueInput input, Outcome<KeyValueOutput> outcome)
     {
-        var answer = !outcome.IsKnown ? "?" : outcome.Output == KeyValueOutput.Unchanged ? "unchanged" : "done";
+        var result = !outcome.IsKnown ? "?" : outcome.Output == KeyValueOutput.Unchanged ? "unchanged" : "done";
         return input.Kind switch
         {
             KeyValueOperation.Get => $"get {input.Key} → {(outcome.IsKnown ? Show(outcome.Output.Value) : "?")}",
-            KeyValueOperation.Put => $"put {input.Key} {Show(input.Value)} → {answer}",
-            KeyValueOperation.Append => $"append {input.Key} {Show(input.Value)} → {answer}",
-            KeyValueOperation.Delete => $"delete {input.Key} → {answer}",
-            _ => $"cas {input.Key} {Show(input.Expected)} to {Show(input.Value)} → {answer}",
+            KeyValueOperation.Put => $"put {input.Key} {Show(input.Value)} → {result}",
+            KeyValueOperation.Append => $"append {input.Key} {Show(input.Value)} → {result}",
+            KeyValueOperation.Delete => $"delete {input.Key} → {result}",
+            _ => $"cas {input.Key} {Show(input.Expected)} to {Show(input.Value)} → {result}",
         };
     }
 

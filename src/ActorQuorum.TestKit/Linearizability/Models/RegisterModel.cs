@@ -33,12 +33,12 @@ public sealed class RegisterModel : Model<long?, RegisterInput, RegisterOutput>
     /// <inheritdoc/>
     public override string Describe(RegisterInput input, Outcome<RegisterOutput> outcome)
     {
-        var answer = !outcome.IsKnown ? "?" : outcome.Output == RegisterOutput.Unchanged ? "unchanged" : "done";
+        var result = !outcome.IsKnown ? "?" : outcome.Output == RegisterOutput.Unchanged ? "unchanged" : "done";
         return input.Kind switch
         {
             RegisterOperation.Read => $"read → {(outcome.IsKnown ? Show(outcome.Output.Value) : "?")}",
-            RegisterOperation.Write => $"write {Show(input.Value)} → {answer}",
-            _ => $"cas {Show(input.Expected)} to {Show(input.Value)} → {answer}",
+            RegisterOperation.Write => $"write {Show(input.Value)} → {result}",
+            _ => $"cas {Show(input.Expected)} to {Show(input.Value)} → {result}",
         };
     }
 

@@ -13,7 +13,7 @@ internal static class CounterexampleWriter
         where TInput : notnull
     {
         var operations = prefix.Timeline.Operations;
-        var ranks = operations.SelectMany(o => o.IsLost ? [o.Call] : new[] { o.Call, o.Return }).Order().ToArray();
+        var ranks = operations.SelectMany(o => o.HasUnknownOutcome ? [o.Call] : new[] { o.Call, o.Return }).Order().ToArray();
         var shown = operations.Select((o, at) => (o.Call, Shown: Show(o, at + 1))).ToDictionary(o => o.Call, o => o.Shown);
         return new()
         {
@@ -25,13 +25,13 @@ internal static class CounterexampleWriter
             IsShortest = isShortest && prefix.IsShortest,
         };
 
-        ShownOperation Show(PlacedOperation<TInput, TOutput> o, int number) => new(
+        ShownOperation Show(RankedOperation<TInput, TOutput> o, int number) => new(
             number, o.Operation.Client, model.Describe(o.Operation.Input, o.Outcome), o.Operation.CallTime, o.Operation.ReturnTime,
-            Array.BinarySearch(ranks, o.Call), o.IsLost ? null : Array.BinarySearch(ranks, o.Return));
+            Array.BinarySearch(ranks, o.Call), o.HasUnknownOutcome ? null : Array.BinarySearch(ranks, o.Return));
 
         ShownOperation ReturnedAt(int rank) => shown[operations.First(o => o.Return == rank).Call];
 
-        PartialLinearization Replay(IReadOnlyList<PlacedOperation<TInput, TOutput>> order)
+        PartialLinearization Replay(IReadOnlyList<RankedOperation<TInput, TOutput>> order)
         {
             var state = model.Initial;
             var steps = new List<PartialLinearizationStep>(order.Count);

@@ -40,20 +40,20 @@ internal sealed class ConfigurationCache<TState>(IEqualityComparer<TState> state
     {
         if (entry.WindowBegin != placed.WindowBegin || entry.WindowLength != placed.Window.Length) return false;
         if (!_words.AsSpan(entry.Words, entry.WindowLength).SequenceEqual(placed.Window)) return false;
-        var lost = _words.AsSpan(entry.Words + entry.WindowLength, placed.Lost.Length);
-        for (var i = 0; i < lost.Length; i++)
-            if ((lost[i] & ~placed.Lost[i]) != 0) return false;
+        var unknown = _words.AsSpan(entry.Words + entry.WindowLength, placed.Unknown.Length);
+        for (var i = 0; i < unknown.Length; i++)
+            if ((unknown[i] & ~placed.Unknown[i]) != 0) return false;
         return true;
     }
 
     private int Store(OperationSet placed)
     {
         var window = placed.Window;
-        var lost = placed.Lost;
-        var end = _wordCount + window.Length + lost.Length;
+        var unknown = placed.Unknown;
+        var end = _wordCount + window.Length + unknown.Length;
         if (end > _words.Length) Array.Resize(ref _words, Math.Max(end, 2 * _words.Length));
         window.CopyTo(_words.AsSpan(_wordCount));
-        lost.CopyTo(_words.AsSpan(_wordCount + window.Length));
+        unknown.CopyTo(_words.AsSpan(_wordCount + window.Length));
         var begin = _wordCount;
         _wordCount = end;
         return begin;

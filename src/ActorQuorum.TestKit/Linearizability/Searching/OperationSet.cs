@@ -11,10 +11,10 @@ namespace ActorQuorum.TestKit.Linearizability.Searching;
 /// the <see cref="Window"/> between them needs to be compared. The hash covers the completed operations and is updated incrementally
 /// (Zobrist hashing).
 /// </remarks>
-internal sealed class OperationSet(int completed, int lost)
+internal sealed class OperationSet(int completed, int unknown)
 {
     private readonly ulong[] _completed = new ulong[(completed + 63) / 64];
-    private readonly ulong[] _lost = new ulong[(lost + 63) / 64];
+    private readonly ulong[] _unknown = new ulong[(unknown + 63) / 64];
     private int _begin;
     private int _end;
 
@@ -25,34 +25,34 @@ internal sealed class OperationSet(int completed, int lost)
 
     public ReadOnlySpan<ulong> Window => _begin < _end ? _completed.AsSpan(_begin, _end - _begin) : [];
 
-    public ReadOnlySpan<ulong> Lost => _lost;
+    public ReadOnlySpan<ulong> Unknown => _unknown;
 
-    public bool HasLost(int at) => (_lost[at >> 6] & Bit(at)) != 0;
+    public bool HasUnknown(int index) => (_unknown[index >> 6] & Bit(index)) != 0;
 
-    public void FlipLost(int at) => _lost[at >> 6] ^= Bit(at);
+    public void ToggleUnknown(int index) => _unknown[index >> 6] ^= Bit(index);
 
-    public void Add(int at)
+    public void Add(int index)
     {
-        _completed[at >> 6] |= Bit(at);
-        Hash ^= Scatter(at);
-        _end = Math.Max(_end, (at >> 6) + 1);
+        _completed[index >> 6] |= Bit(index);
+        Hash ^= ZobristKey(index);
+        _end = Math.Max(_end, (index >> 6) + 1);
         while (_begin < _completed.Length && _completed[_begin] == ulong.MaxValue) _begin++;
     }
 
-    public void Remove(int at)
+    public void Remove(int index)
     {
-        _completed[at >> 6] &= ~Bit(at);
-        Hash ^= Scatter(at);
-        _begin = Math.Min(_begin, at >> 6);
+        _completed[index >> 6] &= ~Bit(index);
+        Hash ^= ZobristKey(index);
+        _begin = Math.Min(_begin, index >> 6);
         while (_end > 0 && _completed[_end - 1] == 0) _end--;
     }
 
-    private static ulong Bit(int at) => 1UL << (at & 63);
+    private static ulong Bit(int index) => 1UL << (index & 63);
 
     /// <summary>Returns a pseudorandom word for each operation (the finalizer of SplitMix64).</summary>
-    private static ulong Scatter(int at)
+    private static ulong ZobristKey(int index)
     {
-        var z = ((ulong)at + 1) * 0x9E3779B97F4A7C15;
+        var z = ((ulong)index + 1) * 0x9E3779B97F4A7C15;
         z = (z ^ (z >> 30)) * 0xBF58476D1CE4E5B9;
         z = (z ^ (z >> 27)) * 0x94D049BB133111EB;
         return BitOperations.RotateLeft(z, 31) ^ z;

@@ -26,7 +26,7 @@ internal sealed record ShortestPrefix<TState, TInput, TOutput>(
         for (var middle = low; best.Timeline == history || low < high; middle = low + ((high - low) / 2))
         {
             var prefix = history.UpTo(returns[middle]);
-            var search = new Search<TState, TInput, TOutput>(model, prefix, maxSteps).Run(cancellationToken);
+            var search = new LinearizationSearch<TState, TInput, TOutput>(model, prefix, maxSteps).Run(cancellationToken);
             if (search.Verdict == Verdict.GivenUp) return best with { IsShortest = false };
             if (search.Verdict == Verdict.Linearizable)
             {

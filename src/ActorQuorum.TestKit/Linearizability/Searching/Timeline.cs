@@ -4,12 +4,12 @@ namespace ActorQuorum.TestKit.Linearizability.Searching;
 /// A history, or a part of one, prepared for the linearizability search: its operations in call order, with each timestamp replaced by its
 /// <i>rank</i> (its position among all calls and returns).
 /// </summary>
-internal sealed class Timeline<TInput, TOutput>(IReadOnlyList<PlacedOperation<TInput, TOutput>> operations)
+internal sealed class Timeline<TInput, TOutput>(IReadOnlyList<RankedOperation<TInput, TOutput>> operations)
 {
-    public IReadOnlyList<PlacedOperation<TInput, TOutput>> Operations => operations;
+    public IReadOnlyList<RankedOperation<TInput, TOutput>> Operations => operations;
 
     /// <summary>The ranks of all returns, in ascending order.</summary>
-    public int[] Returns => [.. operations.Where(o => !o.IsLost).Select(o => o.Return).Order()];
+    public int[] Returns => [.. operations.Where(o => !o.HasUnknownOutcome).Select(o => o.Return).Order()];
 
     /// <summary>
     /// Ranks the events of a history by time. If times are equal, calls come before returns. The operations then count as
@@ -21,7 +21,7 @@ internal sealed class Timeline<TInput, TOutput>(IReadOnlyList<PlacedOperation<TI
         var returns = history.Select((o, at) => (o.ReturnTime, At: at)).Where(o => o.ReturnTime is not null)
             .Select(o => (Time: o.ReturnTime!.Value, IsReturn: true, o.At));
         var ranks = new (int Call, int Return)[history.Count];
-        Array.Fill(ranks, (0, PlacedOperation<TInput, TOutput>.Never));
+        Array.Fill(ranks, (0, RankedOperation<TInput, TOutput>.Never));
         var rank = 0;
         foreach (var (_, isReturn, at) in calls.Concat(returns).Order())
         {
@@ -29,7 +29,7 @@ internal sealed class Timeline<TInput, TOutput>(IReadOnlyList<PlacedOperation<TI
             else ranks[at].Call = rank++;
         }
 
-        var placed = history.Select((o, at) => new PlacedOperation<TInput, TOutput>(o, ranks[at].Call, ranks[at].Return));
+        var placed = history.Select((o, at) => new RankedOperation<TInput, TOutput>(o, ranks[at].Call, ranks[at].Return));
         return new([.. placed.OrderBy(o => o.Call)]);
     }
 
@@ -38,7 +38,7 @@ internal sealed class Timeline<TInput, TOutput>(IReadOnlyList<PlacedOperation<TI
     [
         .. from o in operations
            where o.Call <= rank
-           select o.Return <= rank ? o : o with { Return = PlacedOperation<TInput, TOutput>.Never },
+           select o.Return <= rank ? o : o with { Return = RankedOperation<TInput, TOutput>.Never },
     ]);
 
     /// <summary>Returns the parts that can be checked separately, in the order of their first calls.</summary>

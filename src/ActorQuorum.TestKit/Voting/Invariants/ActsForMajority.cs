@@ -16,23 +16,23 @@ internal sealed class ActsForMajority(VotingCluster cluster) : VotingInvariant
     {
         if (now.Acting.IsNone || now.Acting == before.Acting) return;
         Require(voter.StoredEpoch == now.Acting, $"{voter.Name} acts in {now.Acting} while its disk holds {voter.StoredEpoch}");
-        var (accepted, all) = (0, 0);
+        var (accepted, total) = (0, 0);
         foreach (var entry in voter.Core.Roster.Members)
         {
             var hasAccepted = _stored.Contains((entry.Id, now.Acting.Formation, now.Acting.Counter));
 
             // Skip members that have left, unless they accepted the epoch first.
             if (!hasAccepted
-                && (cluster.HasSaidGoodbye(entry.Id) || IsInOtherFormation(_latest.GetValueOrDefault(entry.Id), now.Acting)
+                && (cluster.HasAnnouncedLeaving(entry.Id) || IsInOtherFormation(_latest.GetValueOrDefault(entry.Id), now.Acting)
                     || HasLeft(entry)))
             {
                 continue;
             }
-            all++;
+            total++;
             if (hasAccepted) accepted++;
         }
 
-        Require(2 * accepted > all, $"{voter.Name} acts in {now.Acting}, accepted by {accepted} of {all}");
+        Require(2 * accepted > total, $"{voter.Name} acts in {now.Acting}, accepted by {accepted} of {total}");
     }
 
     /// <summary>

@@ -19,12 +19,12 @@ internal sealed class NodeInMinorityStops(VotingCluster cluster) : VotingInvaria
 
     public override void Stepped(SimulatedVoter voter, VoterView before, VoterView now)
     {
-        var (start, checkedAt, since) = _seen.GetValueOrDefault(voter.Number);
-        if (start == now.Id && cluster.Now - checkedAt < s_checkInterval) return;
+        var (memberId, checkedAt, since) = _seen.GetValueOrDefault(voter.Number);
+        if (memberId == now.Id && cluster.Now - checkedAt < s_checkInterval) return;
 
         // Restart the timeout if the node was restarted, paused or delayed since the last check.
-        var isFresh = start != now.Id || cluster.Now - checkedAt > 2 * s_checkInterval || voter.MaxTurnDelay > TimeSpan.Zero;
-        if (isFresh || !IsMinority(voter.Core)) since = cluster.Now;
+        var restartsTimeout = memberId != now.Id || cluster.Now - checkedAt > 2 * s_checkInterval || voter.MaxTurnDelay > TimeSpan.Zero;
+        if (restartsTimeout || !IsMinority(voter.Core)) since = cluster.Now;
         _seen[voter.Number] = (now.Id, cluster.Now, since);
         if (cluster.Now - since < s_timeout) return;
         Require(

@@ -38,10 +38,10 @@ internal sealed class VotingInvariantSet(VotingCluster cluster)
             now.Epoch.Counter, (long)now.Role, (long)now.Epoch.Formation.Salt, now.Acting.Counter);
         _forMajority.Stepped(voter, before, now);
         foreach (var invariant in _onChange) invariant.Stepped(voter, before, now);
-        Count(voter, before, now);
+        UpdateCoverage(voter, before, now);
     }
 
-    private void Count(SimulatedVoter voter, VoterView before, VoterView now)
+    private void UpdateCoverage(SimulatedVoter voter, VoterView before, VoterView now)
     {
         if (now.Acting != before.Acting && !now.Acting.IsNone) Coverage.Masterships++;
         if (now.Acting.IsNone && !before.Acting.IsNone) Coverage.StepDowns++;

@@ -13,7 +13,7 @@ namespace ActorQuorum.Actors.Election;
 /// has its own thread, so that it delays neither the actors nor a flush. The queue is bounded, because the state machine and each follower
 /// have at most one read pending.
 /// </summary>
-internal sealed class EntryReader(ActorHost context, Replica node)
+internal sealed class EntryReader(ActorHost host, Replica replica)
 {
     private readonly Queue<LogRead> _reads = new();
     private IDiskThread? _thread;
@@ -33,8 +33,8 @@ internal sealed class EntryReader(ActorHost context, Replica node)
     private void Start(LogRead read)
     {
         ImmutableArray<Entry> entries = [];
-        _thread ??= context.StartDisk("log-reader");
-        _thread.Run(() => entries = Read(read), static () => { }, () => context.Election.Tell(new EntriesRead(read.Reader, entries)));
+        _thread ??= host.StartDiskThread("log-reader");
+        _thread.Run(() => entries = Read(read), static () => { }, () => host.Election.Tell(new EntriesRead(read.Reader, entries)));
     }
 
     /// <summary>
@@ -44,15 +44,15 @@ internal sealed class EntryReader(ActorHost context, Replica node)
     {
         try
         {
-            return node.Log.Read(group: 0, read.From, read.Last, node.Options.Limits.AppendSizeBytes);
+            return replica.Log.Read(group: 0, read.From, read.Last, replica.Options.Limits.AppendSizeBytes);
         }
-        catch (IOException damage) when (read.From <= node.View.State.AppliedIndex)
+        catch (IOException corruption) when (read.From <= replica.View.State.AppliedIndex)
         {
-            node.StorageLogger.LogError(
+            replica.StorageLogger.LogError(
                 "{Node} cannot read entry {Index} from its log, so it will send a snapshot instead. Check the disk. {Reason}",
-                node.Name, read.From, damage.Message);
-            context.Election.Tell(new EntryUnusable(read.From));
-            context.Storage.Tell(new SnapshotNeeded(read.From));
+                replica.Name, read.From, corruption.Message);
+            host.Election.Tell(new EntryUnusable(read.From));
+            host.Storage.Tell(new SnapshotNeeded(read.From));
             return [];
         }
     }

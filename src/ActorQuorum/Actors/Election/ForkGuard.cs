@@ -17,7 +17,7 @@ namespace ActorQuorum.Actors.Election;
 /// stopped until an operator decides. Otherwise a restart is enough: the state is then that of the snapshot, and a leader can replace later
 /// entries as usual.
 /// </remarks>
-internal sealed class ForkGuard(Replica node, RaftCore core)
+internal sealed class ForkGuard(Replica replica, RaftCore core)
 {
     /// <exception cref="HistoryForkedException">The input contradicts a committed entry.</exception>
     public void Check(RaftInput input)
@@ -28,9 +28,9 @@ internal sealed class ForkGuard(Replica node, RaftCore core)
                 CheckLeader(append.From, append.Term, append.PreviousIndex, append.PreviousTerm);
                 CheckEntries(append);
                 break;
-            case Received(Heartbeat beat) when IsAccepted(beat.Term, beat.Founding):
-                CheckLeader(beat.From, beat.Term, beat.CommitIndex, beat.CommitTerm);
-                if (beat.Applied is { } applied) CheckLeader(beat.From, beat.Term, applied.Index, applied.Term);
+            case Received(Heartbeat heartbeat) when IsAccepted(heartbeat.Term, heartbeat.Founding):
+                CheckLeader(heartbeat.From, heartbeat.Term, heartbeat.CommitIndex, heartbeat.CommitTerm);
+                if (heartbeat.Applied is { } applied) CheckLeader(heartbeat.From, heartbeat.Term, applied.Index, applied.Term);
                 break;
             case SnapshotArrived(var from, var term, var snapshot) when IsAccepted(term, HardState.ComputeFingerprint(snapshot.Founding)):
                 CheckLeader(from, term, snapshot.Index, snapshot.Term);
@@ -48,14 +48,14 @@ internal sealed class ForkGuard(Replica node, RaftCore core)
 
     private void OnReplacing(long index)
     {
-        if (!node.Revisions.TruncateFrom(index)) return;
-        node.Logger.LogError(
+        if (!replica.Revisions.TruncateFrom(index)) return;
+        replica.Logger.LogError(
             "{Node} is replacing its log from entry {Index} on, which it had applied before its restart. The leader lacks those entries, "
-            + "probably because disks were rolled back, so any writes in them are lost (docs/reference/recovery.md).", node.Name, index);
+            + "probably because disks were rolled back, so any writes in them are lost (docs/reference/recovery.md).", replica.Name, index);
     }
 
-    private bool IsAccepted(long term, ulong founding) =>
-        term >= core.Term && (founding == 0 || core.ProvenFounding == 0 || founding == core.ProvenFounding);
+    private bool IsAccepted(long term, ulong bootstrapId) =>
+        term >= core.Term && (bootstrapId == 0 || core.ProvenFounding == 0 || bootstrapId == core.ProvenFounding);
 
     /// <summary>
     /// Checks a leader whose entry at <paramref name="index"/> has <paramref name="entryTerm"/>, which is zero if unknown.
@@ -97,7 +97,7 @@ internal sealed class ForkGuard(Replica node, RaftCore core)
     /// </summary>
     private bool HasWritesFrom(long index)
     {
-        if (index < core.Log.FirstLoadedIndex || index <= node.Snapshots?.Newest?.Header.Index) return true;
+        if (index < core.Log.FirstLoadedIndex || index <= replica.Snapshots?.Newest?.Header.Index) return true;
         for (; index <= core.CommitIndex; index++)
             if (core.Log[index].Kind == EntryKind.Command)
                 return true;
@@ -105,7 +105,7 @@ internal sealed class ForkGuard(Replica node, RaftCore core)
     }
 
     private string Describe(MemberId leader) =>
-        $"The log of the leader {node.NameOf(leader)} conflicts with entries that {node.Name} has committed, "
+        $"The log of the leader {replica.NameOf(leader)} conflicts with entries that {replica.Name} has committed, "
         + "probably because members were started from old disks or directories.";
 
     /// <summary>
@@ -113,10 +113,10 @@ internal sealed class ForkGuard(Replica node, RaftCore core)
     /// </summary>
     private HistoryForkedException Halt(MemberId leader)
     {
-        if (node.Snapshots is not { Files: var files }) return new(Describe(leader));
-        var root = node.Options.DataDirectory;
-        return new(new StopMarker(files, root, node.Storage.Incarnation).Write(
-            $"{Describe(leader)} {root} may hold the only copy of acknowledged writes, so {node.Name} stays stopped. "
+        if (replica.Snapshots is not { Files: var files }) return new(Describe(leader));
+        var root = replica.Options.DataDirectory;
+        return new(new StopMarker(files, root, replica.Storage.Incarnation).Write(
+            $"{Describe(leader)} {root} may hold the only copy of acknowledged writes, so {replica.Name} stays stopped. "
             + "To keep its data, stop all members, copy their data directories, and run `aq recover` on this one. "
             + $"If the other members have a quorum and you prefer their data, move {root} away and start this node with cluster.join "
             + "(docs/reference/recovery.md)."));

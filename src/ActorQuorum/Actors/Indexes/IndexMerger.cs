@@ -16,7 +16,7 @@ namespace ActorQuorum.Actors.Indexes;
 /// <param name="emptied">The numbers of the value files whose live values the sweep moves elsewhere.</param>
 internal sealed class Sweep(IReadOnlySet<int> emptied)
 {
-    public IReadOnlySet<int> Emptied => emptied;
+    public IReadOnlySet<int> ValueFilesToEmpty => emptied;
 
     /// <summary>Whether the first step of its final merge is published.</summary>
     public bool HasBegun { get; set; }
@@ -31,7 +31,7 @@ internal sealed class Sweep(IReadOnlySet<int> emptied)
 }
 
 /// <summary>
-/// Runs the merges (LSM compactions) of the key index in the background, at a limited rate, as part of <see cref="IndexKeeper"/>.
+/// Runs the merges (LSM compactions) of the key index in the background, at a limited rate, as part of <see cref="IndexMaintenance"/>.
 /// </summary>
 /// <remarks>
 /// A merge is divided into steps:
@@ -44,7 +44,8 @@ internal sealed class Sweep(IReadOnlySet<int> emptied)
 /// (docs/internals/storage.md, "Merging").
 /// </remarks>
 #pragma warning disable CA1001 // A step is disposed when it is published or given up. When the node stops, the store closes its files.
-internal sealed class IndexMerger(ActorHost context, Replica node, UpkeepDisk disk, ValueStore values, BlockedUpkeep blocked)
+internal sealed class IndexMerger(
+    ActorHost host, Replica replica, MaintenanceDiskQueue disk, ValueStore values, BlockedMaintenanceReporter blocked)
 #pragma warning restore CA1001
 {
     private const int MaxLayersAtStart = 20;
@@ -57,15 +58,15 @@ internal sealed class IndexMerger(ActorHost context, Replica node, UpkeepDisk di
     /// <summary>On a full disk, a step writes smaller files, down to those for a disk whose capacity is divided by this number.</summary>
     private const int SmallFileDivisor = 16;
 
-    /// <summary>The store counts as idle while this many revisions take longer than <see cref="s_restTime"/>.</summary>
-    private const int RestRevisions = 100;
+    /// <summary>The store counts as idle while this many revisions take longer than <see cref="s_idleTime"/>.</summary>
+    private const int IdleRevisions = 100;
 
-    private static readonly TimeSpan s_restTime = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan s_idleTime = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan s_retryPause = TimeSpan.FromSeconds(1);
 
-    private readonly ByteRateLimiter _rate = new(node.Options.Log.MaintenanceRateBytes);
+    private readonly ByteRateLimiter _rate = new(replica.Options.Log.MaintenanceRateBytes);
     private (object? Layers, TimeSpan Until) _idle;
-    private (long Revision, TimeSpan At) _lastWrites = (0, context.Now);
+    private (long Revision, TimeSpan At) _lastWrites = (0, host.Now);
     private MergeStep? _step;
     private bool _beginsSweep;
     private ValueMover? _mover;
@@ -74,10 +75,10 @@ internal sealed class IndexMerger(ActorHost context, Replica node, UpkeepDisk di
     private bool _isBusy;
 
     /// <summary>Whether no step is running or waiting to be published.</summary>
-    public bool IsAtRest => _step is null && !_isBusy;
+    public bool IsIdle => _step is null && !_isBusy;
 
     /// <summary>Whether the last step has found the disk full.</summary>
-    public bool LacksRoom { get; private set; }
+    public bool IsDiskFull { get; private set; }
 
     /// <summary>Whether a merge into the oldest run is under way. It frees garbage, as a sweep does.</summary>
     public bool IsMergingOldest
@@ -89,22 +90,22 @@ internal sealed class IndexMerger(ActorHost context, Replica node, UpkeepDisk di
         }
     }
 
-    private KeyIndexRoot Index => node.View.State.View.Index;
+    private KeyIndexRoot Index => replica.View.State.View.Index;
 
-    private bool IsBounded => node.View.State.View.Level >= FeatureLevel.BoundedSteps;
+    private bool IsBounded => replica.View.State.View.Level >= FeatureLevel.BoundedSteps;
 
     /// <summary>
     /// The space to keep free for the next snapshot, because a step's input files can be deleted only after that snapshot.
     /// </summary>
-    private long SnapshotBytes => (node.Disk?.SnapshotBytes ?? 0) + Index.UnwrittenBytes;
+    private long SnapshotBytes => (replica.Disk?.SnapshotBytes ?? 0) + Index.UnwrittenBytes;
 
-    private long RoomBytes => node.Disk?.FreeBytes - values.Options.IndexReserveBytes - SnapshotBytes ?? long.MaxValue;
+    private long AvailableBytes => replica.Disk?.FreeBytes - values.Options.IndexReserveBytes - SnapshotBytes ?? long.MaxValue;
 
     /// <summary>
     /// Whether a step would fit on the disk. This clears the full-disk problem when no successful step follows, because a sweep that was
     /// triggered by a full disk is not retried once space is free.
     /// </summary>
-    private bool HasRoomForStep => node.Disk is { IsNearReserve: false } && RoomBytes >= values.IndexFileBytes;
+    private bool HasSpaceForStep => replica.Disk is { IsNearReserve: false } && AvailableBytes >= values.IndexFileBytes;
 
     /// <summary>Starts a sweep. It replaces any sweep in progress, and uses the output of that sweep's finished steps as input.</summary>
     public void Begin(Sweep sweep)
@@ -118,17 +119,17 @@ internal sealed class IndexMerger(ActorHost context, Replica node, UpkeepDisk di
     /// <param name="isPaused">Whether a repair needs the layers to stay unchanged. An incomplete step is then abandoned.</param>
     public void Continue(bool isPaused)
     {
-        if (Index.Revision - _lastWrites.Revision >= RestRevisions) _lastWrites = (Index.Revision, context.Now);
+        if (Index.Revision - _lastWrites.Revision >= IdleRevisions) _lastWrites = (Index.Revision, host.Now);
         if (_isBusy) return;
         if (_step is { Outputs: not null, IsDisposed: true }) OnPublished();
-        else if (_step is { Outputs: null } && (isPaused || Index.Older.IndexOf(_step.Inputs) < 0)) GiveUpStep();
-        if (_step is null && !isPaused && !_isBusy && context.Now >= _retryAt) Plan();
-        if (_step is { Outputs: null } step && !_isBusy && (_rate.HasCapacity(context.Now) || IsUrgent())) Advance(step);
+        else if (_step is { Outputs: null } && (isPaused || Index.Older.IndexOf(_step.Inputs) < 0)) AbandonStep();
+        if (_step is null && !isPaused && !_isBusy && host.Now >= _retryAt) Plan();
+        if (_step is { Outputs: null } step && !_isBusy && (_rate.HasCapacity(host.Now) || IsUrgent())) Advance(step);
     }
 
     public MergePlanner CreatePlanner(KeyIndexRoot index) => new(index, values)
     {
-        RoomBytes = RoomBytes, SpareBytes = node.Disk?.RoomBytes ?? long.MaxValue, IsBounded = IsBounded,
+        TemporaryBytes = AvailableBytes, SpareBytes = replica.Disk?.WritableBytes ?? long.MaxValue, IsBounded = IsBounded,
     };
 
     private bool IsUrgent() => Index.Older.All.Length >= UrgentFactor * MergePlanner.GetLayerLimit(Index.Older, values.Options);
@@ -136,35 +137,35 @@ internal sealed class IndexMerger(ActorHost context, Replica node, UpkeepDisk di
     private void Plan()
     {
         var index = Index;
-        if (index.Older.IsEmpty || (index.Older == _idle.Layers && context.Now < _idle.Until)) return;
+        if (index.Older.IsEmpty || (index.Older == _idle.Layers && host.Now < _idle.Until)) return;
 
         // Drop the reference to the old layers, because they can include a memtable that must not stay in memory while merges run.
         _idle = default;
 
         // Postpone merging while the node replays its log at startup, because a merge would slow down the replay.
-        if (node.View.State.AppliedIndex < node.ReplayEnd && index.Older.All.Length < MaxLayersAtStart)
+        if (replica.View.State.AppliedIndex < replica.ReplayEnd && index.Older.All.Length < MaxLayersAtStart)
         {
-            _retryAt = context.Now + (2 * s_retryPause);
+            _retryAt = host.Now + (2 * s_retryPause);
             return;
         }
 
         var planner = CreatePlanner(index);
         if (Choose(planner) is not { } choice)
         {
-            _idle = (index.Older, context.Now + s_retryPause);
-            if (planner.LacksRoom()) ReportNoRoom();
-            else if (!LacksRoom || HasRoomForStep) blocked.Clear(UpkeepWork.Merge);
+            _idle = (index.Older, host.Now + s_retryPause);
+            if (planner.LacksSpace()) ReportDiskFull();
+            else if (!IsDiskFull || HasSpaceForStep) blocked.Clear(MaintenanceWork.Merge);
             EndMover();
             return;
         }
 
         _mover ??= new(values);
-        _mover.Emptied = _sweep?.Emptied ?? new HashSet<int>();
-        var smallestBytes = values.Options.GetIndexFileBytes(node.Disk?.CapacityBytes / SmallFileDivisor ?? 0);
-        _step = new(values, index.Older, choice, index.Horizon)
+        _mover.FilesToEmpty = _sweep?.ValueFilesToEmpty ?? new HashSet<int>();
+        var smallestBytes = values.Options.GetIndexFileBytes(replica.Disk?.CapacityBytes / SmallFileDivisor ?? 0);
+        _step = new(values, index.Older, choice, index.Watermark)
         {
             IsBounded = IsBounded,
-            FileBytes = Math.Min(values.IndexFileBytes, Math.Max(RoomBytes / 2, Math.Min(smallestBytes, values.IndexFileBytes))),
+            FileBytes = Math.Min(values.IndexFileBytes, Math.Max(AvailableBytes / 2, Math.Min(smallestBytes, values.IndexFileBytes))),
             KeptFreeBytes = SnapshotBytes,
             Values = _mover,
         };
@@ -180,14 +181,14 @@ internal sealed class IndexMerger(ActorHost context, Replica node, UpkeepDisk di
         if (_sweep is { HasBegun: true } && oldest is null) EndSweep(hasSucceeded: true);
         if (_sweep is null or { HasBegun: true })
         {
-            var isShort = node.Disk is { IsNearReserve: true } && !IsUrgent();
-            if (isShort && oldest is { } freeing && planner.CanContinue(freeing)) return freeing;
-            var isResting = context.Now - _lastWrites.At >= s_restTime && node.Disk is not { IsShort: true };
-            return planner.ChooseRoutine() ?? (isResting && !planner.Unfinished.Any() ? planner.ChooseAtRest() : null);
+            var isLowOnSpace = replica.Disk is { IsNearReserve: true } && !IsUrgent();
+            if (isLowOnSpace && oldest is { } freeing && planner.CanContinue(freeing)) return freeing;
+            var isStoreIdle = host.Now - _lastWrites.At >= s_idleTime && replica.Disk is not { IsLowOnSpace: true };
+            return planner.ChooseRoutine() ?? (isStoreIdle && !planner.Unfinished.Any() ? planner.ChooseIdleMerge() : null);
         }
 
         var choice = planner.ChooseSweep(out _beginsSweep);
-        if (choice is { } chosen) _sweep.HasAllLayers = Index.Older.All.Take(chosen.First).All(layer => layer is MemoryRun);
+        if (choice is { } chosen) _sweep.HasAllLayers = Index.Older.All.Take(chosen.First).All(layer => layer is Memtable);
         if (choice is null) EndSweep(hasSucceeded: false);
         return choice;
     }
@@ -205,8 +206,8 @@ internal sealed class IndexMerger(ActorHost context, Replica node, UpkeepDisk di
             _sweep?.MovedBytes += _mover.MovedBytes - movedBefore;
             if (failure is not null) OnFailed(failure);
             if (step.Outputs is null) return;
-            node.Store.Files.IndexChanges.Add(step, published: () => context.Upkeep.Tell(NodeTick.Instance));
-            context.Storage.Tell(IndexAdvanced.Instance);
+            replica.Store.Files.IndexChanges.Add(step, published: () => host.Maintenance.Tell(NodeTick.Instance));
+            host.Storage.Tell(IndexAdvanced.Instance);
         });
     }
 
@@ -229,24 +230,24 @@ internal sealed class IndexMerger(ActorHost context, Replica node, UpkeepDisk di
         _step = null;
         _mover!.OnPublished();
         if (_beginsSweep) _sweep?.HasBegun = true;
-        LacksRoom = false;
-        blocked.Clear(UpkeepWork.Merge);
+        IsDiskFull = false;
+        blocked.Clear(MaintenanceWork.Merge);
     }
 
-    /// <summary>Abandons the step and retries later. If an input is corrupt, <see cref="IndexChecker"/> reports it.</summary>
+    /// <summary>Abandons the step and retries later. If an input is corrupt, <see cref="IndexScrubber"/> reports it.</summary>
     private void OnFailed(IOException failure)
     {
-        GiveUpStep();
+        AbandonStep();
         EndSweep(hasSucceeded: false);
-        _retryAt = context.Now + s_retryPause;
-        LacksRoom = failure is DiskFullException;
-        if (LacksRoom) ReportNoRoom();
+        _retryAt = host.Now + s_retryPause;
+        IsDiskFull = failure is DiskFullException;
+        if (IsDiskFull) ReportDiskFull();
     }
 
-    private void ReportNoRoom() => blocked.Report(
-        UpkeepWork.Merge, $"the disk has {node.Disk?.FreeBytes >> 20} MiB free, and that is too little for the next step");
+    private void ReportDiskFull() => blocked.Report(
+        MaintenanceWork.Merge, $"the disk has {replica.Disk?.FreeBytes >> 20} MiB free, and that is too little for the next step");
 
-    private void GiveUpStep()
+    private void AbandonStep()
     {
         _step!.Dispose();
         _step = null;

@@ -14,20 +14,21 @@ using Microsoft.Extensions.Logging;
 namespace ActorQuorum.Actors.Indexes;
 
 /// <summary>
-/// Repairs a corrupt SSTable of the key index by fetching the lost key range from other members. It is part of <see cref="IndexKeeper"/>.
+/// Repairs a corrupt SSTable of the key index by fetching the lost key range from other members. It is part of
+/// <see cref="IndexMaintenance"/>.
 /// </summary>
 /// <remarks>
 /// <list type="number">
 /// <item>It waits until merging has paused and the sealed memtables are flushed, so that the layers do not change.</item>
 /// <item>A <see cref="RangeRepair"/> determines the lost range.</item>
 /// <item>It requests the range page by page, and tries the next member whenever one rejects the request or times out.
-/// <see cref="RangeDonor"/> serves these requests.</item>
+/// <see cref="IndexRepairServer"/> serves these requests.</item>
 /// <item>It publishes the rebuilt layers.</item>
 /// </list>
-/// After repeated failures, or if the range is too large, <see cref="IndexChecker"/> requests a full snapshot instead.
+/// After repeated failures, or if the range is too large, <see cref="IndexScrubber"/> requests a full snapshot instead.
 /// </remarks>
 #pragma warning disable CA1001 // A repair is disposed when it is published or fails. When the node stops, the store closes its files.
-internal sealed class IndexRepairer(ActorHost context, Replica node, UpkeepDisk disk, ValueStore values, IndexMerger merger)
+internal sealed class IndexRepairer(ActorHost host, Replica replica, MaintenanceDiskQueue disk, ValueStore values, IndexMerger merger)
 #pragma warning restore CA1001
 {
     private const int MaxFailures = 3;
@@ -43,12 +44,12 @@ internal sealed class IndexRepairer(ActorHost context, Replica node, UpkeepDisk 
     private static readonly TimeSpan s_replyTimeout = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan s_retryPause = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan s_pauseAfterGivingUp = TimeSpan.FromSeconds(10);
-    private static readonly TimeSpan s_maxWaitForTrees = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan s_maxFlushWait = TimeSpan.FromSeconds(30);
 
-    private readonly HashSet<MemberId> _refusedBy = [];
+    private readonly HashSet<MemberId> _rejectedBy = [];
     private RangeRepair? _repair;
     private (MemberId To, TimeSpan SentAt)? _request;
-    private long _number = node.FirstNumber;
+    private long _requestNumber = replica.FirstRequestId;
     private int _failures;
     private TimeSpan _retryAt;
     private TimeSpan? _waitingSince;
@@ -63,7 +64,7 @@ internal sealed class IndexRepairer(ActorHost context, Replica node, UpkeepDisk 
     public bool HasGivenUp => _failures >= MaxFailures;
 
     /// <summary>Whether another member can send a snapshot, as far as this one knows.</summary>
-    public bool HasIntactPeer => node.View.Members.Any(member => member.Id != node.Self && !node.ReportsDamagedIndex(member.Id));
+    public bool HasIntactPeer => replica.View.Members.Any(member => member.Id != replica.Self && !replica.ReportsCorruptIndex(member.Id));
 
     public void Continue(bool isReceivingSnapshot)
     {
@@ -71,34 +72,34 @@ internal sealed class IndexRepairer(ActorHost context, Replica node, UpkeepDisk 
         if (_repair is not null)
         {
             if (isReceivingSnapshot) Fail();
-            else if (_request is null) Ask(_repair);
-            else if (context.Now - _request.Value.SentAt >= s_replyTimeout) OnRefused(_request.Value.To);
+            else if (_request is null) RequestNextPage(_repair);
+            else if (host.Now - _request.Value.SentAt >= s_replyTimeout) OnRejected(_request.Value.To);
             return;
         }
 
-        var index = node.View.State.View.Index;
-        var damaged = index.Older.Damaged;
-        if (damaged is null) _failures = 0;
-        IsActive = damaged is not null && !isReceivingSnapshot && context.Now >= _retryAt;
-        if (!IsActive || !index.Older.HasTrees) _waitingSince = null;
-        if (!IsActive || !merger.IsAtRest) return;
-        if (index.Older.HasTrees && damaged is { IsBeyondHealing: false } && WaitForTrees()) return;
+        var index = replica.View.State.View.Index;
+        var corrupt = index.Older.CorruptFile;
+        if (corrupt is null) _failures = 0;
+        IsActive = corrupt is not null && !isReceivingSnapshot && host.Now >= _retryAt;
+        if (!IsActive || !index.Older.HasMemtables) _waitingSince = null;
+        if (!IsActive || !merger.IsIdle) return;
+        if (index.Older.HasMemtables && corrupt is { IsBeyondRepair: false } && WaitForMemtableFlush()) return;
 
-        if (index.Older.HasTrees || damaged!.IsBeyondHealing || values.Damaged.Lost.WantedSnapshotIndex > 0) GiveUp();
+        if (index.Older.HasMemtables || corrupt!.IsBeyondRepair || values.RepairQueue.Lost.WantedSnapshotIndex > 0) GiveUp();
         else Begin(index, attempt: _failures);
     }
 
     public void OnReply(MemberId from, IndexRangeReply reply)
     {
-        if (_repair is not { } repair || _request?.To != from || reply.Number != _number) return;
+        if (_repair is not { } repair || _request?.To != from || reply.Number != _requestNumber) return;
         _request = null;
         if (!reply.IsLast && reply.Versions.IsEmpty)
         {
-            OnRefused(from);
+            OnRejected(from);
             return;
         }
 
-        _refusedBy.Clear();
+        _rejectedBy.Clear();
         Run(
             () =>
             {
@@ -117,49 +118,49 @@ internal sealed class IndexRepairer(ActorHost context, Replica node, UpkeepDisk 
 
     private void OnBegun()
     {
-        _refusedBy.Clear();
+        _rejectedBy.Clear();
         if (_repair!.Keys is null)
         {
             Complete(_repair);
         }
-        else if (node.View.State.View.Level < FeatureLevel.BoundedSteps || node.View.Members.Count == 1)
+        else if (replica.View.State.View.Level < FeatureLevel.BoundedSteps || replica.View.Members.Count == 1)
         {
             // No member can help. Request a snapshot, because `aq recover` would apply the entries after it without the lost keys, so those
             // entries should be few.
-            context.Storage.Tell(ValuesMoved.Instance);
+            host.Storage.Tell(ValuesMoved.Instance);
             GiveUp();
         }
     }
 
-    private void Ask(RangeRepair repair)
+    private void RequestNextPage(RangeRepair repair)
     {
-        _number++;
-        var request = new IndexRangeRequest(_number, repair.Next.Key, repair.Next.Revision, repair.Keys!.Value.To, repair.Revision)
+        _requestNumber++;
+        var request = new IndexRangeRequest(_requestNumber, repair.Next.Key, repair.Next.Revision, repair.Keys!.Value.To, repair.Revision)
         {
-            MaxCompacted = repair.MaxHorizon.All, MaxJournalsCompacted = repair.MaxHorizon.Journals,
+            MaxCompacted = repair.MaxWatermark.All, MaxJournalsCompacted = repair.MaxWatermark.Journals,
         };
-        if (2L * (request.From.Length + request.To.Length) > node.Options.Limits.FrameSizeBytes)
+        if (2L * (request.From.Length + request.To.Length) > replica.Options.Limits.FrameSizeBytes)
         {
             GiveUp();
             return;
         }
 
-        foreach (var member in node.View.Members.Where(member => member.Id != node.Self && !_refusedBy.Contains(member.Id)))
+        foreach (var member in replica.View.Members.Where(member => member.Id != replica.Self && !_rejectedBy.Contains(member.Id)))
         {
-            if (!(node.GetSupportedLevel(member.Id) >= FeatureLevel.BoundedSteps) || !node.Peers.Send(member.Id, request)) continue;
-            _request = (member.Id, context.Now);
+            if (!(replica.GetSupportedLevel(member.Id) >= FeatureLevel.BoundedSteps) || !replica.Peers.Send(member.Id, request)) continue;
+            _request = (member.Id, host.Now);
             return;
         }
 
         // The other members may have compacted the revisions in our SSTables. A snapshot flushes newer revisions to them.
-        context.Storage.Tell(ValuesMoved.Instance);
+        host.Storage.Tell(ValuesMoved.Instance);
         Fail();
     }
 
-    private void OnRefused(MemberId member)
+    private void OnRejected(MemberId member)
     {
         _request = null;
-        _refusedBy.Add(member);
+        _rejectedBy.Add(member);
     }
 
     private void Complete(RangeRepair repair)
@@ -176,27 +177,27 @@ internal sealed class IndexRepairer(ActorHost context, Replica node, UpkeepDisk 
             _repair = null;
             _failures = 0;
             _awaitsPublication = true;
-            node.Store.Files.IndexChanges.Add(index => index.Replace(repair.Inputs, repaired), published: () =>
+            replica.Store.Files.IndexChanges.Add(index => index.Replace(repair.Inputs, repaired), published: () =>
             {
                 repair.Dispose();
                 _awaitsPublication = false;
             });
-            context.Storage.Tell(IndexAdvanced.Instance);
-            context.Storage.Tell(FilesReplaced.Instance);
-            node.StorageLogger.LogInformation(
-                "{Node} has repaired a corrupt index file with {Bytes} bytes from other members.", node.Name, repair.ReceivedBytes);
+            host.Storage.Tell(IndexAdvanced.Instance);
+            host.Storage.Tell(FilesReplaced.Instance);
+            replica.StorageLogger.LogInformation(
+                "{Node} has repaired a corrupt index file with {Bytes} bytes from other members.", replica.Name, repair.ReceivedBytes);
         });
     }
 
     /// <summary>
     /// Waits for a snapshot to flush the sealed memtables, because a repair needs all layers on disk. Returns false once waiting is futile.
     /// </summary>
-    private bool WaitForTrees()
+    private bool WaitForMemtableFlush()
     {
         // During a replay, a node takes no snapshot unless it is asked to.
-        if (_waitingSince is null) context.Storage.Tell(SnapshotRequested.Instance);
-        _waitingSince ??= context.Now;
-        return context.Now - _waitingSince < s_maxWaitForTrees && node.View.Problems.Find(ProblemKind.UpkeepBlocked) is null;
+        if (_waitingSince is null) host.Storage.Tell(SnapshotRequested.Instance);
+        _waitingSince ??= host.Now;
+        return host.Now - _waitingSince < s_maxFlushWait && replica.View.Problems.Find(ProblemKind.UpkeepBlocked) is null;
     }
 
     private void GiveUp()
@@ -208,7 +209,7 @@ internal sealed class IndexRepairer(ActorHost context, Replica node, UpkeepDisk 
     private void Fail()
     {
         _failures++;
-        _retryAt = context.Now + (HasGivenUp ? s_pauseAfterGivingUp : s_retryPause);
+        _retryAt = host.Now + (HasGivenUp ? s_pauseAfterGivingUp : s_retryPause);
         _request = null;
         IsActive = false;
         if (_repair is not { } repair) return;

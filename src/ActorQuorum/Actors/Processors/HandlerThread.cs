@@ -36,12 +36,12 @@ internal sealed class HandlerThread : IDisposable
     private static readonly TimeSpan s_minTimeLimit = TimeSpan.FromSeconds(5);
 
     /// <summary>The part of the request timeout that is reserved for replicating the failure of a handler that has timed out.</summary>
-    private static readonly TimeSpan s_answerTime = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan s_responseTime = TimeSpan.FromMilliseconds(500);
 
     /// <summary>A command that hangs repeatedly gets another attempt after this time, because the keys that it reads can change.</summary>
     private static readonly TimeSpan s_hungCommandPause = TimeSpan.FromMinutes(1);
 
-    private readonly ActorHost _context;
+    private readonly ActorHost _host;
     private readonly TimeSpan _maxTickTime;
     private readonly Lock _gate = new();
     private readonly Queue<IHandlerJob> _jobs = new();
@@ -50,18 +50,18 @@ internal sealed class HandlerThread : IDisposable
     private RunningCall? _call;
     private int _urgentJobs;
 
-    public HandlerThread(ActorHost context, Replica node)
+    public HandlerThread(ActorHost host, Replica replica)
     {
-        _context = context;
-        _maxTickTime = node.Options.Election.Timeout;
-        TimeLimit = new(Math.Max(s_minTimeLimit.Ticks, (node.Options.Limits.RequestTimeout - s_answerTime).Ticks));
-        Note = new(node.Snapshots?.Files, node.Options.DataDirectory);
-        Problems = new(context, node);
+        _host = host;
+        _maxTickTime = replica.Options.Election.Timeout;
+        TimeLimit = new(Math.Max(s_minTimeLimit.Ticks, (replica.Options.Limits.RequestTimeout - s_responseTime).Ticks));
+        CrashMarker = new(replica.Snapshots?.Files, replica.Options.DataDirectory);
+        Problems = new(host, replica);
     }
 
     public TimeSpan TimeLimit { get; }
 
-    public CallNote Note { get; }
+    public HandlerCrashMarker CrashMarker { get; }
 
     public ProcessorProblems Problems { get; }
 
@@ -79,7 +79,7 @@ internal sealed class HandlerThread : IDisposable
         lock (_gate)
         {
             return _hung.Count > 0 && FindHungCalls(processor, payload) is [_, .., var last]
-                && _context.Now - last.CountedUntil < s_hungCommandPause;
+                && _host.Now - last.CountedUntil < s_hungCommandPause;
         }
     }
 
@@ -99,7 +99,7 @@ internal sealed class HandlerThread : IDisposable
     /// </summary>
     public T Call<T>(string processor, ReadOnlyMemory<byte> payload, Func<T> call)
     {
-        var running = new RunningCall(processor, payload) { CountedUntil = _context.Now };
+        var running = new RunningCall(processor, payload) { CountedUntil = _host.Now };
         lock (_gate) _call = running;
         try
         {
@@ -120,7 +120,7 @@ internal sealed class HandlerThread : IDisposable
         lock (_gate)
         {
             if (_call is not { } call) return;
-            var now = _context.Now;
+            var now = _host.Now;
             call.Duration += TimeSpan.FromTicks(Math.Min((now - call.CountedUntil).Ticks, _maxTickTime.Ticks));
             call.CountedUntil = now;
             if (call.Duration < TimeLimit) return;
@@ -128,12 +128,12 @@ internal sealed class HandlerThread : IDisposable
             _hung.Add(call);
             Problems.OnHung(call.Processor, TimeLimit);
             _thread!.Abandon();
-            _thread = _context.StartDisk(Name);
-            _thread.Run(Note.End, static () => { }, () => EndJob(hasHung: true));
+            _thread = _host.StartDiskThread(Name);
+            _thread.Run(CrashMarker.End, static () => { }, () => EndJob(hasHung: true));
         }
     }
 
-    public void Dispose() => Note.Dispose();
+    public void Dispose() => CrashMarker.Dispose();
 
     private List<RunningCall> FindHungCalls(string processor, ReadOnlyMemory<byte>? payload) =>
         _hung.FindAll(call => call.Processor == processor && (payload is not { } bytes || call.Payload.Span.SequenceEqual(bytes.Span)));
@@ -152,13 +152,13 @@ internal sealed class HandlerThread : IDisposable
             if (_hung.Count == 0) Problems.OnAllReturned();
         }
 
-        throw new CallGivenUpException();
+        throw new CallAbandonedException();
     }
 
     private void Start(IHandlerJob job)
     {
         var isComplete = false;
-        _thread ??= _context.StartDisk(Name);
+        _thread ??= _host.StartDiskThread(Name);
         _thread.Run(() => isComplete = TryRun(job), static () => { }, () =>
         {
             if (isComplete) EndJob(hasHung: false);
@@ -170,10 +170,10 @@ internal sealed class HandlerThread : IDisposable
         try
         {
             job.Run();
-            Note.End();
+            CrashMarker.End();
             return true;
         }
-        catch (CallGivenUpException)
+        catch (CallAbandonedException)
         {
             return false;
         }
@@ -203,5 +203,5 @@ internal sealed class HandlerThread : IDisposable
         public TimeSpan CountedUntil { get; set; }
     }
 
-    private sealed class CallGivenUpException : Exception;
+    private sealed class CallAbandonedException : Exception;
 }

@@ -23,8 +23,8 @@ internal sealed class OutcomeCheck
     private const int MaxBacklog = 128;
     private const int MaxBacklogBytes = 16 << 20;
 
-    private readonly ActorHost _context;
-    private readonly Replica _node;
+    private readonly ActorHost _host;
+    private readonly Replica _replica;
     private readonly HandlerThread _thread;
     private readonly ProcessorSet _processors;
 
@@ -37,15 +37,16 @@ internal sealed class OutcomeCheck
     private int _backlog;
     private int _backlogBytes;
 
-    public OutcomeCheck(ActorHost context, Replica node, HandlerThread thread)
+    public OutcomeCheck(ActorHost host, Replica replica, HandlerThread thread)
     {
-        (_context, _node, _thread) = (context, node, thread);
-        _processors = node.Store.Handlers.WithFailureCallback(LogFailure);
-        _keepsCrashing = thread.Note.FatalCalls is [.., > 0, > 0];
+        (_host, _replica, _thread) = (host, replica, thread);
+        _processors = replica.Store.Handlers.WithFailureCallback(LogFailure);
+        _keepsCrashing = thread.CrashMarker.FatalCalls is [.., > 0, > 0];
 
         // Report the crash by log index if a snapshot already covers the entry, because the replay then never reaches it to learn the
         // processor's name.
-        if (thread.Note.FatalCalls is [.., > 0 and var index] && index <= node.View.State.AppliedIndex) Problems.OnCrashedAt(index);
+        if (thread.CrashMarker.FatalCalls is [.., > 0 and var index] && index <= replica.View.State.AppliedIndex)
+            Problems.OnCrashedAt(index);
     }
 
     public ProcessorProblems Problems => _thread.Problems;
@@ -54,8 +55,8 @@ internal sealed class OutcomeCheck
     public void Schedule(Entry entry)
     {
         if (!OutcomeParts.Is(entry.Payload.Span)) return;
-        if (_node.Store.Outcomes.Read(entry.Index, entry.Payload[Command.PrefixBytes..]) is not { } batch) return;
-        if (_thread.Note.FatalCalls.Contains(entry.Index))
+        if (_replica.Store.Outcomes.Read(entry.Index, entry.Payload[Command.PrefixBytes..]) is not { } batch) return;
+        if (_thread.CrashMarker.FatalCalls.Contains(entry.Index))
         {
             var names = batch.Outcomes.Select(outcome => ProcessFields.Of(outcome.Command.Memory).Name).Distinct();
             Problems.OnCrashed(string.Join("' or '", names));
@@ -65,9 +66,9 @@ internal sealed class OutcomeCheck
         if (_keepsCrashing) Problems.OnKeepsCrashing();
 
         // An entry from before the restart can come from an earlier build, so a difference would mean nothing.
-        if (_keepsCrashing || entry.Index <= _node.Storage.RecoveredIndex) return;
+        if (_keepsCrashing || entry.Index <= _replica.Storage.RecoveredIndex) return;
         if (Volatile.Read(ref _backlog) >= MaxBacklog || Volatile.Read(ref _backlogBytes) >= MaxBacklogBytes) return;
-        var job = new Job(this, _node.Store.View, batch, entry.Index, _context.Now + _thread.TimeLimit);
+        var job = new Job(this, _replica.Store.View, batch, entry.Index, _host.Now + _thread.TimeLimit);
         ChangeBacklog(1, job.SizeBytes);
         _thread.Add(job);
     }
@@ -75,14 +76,14 @@ internal sealed class OutcomeCheck
     private void Compare(KeyValueView view, OutcomeBatch batch, long index, TimeSpan expiresAt)
     {
         var draft = new ProcessorDraft(view.Index, view.Revision, _processors);
-        _thread.Note.Begin(index);
+        _thread.CrashMarker.Begin(index);
         foreach (var logged in batch.Outcomes)
         {
-            if (_context.Now > expiresAt || _thread.HasUrgentJob || _node.View.IsStopping) return;
+            if (_host.Now > expiresAt || _thread.HasUrgentJob || _replica.View.IsStopping) return;
             var fields = ProcessFields.Of(logged.Command.Memory);
             var name = fields.Name;
             if (logged.Source != OutcomeSource.Handler || !_processors.TryFind(name, out _) || _thread.CountHungCalls(name) > 0)
-                draft.Adopt(logged);
+                draft.ApplyLogged(logged);
             else if (!_thread.Call(name, fields.Payload, () => draft.Compare(fields, index, logged)))
                 Problems.OnDiffers(name);
         }
@@ -94,9 +95,9 @@ internal sealed class OutcomeCheck
         Interlocked.Add(ref _backlogBytes, sizeBytes);
     }
 
-    private void LogFailure(string processor, long index, Exception cause) => _node.Logger.LogWarning(
+    private void LogFailure(string processor, long index, Exception cause) => _replica.Logger.LogWarning(
         cause, "{Node}: processor {Processor} failed in the comparison run for entry {Index}, which does not affect the leader's outcome",
-        _node.Name, processor, index);
+        _replica.Name, processor, index);
 
     private sealed class Job(OutcomeCheck check, KeyValueView view, OutcomeBatch batch, long index, TimeSpan expiresAt) : IHandlerJob
     {

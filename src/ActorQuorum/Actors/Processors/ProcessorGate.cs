@@ -19,13 +19,13 @@ namespace ActorQuorum.Actors.Processors;
 /// A handler must read exactly the state to which its outcome will be applied, so:
 /// <list type="number">
 /// <item>When a processor command arrives, the gate holds back other proposals.</item>
-/// <item>When the whole log is applied, an <see cref="Evaluation"/> runs the handlers.</item>
+/// <item>When the whole log is applied, an <see cref="ProcessorEvaluation"/> runs the handlers.</item>
 /// <item>Their outcomes are appended first, and the held proposals follow.</item>
 /// </list>
 /// By Raft's Log Matching property (§5.3), every log that contains the outcomes has the same entries before them
 /// (docs/internals/state-machine.md, "Processors").
 /// </remarks>
-internal sealed class ProcessorGate(ActorHost context, Replica node, RaftCore core, HandlerThread thread, Action<Propose> append)
+internal sealed class ProcessorGate(ActorHost host, Replica replica, RaftCore core, HandlerThread thread, Action<Propose> append)
 {
     /// <summary>The request ID of a proposal for which nothing waits.</summary>
     private const long NoRequest = long.MinValue;
@@ -36,8 +36,8 @@ internal sealed class ProcessorGate(ActorHost context, Replica node, RaftCore co
     private readonly Queue<(Propose Proposal, TimeSpan AddedAt)> _commands = new();
 
     private readonly List<Propose> _held = [];
-    private readonly List<Refused> _refused = [];
-    private readonly ReturningCallers _callers = new(context);
+    private readonly List<Refused> _rejected = [];
+    private readonly ProcessorBatchLinger _linger = new(host);
     private long _sizeBytes;
     private long _term;
 
@@ -53,15 +53,15 @@ internal sealed class ProcessorGate(ActorHost context, Replica node, RaftCore co
     /// Whether the gate holds too many bytes. The limit on pending requests is not enough, because cancelled requests leave their proposals
     /// here.
     /// </summary>
-    private bool IsFull => _sizeBytes > node.Options.Limits.PendingSizeBytes * core.Membership.Members.Length;
+    private bool IsFull => _sizeBytes > replica.Options.Limits.PendingSizeBytes * core.Membership.Members.Length;
 
     private bool MayAppend => core.AcceptsProposals && core.Term == _term;
 
     public void Add(Propose proposal)
     {
         var payload = proposal.Payload.Span;
-        var isLevel = proposal.Kind != EntryKind.Command;
-        var isForProcessor = !isLevel && ProcessFields.Is(payload);
+        var isFeatureLevel = proposal.Kind != EntryKind.Command;
+        var isForProcessor = !isFeatureLevel && ProcessFields.Is(payload);
         if (_commands.Count == 0 && isForProcessor)
         {
             _term = core.Term;
@@ -73,7 +73,7 @@ internal sealed class ProcessorGate(ActorHost context, Replica node, RaftCore co
         {
             append(proposal);
         }
-        else if (isLevel || GiveUpCommand.Is(payload))
+        else if (isFeatureLevel || DiscardValuesCommand.Is(payload))
         {
             // A blocked state machine needs feature level entries and discard commands in order to continue, so append them immediately.
             Hold(proposal);
@@ -81,12 +81,12 @@ internal sealed class ProcessorGate(ActorHost context, Replica node, RaftCore co
         }
         else if (IsFull)
         {
-            _refused.Add(new(proposal.RequestId, IsOverloaded: true));
+            _rejected.Add(new(proposal.RequestId, IsOverloaded: true));
         }
         else if (isForProcessor)
         {
             _sizeBytes += Measure(proposal);
-            _commands.Enqueue((proposal, context.Now));
+            _commands.Enqueue((proposal, host.Now));
         }
         else
         {
@@ -97,46 +97,46 @@ internal sealed class ProcessorGate(ActorHost context, Replica node, RaftCore co
     /// <summary>Starts the next evaluation if it can. Call this before the core ends its turn.</summary>
     public void Continue()
     {
-        var isApplied = node.View.State.AppliedIndex >= _readIndex;
-        var isReady = isApplied && (!_callers.AreAwaited(_commands.Count) || _held.Count > 0);
+        var isApplied = replica.View.State.AppliedIndex >= _readIndex;
+        var isReady = isApplied && (!_linger.ShouldWait(_commands.Count) || _held.Count > 0);
         if (_commands.Count == 0) return;
 
         // Reject the commands when disk space is low too, because an outcome can be much larger than the command that was admitted.
-        if (!MayAppend || node.View.DiskSpace != DiskSpace.Enough)
+        if (!MayAppend || replica.View.DiskSpace != DiskSpace.Enough)
         {
-            while (_commands.Count > 0) _refused.Add(new(Take().RequestId));
+            while (_commands.Count > 0) _rejected.Add(new(Take().RequestId));
         }
         else if (!_isEvaluating)
         {
-            while (_commands.TryPeek(out var oldest) && context.Now - oldest.AddedAt > node.Options.Limits.RequestTimeout)
-                _refused.Add(new(Take().RequestId, IsOverloaded: true));
+            while (_commands.TryPeek(out var oldest) && host.Now - oldest.AddedAt > replica.Options.Limits.RequestTimeout)
+                _rejected.Add(new(Take().RequestId, IsOverloaded: true));
             if (_commands.Count > 0 && isReady) Evaluate();
         }
 
         if (_commands.Count == 0) AppendHeld();
     }
 
-    public void OnEvaluated(Evaluation evaluation)
+    public void OnEvaluated(ProcessorEvaluation evaluation)
     {
         _isEvaluating = false;
         if (!_isCurrent || !MayAppend) return;
-        if (evaluation.Count == 0) _refused.Add(new(Take().RequestId));
+        if (evaluation.Count == 0) _rejected.Add(new(Take().RequestId));
         else AppendOutcomes(evaluation);
         AppendHeld();
     }
 
     /// <summary>Moves the proposals that this gate has rejected to the Raft core's list of rejections.</summary>
-    public void MoveRefusalsTo(List<Refused> refused)
+    public void MoveRejectionsTo(List<Refused> rejected)
     {
-        refused.AddRange(_refused);
-        _refused.Clear();
+        rejected.AddRange(_rejected);
+        _rejected.Clear();
     }
 
     private static int Measure(Propose proposal) => Entry.OverheadBytes + proposal.Payload.Length;
 
     private void Evaluate()
     {
-        var state = node.View.State;
+        var state = replica.View.State;
         if (state.View.Level < FeatureLevel.Outcomes)
         {
             // Append the commands themselves, because a member of an older release cannot apply outcomes.
@@ -146,17 +146,17 @@ internal sealed class ProcessorGate(ActorHost context, Replica node, RaftCore co
 
         _isEvaluating = true;
         _isCurrent = true;
-        var commands = _commands.Take(Evaluation.MaxCommands).Select(command => command.Proposal.Payload);
-        thread.Add(new Evaluation(context, node, thread, state, [.. commands]) { WaitingSince = _commands.Peek().AddedAt });
+        var commands = _commands.Take(ProcessorEvaluation.MaxCommands).Select(command => command.Proposal.Payload);
+        thread.Add(new ProcessorEvaluation(host, replica, thread, state, [.. commands]) { WaitingSince = _commands.Peek().AddedAt });
     }
 
-    private void AppendOutcomes(Evaluation evaluation)
+    private void AppendOutcomes(ProcessorEvaluation evaluation)
     {
         foreach (var part in evaluation.Parts) append(new(NoRequest, part) { IsExemptFromLimit = true });
         var requestIds = new long[evaluation.Count];
         for (var position = 0; position < requestIds.Length; position++) requestIds[position] = Take().RequestId;
-        context.Storage.Tell(new OutcomesAppended(core.Log.LastIndex, core.Term, requestIds));
-        _callers.OnAppended(requestIds.Length);
+        host.Storage.Tell(new OutcomesAppended(core.Log.LastIndex, core.Term, requestIds));
+        _linger.OnAppended(requestIds.Length);
     }
 
     private void Hold(Propose proposal)

@@ -18,56 +18,56 @@ namespace ActorQuorum.Actors.Routing;
 
 /// <summary>
 /// The front-end actor of a node. It passes client requests, including those forwarded by followers, to the <see cref="RequestRouter"/>. It
-/// also hosts the node's background tasks (<see cref="IDuty"/>), such as lease expiry, automatic compaction and alarms, and notifies them
-/// of ticks, role changes and peer messages.
+/// also hosts the node's background tasks (<see cref="IBackgroundTask"/>), such as lease expiry, automatic compaction and alarms, and
+/// notifies them of ticks, role changes and peer messages.
 /// </summary>
 internal sealed class NodeActor : TurnActor
 {
-    private readonly ActorHost _context;
+    private readonly ActorHost _host;
     private readonly PendingRequests _pending;
-    private readonly DutyContext _dutyContext;
-    private readonly IDuty[] _duties;
+    private readonly BackgroundTaskContext _taskContext;
+    private readonly IBackgroundTask[] _backgroundTasks;
     private readonly RequestRouter _router;
-    private readonly List<object> _forElection = [];
+    private readonly List<object> _electionOutbox = [];
     private RequestInbox? _inbox;
 
-    public NodeActor(ActorHost context, Replica node, PendingRequests pending)
-        : base(context, node.Options.Limits.TurnMessages)
+    public NodeActor(ActorHost host, Replica replica, PendingRequests pending)
+        : base(host, replica.Options.Limits.TurnMessages)
     {
-        (_context, _pending) = (context, pending);
-        _dutyContext = new(node, () => context.Now, SendDutyWork) { Clock = context.Time };
-        var taskContext = _dutyContext;
+        (_host, _pending) = (host, pending);
+        _taskContext = new(replica, () => host.Now, DispatchTaskWork) { Clock = host.Time };
+        var taskContext = _taskContext;
         var space = new SpaceAlarms(taskContext);
         var repair = new StateRepair(taskContext);
         var admission = new WriteAdmission(taskContext);
-        var leases = new LeaseKeeper(taskContext, () => space.HasRoom, admission);
+        var leases = new LeaseManager(taskContext, () => space.HasSpace, admission);
 
         // The lease task comes after all other tasks that can hold back a request, because admitting a request changes its state.
-        _duties =
+        _backgroundTasks =
         [
-            new MemberLinks(taskContext),
+            new MemberConnectionManager(taskContext),
             repair,
-            new Withdrawal(taskContext),
-            new LevelRollout(taskContext),
-            new LateCopies(taskContext),
+            new UnhealthyMemberDrainer(taskContext),
+            new FeatureLevelRollout(taskContext),
+            new DuplicateJournalWriteFilter(taskContext),
             admission,
             space,
             new ProcessorRollout(taskContext),
             leases,
             new AutoCompaction(taskContext),
-            new StateChecks(taskContext, repair),
-            new QuorumProblems(taskContext),
-            new MemberDifferences(taskContext),
+            new CorruptionChecker(taskContext, repair),
+            new AvailabilityMonitor(taskContext),
+            new ClockAndVersionMonitor(taskContext),
             new MachineProblems(taskContext),
             new CorruptionProblem(taskContext),
-            new MemberSurveys(taskContext),
-            new WriteExpiry(taskContext),
-            new DescriptorWatch(taskContext, node.Descriptors),
-            new HeapWatch(taskContext, context.Lifetime, pending.Memory),
-            new JournalStamps(taskContext, space.Journals),
-            new OlderLeaderCheck(taskContext),
+            new MemberStatusPoller(taskContext),
+            new DeduplicationExpiry(taskContext),
+            new FileDescriptorMonitor(taskContext, replica.Descriptors),
+            new MemoryMonitor(taskContext, host.Lifetime, pending.Memory),
+            new JournalCommandStamper(taskContext, space.Journals),
+            new OlderLeaderDivergenceCheck(taskContext),
         ];
-        _router = new(context, node, pending, _duties, leases, _forElection);
+        _router = new(host, replica, pending, _backgroundTasks, leases, _electionOutbox);
     }
 
     protected override void Handle(object message)
@@ -78,7 +78,7 @@ internal sealed class NodeActor : TurnActor
             case RequestCancelled(var request): _pending.Cancel(request); break;
 
             // This message only wakes the actor: EndTurn releases the commands that were waiting for the log write.
-            case RoundEnded: break;
+            case LogWriteCompleted: break;
             case StateApplied applied: OnStateApplied(applied); break;
             case ElectionTurn turn: OnElectionTurn(turn); break;
             case FromPeer(var from, Forward forward): _router.Accept(from, forward); break;
@@ -88,14 +88,14 @@ internal sealed class NodeActor : TurnActor
                 foreach (var reply in replies) OnReply(from, reply);
                 break;
             case FromPeer:
-                TellDuties(message);
+                NotifyBackgroundTasks(message);
                 _router.RouteWaiting();
                 break;
-            case DutyMessage: TellDuties(message); break;
+            case BackgroundTaskEvent: NotifyBackgroundTasks(message); break;
             case NodeTick: OnTick(); break;
             case PeerLost(var peer):
-                _forElection.Add(new Unreachable(peer));
-                TellDuties(message);
+                _electionOutbox.Add(new Unreachable(peer));
+                NotifyBackgroundTasks(message);
                 _router.OnPeerLost(peer);
                 break;
 
@@ -114,8 +114,8 @@ internal sealed class NodeActor : TurnActor
     protected override void EndTurn()
     {
         _router.Flush();
-        if (_forElection.Count > 0) _context.Election.Tell(_forElection is [var only] ? only : new ElectionWork([.. _forElection]));
-        _forElection.Clear();
+        if (_electionOutbox.Count > 0) _host.Election.Tell(_electionOutbox is [var only] ? only : new ElectionWork([.. _electionOutbox]));
+        _electionOutbox.Clear();
     }
 
     protected override int CountItems(object message) => message is RequestInbox inbox ? Math.Max(1, inbox.Count) : 1;
@@ -142,52 +142,52 @@ internal sealed class NodeActor : TurnActor
 
     private void OnReply(MemberId from, ForwardReply reply)
     {
-        if (reply.RequestId == _dutyContext.Node.FirstNumber) TellDuties(new FromPeer(from, reply));
+        if (reply.RequestId == _taskContext.Node.FirstRequestId) NotifyBackgroundTasks(new FromPeer(from, reply));
         else _router.OnReply(from, reply);
     }
 
-    private void SendDutyWork(object work)
+    private void DispatchTaskWork(object work)
     {
-        if (work is AwaitIndexes or MeasureSpace) _context.Storage.Tell(work);
-        else if (work is HashState or SetStateAside) _context.Upkeep.Tell(work);
+        if (work is AwaitIndexes or MeasureSpace) _host.Storage.Tell(work);
+        else if (work is HashState or SetStateAside) _host.Maintenance.Tell(work);
         else if (work is Request request) _router.Accept(request);
-        else _forElection.Add(work);
+        else _electionOutbox.Add(work);
     }
 
-    private void TellDuties(object message)
+    private void NotifyBackgroundTasks(object message)
     {
-        foreach (var duty in _duties) duty.Handle(message);
+        foreach (var task in _backgroundTasks) task.Handle(message);
     }
 
     private void OnTick()
     {
-        _context.Clock.Tell(ClockMessage.NodeTicked);
-        foreach (var duty in _duties) duty.Tick();
+        _host.Clock.Tell(ClockMessage.NodeTicked);
+        foreach (var task in _backgroundTasks) task.Tick();
         _router.Tick();
     }
 
     private void OnElectionTurn(ElectionTurn turn)
     {
-        var isElected = _dutyContext.Update(turn.Status);
+        var isElected = _taskContext.Update(turn.Status);
         if (turn.Membership?.Configuration is { } configuration)
         {
-            _dutyContext.Membership = configuration.Latest;
-            _pending.MemberCount = _dutyContext.MemberIds.Count();
-            TellDuties(configuration);
+            _taskContext.Membership = configuration.Latest;
+            _pending.MemberCount = _taskContext.MemberIds.Count();
+            NotifyBackgroundTasks(configuration);
         }
 
-        if (isElected) TellDuties(new Elected());
-        foreach (var change in turn.RoleChanges) TellDuties(change);
-        foreach (var refused in turn.Refused) _dutyContext.Continue(refused.RequestId, isRefused: true);
+        if (isElected) NotifyBackgroundTasks(new Elected());
+        foreach (var change in turn.RoleChanges) NotifyBackgroundTasks(change);
+        foreach (var rejected in turn.Rejected) _taskContext.Continue(rejected.RequestId, isRejected: true);
         _router.OnElectionTurn(turn);
     }
 
     private void OnStateApplied(StateApplied applied)
     {
-        TellDuties(applied);
+        NotifyBackgroundTasks(applied);
         foreach (var wait in applied.Waits)
         {
-            if (wait.RequestId < 0) _dutyContext.Continue(wait.RequestId, isRefused: false);
+            if (wait.RequestId < 0) _taskContext.Continue(wait.RequestId, isRejected: false);
             else _router.OnWaitEnded(wait);
         }
 
@@ -198,6 +198,6 @@ internal sealed class NodeActor : TurnActor
 
         // Resume after the other actors have run. A heartbeat passes through several Akka.Remote actors, and would otherwise wait for
         // the StorageActor at each step.
-        TellAfterPass(_context.Storage, ApplyMore.Instance);
+        TellAfterPass(_host.Storage, ApplyMore.Instance);
     }
 }

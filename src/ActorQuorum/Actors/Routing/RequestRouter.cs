@@ -20,20 +20,21 @@ namespace ActorQuorum.Actors.Routing;
 /// After a leader change or a lost connection, <see cref="PendingRequests"/> decides whether a request is safe to retry.
 /// </remarks>
 internal sealed class RequestRouter(
-    ActorHost context, Replica node, PendingRequests pending, IDuty[] duties, LeaseKeeper leases, List<object> forElection)
+    ActorHost host, Replica replica, PendingRequests pending, IBackgroundTask[] backgroundTasks, LeaseManager leases,
+    List<object> electionOutbox)
 {
     private const string AppliedElsewhere = "the leader has applied the command, but this node stopped before it did; do not retry it";
     private const string NoReason = "the leader gave no reason";
 
-    private readonly RequestOutbox _outbox = new(node.Peers, pending.Memory, node.Memory.Account?.ForwardedAnswerBytes);
-    private readonly OwnSession _session = new(node, pending);
-    private readonly PendingGrowth _growth = new(node.View, node.Options.Log.GetOvershootBytes());
-    private readonly RequestAnswers _answers = new(context, node, pending, leases);
+    private readonly RequestOutbox _outbox = new(replica.Peers, pending.Memory, replica.Memory.Heap?.MaxForwardedResponseBytes);
+    private readonly NodeWriteSession _session = new(replica, pending);
+    private readonly PendingGrowth _growth = new(replica.View, replica.Options.Log.GetOvershootBytes());
+    private readonly RequestResponder _responder = new(host, replica, pending, leases);
     private readonly List<Request> _reads = [];
     private ShutdownReason? _shutdown;
     private MemberId _leader;
 
-    private NextRound Next => field ??= new(context, node, pending, Route);
+    private CommandBatcher Batcher => field ??= new(host, replica, pending, Route);
 
     public void Accept(Request request)
     {
@@ -41,32 +42,32 @@ internal sealed class RequestRouter(
         {
             request.ReplyTo.Fail(reason.Error, reason.Text);
         }
-        else if (node.Memory.Account?.LargestRequestBytes is { } maxBytes && request.Payload.Length > maxBytes)
+        else if (replica.Memory.Heap?.LargestRequestBytes is { } maxBytes && request.Payload.Length > maxBytes)
         {
             request.ReplyTo.Fail(
                 QuorumError.TooLarge,
-                $"the request has {request.Payload.Length} bytes, but {node.Name} has memory for {maxBytes}; "
+                $"the request has {request.Payload.Length} bytes, but {replica.Name} has memory for {maxBytes}; "
                 + "send less at a time, or give the process more memory");
         }
         else if (request.Kind == RequestKind.Command)
         {
             AcceptCommand(request);
         }
-        else if (request is { Kind: RequestKind.Query, Consistency: Consistency.Linearizable, IsForwarded: false } && !node.IsDivergent)
+        else if (request is { Kind: RequestKind.Query, Consistency: Consistency.Linearizable, IsForwarded: false } && !replica.IsDivergent)
         {
-            node.Tally.LinearizableReads++;
+            replica.Metrics.LinearizableReads++;
             _reads.Add(request);
         }
         else
         {
-            pending.Add(request, context.Now);
+            pending.Add(request, host.Now);
             Route(request);
         }
     }
 
     public void Accept(MemberId from, Forward forward)
     {
-        node.Tally.ReceivedForwarded++;
+        replica.Metrics.ReceivedForwarded++;
         var reply = new ReplyToPeer(_outbox, from, forward);
         if (pending.IsFull)
             reply.Fail(QuorumError.Overloaded, $"overloaded: {pending.Count} requests are pending on the leader; retry later");
@@ -79,62 +80,62 @@ internal sealed class RequestRouter(
     /// </summary>
     public void OnReply(MemberId from, ForwardReply reply)
     {
-        node.Memory.RecordArrays(reply.Result?.Payload.Length ?? 0, RequestOutbox.RemotingCopies);
+        replica.Memory.RecordArrays(reply.Result?.Payload.Length ?? 0, RequestOutbox.RemotingCopies);
         if (pending.Find(reply.RequestId) is not { Result: null } request) return;
 
         // Accept a former leader's result too, because the new leader cannot reproduce a large result for a retry.
         var isLateResult = request.MayBeApplied && reply.Result is { IsSuccess: true };
         if (!isLateResult && (request.Stage != RequestStage.Forwarded || request.SentTo != from)) return;
         if (reply.Result is { } result) pending.KeepResult(request, result);
-        node.Revisions.Compare(from, reply.ReadIndex, reply.ReadRevision, isLeader: true);
-        if (reply.Error is not { } error) _answers.AnswerAt(Math.Max(reply.ReadIndex, reply.AppliedIndex), request);
+        replica.Revisions.Compare(from, reply.ReadIndex, reply.ReadRevision, isLeader: true);
+        if (reply.Error is not { } error) _responder.RespondAt(Math.Max(reply.ReadIndex, reply.AppliedIndex), request);
 
         // After these two errors, the request had no effect, so it is safe to retry.
         else if (error is QuorumError.NoLeader or QuorumError.Stopped) pending.Defer(request);
         else if (error == QuorumError.OutcomeUnknown) pending.Abandon(request, reply.Detail ?? NoReason);
-        else if (error != QuorumError.NoSpace || !TryRouteEach(request)) pending.Refuse(request, error, reply.Detail ?? NoReason);
+        else if (error != QuorumError.NoSpace || !TrySplitAndRoute(request)) pending.Reject(request, error, reply.Detail ?? NoReason);
     }
 
     public void OnElectionTurn(ElectionTurn turn)
     {
         var hasNewLeader = turn.Status.Leader != _leader && !turn.Status.Leader.IsNone;
         _leader = turn.Status.Leader;
-        _answers.IsLeading = _leader == node.Self;
-        foreach (var refused in turn.Refused)
+        _responder.IsLeading = _leader == replica.Self;
+        foreach (var rejected in turn.Rejected)
         {
-            OnEnded(refused.RequestId);
-            if (pending.Find(refused.RequestId) is not { Stage: RequestStage.InCore } request) continue;
-            if (!refused.IsOverloaded) pending.Requeue(request);
+            OnEnded(rejected.RequestId);
+            if (pending.Find(rejected.RequestId) is not { Stage: RequestStage.InCore } request) continue;
+            if (!rejected.IsOverloaded) pending.Requeue(request);
             else
-                pending.Refuse(request, QuorumError.Overloaded,
+                pending.Reject(request, QuorumError.Overloaded,
                     "overloaded: the leader is waiting for a majority to store earlier entries; retry later");
         }
 
-        if (turn.Membership is { } membership) MembershipAnswers.Deliver(membership, pending, node.View.State.View.Revision);
-        foreach (var ready in turn.Reads) _answers.OnReadsConfirmed(ready);
+        if (turn.Membership is { } membership) MembershipResponder.Deliver(membership, pending, replica.View.State.View.Revision);
+        foreach (var ready in turn.Reads) _responder.OnReadsConfirmed(ready);
 
         // A former leader may never reply. Queries in this node's own Raft core are left alone, because the core rejects them itself.
         foreach (var request in hasNewLeader ? pending.GetSent() : [])
-            if (request.CanRepeat && request.SentTo != _leader && !(request.IsQuery && request.SentTo == node.Self))
+            if (request.CanRetry && request.SentTo != _leader && !(request.IsQuery && request.SentTo == replica.Self))
                 pending.OnLeaderLost(request, "the leader has changed");
 
         // Requests that the leader's core rejected during a leadership transfer wait for the next tick, because retrying now would be a
         // busy loop.
-        if (hasNewLeader || (_leader != node.Self && (!turn.Refused.IsEmpty || turn.Membership is not null))) RouteWaiting();
+        if (hasNewLeader || (_leader != replica.Self && (!turn.Rejected.IsEmpty || turn.Membership is not null))) RouteWaiting();
     }
 
-    public void OnWaitEnded(EndedWait wait)
+    public void OnWaitEnded(CompletedWait wait)
     {
         OnEnded(wait.RequestId);
         if (pending.Find(wait.RequestId) is not { } request) return;
-        if (wait.End == WaitEnd.Applied)
+        if (wait.Outcome == WaitOutcome.Applied)
         {
-            if (wait.Result is { } result) _answers.Complete(request, request.Result ?? result, wait.Index, isFromEntry: true);
-            else if (request.Stage == RequestStage.InStorage) _answers.Answer(request);
+            if (wait.Result is { } result) _responder.Complete(request, request.Result ?? result, wait.Index, isFromEntry: true);
+            else if (request.Stage == RequestStage.InStorage) _responder.Respond(request);
         }
         else if (request.Stage == RequestStage.InCore)
         {
-            if (wait.End == WaitEnd.Replaced) pending.Requeue(request);
+            if (wait.Outcome == WaitOutcome.Replaced) pending.Requeue(request);
             else pending.Abandon(request, "a snapshot from the leader replaced the command's log entry; read the data before you retry");
         }
     }
@@ -143,8 +144,8 @@ internal sealed class RequestRouter(
     public void OnOwnWriteApplied(OwnWrite write)
     {
         if (_session.Find(write.Number) is not { } request) return;
-        if (node.IsDivergent) pending.Abandon(request, "this member's result may be wrong");
-        else if (pending.Remove(request)) request.ReplyTo.Answer(write.Result);
+        if (replica.IsDivergent) pending.Abandon(request, "this member's result may be wrong");
+        else if (pending.Remove(request)) request.ReplyTo.Respond(write.Result);
     }
 
     /// <summary>
@@ -153,38 +154,38 @@ internal sealed class RequestRouter(
     /// </summary>
     public void OnEntriesSkipped()
     {
-        foreach (var request in pending.GetSent().Where(request => request is { Stage: RequestStage.Forwarded, AnswersItself: true }))
+        foreach (var request in pending.GetSent().Where(request => request is { Stage: RequestStage.Forwarded, CompletesLocally: true }))
             pending.Abandon(request, "a snapshot from the leader may include the command");
     }
 
     public void OnPeerLost(MemberId peer)
     {
         foreach (var request in pending.GetSent().Where(request => request.SentTo == peer))
-            pending.OnLeaderLost(request, $"the connection to the leader {node.NameOf(peer)} was lost before the response arrived");
+            pending.OnLeaderLost(request, $"the connection to the leader {replica.NameOf(peer)} was lost before the response arrived");
     }
 
     public void Tick()
     {
         _outbox.Tick();
-        pending.FailOverdue(context.Now, _leader);
-        if (node.View.Withdrawal is not null && node.ExplainWhyStuck() is { } reason) pending.FailUnapplied(reason);
+        pending.FailOverdue(host.Now, _leader);
+        if (replica.View.DrainReason is not null && replica.ExplainWhyStuck() is { } reason) pending.FailUnapplied(reason);
         RouteWaiting();
     }
 
     public void RouteWaiting()
     {
-        if (_leader.IsNone && !node.View.IsDetached) return;
+        if (_leader.IsNone && !replica.View.IsDetached) return;
         foreach (var request in pending.TakeWaiting())
-            if (!TryRouteEach(request))
+            if (!TrySplitAndRoute(request))
                 Route(request);
     }
 
     /// <summary>Sends the commands, reads and replies that were collected in this mailbox batch.</summary>
     public void Flush()
     {
-        Next.EndTurn(_leader);
+        Batcher.EndTurn(_leader);
         RouteReads();
-        _answers.Flush();
+        _responder.Flush();
         foreach (var unsent in _outbox.Flush())
             if (pending.Find(unsent.RequestId) is { Stage: RequestStage.Forwarded } request)
                 pending.Defer(request);
@@ -192,13 +193,13 @@ internal sealed class RequestRouter(
 
     public void Stop(ShutdownReason reason)
     {
-        Next.FailAll(reason.Error, reason.Text);
+        Batcher.FailAll(reason.Error, reason.Text);
         RouteReads();
         _shutdown = reason;
         foreach (var request in pending.All())
         {
             if (request.Stage == RequestStage.Waiting || request.IsQuery) pending.Fail(request, reason.Error, reason.Text);
-            else pending.Fail(request, QuorumError.OutcomeUnknown, request.Result is null ? reason.Unanswered : AppliedElsewhere);
+            else pending.Fail(request, QuorumError.OutcomeUnknown, request.Result is null ? reason.UnknownOutcomeText : AppliedElsewhere);
         }
 
         _outbox.Flush();
@@ -207,24 +208,24 @@ internal sealed class RequestRouter(
 
     private void AcceptCommand(Request request)
     {
-        var rejection = node.Store.Commands.Validate(request.Payload, out var processor, isFromMember: request.IsForwarded);
+        var rejection = replica.Store.Commands.Validate(request.Payload, out var processor, isFromMember: request.IsForwarded);
         request.Processor = processor;
-        if (rejection is null) Next.Add(request);
-        else request.ReplyTo.Answer(rejection);
+        if (rejection is null) Batcher.Add(request);
+        else request.ReplyTo.Respond(rejection);
     }
 
     private void OnEnded(long requestId)
     {
         _growth.Remove(requestId);
-        leases.OnEnded(requestId);
-        Next.OnEnded(requestId);
+        leases.OnCommandCompleted(requestId);
+        Batcher.OnEnded(requestId);
     }
 
     /// <summary>
     /// Splits a combined put request that was held back, so that each put is admitted and cancelled separately. Returns false for other
     /// requests.
     /// </summary>
-    private bool TryRouteEach(Request request)
+    private bool TrySplitAndRoute(Request request)
     {
         if (pending.Split(request) is not { } puts) return false;
         foreach (var put in puts) Route(put);
@@ -241,7 +242,7 @@ internal sealed class RequestRouter(
             RequestKind.Query, Consistency.Linearizable, default, _reads[0].Timeout,
             new SharedReply([.. _reads.Select(request => request.ReplyTo)]));
         _reads.Clear();
-        pending.Add(read, context.Now);
+        pending.Add(read, host.Now);
         Route(read);
     }
 
@@ -250,24 +251,24 @@ internal sealed class RequestRouter(
     {
         if (request is { Kind: RequestKind.Query, Consistency: Consistency.Serializable })
         {
-            _answers.Await(0, request);
+            _responder.Await(0, request);
         }
         else if (Admit(request) is { } hold)
         {
-            if (TryRouteEach(request)) return;
+            if (TrySplitAndRoute(request)) return;
 
             // A full store must not reject the retry of a write that has already succeeded.
-            if (request.Kind == RequestKind.Command && node.Store.Retries.FindEarlierResult(request.Outgoing) is { } earlier
-                && node.View.State is var state && state.View.Revision >= earlier.Revision && !node.IsDivergent)
-                _answers.Complete(request, earlier, state.AppliedIndex, isFromEntry: false);
+            if (request.Kind == RequestKind.Command && replica.Store.Retries.FindEarlierResult(request.Outgoing) is { } earlier
+                && replica.View.State is var state && state.View.Revision >= earlier.Revision && !replica.IsDivergent)
+                _responder.Complete(request, earlier, state.AppliedIndex, isFromEntry: false);
             else if (hold.CanWait) pending.Defer(request, hold);
-            else pending.Refuse(request, hold.Error, hold.Reason!);
+            else pending.Reject(request, hold.Error, hold.Reason!);
         }
-        else if (!_leader.IsNone && !_session.TryNumber(request, context.Now))
+        else if (!_leader.IsNone && !_session.TryAssignSequenceNumber(request, host.Now))
         {
             pending.Defer(request);
         }
-        else if (_leader == node.Self)
+        else if (_leader == replica.Self)
         {
             RouteToCore(request);
         }
@@ -275,18 +276,18 @@ internal sealed class RequestRouter(
         {
             pending.Fail(request, QuorumError.NoLeader, "this member is not the leader");
         }
-        else if (node.View.IsDetached)
+        else if (replica.View.IsDetached)
         {
             pending.Fail(request, QuorumError.NotAMember,
-                $"{node.Name} was removed from its cluster: send the request to a member, or add this node again");
+                $"{replica.Name} was removed from its cluster: send the request to a member, or add this node again");
         }
-        else if (_leader.IsNone || !_outbox.Send(_leader, request.ToForward(context.Now, node.View.Core, node.Storage.Incarnation)))
+        else if (_leader.IsNone || !_outbox.Send(_leader, request.ToForward(host.Now, replica.View.Core, replica.Storage.Incarnation)))
         {
             pending.Defer(request);
         }
         else
         {
-            node.Tally.Forwarded++;
+            replica.Metrics.Forwarded++;
             (request.Stage, request.SentTo) = (RequestStage.Forwarded, _leader);
         }
     }
@@ -296,9 +297,9 @@ internal sealed class RequestRouter(
         if (pending.Admit(request) is { } full) return full;
 
         // Ask the background tasks last, because they reserve disk space for a command that they admit.
-        if (request.Kind == RequestKind.Command && _leader == node.Self && _growth.Admit(request) is { } wait) return wait;
-        foreach (var duty in duties)
-            if (duty.Admit(request) is { } hold)
+        if (request.Kind == RequestKind.Command && _leader == replica.Self && _growth.Admit(request) is { } wait) return wait;
+        foreach (var task in backgroundTasks)
+            if (task.Admit(request) is { } hold)
                 return hold;
         return null;
     }
@@ -306,27 +307,27 @@ internal sealed class RequestRouter(
     private void RouteToCore(Request request)
     {
         request.Stage = RequestStage.InCore;
-        request.SentTo = node.Self;
+        request.SentTo = replica.Self;
         if (request.Kind == RequestKind.Command)
         {
-            node.Tally.Proposals++;
+            replica.Metrics.Proposals++;
             _growth.Add(request);
             leases.OnProposed(request);
-            Next.OnProposed(request.Id);
+            Batcher.OnProposed(request.Id);
             var command = request.Outgoing;
-            foreach (var duty in duties) command = duty.Stamp(command);
-            forElection.Add(new Propose(request.Id, command));
+            foreach (var task in backgroundTasks) command = task.Stamp(command);
+            electionOutbox.Add(new Propose(request.Id, command));
         }
         else if (request.IsQuery)
         {
-            forElection.Add(new Read(request.Id)
+            electionOutbox.Add(new Read(request.Id)
             {
                 CanWait = request.IsRoutine, Witness = (request.ReplyTo as ReplyToPeer)?.Witness,
             });
         }
         else if (MembershipChange.TryDecode(request.Payload.Span, out var change))
         {
-            forElection.Add(new ChangeMembers(request.Id, change!));
+            electionOutbox.Add(new ChangeMembers(request.Id, change!));
         }
         else
         {

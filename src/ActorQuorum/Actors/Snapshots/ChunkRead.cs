@@ -32,14 +32,14 @@ internal sealed class ChunkRead(IFile file, long offset, int length)
     public byte[]? Bytes { get; private set; }
 
     /// <summary>A <see cref="ValueUnavailableException"/> or a <see cref="SnapshotDamagedException"/>, or null.</summary>
-    public IOException? Damage { get; private set; }
+    public IOException? Corruption { get; private set; }
 
     /// <summary>
     /// Returns the transfer ID: the first 8 bytes of the stored file's hash, XORed with the base revision of an incremental transfer.
     /// </summary>
     public static ulong ReadTransferId(IFile file)
     {
-        var stored = (file as ExpandedSnapshot)?.Index ?? file;
+        var stored = (file as ExpandedSnapshot)?.StoredFile ?? file;
         Span<byte> hash = stackalloc byte[SnapshotFormat.HashBytes];
         stored.Read(stored.Length - hash.Length, hash);
         return BinaryPrimitives.ReadUInt64LittleEndian(hash) ^ (ulong)((file as ExpandedSnapshot)?.Since ?? 0);
@@ -50,12 +50,12 @@ internal sealed class ChunkRead(IFile file, long offset, int length)
     {
         try
         {
-            file.Measure(UpkeepDisk.PieceBytes);
+            file.Measure(MaintenanceDiskQueue.PieceBytes);
             return null;
         }
-        catch (IOException damage) when (damage is ValueUnavailableException or SnapshotDamagedException)
+        catch (IOException corruption) when (corruption is ValueUnavailableException or SnapshotDamagedException)
         {
-            return damage;
+            return corruption;
         }
     }
 
@@ -64,14 +64,14 @@ internal sealed class ChunkRead(IFile file, long offset, int length)
         try
         {
             (file as ExpandedSnapshot)?.Keep(InFlightBytes);
-            if (file is ExpandedSnapshot expanded && !expanded.Seek(offset, UpkeepDisk.PieceBytes)) return;
+            if (file is ExpandedSnapshot expanded && !expanded.Seek(offset, MaintenanceDiskQueue.PieceBytes)) return;
             var bytes = new byte[length];
             file.Read(offset, bytes);
             Bytes = bytes;
         }
-        catch (IOException damage) when (damage is ValueUnavailableException or SnapshotDamagedException)
+        catch (IOException corruption) when (corruption is ValueUnavailableException or SnapshotDamagedException)
         {
-            Damage = damage;
+            Corruption = corruption;
         }
     }
 }

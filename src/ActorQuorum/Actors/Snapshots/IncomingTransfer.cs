@@ -16,13 +16,13 @@ internal sealed class IncomingTransfer(MemberId from, SnapshotOffer offer, strin
 
     public TransferFile? File { get; set; }
 
-    /// <inheritdoc cref="TransferRoom.MayDiscard"/>
+    /// <inheritdoc cref="TransferSpaceReclaimer.MayDiscard"/>
     public bool MayDiscard { get; set; }
 
     /// <summary>Whether files of the current state were deleted to free space for this transfer.</summary>
     public bool HasDiscarded { get; set; }
 
-    public bool HasRoom { get; set; }
+    public bool HasFreeSpace { get; set; }
 
     /// <summary>Whether the temporary files are open, so that chunks can be accepted.</summary>
     public bool IsOpen { get; set; }
@@ -43,10 +43,10 @@ internal sealed class IncomingTransfer(MemberId from, SnapshotOffer offer, strin
     public bool IsDiskFull { get; set; }
 
     /// <summary>A description of the corruption that verification has found, or null.</summary>
-    public string? Damage { get; set; }
+    public string? Corruption { get; set; }
 
     /// <summary>Why this node cannot use the snapshot although it is intact, or null.</summary>
-    public string? Refusal { get; set; }
+    public string? RejectionReason { get; set; }
 
     /// <summary>The verified snapshot.</summary>
     public ReceivedSnapshot? Received { get; set; }

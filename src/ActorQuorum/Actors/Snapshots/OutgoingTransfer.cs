@@ -25,7 +25,7 @@ internal sealed class OutgoingTransfer(MemberId to, long term, SnapshotFile snap
     /// </summary>
     public bool AwaitsBase { get; set; }
 
-    public TimeSpan NextQuestion { get; set; }
+    public TimeSpan NextBaseRequest { get; set; }
 
     public ulong Id { get; set; }
 
@@ -33,18 +33,18 @@ internal sealed class OutgoingTransfer(MemberId to, long term, SnapshotFile snap
     public bool IsReady { get; set; }
 
     /// <summary>Whether the follower has replied to the offer with a start offset.</summary>
-    public bool IsAnswered { get; set; }
+    public bool IsOfferAccepted { get; set; }
 
     public bool IsReading { get; set; }
 
-    public long Acknowledged { get; set; }
+    public long AcknowledgedOffset { get; set; }
 
-    public long Next { get; set; }
+    public long NextOffset { get; set; }
 
-    public int DamageReports { get; set; }
+    public int CorruptionReports { get; set; }
 
     /// <summary>How many times the follower rejected the complete snapshot as corrupt.</summary>
-    public int DamagedTransfers { get; set; }
+    public int CorruptTransfers { get; set; }
 
     /// <summary>How many times the follower reported fewer bytes than it had already acknowledged.</summary>
     public int Losses { get; set; }

@@ -17,7 +17,8 @@ namespace ActorQuorum.Actors.Snapshots;
 /// <item><see cref="Install"/> switches the state machine to the new state.</item>
 /// </list>
 /// </remarks>
-internal sealed class ReceivedSnapshot(Replica node, UpkeepDisk disk, TransferRoom room, IncomingTransfer incoming) : IStateRestore
+internal sealed class ReceivedSnapshot(Replica replica, MaintenanceDiskQueue disk, TransferSpaceReclaimer space, IncomingTransfer incoming)
+    : IStateRestore
 {
     private readonly string _path = disk.Snapshots.GetPartPath(incoming.Offer.Transfer, "-new");
     private ValueCopier? _values;
@@ -26,7 +27,7 @@ internal sealed class ReceivedSnapshot(Replica node, UpkeepDisk disk, TransferRo
     private SnapshotReferences? _references;
     private long _sizeBytes;
 
-    public SnapshotHeader Head { get; private set; } = null!;
+    public SnapshotHeader Header { get; private set; } = null!;
 
     /// <summary>
     /// False if the heap cannot hold both the new state and the current one. The node must then restart to load the snapshot.
@@ -42,9 +43,10 @@ internal sealed class ReceivedSnapshot(Replica node, UpkeepDisk disk, TransferRo
     /// Returns the local snapshot on which an incremental transfer can build. Returns null if there is none, or if the node may need a
     /// repair.
     /// </summary>
-    public static (SnapshotFile Snapshot, FileList Keys)? FindBase(Replica node) =>
-        node.Snapshots?.Newest is { References.Keys: FileList { Runs.Damaged: null } keys } snapshot && !node.IsIndexDamaged
-        && node.Store.Values is { Blocking: null, Damaged.Lost: { Count: 0, WantedSnapshotIndex: 0 } } values
+    public static (SnapshotFile Snapshot, SSTableManifest Keys)? FindBase(Replica replica) =>
+        replica.Snapshots?.Newest is { References.Keys: SSTableManifest { Runs.CorruptFile: null } keys } snapshot
+            && !replica.IsIndexCorrupt
+        && replica.Store.Values is { Blocking: null, RepairQueue.Lost: { Count: 0, WantedSnapshotIndex: 0 } } values
         && snapshot.References.Files.All(number => values.Files.Find(number) is { IsMissing: false })
             ? (snapshot, keys)
             : null;
@@ -56,32 +58,32 @@ internal sealed class ReceivedSnapshot(Replica node, UpkeepDisk disk, TransferRo
     public string? Prepare()
     {
         using var reader = new SnapshotReader(incoming.File!, incoming.Path, withHash: true);
-        var (head, offer, current) = (reader.Header, incoming.Offer, node.View.State);
+        var (head, offer, current) = (reader.Header, incoming.Offer, replica.View.State);
         if (head.ClusterId != disk.Snapshots.ClusterId)
             return $"it belongs to cluster {head.ClusterId:x16}, but this node belongs to cluster {disk.Snapshots.ClusterId:x16}";
         if (head.Index != offer.Index || head.Term != offer.EntryTerm)
-            throw reader.Damaged($"it ends at entry {head.Index}, but was offered with entry {offer.Index}");
-        if (head.HasReferences) throw reader.Damaged("it refers to the value files of a data directory");
+            throw reader.CorruptionError($"it ends at entry {head.Index}, but was offered with entry {offer.Index}");
+        if (head.HasReferences) throw reader.CorruptionError("it refers to the value files of a data directory");
 
         // Seal the open value file, because the new state can reuse only complete and durable files.
-        node.Store.Values?.Writer.Seal();
-        _values = node.Store.Values is { } values ? new(values, RequireRoom) : null;
-        var state = StateHead.Read(reader, node.Store.Commands.SupportedLevel);
-        if (state.HasFileList) throw reader.Damaged("it refers to the index files of a data directory");
+        replica.Store.Values?.Writer.Seal();
+        _values = replica.Store.Values is { } values ? new(values, RequireFreeSpace) : null;
+        var state = StateHeader.Read(reader, replica.Store.Commands.SupportedLevel);
+        if (state.HasManifest) throw reader.CorruptionError("it refers to the index files of a data directory");
         if (state.Since > 0 || (state.Since == 0 && _values is not null)) return ImportKeys(reader, state);
-        var import = new SnapshotImport(reader, state, current.View.Index, _values, node.Store.Values?.Options.InlineBytes ?? 0);
-        Head = head with { HasReferences = import.HasReferences };
+        var import = new SnapshotImport(reader, state, current.View.Index, _values, replica.Store.Values?.Options.InlineBytes ?? 0);
+        Header = head with { HasReferences = import.HasReferences };
         Write(import.CopyTo);
 
         // A restart would gain little if the current state is small.
-        var limitBytes = node.Options.Log.GetInstallBytes();
-        if (node.Reload is null || current.MemoryBytes < limitBytes / 8 || current.MemoryBytes + import.RestoreBytes <= limitBytes)
+        var limitBytes = replica.Options.Log.GetInstallBytes();
+        if (replica.Reload is null || current.MemoryBytes < limitBytes / 8 || current.MemoryBytes + import.RestoreBytes <= limitBytes)
             Load(current.View);
         return null;
     }
 
     /// <summary>Once renamed, the snapshot takes effect even if the node crashes: recovery continues the log from it.</summary>
-    public void Commit() => disk.Snapshots.Commit(Head, _path, _sizeBytes, _references);
+    public void Commit() => disk.Snapshots.Commit(Header, _path, _sizeBytes, _references);
 
     public void Abandon()
     {
@@ -105,23 +107,24 @@ internal sealed class ReceivedSnapshot(Replica node, UpkeepDisk disk, TransferRo
     /// <summary>
     /// Streams the keys into SSTables. This is used when the leader keeps its keys on disk, because they may not fit in memory.
     /// </summary>
-    private string? ImportKeys(SnapshotReader reader, StateHead state)
+    private string? ImportKeys(SnapshotReader reader, StateHeader state)
     {
-        var earlier = state.Since > 0 ? FindBase(node) : null;
-        if (state.Since > 0 && !(earlier?.Keys.Head.Revision >= state.Since && earlier.Value.Snapshot.Header.Index <= reader.Header.Index))
+        var baseSnapshot = state.Since > 0 ? FindBase(replica) : null;
+        if (state.Since > 0
+            && !(baseSnapshot?.Keys.Header.Revision >= state.Since && baseSnapshot.Value.Snapshot.Header.Index <= reader.Header.Index))
             return $"it has only the changes after revision {state.Since}, which do not continue this node's snapshot";
-        var values = node.Store.Values!;
-        foreach (var number in earlier?.Snapshot.References!.Files ?? []) _values!.Share(values.Files.Find(number)!);
-        _keys = new(values, _values!, state, earlier?.Keys, node.View.State.View.Index)
+        var values = replica.Store.Values!;
+        foreach (var number in baseSnapshot?.Snapshot.References!.Files ?? []) _values!.Share(values.Files.Find(number)!);
+        _keys = new(values, _values!, state, baseSnapshot?.Keys, replica.View.State.View.Index)
         {
-            MakeRoom = bytes => room.TryMake(incoming, bytes + values.Options.ReserveBytes),
+            EnsureFreeSpace = bytes => space.TryEnsureFreeSpace(incoming, bytes + values.Options.ReserveBytes),
         };
-        (_restore = node.Store.BeginRestore(current: null)).Read(reader, state, _keys);
+        (_restore = replica.Store.BeginRestore(current: null)).Read(reader, state, _keys);
         reader.Finish();
 
         var received = new KeyValueStore();
         _restore.InstallInto(received);
-        Head = reader.Header with { HasReferences = true };
+        Header = reader.Header with { HasReferences = true };
         Write((target, stepped) =>
         {
             using var capture = received.Files.CaptureOwn();
@@ -135,12 +138,12 @@ internal sealed class ReceivedSnapshot(Replica node, UpkeepDisk disk, TransferRo
 
     private void Write(Func<ISnapshotSink, Action, SnapshotReferences?> writeState)
     {
-        using var writer = new SnapshotWriter(disk.Snapshots.OpenPart(_path), Head);
-        writer.RequireRoom = RequireRoom;
+        using var writer = new SnapshotWriter(disk.Snapshots.OpenPart(_path), Header);
+        writer.RequireFreeSpace = RequireFreeSpace;
         var flushedBytes = 0L;
         _references = writeState(writer, () =>
         {
-            if (writer.FileBytes - flushedBytes < UpkeepDisk.FlushBytes) return;
+            if (writer.FileBytes - flushedBytes < MaintenanceDiskQueue.FlushBytes) return;
             writer.Flush();
             flushedBytes = writer.FileBytes;
         });
@@ -151,16 +154,16 @@ internal sealed class ReceivedSnapshot(Replica node, UpkeepDisk disk, TransferRo
 
     private void Load(KeyValueView current)
     {
-        _restore = node.Store.BeginRestore(node.IsDivergent ? null : current);
+        _restore = replica.Store.BeginRestore(replica.IsDivergent ? null : current);
         using var reader = new SnapshotReader(disk.Snapshots.Files.OpenRead(_path), _path, withHash: false);
-        SnapshotFile.ReadState(reader, _restore, node.Store.Values, []);
+        SnapshotFile.ReadState(reader, _restore, replica.Store.Values, []);
     }
 
     /// <summary>
     /// Throws unless this many bytes can be written. Like a locally taken snapshot, this one may use half of the disk reserve.
     /// </summary>
-    private void RequireRoom(long bytes)
+    private void RequireFreeSpace(long bytes)
     {
-        if (!room.TryMake(incoming, bytes + (node.Options.Log.ReserveBytes / 2))) throw new DiskFullException(_path);
+        if (!space.TryEnsureFreeSpace(incoming, bytes + (replica.Options.Log.ReserveBytes / 2))) throw new DiskFullException(_path);
     }
 }

@@ -12,33 +12,33 @@ internal sealed class SendWindow
     /// <summary>A full window of this size delays heartbeats by 21 ms on a 100 Mbit/s link.</summary>
     private const int MinBytes = 256 << 10;
 
-    private static readonly int s_maxBytes = (int)Math.Clamp(HeapAccount.Process.TotalBytes / 256, MinBytes, 2 << 20);
+    private static readonly int s_maxBytes = (int)Math.Clamp(HeapBudget.Process.TotalBytes / 256, MinBytes, 2 << 20);
 
-    private (long End, long AcknowledgedBefore, TimeSpan SentAt)? _timed;
-    private TimeSpan _shortestTrip = TimeSpan.MaxValue;
+    private (long End, long AcknowledgedBefore, TimeSpan SentAt)? _sample;
+    private TimeSpan _minRoundTrip = TimeSpan.MaxValue;
 
     public int SizeBytes { get; private set; } = MinBytes;
 
     /// <summary>The largest size so far.</summary>
     public int PeakBytes { get; private set; } = MinBytes;
 
-    public void OnSent(long end, long acknowledged, TimeSpan now) => _timed ??= (end, acknowledged, now);
+    public void OnSent(long end, long acknowledged, TimeSpan now) => _sample ??= (end, acknowledged, now);
 
     public void OnAcknowledged(long offset, TimeSpan now)
     {
-        if (_timed is not { } timed || offset < timed.End) return;
-        _timed = null;
-        var trip = now - timed.SentAt;
-        if (trip <= TimeSpan.Zero) return;
-        if (trip < _shortestTrip) _shortestTrip = trip;
-        SizeBytes = (int)Math.Clamp(2 * (offset - timed.AcknowledgedBefore) * (_shortestTrip / trip), MinBytes, s_maxBytes);
+        if (_sample is not { } sample || offset < sample.End) return;
+        _sample = null;
+        var roundTrip = now - sample.SentAt;
+        if (roundTrip <= TimeSpan.Zero) return;
+        if (roundTrip < _minRoundTrip) _minRoundTrip = roundTrip;
+        SizeBytes = (int)Math.Clamp(2 * (offset - sample.AcknowledgedBefore) * (_minRoundTrip / roundTrip), MinBytes, s_maxBytes);
         PeakBytes = Math.Max(PeakBytes, SizeBytes);
     }
 
     /// <summary>Shrinks the window to its minimum after a lost message.</summary>
     public void Reset()
     {
-        _timed = null;
+        _sample = null;
         SizeBytes = MinBytes;
     }
 }

@@ -8,14 +8,14 @@ using Microsoft.Extensions.Logging;
 namespace ActorQuorum.Actors.Snapshots;
 
 /// <summary>
-/// Provides snapshots to callers that save a backup, such as <c>aq snapshot save</c>. It runs in the <see cref="UpkeepActor"/>.
+/// Provides snapshots to callers that save a backup, such as <c>aq snapshot save</c>. It runs in the <see cref="MaintenanceActor"/>.
 /// </summary>
 /// <remarks>
 /// A request waits for the next snapshot to start, for that snapshot to be written, and for its size to be computed. The caller then gets a
 /// <see cref="SnapshotExport"/> to read. All waiting callers share one snapshot, and the number of exports is limited, because each export
 /// keeps its snapshot's files on disk.
 /// </remarks>
-internal sealed class SnapshotExporter(ActorHost context, Replica node, UpkeepDisk disk, SnapshotTaker taker)
+internal sealed class SnapshotExporter(ActorHost host, Replica replica, MaintenanceDiskQueue disk, SnapshotTaker taker)
 {
     /// <summary>The maximum number of callers that wait for a snapshot or read one.</summary>
     private const int MaxExports = 16;
@@ -29,59 +29,59 @@ internal sealed class SnapshotExporter(ActorHost context, Replica node, UpkeepDi
     private static readonly TimeSpan s_startTimeout = TimeSpan.FromSeconds(10);
 
     private readonly List<ExportRequest> _waiting = [];
-    private readonly List<ExportRequest> _drafted = [];
-    private readonly List<ExportRequest> _measured = [];
+    private readonly List<ExportRequest> _awaitingWrite = [];
+    private readonly List<ExportRequest> _awaitingSize = [];
     private readonly List<SnapshotExport> _exports = [];
     private TimeSpan _waitingSince;
-    private TimeSpan _nextRoomCheck;
+    private TimeSpan _nextSpaceCheck;
 
     public bool HasWaiting => _waiting.Count > 0;
 
     public bool IsBusy => HasWaiting || _exports.Count > 0;
 
     private int ExportedSnapshotCount =>
-        _exports.Select(export => export.Snapshot.Path).Distinct().Count() + (_drafted.Count + _measured.Count > 0 ? 1 : 0);
+        _exports.Select(export => export.Snapshot.Path).Distinct().Count() + (_awaitingWrite.Count + _awaitingSize.Count > 0 ? 1 : 0);
 
     public void OnExport(ExportRequest request)
     {
-        var callers = _waiting.Count + _drafted.Count + _measured.Count + _exports.Count;
+        var callers = _waiting.Count + _awaitingWrite.Count + _awaitingSize.Count + _exports.Count;
         if (callers >= MaxExports)
         {
             request.Failed(QuorumError.Overloaded,
-                $"overloaded: {callers} callers are already exporting a snapshot of {node.Name}; retry later");
+                $"overloaded: {callers} callers are already exporting a snapshot of {replica.Name}; retry later");
             return;
         }
 
         if (_waiting.Count == 0 && ExportedSnapshotCount >= MaxExportedSnapshots)
         {
             request.Failed(
-                QuorumError.Overloaded, $"overloaded: {MaxExportedSnapshots} snapshots of {node.Name} are being read; retry later");
+                QuorumError.Overloaded, $"overloaded: {MaxExportedSnapshots} snapshots of {replica.Name} are being read; retry later");
             return;
         }
 
         // All waiting callers get the same snapshot, which is started after their requests arrived.
-        if (_waiting.Count == 0) _waitingSince = context.Now;
+        if (_waiting.Count == 0) _waitingSince = host.Now;
         _waiting.Add(request);
-        context.Storage.Tell(SnapshotRequested.Instance);
+        host.Storage.Tell(SnapshotRequested.Instance);
     }
 
     public void OnExportCancelled(ExportRequest request)
     {
-        if (!_waiting.Remove(request) && !_drafted.Remove(request)) _measured.Remove(request);
+        if (!_waiting.Remove(request) && !_awaitingWrite.Remove(request)) _awaitingSize.Remove(request);
     }
 
     /// <summary>Assigns the waiting callers to the snapshot that has just been started.</summary>
-    public void OnDraftStarted()
+    public void OnSnapshotStarted()
     {
-        _drafted.AddRange(_waiting);
+        _awaitingWrite.AddRange(_waiting);
         _waiting.Clear();
     }
 
-    public void OnPlaced(SnapshotFile snapshot)
+    public void OnSnapshotCommitted(SnapshotFile snapshot)
     {
-        foreach (var request in _drafted)
+        foreach (var request in _awaitingWrite)
         {
-            _measured.Add(request);
+            _awaitingSize.Add(request);
             Measure(request, snapshot, disk.Snapshots.Open(snapshot));
         }
 
@@ -90,7 +90,7 @@ internal sealed class SnapshotExporter(ActorHost context, Replica node, UpkeepDi
 
     public void OnAbandoned(string why)
     {
-        foreach (var request in _drafted) request.Failed(QuorumError.NoSpace, why);
+        foreach (var request in _awaitingWrite) request.Failed(QuorumError.NoSpace, why);
         CancelSupersededExports();
         EndDraft();
     }
@@ -105,13 +105,13 @@ internal sealed class SnapshotExporter(ActorHost context, Replica node, UpkeepDi
     public void Continue()
     {
         // A requested snapshot normally starts immediately, so a timeout means that the node has not applied any entries yet.
-        if (_waiting.Count > 0 && taker.DraftIndex is null && context.Now - _waitingSince > s_startTimeout) FailWaiting();
-        if (!HasSupersededExports || context.Now < _nextRoomCheck) return;
-        _nextRoomCheck = context.Now + SpaceCheckPeriod;
-        var hasRoom = true;
-        disk.Run(() => hasRoom = disk.HasRoom(0), () =>
+        if (_waiting.Count > 0 && taker.InProgressIndex is null && host.Now - _waitingSince > s_startTimeout) FailWaiting();
+        if (!HasSupersededExports || host.Now < _nextSpaceCheck) return;
+        _nextSpaceCheck = host.Now + SpaceCheckPeriod;
+        var hasSpace = true;
+        disk.Run(() => hasSpace = disk.HasFreeSpace(0), () =>
         {
-            if (!hasRoom) CancelSupersededExports();
+            if (!hasSpace) CancelSupersededExports();
         });
     }
 
@@ -119,21 +119,21 @@ internal sealed class SnapshotExporter(ActorHost context, Replica node, UpkeepDi
     /// Computes the export's size in steps, because a backup begins with its size. If the keys are in SSTables, this takes a pass over
     /// them.
     /// </summary>
-    private void Measure(ExportRequest request, SnapshotFile snapshot, IFile file, IOException? damage = null)
+    private void Measure(ExportRequest request, SnapshotFile snapshot, IFile file, IOException? corruption = null)
     {
-        if (file is ExpandedSnapshot { IsMeasured: false } expanded && damage is null && _measured.Contains(request))
+        if (file is ExpandedSnapshot { IsMeasured: false } expanded && corruption is null && _awaitingSize.Contains(request))
         {
-            disk.Run(() => damage = ChunkRead.Measure(expanded), () => Measure(request, snapshot, file, damage));
+            disk.Run(() => corruption = ChunkRead.Measure(expanded), () => Measure(request, snapshot, file, corruption));
         }
-        else if (_measured.Remove(request) && damage is null)
+        else if (_awaitingSize.Remove(request) && corruption is null)
         {
-            _exports.Add(new(snapshot, file, ended => context.Upkeep.Tell(new ExportEnded(ended))));
+            _exports.Add(new(snapshot, file, ended => host.Maintenance.Tell(new ExportEnded(ended))));
             request.Ready(_exports[^1]);
         }
         else
         {
-            if (damage is not null)
-                request.Failed(QuorumError.TimedOut, $"the key index of {node.Name} is corrupt; save the snapshot from another member");
+            if (corruption is not null)
+                request.Failed(QuorumError.TimedOut, $"the key index of {replica.Name} is corrupt; save the snapshot from another member");
             file.Dispose();
             disk.Snapshots.Release(snapshot);
             disk.CleanUp();
@@ -142,15 +142,15 @@ internal sealed class SnapshotExporter(ActorHost context, Replica node, UpkeepDi
 
     private void EndDraft()
     {
-        _drafted.Clear();
-        _waitingSince = context.Now;
+        _awaitingWrite.Clear();
+        _waitingSince = host.Now;
     }
 
     private void FailWaiting()
     {
         foreach (var request in _waiting)
             request.Failed(QuorumError.TimedOut,
-                $"{node.Name} has not applied any entries yet; use another member, or wait until this one has caught up");
+                $"{replica.Name} has not applied any entries yet; use another member, or wait until this one has caught up");
         _waiting.Clear();
     }
 
@@ -164,12 +164,12 @@ internal sealed class SnapshotExporter(ActorHost context, Replica node, UpkeepDi
         foreach (var export in _exports.FindAll(IsSuperseded))
         {
             if (export.Aborted.IsCancellationRequested) continue;
-            node.StorageLogger.LogWarning(
+            replica.StorageLogger.LogWarning(
                 "{Node} is cancelling the export of its snapshot up to entry {Index}, because the disk cannot hold both this snapshot "
                 + "and a newer one. Free some space, and save the snapshot again.",
-                node.Name, export.Head.Index);
+                replica.Name, export.Head.Index);
             export.Abort(
-                $"the disk of {node.Name} has too little free space for both this snapshot and a newer one; "
+                $"the disk of {replica.Name} has too little free space for both this snapshot and a newer one; "
                 + "free some space, and save the snapshot again");
         }
     }

@@ -11,8 +11,8 @@ using Microsoft.Extensions.Logging;
 namespace ActorQuorum.Actors.Snapshots;
 
 /// <summary>
-/// The follower's side of Raft's InstallSnapshot (§7). It runs in the <see cref="UpkeepActor"/>, and <see cref="SnapshotSender"/> is its
-/// counterpart.
+/// The follower's side of Raft's InstallSnapshot (§7). It runs in the <see cref="MaintenanceActor"/>, and <see cref="SnapshotSender"/> is
+/// its counterpart.
 /// </summary>
 /// <remarks>
 /// <list type="number">
@@ -23,7 +23,7 @@ namespace ActorQuorum.Actors.Snapshots;
 /// <item>If the Raft core accepts the snapshot, it is committed, and the <see cref="StorageActor"/> installs it.</item>
 /// </list>
 /// </remarks>
-internal sealed class SnapshotReceiver(ActorHost context, Replica node, UpkeepDisk disk)
+internal sealed class SnapshotReceiver(ActorHost host, Replica replica, MaintenanceDiskQueue disk)
 {
     // A transfer is stored in parts, so that it needs only one part of extra space while its values move to value files.
     private const long MinPartBytes = 1 << 10;
@@ -33,8 +33,8 @@ internal sealed class SnapshotReceiver(ActorHost context, Replica node, UpkeepDi
     /// <summary>How long to wait for a silent sender. This exceeds the sender's own timeout, so the sender has given up by then.</summary>
     private static readonly TimeSpan SenderTimeout = TimeSpan.FromSeconds(30);
 
-    private readonly TransferRoom _room = new(node, disk);
-    private readonly CatchUpWatch _watch = new(context, node);
+    private readonly TransferSpaceReclaimer _space = new(replica, disk);
+    private readonly CatchUpMonitor _catchUp = new(host, replica);
     private IncomingTransfer? _incoming;
 
     /// <summary>The last transfer whose snapshot was installed here.</summary>
@@ -42,10 +42,10 @@ internal sealed class SnapshotReceiver(ActorHost context, Replica node, UpkeepDi
 
     // An incremental transfer builds on this node's files, so it must not delete them to free space. If it does not fit, the next transfer
     // is a full one.
-    private bool _hasNamedBase;
-    private bool _lackedRoomForBase;
+    private bool _hasReportedBase;
+    private bool _lackedSpaceForIncremental;
 
-    public bool IsBusy => _incoming is not null || _watch.HasProblem;
+    public bool IsBusy => _incoming is not null || _catchUp.HasProblem;
 
     public bool IsReceiving => _incoming is not null;
 
@@ -54,44 +54,44 @@ internal sealed class SnapshotReceiver(ActorHost context, Replica node, UpkeepDi
 
     public void OnBaseWanted(MemberId from)
     {
-        var found = _lackedRoomForBase ? null : ReceivedSnapshot.FindBase(node);
-        _hasNamedBase = found is not null;
-        node.Peers.Send(from, new SnapshotBase(found?.Snapshot.Header.Index ?? 0, found?.Keys.Head.Revision ?? 0));
+        var found = _lackedSpaceForIncremental ? null : ReceivedSnapshot.FindBase(replica);
+        _hasReportedBase = found is not null;
+        replica.Peers.Send(from, new SnapshotBase(found?.Snapshot.Header.Index ?? 0, found?.Keys.Header.Revision ?? 0));
     }
 
     public void OnOffer(MemberId from, SnapshotOffer offer)
     {
         if (_incoming is { } current && offer.Term < current.Offer.Term)
         {
-            Answer(from, offer, 0, SnapshotReceipt.Refused,
+            Reply(from, offer, 0, SnapshotReceipt.Refused,
                 $"a leader of term {current.Offer.Term} is already sending a snapshot, but this leader has term {offer.Term}");
             return;
         }
 
         if (_incoming is { } known && known.Offer.Transfer == offer.Transfer && known.Offer.SizeBytes == offer.SizeBytes)
         {
-            (known.From, known.Offer, known.LastHeard) = (from, offer, context.Now);
-            if (known.IsOpen) Answer(known, known.Received is null ? SnapshotReceipt.Wanted : SnapshotReceipt.Arrived);
+            (known.From, known.Offer, known.LastHeard) = (from, offer, host.Now);
+            if (known.IsOpen) Reply(known, known.Received is null ? SnapshotReceipt.Wanted : SnapshotReceipt.Arrived);
             return;
         }
 
-        if (_installedTransfer == offer.Transfer && !node.IsStateUnusable)
+        if (_installedTransfer == offer.Transfer && !replica.IsStateUnusable)
         {
             // The confirmation was sent but lost. The snapshot need not be sent again.
-            Answer(from, offer, offer.SizeBytes, SnapshotReceipt.Arrived, null);
+            Reply(from, offer, offer.SizeBytes, SnapshotReceipt.Arrived, null);
             return;
         }
 
         if (_incoming is { IsComplete: true })
         {
-            Answer(from, offer, 0, SnapshotReceipt.Refused, "another snapshot is being installed");
+            Reply(from, offer, 0, SnapshotReceipt.Refused, "another snapshot is being installed");
             return;
         }
 
         if (_incoming is { } former) Abandon(former);
-        var incoming = new IncomingTransfer(from, offer, disk.Snapshots.GetPartPath(offer.Transfer), context.Now);
-        _watch.Continue(isReceiving: false);
-        (_incoming, incoming.MayDiscard) = (incoming, !_hasNamedBase && _room.MayDiscard(from, offer));
+        var incoming = new IncomingTransfer(from, offer, disk.Snapshots.GetPartPath(offer.Transfer), host.Now);
+        _catchUp.Continue(isReceiving: false);
+        (_incoming, incoming.MayDiscard) = (incoming, !_hasReportedBase && _space.MayDiscard(from, offer));
         disk.Run(() => Open(incoming), () => Flush(incoming), () => OnOpened(incoming));
     }
 
@@ -101,19 +101,19 @@ internal sealed class SnapshotReceiver(ActorHost context, Replica node, UpkeepDi
     /// </summary>
     public void Continue()
     {
-        _watch.Continue(isReceiving: _incoming is not null);
-        if (_incoming is not { IsOpen: true, IsComplete: false } incoming || context.Now - incoming.LastHeard <= SenderTimeout) return;
-        if (node.Peers.IsReceivingSlowly)
+        _catchUp.Continue(isReceiving: _incoming is not null);
+        if (_incoming is not { IsOpen: true, IsComplete: false } incoming || host.Now - incoming.LastHeard <= SenderTimeout) return;
+        if (replica.Peers.IsReceivingSlowly)
         {
-            incoming.LastHeard = context.Now;
+            incoming.LastHeard = host.Now;
             return;
         }
 
         _incoming = null;
         disk.Run(incoming.File!.Dispose);
-        node.StorageLogger.LogInformation(
+        replica.StorageLogger.LogInformation(
             "{Node} is no longer receiving the snapshot from {Member}: {Written} of {Bytes} bytes arrived.",
-            node.Name, node.NameOf(incoming.From), incoming.WrittenBytes, incoming.Offer.SizeBytes);
+            replica.Name, replica.NameOf(incoming.From), incoming.WrittenBytes, incoming.Offer.SizeBytes);
     }
 
     /// <summary>Deletes the parts of a transfer that has not resumed. They then no longer count toward the disk's capacity.</summary>
@@ -123,7 +123,7 @@ internal sealed class SnapshotReceiver(ActorHost context, Replica node, UpkeepDi
         disk.Run(() =>
         {
             disk.Snapshots.DeleteParts(except: null);
-            node.Disk?.TransferBytes = 0;
+            replica.Disk?.TransferBytes = 0;
         });
     }
 
@@ -133,7 +133,7 @@ internal sealed class SnapshotReceiver(ActorHost context, Replica node, UpkeepDi
     /// </summary>
     private void Open(IncomingTransfer incoming)
     {
-        var (offer, reserveBytes) = (incoming.Offer, node.Options.Log.ReserveBytes);
+        var (offer, reserveBytes) = (incoming.Offer, replica.Options.Log.ReserveBytes);
         var partBytes = Math.Max(Math.Min(reserveBytes / 4, MaxPartBytes), MinPartBytes + (offer.SizeBytes / MaxParts));
         var file = new TransferFile(disk.Snapshots, offer.Transfer, partBytes);
         if (file.Length > offer.SizeBytes)
@@ -144,24 +144,25 @@ internal sealed class SnapshotReceiver(ActorHost context, Replica node, UpkeepDi
 
         // Count existing bytes as unflushed, because the process that wrote them may have crashed before flushing.
         (incoming.File, incoming.UnflushedBytes) = (file, file.Length);
-        node.Disk?.TransferBytes = file.Length;
-        incoming.HasRoom = _room.TryMake(incoming, long.CreateSaturating((Int128)offer.SizeBytes - file.Length + reserveBytes));
+        replica.Disk?.TransferBytes = file.Length;
+        incoming.HasFreeSpace = _space.TryEnsureFreeSpace(
+            incoming, long.CreateSaturating((Int128)offer.SizeBytes - file.Length + reserveBytes));
     }
 
     private void OnOpened(IncomingTransfer incoming)
     {
         if (_incoming != incoming) return;
-        if (!incoming.HasRoom || incoming.IsDiskFull)
+        if (!incoming.HasFreeSpace || incoming.IsDiskFull)
         {
             incoming.IsDiskFull = true;
-            Refuse(incoming, SnapshotReceipt.Refused, $"{disk.DescribeDiskFull(incoming.Path)}: it has {incoming.Offer.SizeBytes} bytes");
+            Reject(incoming, SnapshotReceipt.Refused, $"{disk.DescribeDiskFull(incoming.Path)}: it has {incoming.Offer.SizeBytes} bytes");
             return;
         }
 
         incoming.IsOpen = true;
         incoming.NextOffset = incoming.WrittenBytes = incoming.File!.Length;
         if (incoming.WrittenBytes == incoming.Offer.SizeBytes) Check(incoming);
-        else Answer(incoming, SnapshotReceipt.Wanted);
+        else Reply(incoming, SnapshotReceipt.Wanted);
     }
 
     public void OnChunk(MemberId from, SnapshotChunk chunk)
@@ -174,11 +175,11 @@ internal sealed class SnapshotReceiver(ActorHost context, Replica node, UpkeepDi
             return;
         }
 
-        incoming.LastHeard = context.Now;
+        incoming.LastHeard = host.Now;
 
         if (chunk.Crc != SnapshotChunks.ComputeCrc(chunk.Offset, chunk.Bytes.Span))
         {
-            Answer(incoming, SnapshotReceipt.Damaged, $"the checksum of the bytes at {chunk.Offset} does not match");
+            Reply(incoming, SnapshotReceipt.Damaged, $"the checksum of the bytes at {chunk.Offset} does not match");
             return;
         }
 
@@ -191,10 +192,11 @@ internal sealed class SnapshotReceiver(ActorHost context, Replica node, UpkeepDi
         if (incoming.IsDiskFull) return;
         try
         {
-            if (!_room.TryMake(incoming, bytes.Length + node.Options.Log.ReserveBytes)) throw new DiskFullException(incoming.Path);
+            if (!_space.TryEnsureFreeSpace(incoming, bytes.Length + replica.Options.Log.ReserveBytes))
+                throw new DiskFullException(incoming.Path);
             incoming.File!.Append(bytes);
             incoming.UnflushedBytes += bytes.Length;
-            node.Disk?.TransferBytes = incoming.File.Length;
+            replica.Disk?.TransferBytes = incoming.File.Length;
         }
         catch (DiskFullException)
         {
@@ -205,7 +207,7 @@ internal sealed class SnapshotReceiver(ActorHost context, Replica node, UpkeepDi
     private static void Flush(IncomingTransfer incoming)
     {
         if (incoming.IsDiskFull) return;
-        if (incoming.UnflushedBytes < UpkeepDisk.FlushBytes && incoming.File!.Length < incoming.Offer.SizeBytes) return;
+        if (incoming.UnflushedBytes < MaintenanceDiskQueue.FlushBytes && incoming.File!.Length < incoming.Offer.SizeBytes) return;
         try
         {
             incoming.File!.Flush();
@@ -229,13 +231,13 @@ internal sealed class SnapshotReceiver(ActorHost context, Replica node, UpkeepDi
         if (_incoming != incoming) return;
         if (incoming.IsDiskFull)
         {
-            Refuse(incoming, SnapshotReceipt.Refused, disk.DescribeDiskFull(incoming.Path));
+            Reject(incoming, SnapshotReceipt.Refused, disk.DescribeDiskFull(incoming.Path));
             return;
         }
 
         incoming.WrittenBytes = chunk.Offset + chunk.Bytes.Length;
         if (incoming.WrittenBytes == incoming.Offer.SizeBytes) Check(incoming);
-        else Answer(incoming, SnapshotReceipt.Wanted);
+        else Reply(incoming, SnapshotReceipt.Wanted);
     }
 
     private void Check(IncomingTransfer incoming)
@@ -247,30 +249,30 @@ internal sealed class SnapshotReceiver(ActorHost context, Replica node, UpkeepDi
     /// <summary>Runs on the disk thread. Checks all checksums and restores the state, before the core learns about the snapshot.</summary>
     private void Read(IncomingTransfer incoming)
     {
-        var received = new ReceivedSnapshot(node, disk, _room, incoming);
+        var received = new ReceivedSnapshot(replica, disk, _space, incoming);
 
         // The parts are about to be converted into files that the disk budget already counts.
-        node.Disk?.TransferBytes = 0;
+        replica.Disk?.TransferBytes = 0;
         try
         {
-            if ((incoming.Refusal = received.Prepare()) is null) incoming.Received = received;
+            if ((incoming.RejectionReason = received.Prepare()) is null) incoming.Received = received;
         }
         catch (NewerFormatException newer)
         {
             // If this were reported as corruption, the leader would discard its intact snapshot.
-            incoming.Refusal = newer.Message;
+            incoming.RejectionReason = newer.Message;
         }
         catch (ValueUnavailableException own)
         {
-            incoming.Refusal = own.Message;
+            incoming.RejectionReason = own.Message;
         }
-        catch (SnapshotDamagedException damage)
+        catch (SnapshotDamagedException corruption)
         {
-            incoming.Damage = damage.Message;
+            incoming.Corruption = corruption.Message;
         }
         catch (DiskFullException)
         {
-            (incoming.Refusal, incoming.IsDiskFull) = (disk.DescribeDiskFull("the values of the snapshot"), true);
+            (incoming.RejectionReason, incoming.IsDiskFull) = (disk.DescribeDiskFull("the values of the snapshot"), true);
         }
 
         if (incoming.Received is null) received.Abandon();
@@ -278,21 +280,22 @@ internal sealed class SnapshotReceiver(ActorHost context, Replica node, UpkeepDi
 
     private void OnChecked(IncomingTransfer incoming)
     {
-        if (incoming.Refusal is { } refusal)
+        if (incoming.RejectionReason is { } rejection)
         {
-            Refuse(incoming, SnapshotReceipt.Refused, refusal);
+            Reject(incoming, SnapshotReceipt.Refused, rejection);
         }
-        else if (incoming.Damage is { } damage)
+        else if (incoming.Corruption is { } corruption)
         {
-            Refuse(incoming, SnapshotReceipt.Damaged, damage);
+            Reject(incoming, SnapshotReceipt.Damaged, corruption);
         }
         else
         {
-            Answer(incoming, SnapshotReceipt.Arrived);
-            context.Election.Tell(new SnapshotArrived(incoming.From, incoming.Offer.Term, incoming.Received!.Head.Metadata)
+            Reply(incoming, SnapshotReceipt.Arrived);
+            host.Election.Tell(new SnapshotArrived(incoming.From, incoming.Offer.Term, incoming.Received!.Header.Metadata)
             {
-                IsNeededToApply = node.Store.Values?.Blocking is not null || node.Store.Values?.Damaged.Lost.WantedSnapshotIndex > 0,
-                IsStateDamaged = node.IsStateUnusable,
+                IsNeededToApply = replica.Store.Values?.Blocking is not null
+                    || replica.Store.Values?.RepairQueue.Lost.WantedSnapshotIndex > 0,
+                IsStateDamaged = replica.IsStateUnusable,
             });
         }
     }
@@ -300,37 +303,38 @@ internal sealed class SnapshotReceiver(ActorHost context, Replica node, UpkeepDi
     public void OnSnapshotDecided(SnapshotMetadata? install)
     {
         if (_incoming is not { Received: { } received } incoming) return;
-        if (install is null || !install.Equals(received.Head.Metadata)) Abandon(incoming);
+        if (install is null || !install.Equals(received.Header.Metadata)) Abandon(incoming);
         else disk.Run(received.Commit, () => Install(incoming, received));
     }
 
     private void Install(IncomingTransfer incoming, ReceivedSnapshot received)
     {
-        node.StorageLogger.LogInformation(
+        replica.StorageLogger.LogInformation(
             "{Node} is installing a snapshot from {Member} up to entry {Index}: {Bytes} bytes.",
-            node.Name, node.NameOf(incoming.From), received.Head.Index, incoming.Offer.SizeBytes);
+            replica.Name, replica.NameOf(incoming.From), received.Header.Index, incoming.Offer.SizeBytes);
         if (!received.IsLoaded)
         {
-            node.StorageLogger.LogInformation(
-                "{Node} is restarting to load the snapshot, because its memory cannot hold both the old and the new state.", node.Name);
-            node.Reload!();
+            replica.StorageLogger.LogInformation(
+                "{Node} is restarting to load the snapshot, because its memory cannot hold both the old and the new state.", replica.Name);
+            replica.Reload!();
             return;
         }
 
         (_incoming, _installedTransfer) = (null, incoming.Offer.Transfer);
-        _hasNamedBase = _lackedRoomForBase = false;
-        _watch.OnInstalled();
-        context.Storage.Tell(new InstallState(received, received.Head.Metadata));
-        if (received.HasUnusedFormat) context.Storage.Tell(ValuesMoved.Instance);
+        _hasReportedBase = _lackedSpaceForIncremental = false;
+        _catchUp.OnInstalled();
+        host.Storage.Tell(new InstallState(received, received.Header.Metadata));
+        if (received.HasUnusedFormat) host.Storage.Tell(ValuesMoved.Instance);
         disk.CleanUp();
     }
 
-    private void Refuse(IncomingTransfer incoming, SnapshotReceipt receipt, string why)
+    private void Reject(IncomingTransfer incoming, SnapshotReceipt receipt, string why)
     {
-        node.StorageLogger.LogWarning("{Node} rejected the snapshot from {Member}. {Reason}", node.Name, node.NameOf(incoming.From), why);
-        if (incoming.IsDiskFull && _hasNamedBase) (_hasNamedBase, _lackedRoomForBase) = (false, true);
-        if (receipt == SnapshotReceipt.Refused) _watch.OnRefused(incoming.Offer.Index, why, incoming.IsDiskFull);
-        Answer(incoming.From, incoming.Offer, 0, receipt, why);
+        replica.StorageLogger.LogWarning(
+            "{Node} rejected the snapshot from {Member}. {Reason}", replica.Name, replica.NameOf(incoming.From), why);
+        if (incoming.IsDiskFull && _hasReportedBase) (_hasReportedBase, _lackedSpaceForIncremental) = (false, true);
+        if (receipt == SnapshotReceipt.Refused) _catchUp.OnRejected(incoming.Offer.Index, why, incoming.IsDiskFull);
+        Reply(incoming.From, incoming.Offer, 0, receipt, why);
         Abandon(incoming);
     }
 
@@ -342,13 +346,13 @@ internal sealed class SnapshotReceiver(ActorHost context, Replica node, UpkeepDi
             {
                 incoming.Received?.Abandon();
                 incoming.File?.Delete();
-                node.Disk?.TransferBytes = 0;
+                replica.Disk?.TransferBytes = 0;
             });
     }
 
-    private void Answer(IncomingTransfer incoming, SnapshotReceipt receipt, string? why = null) =>
-        Answer(incoming.From, incoming.Offer, incoming.WrittenBytes, receipt, why);
+    private void Reply(IncomingTransfer incoming, SnapshotReceipt receipt, string? why = null) =>
+        Reply(incoming.From, incoming.Offer, incoming.WrittenBytes, receipt, why);
 
-    private void Answer(MemberId to, SnapshotOffer offer, long offset, SnapshotReceipt receipt, string? why) =>
-        node.Peers.Send(to, new SnapshotProgress(offer.Transfer, offset, receipt, why));
+    private void Reply(MemberId to, SnapshotOffer offer, long offset, SnapshotReceipt receipt, string? why) =>
+        replica.Peers.Send(to, new SnapshotProgress(offer.Transfer, offset, receipt, why));
 }

@@ -12,8 +12,8 @@ using Microsoft.Extensions.Logging;
 namespace ActorQuorum.Actors.Snapshots;
 
 /// <summary>
-/// The leader's side of Raft's InstallSnapshot (§7). It runs in the <see cref="UpkeepActor"/>, and <see cref="SnapshotReceiver"/> is its
-/// counterpart.
+/// The leader's side of Raft's InstallSnapshot (§7). It runs in the <see cref="MaintenanceActor"/>, and <see cref="SnapshotReceiver"/> is
+/// its counterpart.
 /// </summary>
 /// <remarks>
 /// <list type="number">
@@ -26,7 +26,7 @@ namespace ActorQuorum.Actors.Snapshots;
 /// </list>
 /// The snapshot file is kept until the transfer ends.
 /// </remarks>
-internal sealed class SnapshotSender(ActorHost context, Replica node, UpkeepDisk disk, SnapshotTaker taker)
+internal sealed class SnapshotSender(ActorHost host, Replica replica, MaintenanceDiskQueue disk, SnapshotTaker taker)
 {
     /// <summary>The maximum number of concurrent transfers. They share one rate limit, so allowing more would not be faster.</summary>
     private const int MaxTransfers = 2;
@@ -41,7 +41,7 @@ internal sealed class SnapshotSender(ActorHost context, Replica node, UpkeepDisk
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan ProgressTimeout = TimeSpan.FromSeconds(60);
 
-    private readonly ByteRateLimiter _sendRate = new(node.SnapshotOptions.RateBytes);
+    private readonly ByteRateLimiter _sendRate = new(replica.SnapshotOptions.RateBytes);
     private readonly SortedDictionary<MemberId, OutgoingTransfer> _transfers = [];
     private readonly SortedDictionary<MemberId, SendSnapshot> _queued = [];
 
@@ -62,30 +62,30 @@ internal sealed class SnapshotSender(ActorHost context, Replica node, UpkeepDisk
     /// <summary>
     /// Warns that a follower needs another snapshot. Under a steady load this can repeat forever, unless the operator changes the settings.
     /// </summary>
-    private void WarnOutgrown(MemberId to) => node.StorageLogger.LogWarning(
+    private void WarnOutgrown(MemberId to) => replica.StorageLogger.LogWarning(
         "{Member} installed a snapshot, but needs another one: the log of {Node} has outgrown the {Entries} entries and {Bytes} bytes that "
         + "are retained for that member. If this repeats, raise snapshot.held-entries and snapshot.held-size, or snapshot.rate, "
         + "on all members. Alternatively, reduce the write load until the member has caught up.",
-        node.NameOf(to), node.Name, node.SnapshotOptions.HeldEntries, node.SnapshotOptions.HeldSizeBytes);
+        replica.NameOf(to), replica.Name, replica.SnapshotOptions.HeldEntries, replica.SnapshotOptions.HeldSizeBytes);
 
     /// <summary>
     /// Handles a follower's own request for a snapshot, sent when it cannot apply an entry or has no disk space for more entries.
     /// </summary>
-    public void OnWanted(MemberId from, long index)
+    public void OnFollowerRequest(MemberId from, long index)
     {
-        var core = node.View.Core;
-        if (core.Leader != node.Self || index > node.View.State.AppliedIndex) return;
+        var core = replica.View.Core;
+        if (core.Leader != replica.Self || index > replica.View.State.AppliedIndex) return;
         if (!_transfers.ContainsKey(from) && !_queued.ContainsKey(from)) OnSendSnapshot(new(from, core.Term, index));
     }
 
     /// <summary>Ends a transfer that the core no longer needs. The core is not notified.</summary>
-    public void OnWithdrawn(MemberId to)
+    public void OnCancelled(MemberId to)
     {
         _queued.Remove(to);
         if (!_transfers.TryGetValue(to, out var transfer)) return;
         End(transfer);
-        node.StorageLogger.LogInformation(
-            "{Node} stopped sending its snapshot to {Member}, which no longer needs it.", node.Name, node.NameOf(to));
+        replica.StorageLogger.LogInformation(
+            "{Node} stopped sending its snapshot to {Member}, which no longer needs it.", replica.Name, replica.NameOf(to));
     }
 
     public void BeginQueued()
@@ -107,23 +107,23 @@ internal sealed class SnapshotSender(ActorHost context, Replica node, UpkeepDisk
             else
             {
                 // A new snapshot is needed. Either none exists yet, or this in-memory node has only an outdated one, kept for a reader.
-                isMissing |= !(taker.DraftIndex >= request.MinIndex);
+                isMissing |= !(taker.InProgressIndex >= request.MinIndex);
             }
         }
 
-        if (isMissing) context.Storage.Tell(SnapshotRequested.Instance);
+        if (isMissing) host.Storage.Tell(SnapshotRequested.Instance);
     }
 
     /// <summary>Fails the transfers that were waiting for a new snapshot.</summary>
     public void FailQueued()
     {
-        foreach (var to in _queued.Keys) context.Election.Tell(new SnapshotFailed(to));
+        foreach (var to in _queued.Keys) host.Election.Tell(new SnapshotFailed(to));
         _queued.Clear();
     }
 
     private void Begin(MemberId to, long term, SnapshotFile snapshot)
     {
-        var transfer = new OutgoingTransfer(to, term, snapshot, disk.Snapshots.Open(snapshot), context.Now);
+        var transfer = new OutgoingTransfer(to, term, snapshot, disk.Snapshots.Open(snapshot), host.Now);
         _transfers[to] = transfer;
         transfer.AwaitsBase = transfer.File is ExpandedSnapshot { IsMeasured: false };
         if (!transfer.AwaitsBase) Prepare(transfer);
@@ -137,29 +137,31 @@ internal sealed class SnapshotSender(ActorHost context, Replica node, UpkeepDisk
     {
         if (_transfers.GetValueOrDefault(from) is not { AwaitsBase: true, File: ExpandedSnapshot file } transfer) return;
         transfer.AwaitsBase = false;
-        file.Since = transfer.Snapshot.References?.Keys is FileList own && own.Continues(known.Index, known.Revision) ? known.Revision : 0;
+        file.Since = transfer.Snapshot.References?.Keys is SSTableManifest own && own.CanSendIncrementally(known.Index, known.Revision)
+            ? known.Revision
+            : 0;
         Prepare(transfer);
     }
 
-    private void Prepare(OutgoingTransfer transfer, IOException? damage = null)
+    private void Prepare(OutgoingTransfer transfer, IOException? corruption = null)
     {
         if (!IsCurrent(transfer)) return;
-        transfer.LastHeard = transfer.LastProgress = context.Now;
+        transfer.LastHeard = transfer.LastProgress = host.Now;
         var expanded = transfer.File as ExpandedSnapshot;
-        if (damage is not null)
+        if (corruption is not null)
         {
-            OnNothingRead(transfer, damage);
+            OnNothingRead(transfer, corruption);
         }
         else if (expanded is { IsMeasured: false })
         {
-            disk.Run(() => damage = ChunkRead.Measure(expanded), () => Prepare(transfer, damage));
+            disk.Run(() => corruption = ChunkRead.Measure(expanded), () => Prepare(transfer, corruption));
         }
         else
         {
             transfer.SizeBytes = transfer.File.Length;
-            node.StorageLogger.LogInformation(
+            replica.StorageLogger.LogInformation(
                 "{Node} is sending {Member} a snapshot up to entry {Index}: {Bytes} bytes{Part}.",
-                node.Name, node.NameOf(transfer.To), transfer.Snapshot.Header.Index, transfer.SizeBytes,
+                replica.Name, replica.NameOf(transfer.To), transfer.Snapshot.Header.Index, transfer.SizeBytes,
                 expanded?.Since > 0 ? $", with only the changes after revision {expanded.Since}" : "");
             disk.Run(() => transfer.Id = ChunkRead.ReadTransferId(transfer.File), () => transfer.IsReady = true);
         }
@@ -168,18 +170,18 @@ internal sealed class SnapshotSender(ActorHost context, Replica node, UpkeepDisk
     public void Continue()
     {
         if (_transfers.Count == 0) return;
-        var now = context.Now;
+        var now = host.Now;
         foreach (var transfer in _transfers.Values.ToArray())
         {
             ExtendDeadlinesWhileDelivering(transfer, now);
             if (now - transfer.LastHeard > Timeout)
                 Fail(transfer, $"no message for {Timeout.TotalSeconds} s");
             else if (now - transfer.LastProgress > GetProgressTimeout(transfer))
-                Fail(transfer, $"no progress after byte {transfer.Acknowledged}");
+                Fail(transfer, $"no progress after byte {transfer.AcknowledgedOffset}");
             else if (transfer.IsReady)
                 SendNext(transfer, now);
-            else if (transfer.AwaitsBase && now >= transfer.NextQuestion && node.Peers.Send(transfer.To, new SnapshotBaseWanted()))
-                transfer.NextQuestion = now + OfferPeriod;
+            else if (transfer.AwaitsBase && now >= transfer.NextBaseRequest && replica.Peers.Send(transfer.To, new SnapshotBaseWanted()))
+                transfer.NextBaseRequest = now + OfferPeriod;
         }
     }
 
@@ -189,7 +191,7 @@ internal sealed class SnapshotSender(ActorHost context, Replica node, UpkeepDisk
     /// </summary>
     private void ExtendDeadlinesWhileDelivering(OutgoingTransfer transfer, TimeSpan now)
     {
-        if (now - transfer.LastAdvance <= OfferPeriod || node.Peers.GetReceiptAge(transfer.To) is not { } age) return;
+        if (now - transfer.LastAdvance <= OfferPeriod || replica.Peers.GetReceiptAge(transfer.To) is not { } age) return;
         var receiptAt = now - age;
         transfer.LastAdvance = now;
         if (receiptAt > transfer.LastHeard) transfer.LastHeard = receiptAt;
@@ -200,7 +202,7 @@ internal sealed class SnapshotSender(ActorHost context, Replica node, UpkeepDisk
     /// How long a transfer may stall. There is a limit because other followers may be queued. A follower that has received all
     /// bytes gets extra time to verify the snapshot.
     /// </summary>
-    private static TimeSpan GetProgressTimeout(OutgoingTransfer transfer) => transfer.Acknowledged < transfer.SizeBytes
+    private static TimeSpan GetProgressTimeout(OutgoingTransfer transfer) => transfer.AcknowledgedOffset < transfer.SizeBytes
         ? ProgressTimeout
         : ProgressTimeout + TimeSpan.FromSeconds(transfer.SizeBytes / MinReadBytesPerSecond);
 
@@ -208,21 +210,21 @@ internal sealed class SnapshotSender(ActorHost context, Replica node, UpkeepDisk
     {
         // Send the offer again if an acknowledgment or the final confirmation is overdue. Either a message was lost or the
         // follower is busy.
-        var isAwaited = transfer.Next > transfer.Acknowledged || transfer.Acknowledged == transfer.SizeBytes;
-        if (transfer.IsAnswered && isAwaited && now - transfer.LastAdvance > OfferPeriod) transfer.IsAnswered = false;
-        if (!transfer.IsAnswered)
+        var isAwaited = transfer.NextOffset > transfer.AcknowledgedOffset || transfer.AcknowledgedOffset == transfer.SizeBytes;
+        if (transfer.IsOfferAccepted && isAwaited && now - transfer.LastAdvance > OfferPeriod) transfer.IsOfferAccepted = false;
+        if (!transfer.IsOfferAccepted)
         {
             Offer(transfer, now);
             return;
         }
 
-        var inFlightBytes = transfer.Next - transfer.Acknowledged;
-        var hasRoom = transfer.Next < transfer.SizeBytes
-            && (inFlightBytes == 0 || inFlightBytes + node.SnapshotOptions.ChunkSizeBytes <= transfer.Window.SizeBytes);
-        if (transfer.IsReading || !hasRoom || !_sendRate.HasCapacity(now)) return;
+        var inFlightBytes = transfer.NextOffset - transfer.AcknowledgedOffset;
+        var fitsInWindow = transfer.NextOffset < transfer.SizeBytes
+            && (inFlightBytes == 0 || inFlightBytes + replica.SnapshotOptions.ChunkSizeBytes <= transfer.Window.SizeBytes);
+        if (transfer.IsReading || !fitsInWindow || !_sendRate.HasCapacity(now)) return;
         transfer.IsReading = true;
-        var length = (int)Math.Min(node.SnapshotOptions.ChunkSizeBytes, transfer.SizeBytes - transfer.Next);
-        var read = new ChunkRead(transfer.File, transfer.Next, length) { InFlightBytes = transfer.Window.PeakBytes };
+        var length = (int)Math.Min(replica.SnapshotOptions.ChunkSizeBytes, transfer.SizeBytes - transfer.NextOffset);
+        var read = new ChunkRead(transfer.File, transfer.NextOffset, length) { InFlightBytes = transfer.Window.PeakBytes };
         disk.Run(read.Run, () => OnRead(transfer, read));
     }
 
@@ -232,7 +234,8 @@ internal sealed class SnapshotSender(ActorHost context, Replica node, UpkeepDisk
         var metadata = transfer.Snapshot.Header.Metadata;
 
         // This fails until the connection is established, so each tick tries again.
-        if (node.Peers.Send(transfer.To, new SnapshotOffer(transfer.Id, transfer.Term, metadata.Index, metadata.Term, transfer.SizeBytes)))
+        if (replica.Peers.Send(
+            transfer.To, new SnapshotOffer(transfer.Id, transfer.Term, metadata.Index, metadata.Term, transfer.SizeBytes)))
             transfer.NextOffer = now + OfferPeriod;
     }
 
@@ -242,33 +245,33 @@ internal sealed class SnapshotSender(ActorHost context, Replica node, UpkeepDisk
 
         // The transfer may have ended or restarted in the meantime.
         var offset = read.Offset;
-        if (!IsCurrent(transfer) || transfer.Next != offset) return;
+        if (!IsCurrent(transfer) || transfer.NextOffset != offset) return;
         if (read.Bytes is not { } chunk)
         {
-            OnNothingRead(transfer, read.Damage);
+            OnNothingRead(transfer, read.Corruption);
             return;
         }
 
-        if (!node.Peers.Send(transfer.To, new SnapshotChunk(transfer.Id, offset, SnapshotChunks.ComputeCrc(offset, chunk), chunk)))
+        if (!replica.Peers.Send(transfer.To, new SnapshotChunk(transfer.Id, offset, SnapshotChunks.ComputeCrc(offset, chunk), chunk)))
         {
-            transfer.IsAnswered = false;
+            transfer.IsOfferAccepted = false;
             return;
         }
 
         _sendRate.Spend(chunk.Length);
-        transfer.Next += chunk.Length;
-        transfer.Window.OnSent(transfer.Next, transfer.Acknowledged, context.Now);
+        transfer.NextOffset += chunk.Length;
+        transfer.Window.OnSent(transfer.NextOffset, transfer.AcknowledgedOffset, host.Now);
     }
 
-    private void OnNothingRead(OutgoingTransfer transfer, IOException? damage)
+    private void OnNothingRead(OutgoingTransfer transfer, IOException? corruption)
     {
-        if (damage is SnapshotDamagedException) DiscardSnapshot(transfer);
-        else if (damage is not null) Fail(transfer, damage.Message.TrimEnd('.'));
+        if (corruption is SnapshotDamagedException) DiscardSnapshot(transfer);
+        else if (corruption is not null) Fail(transfer, corruption.Message.TrimEnd('.'));
         else
         {
             // Seeking in a large snapshot takes a while. Repeating the offer keeps both sides from timing out.
-            transfer.LastProgress = context.Now;
-            Offer(transfer, context.Now);
+            transfer.LastProgress = host.Now;
+            Offer(transfer, host.Now);
         }
     }
 
@@ -278,11 +281,11 @@ internal sealed class SnapshotSender(ActorHost context, Replica node, UpkeepDisk
     {
         if (!_transfers.TryGetValue(from, out var transfer) || !transfer.IsReady) return;
         if (transfer.Id != progress.Transfer || progress.Offset > transfer.SizeBytes) return;
-        transfer.LastHeard = context.Now;
+        transfer.LastHeard = host.Now;
         switch (progress.Receipt)
         {
             case SnapshotReceipt.Wanted: Advance(transfer, progress.Offset); break;
-            case SnapshotReceipt.Damaged: OnDamaged(transfer, progress); break;
+            case SnapshotReceipt.Damaged: OnCorrupt(transfer, progress); break;
             case SnapshotReceipt.Arrived: OnDelivered(transfer); break;
             case SnapshotReceipt.Refused: Fail(transfer, GetSanitizedDetail(progress)); break;
             default: throw new InvalidOperationException($"unknown receipt {progress.Receipt}");
@@ -291,18 +294,18 @@ internal sealed class SnapshotSender(ActorHost context, Replica node, UpkeepDisk
 
     private void Advance(OutgoingTransfer transfer, long offset)
     {
-        if (offset > transfer.Acknowledged) transfer.LastAdvance = transfer.LastProgress = context.Now;
-        if (transfer.IsAnswered)
+        if (offset > transfer.AcknowledgedOffset) transfer.LastAdvance = transfer.LastProgress = host.Now;
+        if (transfer.IsOfferAccepted)
         {
-            transfer.Acknowledged = Math.Max(transfer.Acknowledged, offset);
-            transfer.Window.OnAcknowledged(offset, context.Now);
+            transfer.AcknowledgedOffset = Math.Max(transfer.AcknowledgedOffset, offset);
+            transfer.Window.OnAcknowledged(offset, host.Now);
             return;
         }
 
         // This is the reply to an offer. Resume at the follower's offset, which moves backwards if the follower lost bytes.
-        if (offset < transfer.Acknowledged)
+        if (offset < transfer.AcknowledgedOffset)
         {
-            transfer.LastProgress = context.Now;
+            transfer.LastProgress = host.Now;
             if (++transfer.Losses > MaxRetries)
             {
                 Fail(transfer, $"it lost received bytes {transfer.Losses} times");
@@ -310,65 +313,65 @@ internal sealed class SnapshotSender(ActorHost context, Replica node, UpkeepDisk
             }
         }
 
-        transfer.IsAnswered = true;
+        transfer.IsOfferAccepted = true;
         transfer.Window.Reset();
-        transfer.LastAdvance = context.Now;
-        transfer.Acknowledged = transfer.Next = offset;
+        transfer.LastAdvance = host.Now;
+        transfer.AcknowledgedOffset = transfer.NextOffset = offset;
     }
 
-    private void OnDamaged(OutgoingTransfer transfer, SnapshotProgress progress)
+    private void OnCorrupt(OutgoingTransfer transfer, SnapshotProgress progress)
     {
-        node.StorageLogger.LogWarning(
+        replica.StorageLogger.LogWarning(
             "A snapshot for {Member} was corrupted in transit ({Reason}). Resending from byte {Offset}.",
-            node.NameOf(transfer.To), GetSanitizedDetail(progress), progress.Offset);
-        if (IsDamagedOnDisk(transfer, progress))
+            replica.NameOf(transfer.To), GetSanitizedDetail(progress), progress.Offset);
+        if (IsCorruptOnDisk(transfer, progress))
         {
             DiscardSnapshot(transfer);
             return;
         }
 
-        if (++transfer.DamageReports > MaxRetries)
+        if (++transfer.CorruptionReports > MaxRetries)
         {
-            Fail(transfer, $"it was corrupted {transfer.DamageReports} times");
+            Fail(transfer, $"it was corrupted {transfer.CorruptionReports} times");
             return;
         }
 
-        (transfer.IsAnswered, transfer.NextOffer) = (false, context.Now);
+        (transfer.IsOfferAccepted, transfer.NextOffer) = (false, host.Now);
     }
 
     /// <summary>
     /// Whether the follower has rejected the complete snapshot twice. The first rejection may be due to corrupt bytes that the follower
     /// kept from an earlier attempt. A second one means that this node's file is corrupt.
     /// </summary>
-    private static bool IsDamagedOnDisk(OutgoingTransfer transfer, SnapshotProgress damaged) =>
-        damaged.Offset == 0 && transfer.Acknowledged > 0 && ++transfer.DamagedTransfers > 1;
+    private static bool IsCorruptOnDisk(OutgoingTransfer transfer, SnapshotProgress corrupt) =>
+        corrupt.Offset == 0 && transfer.AcknowledgedOffset > 0 && ++transfer.CorruptTransfers > 1;
 
     private void DiscardSnapshot(OutgoingTransfer transfer)
     {
-        node.StorageLogger.LogError(
+        replica.StorageLogger.LogError(
             "The snapshot of {Node} up to entry {Index} is corrupt on disk. Taking a new one. Check {Path} and the disk.",
-            node.Name, transfer.Snapshot.Header.Index, transfer.Snapshot.Path);
+            replica.Name, transfer.Snapshot.Header.Index, transfer.Snapshot.Path);
         disk.Snapshots.Discard(transfer.Snapshot);
         Fail(transfer, "it is corrupt on this node's disk");
     }
 
     /// <summary>Returns the follower's error text in a form that cannot forge log lines.</summary>
     private static string GetSanitizedDetail(SnapshotProgress progress) =>
-        progress.Detail is { Length: > 0 } detail ? PeerGate.Sanitize(detail) : "it gave no reason";
+        progress.Detail is { Length: > 0 } detail ? PeerMessageValidator.Sanitize(detail) : "it gave no reason";
 
     private void OnDelivered(OutgoingTransfer transfer)
     {
         End(transfer);
-        node.StorageLogger.LogInformation(
-            "{Member} has the snapshot up to entry {Index}.", node.NameOf(transfer.To), transfer.Snapshot.Header.Metadata.Index);
-        context.Election.Tell(new SnapshotSent(transfer.To, transfer.Snapshot.Header.Metadata));
+        replica.StorageLogger.LogInformation(
+            "{Member} has the snapshot up to entry {Index}.", replica.NameOf(transfer.To), transfer.Snapshot.Header.Metadata.Index);
+        host.Election.Tell(new SnapshotSent(transfer.To, transfer.Snapshot.Header.Metadata));
     }
 
     private void Fail(OutgoingTransfer transfer, string why)
     {
         End(transfer);
-        node.StorageLogger.LogWarning("The snapshot for {Member} was not delivered: {Reason}.", node.NameOf(transfer.To), why);
-        context.Election.Tell(new SnapshotFailed(transfer.To));
+        replica.StorageLogger.LogWarning("The snapshot for {Member} was not delivered: {Reason}.", replica.NameOf(transfer.To), why);
+        host.Election.Tell(new SnapshotFailed(transfer.To));
     }
 
     private void End(OutgoingTransfer transfer)

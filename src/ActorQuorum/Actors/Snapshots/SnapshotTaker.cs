@@ -11,15 +11,15 @@ using Microsoft.Extensions.Logging;
 namespace ActorQuorum.Actors.Snapshots;
 
 /// <summary>
-/// Writes snapshots of this node's state to disk. It runs in the <see cref="UpkeepActor"/>, when <see cref="SnapshotTrigger"/> has captured
-/// a state.
+/// Writes snapshots of this node's state to disk. It runs in the <see cref="MaintenanceActor"/>, when <see cref="SnapshotTrigger"/> has
+/// captured a state.
 /// </summary>
 /// <remarks>
 /// The snapshot is written to a temporary file in rate-limited pieces, so that other disk jobs can run in between, and is then flushed and
 /// renamed into place. Afterwards the Raft core is notified, so that it can truncate the log. If the disk is full, a value is corrupt or a
 /// file is locked, only the snapshot fails and the node keeps running.
 /// </remarks>
-internal sealed class SnapshotTaker(ActorHost context, Replica node, UpkeepDisk disk)
+internal sealed class SnapshotTaker(ActorHost host, Replica replica, MaintenanceDiskQueue disk)
 {
     /// <summary>
     /// Progress is logged each time this many bytes of SSTables are written, which happens only when a large store first moves its keys to
@@ -29,37 +29,37 @@ internal sealed class SnapshotTaker(ActorHost context, Replica node, UpkeepDisk 
 
     private static readonly TimeSpan s_warningPause = TimeSpan.FromMinutes(1);
 
-    private readonly ByteRateLimiter _writeRate = new(node.SnapshotOptions.RateBytes);
+    private readonly ByteRateLimiter _writeRate = new(replica.SnapshotOptions.RateBytes);
     private SnapshotDraft? _draft;
     private TimeSpan _nextWarning;
-    private long _previousIndex = node.Storage.Durable.Snapshot.Index;
+    private long _previousIndex = replica.Storage.Durable.Snapshot.Index;
 
     /// <summary>Raised with the new snapshot.</summary>
-    public event Action<SnapshotFile>? Placed;
+    public event Action<SnapshotFile>? Committed;
 
     /// <summary>Raised with the reason if the disk is full, a value is corrupt, or another process has locked the file.</summary>
     public event Action<string>? Abandoned;
 
-    public BlockedUpkeep Blocked { get; } = new(context, node);
+    public BlockedMaintenanceReporter Blocked { get; } = new(host, replica);
 
     /// <summary>The last entry of the snapshot that is being written. Null if there is none.</summary>
-    public long? DraftIndex => _draft?.Head.Index;
+    public long? InProgressIndex => _draft?.Head.Index;
 
     public void Begin(IStateCapture capture, SnapshotMetadata metadata)
     {
         Invariant.Check(_draft is null, "a second snapshot was started before the first was complete");
-        var head = new SnapshotHeader(disk.Snapshots.ClusterId, 0, metadata, context.Time.GetUtcNow())
+        var head = new SnapshotHeader(disk.Snapshots.ClusterId, 0, metadata, host.Time.GetUtcNow())
         {
             HasReferences = capture.AllowsReferences,
         };
-        _draft = new(capture, head, context.Now);
+        _draft = new(capture, head, host.Now);
     }
 
     public void Continue()
     {
         if (_draft is not { IsBusy: false } draft) return;
-        if (!draft.HasMore && !disk.Snapshots.WouldReplaceOpenFile(draft.Head.Index)) Place(draft);
-        if (!draft.HasMore || !_writeRate.HasCapacity(context.Now)) return;
+        if (!draft.HasMore && !disk.Snapshots.WouldReplaceOpenFile(draft.Head.Index)) Commit(draft);
+        if (!draft.HasMore || !_writeRate.HasCapacity(host.Now)) return;
         draft.IsBusy = true;
         disk.Run(
             () => RunGuarded(draft, () => WritePiece(draft)),
@@ -78,7 +78,7 @@ internal sealed class SnapshotTaker(ActorHost context, Replica node, UpkeepDisk 
         catch (DiskFullException)
         {
             draft.Failure = disk.DescribeDiskFull(disk.Snapshots.GetTempPath(draft.Head.Index));
-            draft.LacksRoom = true;
+            draft.IsDiskFull = true;
         }
         catch (Exception e) when (e is ValueUnavailableException or FileHeldException)
         {
@@ -90,15 +90,15 @@ internal sealed class SnapshotTaker(ActorHost context, Replica node, UpkeepDisk 
     {
         if (draft.Writer is null)
         {
-            if (draft.Head.HasReferences) node.Store.Values!.New.WriteAll();
-            RequireRoom(draft, 0);
+            if (draft.Head.HasReferences) replica.Store.Values!.WriteBuffer.WriteAll();
+            RequireFreeSpace(draft, 0);
             draft.Writer = disk.Snapshots.Begin(draft.Head);
-            draft.Writer.RequireRoom = bytes => RequireRoom(draft, bytes);
+            draft.Writer.RequireFreeSpace = bytes => RequireFreeSpace(draft, bytes);
             draft.References = draft.Head.HasReferences ? new(draft.Writer) : null;
         }
 
         var before = draft.Writer.FileBytes + draft.Capture.IndexBytes;
-        draft.HasMore = draft.Capture.WriteNext(draft.References ?? (ISnapshotSink)draft.Writer, UpkeepDisk.PieceBytes);
+        draft.HasMore = draft.Capture.WriteNext(draft.References ?? (ISnapshotSink)draft.Writer, MaintenanceDiskQueue.PieceBytes);
         if (!draft.HasMore)
         {
             draft.References?.Complete();
@@ -113,19 +113,19 @@ internal sealed class SnapshotTaker(ActorHost context, Replica node, UpkeepDisk 
     /// Throws unless this many bytes can be written. A snapshot may use half of the disk reserve, because it lets the log be trimmed. A
     /// snapshot that lists SSTables may use more, because replaced files can be deleted only after it.
     /// </summary>
-    private void RequireRoom(SnapshotDraft draft, long bytes)
+    private void RequireFreeSpace(SnapshotDraft draft, long bytes)
     {
-        var listsFiles = node.View.State.View.Index.HasFiles;
-        var keptBytes = listsFiles ? node.Store.Values!.Options.ListReserveBytes : node.Options.Log.ReserveBytes / 2;
+        var listsFiles = replica.View.State.View.Index.HasFiles;
+        var keptBytes = listsFiles ? replica.Store.Values!.Options.ListReserveBytes : replica.Options.Log.ReserveBytes / 2;
         if (!disk.LeavesFree(bytes, keptBytes)) throw new DiskFullException(disk.Snapshots.GetTempPath(draft.Head.Index));
     }
 
     private void FlushPiece(SnapshotDraft draft)
     {
-        if (draft.HasMore && draft.UnflushedBytes < UpkeepDisk.FlushBytes) return;
+        if (draft.HasMore && draft.UnflushedBytes < MaintenanceDiskQueue.FlushBytes) return;
 
         // The values must be durable before a snapshot that refers to them replaces the log.
-        if (!draft.HasMore && draft.Head.HasReferences) node.Store.Values!.Writer.Flush();
+        if (!draft.HasMore && draft.Head.HasReferences) replica.Store.Values!.Writer.Flush();
         draft.Writer!.Flush();
         draft.UnflushedBytes = 0;
     }
@@ -136,14 +136,14 @@ internal sealed class SnapshotTaker(ActorHost context, Replica node, UpkeepDisk 
         _writeRate.Spend(draft.PieceBytes);
         if (draft.Capture.IndexBytes / ProgressBytes > (draft.Capture.IndexBytes - draft.PieceBytes) / ProgressBytes && draft.HasMore)
         {
-            node.StorageLogger.LogInformation(
-                "{Node} has written about {MiB} MiB of keys to index files so far.", node.Name, draft.Capture.IndexBytes >> 20);
+            replica.StorageLogger.LogInformation(
+                "{Node} has written about {MiB} MiB of keys to index files so far.", replica.Name, draft.Capture.IndexBytes >> 20);
         }
 
         if (draft.Failure is { } why) AbandonDraft(draft, why);
     }
 
-    private void Place(SnapshotDraft draft)
+    private void Commit(SnapshotDraft draft)
     {
         draft.IsBusy = true;
 
@@ -152,32 +152,33 @@ internal sealed class SnapshotTaker(ActorHost context, Replica node, UpkeepDisk 
         var sizeBytes = draft.Writer!.FileBytes;
         draft.Writer.Dispose();
         disk.Run(
-            () => RunGuarded(draft, () => draft.Placed = disk.Snapshots.Commit(
-                draft.Head, disk.Snapshots.GetTempPath(draft.Head.Index), sizeBytes, draft.References?.References, HeldFiles.ShortWait)),
+            () => RunGuarded(draft, () => draft.Committed = disk.Snapshots.Commit(
+                draft.Head, disk.Snapshots.GetTempPath(
+                    draft.Head.Index), sizeBytes, draft.References?.References, LockedFileRetry.ShortWait)),
             () =>
             {
                 if (draft.Failure is { } why) AbandonDraft(draft, why);
-                else OnPlaced(draft, sizeBytes);
+                else OnCommitted(draft, sizeBytes);
             });
     }
 
-    private void OnPlaced(SnapshotDraft draft, long sizeBytes)
+    private void OnCommitted(SnapshotDraft draft, long sizeBytes)
     {
         _draft = null;
         draft.Capture.Dispose();
-        var elapsed = context.Now - draft.StartedAt;
-        node.StorageLogger.LogInformation(
+        var elapsed = host.Now - draft.StartedAt;
+        replica.StorageLogger.LogInformation(
             "{Node} took a snapshot up to entry {Index}: {Bytes} bytes in {Seconds:0.0} s.",
-            node.Name, draft.Head.Metadata.Index, sizeBytes, elapsed.TotalSeconds);
-        if (node.Snapshots is not null) context.Election.Tell(new SnapshotTaken(draft.Head.Metadata.Index));
+            replica.Name, draft.Head.Metadata.Index, sizeBytes, elapsed.TotalSeconds);
+        if (replica.Snapshots is not null) host.Election.Tell(new SnapshotTaken(draft.Head.Metadata.Index));
 
         // Trim the log only up to the previous snapshot, so that followers that keep up still find the entries they need.
-        if (node.Disk?.MustTrim(node.View.LogSizeBytes) == true) context.Election.Tell(new EntryUnusable(_previousIndex));
+        if (replica.Disk?.MustTrim(replica.View.LogSizeBytes) == true) host.Election.Tell(new EntryUnusable(_previousIndex));
         _previousIndex = draft.Head.Index;
-        context.Storage.Tell(new SnapshotEnded(elapsed));
-        if (draft.References?.References is { } own && own == draft.Placed!.References) draft.Capture.OnPlaced(own);
-        Blocked.Clear(UpkeepWork.Snapshot);
-        Placed?.Invoke(draft.Placed!);
+        host.Storage.Tell(new SnapshotEnded(elapsed));
+        if (draft.References?.References is { } own && own == draft.Committed!.References) draft.Capture.OnCommitted(own);
+        Blocked.Clear(MaintenanceWork.Snapshot);
+        Committed?.Invoke(draft.Committed!);
         disk.CleanUp();
     }
 
@@ -187,17 +188,17 @@ internal sealed class SnapshotTaker(ActorHost context, Replica node, UpkeepDisk 
         draft.Capture.Dispose();
         draft.Writer?.Dispose();
         disk.Run(() => disk.Snapshots.Leftovers.Delete(disk.Snapshots.GetTempPath(draft.Head.Metadata.Index)));
-        if (context.Now >= _nextWarning)
+        if (host.Now >= _nextWarning)
         {
-            _nextWarning = context.Now + s_warningPause;
-            node.StorageLogger.LogWarning(
+            _nextWarning = host.Now + s_warningPause;
+            replica.StorageLogger.LogWarning(
                 "{Node} could not finish a snapshot: {Reason}. It will retry later, and its log keeps growing until then.",
-                node.Name, why);
+                replica.Name, why);
         }
 
-        context.Storage.Tell(new SnapshotEnded(context.Now - draft.StartedAt));
-        if (draft.LacksRoom)
-            Blocked.Report(UpkeepWork.Snapshot, $"the disk has {node.Disk?.FreeBytes >> 20} MiB free, which is too little");
+        host.Storage.Tell(new SnapshotEnded(host.Now - draft.StartedAt));
+        if (draft.IsDiskFull)
+            Blocked.Report(MaintenanceWork.Snapshot, $"the disk has {replica.Disk?.FreeBytes >> 20} MiB free, which is too little");
         Abandoned?.Invoke(why);
     }
 
@@ -211,13 +212,13 @@ internal sealed class SnapshotTaker(ActorHost context, Replica node, UpkeepDisk 
 
         public SnapshotWriter? Writer { get; set; }
 
-        public SnapshotFile? Placed { get; set; }
+        public SnapshotFile? Committed { get; set; }
 
         public ReferenceWriter? References { get; set; }
 
         public string? Failure { get; set; }
 
-        public bool LacksRoom { get; set; }
+        public bool IsDiskFull { get; set; }
 
         public bool IsBusy { get; set; }
 

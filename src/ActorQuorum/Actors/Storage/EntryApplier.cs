@@ -23,13 +23,13 @@ namespace ActorQuorum.Actors.Storage;
 /// <remarks>
 /// Entries are applied in time slices, because other actors share this thread. A slice is also limited by result size, since even a small
 /// transaction can return a large result. A command that is large or reads the disk continues on a worker thread.
-/// <para>Applying pauses while too many new values wait to be written, during a <see cref="ApplyBrake"/>, while the member waits for the
-/// leader's snapshot (<see cref="StateCopy"/>), and while a command needs a corrupt value. If no member can supply that value, the command
-/// stays blocked until an operator discards the value (<see cref="GiveUpDecisions"/>).</para>
+/// <para>Applying pauses while too many new values wait to be written, during a <see cref="WriteStall"/>, while the member waits for the
+/// leader's snapshot (<see cref="LeaderStateResync"/>), and while a command needs a corrupt value. If no member can supply that value, the
+/// command stays blocked until an operator discards the value (<see cref="DiscardCommandExecutor"/>).</para>
 /// </remarks>
-internal sealed class EntryApplier(ActorHost context, Replica node, IndexWaiters waiters, SnapshotTrigger snapshots, OutcomeCheck? handlers)
+internal sealed class EntryApplier(ActorHost host, Replica replica, IndexWaiters waiters, SnapshotTrigger snapshots, OutcomeCheck? handlers)
 {
-    private const long AnswerBytesPerSlice = 4 << 20;
+    private const long ResultBytesPerSlice = 4 << 20;
     private const int MaxPauseMilliseconds = 250;
     private static readonly TimeSpan s_sliceTime = TimeSpan.FromMilliseconds(2);
 
@@ -41,85 +41,85 @@ internal sealed class EntryApplier(ActorHost context, Replica node, IndexWaiters
     /// <summary>Long reads pause while a committed entry has waited for more than this time.</summary>
     private static readonly TimeSpan s_maxLag = TimeSpan.FromMilliseconds(100);
 
-    private readonly KeyValueStore _store = node.Store;
-    private readonly long _session = (long)node.Seed;
+    private readonly KeyValueStore _store = replica.Store;
+    private readonly long _session = (long)replica.Seed;
     private readonly Queue<(ImmutableArray<Entry> Entries, TimeSpan AddedAt)> _toApply = new();
-    private readonly GiveUpDecisions _giveUps = new(context, node, snapshots);
-    private readonly ApplyBrake _brake = new(context, node, snapshots);
-    private readonly StateCopy _copy = new(context, node, snapshots);
-    private readonly BareReplayCheck _replay = new(node, handlers?.Problems);
-    private readonly KeyPrefetch _prefetch = new(node);
+    private readonly DiscardCommandExecutor _discards = new(host, replica, snapshots);
+    private readonly WriteStall _stall = new(host, replica, snapshots);
+    private readonly LeaderStateResync _resync = new(host, replica, snapshots);
+    private readonly LegacyProcessorReplayCheck _replay = new(replica, handlers?.Problems);
+    private readonly KeyPrefetch _prefetch = new(replica);
     private readonly List<OwnWrite> _ownWrites = [];
     private bool _hasSkippedEntries;
-    private bool _isPaced;
+    private bool _isStalled;
     private int _nextEntryOffset;
     private bool _isCommandUnfinished;
-    private bool _isRefusingAlone;
+    private bool _isRejectingLocally;
     private IDiskThread? _worker;
     private bool _isWorkerBusy;
-    private long _appliedIndex = node.View.State.AppliedIndex;
+    private long _appliedIndex = replica.View.State.AppliedIndex;
     private long _appliedTerm;
-    private long _toldIndex = node.View.State.AppliedIndex;
-    private long _untoldBytes;
+    private long _reportedIndex = replica.View.State.AppliedIndex;
+    private long _unreportedBytes;
     private long _reportedPurge;
 
     /// <summary>
     /// Completes with true when the value that blocks the current command is repaired, or with false if no member has it.
     /// </summary>
-    private Task<bool>? _healing;
+    private Task<bool>? _repair;
 
     /// <summary>
     /// The index of a command that this node rejected on its own and that no snapshot covers yet, or zero. A restart could still apply the
     /// command, so its response and all later entries wait for the snapshot.
     /// </summary>
-    private long _refusedIndex;
+    private long _rejectedIndex;
 
-    public bool IsBlocked => _healing is not null || _refusedIndex > 0 || _isPaced || IsHeld;
+    public bool IsBlocked => _repair is not null || _rejectedIndex > 0 || _isStalled || IsHeld;
 
     /// <summary>
     /// Whether a snapshot may be taken. It may after a local rejection, which happens only in a single-member cluster where no other member
     /// can disagree.
     /// </summary>
-    public bool AllowsSnapshot => _giveUps.AllowsSnapshot || _refusedIndex > 0;
+    public bool AllowsSnapshot => _discards.AllowsSnapshot || _rejectedIndex > 0;
 
     private IEnumerable<Entry> Waiting => _toApply.SelectMany(added => added.Entries);
 
-    private bool MustWait => (_healing is { IsCompleted: false } && _giveUps.Find(_appliedIndex + 1) is null)
-        || _store.Values?.New.IsFull == true || IsHeld;
+    private bool MustWait => (_repair is { IsCompleted: false } && _discards.Find(_appliedIndex + 1) is null)
+        || _store.Values?.WriteBuffer.IsFull == true || IsHeld;
 
-    private bool IsHeld => _giveUps.Holds(_appliedIndex) || _copy.IsWaiting;
+    private bool IsHeld => _discards.MustWait(_appliedIndex) || _resync.IsWaiting;
 
-    public void SetGiveUps(ImmutableArray<LoggedGiveUp> logged)
+    public void SetDiscardCommands(ImmutableArray<LoggedDiscard> logged)
     {
-        _giveUps.Logged = logged;
+        _discards.Logged = logged;
         Continue();
     }
 
     public void Add(ImmutableArray<Entry> entries)
     {
-        _toApply.Enqueue((entries, context.Now));
-        if (_toApply.Count == 1 || _isPaced) Continue();
+        _toApply.Enqueue((entries, host.Now));
+        if (_toApply.Count == 1 || _isStalled) Continue();
     }
 
     public void Continue()
     {
-        if (_refusedIndex > 0)
+        if (_rejectedIndex > 0)
         {
-            if (!snapshots.Covers(_refusedIndex)) return;
-            _refusedIndex = 0;
+            if (!snapshots.Covers(_rejectedIndex)) return;
+            _rejectedIndex = 0;
             Report();
         }
 
-        _copy.EndUselessWait();
-        _isPaced = _toApply.Count > 0 && _store.Current.IsIndexAtRest && _brake.MustWait;
-        if (_toApply.Count > 0 && !_isWorkerBusy && !_isPaced && !MustWait) ApplyAndReport();
-        ShowLag();
+        _resync.StopWaitingIfFutile();
+        _isStalled = _toApply.Count > 0 && _store.Current.IsIndexIdle && _stall.MustWait;
+        if (_toApply.Count > 0 && !_isWorkerBusy && !_isStalled && !MustWait) ApplyAndReport();
+        ThrottleLongReads();
     }
 
     /// <summary>Throttles long reads in proportion to the apply lag, unless a corrupt value causes the lag.</summary>
-    public void ShowLag()
+    public void ThrottleLongReads()
     {
-        var lag = _healing is null && _toApply.TryPeek(out var oldest) ? context.Now - oldest.AddedAt : TimeSpan.Zero;
+        var lag = _repair is null && _toApply.TryPeek(out var oldest) ? host.Now - oldest.AddedAt : TimeSpan.Zero;
         var pause = (int)Math.Min(lag.TotalMilliseconds / 2, MaxPauseMilliseconds);
         _store.Watches.Reader.Lanes?.PauseMilliseconds = lag > s_maxLag ? pause : 0;
     }
@@ -127,18 +127,18 @@ internal sealed class EntryApplier(ActorHost context, Replica node, IndexWaiters
     private void ApplyAndReport()
     {
         ApplySlice();
-        _brake.OnSliceApplied();
-        _copy.DropBareCommands(_appliedIndex);
-        if (_store.Current.BlockingValue is { } damaged) SetBlocking(damaged);
+        _stall.OnSliceApplied();
+        _resync.DropLegacyCommands(_appliedIndex);
+        if (_store.Current.BlockingValue is { } corrupt) SetBlocking(corrupt);
         Publish();
 
         // The ElectionActor reads the published index with its next message anyway. Wake it only if it may be waiting for capacity in the
         // apply window, or if it is a leader whose processors wait for the log to be applied.
-        if (2 * (_appliedIndex - _toldIndex) >= node.Options.Limits.ApplyWindow || _untoldBytes >= node.LogMemoryBytes / 2
-            || (handlers is not null && node.View.Core.Leader == node.Self))
+        if (2 * (_appliedIndex - _reportedIndex) >= replica.Options.Limits.ApplyWindow || _unreportedBytes >= replica.LogMemoryBytes / 2
+            || (handlers is not null && replica.View.Core.Leader == replica.Self))
         {
-            (_toldIndex, _untoldBytes) = (_appliedIndex, 0);
-            context.Election.Tell(new Applied(_appliedIndex));
+            (_reportedIndex, _unreportedBytes) = (_appliedIndex, 0);
+            host.Election.Tell(new Applied(_appliedIndex));
         }
 
         var background = _store.Current.BackgroundWork;
@@ -149,56 +149,56 @@ internal sealed class EntryApplier(ActorHost context, Replica node, IndexWaiters
     private void StartWorker(Action background)
     {
         _isWorkerBusy = true;
-        _worker ??= context.StartDisk("worker");
-        var done = new BackgroundWorkDone(context.Now);
+        _worker ??= host.StartDiskThread("worker");
+        var done = new BackgroundWorkDone(host.Now);
         background = _prefetch.AddFetching(background, Waiting);
-        _worker.Run(background, static () => { }, () => context.Storage.Tell(done));
+        _worker.Run(background, static () => { }, () => host.Storage.Tell(done));
     }
 
     /// <summary>Resumes applying if a write stall has paused it.</summary>
     public void EndPause()
     {
-        if (_isPaced) Continue();
+        if (_isStalled) Continue();
     }
 
     public void OnBackgroundWorkDone(TimeSpan startedAt)
     {
         _isWorkerBusy = false;
-        snapshots.AddWorkerTime(context.Now - startedAt);
+        snapshots.AddWorkerTime(host.Now - startedAt);
         Continue();
     }
 
-    public void AwaitOtherState() => _copy.Repair(_appliedIndex);
+    public void AwaitLeaderState() => _resync.Repair(_appliedIndex);
 
     /// <summary>Replaces the state with a leader's snapshot. The waiting entries that it includes are dropped.</summary>
     public void Install(InstallState install)
     {
         // Skip an outdated snapshot. A blocked node that requested one may have moved past it, if the value was repaired in the meantime.
         var metadata = install.Metadata;
-        if (metadata.Index > _appliedIndex || (metadata.Index == _appliedIndex && node.IsStateUnusable))
+        if (metadata.Index > _appliedIndex || (metadata.Index == _appliedIndex && replica.IsStateUnusable))
         {
             install.Restore.Install();
             ImmutableArray<Entry> later = [.. Waiting.Where(entry => entry.Index > metadata.Index)];
             _toApply.Clear();
-            if (!later.IsEmpty) _toApply.Enqueue((later, context.Now));
+            if (!later.IsEmpty) _toApply.Enqueue((later, host.Now));
             _nextEntryOffset = 0;
             _isCommandUnfinished = false;
-            _isRefusingAlone = false;
+            _isRejectingLocally = false;
             _hasSkippedEntries = true;
-            (_appliedIndex, _appliedTerm, _toldIndex) = (metadata.Index, metadata.Term, metadata.Index);
-            _giveUps.OnInstalled();
+            (_appliedIndex, _appliedTerm, _reportedIndex) = (metadata.Index, metadata.Term, metadata.Index);
+            _discards.OnInstalled();
             SetBlocking(null);
             Publish();
-            _copy.OnInstalled();
-            _copy.DropBareCommands(_appliedIndex);
+            _resync.OnInstalled();
+            _resync.DropLegacyCommands(_appliedIndex);
             RecordRevision();
-            ShowLag();
-            snapshots.Restart(metadata);
+            ThrottleLongReads();
+            snapshots.ResetCounters(metadata);
         }
 
         snapshots.OnInstalled();
         install.Restore.Release();
-        context.Election.Tell(new SnapshotInstalled(metadata));
+        host.Election.Tell(new SnapshotInstalled(metadata));
         Report(isPaused: _toApply.Count > 0);
     }
 
@@ -213,10 +213,10 @@ internal sealed class EntryApplier(ActorHost context, Replica node, IndexWaiters
     /// </summary>
     public void Report(bool isPaused = false)
     {
-        if (_refusedIndex > 0) return;
-        var (leases, waits) = (_store.Leases.TakeChanges(), waiters.TakeEnded(_appliedIndex));
+        if (_rejectedIndex > 0) return;
+        var (leases, waits) = (_store.Leases.TakeChanges(), waiters.TakeCompleted(_appliedIndex));
         if (leases is null && waits.IsEmpty && !isPaused && _ownWrites.Count == 0 && !_hasSkippedEntries) return;
-        context.Node.Tell(
+        host.Node.Tell(
             new StateApplied(leases, waits, isPaused) { OwnWrites = [.. _ownWrites], HasSkippedEntries = _hasSkippedEntries });
         _ownWrites.Clear();
         _hasSkippedEntries = false;
@@ -224,12 +224,12 @@ internal sealed class EntryApplier(ActorHost context, Replica node, IndexWaiters
 
     private void Publish()
     {
-        node.View.State = _store.Publish(_appliedIndex, _appliedTerm);
-        _store.Announce();
+        replica.View.State = _store.Publish(_appliedIndex, _appliedTerm);
+        _store.NotifyPublished();
         ReportPurge();
-        if (_store.Values?.New.HasBatch != true || context.AreValuesBeingWritten) return;
-        context.AreValuesBeingWritten = true;
-        context.Upkeep.Tell(NodeTick.Instance);
+        if (_store.Values?.WriteBuffer.HasBatch != true || host.AreValuesBeingWritten) return;
+        host.AreValuesBeingWritten = true;
+        host.Maintenance.Tell(NodeTick.Instance);
     }
 
     /// <summary>
@@ -239,9 +239,9 @@ internal sealed class EntryApplier(ActorHost context, Replica node, IndexWaiters
     private void ReportPurge()
     {
         var (revision, index) = _store.Compactions.LastPurge;
-        if (revision <= _reportedPurge || index <= node.Storage.RecoveredIndex) return;
+        if (revision <= _reportedPurge || index <= replica.Storage.RecoveredIndex) return;
         _reportedPurge = revision;
-        context.Upkeep.Tell(new PurgeWanted(revision));
+        host.Maintenance.Tell(new PurgeRequested(revision));
     }
 
     /// <summary>
@@ -249,15 +249,15 @@ internal sealed class EntryApplier(ActorHost context, Replica node, IndexWaiters
     /// </summary>
     private void RecordRevision()
     {
-        if (_giveUps.Logged.IsEmpty && _refusedIndex == 0) node.Revisions.Record(_appliedIndex, _store.Revision);
-        else node.Revisions.Forget();
+        if (_discards.Logged.IsEmpty && _rejectedIndex == 0) replica.Revisions.Record(_appliedIndex, _store.Revision);
+        else replica.Revisions.Reset();
     }
 
     private void SetBlocking(StoredValue? value)
     {
         _store.Values?.Blocking = value;
-        if (value is null) _store.Values?.Damaged.Lost.BlockedIndex = 0;
-        _healing = value is null ? null : _store.Values!.Damaged.Find(value) ?? Task.FromResult(true);
+        if (value is null) _store.Values?.RepairQueue.Lost.BlockedIndex = 0;
+        _repair = value is null ? null : _store.Values!.RepairQueue.Find(value) ?? Task.FromResult(true);
     }
 
     /// <summary>
@@ -267,45 +267,46 @@ internal sealed class EntryApplier(ActorHost context, Replica node, IndexWaiters
     /// </summary>
     private CommandResult? ContinueCommand(Entry entry)
     {
-        var isLost = _healing is { Result: false };
+        var isLost = _repair is { Result: false };
 
         // A command that blocks although its response is already omitted needs the value for its writes.
-        var isNeeded = _store.Current.IsAnswerOmitted;
-        if (_healing is not null) _store.Current.IsAnswerOmitted = isLost;
-        _healing = null;
+        var isNeeded = _store.Current.IsResponseOmitted;
+        if (_repair is not null) _store.Current.IsResponseOmitted = isLost;
+        _repair = null;
         if (!isLost || !isNeeded) return _store.Continue();
-        var consent = _giveUps.FindConsent((KeyVersion)_store.Current.BlockingValue!);
-        if (consent is null && (!snapshots.IsAlone || node.View.Members.Count > 1 || entry.Index <= node.Storage.RecoveredIndex))
+        var discarded = _discards.FindDiscardedValue((KeyVersion)_store.Current.BlockingValue!);
+        if (discarded is null
+            && (!snapshots.IsSingleMember || replica.View.Members.Count > 1 || entry.Index <= replica.Storage.RecoveredIndex))
         {
-            _store.Values!.Damaged.Lost.BlockedIndex = entry.Index;
+            _store.Values!.RepairQueue.Lost.BlockedIndex = entry.Index;
             return _store.Continue();
         }
 
-        _isRefusingAlone = true;
-        if (consent is not { } value) return _store.RefuseBlocked();
-        _giveUps.LogRefusal(entry.Index);
-        return Refuse(entry, [value]);
+        _isRejectingLocally = true;
+        if (discarded is not { } value) return _store.RejectBlocked();
+        _discards.LogRejection(entry.Index);
+        return Reject(entry, [value]);
     }
 
-    private CommandResult? Refuse(Entry entry, ImmutableArray<(byte[] Key, long Revision)> lost)
+    private CommandResult? Reject(Entry entry, ImmutableArray<(byte[] Key, long Revision)> lost)
     {
         SetBlocking(null);
-        return _store.Refuse(entry.Index, entry.Payload, lost);
+        return _store.RejectAndDiscardLostValues(entry.Index, entry.Payload, lost);
     }
 
-    private void OnRefusedAlone(long index)
+    private void OnRejectedLocally(long index)
     {
-        _isRefusingAlone = false;
-        context.Election.Tell(new EntryUnusable(index));
-        _refusedIndex = index;
-        snapshots.Need(index);
+        _isRejectingLocally = false;
+        host.Election.Tell(new EntryUnusable(index));
+        _rejectedIndex = index;
+        snapshots.RequireCovering(index);
     }
 
     private void ApplySlice()
     {
-        var (startedAt, firstIndex, answerBytes) = (context.Now, _appliedIndex, 0L);
-        var sliceTime = _appliedIndex < node.Storage.RecoveredIndex ? s_replaySliceTime : s_sliceTime;
-        while (_toApply.TryPeek(out var next) && TryApply(next.Entries[_nextEntryOffset], ref answerBytes))
+        var (startedAt, firstIndex, resultBytes) = (host.Now, _appliedIndex, 0L);
+        var sliceTime = _appliedIndex < replica.Storage.RecoveredIndex ? s_replaySliceTime : s_sliceTime;
+        while (_toApply.TryPeek(out var next) && TryApply(next.Entries[_nextEntryOffset], ref resultBytes))
         {
             if (++_nextEntryOffset == next.Entries.Length)
             {
@@ -313,32 +314,32 @@ internal sealed class EntryApplier(ActorHost context, Replica node, IndexWaiters
                 _toApply.Dequeue();
             }
 
-            if (_refusedIndex > 0 || _giveUps.Holds(_appliedIndex) || snapshots.WaitsForRest) break;
-            if (_toApply.Count == 0 || answerBytes >= AnswerBytesPerSlice || context.Now - startedAt >= sliceTime) break;
+            if (_rejectedIndex > 0 || _discards.MustWait(_appliedIndex) || snapshots.WaitsForCommandBoundary) break;
+            if (_toApply.Count == 0 || resultBytes >= ResultBytesPerSlice || host.Now - startedAt >= sliceTime) break;
         }
 
-        node.Tally.Applied += _appliedIndex - firstIndex;
+        replica.Metrics.Applied += _appliedIndex - firstIndex;
     }
 
     /// <summary>Returns false if the entry must wait, or is a long command that is not complete yet.</summary>
-    private bool TryApply(Entry entry, ref long answerBytes)
+    private bool TryApply(Entry entry, ref long resultBytes)
     {
         Invariant.Check(entry.Index == _appliedIndex + 1, $"entry {entry.Index} was applied after entry {_appliedIndex}");
         CommandResult? result = null;
         if (entry.Kind == EntryKind.Command)
         {
-            if (!_isCommandUnfinished && _copy.IsWantedInsteadOf(entry)) return false;
+            if (!_isCommandUnfinished && _resync.TryRequestSnapshotInsteadOf(entry)) return false;
             if (handlers is not null && !_isCommandUnfinished && !waiters.IsOwn(entry)) handlers.Schedule(entry);
-            result = _giveUps.Take(entry.Index) is { } giveUp ? Refuse(entry, giveUp.Values)
+            result = _discards.Take(entry.Index) is { } discard ? Reject(entry, discard.Values)
                 : _isCommandUnfinished ? ContinueCommand(entry)
                 : _store.Begin(entry.Index, entry.Payload, waiters.IsAwaited(entry.Index));
             _isCommandUnfinished = result is null;
             if (result is null) return false;
-            if (_isRefusingAlone) OnRefusedAlone(entry.Index);
+            if (_isRejectingLocally) OnRejectedLocally(entry.Index);
             if (_store.Values?.Blocking is not null) SetBlocking(null);
-            answerBytes += result.Payload.Length;
-            _giveUps.OnApplied(entry);
-            _copy.OnCommandApplied(entry);
+            resultBytes += result.Payload.Length;
+            _discards.OnApplied(entry);
+            _resync.OnCommandApplied(entry);
             _replay.OnCommandApplied(entry);
             if (result.IsSuccess && !waiters.IsOwn(entry) && WriteEnvelope.FindPutNumber(entry.Payload.Span, _session) is { } number)
                 _ownWrites.Add(new(number, result));
@@ -348,9 +349,9 @@ internal sealed class EntryApplier(ActorHost context, Replica node, IndexWaiters
             _store.RaiseLevel(entry.Index, FeatureLevel.Decode(entry.Payload.Span));
         }
 
-        waiters.EndCommands(entry, result, _store.Outcomes.Results);
+        waiters.CompleteCommands(entry, result, _store.Outcomes.Results);
         snapshots.Add(entry);
-        _untoldBytes += entry.SizeBytes;
+        _unreportedBytes += entry.SizeBytes;
         (_appliedIndex, _appliedTerm) = (entry.Index, entry.Term);
         RecordRevision();
         return true;

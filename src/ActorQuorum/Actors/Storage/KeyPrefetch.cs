@@ -11,7 +11,7 @@ namespace ActorQuorum.Actors.Storage;
 /// Warms the key index's cache for <see cref="EntryApplier"/>. When one put has missed the cache and must read the disk on the worker
 /// thread, the same job also looks up the keys of the puts queued behind it, so that those can be applied without a job each.
 /// </summary>
-internal sealed class KeyPrefetch(Replica node)
+internal sealed class KeyPrefetch(Replica replica)
 {
     private const int MaxFetchedEntries = 256;
     private const int MaxFetchedKeys = 1024;
@@ -29,8 +29,8 @@ internal sealed class KeyPrefetch(Replica node)
     /// </summary>
     public Action AddFetching(Action work, IEnumerable<Entry> waiting)
     {
-        var index = node.View.State.View.Index;
-        var first = node.View.State.AppliedIndex + 2;
+        var index = replica.View.State.View.Index;
+        var first = replica.View.State.AppliedIndex + 2;
         if (first <= _fetchedIndex) return work;
         List<Entry> next = [.. waiting.SkipWhile(entry => entry.Index < first).Take(MaxFetchedEntries)];
         return work + (() => Fetch(index, next));

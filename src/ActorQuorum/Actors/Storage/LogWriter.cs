@@ -13,9 +13,9 @@ namespace ActorQuorum.Actors.Storage;
 /// Without going through the actor, the disk thread reports a durable batch to the Raft core, sends the messages that had to wait for the
 /// flush, and starts the next batch.
 /// </remarks>
-internal sealed class LogWriter(ActorHost context, Replica node)
+internal sealed class LogWriter(ActorHost host, Replica replica)
 {
-    private readonly IDiskThread _disk = context.StartDisk("disk");
+    private readonly IDiskThread _disk = host.StartDiskThread("disk");
     private readonly Lock _gate = new();
     private List<PersistRequest> _next = [];
     private List<PersistRequest> _writing = [];
@@ -32,7 +32,7 @@ internal sealed class LogWriter(ActorHost context, Replica node)
 
     public void Add(PersistRequest persist)
     {
-        node.Disk?.Spend(GetSize(persist));
+        replica.Disk?.ChargeWrite(GetSize(persist));
         lock (_gate)
         {
             if (_closed is null) _next.Add(persist);
@@ -48,10 +48,10 @@ internal sealed class LogWriter(ActorHost context, Replica node)
     /// <summary>
     /// Writes a sync marker, which records in the log that the last batch was flushed. Returns false if the disk has other work.
     /// </summary>
-    public bool TryMark()
+    public bool TryWriteSyncMarker()
     {
         if (_next.Count > 0 || !TryEnter()) return false;
-        _disk.Run(node.Log.WriteSyncMark, Flush, WriteNext);
+        _disk.Run(replica.Log.WriteSyncMark, Flush, WriteNext);
         return true;
     }
 
@@ -91,55 +91,55 @@ internal sealed class LogWriter(ActorHost context, Replica node)
         }
 
         // All earlier batches are durable, so a batch without changes is durable at once.
-        if (_writing.Count == 0) _disk.Run(node.Log.Close, node.Log.Dispose, _closed!);
+        if (_writing.Count == 0) _disk.Run(replica.Log.Close, replica.Log.Dispose, _closed!);
         else if (_writing.TrueForAll(IsEmpty)) OnDurable();
         else WriteBatch();
     }
 
     private void WriteBatch()
     {
-        _writeBeganAt = context.Now;
-        context.LogWrite.Begin(_writeBeganAt);
-        var (write, flush, done) = _job ??= (() => node.Log.Write(_writing), Flush, OnWritten);
+        _writeBeganAt = host.Now;
+        host.LogWrite.Begin(_writeBeganAt);
+        var (write, flush, done) = _job ??= (() => replica.Log.Write(_writing), Flush, OnWritten);
         _disk.Run(write, flush, done);
     }
 
     private void Flush()
     {
-        var startedAt = context.Now;
-        node.Log.Flush();
-        node.Tally.FsyncSeconds.Record((context.Now - startedAt).TotalSeconds);
+        var startedAt = host.Now;
+        replica.Log.Flush();
+        replica.Metrics.FsyncSeconds.Record((host.Now - startedAt).TotalSeconds);
     }
 
     private void OnWritten()
     {
         var sizeBytes = 0L;
         foreach (var persist in _writing) sizeBytes += GetSize(persist);
-        node.Disk?.OnWritten(sizeBytes);
-        var now = context.Now;
-        node.View.RecentWrites.Add(sizeBytes, now - _writeBeganAt, now);
+        replica.Disk?.OnWritten(sizeBytes);
+        var now = host.Now;
+        replica.View.RecentWrites.Add(sizeBytes, now - _writeBeganAt, now);
         OnDurable();
     }
 
     private void OnDurable()
     {
-        var (last, trim) = (_writing[^1], node.Log.TakeTrimJob());
-        node.View.LogSizeBytes = node.Log.SizeBytes;
-        node.Tally.BatchEntries?.Record(_writing.Sum(persist => persist.Entries.Length));
-        context.Election.Tell(new Persisted(last.LastIndex, last.Generation, last.Sequence));
+        var (last, trim) = (_writing[^1], replica.Log.TakeTrimJob());
+        replica.View.LogSizeBytes = replica.Log.SizeBytes;
+        replica.Metrics.BatchEntries?.Record(_writing.Sum(persist => persist.Entries.Length));
+        host.Election.Tell(new Persisted(last.LastIndex, last.Generation, last.Sequence));
         foreach (var persist in _writing)
         {
             foreach (var message in persist.OnceDurable)
             {
-                var wasSent = node.Peers.Send(message);
-                node.Tally.FindPeer(message.To)?.RecordSend(wasSent);
+                var wasSent = replica.Peers.Send(message);
+                replica.Metrics.FindPeer(message.To)?.RecordSend(wasSent);
             }
         }
 
-        if (context.LogWrite.End(context.Now)) context.Node.Tell(RoundEnded.Instance);
+        if (host.LogWrite.End(host.Now)) host.Node.Tell(LogWriteCompleted.Instance);
 
         // Delete the segments that a snapshot covers on the maintenance disk thread, so that the next flush is not delayed.
-        if (trim is not null) context.Upkeep.Tell(new TrimLog(trim));
+        if (trim is not null) host.Maintenance.Tell(new TrimLog(trim));
         _writing.Clear();
         WriteNext();
     }

@@ -12,15 +12,15 @@ using Microsoft.Extensions.Logging;
 namespace ActorQuorum.Actors.Storage;
 
 /// <summary>
-/// Decides for the <see cref="StorageActor"/> when to take a snapshot, captures the state, and sends it to the <see cref="UpkeepActor"/> to
-/// be written.
+/// Decides for the <see cref="StorageActor"/> when to take a snapshot, captures the state, and sends it to the
+/// <see cref="MaintenanceActor"/> to be written.
 /// </summary>
 /// <remarks>
 /// As in any Raft system, a snapshot is due when the log has grown by enough entries or bytes. In this store a snapshot also flushes the
 /// LSM tree's memtables and lists the live files, so one is also taken when the memtables are full, when it would let files be deleted,
 /// when users or roles have changed, and on request.
 /// </remarks>
-internal sealed class SnapshotTrigger(ActorHost context, Replica node)
+internal sealed class SnapshotTrigger(ActorHost host, Replica replica)
 {
     /// <summary>The pause after a snapshot, as a multiple of the time that it took. This limits snapshots to 10% of the time.</summary>
     private const int PauseFactor = 9;
@@ -40,8 +40,8 @@ internal sealed class SnapshotTrigger(ActorHost context, Replica node)
     private static readonly TimeSpan s_maxWorkerTime = TimeSpan.FromSeconds(2);
 
     /// <summary>The membership as of the last applied entry. Its position is updated only when needed.</summary>
-    private SnapshotMetadata _metadata = node.Storage.Durable.Snapshot;
-    private (long Index, long Term) _applied = (node.Storage.Durable.Snapshot.Index, node.Storage.Durable.Snapshot.Term);
+    private SnapshotMetadata _metadata = replica.Storage.Durable.Snapshot;
+    private (long Index, long Term) _applied = (replica.Storage.Durable.Snapshot.Index, replica.Storage.Durable.Snapshot.Term);
     private long _entriesSince;
     private long _bytesSince;
     private long _versionsBefore;
@@ -51,64 +51,64 @@ internal sealed class SnapshotTrigger(ActorHost context, Replica node)
     private TimeSpan _notBefore;
     private TimeSpan _retryAt;
     private long _neededIndex;
-    private AuthState _savedUsers = node.View.State.View.Auth;
+    private AuthState _savedUsers = replica.View.State.View.Auth;
     private TimeSpan _usersNotBefore;
 
     /// <summary>Whether the newest snapshot still contains values that are now in files, or refers to their old locations.</summary>
-    private bool _haveValuesMoved = node.Snapshots?.Newest is { References: null } && node.View.State.View.Keys.Sizes.DiskBytes > 0;
-    private long _capturedBytes = node.View.State.StoreBytes;
+    private bool _haveValuesMoved = replica.Snapshots?.Newest is { References: null } && replica.View.State.View.Keys.Sizes.DiskBytes > 0;
+    private long _capturedBytes = replica.View.State.StoreBytes;
 
     /// <summary>Whether a snapshot is needed, or would free disk space, although the log may not have grown.</summary>
-    public bool IsWanted => node.Snapshots is not null && node.View.State is var state
+    public bool IsWanted => replica.Snapshots is not null && replica.View.State is var state
         && ((_haveValuesMoved && state.View.Level >= FeatureLevel.ValueFiles) || 2 * (state.StoreBytes + MinGainBytes) < _capturedBytes
-            || !Covers(_neededIndex) || (!_isCapturing && (state.View.Index.Older.MemoryBytes > 0 || HasFailedForRoom)));
+            || !Covers(_neededIndex) || (!_isCapturing && (state.View.Index.Older.MemoryBytes > 0 || HasFailedOnFullDisk)));
 
     /// <summary>
     /// Whether users or roles have changed since the last snapshot. A node that restarts without a leader knows only those in its snapshot.
     /// </summary>
     public bool HasUnsavedUsers =>
-        node.Snapshots is not null && !node.SnapshotOptions.IgnoresUsers && node.View.State.View.Auth is var users
+        replica.Snapshots is not null && !replica.SnapshotOptions.IgnoresUsers && replica.View.State.View.Auth is var users
         && users.Version != _savedUsers.Version && (users.IsEnabled || _savedUsers.IsEnabled);
 
     public bool IsCapturing => _isCapturing;
 
     /// <summary>Whether a snapshot is due, but must wait because a command is only partly applied.</summary>
-    public bool WaitsForRest { get; private set; }
+    public bool WaitsForCommandBoundary { get; private set; }
 
     /// <summary>Whether the cluster had a single member at the last applied entry.</summary>
-    public bool IsAlone => _metadata.Membership.Members.Length == 1;
+    public bool IsSingleMember => _metadata.Membership.Members.Length == 1;
 
     /// <summary>
     /// Whether the last snapshot failed on a full disk. Only a later snapshot clears that problem, so even an idle node must retry.
     /// </summary>
-    private bool HasFailedForRoom => !Covers(_metadata.Index) && node.View.Problems.Find(ProblemKind.UpkeepBlocked) is not null;
+    private bool HasFailedOnFullDisk => !Covers(_metadata.Index) && replica.View.Problems.Find(ProblemKind.UpkeepBlocked) is not null;
 
     private SnapshotMetadata Metadata => _metadata with { Index = _applied.Index, Term = _applied.Term };
 
     /// <summary>Whether the disk is nearly full, and a snapshot would be smaller than the log that it replaces.</summary>
-    private bool WouldFreeDisk => node.View.DiskSpace != DiskSpace.Enough && _bytesSince > node.View.State.MemoryBytes;
+    private bool WouldFreeDisk => replica.View.DiskSpace != DiskSpace.Enough && _bytesSince > replica.View.State.MemoryBytes;
 
     /// <summary>
     /// Whether the log uses disk space that the store needs, and a snapshot would be smaller. The usual pause is then skipped.
     /// </summary>
-    private bool IsLogTooLong => node.Disk?.IsLogTooLong(_bytesSince) == true && _bytesSince > node.View.State.MemoryBytes;
+    private bool IsLogTooLong => replica.Disk?.IsLogTooLong(_bytesSince) == true && _bytesSince > replica.View.State.MemoryBytes;
 
     /// <summary>Whether flushing the memtable would use a large part of a small disk.</summary>
-    private bool IsTreeTooLarge =>
-        node.Store.Files.WantsIndexFiles && node.Disk?.IsTreeTooLarge(node.View.State.View.Index.History.WrittenBytes) == true;
+    private bool IsMemtableTooLarge =>
+        replica.Store.Files.WantsIndexFiles && replica.Disk?.IsMemtableTooLarge(replica.View.State.View.Index.History.WrittenBytes) == true;
 
     /// <summary>
     /// Whether large deletes have left sealed memtables that use much memory, or that keep many layers from being merged.
     /// </summary>
-    private bool HasManyTrees => node.View.State.View.Index.Older is { HasTrees: true } layers
-        && (layers.All.Length >= MergePlanner.MaxLayers || layers.MemoryBytes >= node.Store.Values!.Options.IndexMemoryBytes);
+    private bool HasManyMemtables => replica.View.State.View.Index.Older is { HasMemtables: true } layers
+        && (layers.All.Length >= MergePlanner.MaxLayers || layers.MemoryBytes >= replica.Store.Values!.Options.IndexMemoryBytes);
 
     /// <summary>
     /// Whether the node is replaying its log and has the disk space to finish first. A snapshot would slow the replay, and be outdated at
     /// once.
     /// </summary>
-    private bool WaitsForReplay => _applied.Index < node.ReplayEnd && node.View.DiskSpace == DiskSpace.Enough
-        && node.Disk is not { IsNearReserve: true } && Covers(_neededIndex);
+    private bool WaitsForReplay => _applied.Index < replica.ReplayEnd && replica.View.DiskSpace == DiskSpace.Enough
+        && replica.Disk is not { IsNearReserve: true } && Covers(_neededIndex);
 
     public void Add(Entry applied)
     {
@@ -123,9 +123,9 @@ internal sealed class SnapshotTrigger(ActorHost context, Replica node)
     public void Request() => _isRequested = true;
 
     /// <summary>Keeps taking snapshots until one covers the applied entry at this index.</summary>
-    public void Need(long index) => _neededIndex = Math.Max(_neededIndex, index);
+    public void RequireCovering(long index) => _neededIndex = Math.Max(_neededIndex, index);
 
-    public bool Covers(long index) => index <= (node.Snapshots?.Newest?.Header.Index ?? 0);
+    public bool Covers(long index) => index <= (replica.Snapshots?.Newest?.Header.Index ?? 0);
 
     public void OnValuesMoved() => _haveValuesMoved = true;
 
@@ -134,7 +134,7 @@ internal sealed class SnapshotTrigger(ActorHost context, Replica node)
     /// </summary>
     public void OnInstalled()
     {
-        if (node.View.State.View.Index is { Sizes.DiskBytes: > 0 } or { HasFiles: true }) OnValuesMoved();
+        if (replica.View.State.View.Index is { Sizes.DiskBytes: > 0 } or { HasFiles: true }) OnValuesMoved();
     }
 
     /// <summary>Requests a snapshot without the usual pause, because maintenance needs the space of the replaced files.</summary>
@@ -146,54 +146,54 @@ internal sealed class SnapshotTrigger(ActorHost context, Replica node)
 
     public void OnEnded(TimeSpan duration)
     {
-        (_isCapturing, _notBefore) = (false, context.Now + (duration * PauseFactor));
-        if (!Covers(_metadata.Index)) _retryAt = context.Now + s_pauseAfterFailure;
+        (_isCapturing, _notBefore) = (false, host.Now + (duration * PauseFactor));
+        if (!Covers(_metadata.Index)) _retryAt = host.Now + s_pauseAfterFailure;
     }
 
-    public void Restart(SnapshotMetadata metadata)
+    public void ResetCounters(SnapshotMetadata metadata)
     {
         (_metadata, _applied) = (metadata, (metadata.Index, metadata.Term));
         (_entriesSince, _bytesSince, _workerTimeSince) = (0, 0, TimeSpan.Zero);
-        (_haveValuesMoved, _capturedBytes, _versionsBefore) = (false, node.View.State.StoreBytes, node.Store.Index.VersionsWritten);
+        (_haveValuesMoved, _capturedBytes, _versionsBefore) = (false, replica.View.State.StoreBytes, replica.Store.Index.VersionsWritten);
     }
 
     public void TakeIfDue()
     {
-        WaitsForRest = false;
+        WaitsForCommandBoundary = false;
         if (_isCapturing || _applied.Index == 0) return;
-        if (HasUnsavedUsers && context.Now >= _usersNotBefore && !WaitsForReplay)
+        if (HasUnsavedUsers && host.Now >= _usersNotBefore && !WaitsForReplay)
         {
-            (_savedUsers, _usersNotBefore) = (node.View.State.View.Auth, context.Now + s_pauseForUsers);
-            Need(_applied.Index);
+            (_savedUsers, _usersNotBefore) = (replica.View.State.View.Auth, host.Now + s_pauseForUsers);
+            RequireCovering(_applied.Index);
         }
 
-        var isIndexFull = (node.Store.Files.IndexFullness >= 1 || IsTreeTooLarge || HasManyTrees) && context.Now >= _retryAt;
+        var isIndexFull = (replica.Store.Files.MemtableFullness >= 1 || IsMemtableTooLarge || HasManyMemtables) && host.Now >= _retryAt;
         if (!(_isRequested || isIndexFull || ((IsDue() || IsLogTooLong) && !WaitsForReplay))) return;
-        WaitsForRest = node.Store.Outcomes.Parts.IsOpenAt(_applied.Index);
-        if (WaitsForRest) return;
-        if (node.Store.Files.WantsIndexFiles && !TrySealIndex()) return;
-        Restart(Metadata);
-        if (node.Snapshots is null && !_isRequested)
+        WaitsForCommandBoundary = replica.Store.Outcomes.Parts.IsOpenAt(_applied.Index);
+        if (WaitsForCommandBoundary) return;
+        if (replica.Store.Files.WantsIndexFiles && !TrySealIndex()) return;
+        ResetCounters(Metadata);
+        if (replica.Snapshots is null && !_isRequested)
         {
             // A node without a disk keeps no snapshots. It creates one when a follower needs it.
-            context.Election.Tell(new SnapshotTaken(_applied.Index));
+            host.Election.Tell(new SnapshotTaken(_applied.Index));
             return;
         }
 
         (_isCapturing, _isRequested) = (true, false);
-        context.Upkeep.Tell(new TakeSnapshot(node.Store.Files.CaptureOwn(), _metadata));
+        host.Maintenance.Tell(new TakeSnapshot(replica.Store.Files.CaptureOwn(), _metadata));
     }
 
     private bool TrySealIndex()
     {
-        WaitsForRest = !node.Store.Current.IsIndexAtRest;
-        if (WaitsForRest) return false;
-        var state = node.View.State;
+        WaitsForCommandBoundary = !replica.Store.Current.IsIndexIdle;
+        if (WaitsForCommandBoundary) return false;
+        var state = replica.View.State;
         if (!state.View.Index.HasFiles)
-            node.StorageLogger.LogInformation("{Node} is moving its {Keys} keys to index files.", node.Name, state.View.Keys.Live);
-        node.Store.Files.SealIndex();
-        node.View.State = node.Store.Publish(state.AppliedIndex, state.AppliedTerm);
-        node.Store.Announce();
+            replica.StorageLogger.LogInformation("{Node} is moving its {Keys} keys to index files.", replica.Name, state.View.Keys.Live);
+        replica.Store.Files.SealIndex();
+        replica.View.State = replica.Store.Publish(state.AppliedIndex, state.AppliedTerm);
+        replica.Store.NotifyPublished();
         return true;
     }
 
@@ -201,8 +201,8 @@ internal sealed class SnapshotTrigger(ActorHost context, Replica node)
     /// Returns whether a regular snapshot is due. A node without a disk skips the pause once its in-memory log has grown by half the quota.
     /// </summary>
     private bool IsDue() =>
-        (_entriesSince >= node.SnapshotOptions.Entries || _bytesSince >= node.SnapshotOptions.SizeBytes || WouldFreeDisk
-            || node.Store.Index.VersionsWritten - _versionsBefore >= Math.Max(MaxChanges, 2L * node.SnapshotOptions.Entries)
-            || (IsWanted && context.Now >= _retryAt) || (_workerTimeSince >= s_maxWorkerTime && _entriesSince > 0))
-        && (context.Now >= _notBefore || (node.Snapshots is null && _bytesSince >= node.Store.Limits.QuotaBytes / 2));
+        (_entriesSince >= replica.SnapshotOptions.Entries || _bytesSince >= replica.SnapshotOptions.SizeBytes || WouldFreeDisk
+            || replica.Store.Index.VersionsWritten - _versionsBefore >= Math.Max(MaxChanges, 2L * replica.SnapshotOptions.Entries)
+            || (IsWanted && host.Now >= _retryAt) || (_workerTimeSince >= s_maxWorkerTime && _entriesSince > 0))
+        && (host.Now >= _notBefore || (replica.Snapshots is null && _bytesSince >= replica.Store.Limits.QuotaBytes / 2));
 }

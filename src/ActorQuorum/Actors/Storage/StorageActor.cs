@@ -17,8 +17,8 @@ internal sealed class StorageActor : TurnActor
 {
     private static readonly TimeSpan s_idleBeforeMark = TimeSpan.FromSeconds(1);
 
-    private readonly ActorHost _context;
-    private readonly Replica _node;
+    private readonly ActorHost _host;
+    private readonly Replica _replica;
     private readonly IndexWaiters _waiters = new();
     private readonly LogWriter _writer;
     private readonly SnapshotTrigger _snapshots;
@@ -30,14 +30,14 @@ internal sealed class StorageActor : TurnActor
     private TimeSpan? _unmarkedSince = TimeSpan.Zero;
     private bool _isStopping;
 
-    public StorageActor(ActorHost context, Replica node, HandlerThread? handlers = null)
-        : base(context, node.Options.Limits.TurnMessages)
+    public StorageActor(ActorHost host, Replica replica, HandlerThread? handlers = null)
+        : base(host, replica.Options.Limits.TurnMessages)
     {
-        (_context, _node) = (context, node);
-        _writer = new(context, node);
-        _snapshots = new(context, node);
-        _applier = new(context, node, _waiters, _snapshots, handlers is null ? null : new(context, node, handlers));
-        context.IsStorageBusy = true;
+        (_host, _replica) = (host, replica);
+        _writer = new(host, replica);
+        _snapshots = new(host, replica);
+        _applier = new(host, replica, _waiters, _snapshots, handlers is null ? null : new(host, replica, handlers));
+        host.IsStorageBusy = true;
     }
 
     protected override void Handle(object message)
@@ -47,7 +47,7 @@ internal sealed class StorageActor : TurnActor
             case PersistWork work: Persist(work); break;
             case OutcomesAppended(var index, var term, var ids): _waiters.AddOutcomes(index, term, ids); break;
             case ApplyWork(var entries): _applier.Add(entries); break;
-            case GiveUpsChanged(var logged): _applier.SetGiveUps(logged); break;
+            case DiscardCommandsChanged(var logged): _applier.SetDiscardCommands(logged); break;
             case IndexAdvanced: _applier.EndPause(); break;
             case ApplyMore: _applier.Continue(); break;
             case BackgroundWorkDone(var startedAt): _applier.OnBackgroundWorkDone(startedAt); break;
@@ -65,10 +65,10 @@ internal sealed class StorageActor : TurnActor
                 _applier.EndPause();
                 break;
             case SnapshotRequested: _snapshots.Request(); break;
-            case SnapshotNeeded(var index): _snapshots.Need(index); break;
+            case SnapshotNeeded(var index): _snapshots.RequireCovering(index); break;
             case ValuesMoved: _snapshots.OnValuesMoved(); break;
             case FilesReplaced: _snapshots.OnFilesReplaced(); break;
-            case StateWanted: _applier.AwaitOtherState(); break;
+            case LeaderStateRequired: _applier.AwaitLeaderState(); break;
             case InstallState install: _applier.Install(install); break;
             case StopStorage(var stopped):
                 _isStopping = true;
@@ -82,18 +82,18 @@ internal sealed class StorageActor : TurnActor
     {
         if (_isStopping) return;
         _writer.Start();
-        if (!_node.Store.Files.IndexChanges.IsEmpty) _applier.FreeMemory();
-        _node.Disk?.SnapshotBytes = _node.Snapshots?.Newest is { References: not null } newest ? newest.SizeBytes : 0;
-        var (view, space) = (_node.View, _node.Disk?.Measure() ?? DiskSpace.Enough);
-        _node.Store.Limits.DiskRoomBytes = _node.Disk?.RoomBytes;
+        if (!_replica.Store.Files.IndexChanges.IsEmpty) _applier.FreeMemory();
+        _replica.Disk?.SnapshotBytes = _replica.Snapshots?.Newest is { References: not null } newest ? newest.SizeBytes : 0;
+        var (view, space) = (_replica.View, _replica.Disk?.Measure() ?? DiskSpace.Enough);
+        _replica.Store.Limits.FreeDiskBytes = _replica.Disk?.WritableBytes;
         if (space != view.DiskSpace)
         {
             view.DiskSpace = space;
-            _context.Node.Tell(new DiskSpaceChanged());
+            _host.Node.Tell(new DiskSpaceChanged());
         }
 
         if (_applier.AllowsSnapshot) _snapshots.TakeIfDue();
-        _context.IsStorageBusy = _unmarkedSince is not null || _node.Disk is { IsNearReserve: true } || view.State.IsFreeing
+        _host.IsStorageBusy = _unmarkedSince is not null || _replica.Disk is { IsNearReserve: true } || view.State.IsFreeing
             || _snapshots.IsWanted || _snapshots.HasUnsavedUsers || _applier.IsBlocked;
     }
 
@@ -101,7 +101,7 @@ internal sealed class StorageActor : TurnActor
     {
         foreach (var accepted in work.Accepted) _waiters.AddCommand(accepted);
         _writer.Add(work.Persist);
-        _unmarkedSince = _context.Now;
+        _unmarkedSince = _host.Now;
     }
 
     /// <summary>
@@ -109,10 +109,10 @@ internal sealed class StorageActor : TurnActor
     /// </summary>
     private void OnTick()
     {
-        if (_node.View.State.IsFreeing) _applier.FreeMemory();
+        if (_replica.View.State.IsFreeing) _applier.FreeMemory();
         if (_applier.IsBlocked) _applier.Continue();
-        _applier.ShowLag();
-        if (_context.Now - _unmarkedSince >= s_idleBeforeMark && _node.View.DiskSpace == DiskSpace.Enough && _writer.TryMark())
+        _applier.ThrottleLongReads();
+        if (_host.Now - _unmarkedSince >= s_idleBeforeMark && _replica.View.DiskSpace == DiskSpace.Enough && _writer.TryWriteSyncMarker())
             _unmarkedSince = null;
     }
 }

@@ -11,7 +11,7 @@ namespace ActorQuorum.Actors.Upkeep;
 
 /// <summary>
 /// Physically erases deleted Akka.Persistence events from all files of this member, when a client requests a purge. It runs in the
-/// <see cref="UpkeepActor"/>.
+/// <see cref="MaintenanceActor"/>.
 /// </summary>
 /// <remarks>
 /// <list type="number">
@@ -25,9 +25,9 @@ internal sealed class FilePurger
 {
     private static readonly TimeSpan s_period = TimeSpan.FromMilliseconds(250);
 
-    private readonly ActorHost _context;
-    private readonly Replica _node;
-    private readonly UpkeepDisk _disk;
+    private readonly ActorHost _host;
+    private readonly Replica _replica;
+    private readonly MaintenanceDiskQueue _disk;
     private readonly ValueReclaimer? _values;
     private readonly IndexReclaimer? _index;
     private long _wantedRevision;
@@ -35,35 +35,35 @@ internal sealed class FilePurger
     private OldFiles? _old;
     private long _trimmedIndex;
     private bool _isWaitingForDisk;
-    private TimeSpan _nextLook;
+    private TimeSpan _nextCheck;
 
-    public FilePurger(ActorHost context, Replica node, UpkeepDisk disk, ValueReclaimer? values, IndexReclaimer? index)
+    public FilePurger(ActorHost host, Replica replica, MaintenanceDiskQueue disk, ValueReclaimer? values, IndexReclaimer? index)
     {
-        _context = context;
-        _node = node;
+        _host = host;
+        _replica = replica;
         _disk = disk;
         _values = values;
         _index = index;
         index?.IsSweepNeeded = IsSweepNeeded;
     }
 
-    public bool IsBusy => _wantedRevision > _node.View.PurgedRevision;
+    public bool IsBusy => _wantedRevision > _replica.View.PurgedRevision;
 
-    private bool IsPurging => _revision > _node.View.PurgedRevision;
+    private bool IsPurging => _revision > _replica.View.PurgedRevision;
 
     private bool HasDroppedVersions =>
-        _node.View.State.View.Index.HasFiles ? _index!.SweptJournals >= _revision : !_node.View.State.IsFreeing;
+        _replica.View.State.View.Index.HasFiles ? _index!.SweptJournals >= _revision : !_replica.View.State.IsFreeing;
 
     /// <summary>Requests a purge up to a revision. A running purge completes first, so that frequent requests cannot starve it.</summary>
     public void Request(long revision) => _wantedRevision = revision;
 
     public void Continue()
     {
-        if (!IsBusy || _isWaitingForDisk || _context.Now < _nextLook) return;
-        _nextLook = _context.Now + s_period;
+        if (!IsBusy || _isWaitingForDisk || _host.Now < _nextCheck) return;
+        _nextCheck = _host.Now + s_period;
         if (!IsPurging) _revision = _wantedRevision;
-        if (_node.Storage.Log is not WriteAheadLog log) End();
-        else if (_old is { } old) Look(log, old);
+        if (_replica.Storage.Log is not WriteAheadLog log) End();
+        else if (_old is { } old) CheckProgress(log, old);
         else if (HasDroppedVersions) MarkOldFiles(log);
     }
 
@@ -71,7 +71,7 @@ internal sealed class FilePurger
     {
         if (!IsPurging) return false;
         if (_old is not { } old) return !HasDroppedVersions;
-        return _node.View.State.View.Index.Older.Files.Any(file => file.File.Number <= old.LastNumber);
+        return _replica.View.State.View.Index.Older.Files.Any(file => file.File.Number <= old.LastNumber);
     }
 
     /// <summary>
@@ -79,15 +79,15 @@ internal sealed class FilePurger
     /// </summary>
     private void MarkOldFiles(WriteAheadLog log)
     {
-        var values = _node.Store.Values;
+        var values = _replica.Store.Values;
         OldFiles? old = null;
         Run(
             () =>
             {
-                values?.New.WriteAll();
+                values?.WriteBuffer.WriteAll();
                 values?.Writer.Seal();
-                if (values is { New: { LacksRoom: true, SizeBytes: > 0 } }) return;
-                old = new(values?.Files.ListDirectory().DefaultIfEmpty().Max() ?? 0, log.EndSegment(), _node.View.State.AppliedIndex);
+                if (values is { WriteBuffer: { IsDiskFull: true, SizeBytes: > 0 } }) return;
+                old = new(values?.Files.ListDirectory().DefaultIfEmpty().Max() ?? 0, log.EndSegment(), _replica.View.State.AppliedIndex);
             },
             () =>
             {
@@ -96,7 +96,7 @@ internal sealed class FilePurger
             });
     }
 
-    private void Look(WriteAheadLog log, OldFiles old)
+    private void CheckProgress(WriteAheadLog log, OldFiles old)
     {
         var hasOldSegment = true;
         var hasOtherFiles = true;
@@ -105,11 +105,11 @@ internal sealed class FilePurger
             {
                 hasOldSegment = log.HasSegmentUpTo(old.LastSegment);
                 hasOtherFiles = !TryDeleteReplacedState() || HasSnapshotUpTo(old.LastIndex)
-                    || _node.Store.Values?.Files.ListDirectory().Any(number => number <= old.LastNumber) == true;
+                    || _replica.Store.Values?.Files.ListDirectory().Any(number => number <= old.LastNumber) == true;
                 if (hasOldSegment || hasOtherFiles) return;
 
                 // A power loss would bring deleted files back. The log flushes its own deletions.
-                _node.Store.Values?.Files.FlushDirectory();
+                _replica.Store.Values?.Files.FlushDirectory();
                 _disk.Snapshots.Files.FlushDirectory(_disk.Snapshots.Directory);
             },
             () =>
@@ -120,14 +120,14 @@ internal sealed class FilePurger
     }
 
     /// <summary>
-    /// Deletes the backup that <see cref="ReplacedState"/> saved before a repair, because it can contain the deleted events too.
+    /// Deletes the backup that <see cref="DivergedStateBackup"/> saved before a repair, because it can contain the deleted events too.
     /// </summary>
     private bool TryDeleteReplacedState()
     {
         var files = _disk.Snapshots.Files;
-        var root = _node.Options.DataDirectory;
-        if (!files.List(root).Contains(ReplacedState.FileName)) return true;
-        if (!files.TryDelete(Path.Combine(root, ReplacedState.FileName))) return false;
+        var root = _replica.Options.DataDirectory;
+        if (!files.List(root).Contains(DivergedStateBackup.FileName)) return true;
+        if (!files.TryDelete(Path.Combine(root, DivergedStateBackup.FileName))) return false;
         files.FlushDirectory(root);
         return true;
     }
@@ -147,21 +147,21 @@ internal sealed class FilePurger
     /// </summary>
     private void TrimLog(OldFiles old)
     {
-        var appliedIndex = _node.View.State.AppliedIndex;
+        var appliedIndex = _replica.View.State.AppliedIndex;
         var isTrimming = _trimmedIndex > (_disk.Snapshots.Newest?.Header.Index ?? 0);
         if (isTrimming || appliedIndex <= Math.Max(old.LastIndex, _trimmedIndex)) return;
         _trimmedIndex = appliedIndex;
-        _context.Election.Tell(new EntryUnusable(appliedIndex));
-        _context.Storage.Tell(new SnapshotNeeded(appliedIndex));
+        _host.Election.Tell(new EntryUnusable(appliedIndex));
+        _host.Storage.Tell(new SnapshotNeeded(appliedIndex));
     }
 
     private void End()
     {
         _old = null;
         _values?.EmptiesUpTo = 0;
-        _node.View.PurgedRevision = _revision;
-        _node.StorageLogger.LogInformation(
-            "{Node} has purged its files of the events that were deleted before revision {Revision}.", _node.Name, _revision);
+        _replica.View.PurgedRevision = _revision;
+        _replica.StorageLogger.LogInformation(
+            "{Node} has purged its files of the events that were deleted before revision {Revision}.", _replica.Name, _revision);
     }
 
     private void Run(Action work, Action then)

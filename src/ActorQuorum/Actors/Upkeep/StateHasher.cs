@@ -8,12 +8,12 @@ namespace ActorQuorum.Actors.Upkeep;
 
 /// <summary>
 /// Hashes the store at a given revision, like etcd's <c>HashKV</c>, so that members can detect diverged state. It runs in the
-/// <see cref="UpkeepActor"/> in rate-limited steps, and sends the result to the <see cref="NodeActor"/>. A new request replaces the one in
-/// progress.
+/// <see cref="MaintenanceActor"/> in rate-limited steps, and sends the result to the <see cref="NodeActor"/>. A new request replaces the
+/// one in progress.
 /// </summary>
-internal sealed class StateHasher(ActorHost context, Replica node, UpkeepDisk disk)
+internal sealed class StateHasher(ActorHost host, Replica replica, MaintenanceDiskQueue disk)
 {
-    private readonly ByteRateLimiter _hashRate = new(node.SnapshotOptions.RateBytes);
+    private readonly ByteRateLimiter _hashRate = new(replica.SnapshotOptions.RateBytes);
     private HashJob? _hashJob;
 
     public bool IsBusy => _hashJob is not null;
@@ -26,10 +26,11 @@ internal sealed class StateHasher(ActorHost context, Replica node, UpkeepDisk di
 
     public void Continue()
     {
-        if (_hashJob is not { IsBusy: false } job || !_hashRate.HasCapacity(context.Now)) return;
+        if (_hashJob is not { IsBusy: false } job || !_hashRate.HasCapacity(host.Now)) return;
         job.IsBusy = true;
         var before = job.Scan.HashedBytes;
-        disk.Run(() => job.HasMore = job.Scan.Advance(UpkeepDisk.PieceBytes), () => OnPieceHashed(job, job.Scan.HashedBytes - before));
+        disk.Run(
+            () => job.HasMore = job.Scan.Advance(MaintenanceDiskQueue.PieceBytes), () => OnPieceHashed(job, job.Scan.HashedBytes - before));
     }
 
     private void OnPieceHashed(HashJob job, long sizeBytes)
@@ -40,7 +41,7 @@ internal sealed class StateHasher(ActorHost context, Replica node, UpkeepDisk di
         if (_hashJob == job)
         {
             _hashJob = null;
-            context.Node.Tell(new StateHashed(job.Work.Requester, job.Work.Request.Number, job.Scan.Finish()));
+            host.Node.Tell(new StateHashed(job.Work.Requester, job.Work.Request.Number, job.Scan.Finish()));
         }
 
         job.Scan.Dispose();

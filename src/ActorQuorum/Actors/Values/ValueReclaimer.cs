@@ -11,17 +11,17 @@ using Microsoft.Extensions.Logging;
 namespace ActorQuorum.Actors.Values;
 
 /// <summary>
-/// Garbage collection for the value files, which hold large values outside the key index. It is part of <see cref="ValueKeeper"/>.
+/// Garbage collection for the value files, which hold large values outside the key index. It is part of <see cref="ValueFileMaintenance"/>.
 /// </summary>
 /// <remarks>
 /// <list type="number">
 /// <item>It decides when MVCC compaction has left enough obsolete values to be worth reclaiming.</item>
-/// <item>A rate-limited <see cref="ReclaimPass"/> copies the live values out of the affected files. If the index is in SSTables,
+/// <item>A rate-limited <see cref="ValueFileGcPass"/> copies the live values out of the affected files. If the index is in SSTables,
 /// <see cref="IndexReclaimer"/> moves them during a merge instead.</item>
 /// <item>It deletes the emptied files once no snapshot refers to them.</item>
 /// </list>
 /// </remarks>
-internal sealed class ValueReclaimer(ActorHost context, Replica node, UpkeepDisk disk, SnapshotTaker taker, ValueStore values)
+internal sealed class ValueReclaimer(ActorHost host, Replica replica, MaintenanceDiskQueue disk, SnapshotTaker taker, ValueStore values)
 {
     /// <summary>Each start of the node leaves a small file. They are merged when there are more than this many.</summary>
     private const int MaxSmallFiles = 16;
@@ -33,10 +33,10 @@ internal sealed class ValueReclaimer(ActorHost context, Replica node, UpkeepDisk
     private static readonly TimeSpan s_period = TimeSpan.FromMilliseconds(250);
     private static readonly TimeSpan s_pauseAfterFailure = TimeSpan.FromSeconds(10);
 
-    private readonly ByteRateLimiter _rate = new(node.Options.Log.MaintenanceRateBytes);
-    private ReclaimPass? _pass;
+    private readonly ByteRateLimiter _rate = new(replica.Options.Log.MaintenanceRateBytes);
+    private ValueFileGcPass? _pass;
     private bool _isBusy;
-    private TimeSpan _nextLook;
+    private TimeSpan _nextCheck;
     private TimeSpan _nextPass;
 
     /// <summary>
@@ -46,18 +46,20 @@ internal sealed class ValueReclaimer(ActorHost context, Replica node, UpkeepDisk
 
     /// <summary>The space to keep free for the next snapshot, which can be larger than the newest one.</summary>
     private long SnapshotBytes =>
-        disk.Snapshots.Newest is { References: not null, SizeBytes: var bytes } ? bytes + Math.Min(bytes, UpkeepDisk.PieceBytes) : 0;
+        disk.Snapshots.Newest is { References: not null, SizeBytes: var bytes }
+            ? bytes + Math.Min(bytes, MaintenanceDiskQueue.PieceBytes)
+            : 0;
 
     /// <summary>Whether a long read still uses an SSTable that a merge has replaced, and therefore the old locations of values.</summary>
     private bool HasOldReaders =>
-        values.Files.Indexes.Where(file => file.HasReaders).Except(node.View.State.View.Index.Older.Files.Select(run => run.File)).Any();
+        values.Files.Indexes.Where(file => file.HasReaders).Except(replica.View.State.View.Index.Older.Files.Select(run => run.File)).Any();
 
-    public bool IsShort => node.View.DiskSpace != DiskSpace.Enough || node.Disk is { IsCrowded: true };
+    public bool IsLowOnSpace => replica.View.DiskSpace != DiskSpace.Enough || replica.Disk is { LacksSpaceForLogCopy: true };
 
     /// <summary>
     /// The pass that is due if the index is in SSTables, or null. <see cref="IndexReclaimer"/> carries it out during a merge.
     /// </summary>
-    public ReclaimPass? Wanted { get; private set; }
+    public ValueFileGcPass? RequestedPass { get; private set; }
 
     /// <summary>For a purge, the files up to this number are emptied, however little garbage they have.</summary>
     public int EmptiesUpTo { get; set; }
@@ -68,41 +70,41 @@ internal sealed class ValueReclaimer(ActorHost context, Replica node, UpkeepDisk
     /// </summary>
     public long GetMinGarbageBytes(long indexBytes)
     {
-        if (node.View.DiskSpace != DiskSpace.Enough || node.Disk is { IsAtLimit: true }) return 0;
-        return indexBytes / (node.Disk is { IsShort: true } ? GarbageDivisorIfShort : GarbageDivisor);
+        if (replica.View.DiskSpace != DiskSpace.Enough || replica.Disk is { IsAtLimit: true }) return 0;
+        return indexBytes / (replica.Disk is { IsLowOnSpace: true } ? GarbageDivisorIfShort : GarbageDivisor);
     }
 
     public void Continue()
     {
-        if (!_isBusy && context.Now >= _nextLook) Look();
-        if (_isBusy || _pass is not { } pass || !_rate.HasCapacity(context.Now)) return;
+        if (!_isBusy && host.Now >= _nextCheck) CheckFiles();
+        if (_isBusy || _pass is not { } pass || !_rate.HasCapacity(host.Now)) return;
         var spentBytes = 0L;
-        Run(() => spentBytes = pass.Advance(() => node.View.State.View.Index, values.Options.StepBytes), () =>
+        Run(() => spentBytes = pass.Advance(() => replica.View.State.View.Index, values.Options.StepBytes), () =>
         {
             _rate.Spend(spentBytes);
             if (pass.IsFinished) End(pass);
         });
     }
 
-    private void Look()
+    private void CheckFiles()
     {
-        _nextLook = context.Now + s_period;
+        _nextCheck = host.Now + s_period;
         List<ValueFile> files = [.. values.Files.All];
-        node.View.ValueFilesBytes = files.Sum(file => file.SizeBytes);
+        replica.View.ValueFilesBytes = files.Sum(file => file.SizeBytes);
         var retired = files.FindAll(file => file.State == ValueFileState.Retired);
 
         // A snapshot that is being written may have seen a value before it was moved.
-        if (taker.DraftIndex is null && retired.Count > 0 && !HasOldReaders) DeleteOrRequestSnapshot(retired);
-        Wanted = null;
-        if (_pass is null && context.Now >= _nextPass && IsWorthAPass(files.FindAll(file => file.State != ValueFileState.Retired)))
+        if (taker.InProgressIndex is null && retired.Count > 0 && !HasOldReaders) DeleteOrRequestSnapshot(retired);
+        RequestedPass = null;
+        if (_pass is null && host.Now >= _nextPass && IsWorthAPass(files.FindAll(file => file.State != ValueFileState.Retired)))
         {
-            _pass = new(values, mergesBelowBytes: HasManySmall(files) ? SmallBytes : 0)
+            _pass = new(values, mergesBelowBytes: HasManySmallFiles(files) ? SmallBytes : 0)
             {
-                IsUrgent = IsShort,
+                IsUrgent = IsLowOnSpace,
                 SnapshotBytes = SnapshotBytes,
                 EmptiesUpTo = EmptiesUpTo,
             };
-            if (node.View.State.View.Index.HasFiles) (Wanted, _pass) = (_pass, null);
+            if (replica.View.State.View.Index.HasFiles) (RequestedPass, _pass) = (_pass, null);
         }
     }
 
@@ -110,14 +112,14 @@ internal sealed class ValueReclaimer(ActorHost context, Replica node, UpkeepDisk
     {
         if (retired.Find(file => !disk.Snapshots.RefersTo(file.Number)) is { } unused)
         {
-            _nextLook = context.Now;
+            _nextCheck = host.Now;
             Run(() => values.Files.Delete(unused), static () => { });
         }
         else if (disk.Snapshots.Newest is not { } newest
             || (retired.Exists(file => newest.References?.Files.Contains(file.Number) == true)
-                && !(disk.Snapshots.IsBeingRead(newest) && newest.Header.Index == node.View.State.AppliedIndex)))
+                && !(disk.Snapshots.IsBeingRead(newest) && newest.Header.Index == replica.View.State.AppliedIndex)))
         {
-            context.Storage.Tell(ValuesMoved.Instance);
+            host.Storage.Tell(ValuesMoved.Instance);
         }
     }
 
@@ -127,17 +129,18 @@ internal sealed class ValueReclaimer(ActorHost context, Replica node, UpkeepDisk
     /// </summary>
     private bool IsWorthAPass(List<ValueFile> files)
     {
-        var usedBytes = node.View.State.View.Keys.Sizes.DiskBytes - values.New.SizeBytes;
+        var usedBytes = replica.View.State.View.Keys.Sizes.DiskBytes - values.WriteBuffer.SizeBytes;
         var garbageBytes = files.Sum(file => file.SizeBytes) - usedBytes;
-        return (garbageBytes >= Math.Max(SmallBytes, IsShort ? 0 : usedBytes / 2) && PaysForIndex(garbageBytes)) || HasManySmall(files)
+        return (garbageBytes >= Math.Max(SmallBytes, IsLowOnSpace ? 0 : usedBytes / 2) && JustifiesIndexRewrite(garbageBytes))
+            || HasManySmallFiles(files)
             || files.Exists(file => file.Number <= EmptiesUpTo);
     }
 
-    private bool PaysForIndex(long garbageBytes)
+    private bool JustifiesIndexRewrite(long garbageBytes)
     {
-        var index = node.View.State.View.Index;
+        var index = replica.View.State.View.Index;
         return index.HasFiles
-            ? garbageBytes + IndexUse.Of(index).GarbageBytes >= GetMinGarbageBytes(index.Older.UsedBytes)
+            ? garbageBytes + IndexDiskUsage.Of(index).GarbageBytes >= GetMinGarbageBytes(index.Older.UsedBytes)
             : garbageBytes >= GetMinGarbageBytes(disk.Snapshots.Newest?.SizeBytes ?? 0);
     }
 
@@ -145,21 +148,21 @@ internal sealed class ValueReclaimer(ActorHost context, Replica node, UpkeepDisk
     /// Returns whether the small files should be merged. Each counts as <see cref="SmallBytes"/> of garbage against the cost of rewriting
     /// the index.
     /// </summary>
-    private bool HasManySmall(List<ValueFile> files)
+    private bool HasManySmallFiles(List<ValueFile> files)
     {
         var count = files.Count(file => file.State == ValueFileState.Sealed && file.SizeBytes < SmallBytes);
-        return count > MaxSmallFiles && PaysForIndex(count * SmallBytes);
+        return count > MaxSmallFiles && JustifiesIndexRewrite(count * SmallBytes);
     }
 
-    private void End(ReclaimPass pass)
+    private void End(ValueFileGcPass pass)
     {
-        (_pass, _nextLook) = (null, context.Now);
-        _nextPass = context.Now + (pass.RetiredFiles == 0 ? s_pauseAfterFailure : s_period);
+        (_pass, _nextCheck) = (null, host.Now);
+        _nextPass = host.Now + (pass.RetiredFiles == 0 ? s_pauseAfterFailure : s_period);
         if (pass.RetiredFiles == 0) return;
-        node.StorageLogger.LogInformation(
+        replica.StorageLogger.LogInformation(
             "{Node} is freeing {Freed} bytes of compacted values. It has copied the {Moved} bytes that are still in use, "
             + "and will delete {Files} value files after its next snapshot.",
-            node.Name, Math.Max(0, pass.RetiredBytes - pass.MovedBytes), pass.MovedBytes, pass.RetiredFiles);
+            replica.Name, Math.Max(0, pass.RetiredBytes - pass.MovedBytes), pass.MovedBytes, pass.RetiredFiles);
     }
 
     private void Run(Action work, Action then)

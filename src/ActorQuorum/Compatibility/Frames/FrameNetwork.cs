@@ -118,7 +118,8 @@ internal sealed class FrameNetwork(
     {
         if (_stopped.Task.IsCompleted) return;
         Dispatch(frame.Span);
-        if (_load.IsFull) await Task.WhenAny(_load.WaitForRoomAsync(), _stopped.Task).WaitAsync(cancellationToken).ConfigureAwait(false);
+        if (_load.IsFull)
+            await Task.WhenAny(_load.WaitForCapacityAsync(), _stopped.Task).WaitAsync(cancellationToken).ConfigureAwait(false);
     }
 
     public void Lost(Core.Raft.MemberId member)
@@ -145,11 +146,11 @@ internal sealed class FrameNetwork(
     private void Dispatch(ReadOnlySpan<byte> frame)
     {
         if (FrameHeader.Read(frame) is not { } header || frame.Length - FrameHeader.SizeBytes > PayloadLimitBytes)
-            LogRefusal("it is malformed or too large, or comes from an older release");
+            LogDroppedFrame("it is malformed or too large, or comes from an older release");
         else if (header.ClusterId != clusterId)
-            LogRefusal("it comes from another cluster");
+            LogDroppedFrame("it comes from another cluster");
         else if (header.To != identity.Self.Id || header.From == identity.Self.Id)
-            LogRefusal("it is meant for another member");
+            LogDroppedFrame("it is meant for another member");
         else if (header.Kind == FrameKind.Open)
             Accept(header, frame[FrameHeader.SizeBytes..]);
         else if (_connections.TryGetValue(header.Target, out var connection) && connection.Peer == header.From)
@@ -173,7 +174,7 @@ internal sealed class FrameNetwork(
         var address = payload.Length <= MemberContact.MaxTextBytes ? Encoding.UTF8.GetString(payload) : "";
         if (!MembersReader.IsHostAndPort(address))
         {
-            LogRefusal("its sender's address is invalid");
+            LogDroppedFrame("its sender's address is invalid");
             return;
         }
 
@@ -200,7 +201,7 @@ internal sealed class FrameNetwork(
         return _connections[connection.Id] = connection;
     }
 
-    private void LogRefusal(string reason)
+    private void LogDroppedFrame(string reason)
     {
         if (_throttle.Allows(reason)) _logger.LogWarning("A frame was dropped, because {Reason}.", reason);
     }

@@ -86,7 +86,7 @@ internal sealed class HoconFiles
         string text;
         try
         {
-            text = SavedText.ReadAll(File.OpenRead(file.Name), HoconLimits.FileSizeBytes);
+            text = TolerantTextReader.ReadAll(File.OpenRead(file.Name), HoconLimits.FileSizeBytes);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {

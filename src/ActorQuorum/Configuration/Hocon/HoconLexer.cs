@@ -21,8 +21,8 @@ internal sealed class HoconLexer(string text, string file)
     public HoconToken Next()
     {
         var token = ReadToken();
-        return token.Text.Contains(SavedText.Invalid, StringComparison.Ordinal)
-            ? throw new ConfigurationException(file, token.Line, $"this line has {SavedText.InvalidAdvice}.")
+        return token.Text.Contains(TolerantTextReader.Invalid, StringComparison.Ordinal)
+            ? throw new ConfigurationException(file, token.Line, $"this line has {TolerantTextReader.InvalidAdvice}.")
             : token;
     }
 

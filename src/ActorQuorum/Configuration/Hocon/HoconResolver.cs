@@ -60,7 +60,7 @@ internal sealed partial class HoconResolver
         if (outline is null) return null;
         if (outline is ScalarOutline scalar) return scalar.Value;
 
-        var links = assignments.Skip(from).Select(a => a.Value).Where(IsLink).ToList();
+        var links = assignments.Skip(from).Select(a => a.Value).Where(IsComputed).ToList();
         foreach (var link in links)
         {
             if (!_enclosing.Add(link))
@@ -148,7 +148,7 @@ internal sealed partial class HoconResolver
     private static ConfigurationException TooLong(HoconNode node) => node.Origin.Error(
         $"a chain of substitutions has more than {HoconLimits.SubstitutionDepth} steps; make it shorter.");
 
-    private static bool IsLink(HoconNode node) => node is SubstitutionNode or ConcatenationNode;
+    private static bool IsComputed(HoconNode node) => node is SubstitutionNode or ConcatenationNode;
 
     private static string Describe(HoconNode node) => node switch
     {

@@ -28,7 +28,7 @@ public static class NodeOptionsReader
     public static NodeOptions Read(IConfiguration configuration)
     {
         ArgumentNullException.ThrowIfNull(configuration);
-        return Load(ProgramSettings.Read(configuration));
+        return Load(ApplicationSettings.Read(configuration));
     }
 
     /// <exception cref="ConfigurationException">A source is missing or invalid.</exception>
@@ -95,7 +95,7 @@ public static class NodeOptionsReader
             PeerListenAddress = peers.ReadListen(root.Section("peers"), "listen"),
             PeerDialAddresses = peers.ReadByName(root.Section("peers"), "dial"),
             Election = election,
-            Discovery = ConstantElectionReader.ReadDiscovery(root.Section("discovery")),
+            Discovery = BroadcastElectionReader.ReadDiscovery(root.Section("discovery")),
             Limits = SettingsReader.ReadLimits(root.Section("limits")),
             Log = SettingsReader.ReadLog(storage),
             Snapshot = SettingsReader.ReadSnapshot(root.Section("snapshot"), root.Section("limits")),

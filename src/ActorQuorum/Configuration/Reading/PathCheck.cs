@@ -25,7 +25,7 @@ internal static partial class PathCheck
             $"is {path}, and those quotes would be part of the name: "
             + "use straight double quotes in a file, and no quotes in an environment variable.",
         "~" or ['~', '/' or '\\', ..] => $"is \"{path}\", but only a shell expands ~: write the full path.",
-        _ when Variable().IsMatch(path) =>
+        _ when EnvironmentVariable().IsMatch(path) =>
             $"is \"{path}\", but environment variables are not expanded in a string: write the full path, or in HOCON ${{HOME}}\"/data\".",
         _ when path != path.Trim() => $"is \"{path}\", which starts or ends with a space: remove the space.",
         _ when OperatingSystem.IsWindows() && WindowsNames.FindProblem(path) is { } problem => $"is \"{path}\", which {problem}.",
@@ -43,5 +43,5 @@ internal static partial class PathCheck
     }));
 
     [GeneratedRegex(@"\$\{[^}]+\}|\$\([^)]+\)|\A\$[A-Za-z_]|%[A-Za-z_]{3,}%")]
-    private static partial Regex Variable();
+    private static partial Regex EnvironmentVariable();
 }

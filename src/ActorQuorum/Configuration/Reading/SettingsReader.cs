@@ -80,11 +80,11 @@ internal static class SettingsReader
 
         return new ElectionOptions
         {
-            Protocol = ConstantElectionReader.ReadProtocol(section),
+            Protocol = BroadcastElectionReader.ReadProtocol(section),
             Heartbeat = heartbeat,
             Timeout = timeout,
             Priority = section.Count("priority", 0, Candidacy.MaxPriority),
-            Constant = ConstantElectionReader.Read(section.Section("constant")),
+            Constant = BroadcastElectionReader.Read(section.Section("constant")),
         };
     }
 
@@ -169,7 +169,7 @@ internal static class SettingsReader
     }
 
     public static NodeRuntime ReadRuntime(SettingsSection root) =>
-        OldRuntimes.Find(root.Text("runtime")) ?? root.Choice("runtime", Runtimes);
+        LegacyRuntimeNames.Find(root.Text("runtime")) ?? root.Choice("runtime", Runtimes);
 
     public static RoleOptions ReadRoles(SettingsSection section) => new()
     {

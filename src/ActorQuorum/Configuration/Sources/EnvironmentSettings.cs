@@ -22,5 +22,5 @@ internal static class EnvironmentSettings
            select new Setting(path, variable.Value == "null" ? null : variable.Value, new($"variable {variable.Key}", 0)),
     ];
 
-    private static bool IsSocket(string[] path) => path.Select(KeyNames.Fold).ToArray() is [AkkaKeys.Root, "remote", "socket", _, ..];
+    private static bool IsSocket(string[] path) => path.Select(KeyNames.Normalize).ToArray() is [AkkaKeys.Root, "remote", "socket", _, ..];
 }

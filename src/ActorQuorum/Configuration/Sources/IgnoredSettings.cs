@@ -28,8 +28,9 @@ internal static class IgnoredSettings
             var key = UnknownKeyCheck.Paths.FirstOrDefault(path => KeyNames.GetKnown([Root, .. path.Split('.')]).Count == 0
                 && KeyNames.AreSame(path.Replace('.', '_'), name[Root.Length..]));
             if (key is null) continue;
-            var right = EnvironmentSettings.Prefix + key.Replace(".", "__", StringComparison.Ordinal).Replace('-', '_').ToUpperInvariant();
-            yield return $"the environment variable {name} has no effect: write {right}, with two underscores between the parts.";
+            var correctName = EnvironmentSettings.Prefix + key.Replace(".", "__", StringComparison.Ordinal).Replace('-', '_')
+                .ToUpperInvariant();
+            yield return $"the environment variable {name} has no effect: write {correctName}, with two underscores between the parts.";
         }
     }
 

@@ -9,12 +9,12 @@ namespace ActorQuorum.Configuration.Sources;
 /// </summary>
 internal static class KeyNames
 {
-    public static bool AreSame(string a, string b) => Fold(a) == Fold(b);
+    public static bool AreSame(string a, string b) => Normalize(a) == Normalize(b);
 
-    public static string Fold(string key) => string.Concat(key.Where(c => c is not ('-' or '_')).Select(char.ToLowerInvariant));
+    public static string Normalize(string key) => string.Concat(key.Where(c => c is not ('-' or '_')).Select(char.ToLowerInvariant));
 
     /// <summary>Whether a key is in upper case, like the name of an environment variable.</summary>
-    public static bool IsCapitals(string key) => key.Any(char.IsUpper) && !key.Any(char.IsLower);
+    public static bool IsUpperCase(string key) => key.Any(char.IsUpper) && !key.Any(char.IsLower);
 
     /// <summary>
     /// Returns the known keys of the section at a path, which starts with the root key. The result is empty if the path is not a section.

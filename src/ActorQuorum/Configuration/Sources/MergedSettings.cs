@@ -31,23 +31,23 @@ internal sealed class MergedSettings
         Start = sources.Files is [var first, ..] ? new(first, 1) : new(sources.Name, 0);
         try
         {
-            _layers = Rewrite(keepsCapitals: false);
+            _layers = Rewrite(keepsUpperCase: false);
             foreach (var file in _layers.Take(files.Count)) CheckRootKeys(file);
             if (files.Count > 0) Start = FindStart(files.Count);
-            if (sources.Layers.Count > 0 && IsNameInCapitals(sources.NodeName)) _layers = Rewrite(keepsCapitals: true);
+            if (sources.Layers.Count > 0 && IsNodeNameUpperCase(sources.NodeName)) _layers = Rewrite(keepsUpperCase: true);
         }
         catch (ConfigurationException e) when (missing.Count > 0)
         {
             throw MentionIncludes(e);
         }
 
-        ObjectNode[] Rewrite(bool keepsCapitals)
+        ObjectNode[] Rewrite(bool keepsUpperCase)
         {
-            var spelling = new KeySpelling(keepsCapitals);
+            var normalizer = new KeyNormalizer(keepsUpperCase);
             return
             [
-                .. files.Select(file => spelling.Rewrite(file, isFile: true)),
-                .. sources.Layers.Select(layer => spelling.Rewrite(Setting.ToLayer(layer, Start), isFile: false)),
+                .. files.Select(file => normalizer.Rewrite(file, isFile: true)),
+                .. sources.Layers.Select(layer => normalizer.Rewrite(Setting.ToLayer(layer, Start), isFile: false)),
             ];
         }
     }
@@ -101,7 +101,7 @@ internal sealed class MergedSettings
             ? Start
             : throw Start.Error($"the object '{Root}' is missing: write the node's settings as {RootSyntax}."));
 
-    private bool IsNameInCapitals(string? nodeName) =>
+    private bool IsNodeNameUpperCase(string? nodeName) =>
         Resolve(nodeName).Node.Fields.GetValueOrDefault("node")?.Value is HoconObject node
-        && node.Fields.GetValueOrDefault("name")?.Value is HoconScalar name && KeyNames.IsCapitals(name.Text);
+        && node.Fields.GetValueOrDefault("name")?.Value is HoconScalar name && KeyNames.IsUpperCase(name.Text);
 }

@@ -97,14 +97,16 @@ internal sealed class BoltBuilder(Stream output)
     private byte[] WritePage(List<BoltEntry> entries, int? leafFlags)
     {
         var page = CreatePage(_pages, leafFlags is null ? BoltFile.BranchFlag : BoltFile.LeafFlag, entries.Count, Measure(entries));
-        var (at, data) = (BoltFile.PageHeaderBytes, BoltFile.PageHeaderBytes + (entries.Count * BoltFile.ElementBytes));
+        var (elementOffset, dataOffset) = (BoltFile.PageHeaderBytes, BoltFile.PageHeaderBytes + (entries.Count * BoltFile.ElementBytes));
         foreach (var (key, value) in entries)
         {
-            if (leafFlags is { } flags) WriteNumbers(page.AsSpan(at), flags, data - at, key.Length, value.Length);
-            else WriteNumbers(page.AsSpan(at), data - at, key.Length);
-            key.CopyTo(page, data);
-            value.CopyTo(page, leafFlags is null ? at + sizeof(long) : data + key.Length);
-            (at, data) = (at + BoltFile.ElementBytes, data + key.Length + (leafFlags is null ? 0 : value.Length));
+            if (leafFlags is { } flags)
+                WriteNumbers(page.AsSpan(elementOffset), flags, dataOffset - elementOffset, key.Length, value.Length);
+            else WriteNumbers(page.AsSpan(elementOffset), dataOffset - elementOffset, key.Length);
+            key.CopyTo(page, dataOffset);
+            value.CopyTo(page, leafFlags is null ? elementOffset + sizeof(long) : dataOffset + key.Length);
+            (elementOffset, dataOffset) =
+                (elementOffset + BoltFile.ElementBytes, dataOffset + key.Length + (leafFlags is null ? 0 : value.Length));
         }
 
         output.Position = _pages * PageBytes;

@@ -74,9 +74,9 @@ internal sealed class BoltFile
     }
 
     /// <summary>Creates an exception with the offset of the current page.</summary>
-    public SnapshotDamagedException Damaged(string problem) => new(_path, _offset, problem);
+    public SnapshotDamagedException CorruptionError(string problem) => new(_path, _offset, problem);
 
-    public SnapshotRefusedException Refused(string problem) => new(_path, problem);
+    public SnapshotRefusedException RejectionError(string problem) => new(_path, problem);
 
     private static long ReadSize(ReadOnlySpan<byte> element, int offset) => BinaryPrimitives.ReadUInt32LittleEndian(element[offset..]);
 
@@ -84,14 +84,14 @@ internal sealed class BoltFile
 
     private void AddBucket(ReadOnlySpan<byte> name, ReadOnlySpan<byte> value)
     {
-        if (value.Length < BucketHeaderBytes) throw Damaged("the header of a bucket is incomplete");
-        if (_buckets.Count == MaxBuckets) throw Damaged($"it has more than {MaxBuckets} buckets");
+        if (value.Length < BucketHeaderBytes) throw CorruptionError("the header of a bucket is incomplete");
+        if (_buckets.Count == MaxBuckets) throw CorruptionError($"it has more than {MaxBuckets} buckets");
         _buckets.Add(Encoding.Latin1.GetString(name), (value.ToArray(), _offset, ValueOffset));
     }
 
     private void Walk(long page, int depth, BoltVisitor visit, bool hasBuckets)
     {
-        if (depth > MaxDepth) throw Damaged($"a tree has more than {MaxDepth} levels");
+        if (depth > MaxDepth) throw CorruptionError($"a tree has more than {MaxDepth} levels");
         var node = ReadNode(page);
         if (ReadFlags(node) != BranchFlag)
         {
@@ -110,16 +110,17 @@ internal sealed class BoltFile
     /// <summary>Returns a page with its overflow pages. The bytes are valid until the next call.</summary>
     private ReadOnlySpan<byte> ReadNode(long page)
     {
-        if (page < MetaPages || page >= _header.Pages) throw Damaged($"it refers to page {page}, but has {_header.Pages} pages");
+        if (page < MetaPages || page >= _header.Pages) throw CorruptionError($"it refers to page {page}, but has {_header.Pages} pages");
         _offset = page * _header.PageBytes;
         ReadExactly(_node.AsSpan(0, _header.PageBytes));
-        if (BinaryPrimitives.ReadInt64LittleEndian(_node) is var id && id != page) throw Damaged($"page {page} has the number {id}");
+        if (BinaryPrimitives.ReadInt64LittleEndian(_node) is var id && id != page)
+            throw CorruptionError($"page {page} has the number {id}");
         var pages = 1 + ReadSize(_node, 12);
-        if (page + pages > _header.Pages) throw Damaged($"page {page} continues beyond the end of the database");
-        if (pages * _header.PageBytes > MaxNodeBytes) throw Damaged($"page {page} is larger than {MaxNodeBytes >> 20} MiB");
+        if (page + pages > _header.Pages) throw CorruptionError($"page {page} continues beyond the end of the database");
+        if (pages * _header.PageBytes > MaxNodeBytes) throw CorruptionError($"page {page} is larger than {MaxNodeBytes >> 20} MiB");
         for (var used = (int)page; used < page + pages; used++)
         {
-            if (_visited[used]) throw Damaged($"page {used} is used twice");
+            if (_visited[used]) throw CorruptionError($"page {used} is used twice");
             _visited[used] = true;
         }
 
@@ -131,13 +132,13 @@ internal sealed class BoltFile
 
     private void ReadExactly(Span<byte> into)
     {
-        if (_file.Read(_offset, into) < into.Length) throw Damaged("it is truncated");
+        if (_file.Read(_offset, into) < into.Length) throw CorruptionError("it is truncated");
     }
 
     private long[] ReadBranch(ReadOnlySpan<byte> node)
     {
         var children = new long[ReadCount(node)];
-        if (children.Length == 0) throw Damaged("a branch page is empty");
+        if (children.Length == 0) throw CorruptionError("a branch page is empty");
         var next = PageHeaderBytes + (children.Length * ElementBytes);
         for (var i = 0; i < children.Length; i++)
         {
@@ -151,16 +152,16 @@ internal sealed class BoltFile
 
     private void ReadLeaf(ReadOnlySpan<byte> node, long offset, BoltVisitor visit, bool hasBuckets)
     {
-        if (node.Length < PageHeaderBytes || ReadFlags(node) != LeafFlag) throw Damaged("a page is neither a branch nor a leaf");
+        if (node.Length < PageHeaderBytes || ReadFlags(node) != LeafFlag) throw CorruptionError("a page is neither a branch nor a leaf");
         var count = ReadCount(node);
         var next = PageHeaderBytes + (count * ElementBytes);
         for (var at = PageHeaderBytes; at < PageHeaderBytes + (count * ElementBytes); at += ElementBytes)
         {
-            if (ReadSize(node, at) != (hasBuckets ? 1 : 0)) throw Damaged("an entry has the wrong flags");
+            if (ReadSize(node, at) != (hasBuckets ? 1 : 0)) throw CorruptionError("an entry has the wrong flags");
             var key = TakeData(node, at + ReadSize(node, at + 4), ReadSize(node, at + 8), ref next);
             var value = TakeData(node, next, ReadSize(node, at + 12), ref next);
-            if (key.Length > MaxKeyBytes) throw Damaged($"the key of an entry has {key.Length} bytes");
-            if (key.SequenceCompareTo(CollectionsMarshal.AsSpan(_previousKey)) <= 0) throw Damaged("its entries are not in order");
+            if (key.Length > MaxKeyBytes) throw CorruptionError($"the key of an entry has {key.Length} bytes");
+            if (key.SequenceCompareTo(CollectionsMarshal.AsSpan(_previousKey)) <= 0) throw CorruptionError("its entries are not in order");
             _previousKey.Clear();
             _previousKey.AddRange(key);
             ValueOffset = offset + next - value.Length;
@@ -168,13 +169,15 @@ internal sealed class BoltFile
         }
 
         // bbolt writes pages from zeroed buffers, so any nonzero bytes are entries that a corrupt count would hide.
-        if (count == 0 && node[PageHeaderBytes..].ContainsAnyExcept((byte)0)) throw Damaged("an empty page has content");
+        if (count == 0 && node[PageHeaderBytes..].ContainsAnyExcept((byte)0)) throw CorruptionError("an empty page has content");
     }
 
     private int ReadCount(ReadOnlySpan<byte> node)
     {
         var count = BinaryPrimitives.ReadUInt16LittleEndian(node[10..]);
-        return PageHeaderBytes + (count * ElementBytes) <= node.Length ? count : throw Damaged($"{count} entries do not fit into a page");
+        return PageHeaderBytes + (count * ElementBytes) <= node.Length
+            ? count
+            : throw CorruptionError($"{count} entries do not fit into a page");
     }
 
     /// <summary>
@@ -182,7 +185,7 @@ internal sealed class BoltFile
     /// </summary>
     private ReadOnlySpan<byte> TakeData(ReadOnlySpan<byte> node, long start, long length, ref int next)
     {
-        if (start != next || length > node.Length - next) throw Damaged("an entry has a wrong position or length");
+        if (start != next || length > node.Length - next) throw CorruptionError("an entry has a wrong position or length");
         next += (int)length;
         return node[(int)start..next];
     }

@@ -26,7 +26,7 @@ internal sealed class BoltValues(IFile file, string path) : ValueSource
             : null;
     }
 
-    public override void Read(StoredValue value, Span<byte> into, bool keeps)
+    public override void Read(StoredValue value, Span<byte> into, bool fillsCache)
     {
         if (file.Read(value.Reference!.Value.Location, into) < into.Length || Crc32C.Append(0, into) != value.Crc)
             throw new SnapshotRefusedException(path, "it has changed while it was being read");

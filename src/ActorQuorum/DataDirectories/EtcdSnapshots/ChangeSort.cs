@@ -21,13 +21,13 @@ internal sealed class ChangeSort(Func<Stream> createFile, long memoryBytes) : ID
     private const int MaxMerged = 32;
 
     private readonly List<(Stream File, int Level)> _runs = [];
-    private readonly List<EtcdChange> _recent = [];
-    private long _recentBytes;
+    private readonly List<EtcdChange> _buffer = [];
+    private long _bufferBytes;
 
     public void Add(EtcdChange change)
     {
-        _recent.Add(change);
-        if ((_recentBytes += ChangeBytes + change.Message.Length) < memoryBytes) return;
+        _buffer.Add(change);
+        if ((_bufferBytes += ChangeBytes + change.Message.Length) < memoryBytes) return;
         // Spill the buffer, and merge it with every level that is full, like a carry in addition.
         var first = _runs.Count;
         var level = 0;
@@ -45,8 +45,8 @@ internal sealed class ChangeSort(Func<Stream> createFile, long memoryBytes) : ID
 
         merged.ForEach(run => run.File.Dispose());
         _runs.RemoveRange(first, merged.Count);
-        _recent.Clear();
-        _recentBytes = 0;
+        _buffer.Clear();
+        _bufferBytes = 0;
     }
 
     public IEnumerable<EtcdChange> ReadAll() => Merge(_runs);
@@ -61,6 +61,6 @@ internal sealed class ChangeSort(Func<Stream> createFile, long memoryBytes) : ID
     }
 
     private IEnumerable<EtcdChange> Merge(List<(Stream File, int Level)> runs) => SortedMerge.Read<EtcdChange>(
-        [.. runs.Select(run => Read(run.File)), _recent.OrderBy(change => change.Revision)],
+        [.. runs.Select(run => Read(run.File)), _buffer.OrderBy(change => change.Revision)],
         static (left, right) => left.Revision.CompareTo(right.Revision));
 }

@@ -45,7 +45,7 @@ internal sealed class EtcdKeys(BoltFile file, BoltValues values, long compacted,
         && (BinaryPrimitives.ReadInt64BigEndian(bytes), BinaryPrimitives.ReadInt64BigEndian(bytes[9..]))
             is ( >= 0 and < MaxNumber, >= 0) found
             ? found
-            : throw file.Damaged("a revision is malformed or too high");
+            : throw file.CorruptionError("a revision is malformed or too high");
 
     public void Add(ReadOnlySpan<byte> entry, ReadOnlySpan<byte> value)
     {
@@ -57,11 +57,11 @@ internal sealed class EtcdKeys(BoltFile file, BoltValues values, long compacted,
         else if (value.IsEmpty) return;
 
         var pair = KeyValue.Parser.ParseFrom(value);
-        if (pair.Key.IsEmpty) throw file.Damaged($"the change of revision {revision} has no key");
+        if (pair.Key.IsEmpty) throw file.CorruptionError($"the change of revision {revision} has no key");
         var key = pair.Key.ToByteArray();
         var older = _newest.GetValueOrDefault(key);
         if (!(isTombstone ? IsValidDelete(pair, revision, older) : IsValidPut(pair, revision, older)))
-            throw file.Damaged($"the change of revision {revision} does not match the history of its key");
+            throw file.CorruptionError($"the change of revision {revision} does not match the history of its key");
 
         key = older?.Key ?? key;
         var bytes = options.KeepsValues ? pair.Value.Memory : default;
@@ -77,7 +77,7 @@ internal sealed class EtcdKeys(BoltFile file, BoltValues values, long compacted,
         }
 
         _newest[version.Key] = version;
-        if (options.FindExceededQuota(_sizes.TotalBytes, _sizes.DiskBytes) is { } problem) throw file.Refused(problem);
+        if (options.FindExceededQuota(_sizes.TotalBytes, _sizes.DiskBytes) is { } problem) throw file.RejectionError(problem);
     }
 
     /// <param name="leases">The TTL and the remaining milliseconds of each lease, by its ID.</param>
@@ -89,7 +89,7 @@ internal sealed class EtcdKeys(BoltFile file, BoltValues values, long compacted,
         Array.Sort(sorted, static (left, right) => left.Key.AsSpan().SequenceCompareTo(right.Key));
         foreach (var stored in sorted)
         {
-            var newest = stored.Lease == 0 || leases.ContainsKey(stored.Lease) ? stored : Detach(stored);
+            var newest = stored.Lease == 0 || leases.ContainsKey(stored.Lease) ? stored : WithoutLease(stored);
             builder.Add(newest.Key, newest);
             if (newest.IsLive) LargestBytes = Math.Max(LargestBytes, newest.Key.Length + newest.ValueLength);
         }
@@ -108,7 +108,7 @@ internal sealed class EtcdKeys(BoltFile file, BoltValues values, long compacted,
     private void Advance(long revision, long sub)
     {
         var isNext = revision == _last.Main ? _last.Sub >= 0 && sub == _last.Sub + 1 : revision == _last.Main + 1 && sub == 0;
-        if (!isNext) throw file.Damaged($"changes are missing between the revisions {_last.Main} and {revision}");
+        if (!isNext) throw file.CorruptionError($"changes are missing between the revisions {_last.Main} and {revision}");
         _last = (revision, sub);
     }
 
@@ -119,7 +119,7 @@ internal sealed class EtcdKeys(BoltFile file, BoltValues values, long compacted,
         pair.ModRevision == revision && pair.CreateRevision > 0 && pair.CreateRevision <= revision && pair.Version is > 0 and < MaxNumber
         && (revision <= compacted || (pair.CreateRevision, pair.Version) == GetNextNumbers(older, revision));
 
-    private KeyVersion Detach(KeyVersion version)
+    private KeyVersion WithoutLease(KeyVersion version)
     {
         OrphanCount++;
         var detached = version.Reference is { } reference

@@ -54,7 +54,7 @@ internal sealed class EtcdSnapshotReader
         }
         catch (InvalidProtocolBufferException)
         {
-            throw bolt.Damaged("an entry cannot be decoded");
+            throw bolt.CorruptionError("an entry cannot be decoded");
         }
     }
 
@@ -142,13 +142,13 @@ internal sealed class EtcdSnapshotReader
     private long ReadNumber(ReadOnlySpan<byte> value) =>
         value.Length == sizeof(long) && BinaryPrimitives.ReadInt64BigEndian(value) is >= 0 and < EtcdKeys.MaxNumber and var number
             ? Math.Max(1, number)
-            : throw _file.Damaged("its index or term is malformed");
+            : throw _file.CorruptionError("its index or term is malformed");
 
     private void CheckStorageVersion(ReadOnlySpan<byte> value)
     {
-        var version = ParseVersion(value) ?? throw _file.Damaged("its storage version is malformed");
+        var version = ParseVersion(value) ?? throw _file.CorruptionError("its storage version is malformed");
         if (version <= s_newestStorage) return;
-        throw _file.Refused(
+        throw _file.RejectionError(
             $"it has the storage format of etcd {version}, but this release only reads formats up to {s_newestStorage}. "
             + "Use a later release, or downgrade etcd first");
     }
@@ -158,7 +158,7 @@ internal sealed class EtcdSnapshotReader
         var lease = EtcdLease.Parser.ParseFrom(value);
         if (key.Length != sizeof(long) || BinaryPrimitives.ReadInt64BigEndian(key) != lease.Id || lease.Id == 0
             || lease.TtlSeconds > LeaseTable.MaxTtlSeconds)
-            throw _file.Damaged("a lease has an invalid ID or TTL");
+            throw _file.CorruptionError("a lease has an invalid ID or TTL");
         var ttlSeconds = Math.Max(lease.TtlSeconds, LeaseTable.MinTtlSeconds);
         _leases.Add(lease.Id, (ttlSeconds, Math.Clamp(lease.RemainingSeconds, 0, ttlSeconds) * TimeSpan.MillisecondsPerSecond));
         CheckQuotas((long)_leases.Count * StoreSpace.LeaseBytes, diskBytes: 0);
@@ -166,7 +166,7 @@ internal sealed class EtcdSnapshotReader
 
     private void CheckQuotas(long memoryBytes, long diskBytes)
     {
-        if (_options.FindExceededQuota(memoryBytes, diskBytes) is { } problem) throw _file.Refused(problem);
+        if (_options.FindExceededQuota(memoryBytes, diskBytes) is { } problem) throw _file.RejectionError(problem);
     }
 
     private void Warn(int count, string text)

@@ -34,7 +34,7 @@ internal sealed class EtcdSnapshotWriter(KeyValueView view, IReadOnlyDictionary<
     /// skip versions), because etcd has a single compaction revision and allows no gaps.
     /// </summary>
     private long Compacted => Math.Max(
-        Math.Max(view.Horizon.Highest, view.Index.Journals.LastChange), view.Gaps.All is [.., var gap] ? gap.After : 0);
+        Math.Max(view.Watermark.Highest, view.Index.Journals.LastChange), view.Gaps.All is [.., var gap] ? gap.After : 0);
 
     /// <summary>Returns the warnings.</summary>
     /// <exception cref="IOException">The users cannot be exported, or a file cannot be written.</exception>
@@ -47,8 +47,8 @@ internal sealed class EtcdSnapshotWriter(KeyValueView view, IReadOnlyDictionary<
         // lease only by that time.
         AddSorted(bolt, "lease", view.Keys.Leases.All.Select(lease =>
             new BoltEntry(Number(lease.Id), new EtcdLease { Id = lease.Id, TtlSeconds = lease.TtlSeconds }.ToByteArray())));
-        string[] marks = Compacted > 0 ? ["finishedCompactRev", "scheduledCompactRev"] : [];
-        AddSorted(bolt, "meta", marks.Select(name => new BoltEntry(Text(name), Revision(Compacted, 0))));
+        string[] compactionKeys = Compacted > 0 ? ["finishedCompactRev", "scheduledCompactRev"] : [];
+        AddSorted(bolt, "meta", compactionKeys.Select(name => new BoltEntry(Text(name), Revision(Compacted, 0))));
         foreach (var name in (string[])["alarm", "cluster", "members", "members_removed"]) bolt.AddBucket(name, []);
         var largestBytes = SortChanges(sort);
         bolt.AddBucket("key", ToEntries(sort.ReadAll()));
@@ -97,7 +97,7 @@ internal sealed class EtcdSnapshotWriter(KeyValueView view, IReadOnlyDictionary<
 
     private static KeyValue ToMessage(KeyVersion version) => !version.IsLive ? new() { Key = Wrap(version.Key) } : new()
     {
-        Key = Wrap(version.Key), Value = Wrap(version.Read(keeps: false)), Lease = version.Lease,
+        Key = Wrap(version.Key), Value = Wrap(version.Read(fillsCache: false)), Lease = version.Lease,
         CreateRevision = version.CreateRevision, ModRevision = version.ModRevision, Version = version.Version,
     };
 
@@ -106,21 +106,21 @@ internal sealed class EtcdSnapshotWriter(KeyValueView view, IReadOnlyDictionary<
     {
         // The index lists a key's changes within one revision newest first, so a stack reverses them.
         var readable = new ReadableVersions(new(Compacted));
-        var same = new Stack<KeyVersion>();
+        var sameRevision = new Stack<KeyVersion>();
         var largestBytes = 0;
         foreach (var version in view.Keys.Versions().Where(readable.Accept))
         {
-            if (readable.IsNewKey || version.ModRevision != same.Peek().ModRevision) AddSame();
-            same.Push(version);
+            if (readable.IsNewKey || version.ModRevision != sameRevision.Peek().ModRevision) FlushRevision();
+            sameRevision.Push(version);
             largestBytes = Math.Max(largestBytes, version.Key.Length + version.ValueLength);
         }
 
-        AddSame();
+        FlushRevision();
         return largestBytes;
 
-        void AddSame()
+        void FlushRevision()
         {
-            while (same.TryPop(out var next)) sort.Add(new(next.ModRevision, !next.IsLive, ToMessage(next).ToByteArray()));
+            while (sameRevision.TryPop(out var next)) sort.Add(new(next.ModRevision, !next.IsLive, ToMessage(next).ToByteArray()));
         }
     }
 

@@ -33,7 +33,7 @@ internal sealed class EtcdUsers(BoltFile file, long quotaBytes)
         file.Read("authUsers", ReadUser);
         file.Read("authRoles", ReadRole);
         if (_auth.Enabled && !_auth.Users.Any(user => user.Name == AuthUser.Root))
-            throw file.Damaged("authentication is enabled, but the user root does not exist");
+            throw file.CorruptionError("authentication is enabled, but the user root does not exist");
         if (_auth.Enabled) _auth.TokenKey = ByteString.CopyFrom(tokenKey);
         return AuthState.From(_auth);
     }
@@ -46,7 +46,7 @@ internal sealed class EtcdUsers(BoltFile file, long quotaBytes)
         else if (key.SequenceEqual("authRevision"u8) && value is [0, 0, _, _, _, _, _, _])
             _auth.Revision = Math.Max(1, BinaryPrimitives.ReadInt64BigEndian(value));
         else
-            throw file.Damaged("a setting of authentication is malformed");
+            throw file.CorruptionError("a setting of authentication is malformed");
     }
 
     private void ReadUser(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
@@ -87,18 +87,19 @@ internal sealed class EtcdUsers(BoltFile file, long quotaBytes)
     /// <summary>Checks the name of a user or role, and counts its entry toward the quota.</summary>
     private string ReadName(ReadOnlySpan<byte> key, ByteString name, int entryBytes)
     {
-        if (!key.SequenceEqual(name.Span)) throw file.Damaged("a user or role is stored under another name");
-        if (!Utf8.IsValid(key)) throw file.Refused("the name of a user or role is not UTF-8. Delete it in etcd, and save a new snapshot");
+        if (!key.SequenceEqual(name.Span)) throw file.CorruptionError("a user or role is stored under another name");
+        if (!Utf8.IsValid(key))
+            throw file.RejectionError("the name of a user or role is not UTF-8. Delete it in etcd, and save a new snapshot");
         _sizeBytes += EntryOverheadBytes + entryBytes;
         return _sizeBytes <= quotaBytes
             ? name.ToStringUtf8()
-            : throw file.Refused($"its users and roles need more than the quota of {quotaBytes} bytes. Raise storage.quota");
+            : throw file.RejectionError($"its users and roles need more than the quota of {quotaBytes} bytes. Raise storage.quota");
     }
 
     private SnapshotRefusedException CostTooHigh(string user, int cost)
     {
         var shown = string.Concat(user.Take(MaxShownLength).Select(character => char.IsControl(character) ? '?' : character));
-        return file.Refused(
+        return file.RejectionError(
             $"the password of the user '{shown}' has the bcrypt cost {cost}, but the limit is {BcryptHash.MaxCost}. "
             + "Lower etcd's --bcrypt-cost, set the password again, and save a new snapshot");
     }

@@ -26,21 +26,21 @@ internal sealed class CheckTimes(IFileSystem files, string? root)
     /// <summary>The key at which an interrupted scan of the values resumes.</summary>
     public byte[] NextKey => Convert.FromHexString(Volatile.Read(ref _current).NextKey);
 
-    public TimeSpan GetValuesAge(DateTimeOffset now) => GetAge(Begin(now).Values, now);
+    public TimeSpan GetValuesAge(DateTimeOffset now) => GetAge(GetOrInitialize(now).Values, now);
 
-    public TimeSpan GetStateAge(DateTimeOffset now) => GetAge(Begin(now).State, now);
+    public TimeSpan GetStateAge(DateTimeOffset now) => GetAge(GetOrInitialize(now).State, now);
 
-    public void OnValuesChecked(DateTimeOffset now) => Change(saved => saved with { Values = now.ToUnixTimeMilliseconds(), NextKey = "" });
+    public void OnValuesChecked(DateTimeOffset now) => Update(saved => saved with { Values = now.ToUnixTimeMilliseconds(), NextKey = "" });
 
     public void OnValuesCheckedBelow(byte[] key) =>
-        Change(saved => saved with { NextKey = Convert.ToHexString(key, 0, Math.Min(key.Length, MaxKeyBytes)) });
+        Update(saved => saved with { NextKey = Convert.ToHexString(key, 0, Math.Min(key.Length, MaxKeyBytes)) });
 
-    public void OnStateChecked(DateTimeOffset now) => Change(saved => saved with { State = now.ToUnixTimeMilliseconds() });
+    public void OnStateChecked(DateTimeOffset now) => Update(saved => saved with { State = now.ToUnixTimeMilliseconds() });
 
     /// <summary>Writes the file if anything has changed. Only one thread may call this.</summary>
     public void Save(DateTimeOffset now)
     {
-        var current = Begin(now);
+        var current = GetOrInitialize(now);
         if (root is null || current == _saved) return;
         var text = string.Create(CultureInfo.InvariantCulture, $"{current.Values} {current.State} {current.NextKey}\n");
         if (HintFile.TryWrite(files, Path.Combine(root, Name), text, isDurable: false)) _saved = current;
@@ -65,10 +65,10 @@ internal sealed class CheckTimes(IFileSystem files, string? root)
     }
 
     /// <summary>Returns the times, after setting any missing one to the current time.</summary>
-    private Saved Begin(DateTimeOffset now) => Change(saved =>
+    private Saved GetOrInitialize(DateTimeOffset now) => Update(saved =>
         saved with { Values = saved.Values ?? now.ToUnixTimeMilliseconds(), State = saved.State ?? now.ToUnixTimeMilliseconds() });
 
-    private Saved Change(Func<Saved, Saved> change)
+    private Saved Update(Func<Saved, Saved> change)
     {
         lock (_gate) return _current = change(_current);
     }

@@ -6,8 +6,8 @@ namespace ActorQuorum.DataDirectories.Live;
 
 /// <summary>
 /// Checks that the lock file, the identity files and the log segments of a running node have not been deleted or replaced. Open file
-/// handles would hide such a loss, and the node would keep acknowledging writes that a restart cannot recover. <see cref="FileWatch"/>
-/// calls it once a second.
+/// handles would hide such a loss, and the node would keep acknowledging writes that a restart cannot recover.
+/// <see cref="DataFileMonitor"/> calls it once a second.
 /// </summary>
 internal sealed class DirectoryGuard(IFileSystem files, DataDirectory directory, WriteAheadLog log)
 {
@@ -28,7 +28,7 @@ internal sealed class DirectoryGuard(IFileSystem files, DataDirectory directory,
     /// <exception cref="FileLostException">The lock or a log segment is lost, so the node must stop.</exception>
     public List<string> Check()
     {
-        ThrowIfDetached();
+        ThrowIfLogOrLockLost();
         var closed = log.ClosedSegments;
         _segments.KeepOnly(closed.Select(segment => segment.Path));
         for (var i = 0; i < Math.Min(closed.Length, SegmentsPerCheck); i++)
@@ -45,7 +45,7 @@ internal sealed class DirectoryGuard(IFileSystem files, DataDirectory directory,
             if (text is null || (HintFile.Read(files, path) is { } found ? found == text : _segments.FindChange(path, 0) is null)) continue;
 
             // The whole directory may have been replaced since the check began.
-            ThrowIfDetached();
+            ThrowIfLogOrLockLost();
             SegmentFile.WriteAtomically(files, directory.Root, name, Encoding.UTF8.GetBytes(text)).Dispose();
             rewritten.Add(path);
         }
@@ -64,15 +64,15 @@ internal sealed class DirectoryGuard(IFileSystem files, DataDirectory directory,
     }
 
     /// <summary>
-    /// Returns the error with which the node stops. If lost files caused the failure, the error says so, and a <see cref="LossNote"/> is
-    /// written for the next start. This method is thread-safe.
+    /// Returns the error with which the node stops. If lost files caused the failure, the error says so, and a <see cref="FileLossMarker"/>
+    /// is written for the next start. This method is thread-safe.
     /// </summary>
     public Exception Explain(Exception failure, bool isAlone)
     {
         lock (_gate) return _explained ?? (FindLoss(failure) is { } loss ? _explained = Record(loss, isAlone) : failure);
     }
 
-    private void ThrowIfDetached()
+    private void ThrowIfLogOrLockLost()
     {
         log.ThrowIfLost();
         directory.ThrowIfUnlocked();
@@ -89,7 +89,7 @@ internal sealed class DirectoryGuard(IFileSystem files, DataDirectory directory,
         {
             if (failure is FileNotFoundException or DirectoryNotFoundException or DriveNotFoundException
                 or IOException { HResult: NoSuchFile })
-                ThrowIfDetached();
+                ThrowIfLogOrLockLost();
             return failure as FileLostException;
         }
         catch (FileLostException loss)
@@ -102,8 +102,8 @@ internal sealed class DirectoryGuard(IFileSystem files, DataDirectory directory,
     {
         var (state, lastIndex) = log.Abandon(loss);
         var text = $"{directory.Identity.MemberName} lost files of its data directory while it was running: {loss.Message}.";
-        var path = LossNote.GetPath(directory.Root, HasDirectory());
-        new LossNote(path, directory.Incarnation, state.Term, state.Vote.Value, lastIndex, text).TryWrite(files);
+        var path = FileLossMarker.GetPath(directory.Root, HasDirectory());
+        new FileLossMarker(path, directory.Incarnation, state.Term, state.Vote.Value, lastIndex, text).TryWrite(files);
         return new(
             $"{text} It has stopped acknowledging writes. Find out what changed {directory.Root} or its volume. "
             + "If you still have the files, put them back and start the node. Otherwise move the directory away, and "

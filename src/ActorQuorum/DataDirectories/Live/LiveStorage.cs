@@ -58,7 +58,7 @@ internal sealed class LiveStorage : IDisposable
     public bool IsRebuilt => _directory is { Identity.IsRebuilt: true };
 
     /// <summary>The marker that blocks a cluster which was bootstrapped by accident. Null for an in-memory node.</summary>
-    public ClaimNote? Claim { get; private init; }
+    public ForeignClusterMarker? ForeignCluster { get; private init; }
 
     public ILogStore Log { get; }
 
@@ -76,7 +76,7 @@ internal sealed class LiveStorage : IDisposable
     /// <summary>
     /// The discard commands (<c>aq give-up</c>) in the recovered log, each of which can reject an earlier entry that needs a lost value.
     /// </summary>
-    public ImmutableArray<LoggedGiveUp> GiveUps { get; private set; } = [];
+    public ImmutableArray<LoggedDiscard> DiscardCommands { get; private set; } = [];
 
     /// <summary>The index of the last processor command that the recovered log holds without its result, or zero.</summary>
     public long LastProcessIndex { get; private init; }
@@ -86,7 +86,7 @@ internal sealed class LiveStorage : IDisposable
 
     private long LastNotableIndex { get; init; }
 
-    /// <summary>Opens the configured storage and restores the newest snapshot into the empty <paramref name="machine"/>.</summary>
+    /// <summary>Opens the configured storage and restores the newest snapshot into the empty <paramref name="store"/>.</summary>
     /// <remarks>
     /// Set <paramref name="isReplaced"/> if the process has discarded an earlier state. An in-memory node then counts as reset.
     /// </remarks>
@@ -95,26 +95,26 @@ internal sealed class LiveStorage : IDisposable
     /// </exception>
     /// <exception cref="StorageDamagedException">Bytes that were already flushed are corrupt.</exception>
     public static LiveStorage Open(
-        IFileSystem files, NodeOptions options, ClusterIdentity identity, Func<ulong> newIncarnation, KeyValueStore machine,
+        IFileSystem files, NodeOptions options, ClusterIdentity identity, Func<ulong> newIncarnation, KeyValueStore store,
         bool isReplaced = false, OpeningProgress? progress = null)
     {
         if (options.Storage == StorageKind.Memory)
             return new(identity.ClusterId, newIncarnation(), DurableState.Empty, new MemoryLog(), null) { IsReset = isReplaced };
         var self = identity.Self;
-        var losses = LossNote.Read(files, options.DataDirectory);
-        foreach (var loss in losses) loss.ThrowIfFounding(files, options.DataDirectory, identity);
+        var losses = FileLossMarker.Read(files, options.DataDirectory);
+        foreach (var loss in losses) loss.ThrowIfBootstrapping(files, options.DataDirectory, identity);
         var directory = DataDirectory.Open(files, options.DataDirectory, identity.ClusterId, self.Id, self.Name, newIncarnation);
         try
         {
-            new ClaimNote(files, directory).ThrowIfFound();
+            new ForeignClusterMarker(files, directory).ThrowIfFound();
             new StopMarker(files, directory.Root, directory.Incarnation).ThrowIfFound();
             progress?.IsReading = true;
-            var storage = Open(files, directory, options.Log, machine, progress: progress);
+            var storage = Open(files, directory, options.Log, store, progress: progress);
             progress?.IsReading = false;
-            ThrowIfProcessorMissing(storage, directory, self.Name, machine);
-            storage.TakeNotes(files, directory, losses);
-            storage.GiveUps = [.. storage.ReadNotableEntries().Select(LoggedGiveUp.From).OfType<LoggedGiveUp>()];
-            storage.NameFounders(identity);
+            ThrowIfProcessorMissing(storage, directory, self.Name, store);
+            storage.ProcessLossMarkers(files, directory, losses);
+            storage.DiscardCommands = [.. storage.ReadNotableEntries().Select(LoggedDiscard.From).OfType<LoggedDiscard>()];
+            storage.SetInitialMembers(identity);
             if (EtcdDirectory.Find(files, directory.Root, self.Name) is { } etcd)
                 storage.Notes = [.. storage.Notes, $"{etcd} holds the data of etcd, which this node does not use."];
             return storage;
@@ -128,12 +128,12 @@ internal sealed class LiveStorage : IDisposable
 
     /// <remarks>If <paramref name="isOwner"/> is true, disposing the storage also unlocks the directory.</remarks>
     public static LiveStorage Open(
-        IFileSystem files, DataDirectory directory, StorageOptions options, KeyValueStore machine, bool isOwner = true,
+        IFileSystem files, DataDirectory directory, StorageOptions options, KeyValueStore store, bool isOwner = true,
         OpeningProgress? progress = null)
     {
         var identity = directory.Identity;
         var notes = new List<string>();
-        var values = machine.Values = new(files, EraDirectories.GetValuePath(directory.Root, identity.Era), new()
+        var values = store.Values = new(files, EraDirectories.GetValuePath(directory.Root, identity.Era), new()
         {
             InlineBytes = options.InlineBytes,
             BatchBytes = options.ValueBatchBytes,
@@ -148,7 +148,7 @@ internal sealed class LiveStorage : IDisposable
         try
         {
             log = StoredLog.Open(files, directory, options, notes, out var group);
-            var snapshot = snapshots.Restore(() => progress?.Observe(machine.BeginRestore()) ?? machine.BeginRestore(), notes);
+            var snapshot = snapshots.Restore(() => progress?.Observe(store.BeginRestore()) ?? store.BeginRestore(), notes);
             var durable = LogSnapshotReconciler.Reconcile(group, snapshot, snapshots, log, notes);
             snapshots.DeleteOlder();
             values.Files.DeleteUnopened();
@@ -156,7 +156,7 @@ internal sealed class LiveStorage : IDisposable
             return new(identity.ClusterId, identity.Incarnation, durable, log, isOwner ? directory : null)
             {
                 LastProcessIndex = StoredLog.FindLastProcessIndex(log, durable.Entries, group.LastNotableIndex),
-                IsReset = identity.IsReset, Snapshots = snapshots, Values = values, Notes = notes, Claim = new(files, directory),
+                IsReset = identity.IsReset, Snapshots = snapshots, Values = values, Notes = notes, ForeignCluster = new(files, directory),
                 LastNotableIndex = group.LastNotableIndex, Guard = new(files, directory, log), Checks = new(files, directory.Root),
             };
         }
@@ -185,9 +185,9 @@ internal sealed class LiveStorage : IDisposable
         Durable = Durable with { Entries = [.. Durable.Entries.Where(entry => entry.Kind != EntryKind.Command)] };
 
     /// <summary>Fails at startup, rather than later when the node applies an entry that needs the missing processor.</summary>
-    private static void ThrowIfProcessorMissing(LiveStorage storage, DataDirectory directory, string name, KeyValueStore machine)
+    private static void ThrowIfProcessorMissing(LiveStorage storage, DataDirectory directory, string name, KeyValueStore store)
     {
-        if (MissingProcessors.Describe(storage.ReadNotableEntries(), machine) is not { } missing) return;
+        if (MissingProcessors.Describe(storage.ReadNotableEntries(), store) is not { } missing) return;
         storage.Log.Dispose();
         storage.Values!.Dispose();
         throw new DataDirectoryException(
@@ -200,11 +200,11 @@ internal sealed class LiveStorage : IDisposable
     /// Processes the markers of an earlier process that lost its files. Throws if this directory is an outdated copy of those files, and
     /// otherwise deletes the markers and adds them to <see cref="Notes"/>.
     /// </summary>
-    private void TakeNotes(IFileSystem files, DataDirectory directory, List<LossNote> losses)
+    private void ProcessLossMarkers(IFileSystem files, DataDirectory directory, List<FileLossMarker> losses)
     {
         try
         {
-            foreach (var loss in losses) loss.ThrowIfForgotten(directory.Root, Incarnation, Durable);
+            foreach (var loss in losses) loss.ThrowIfOutdatedCopy(directory.Root, Incarnation, Durable);
             foreach (var loss in losses) files.Delete(loss.Path);
         }
         catch
@@ -222,12 +222,12 @@ internal sealed class LiveStorage : IDisposable
     /// Fills in the membership of a cluster restored from a backup, whose seed snapshot has none. The initial members are the configured
     /// ones, whose names the identity file has already confirmed.
     /// </summary>
-    private void NameFounders(ClusterIdentity configured)
+    private void SetInitialMembers(ClusterIdentity configured)
     {
         if (!Durable.Snapshot.IsSeed) return;
-        var founders = configured.Members.Select(member =>
+        var initialMembers = configured.Members.Select(member =>
             new ClusterMember(member.Id, 0) { IsVoter = true, Contact = new(member.Name, member.PeerAddress, member.ClientAddress) });
-        Durable = Durable with { Snapshot = Durable.Snapshot with { Membership = Membership.Empty.With(founders) } };
+        Durable = Durable with { Snapshot = Durable.Snapshot with { Membership = Membership.Empty.With(initialMembers) } };
     }
 
     /// <summary>Closes the value files and unlocks the directory. It does not close the log, which the log writer owns.</summary>

@@ -11,15 +11,15 @@ namespace ActorQuorum.DataDirectories.Live;
 internal static class MissingProcessors
 {
     /// <summary>Lists each missing processor with the first entry that needs it. Returns null if none is missing.</summary>
-    public static string? Describe(IEnumerable<Entry> entries, KeyValueStore machine)
+    public static string? Describe(IEnumerable<Entry> entries, KeyValueStore store)
     {
         var seen = new HashSet<string>(StringComparer.Ordinal);
         var descriptions = new List<string>();
         foreach (var entry in entries)
         {
             if (entry.Kind != EntryKind.Command) continue;
-            _ = machine.Commands.Validate(entry.Payload, out var processor);
-            if (processor is null || ProcessorSet.Contains(machine.Processors, processor) || !seen.Add(processor)) continue;
+            _ = store.Commands.Validate(entry.Payload, out var processor);
+            if (processor is null || ProcessorSet.Contains(store.Processors, processor) || !seen.Add(processor)) continue;
 
             // Bound the length of the message. A build cannot register more processors than this anyway.
             if (descriptions.Count < ProcessorSet.MaxCount) descriptions.Add($"'{processor}' (entry {entry.Index})");

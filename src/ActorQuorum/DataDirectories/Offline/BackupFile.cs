@@ -65,7 +65,7 @@ internal sealed class BackupFile : IDisposable
     }
 
     private static bool HasIndexFiles(IFile file, string path) =>
-        StateHead.Read(new SnapshotReader(file, path, withHash: false)).Level >= FeatureLevel.IndexFiles;
+        StateHeader.Read(new SnapshotReader(file, path, withHash: false)).Level >= FeatureLevel.IndexFiles;
 
     private void ReadIntoFiles(IFile file, string path, Func<ValueStore> openScratch)
     {
@@ -73,8 +73,8 @@ internal sealed class BackupFile : IDisposable
         _reader.Finish();
         _values = openScratch();
         var (state, restore) = (new SnapshotReader(file, path, withHash: false), Store.BeginRestore(current: null));
-        var head = StateHead.Read(state);
-        restore.Read(state, head, new(_values, new(_values, _values.RequireRoom), head, earlier: null));
+        var head = StateHeader.Read(state);
+        restore.Read(state, head, new(_values, new(_values, _values.RequireFreeSpace), head, earlier: null));
         state.Finish();
         restore.Install();
     }
@@ -97,13 +97,13 @@ internal sealed class BackupFile : IDisposable
         _ = SnapshotFile.ReadState(_reader, restore, _values, notes: []);
         restore.Install();
         var index = Store.View.Index;
-        var damaged = index.Older.FindDamaged() is { } file ? $"index file {file}"
-            : index.Versions().Where(new ReadableVersions(Store.View.Horizon).Accept).Select(version => version.Reference)
+        var corruptPart = index.Older.FindCorruptFile() is { } file ? $"index file {file}"
+            : index.Versions().Where(new ReadableVersions(Store.View.Watermark).Accept).Select(version => version.Reference)
                 .FirstOrDefault(value => value is { } stored && !IsIntact(stored))
                 is { } reference ? $"value in {_values.Files.Describe(reference.Location)}"
             : null;
-        if (damaged is not null)
-            throw new SnapshotRefusedException(path, $"it is a node's own snapshot, and its {damaged} is missing or corrupt. {Advice}");
+        if (corruptPart is not null)
+            throw new SnapshotRefusedException(path, $"it is a node's own snapshot, and its {corruptPart} is missing or corrupt. {Advice}");
     }
 
     private bool IsIntact(ValueReference value) =>

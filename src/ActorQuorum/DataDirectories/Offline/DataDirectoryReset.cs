@@ -22,19 +22,19 @@ internal static class DataDirectoryReset
 
     /// <summary>
     /// Starts an era with the log in <paramref name="durable"/>. If that log follows a snapshot, the state of
-    /// <paramref name="machine"/> is written as the snapshot. <paramref name="source"/> supplies the value files and the commands that
+    /// <paramref name="store"/> is written as the snapshot. <paramref name="source"/> supplies the value files and the commands that
     /// are not loaded, and is closed before its files are deleted.
     /// </summary>
     public static void Begin(
         IFileSystem files, string root, IdentityFile identity, long segmentSizeBytes,
-        KeyValueStore machine, DurableState durable, DateTimeOffset now, OfflineStorage? source = null, IndexSalvage? salvage = null)
+        KeyValueStore store, DurableState durable, DateTimeOffset now, OfflineStorage? source = null, IndexSalvage? salvage = null)
     {
         Begin(files, root, identity, segmentSizeBytes, log =>
         {
             if (durable.Snapshot.Index > 0)
             {
                 var head = new SnapshotHeader(identity.ClusterId, 0, durable.Snapshot, now);
-                new EraSnapshot(files, root, identity).Write(machine, head, source?.ValueFiles, segmentSizeBytes, salvage);
+                new EraSnapshot(files, root, identity).Write(store, head, source?.ValueFiles, segmentSizeBytes, salvage);
             }
 
             WriteLog(log, durable, source?.Load(durable.Entries) ?? durable.Entries);

@@ -16,27 +16,27 @@ internal sealed class EraSnapshot(IFileSystem files, string root, IdentityFile i
 
     private readonly string _valueDirectory = EraDirectories.GetValuePath(root, identity.Era);
 
-    /// <param name="machine">The state.</param>
+    /// <param name="store">The state.</param>
     /// <param name="head">The header.</param>
     /// <param name="inherited">
     /// The previous era's files, if the state refers to them. They are reused without verification, including any corruption.
     /// </param>
     /// <param name="fileBytes">The size of new value files.</param>
     /// <param name="salvage">The readable keys that replace a corrupt index, or null.</param>
-    public void Write(KeyValueStore machine, SnapshotHeader head, ValueFiles? inherited, long fileBytes, IndexSalvage? salvage = null)
+    public void Write(KeyValueStore store, SnapshotHeader head, ValueFiles? inherited, long fileBytes, IndexSalvage? salvage = null)
     {
         // SSTables are immutable, so they are reused together with the value files that they refer to.
-        inherited ??= machine.View.Index.Older.Files.FirstOrDefault()?.Store.Files;
-        head = head with { HasReferences = inherited is not null || (machine.Level >= FeatureLevel.ValueFiles && HasLargeValues(machine)) };
+        inherited ??= store.View.Index.Older.Files.FirstOrDefault()?.Store.Files;
+        head = head with { HasReferences = inherited is not null || (store.Level >= FeatureLevel.ValueFiles && HasLargeValues(store)) };
         var snapshots = new SnapshotFiles(files, DataDirectory.GetSnapshotDirectory(root, identity.Era), identity.ClusterId);
         using var values = new ValueStore(files, _valueDirectory, new() { FileBytes = fileBytes });
-        var copier = new ValueCopier(values, requireRoom: _ => { });
+        var copier = new ValueCopier(values, requireFreeSpace: _ => { });
         if (inherited is not null) Inherit(inherited, values.Files, withIndex: salvage is null);
         long sizeBytes;
         using (var writer = snapshots.Begin(head))
         using (var capture = salvage is null
-            ? machine.Files.CaptureOwn()
-            : machine.Files.Capture(old => new SalvageCapture(old, salvage, values)))
+            ? store.Files.CaptureOwn()
+            : store.Files.Capture(old => new SalvageCapture(old, salvage, values)))
         {
             var references = head.HasReferences ? new ReferenceWriter(writer) : null;
             ISnapshotSink sink = references is null ? writer : inherited is null ? new CopyingSink(references, copier) : references;
@@ -51,7 +51,7 @@ internal sealed class EraSnapshot(IFileSystem files, string root, IdentityFile i
         snapshots.Commit(head, snapshots.GetTempPath(head.Index), sizeBytes);
     }
 
-    private static bool HasLargeValues(KeyValueStore machine) => machine.View.Keys.Versions().Any(value => value.Reference is not null);
+    private static bool HasLargeValues(KeyValueStore store) => store.View.Keys.Versions().Any(value => value.Reference is not null);
 
     /// <summary>
     /// Hard-links the old files into the new era, which is safe because no file changes after its node has stopped. Files from outside the
@@ -92,7 +92,7 @@ internal sealed class EraSnapshot(IFileSystem files, string root, IdentityFile i
         public void WriteValue(StoredValue value)
         {
             if (value.Reference is null) inner.Write(value.Value.Span);
-            else inner.WriteReference(copier.Add(value.Read(keeps: false).Span));
+            else inner.WriteReference(copier.Add(value.Read(fillsCache: false).Span));
         }
     }
 }

@@ -30,9 +30,9 @@ internal sealed class FreshNumbers(DateTimeOffset now, DateTimeOffset? savedAt =
     /// <summary>The lowest numbers that a clock can give.</summary>
     public static FreshNumbers Earliest => new(s_earliest);
 
-    public NumberSkip Revision => CountIn(TimeSpan.TicksPerMicrosecond);
+    public NumberSkip Revision => CreateSkip(TimeSpan.TicksPerMicrosecond);
 
-    public NumberSkip Term => CountIn(TimeSpan.TicksPerMillisecond);
+    public NumberSkip Term => CreateSkip(TimeSpan.TicksPerMillisecond);
 
     /// <summary>A message for the operator if the clock is implausible or earlier than the backup; otherwise null.</summary>
     public string? ClockWarning => IsInRange(now) && !(savedAt > now)
@@ -43,7 +43,7 @@ internal sealed class FreshNumbers(DateTimeOffset now, DateTimeOffset? savedAt =
 
     private static bool IsInRange(DateTimeOffset time) => time >= s_earliest && time < s_latest;
 
-    private NumberSkip CountIn(long ticksPerUnit)
+    private NumberSkip CreateSkip(long ticksPerUnit)
     {
         if (!IsInRange(now)) return new(0, s_minFallback.Ticks / ticksPerUnit);
 

@@ -39,7 +39,7 @@ internal sealed class InPlaceReader(SnapshotReader reader, IFile file, string pa
         return new(this, (long)location, (int)length, Skip((int)length));
     }
 
-    public override void Read(StoredValue value, Span<byte> into, bool keeps)
+    public override void Read(StoredValue value, Span<byte> into, bool fillsCache)
     {
         var (start, remainder) = Math.DivRem((ulong)value.Reference!.Value.Location, SnapshotFormat.MaxBlockBytes);
         var (offset, leftInBlock) = ((long)start, (int)remainder);
@@ -54,9 +54,9 @@ internal sealed class InPlaceReader(SnapshotReader reader, IFile file, string pa
         if (Crc32C.Append(0, into) != value.Crc) throw Changed();
     }
 
-    public SnapshotDamagedException Damaged(string problem) => reader.Damaged(problem);
+    public SnapshotDamagedException CorruptionError(string problem) => reader.CorruptionError(problem);
 
-    public NewerFormatException Newer(string problem) => reader.Newer(problem);
+    public NewerFormatException NewerFormatError(string problem) => reader.NewerFormatError(problem);
 
     private SnapshotRefusedException Changed() => new(path, "it has changed while it was being read");
 

@@ -18,12 +18,12 @@ namespace ActorQuorum.DataDirectories.Offline;
 /// </remarks>
 internal sealed class IndexSalvage
 {
-    private readonly RunSet _layers;
+    private readonly LayerStack _layers;
 
-    private IndexSalvage(RunSet layers, List<KeyFile> damaged)
+    private IndexSalvage(LayerStack layers, List<SSTable> corrupt)
     {
         _layers = layers;
-        DamagedPaths = damaged.ConvertAll(file => file.Store.Files.GetPath(file.File.Number));
+        CorruptPaths = corrupt.ConvertAll(file => file.Store.Files.GetPath(file.File.Number));
         foreach (var version in ListKept())
         {
             KeptKeys++;
@@ -31,10 +31,10 @@ internal sealed class IndexSalvage
         }
 
         Invariant.Check(LostKeys >= 0, $"a salvage has found {KeptKeys} keys in an index of {layers.NetKeys}");
-        LostRanges = LostKeys == 0 ? [] : Join(damaged.SelectMany(FindLostRanges));
+        LostRanges = LostKeys == 0 ? [] : MergeOverlapping(corrupt.SelectMany(FindLostRanges));
     }
 
-    public List<string> DamagedPaths { get; }
+    public List<string> CorruptPaths { get; }
 
     public int KeptKeys { get; }
 
@@ -46,13 +46,13 @@ internal sealed class IndexSalvage
     /// <summary>The kept keys whose values are corrupt.</summary>
     public List<LostKey> LostValues { get; } = [];
 
-    private IEnumerable<FileRun> Runs => _layers.All.OfType<FileRun>();
+    private IEnumerable<SortedRun> Runs => _layers.All.OfType<SortedRun>();
 
     /// <summary>Verifies all SSTables of a snapshot's index. Returns null if they are intact.</summary>
     public static IndexSalvage? Find(KeyIndexRoot index)
     {
-        var damaged = index.Older.Files.Distinct().Where(file => file.Verify().Contains(null)).ToList();
-        return damaged.Count == 0 ? null : new(index.Older, damaged);
+        var corrupt = index.Older.Files.Distinct().Where(file => file.Verify().Contains(null)).ToList();
+        return corrupt.Count == 0 ? null : new(index.Older, corrupt);
     }
 
     /// <summary>Describes a key range for the operator, such as "after a, before b".</summary>
@@ -85,7 +85,7 @@ internal sealed class IndexSalvage
             if (TryFindLive(key) is { } version) yield return version;
         }
 
-        static bool IsIn(FileSlice slice, byte[] key) => slice.Range.Contains(key);
+        static bool IsIn(SSTableSlice slice, byte[] key) => slice.Range.Contains(key);
     }
 
     /// <summary>
@@ -99,7 +99,7 @@ internal sealed class IndexSalvage
     {
         try
         {
-            version.Read(keeps: false);
+            version.Read(fillsCache: false);
             return true;
         }
         catch (ValueUnavailableException)
@@ -108,7 +108,7 @@ internal sealed class IndexSalvage
         }
     }
 
-    private static List<KeyRange> Join(IEnumerable<KeyRange> ranges)
+    private static List<KeyRange> MergeOverlapping(IEnumerable<KeyRange> ranges)
     {
         List<KeyRange> joined = [];
         foreach (var range in ranges.Where(range => !range.IsEmpty).OrderBy(range => range.From, Comparer<byte[]>.Create(Compare)))
@@ -120,12 +120,12 @@ internal sealed class IndexSalvage
         return joined;
     }
 
-    private IEnumerable<KeyRange> FindLostRanges(KeyFile file)
+    private IEnumerable<KeyRange> FindLostRanges(SSTable file)
     {
-        var damaged = file.FindDamagedHeads().ToList();
+        var corrupt = file.FindCorruptHeads().ToList();
         foreach (var slice in Runs.SelectMany(run => run.Slices).Where(slice => slice.File == file))
         {
-            foreach (var range in damaged) yield return range.Intersect(slice.Range);
+            foreach (var range in corrupt) yield return range.Intersect(slice.Range);
 
             // An unfinished merge can split a file between two versions of one key. The newest visible version of that key is then stored
             // among the file's older versions, so check it separately.
@@ -134,7 +134,7 @@ internal sealed class IndexSalvage
         }
     }
 
-    private static bool CanFindHead(FileSlice slice, byte[] key)
+    private static bool CanFindHead(SSTableSlice slice, byte[] key)
     {
         try
         {

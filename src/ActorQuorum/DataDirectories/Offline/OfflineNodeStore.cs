@@ -22,7 +22,7 @@ internal sealed class OfflineNodeStore : IDisposable
     /// <summary>
     /// The number of entries that a new cluster appends: its configuration, its feature level and the command that skips revisions.
     /// </summary>
-    public const int FoundingEntries = 3;
+    public const int BootstrapEntries = 3;
 
     private readonly IFileSystem _files;
     private readonly DataDirectory _directory;
@@ -96,14 +96,15 @@ internal sealed class OfflineNodeStore : IDisposable
     /// </summary>
     /// <remarks>
     /// Lost values stay lost, so that the log has the same effect as before. Commands at the end of the new log discard the keys in
-    /// <paramref name="givenUp"/>.
+    /// <paramref name="discarded"/>.
     /// </remarks>
     /// <returns>The new identity.</returns>
     /// <exception cref="DataDirectoryException">
     /// The directory has no entries, or the disk has no space for a copy of the data. Nothing was changed.
     /// </exception>
     public IdentityFile MakeSolo(
-        StoredState stored, Func<ulong> newIncarnation, Func<ulong> newClusterId, DateTimeOffset now, IEnumerable<LostKey>? givenUp = null)
+        StoredState stored, Func<ulong> newIncarnation, Func<ulong> newClusterId, DateTimeOffset now, IEnumerable<LostKey>? discarded =
+            null)
     {
         if (stored.LastIndex == 0)
             throw new DataDirectoryException(
@@ -115,12 +116,13 @@ internal sealed class OfflineNodeStore : IDisposable
             Era = Identity.Era + 1,
             IsReset = false,
         };
-        ReadOnlyMemory<byte> skip = SkipCommand.Encode(new FreshNumbers(now).Revision);
-        var values = (givenUp ?? []).Select(key => (key.Version.Key, key.Version.ModRevision));
-        var giveUps = GiveUpCommand.Split(GiveUpCommand.WhenNeeded, values).Select(command => command.Encode());
+        ReadOnlyMemory<byte> skip = SkipRevisionsCommand.Encode(new FreshNumbers(now).Revision);
+        var values = (discarded ?? []).Select(key => (key.Version.Key, key.Version.ModRevision));
+        var discardCommands = DiscardValuesCommand.Split(DiscardValuesCommand.WhenNeeded, values).Select(command => command.Encode());
         try
         {
-            MakeSoloDirectory(_files, _directory.Root, identity, _configured.Self, stored, _segmentSizeBytes, now, [skip, .. giveUps]);
+            MakeSoloDirectory(
+                _files, _directory.Root, identity, _configured.Self, stored, _segmentSizeBytes, now, [skip, .. discardCommands]);
             return identity;
         }
         catch (ValueUnavailableException failure)
@@ -217,7 +219,7 @@ internal sealed class OfflineNodeStore : IDisposable
             {
                 try
                 {
-                    version.Read(keeps: false);
+                    version.Read(fillsCache: false);
                 }
                 catch (ValueUnavailableException)
                 {

@@ -24,7 +24,7 @@ internal readonly record struct RevisionChange(long Bump, bool MarksCompacted)
     {
         // A skip must leave at least one revision unused, so the smallest increment is 2.
         if (Bump > (skip?.ApplyTo(revision) ?? revision) - revision) skip = new(0, Math.Max(2, Bump));
-        if (skip is not null) yield return SkipCommand.Encode(skip.Value);
+        if (skip is not null) yield return SkipRevisionsCommand.Encode(skip.Value);
         if (!MarksCompacted) yield break;
         yield return Command.Encode(
             CommandKind.Compact, new CompactionRequest { Revision = skip?.ApplyTo(revision) ?? revision }, Caller.Process);

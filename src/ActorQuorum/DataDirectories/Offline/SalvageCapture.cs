@@ -14,9 +14,10 @@ namespace ActorQuorum.DataDirectories.Offline;
 /// <param name="head">The header of the corrupt state.</param>
 /// <param name="salvage">The keys.</param>
 /// <param name="store">Receives the new files. It must contain the old value files under their old numbers.</param>
-internal sealed class SalvageCapture(StateHead head, IndexSalvage salvage, ValueStore store) : IStateCapture
+internal sealed class SalvageCapture(StateHeader head, IndexSalvage salvage, ValueStore store) : IStateCapture
 {
-    private readonly RunWriter _writer = new(store, new Horizon(head.Revision), RunSet.Empty) { Place = salvage.Locate };
+    private readonly SortedRunWriter _writer =
+        new(store, new CompactionWatermark(head.Revision), LayerStack.Empty) { LocateValue = salvage.Locate };
     private readonly Dictionary<long, int> _keysByLease = [];
     private KeySizes _sizes = new() { MinDiskBytes = store.Options.InlineBytes + 1 };
 
@@ -29,11 +30,11 @@ internal sealed class SalvageCapture(StateHead head, IndexSalvage salvage, Value
         _writer.RequireFile();
         _writer.EndFileAtOnce(next: null);
 
-        var run = new FileRun(_writer.Files);
+        var run = new SortedRun(_writer.Files);
         if (run.NetKeys != salvage.KeptKeys)
             throw new IOException("The corrupt part of the index has changed since it was examined. Check the disk, and try again.");
-        var compacted = head with { HasFileList = true, Compacted = head.Revision, Live = run.NetKeys, Gaps = RevisionGaps.None };
-        new FileList(compacted, new([run]), _sizes, MeasuredAt: head.Revision, _keysByLease).WriteTo((ReferenceWriter)sink);
+        var compacted = head with { HasManifest = true, Compacted = head.Revision, LiveKeyCount = run.NetKeys, Gaps = RevisionGaps.None };
+        new SSTableManifest(compacted, new([run]), _sizes, MeasuredAt: head.Revision, _keysByLease).WriteTo((ReferenceWriter)sink);
         return false;
     }
 
@@ -41,7 +42,7 @@ internal sealed class SalvageCapture(StateHead head, IndexSalvage salvage, Value
 
     private void Add(KeyVersion version)
     {
-        version.CoversLive = false;
+        version.ShadowsLive = false;
         if (_writer.MustEndBefore(version)) _writer.EndFileAtOnce(version);
         _writer.Add(version);
         _sizes = _sizes.With(version, previous: null);

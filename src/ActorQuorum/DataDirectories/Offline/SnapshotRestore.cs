@@ -31,7 +31,7 @@ namespace ActorQuorum.DataDirectories.Offline;
 /// <param name="newIncarnation">Returns the incarnation of the new directory.</param>
 internal sealed class SnapshotRestore(IFileSystem files, NodeOptions options, Func<ulong> newIncarnation)
 {
-    private const int Era = RestoreMark.Era;
+    private const int Era = RestoreMarker.Era;
 
     private readonly ClusterIdentity _configured = ClusterIdentity.Create(options);
 
@@ -44,15 +44,15 @@ internal sealed class SnapshotRestore(IFileSystem files, NodeOptions options, Fu
     public (SnapshotHeader Head, IdentityFile Identity) RestoreAlone(
         IFile snapshot, string path, Func<ulong> newClusterId, DateTimeOffset now)
     {
-        using var directory = new Target(files, options);
+        using var directory = new TargetDirectory(files, options);
         using var backup = directory.Read(snapshot, path);
-        var (head, machine) = (backup.Header, backup.Store);
+        var (head, store) = (backup.Header, backup.Store);
         directory.Lock();
         var identity = CreateIdentity(DataDirectory.NextNonZero(newClusterId));
-        var stored = new OfflineNodeStore.StoredState(machine, After(head.Metadata, HardState.Initial)) { SavedAt = head.Created };
+        var stored = new OfflineNodeStore.StoredState(store, After(head.Metadata, HardState.Initial)) { SavedAt = head.Created };
         WriteOrRemove(identity, () => OfflineNodeStore.MakeSoloDirectory(
             files, options.DataDirectory, identity, _configured.Self, stored, options.Log.SegmentSizeBytes, now,
-            Change.ToCommands(machine.Revision, new FreshNumbers(now, head.Created).Revision)));
+            Change.ToCommands(store.Revision, new FreshNumbers(now, head.Created).Revision)));
         return (head, identity);
     }
 
@@ -60,27 +60,27 @@ internal sealed class SnapshotRestore(IFileSystem files, NodeOptions options, Fu
     /// Makes the node an initial member of a new cluster of all configured members, and closes the snapshot. All members must compute the
     /// same state, so the revision and the term rise by fixed amounts here, and the first leader then advances them to its clock.
     /// </summary>
-    public (SnapshotHeader Head, IdentityFile Identity) RestoreFounder(IFile snapshot, string path)
+    public (SnapshotHeader Head, IdentityFile Identity) RestoreInitialMember(IFile snapshot, string path)
     {
-        using var directory = new Target(files, options);
+        using var directory = new TargetDirectory(files, options);
         using var backup = directory.Read(snapshot, path);
-        var (head, machine, hash) = (backup.Header, backup.Store, backup.Hash);
-        machine.RaiseLevel(head.Index, CommandSet.Current.Levels[CommandKind.SkipRevisions]);
+        var (head, store, hash) = (backup.Header, backup.Store, backup.Hash);
+        store.RaiseLevel(head.Index, CommandSet.Current.Levels[CommandKind.SkipRevisions]);
         var numbers = FreshNumbers.WithoutClock;
 
         // Do not raise a number that an earlier restore already derived from the clock. If it got ahead of the clock, the next restore
         // could choose a lower one.
         var term = head.Term < FreshNumbers.Earliest.Term.Target ? numbers.Term.ApplyTo(head.Term) : head.Term;
-        NumberSkip? skip = machine.Revision < FreshNumbers.Earliest.Revision.Target ? numbers.Revision : null;
-        return (head, WriteSeed(directory, machine, head.Index, term, skip, hash, head.Created));
+        NumberSkip? skip = store.Revision < FreshNumbers.Earliest.Revision.Target ? numbers.Revision : null;
+        return (head, WriteSeed(directory, store, head.Index, term, skip, hash, head.Created));
     }
 
     /// <summary>
     /// Makes the node an initial member of a new cluster of all configured members. As in etcd, the revision is unchanged.
     /// </summary>
-    public IdentityFile RestoreFounder(EtcdSnapshot snapshot)
+    public IdentityFile RestoreInitialMember(EtcdSnapshot snapshot)
     {
-        using var directory = new Target(files, options);
+        using var directory = new TargetDirectory(files, options);
         return WriteSeed(directory, snapshot.Store, snapshot.Index, snapshot.Term, skip: null, snapshot.Hash, DateTimeOffset.UnixEpoch);
     }
 
@@ -108,21 +108,21 @@ internal sealed class SnapshotRestore(IFileSystem files, NodeOptions options, Fu
     /// (docs/internals/protocols.md, "Bootstrap a cluster on restored data").
     /// </summary>
     private IdentityFile WriteSeed(
-        Target directory, KeyValueStore machine, long index, long term, NumberSkip? skip, byte[] hash, DateTimeOffset created)
+        TargetDirectory directory, KeyValueStore store, long index, long term, NumberSkip? skip, byte[] hash, DateTimeOffset created)
     {
         // If the store has Akka.Persistence journals, raise the feature level now. Only append commands issue offsets that are safe after a
         // restore, and the level would not rise while an initial member is absent.
-        if (machine.View.Keys.Count(PersistenceKeys.WithPrefix(ByteString.CopyFrom(Horizon.JournalRoot))) > 0)
-            machine.RaiseLevel(index, FeatureLevel.Appends);
+        if (store.View.Keys.Count(PersistenceKeys.WithPrefix(ByteString.CopyFrom(CompactionWatermark.JournalRoot))) > 0)
+            store.RaiseLevel(index, FeatureLevel.Appends);
 
         // Ignore the results, because the only possible rejection is that the store is already compacted at its revision.
-        foreach (var command in Change.ToCommands(machine.Revision, skip)) machine.Apply(index, command);
-        var origin = $"{_configured.ClusterId:x} {Convert.ToHexString(hash)} {index:x} {term:x} {ContentDigest.Compute(machine.View)}";
+        foreach (var command in Change.ToCommands(store.Revision, skip)) store.Apply(index, command);
+        var origin = $"{_configured.ClusterId:x} {Convert.ToHexString(hash)} {index:x} {term:x} {ContentDigest.Compute(store.View)}";
         var identity = CreateIdentity(Math.Max(1, BinaryPrimitives.ReadUInt64BigEndian(SHA256.HashData(Encoding.ASCII.GetBytes(origin)))));
         var durable = After(new(index, term, Membership.Empty, []), HardState.Initial with { Term = term });
         directory.Lock();
         WriteOrRemove(identity, () => DataDirectoryReset.Begin(
-            files, options.DataDirectory, identity, options.Log.SegmentSizeBytes, machine, durable, created));
+            files, options.DataDirectory, identity, options.Log.SegmentSizeBytes, store, durable, created));
         return identity;
     }
 
@@ -153,7 +153,7 @@ internal sealed class SnapshotRestore(IFileSystem files, NodeOptions options, Fu
     /// <summary>
     /// The directory that is being restored. It is locked before the first write. A large backup is first unpacked into a subdirectory.
     /// </summary>
-    private sealed class Target(IFileSystem files, NodeOptions options) : IDisposable
+    private sealed class TargetDirectory(IFileSystem files, NodeOptions options) : IDisposable
     {
         private IDisposable? _lock;
         private bool _hasScratch;
@@ -165,7 +165,7 @@ internal sealed class SnapshotRestore(IFileSystem files, NodeOptions options, Fu
             try
             {
                 _lock ??= DataDirectory.LockUnused(files, options.DataDirectory, options.Name);
-                RestoreMark.Create(files, options.DataDirectory);
+                RestoreMarker.Create(files, options.DataDirectory);
             }
             catch (DiskFullException full)
             {
@@ -193,7 +193,7 @@ internal sealed class SnapshotRestore(IFileSystem files, NodeOptions options, Fu
             if (_hasScratch) EraDirectories.DeleteFiles(files, Scratch);
             var root = options.DataDirectory;
             var isPartial = !files.List(root).Contains(IdentityFile.Name) && EraDirectories.FindData(files, root).Count > 0;
-            if (!isPartial) RestoreMark.Remove(files, root);
+            if (!isPartial) RestoreMarker.Remove(files, root);
         }
 
         private ValueStore OpenScratch()

@@ -58,11 +58,12 @@ internal sealed class LogReader(IFileSystem files, string directory, Dictionary<
             var entries = ImmutableArray.CreateBuilder<Entry>(offsets.Count);
             foreach (var offset in offsets)
             {
-                var damage = Record.TryRead(bytes, Math.Min(offset - offsets[0], bytes.Length), crc, out var record);
-                if (damage is null && RecordPayload.TryReadEntry(record.Payload) is { } entry && entry.Index == firstIndex + entries.Count)
+                var corruption = Record.TryRead(bytes, Math.Min(offset - offsets[0], bytes.Length), crc, out var record);
+                if (corruption is null && RecordPayload.TryReadEntry(record.Payload) is { } entry
+                    && entry.Index == firstIndex + entries.Count)
                     entries.Add(entry);
                 else if (entries.Count > 0) break;
-                else throw new StorageDamagedException(path, offset, damage ?? $"the record is not entry {firstIndex}");
+                else throw new StorageDamagedException(path, offset, corruption ?? $"the record is not entry {firstIndex}");
             }
 
             return entries.DrainToImmutable();

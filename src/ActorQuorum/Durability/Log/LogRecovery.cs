@@ -69,10 +69,10 @@ internal sealed class LogRecovery(IFileSystem files, string directory, WriteAhea
                 continue;
             }
 
-            (int end, string? damage) = Replay(bytes, path);
+            (int end, string? corruption) = Replay(bytes, path);
             // A segment is flushed completely before the next one is created, so an invalid record here is not a torn write.
-            if (damage is not null)
-                throw new StorageDamagedException(path, end, damage);
+            if (corruption is not null)
+                throw new StorageDamagedException(path, end, corruption);
             Segments.Close(bytes.Length);
         }
 
@@ -179,13 +179,13 @@ internal sealed class LogRecovery(IFileSystem files, string directory, WriteAhea
     }
 
     /// <summary>Applies records until the segment ends or a record is invalid. Returns that offset and the error, if any.</summary>
-    private (int End, string? Damage) Replay(SegmentWindow bytes, string path)
+    private (int End, string? Corruption) Replay(SegmentWindow bytes, string path)
     {
         int offset = SegmentHeader.SizeBytes;
         while (offset < bytes.Length)
         {
-            if (bytes.TryReadRecord(offset, HeaderCrc, out Record record) is { } damage)
-                return (offset, damage);
+            if (bytes.TryReadRecord(offset, HeaderCrc, out Record record) is { } corruption)
+                return (offset, corruption);
             Apply(record, path, offset);
             offset += record.SizeBytes;
         }
@@ -238,16 +238,16 @@ internal sealed class LogRecovery(IFileSystem files, string directory, WriteAhea
         // The whole segment is already in memory. Close its file, because the copy below replaces it.
         ReadOnlySpan<byte> bytes = segment.Read(0, segment.Length);
         segment.Dispose();
-        (int end, string? damage) = Replay(segment, path);
-        if (damage is not null)
+        (int end, string? corruption) = Replay(segment, path);
+        if (corruption is not null)
         {
             long mark = SyncMark.HighestAfter(bytes, end + 1, HeaderCrc, Segment);
             if (Math.Max(SyncedBytes, mark) > end)
-                throw new StorageDamagedException(path, end, damage);
+                throw new StorageDamagedException(path, end, corruption);
             // Preallocated zeros after the last record are not a torn write.
             int tornBytes = bytes[end..].TrimEnd((byte)0).Length;
             if (tornBytes > 0)
-                _notes.Add($"Removed an incomplete write of {tornBytes} bytes at {path}:{end} ({damage}).");
+                _notes.Add($"Removed an incomplete write of {tornBytes} bytes at {path}:{end} ({corruption}).");
         }
 
         CheckStartPosition(path, Segment);
@@ -255,7 +255,7 @@ internal sealed class LogRecovery(IFileSystem files, string directory, WriteAhea
         // Data that no sync mark covers may exist only in the page cache. If an earlier flush failed, flushing again would not write that
         // data, so copy the segment to a new file instead. This is needed even after a clean stop, because the final flush may have
         // failed.
-        if (damage is null && end == SyncedBytes)
+        if (corruption is null && end == SyncedBytes)
             return files.Open(path, create: false);
         IFile copy = SegmentFile.WriteAtomically(files, directory, Path.GetFileName(path), bytes[..end]);
         SyncedBytes = end;

@@ -31,25 +31,25 @@ internal sealed class RecordBuffer
 
     public void Add(RecordKind kind, SyncMark mark)
     {
-        mark.Write(Begin(kind, 0, Record.MarkPayloadBytes));
-        Seal(Record.MarkPayloadBytes);
+        mark.Write(BeginRecord(kind, 0, Record.MarkPayloadBytes));
+        EndRecord(Record.MarkPayloadBytes);
     }
 
     public void Add(int group, Entry entry)
     {
         int size = RecordPayload.EntryHeaderBytes + entry.Payload.Length;
-        Span<byte> payload = Begin(entry.Kind == EntryKind.FeatureLevel ? RecordKind.LevelEntry : RecordKind.Entry, group, size);
+        Span<byte> payload = BeginRecord(entry.Kind == EntryKind.FeatureLevel ? RecordKind.LevelEntry : RecordKind.Entry, group, size);
         BinaryPrimitives.WriteInt64LittleEndian(payload, entry.Index);
         BinaryPrimitives.WriteInt64LittleEndian(payload[8..], entry.Term);
         payload[16] = (byte)entry.Kind;
         entry.Payload.Span.CopyTo(payload[RecordPayload.EntryHeaderBytes..]);
-        Seal(size);
+        EndRecord(size);
     }
 
     public void Add(int group, HardState state)
     {
         int size = RecordPayload.StateHeaderBytes + (RecordPayload.MemberBytes * state.Founding.Length);
-        Span<byte> payload = Begin(RecordKind.State, group, size);
+        Span<byte> payload = BeginRecord(RecordKind.State, group, size);
         BinaryPrimitives.WriteInt64LittleEndian(payload, state.Term);
         BinaryPrimitives.WriteUInt64LittleEndian(payload[8..], state.Vote.Value);
         payload[16] = state.Proven ? (byte)1 : (byte)0;
@@ -62,25 +62,25 @@ internal sealed class RecordBuffer
             payload = payload[RecordPayload.MemberBytes..];
         }
 
-        Seal(size);
+        EndRecord(size);
     }
 
     public void AddTruncation(int group, long fromIndex)
     {
-        BinaryPrimitives.WriteInt64LittleEndian(Begin(RecordKind.Truncation, group, sizeof(long)), fromIndex);
-        Seal(sizeof(long));
+        BinaryPrimitives.WriteInt64LittleEndian(BeginRecord(RecordKind.Truncation, group, sizeof(long)), fromIndex);
+        EndRecord(sizeof(long));
     }
 
     public void Add(int group, PositionKind kind, LogPosition position)
     {
-        Span<byte> payload = Begin(RecordKind.Snapshot, group, RecordPayload.PositionBytes);
+        Span<byte> payload = BeginRecord(RecordKind.Snapshot, group, RecordPayload.PositionBytes);
         payload[0] = (byte)kind;
         BinaryPrimitives.WriteInt64LittleEndian(payload[1..], position.Index);
         BinaryPrimitives.WriteInt64LittleEndian(payload[9..], position.Term);
-        Seal(RecordPayload.PositionBytes);
+        EndRecord(RecordPayload.PositionBytes);
     }
 
-    private Span<byte> Begin(RecordKind kind, int group, int payloadBytes)
+    private Span<byte> BeginRecord(RecordKind kind, int group, int payloadBytes)
     {
         int size = checked(Record.PrefixBytes + Record.HeaderBytes + payloadBytes);
         if (_bytes.Length - Count < size)
@@ -92,7 +92,7 @@ internal sealed class RecordBuffer
         return record[(Record.PrefixBytes + Record.HeaderBytes)..];
     }
 
-    private void Seal(int payloadBytes)
+    private void EndRecord(int payloadBytes)
     {
         Span<byte> record = _bytes.AsSpan(Count, Record.PrefixBytes + Record.HeaderBytes + payloadBytes);
         BinaryPrimitives.WriteUInt32LittleEndian(record[4..], Crc32C.Append(HeaderCrc, record[Record.PrefixBytes..]));

@@ -50,10 +50,10 @@ internal static class RecordPayload
         // Check the count before allocating memory for the members.
         if (count < 0 || rest.Length != (long)count * MemberBytes)
             return null;
-        var founding = new Voter[count];
+        var initialMembers = new Voter[count];
         for (int i = 0; i < count; i++, rest = rest[MemberBytes..])
         {
-            founding[i] = new Voter(
+            initialMembers[i] = new Voter(
                 new MemberId(BinaryPrimitives.ReadUInt64LittleEndian(rest)), BinaryPrimitives.ReadUInt64LittleEndian(rest[8..]));
         }
 
@@ -61,7 +61,7 @@ internal static class RecordPayload
             BinaryPrimitives.ReadInt64LittleEndian(payload),
             new MemberId(BinaryPrimitives.ReadUInt64LittleEndian(payload[8..])),
             payload[16] == 1,
-            [.. founding]);
+            [.. initialMembers]);
     }
 
     public static long? TryReadTruncation(ReadOnlySpan<byte> payload) =>

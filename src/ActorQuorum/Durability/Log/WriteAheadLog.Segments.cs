@@ -51,7 +51,7 @@ internal sealed partial class WriteAheadLog
         _buffer.Add(RecordKind.Batch, new SyncMark(_segment, _syncedBytes, _file.Length + _buffer.Count));
 
     /// <summary>Starts a new segment or writes the buffer if necessary. A batch can be split between any two records.</summary>
-    private void MakeRoom()
+    private void RollOrWriteIfFull()
     {
         if (_file.Length + _buffer.Count >= _options.SegmentSizeBytes)
         {

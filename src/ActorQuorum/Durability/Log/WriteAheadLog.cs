@@ -270,14 +270,14 @@ internal sealed partial class WriteAheadLog : ILogStore
             : _encodedTails[persist.Group] = new GroupLogState();
         if (persist.State is { } state)
         {
-            MakeRoom();
+            RollOrWriteIfFull();
             _buffer.Add(persist.Group, state);
             tail.Apply(state);
         }
 
         if (persist.Base is { } logBase)
         {
-            MakeRoom();
+            RollOrWriteIfFull();
             PositionKind kind = logBase.IsReset ? PositionKind.Reset : PositionKind.Compacted;
             _buffer.Add(persist.Group, kind, new LogPosition(logBase.Index, logBase.Term));
             Rebase(tail, logBase);
@@ -287,14 +287,14 @@ internal sealed partial class WriteAheadLog : ILogStore
 
         if (persist.TruncateFrom != 0)
         {
-            MakeRoom();
+            RollOrWriteIfFull();
             _buffer.AddTruncation(persist.Group, persist.TruncateFrom);
             tail.Truncate(persist.TruncateFrom);
         }
 
         foreach (Entry entry in persist.Entries)
         {
-            MakeRoom();
+            RollOrWriteIfFull();
             _reader.GetPositions(persist.Group).Add(entry.Index, _segment, _file.Length + _buffer.Count);
             _buffer.Add(persist.Group, entry);
             tail.Apply(entry);

@@ -12,10 +12,10 @@ namespace ActorQuorum.Durability.Snapshots;
 /// The bytes are generated sequentially as they are read, and are the same each time. Only the most recent ones are buffered (see
 /// <see cref="Keep"/>), so reading further back restarts the generation from the beginning. This class is not thread-safe.
 /// </remarks>
-/// <param name="index">The stored snapshot file. It is closed with this object.</param>
+/// <param name="storedFile">The stored snapshot file. It is closed with this object.</param>
 /// <param name="snapshot">The snapshot.</param>
 /// <param name="values">The store that has the values.</param>
-internal sealed class ExpandedSnapshot(IFile index, SnapshotFile snapshot, ValueStore values) : ReadOnlyFile
+internal sealed class ExpandedSnapshot(IFile storedFile, SnapshotFile snapshot, ValueStore values) : ReadOnlyFile
 {
     private const int SpareBytes = 256 << 10;
 
@@ -27,7 +27,7 @@ internal sealed class ExpandedSnapshot(IFile index, SnapshotFile snapshot, Value
     private long? _stateBytes = snapshot.References!.Keys is null ? snapshot.References.StateBytes : null;
 
     /// <summary>The stored snapshot file, in format 2.</summary>
-    public IFile Index => index;
+    public IFile StoredFile => storedFile;
 
     /// <summary>
     /// Null for a backup. For a transfer, the revision up to which the receiver already has the keys. Set it before measuring or reading.
@@ -82,7 +82,7 @@ internal sealed class ExpandedSnapshot(IFile index, SnapshotFile snapshot, Value
     public override void Dispose()
     {
         _expansion?.Writer.Dispose();
-        index.Dispose();
+        storedFile.Dispose();
     }
 
     private FileWindow Produce(long start, long end, int keptBytes, long budgetBytes)
@@ -117,7 +117,7 @@ internal sealed class ExpandedSnapshot(IFile index, SnapshotFile snapshot, Value
         return output;
     }
 
-    private ReferenceReader OpenState() => new(new SnapshotReader(index, snapshot.Path, withHash: false), values);
+    private ReferenceReader OpenState() => new(new SnapshotReader(storedFile, snapshot.Path, withHash: false), values);
 
     private void CopyRun(ReferenceReader reader, SnapshotWriter writer)
     {

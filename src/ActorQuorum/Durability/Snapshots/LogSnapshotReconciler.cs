@@ -30,8 +30,8 @@ internal static class LogSnapshotReconciler
                 + (snapshot is null
                     ? "no valid snapshot contains the earlier ones"
                     : $"the newest valid snapshot ends with entry {metadata.Index}");
-            throw snapshots.SkippedDamage is { } damage
-                ? new StorageDamagedException(damage.File, damage.Offset, $"{damage.Problem}; and {missing}")
+            throw snapshots.SkippedCorruption is { } corruption
+                ? new StorageDamagedException(corruption.File, corruption.Offset, $"{corruption.Problem}; and {missing}")
                 : new StorageDamagedException(snapshots.GetPath(group.Base.Index), 0, missing);
         }
 

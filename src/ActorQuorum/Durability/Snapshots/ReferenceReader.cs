@@ -33,7 +33,7 @@ internal sealed class ReferenceReader(ISnapshotSource inner, ValueStore? values)
     {
         while (!into.IsEmpty)
         {
-            if (_consumed == _length) Continue();
+            if (_consumed == _length) LoadNextRun();
             var slice = _run.AsSpan(_consumed, Math.Min(into.Length, _length - _consumed));
             slice.CopyTo(into);
             _consumed += slice.Length;
@@ -43,14 +43,14 @@ internal sealed class ReferenceReader(ISnapshotSource inner, ValueStore? values)
 
     public byte ReadByte()
     {
-        if (_consumed == _length) Continue();
+        if (_consumed == _length) LoadNextRun();
         return _run[_consumed++];
     }
 
     public ValueReference? ReadReference(long length)
     {
         if (_consumed < _length || _reference is not { } reference) return null;
-        if (reference.Length != length) throw Damaged($"a value of {length} bytes refers to {reference.Length} bytes");
+        if (reference.Length != length) throw CorruptionError($"a value of {length} bytes refers to {reference.Length} bytes");
         _reference = null;
         OpenValueFile(reference.Location, reference.Length);
         return reference;
@@ -60,7 +60,8 @@ internal sealed class ReferenceReader(ISnapshotSource inner, ValueStore? values)
     public void OpenValueFile(long location, int length)
     {
         References.Files.Add(ValueFiles.GetNumber(location));
-        if (!values!.Files.Open(location, length) && IncompleteFiles.Add(ValueFiles.GetNumber(location))) values.Damaged.Suspect(location);
+        if (!values!.Files.Open(location, length) && IncompleteFiles.Add(ValueFiles.GetNumber(location)))
+            values.RepairQueue.Suspect(location);
     }
 
     /// <summary>Returns what is left of the current run.</summary>
@@ -75,7 +76,7 @@ internal sealed class ReferenceReader(ISnapshotSource inner, ValueStore? values)
     {
         var head = inner.ReadByte() | (inner.ReadByte() << 8);
         var (length, hasReference) = (head & ReferenceWriter.MaxRunBytes, head >= ReferenceWriter.HasReference);
-        if (length == 0) throw Damaged("a run is empty");
+        if (length == 0) throw CorruptionError("a run is empty");
         inner.Read(_run.AsSpan(0, length + (hasReference ? ReferenceWriter.ReferenceBytes : 0)));
         reference = hasReference ? Decode(_run.AsSpan(length)) : null;
         References.StateBytes += length + (long)(reference?.Length ?? 0);
@@ -85,24 +86,25 @@ internal sealed class ReferenceReader(ISnapshotSource inner, ValueStore? values)
     /// <summary>Checks that the last run was read completely.</summary>
     public void Finish()
     {
-        if (_consumed < _length || _reference is not null) throw Damaged("there are unexpected bytes after the state");
+        if (_consumed < _length || _reference is not null) throw CorruptionError("there are unexpected bytes after the state");
     }
 
-    public SnapshotDamagedException Damaged(string problem) => inner.Damaged(problem);
+    public SnapshotDamagedException CorruptionError(string problem) => inner.CorruptionError(problem);
 
-    public NewerFormatException Newer(string problem) => inner.Newer(problem);
+    public NewerFormatException NewerFormatError(string problem) => inner.NewerFormatError(problem);
 
     private ValueReference Decode(ReadOnlySpan<byte> bytes)
     {
         var (location, length) = (BinaryPrimitives.ReadInt64LittleEndian(bytes), BinaryPrimitives.ReadInt32LittleEndian(bytes[8..]));
-        if (ValueFiles.GetNumber(location) < 1 || length is < 1 or > MaxValueBytes) throw Damaged("a reference to a value is invalid");
+        if (ValueFiles.GetNumber(location) < 1 || length is < 1 or > MaxValueBytes)
+            throw CorruptionError("a reference to a value is invalid");
         References.Files.Add(ValueFiles.GetNumber(location));
         return new(values!, location, length, BinaryPrimitives.ReadUInt32LittleEndian(bytes[12..]));
     }
 
-    private void Continue()
+    private void LoadNextRun()
     {
-        if (_reference is not null) throw Damaged("it has a reference where no value belongs");
+        if (_reference is not null) throw CorruptionError("it has a reference where no value belongs");
         (_length, _consumed) = (ReadRun(out _reference).Length, 0);
     }
 }

@@ -25,7 +25,8 @@ internal sealed record SnapshotFile(string Path, SnapshotHeader Header, long Siz
             return null;
         }
 
-        var source = new ReferenceReader(reader, values ?? throw reader.Damaged("it refers to the value files of a data directory"));
+        var source = new ReferenceReader(
+            reader, values ?? throw reader.CorruptionError("it refers to the value files of a data directory"));
         restore.Read(source);
         source.Finish();
         reader.Finish();

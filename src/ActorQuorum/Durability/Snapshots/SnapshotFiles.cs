@@ -24,17 +24,17 @@ internal sealed class SnapshotFiles(IFileSystem files, string directory, ulong c
     /// <summary>The snapshots that this process has read or written, and not deleted yet.</summary>
     private readonly Dictionary<string, SnapshotFile> _known = [];
     private volatile SnapshotFile? _newest;
-    private volatile string? _heldOlder;
+    private volatile string? _lockedOlderPath;
 
     public SnapshotFile? Newest => _newest;
 
     /// <summary>If <see cref="Restore"/> skipped corrupt snapshots, the exception for the newest one; otherwise null.</summary>
-    public SnapshotDamagedException? SkippedDamage { get; private set; }
+    public SnapshotDamagedException? SkippedCorruption { get; private set; }
 
     public IFileSystem Files { get; } = files;
 
     /// <summary>Deletes temporary files and the parts of transfers, and retries later if another process has them open.</summary>
-    public Leftovers Leftovers { get; } = new(files);
+    public DeferredFileDeleter Leftovers { get; } = new(files);
 
     public string Directory { get; } = directory;
 
@@ -61,10 +61,10 @@ internal sealed class SnapshotFiles(IFileSystem files, string directory, ulong c
                 _known[path] = _newest = Read(path, beginRestore, notes);
                 break;
             }
-            catch (SnapshotDamagedException damage)
+            catch (SnapshotDamagedException corruption)
             {
-                SkippedDamage ??= damage;
-                notes.Add($"Skipped a corrupt snapshot. Trying an older one. {damage.Message}");
+                SkippedCorruption ??= corruption;
+                notes.Add($"Skipped a corrupt snapshot. Trying an older one. {corruption.Message}");
             }
         }
 
@@ -87,7 +87,7 @@ internal sealed class SnapshotFiles(IFileSystem files, string directory, ulong c
     /// </summary>
     public IFile OpenPart(string path)
     {
-        if (Leftovers.Contains(path)) HeldFiles.Wait(path, () => Leftovers.Delete(path), Files.Pause);
+        if (Leftovers.Contains(path)) LockedFileRetry.Wait(path, () => Leftovers.Delete(path), Files.Pause);
         return Files.Open(path, create: true);
     }
 
@@ -130,7 +130,7 @@ internal sealed class SnapshotFiles(IFileSystem files, string directory, ulong c
     {
         var snapshot = new SnapshotFile(GetPath(header.Index), header, sizeBytes) { References = references };
         SnapshotFile? newest = null;
-        HeldFiles.Wait(snapshot.Path, () => TryRenameUnlessObsolete(snapshot, tempPath, out newest), Files.Pause, maxWait);
+        LockedFileRetry.Wait(snapshot.Path, () => TryRenameUnlessObsolete(snapshot, tempPath, out newest), Files.Pause, maxWait);
         if (newest is not null)
         {
             Leftovers.Delete(tempPath);
@@ -167,8 +167,8 @@ internal sealed class SnapshotFiles(IFileSystem files, string directory, ulong c
     /// <summary>Retries deleting the files that other processes had open, and returns those that still cannot be deleted.</summary>
     public List<string> DeleteLeftovers()
     {
-        if (_heldOlder is not null) DeleteOlder();
-        return _heldOlder is { } older ? [older, .. Leftovers.Retry()] : Leftovers.Retry();
+        if (_lockedOlderPath is not null) DeleteOlder();
+        return _lockedOlderPath is { } older ? [older, .. Leftovers.Retry()] : Leftovers.Retry();
     }
 
     /// <summary>Deletes all snapshots except the newest and those being read, by this node or by another process.</summary>
@@ -177,7 +177,7 @@ internal sealed class SnapshotFiles(IFileSystem files, string directory, ulong c
         bool isChanged = false;
         lock (_gate)
         {
-            _heldOlder = null;
+            _lockedOlderPath = null;
             foreach (string name in _newest is null ? [] : Files.List(Directory))
             {
                 string path = Path.Combine(Directory, name);
@@ -185,7 +185,7 @@ internal sealed class SnapshotFiles(IFileSystem files, string directory, ulong c
                     continue;
                 if (!Files.TryDelete(path))
                 {
-                    _heldOlder ??= path;
+                    _lockedOlderPath ??= path;
                     continue;
                 }
 
@@ -288,10 +288,10 @@ internal sealed class SnapshotFiles(IFileSystem files, string directory, ulong c
         }
 
         if (GetPath(reader.Header.Metadata.Index) != path)
-            throw reader.Damaged($"its name does not match its content, which ends at entry {reader.Header.Metadata.Index}");
+            throw reader.CorruptionError($"its name does not match its content, which ends at entry {reader.Header.Metadata.Index}");
 
         // The values of a self-contained snapshot are copied into new value files, so first delete any earlier copy.
-        if (!reader.Header.HasReferences && SkippedDamage is null) values?.Files.DeleteUnopened();
+        if (!reader.Header.HasReferences && SkippedCorruption is null) values?.Files.DeleteUnopened();
         IStateRestore restore = beginRestore();
         try
         {

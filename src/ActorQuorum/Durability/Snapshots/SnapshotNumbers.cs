@@ -27,7 +27,7 @@ internal static class SnapshotNumbers
             if (Varint.IsLast(next)) return (long)Varint.Read(bytes, ref start);
         }
 
-        throw source.Damaged($"a number has more than {MaxBytes} bytes");
+        throw source.CorruptionError($"a number has more than {MaxBytes} bytes");
     }
 
     /// <summary>Writes an arbitrary 64-bit ID. Zero, the most common value, takes a single byte.</summary>
@@ -52,7 +52,7 @@ internal static class SnapshotNumbers
     {
         if (length > source.MaxRemainingBytes || length > Array.MaxLength)
         {
-            throw source.Damaged($"{what} has a length of {length} bytes, but at most {source.MaxRemainingBytes} bytes follow");
+            throw source.CorruptionError($"{what} has a length of {length} bytes, but at most {source.MaxRemainingBytes} bytes follow");
         }
 
         var bytes = new byte[length];

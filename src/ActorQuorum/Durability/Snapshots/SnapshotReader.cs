@@ -43,7 +43,7 @@ internal sealed class SnapshotReader : ISnapshotSource, IDisposable
         while (!into.IsEmpty)
         {
             if (_consumed == _filled && !NextBlock())
-                throw Damaged("the state is incomplete");
+                throw CorruptionError("the state is incomplete");
             ReadOnlySpan<byte> slice = _block.AsSpan(_consumed, Math.Min(into.Length, _filled - _consumed));
             slice.CopyTo(into);
             _consumed += slice.Length;
@@ -51,7 +51,7 @@ internal sealed class SnapshotReader : ISnapshotSource, IDisposable
         }
     }
 
-    public byte ReadByte() => _consumed < _filled || NextBlock() ? _block[_consumed++] : throw Damaged("the state is incomplete");
+    public byte ReadByte() => _consumed < _filled || NextBlock() ? _block[_consumed++] : throw CorruptionError("the state is incomplete");
 
     /// <summary>Returns the rest of the current block, or the next block. Empty at the end of the state.</summary>
     public ReadOnlySpan<byte> ReadSome()
@@ -62,9 +62,9 @@ internal sealed class SnapshotReader : ISnapshotSource, IDisposable
         return _block.AsSpan(start.._filled);
     }
 
-    public SnapshotDamagedException Damaged(string problem) => new(_path, _offset, problem);
+    public SnapshotDamagedException CorruptionError(string problem) => new(_path, _offset, problem);
 
-    public NewerFormatException Newer(string problem) => new(_path, _offset - _filled + _consumed, problem);
+    public NewerFormatException NewerFormatError(string problem) => new(_path, _offset - _filled + _consumed, problem);
 
     /// <summary>Skips the rest of the state, but still verifies its checksums.</summary>
     public void Skip()
@@ -80,12 +80,12 @@ internal sealed class SnapshotReader : ISnapshotSource, IDisposable
     public void Finish()
     {
         if (_consumed < _filled || (!_isAtEnd && NextBlock()))
-            throw Damaged("there are unexpected bytes after the state");
+            throw CorruptionError("there are unexpected bytes after the state");
         if (_hash is null)
             return;
         Span<byte> stored = stackalloc byte[SnapshotFormat.HashBytes];
         if (_file.Read(_file.Length - SnapshotFormat.HashBytes, stored) < stored.Length || !stored.SequenceEqual(_hash.GetHashAndReset()))
-            throw Damaged("its SHA-256 does not match");
+            throw CorruptionError("its SHA-256 does not match");
     }
 
     public void Dispose()
@@ -101,19 +101,19 @@ internal sealed class SnapshotReader : ISnapshotSource, IDisposable
             return false;
         Span<byte> header = stackalloc byte[SnapshotFormat.BlockHeaderBytes];
         if (_file.Read(_offset, header) < header.Length)
-            throw Damaged("the file is truncated");
+            throw CorruptionError("the file is truncated");
         int length = BinaryPrimitives.ReadInt32LittleEndian(header);
         if (length == 0)
             return CheckTrailer(header);
         if (length < 0 || length > SnapshotFormat.MaxBlockBytes)
-            throw Damaged($"a block has a length of {length} bytes, but the limit is {SnapshotFormat.MaxBlockBytes}");
+            throw CorruptionError($"a block has a length of {length} bytes, but the limit is {SnapshotFormat.MaxBlockBytes}");
         if (length > _file.Length - _offset - header.Length)
-            throw Damaged($"a block has a length of {length} bytes, but only {_file.Length - _offset - header.Length} follow");
+            throw CorruptionError($"a block has a length of {length} bytes, but only {_file.Length - _offset - header.Length} follow");
         if (_block.Length < length)
             _block = new byte[length];
         Span<byte> block = _block.AsSpan(0, length);
         if (_file.Read(_offset + header.Length, block) < length)
-            throw Damaged("a block is incomplete");
+            throw CorruptionError("a block is incomplete");
         CheckCrc(header, block, "a block");
         _offset += header.Length + length;
         (_filled, _consumed) = (length, 0);
@@ -124,14 +124,14 @@ internal sealed class SnapshotReader : ISnapshotSource, IDisposable
     {
         Span<byte> stored = stackalloc byte[sizeof(long)];
         if (_file.Read(_offset + header.Length, stored) < stored.Length)
-            throw Damaged("the end of the snapshot is incomplete");
+            throw CorruptionError("the end of the snapshot is incomplete");
         CheckCrc(header, stored, "its end");
         long length = BinaryPrimitives.ReadInt64LittleEndian(stored);
         if (length != _file.Length || length != SnapshotFormat.GetFileLength(_offset))
-            throw Damaged($"the file has {_file.Length} bytes, but should have {length}");
+            throw CorruptionError($"the file has {_file.Length} bytes, but should have {length}");
         byte[] padding = new byte[length - SnapshotFormat.HashBytes - _offset - SnapshotFormat.TrailerBytes];
         if (_file.Read(_offset + SnapshotFormat.TrailerBytes, padding) < padding.Length || padding.AsSpan().ContainsAnyExcept((byte)0))
-            throw Damaged("there are unexpected bytes between the end and the hash");
+            throw CorruptionError("there are unexpected bytes between the end and the hash");
         _hash?.AppendData(padding);
         _offset = length;
         (_filled, _consumed, _isAtEnd) = (0, 0, true);
@@ -156,7 +156,7 @@ internal sealed class SnapshotReader : ISnapshotSource, IDisposable
     {
         uint crc = Crc32C.Append(Crc32C.Append(_crc, header[..sizeof(int)]), bytes);
         if (crc != BinaryPrimitives.ReadUInt32LittleEndian(header[sizeof(int)..]))
-            throw Damaged($"the checksum of {what} does not match");
+            throw CorruptionError($"the checksum of {what} does not match");
         _crc = crc;
         _hash?.AppendData(header);
         _hash?.AppendData(bytes);

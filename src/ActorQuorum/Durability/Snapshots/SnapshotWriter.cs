@@ -37,7 +37,7 @@ internal sealed class SnapshotWriter : ISnapshotSink, IDisposable
     /// <summary>
     /// Called with the size of each block before it is written. The callback throws if the write would use reserved disk space.
     /// </summary>
-    public Action<long>? RequireRoom { get; set; }
+    public Action<long>? RequireFreeSpace { get; set; }
 
     /// <summary>The SHA-256 hash of the file, available after <see cref="Complete"/>.</summary>
     public byte[] Hash { get; private set; } = [];
@@ -95,7 +95,7 @@ internal sealed class SnapshotWriter : ISnapshotSink, IDisposable
     private void AppendBlock()
     {
         Span<byte> block = _block.AsSpan(0, SnapshotFormat.BlockHeaderBytes + _filled);
-        RequireRoom?.Invoke(block.Length);
+        RequireFreeSpace?.Invoke(block.Length);
         BinaryPrimitives.WriteInt32LittleEndian(block, _filled);
         _crc = ComputeCrc(block);
         BinaryPrimitives.WriteUInt32LittleEndian(block[sizeof(int)..], _crc);

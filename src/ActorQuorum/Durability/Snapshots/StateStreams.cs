@@ -20,8 +20,8 @@ internal interface IStateCapture : IDisposable
     /// </summary>
     long IndexBytes => 0;
 
-    /// <summary>Called in the <see cref="UpkeepActor"/> when this state has been committed as the node's newest snapshot.</summary>
-    void OnPlaced(SnapshotReferences references)
+    /// <summary>Called in the <see cref="MaintenanceActor"/> when this state has been committed as the node's newest snapshot.</summary>
+    void OnCommitted(SnapshotReferences references)
     {
     }
 
@@ -39,7 +39,7 @@ internal interface ISnapshotSink
 
     /// <summary>Writes the bytes of a value, or a reference to them.</summary>
     /// <exception cref="ValueUnavailableException">The value is corrupt.</exception>
-    void WriteValue(StoredValue value) => Write(value.Read(keeps: false).Span);
+    void WriteValue(StoredValue value) => Write(value.Read(fillsCache: false).Span);
 }
 
 /// <summary>
@@ -86,8 +86,8 @@ internal interface ISnapshotSource
     ValueReference? ReadReference(long length) => null;
 
     /// <summary>Creates an exception for data that has a valid checksum but invalid content.</summary>
-    SnapshotDamagedException Damaged(string problem);
+    SnapshotDamagedException CorruptionError(string problem);
 
     /// <summary>Creates an exception for data that has a valid checksum but a format that this release does not know.</summary>
-    NewerFormatException Newer(string problem);
+    NewerFormatException NewerFormatError(string problem);
 }

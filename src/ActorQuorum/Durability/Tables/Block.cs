@@ -56,7 +56,7 @@ internal readonly ref struct Block
         while (low < high)
         {
             var middle = (low + high) >>> 1;
-            var row = Open(middle);
+            var row = OpenRow(middle);
             var shared = (int)row.Number();
             var order = shared > common ? -1 : row.Bytes().SequenceCompareTo(key[shared..]);
             if (order < 0 || (order == 0 && row.Number() > revision)) low = middle + 1;
@@ -68,7 +68,7 @@ internal readonly ref struct Block
 
     public Row GetRow(int at)
     {
-        var row = Open(at);
+        var row = OpenRow(at);
         return new() { Prefix = _firstKey[..(int)row.Number()], Suffix = row.Bytes(), Revision = row.Number(), Fields = row };
     }
 
@@ -78,7 +78,7 @@ internal readonly ref struct Block
         return BlockAddress.Read(ref fields);
     }
 
-    private RowReader Open(int at) =>
+    private RowReader OpenRow(int at) =>
         new(at == 0 ? _bytes : _bytes[(_firstEnd + BinaryPrimitives.ReadUInt16LittleEndian(_starts[(sizeof(ushort) * (at - 1))..]))..]);
 }
 

@@ -51,7 +51,7 @@ internal sealed class BlockWriter(ValueStore store, long keptFreeBytes)
     public void Complete()
     {
         WriteBuffer();
-        File.Writing!.Flush();
+        File.AppendHandle!.Flush();
         File.EndWriting();
         store.Files.AssignCacheRange(File, File.SizeBytes);
     }
@@ -64,11 +64,11 @@ internal sealed class BlockWriter(ValueStore store, long keptFreeBytes)
 
     private void Write(ReadOnlySpan<byte> bytes)
     {
-        store.RequireRoom(bytes.Length + keptFreeBytes);
-        File.Writing!.Append(bytes);
+        store.RequireFreeSpace(bytes.Length + keptFreeBytes);
+        File.AppendHandle!.Append(bytes);
         File.SizeBytes += bytes.Length;
         if (File.SizeBytes - _flushedBytes < ValueWriter.FlushBytes) return;
         _flushedBytes = File.SizeBytes;
-        File.Writing.Flush();
+        File.AppendHandle.Flush();
     }
 }

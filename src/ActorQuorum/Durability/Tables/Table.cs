@@ -23,7 +23,7 @@ internal sealed class Table(ValueStore store, ValueFile file, BlockAddress root)
 
     /// <summary>
     /// Looks up a key in a table with unique keys, and returns its decoded row or null. It is safe to call inside
-    /// <see cref="DiskReads.TryWithout"/>.
+    /// <see cref="DiskReads.TryReadFromCache"/>.
     /// </summary>
     public T? Find<T>(ReadOnlySpan<byte> key, Func<Row, T> decode)
         where T : class
@@ -32,7 +32,7 @@ internal sealed class Table(ValueStore store, ValueFile file, BlockAddress root)
         try
         {
             var address = root;
-            while (address.Length > 0 && TryLoad(address, ref buffer, keeps: true))
+            while (address.Length > 0 && TryLoad(address, ref buffer, fillsCache: true))
             {
                 var block = new Block(buffer.AsSpan(0, address.Length));
                 var before = block.CountBefore(key, BeforeAll - 1);
@@ -59,26 +59,26 @@ internal sealed class Table(ValueStore store, ValueFile file, BlockAddress root)
     /// <summary>Returns a cursor whose first row is the first one at or after a position.</summary>
     /// <param name="key">The key.</param>
     /// <param name="revision">The highest revision of that key.</param>
-    /// <param name="keeps">Whether to cache the blocks. Pass false for a full scan, which would evict frequently used blocks.</param>
-    public Cursor Seek(ReadOnlySpan<byte> key, long revision = long.MaxValue, bool keeps = true) =>
-        new(this, key, Math.Min(revision, BeforeAll - 1), keeps);
+    /// <param name="fillsCache">Whether to cache the blocks. Pass false for a full scan, which would evict frequently used blocks.</param>
+    public Cursor Seek(ReadOnlySpan<byte> key, long revision = long.MaxValue, bool fillsCache = true) =>
+        new(this, key, Math.Min(revision, BeforeAll - 1), fillsCache);
 
     /// <summary>
     /// Reads all blocks, bypassing the cache. For each sequence of corrupt blocks, returns the last readable key before it and the first
     /// after it, or null where there is no such key.
     /// </summary>
-    public IEnumerable<(byte[]? KeyBefore, byte[]? KeyAfter)> FindDamage()
+    public IEnumerable<(byte[]? KeyBefore, byte[]? KeyAfter)> FindCorruptRanges()
     {
         byte[]? keyBefore = null;
-        var isInDamage = false;
+        var isInCorruptRange = false;
         foreach (var leaf in ListLeaves(root))
         {
-            if (leaf is not null && isInDamage) yield return (keyBefore, new Block(leaf).GetRow(0).CopyKey());
+            if (leaf is not null && isInCorruptRange) yield return (keyBefore, new Block(leaf).GetRow(0).CopyKey());
             if (leaf is not null) keyBefore = new Block(leaf).GetRow(new Block(leaf).Count - 1).CopyKey();
-            isInDamage = leaf is null;
+            isInCorruptRange = leaf is null;
         }
 
-        if (isInDamage) yield return (keyBefore, null);
+        if (isInCorruptRange) yield return (keyBefore, null);
     }
 
     /// <summary>Reads all blocks, bypassing the cache, and decodes the rows of the intact ones.</summary>
@@ -102,7 +102,7 @@ internal sealed class Table(ValueStore store, ValueFile file, BlockAddress root)
         return children.SelectMany(ListLeaves);
     }
 
-    private bool TryLoad(BlockAddress address, ref byte[] buffer, bool keeps)
+    private bool TryLoad(BlockAddress address, ref byte[] buffer, bool fillsCache)
     {
         if (buffer.Length < address.Length)
         {
@@ -111,7 +111,7 @@ internal sealed class Table(ValueStore store, ValueFile file, BlockAddress root)
             buffer = larger;
         }
 
-        return store.TryReadBlock(file, address.Offset, address.Crc, buffer.AsSpan(0, address.Length), keeps);
+        return store.TryReadBlock(file, address.Offset, address.Crc, buffer.AsSpan(0, address.Length), fillsCache);
     }
 
     /// <summary>Iterates over the rows in order, holding one block for each level of the tree.</summary>
@@ -120,13 +120,13 @@ internal sealed class Table(ValueStore store, ValueFile file, BlockAddress root)
         private const int LargeBlockBytes = 64 << 10;
 
         private readonly Table _table;
-        private readonly bool _keeps;
+        private readonly bool _fillsCache;
         private readonly Level? _leaf;
 
-        public Cursor(Table table, ReadOnlySpan<byte> key, long revision, bool keeps)
+        public Cursor(Table table, ReadOnlySpan<byte> key, long revision, bool fillsCache)
         {
             _table = table;
-            _keeps = keeps;
+            _fillsCache = fillsCache;
             for (var address = table.Root; address.Length > 0; address = _leaf.Child)
             {
                 _leaf = new(_leaf);
@@ -166,7 +166,7 @@ internal sealed class Table(ValueStore store, ValueFile file, BlockAddress root)
 
         private Block Load(Level level, BlockAddress address)
         {
-            if (!_table.TryLoad(address, ref level.Buffer, _keeps)) throw DiskReads.NotCached();
+            if (!_table.TryLoad(address, ref level.Buffer, _fillsCache)) throw DiskReads.NotCached();
             level.Length = address.Length;
             level.At = 0;
             var block = level.Block;

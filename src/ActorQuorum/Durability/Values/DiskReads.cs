@@ -20,7 +20,7 @@ internal readonly ref struct DiskReads
     [ThreadStatic]
     private static int t_blocks;
 
-    /// <summary>Whether the current read has missed the cache. Null unless <see cref="TryWithout"/> is running.</summary>
+    /// <summary>Whether the current read has missed the cache. Null unless <see cref="TryReadFromCache"/> is running.</summary>
     [ThreadStatic]
     private static bool? t_hasMissed;
 
@@ -44,7 +44,7 @@ internal readonly ref struct DiskReads
     /// value, and its result is then discarded, so it must not keep or share anything that it builds.
     /// </summary>
     /// <returns>Null if a value was not cached.</returns>
-    public static T? TryWithout<TState, T>(TState state, Func<TState, T> read)
+    public static T? TryReadFromCache<TState, T>(TState state, Func<TState, T> read)
         where T : class
     {
         using var scope = Forbid();
@@ -66,7 +66,7 @@ internal readonly ref struct DiskReads
     }
 
     /// <summary>Reports a cache miss while disk reads are forbidden.</summary>
-    /// <exception cref="ValueUnavailableException">The read does not run in <see cref="TryWithout"/>.</exception>
+    /// <exception cref="ValueUnavailableException">The read does not run in <see cref="TryReadFromCache"/>.</exception>
     public static void Miss(StoredValue? value, Span<byte> into)
     {
         if (t_hasMissed is null) throw NotCached(value);

@@ -13,9 +13,9 @@ internal abstract class ValueSource
     /// <summary>Fills <paramref name="into"/> with the value. Bytes from a file are verified. Any thread can call this.</summary>
     /// <param name="value">The value.</param>
     /// <param name="into">A buffer of the value's length.</param>
-    /// <param name="keeps">Whether to cache the value. Pass false for a full scan, which would evict frequently used values.</param>
+    /// <param name="fillsCache">Whether to cache the value. Pass false for a full scan, which would evict frequently used values.</param>
     /// <exception cref="ValueUnavailableException">The value cannot be read now.</exception>
-    public abstract void Read(StoredValue value, Span<byte> into, bool keeps);
+    public abstract void Read(StoredValue value, Span<byte> into, bool fillsCache);
 
     /// <summary>Prefetches the first bytes of several cached values into the CPU cache.</summary>
     public virtual void Prefetch(ReadOnlySpan<long> locations)
@@ -67,7 +67,7 @@ internal abstract class StoredValue
 
     /// <summary>The bytes. Getting them can read the disk.</summary>
     /// <exception cref="ValueUnavailableException">The value cannot be read now.</exception>
-    public ReadOnlyMemory<byte> Value => Read(keeps: true);
+    public ReadOnlyMemory<byte> Value => Read(fillsCache: true);
 
     /// <summary>The location on disk, or null while the value is in memory.</summary>
     public ValueReference? Reference =>
@@ -110,12 +110,12 @@ internal abstract class StoredValue
     public virtual bool IsSame(StoredValue? other) => ReferenceEquals(this, other);
 
     /// <inheritdoc cref="Value"/>
-    public ReadOnlyMemory<byte> Read(bool keeps)
+    public ReadOnlyMemory<byte> Read(bool fillsCache)
     {
         var holder = Holder;
         if (holder is not ValueSource source) return new((byte[])holder, _start, ValueLength);
         var bytes = GC.AllocateUninitializedArray<byte>(ValueLength);
-        source.Read(this, bytes, keeps);
+        source.Read(this, bytes, fillsCache);
         return bytes;
     }
 
@@ -123,7 +123,7 @@ internal abstract class StoredValue
     public void CopyTo(Span<byte> into)
     {
         var holder = Holder;
-        if (holder is ValueSource source) source.Read(this, into, keeps: true);
+        if (holder is ValueSource source) source.Read(this, into, fillsCache: true);
         else ((byte[])holder).AsSpan(_start, ValueLength).CopyTo(into);
     }
 

@@ -134,15 +134,15 @@ internal sealed class ValueCache
     /// </summary>
     public void Offer(long location, ReadOnlySpan<byte> value)
     {
-        ref var offered = ref _offered[Spread(location, _offered.Length)];
+        ref var offered = ref _offered[HashToIndex(location, _offered.Length)];
         if (!IsFull || offered == location) Add(location, value);
         else offered = location;
     }
 
     /// <summary>Hashes a location to a number below <paramref name="count"/> (Fibonacci hashing).</summary>
-    private static int Spread(long location, int count) => (int)(((ulong)location * 0x9E37_79B9_7F4A_7C15 >> 32) * (ulong)count >> 32);
+    private static int HashToIndex(long location, int count) => (int)(((ulong)location * 0x9E37_79B9_7F4A_7C15 >> 32) * (ulong)count >> 32);
 
-    private static Span<Slot> GetWays(Slot[] slots, long location) => slots.AsSpan(Spread(location, slots.Length) & -Ways, Ways);
+    private static Span<Slot> GetWays(Slot[] slots, long location) => slots.AsSpan(HashToIndex(location, slots.Length) & -Ways, Ways);
 
     /// <summary>Returns the slot that has the location, or else the oldest one.</summary>
     private static ref Slot ChooseSlot(Slot[] slots, long location)

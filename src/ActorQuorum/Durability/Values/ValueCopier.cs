@@ -11,8 +11,10 @@ namespace ActorQuorum.Durability.Values;
 /// thread-safe.
 /// </remarks>
 /// <param name="store">The store in which the files are created.</param>
-/// <param name="requireRoom">Called with the size of each write. It throws <see cref="DiskFullException"/> to reject the write.</param>
-internal sealed class ValueCopier(ValueStore store, Action<long> requireRoom)
+/// <param name="requireFreeSpace">
+/// Called with the size of each write. It throws <see cref="DiskFullException"/> to reject the write.
+/// </param>
+internal sealed class ValueCopier(ValueStore store, Action<long> requireFreeSpace)
 {
     private readonly ArrayBufferWriter<byte> _buffer = new();
     private readonly List<ValueFile> _created = [];
@@ -42,7 +44,7 @@ internal sealed class ValueCopier(ValueStore store, Action<long> requireRoom)
     {
         if (known.Length != value.Length || store.Files.Find(ValueFiles.GetNumber(known.Location)) is not { } file) return false;
         if (file.State != ValueFileState.Sealed && !_shared.Contains(file)) return false;
-        if (store.Files.Healed.Resolve(known.Location) != known.Location) return false;
+        if (store.Files.Repaired.Resolve(known.Location) != known.Location) return false;
         var buffer = BufferPool.Rent(value.Length);
         var stored = buffer.AsSpan(0, value.Length);
         var isEqual = store.Files.Read(known.Location, known.Crc, stored) is null && stored.SequenceEqual(value);
@@ -62,7 +64,7 @@ internal sealed class ValueCopier(ValueStore store, Action<long> requireRoom)
     {
         if (_file is null || _buffer.WrittenCount + _unflushedBytes == 0) return;
         Write();
-        _file.Writing!.Flush();
+        _file.AppendHandle!.Flush();
         _unflushedBytes = 0;
     }
 
@@ -102,13 +104,13 @@ internal sealed class ValueCopier(ValueStore store, Action<long> requireRoom)
 
     private void Write()
     {
-        requireRoom(_buffer.WrittenCount);
-        _file!.Writing!.Append(_buffer.WrittenSpan);
+        requireFreeSpace(_buffer.WrittenCount);
+        _file!.AppendHandle!.Append(_buffer.WrittenSpan);
         _file.SizeBytes += _buffer.WrittenCount;
         _unflushedBytes += _buffer.WrittenCount;
         _buffer.ResetWrittenCount();
         if (_unflushedBytes < ValueWriter.FlushBytes) return;
-        _file.Writing.Flush();
+        _file.AppendHandle.Flush();
         _unflushedBytes = 0;
     }
 }

@@ -41,16 +41,16 @@ internal sealed class ValueFile(int number)
     public long CacheLocation { get; set; }
 
     /// <summary>Whether a read of this SSTable has failed, and the file has not passed verification since.</summary>
-    public bool IsDamaged { get; set; }
+    public bool IsCorrupt { get; set; }
 
     /// <summary>Whether this SSTable refers to more corrupt values than can be repaired individually.</summary>
-    public bool IsBeyondHealing { get; set; }
+    public bool IsBeyondRepair { get; set; }
 
     /// <summary>Whether a long read has pinned this SSTable, so that it must not be deleted.</summary>
     public bool HasReaders => Volatile.Read(ref _readers) > 0;
 
     /// <summary>The handle for appending, until the file is complete. Only the writing thread uses it.</summary>
-    public IFile? Writing { get; set; }
+    public IFile? AppendHandle { get; set; }
 
     /// <summary>Whether the file did not exist at startup, or was discarded to free space. Its values count as corrupt.</summary>
     public bool IsMissing { get; set; }
@@ -80,7 +80,7 @@ internal sealed class ValueFile(int number)
 
     public void EndWriting()
     {
-        Writing?.Dispose();
-        Writing = null;
+        AppendHandle?.Dispose();
+        AppendHandle = null;
     }
 }

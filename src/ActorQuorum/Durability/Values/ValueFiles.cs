@@ -23,7 +23,7 @@ internal sealed class ValueFiles : IDisposable
     private readonly IFileSystem _fileSystem;
     private readonly string _directory;
     private readonly ConcurrentDictionary<int, ValueFile> _files = new();
-    private readonly OpenValueFiles _open;
+    private readonly FileHandleCache _open;
     private int _reservedDescriptors;
     private int _lastNumber;
     private long _lowestCacheLocation;
@@ -33,7 +33,7 @@ internal sealed class ValueFiles : IDisposable
         (_fileSystem, _directory, Leftovers) = (files, directory, new(files));
         _lastNumber = files.ListIfExists(directory).Max(ParseNumber) ?? 0;
         _open = new(number => files.OpenRead(GetPath(number)), files.Descriptors.MaxValueFiles);
-        files.Descriptors.Reserve(_reservedDescriptors = files.Descriptors.MaxValueFiles + DescriptorAccount.StorageFiles);
+        files.Descriptors.Reserve(_reservedDescriptors = files.Descriptors.MaxValueFiles + FileDescriptorBudget.StorageFiles);
     }
 
     /// <summary>Raised with the number of a file that is about to be discarded.</summary>
@@ -46,9 +46,9 @@ internal sealed class ValueFiles : IDisposable
 
     public IEnumerable<ValueFile> Indexes => List(isIndex: true);
 
-    public Leftovers Leftovers { get; }
+    public DeferredFileDeleter Leftovers { get; }
 
-    public HealedValues Healed { get; } = new();
+    public RepairedValueLocations Repaired { get; } = new();
 
     public long SizeBytes => _files.Sum(file => file.Value.SizeBytes);
 
@@ -102,7 +102,7 @@ internal sealed class ValueFiles : IDisposable
     {
         if (Find(number) is { } known) return known;
         var file = Open(number, isIndex: true);
-        file.IsDamaged = file.SizeBytes < sizeBytes;
+        file.IsCorrupt = file.SizeBytes < sizeBytes;
         AssignCacheRange(file, sizeBytes);
         return file;
     }
@@ -116,7 +116,7 @@ internal sealed class ValueFiles : IDisposable
         static (sizes, file) =>
             (sizes.Total + file.Value.SizeBytes, Math.Max(sizes.Largest, file.Value.IsIndex ? 0 : file.Value.SizeBytes)));
 
-    /// <inheritdoc cref="OpenValueFiles.Reopen"/>
+    /// <inheritdoc cref="FileHandleCache.Reopen"/>
     public void Reopen(ValueFile file) => _open.Reopen(file);
 
     public ValueFile? Find(int number) => _files.GetValueOrDefault(number);
@@ -133,7 +133,8 @@ internal sealed class ValueFiles : IDisposable
     {
         _fileSystem.CreateDirectory(_directory);
         var number = checked((int)(uint)Interlocked.Increment(ref _lastNumber));
-        var file = _files[number] = new(number) { IsIndex = isIndex, Writing = _fileSystem.Open(GetPath(number, isIndex), create: true) };
+        var file = _files[number] =
+            new(number) { IsIndex = isIndex, AppendHandle = _fileSystem.Open(GetPath(number, isIndex), create: true) };
         _fileSystem.FlushDirectory(_directory);
         return file;
     }
@@ -141,22 +142,22 @@ internal sealed class ValueFiles : IDisposable
     /// <summary>Reads a value from its file, and verifies it. Returns null if it is intact.</summary>
     public ValueProblem? Read(long location, uint crc, Span<byte> into)
     {
-        location = Healed.Resolve(location);
-        return _files.TryGetValue(GetNumber(location), out var file) ? Read(file, (uint)location, crc, into) : ValueProblem.Gone;
+        location = Repaired.Resolve(location);
+        return _files.TryGetValue(GetNumber(location), out var file) ? Read(file, (uint)location, crc, into) : ValueProblem.Deleted;
     }
 
     /// <summary>Reads a part of a file, and verifies it if it has a checksum. Returns null if it is intact.</summary>
     public ValueProblem? Read(ValueFile file, long offset, uint? crc, Span<byte> into)
     {
-        if (file.IsMissing) return ValueProblem.Damaged;
+        if (file.IsMissing) return ValueProblem.Corrupt;
         try
         {
             var count = _open.Read(file, offset, into);
-            return count == into.Length && (crc is null || Crc32C.Append(0, into) == crc) ? null : ValueProblem.Damaged;
+            return count == into.Length && (crc is null || Crc32C.Append(0, into) == crc) ? null : ValueProblem.Corrupt;
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or ObjectDisposedException)
         {
-            return file is { IsClosed: true, IsMissing: false } ? ValueProblem.Gone : ValueProblem.Damaged;
+            return file is { IsClosed: true, IsMissing: false } ? ValueProblem.Deleted : ValueProblem.Corrupt;
         }
     }
 
@@ -168,7 +169,7 @@ internal sealed class ValueFiles : IDisposable
     {
         _files.TryRemove(file.Number, out _);
         Close(file);
-        Healed.Forget(file.Number);
+        Repaired.Forget(file.Number);
         if (!file.IsMissing) Leftovers.Delete(GetPath(file.Number, file.IsIndex));
     }
 
@@ -199,7 +200,7 @@ internal sealed class ValueFiles : IDisposable
     private void Close(ValueFile file)
     {
         _open.Close(file);
-        file.Writing?.Dispose();
+        file.AppendHandle?.Dispose();
     }
 
     private IEnumerable<ValueFile> List(bool isIndex) =>
@@ -208,7 +209,7 @@ internal sealed class ValueFiles : IDisposable
     private ValueFile Open(int number, bool isIndex)
     {
         if (_files.TryGetValue(number, out var file)) return file;
-        Leftovers.Forget(GetPath(number, isIndex));
+        Leftovers.CancelDeletion(GetPath(number, isIndex));
         using var handle = TryOpen(GetPath(number, isIndex));
         if (number > _lastNumber) _lastNumber = number;
         return _files[number] = new(number)

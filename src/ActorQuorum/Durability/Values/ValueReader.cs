@@ -8,7 +8,7 @@ namespace ActorQuorum.Durability.Values;
 /// <remarks>
 /// <list type="number">
 /// <item>A read is first tried on the caller's thread, with disk access forbidden and a limit on its work.</item>
-/// <item>If it misses the cache or exceeds the limit, it is run again on a reader thread of <see cref="ReadLanes"/>.</item>
+/// <item>If it misses the cache or exceeds the limit, it is run again on a reader thread of <see cref="ReadScheduler"/>.</item>
 /// <item>If it meets a corrupt value, it waits for the repair from another member, and is retried.</item>
 /// </list>
 /// </remarks>
@@ -17,15 +17,15 @@ namespace ActorQuorum.Durability.Values;
 /// <param name="timeout">How long a read waits for corrupt values to be repaired.</param>
 internal sealed class ValueReader(ValueStore? store, TimeProvider time, TimeSpan timeout)
 {
-    private readonly ReaderThreads _streams = new(ReadLanes.DefaultLongSlots);
+    private readonly ReaderThreads _streams = new(ReadScheduler.DefaultLongSlots);
 
     /// <summary>A reader that runs each read on its caller's thread, for the deterministic simulator.</summary>
     public static ValueReader Direct { get; } = new(null, TimeProvider.System, TimeSpan.Zero) { Lanes = null };
 
-    public ReadLanes? Lanes { get; init; } = new(time, ReadLanes.DefaultLongSlots);
+    public ReadScheduler? Lanes { get; init; } = new(time, ReadScheduler.DefaultLongSlots);
 
     /// <summary>Tries a read on this thread.</summary>
-    /// <remarks>The read must meet the requirements of <see cref="DiskReads.TryWithout"/>.</remarks>
+    /// <remarks>The read must meet the requirements of <see cref="DiskReads.TryReadFromCache"/>.</remarks>
     /// <returns>
     /// Null if the read needs the disk or is too long. <paramref name="steps"/> is then a lower bound for its amount of work.
     /// </returns>
@@ -36,23 +36,23 @@ internal sealed class ValueReader(ValueStore? store, TimeProvider time, TimeSpan
         try
         {
             using var meter = ReadMeter.BeginShared();
-            return DiskReads.TryWithout(state, read);
+            return DiskReads.TryReadFromCache(state, read);
         }
-        catch (LongReadException outgrown)
+        catch (LongReadException tooLong)
         {
-            steps = outgrown.Steps;
+            steps = tooLong.Steps;
             return null;
         }
     }
 
     /// <inheritdoc cref="RetryAsync"/>
     /// <summary>Runs a read at once if it is short and its values are cached, and otherwise again on another thread.</summary>
-    /// <remarks>The read must meet the requirements of <see cref="DiskReads.TryWithout"/>.</remarks>
-    public ValueTask<T> RunAsync<TState, T>(TState state, Func<TState, T> read, ReadTurn turn)
+    /// <remarks>The read must meet the requirements of <see cref="DiskReads.TryReadFromCache"/>.</remarks>
+    public ValueTask<T> RunAsync<TState, T>(TState state, Func<TState, T> read, ReadSchedulingOptions scheduling)
         where T : class =>
         Lanes is null ? new(read(state))
         : TryAtOnce(state, read, out var steps) is { } result ? new(result)
-        : new(RunOnThreadAsync(state, read, turn with { Steps = steps }));
+        : new(RunOnThreadAsync(state, read, scheduling with { Steps = steps }));
 
     /// <summary>Runs a read, and retries it whenever a corrupt value that it needs has been repaired.</summary>
     /// <exception cref="ValueUnavailableException">A value has been compacted, or no member can supply it.</exception>
@@ -66,19 +66,19 @@ internal sealed class ValueReader(ValueStore? store, TimeProvider time, TimeSpan
             {
                 return await read().ConfigureAwait(false);
             }
-            catch (ValueUnavailableException e) when (e is { Problem: ValueProblem.Damaged, Value: null })
+            catch (ValueUnavailableException e) when (e is { Problem: ValueProblem.Corrupt, Value: null })
             {
-                throw IndexDamaged(e);
+                throw IndexCorruptError(e);
             }
-            catch (ValueUnavailableException e) when (store is not null && e is { Problem: ValueProblem.Damaged, Value: { } value })
+            catch (ValueUnavailableException e) when (store is not null && e is { Problem: ValueProblem.Corrupt, Value: { } value })
             {
                 var left = timeout - time.GetElapsedTime(startedAt);
-                if (left <= TimeSpan.Zero || store.Damaged.Count == DamagedValues.MaxCount) throw TimedOut(e);
+                if (left <= TimeSpan.Zero || store.RepairQueue.Count == ValueRepairQueue.MaxCount) throw TimedOut(e);
                 try
                 {
                     // If the value is no longer queued, its repair has just succeeded or failed. The next read shows which.
-                    var healing = store.Damaged.Find(value) ?? Task.FromResult(true);
-                    if (!await healing.WaitAsync(left, time, cancellationToken).ConfigureAwait(false)) throw;
+                    var repair = store.RepairQueue.Find(value) ?? Task.FromResult(true);
+                    if (!await repair.WaitAsync(left, time, cancellationToken).ConfigureAwait(false)) throw;
                 }
                 catch (TimeoutException)
                 {
@@ -92,14 +92,16 @@ internal sealed class ValueReader(ValueStore? store, TimeProvider time, TimeSpan
     public Task<T> RunBlockingAsync<T>(Func<Task<T>> work) =>
         Lanes is null ? work() : Task.Factory.StartNew(work, CancellationToken.None, TaskCreationOptions.None, _streams).Unwrap();
 
-    public static QuorumException IndexDamaged(ValueUnavailableException damage) => new(
-        QuorumError.TimedOut, $"{EtcdErrors.IndexDamaged}; use another member, and see `aq status`", damage);
+    public static QuorumException IndexCorruptError(ValueUnavailableException corruption) => new(
+        QuorumError.TimedOut, $"{EtcdErrors.IndexCorrupt}; use another member, and see `aq status`", corruption);
 
-    private static QuorumException TimedOut(ValueUnavailableException damage) => new(
+    private static QuorumException TimedOut(ValueUnavailableException corruption) => new(
         QuorumError.TimedOut,
-        "values on this member's disk are corrupt, and it is repairing them from the other members; retry, or use another member", damage);
+        "values on this member's disk are corrupt, and it is repairing them from the other members; retry, or use another member",
+        corruption);
 
-    /// <inheritdoc cref="ReadLanes.RunAsync"/>
-    public Task<T> RunOnThreadAsync<TState, T>(TState state, Func<TState, T> read, ReadTurn turn) =>
-        RetryAsync(() => Lanes is null ? Task.FromResult(read(state)) : Lanes.RunAsync(() => read(state), turn), turn.CancellationToken);
+    /// <inheritdoc cref="ReadScheduler.RunAsync"/>
+    public Task<T> RunOnThreadAsync<TState, T>(TState state, Func<TState, T> read, ReadSchedulingOptions scheduling) =>
+        RetryAsync(() => Lanes is null ? Task.FromResult(read(state)) : Lanes.RunAsync(() => read(state), scheduling),
+            scheduling.CancellationToken);
 }

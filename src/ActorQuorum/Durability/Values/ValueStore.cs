@@ -8,7 +8,7 @@ namespace ActorQuorum.Durability.Values;
 /// </summary>
 /// <remarks>
 /// The write-ahead log remains the source of truth, so a value needs to be durable here only before a snapshot refers to it. Any thread can
-/// read. Each file has one writer, which runs on the disk thread of the <see cref="UpkeepActor"/> once the node has started
+/// read. Each file has one writer, which runs on the disk thread of the <see cref="MaintenanceActor"/> once the node has started
 /// (docs/internals/storage.md).
 /// </remarks>
 internal sealed class ValueStore : ValueSource, IDisposable
@@ -19,13 +19,13 @@ internal sealed class ValueStore : ValueSource, IDisposable
     private const long MaxFileBytes = 1L << 30;
 
     private volatile StoredValue? _blocking;
-    private long _upkeepMemoryBytes;
+    private long _maintenanceMemoryBytes;
 
     public ValueStore(IFileSystem files, string directory, ValueStoreOptions options)
     {
         (Options, Files, Cache) = (options, new(files, directory), new(options.CacheBytes));
         Writer = new(this, holdsFiles: false);
-        New = new(Writer, options.BatchBytes);
+        WriteBuffer = new(Writer, options.BatchBytes);
         IndexFileBytes = options.GetIndexFileBytes(long.MaxValue);
     }
 
@@ -37,15 +37,15 @@ internal sealed class ValueStore : ValueSource, IDisposable
 
     public ValueWriter Writer { get; }
 
-    public NewValues New { get; }
+    public ValueWriteBuffer WriteBuffer { get; }
 
-    public DamagedValues Damaged { get; } = new();
+    public ValueRepairQueue RepairQueue { get; } = new();
 
     /// <summary>The maximum size of a new SSTable, which depends on the size of the disk.</summary>
     public long IndexFileBytes { get; set; }
 
     /// <summary>The memory that merges (LSM compactions) and other writers of SSTables currently use.</summary>
-    public long UpkeepMemoryBytes => Volatile.Read(ref _upkeepMemoryBytes);
+    public long MaintenanceMemoryBytes => Volatile.Read(ref _maintenanceMemoryBytes);
 
     /// <summary>The corrupt value without which the state machine cannot apply its next entry, or null.</summary>
     public StoredValue? Blocking
@@ -54,7 +54,7 @@ internal sealed class ValueStore : ValueSource, IDisposable
         set => _blocking = value;
     }
 
-    public override void Read(StoredValue value, Span<byte> into, bool keeps)
+    public override void Read(StoredValue value, Span<byte> into, bool fillsCache)
     {
         while (true)
         {
@@ -64,19 +64,19 @@ internal sealed class ValueStore : ValueSource, IDisposable
             {
                 var isRead = !DiskReads.HasMissed && Files.TryReadAtOnce(ValueFiles.GetNumber(location), (uint)location, crc, into);
                 if (!isRead) DiskReads.Miss(value, into);
-                else if (keeps) Cache.Offer(location, into);
+                else if (fillsCache) Cache.Offer(location, into);
                 return;
             }
 
             if (Files.Read(location, crc, into) is not { } problem)
             {
-                if (keeps) Cache.Add(location, into);
+                if (fillsCache) Cache.Add(location, into);
                 return;
             }
 
             // The value was moved during the read, and its old file may have been deleted.
             if (value.Reference!.Value.Location != location) continue;
-            if (problem == ValueProblem.Damaged) _ = Damaged.Report(value);
+            if (problem == ValueProblem.Corrupt) _ = RepairQueue.Report(value);
             throw Unavailable(problem, value, location);
         }
     }
@@ -90,9 +90,9 @@ internal sealed class ValueStore : ValueSource, IDisposable
         if (Files.Read(location, crc, into) is { } problem) throw Unavailable(problem, null, location);
     }
 
-    /// <summary>Reads a block of an SSTable. Returns false after a cache miss inside <see cref="DiskReads.TryWithout"/>.</summary>
+    /// <summary>Reads a block of an SSTable. Returns false after a cache miss inside <see cref="DiskReads.TryReadFromCache"/>.</summary>
     /// <exception cref="ValueUnavailableException">The block cannot be read now.</exception>
-    public bool TryReadBlock(ValueFile file, long offset, uint crc, Span<byte> into, bool keeps)
+    public bool TryReadBlock(ValueFile file, long offset, uint crc, Span<byte> into, bool fillsCache)
     {
         DiskReads.CountBlock();
 
@@ -103,32 +103,32 @@ internal sealed class ValueStore : ValueSource, IDisposable
         if (DiskReads.AreForbidden)
         {
             if (!Files.TryReadAtOnce(file.Number, offset, crc, into)) DiskReads.Miss(null, into);
-            else if (keeps) Cache.Offer(file.CacheLocation + offset, into);
+            else if (fillsCache) Cache.Offer(file.CacheLocation + offset, into);
             return !DiskReads.HasMissed;
         }
 
         if (Files.Read(file, offset, crc, into) is { } problem)
         {
-            if (problem == ValueProblem.Gone) throw new ValueUnavailableException(problem, null, "The index file has been replaced.");
-            file.IsDamaged = true;
+            if (problem == ValueProblem.Deleted) throw new ValueUnavailableException(problem, null, "The index file has been replaced.");
+            file.IsCorrupt = true;
             throw new ValueUnavailableException(
                 problem, null, $"The key index is corrupt: {Files.GetPath(file.Number)} at offset {offset} lacks the expected bytes.");
         }
 
-        if (keeps) Cache.Add(file.CacheLocation + offset, into);
+        if (fillsCache) Cache.Add(file.CacheLocation + offset, into);
         return true;
     }
 
     /// <summary>Checks that the index may write this many bytes.</summary>
     /// <exception cref="DiskFullException">Writing this many bytes would use the reserve.</exception>
-    public void RequireRoom(long bytes)
+    public void RequireFreeSpace(long bytes)
     {
         if (Files.GetFreeBytes() - bytes < Options.IndexReserveBytes) throw new DiskFullException("the key index");
     }
 
     public bool TryReadCached(long location, uint crc, Span<byte> into) => Cache.TryCopy(location, into) && Crc32C.Append(0, into) == crc;
 
-    public void AddUpkeepMemory(long bytes) => Interlocked.Add(ref _upkeepMemoryBytes, bytes);
+    public void AddMaintenanceMemory(long bytes) => Interlocked.Add(ref _maintenanceMemoryBytes, bytes);
 
     /// <summary>Returns the size at which a new value file ends.</summary>
     public long GetFileLimit() => Math.Min(Math.Max(Options.FileBytes, Files.SizeBytes / FilesPerStore), MaxFileBytes);
@@ -137,8 +137,8 @@ internal sealed class ValueStore : ValueSource, IDisposable
 
     private ValueUnavailableException Unavailable(ValueProblem problem, StoredValue? value, long location)
     {
-        if (problem == ValueProblem.Gone) return new(problem, value, "The value has been compacted, or its node has stopped.");
-        Damaged.Suspect(Files.Healed.Resolve(location));
+        if (problem == ValueProblem.Deleted) return new(problem, value, "The value has been compacted, or its node has stopped.");
+        RepairQueue.Suspect(Files.Repaired.Resolve(location));
         return new(problem, value, $"A value is corrupt: {Files.Describe(location)} does not have the expected bytes.");
     }
 }

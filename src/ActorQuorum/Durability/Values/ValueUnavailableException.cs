@@ -7,13 +7,13 @@ internal enum ValueProblem
     NotCached,
 
     /// <summary>The bytes on the disk are missing, or do not match their checksum.</summary>
-    Damaged,
+    Corrupt,
 
     /// <summary>
     /// The value was compacted and its file deleted, or the node has stopped. Only a reader with an old view of the store can encounter
     /// this.
     /// </summary>
-    Gone,
+    Deleted,
 }
 
 /// <summary>

@@ -53,7 +53,7 @@ internal sealed class ValueWriter(ValueStore store, bool holdsFiles)
     {
         try
         {
-            if (_unflushedBytes > 0) _file!.Writing!.Flush();
+            if (_unflushedBytes > 0) _file!.AppendHandle!.Flush();
             _unflushedBytes = 0;
         }
         catch (DiskFullException full)
@@ -103,12 +103,12 @@ internal sealed class ValueWriter(ValueStore store, bool holdsFiles)
                     continue;
                 }
 
-                if (filled > 0) _file.Writing!.Append(buffer.AsSpan(0, filled));
-                _file.Writing!.Append(bytes.Span);
+                if (filled > 0) _file.AppendHandle!.Append(buffer.AsSpan(0, filled));
+                _file.AppendHandle!.Append(bytes.Span);
                 filled = 0;
             }
 
-            if (filled > 0) _file.Writing!.Append(buffer.AsSpan(0, filled));
+            if (filled > 0) _file.AppendHandle!.Append(buffer.AsSpan(0, filled));
             return location;
         }
         catch (DiskFullException)
@@ -118,7 +118,7 @@ internal sealed class ValueWriter(ValueStore store, bool holdsFiles)
         finally
         {
             // An append that failed may have written some of the bytes.
-            _file?.SizeBytes = _file.Writing!.Length;
+            _file?.SizeBytes = _file.AppendHandle!.Length;
             BufferPool.Return(buffer);
         }
     }

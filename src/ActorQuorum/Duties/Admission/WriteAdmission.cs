@@ -15,8 +15,8 @@ namespace ActorQuorum.Duties.Admission;
 /// </summary>
 /// <remarks>
 /// <list type="number">
-/// <item>Each member derives rate limits from its own <see cref="Backlog"/>. A follower with a backlog reports them to the leader on every
-/// tick.</item>
+/// <item>Each member derives rate limits from its own <see cref="IndexMaintenanceBacklog"/>. A follower with a backlog reports them to the
+/// leader on every tick.</item>
 /// <item>The leader applies the lowest limits among itself and the fastest followers that form a quorum with it, so a slow minority does
 /// not slow the cluster.</item>
 /// <item>Each command is classified (see <see cref="WriteClass"/>) and passes the rate limiter of its class, so that locks, deletes and
@@ -24,7 +24,7 @@ namespace ActorQuorum.Duties.Admission;
 /// </list>
 /// See docs/internals/storage.md, "Write backpressure".
 /// </remarks>
-internal sealed class WriteAdmission : IDuty
+internal sealed class WriteAdmission : IBackgroundTask
 {
     private const long MinLockRateBytes = 64 << 10;
 
@@ -34,7 +34,7 @@ internal sealed class WriteAdmission : IDuty
     private const string Remedy = "Raise storage.maintenance-rate or storage.index-memory, use a faster disk, or reduce the write load.";
 
     /// <summary>A backlog is reported to the operator only after this long, because shorter ones are normal under load.</summary>
-    private static readonly TimeSpan s_settleTime = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan s_problemDelay = TimeSpan.FromSeconds(3);
 
     private static readonly TimeSpan s_maxWritePause = TimeSpan.FromSeconds(4);
     private static readonly TimeSpan s_maxDeletePause = TimeSpan.FromSeconds(0.5);
@@ -45,27 +45,27 @@ internal sealed class WriteAdmission : IDuty
         + "retry later, and see `aq doctor`",
         CanWait: true);
 
-    private static readonly Hold s_refusal = s_wait with { CanWait = false };
+    private static readonly Hold s_rejection = s_wait with { CanWait = false };
 
-    private static readonly Hold s_stuck = new(
+    private static readonly Hold s_noSpaceForDeletes = new(
         QuorumError.NoSpace,
         "a disk has no free space to record earlier deletes; free some space on it, and see `aq doctor`", CanWait: false);
 
-    private readonly DutyContext _context;
+    private readonly BackgroundTaskContext _context;
     private readonly Replica _node;
-    private readonly PaceLane _writes;
-    private readonly PaceLane _locks;
-    private readonly PaceLane _deletes;
-    private readonly PaceLane _expiries;
-    private readonly Dictionary<MemberId, (WritePace Pace, TimeSpan At)> _reports = [];
-    private WritePace _others = WritePace.Unlimited;
-    private WritePace _reported = WritePace.Unlimited;
-    private (PublishedState? State, Backlog Backlog) _own;
+    private readonly WriteRateLimiter _writes;
+    private readonly WriteRateLimiter _locks;
+    private readonly WriteRateLimiter _deletes;
+    private readonly WriteRateLimiter _expiries;
+    private readonly Dictionary<MemberId, (WriteRateLimits RateLimits, TimeSpan At)> _reports = [];
+    private WriteRateLimits _followerLimits = WriteRateLimits.Unlimited;
+    private WriteRateLimits _lastReportedLimits = WriteRateLimits.Unlimited;
+    private (PublishedState? State, IndexMaintenanceBacklog Backlog) _cachedBacklog;
     private TimeSpan? _behindSince;
     private TimeSpan _lastBehindAt;
     private long _expiryBytes;
 
-    public WriteAdmission(DutyContext context)
+    public WriteAdmission(BackgroundTaskContext context)
     {
         _context = context;
         _node = context.Node;
@@ -78,61 +78,63 @@ internal sealed class WriteAdmission : IDuty
     }
 
     /// <summary>Whether the leader may expire more leases now.</summary>
-    public bool AllowsExpiry => Pace.DeleteBytes == long.MaxValue || _expiries.IsFree(_context.Now);
+    public bool AllowsExpiry => RateLimits.DeleteBytes == long.MaxValue || _expiries.IsFree(_context.Now);
 
     /// <summary>
     /// The size above which a delete is recorded as one range tombstone instead of a tombstone for each key, so that it needs almost no
     /// space.
     /// </summary>
-    private long RemovalBytes => _node.Store.Values?.Options.RemovalBytes ?? long.MaxValue;
+    private long RangeTombstoneThresholdBytes => _node.Store.Values?.Options.RemovalBytes ?? long.MaxValue;
 
-    private Backlog Own
+    private IndexMaintenanceBacklog OwnBacklog
     {
         get
         {
-            if (!ReferenceEquals(_own.State, _context.State)) _own = (_context.State, Backlog.Of(_node));
-            return _own.Backlog;
+            if (!ReferenceEquals(_cachedBacklog.State, _context.State))
+                _cachedBacklog = (_context.State, IndexMaintenanceBacklog.Of(_node));
+            return _cachedBacklog.Backlog;
         }
     }
 
-    private WritePace Pace => ReferenceEquals(_others, WritePace.Unlimited) ? Own.Pace : Own.Pace.Limit(_others);
+    private WriteRateLimits RateLimits =>
+        ReferenceEquals(_followerLimits, WriteRateLimits.Unlimited) ? OwnBacklog.RateLimits : OwnBacklog.RateLimits.Min(_followerLimits);
 
     public void Tick()
     {
         // Recompute the backlog, because it also depends on free disk space, which changes independently of the published state.
-        _own = default;
-        foreach (var lane in (ReadOnlySpan<PaceLane>)[_writes, _locks, _deletes]) lane.ForgetEnded(_context.Now);
-        if (_reports.Count > 0 || _others != WritePace.Unlimited) FindPaceOfOthers();
-        Report(Own.Pace);
-        Show(Own);
+        _cachedBacklog = default;
+        foreach (var limiter in (ReadOnlySpan<WriteRateLimiter>)[_writes, _locks, _deletes]) limiter.RemoveExpired(_context.Now);
+        if (_reports.Count > 0 || _followerLimits != WriteRateLimits.Unlimited) UpdateFollowerLimits();
+        ReportToLeader(OwnBacklog.RateLimits);
+        UpdateProblem(OwnBacklog);
     }
 
     public void Handle(object message)
     {
-        if (message is not FromPeer(var from, WritePace pace)) return;
-        _reports[from] = (pace, _context.Now);
-        FindPaceOfOthers();
+        if (message is not FromPeer(var from, WriteRateLimits limits)) return;
+        _reports[from] = (limits, _context.Now);
+        UpdateFollowerLimits();
     }
 
     public Hold? Admit(Request request)
     {
         if (request.Kind != RequestKind.Command || !_context.IsLeading) return null;
-        var pace = Pace;
-        if (pace == WritePace.Unlimited || !Command.TryDecode(request.Payload, out var kind, out var message)) return null;
-        var turn = _writes.FindTurn(request) ?? _locks.FindTurn(request) ?? _deletes.FindTurn(request);
-        if (turn is not null) return turn > _context.Now ? s_wait : null;
+        var limits = RateLimits;
+        if (limits == WriteRateLimits.Unlimited || !Command.TryDecode(request.Payload, out var kind, out var message)) return null;
+        var admitAt = _writes.FindAdmissionTime(request) ?? _locks.FindAdmissionTime(request) ?? _deletes.FindAdmissionTime(request);
+        if (admitAt is not null) return admitAt > _context.Now ? s_wait : null;
 
         var index = _context.State.View.Keys;
-        switch (WriteClasses.Classify(kind, message, index.Leases))
+        switch (WriteClassifier.Classify(kind, message, index.Leases))
         {
-            case WriteClass.Write when pace.WriteBytes < long.MaxValue:
+            case WriteClass.Write when limits.WriteBytes < long.MaxValue:
                 // A batch of puts that must wait is split, and each put is then scheduled separately.
                 if (request is { ReplyTo: BatchReply, MayBeApplied: false } && !_writes.IsFree(_context.Now)) return s_wait;
-                return Enter(_writes, request, request.GrowthBytes ?? CommandGrowth.GetMaxBytes(request.Payload), pace.WriteBytes);
-            case WriteClass.Lock when pace.WriteBytes < long.MaxValue:
-                return Enter(_locks, request, LockBytes + message.Length, Math.Max(MinLockRateBytes, pace.WriteBytes));
-            case WriteClass.Delete when pace.DeleteBytes < long.MaxValue:
-                return AdmitDelete(request, WriteClasses.EstimateDelete(kind, message, index), pace.DeleteBytes);
+                return Throttle(_writes, request, request.GrowthBytes ?? CommandGrowth.GetMaxBytes(request.Payload), limits.WriteBytes);
+            case WriteClass.Lock when limits.WriteBytes < long.MaxValue:
+                return Throttle(_locks, request, LockBytes + message.Length, Math.Max(MinLockRateBytes, limits.WriteBytes));
+            case WriteClass.Delete when limits.DeleteBytes < long.MaxValue:
+                return AdmitDelete(request, WriteClassifier.EstimateDelete(kind, message, index), limits.DeleteBytes);
             default:
                 return null;
         }
@@ -145,70 +147,70 @@ internal sealed class WriteAdmission : IDuty
     public bool AddToExpiry(long lease)
     {
         var index = _context.State.View.Keys;
-        _expiryBytes += WriteClasses.EstimateKeys(index.Leases.Find(lease)?.KeyCount ?? 0, index);
-        return _expiryBytes >= RemovalBytes;
+        _expiryBytes += WriteClassifier.EstimateKeys(index.Leases.Find(lease)?.KeyCount ?? 0, index);
+        return _expiryBytes >= RangeTombstoneThresholdBytes;
     }
 
     /// <summary>Charges the finished expiry command to the rate limiter for expiries.</summary>
     public void EndExpiry()
     {
-        var rate = Pace.DeleteBytes;
-        if (rate < long.MaxValue) _expiries.Spend(Math.Min(_expiryBytes, RemovalBytes), Math.Max(1, rate), _context.Now);
+        var rate = RateLimits.DeleteBytes;
+        if (rate < long.MaxValue) _expiries.Spend(Math.Min(_expiryBytes, RangeTombstoneThresholdBytes), Math.Max(1, rate), _context.Now);
         _expiryBytes = 0;
     }
 
     private Hold? AdmitDelete(Request request, DeleteCost cost, long bytesPerSecond)
     {
-        var isLarge = !cost.IsOneKey && cost.Bytes >= RemovalBytes;
-        var isRemoval = isLarge && _context.State.View.Level >= FeatureLevel.BoundedSteps;
-        if (bytesPerSecond == 0 && !isRemoval) return s_stuck;
-        return Enter(_deletes, request, isLarge ? RemovalBytes : cost.Bytes, Math.Max(1, bytesPerSecond));
+        var isLarge = !cost.IsOneKey && cost.Bytes >= RangeTombstoneThresholdBytes;
+        var isRangeTombstone = isLarge && _context.State.View.Level >= FeatureLevel.BoundedSteps;
+        if (bytesPerSecond == 0 && !isRangeTombstone) return s_noSpaceForDeletes;
+        return Throttle(_deletes, request, isLarge ? RangeTombstoneThresholdBytes : cost.Bytes, Math.Max(1, bytesPerSecond));
     }
 
-    private Hold? Enter(PaceLane lane, Request request, long costBytes, long bytesPerSecond)
+    private Hold? Throttle(WriteRateLimiter limiter, Request request, long costBytes, long bytesPerSecond)
     {
-        var turn = lane.TakeTurn(request, costBytes, bytesPerSecond, _context.Now);
-        if (turn <= _context.Now) return null;
-        _node.Tally.SlowedWrites++;
-        return turn is null ? s_refusal : s_wait;
+        var admitAt = limiter.ScheduleAdmission(request, costBytes, bytesPerSecond, _context.Now);
+        if (admitAt <= _context.Now) return null;
+        _node.Metrics.ThrottledWrites++;
+        return admitAt is null ? s_rejection : s_wait;
     }
 
     /// <summary>
     /// Computes the limits of the fastest connected followers that form a quorum with the leader. A follower without a recent report is
     /// assumed to have no backlog.
     /// </summary>
-    private void FindPaceOfOthers()
+    private void UpdateFollowerLimits()
     {
         var lifetime = _node.Options.Election.Timeout;
         foreach (var (member, _) in _reports.Where(report => _context.Now - report.Value.At > lifetime).ToList()) _reports.Remove(member);
         var voters = _context.Membership.Members.Where(member => member.IsVoter).Select(member => member.Id).ToList();
-        var paces = voters.Where(id => id != _node.Self && _node.GetSupportedLevel(id) is not null)
-            .Select(id => _reports.TryGetValue(id, out var report) ? report.Pace : WritePace.Unlimited)
-            .OrderByDescending(pace => (pace.WriteBytes, pace.DeleteBytes));
-        var slowest = paces.Take(voters.Count / 2).Aggregate(WritePace.Unlimited, (all, pace) => all.Limit(pace));
-        _others = slowest == WritePace.Unlimited ? WritePace.Unlimited : slowest;
+        var followerLimits = voters.Where(id => id != _node.Self && _node.GetSupportedLevel(id) is not null)
+            .Select(id => _reports.TryGetValue(id, out var report) ? report.RateLimits : WriteRateLimits.Unlimited)
+            .OrderByDescending(limits => (limits.WriteBytes, limits.DeleteBytes));
+        var slowest = followerLimits.Take(voters.Count / 2).Aggregate(WriteRateLimits.Unlimited, (all, limits) => all.Min(limits));
+        _followerLimits = slowest == WriteRateLimits.Unlimited ? WriteRateLimits.Unlimited : slowest;
     }
 
-    private void Report(WritePace pace)
+    private void ReportToLeader(WriteRateLimits limits)
     {
         var leader = _context.Core.Leader;
-        var hasNews = pace != WritePace.Unlimited || _reported != WritePace.Unlimited;
-        if (!hasNews || leader.IsNone || leader == _node.Self) return;
-        if (_node.GetSupportedLevel(leader) >= FeatureLevel.BoundedSteps && _node.Peers.Send(leader, pace)) _reported = pace;
+        var needsReport = limits != WriteRateLimits.Unlimited || _lastReportedLimits != WriteRateLimits.Unlimited;
+        if (!needsReport || leader.IsNone || leader == _node.Self) return;
+        if (_node.GetSupportedLevel(leader) >= FeatureLevel.BoundedSteps && _node.Peers.Send(leader, limits)) _lastReportedLimits = limits;
     }
 
     /// <summary>
     /// Publishes the backlog and raises or clears its problem. A backlog comes and goes with each merge, so the problem is cleared only
     /// after a while without any.
     /// </summary>
-    private void Show(Backlog backlog)
+    private void UpdateProblem(IndexMaintenanceBacklog backlog)
     {
         var now = _context.Now;
         _node.View.IndexBacklog = backlog.Size;
         var isShown = _node.View.Problems.Find(ProblemKind.IndexBacklog) is not null;
         if (backlog.Size == 0)
         {
-            if (_behindSince is null || now - _lastBehindAt < 3 * s_settleTime) return;
+            if (_behindSince is null || now - _lastBehindAt < 3 * s_problemDelay) return;
             _behindSince = null;
             _node.View.Problems.Clear(ProblemKind.IndexBacklog);
             return;
@@ -216,7 +218,7 @@ internal sealed class WriteAdmission : IDuty
 
         _lastBehindAt = now;
         _behindSince ??= now;
-        if (isShown || now - _behindSince < s_settleTime) return;
+        if (isShown || now - _behindSince < s_problemDelay) return;
         var work = backlog.ExcessLayers > 0 ? "merges its index files" : "writes its recent changes to index files";
         var description = $"{_node.Name} {work} more slowly than clients write. "
             + "The leader throttles writes (backpressure) unless a majority of the members keeps up.";

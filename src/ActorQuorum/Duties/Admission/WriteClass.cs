@@ -29,7 +29,7 @@ internal readonly record struct DeleteCost(long Bytes, bool IsOneKey = false);
 /// <summary>
 /// Classifies commands for the leader's write throttling, and estimates how many bytes of tombstones a delete adds to the key index.
 /// </summary>
-internal static class WriteClasses
+internal static class WriteClassifier
 {
     private const int MaxLockBytes = 2 << 10;
     private const int MaxLockKeys = 1024;
@@ -62,7 +62,7 @@ internal static class WriteClasses
         if (kind != CommandKind.DeleteRange || DeleteRangeFields.Read(request, out var delete) is not null)
             return new((long)TombstoneFactor * request.Length);
         if (delete.Interval.IsSingle) return new(KeySizes.MeasureTombstone([]) + ((TombstoneCopies + 1) * request.Length), IsOneKey: true);
-        var count = DiskReads.TryWithout(delete.Interval, keys => Tuple.Create(index.Count(keys)));
+        var count = DiskReads.TryReadFromCache(delete.Interval, keys => Tuple.Create(index.Count(keys)));
         return new(EstimateKeys(count?.Item1 ?? index.Live, index));
     }
 

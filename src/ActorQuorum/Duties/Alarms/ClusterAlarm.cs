@@ -7,9 +7,9 @@ namespace ActorQuorum.Duties.Alarms;
 /// Lets a background task on the leader read, activate and deactivate the replicated alarms of one type (NOSPACE or CORRUPT, as in etcd).
 /// Only one change is in flight at a time.
 /// </summary>
-internal sealed class ClusterAlarm(DutyContext context, AlarmType type)
+internal sealed class ClusterAlarm(BackgroundTaskContext context, AlarmType type)
 {
-    private readonly LeaderCommand _command = new(context);
+    private readonly SingleFlightProposer _command = new(context);
 
     public bool IsReady => _command.IsReady;
 

@@ -8,13 +8,13 @@ namespace ActorQuorum.Duties.Alarms;
 /// no majority agrees on the data or because a client activated the alarm. The corruption of a single member is reported by that member's
 /// <see cref="StateRepair"/>.
 /// </summary>
-internal sealed class CorruptionProblem(DutyContext context) : IDuty
+internal sealed class CorruptionProblem(BackgroundTaskContext context) : IBackgroundTask
 {
-    private static readonly NodeProblem s_activated = new(
+    private static readonly NodeProblem s_activatedByClient = new(
         ProblemKind.Corrupt, "A client has activated the CORRUPT alarm, so reads and writes are rejected.",
         "Find out why the alarm was activated, and then run `etcdctl alarm disarm`.");
 
-    private static readonly NodeProblem s_raised = new(
+    private static readonly NodeProblem s_noMajority = new(
         ProblemKind.Corrupt, "The CORRUPT alarm is active: the members have different data, and no majority agrees. Requests are rejected.",
         "Save a backup from each member, and restore the best one (docs/operate/corruption.md).");
 
@@ -22,8 +22,8 @@ internal sealed class CorruptionProblem(DutyContext context) : IDuty
     {
         var alarms = context.State.View.Alarms;
         var board = context.Node.View.Problems;
-        if (alarms.Raised.Contains(new(AlarmType.Corrupt, 0))) board.Set(s_raised);
-        else if (!alarms.IsEmpty && alarms.Activated.Any(alarm => alarm.Type == AlarmType.Corrupt)) board.Set(s_activated);
+        if (alarms.Raised.Contains(new(AlarmType.Corrupt, 0))) board.Set(s_noMajority);
+        else if (!alarms.IsEmpty && alarms.Activated.Any(alarm => alarm.Type == AlarmType.Corrupt)) board.Set(s_activatedByClient);
         else board.Clear(ProblemKind.Corrupt);
     }
 }

@@ -15,9 +15,9 @@ namespace ActorQuorum.Duties.Alarms;
 /// <remarks>
 /// <list type="number">
 /// <item>Each member periodically sends the others two limits: the store size that its disk can hold now
-/// (<see cref="DiskGauge.LimitBytes"/>), and the size that it could hold without other applications' files
-/// (<see cref="DiskGauge.WholeLimitBytes"/>). All members receive them, so that a later leader also knows the limit of a member that is
-/// down.</item>
+/// (<see cref="DiskSpaceMonitor.LimitBytes"/>), and the size that it could hold without other applications' files
+/// (<see cref="DiskSpaceMonitor.WholeDiskLimitBytes"/>). All members receive them, so that a later leader also knows the limit of a member
+/// that is down.</item>
 /// <item>The cluster's limit is at most the smallest whole-disk limit.</item>
 /// <item>A current limit lowers the cluster's limit only if no majority has more space, so other files on one member's disk do not stop
 /// writes.</item>
@@ -26,7 +26,7 @@ namespace ActorQuorum.Duties.Alarms;
 /// </list>
 /// See docs/reference/capacity.md, "Disk space".
 /// </remarks>
-internal sealed class DiskLimits(DutyContext context)
+internal sealed class DiskLimits(BackgroundTaskContext context)
 {
     private const int WarningPercent = 80;
 
@@ -41,40 +41,40 @@ internal sealed class DiskLimits(DutyContext context)
     private readonly Replica _node = context.Node;
     private readonly Dictionary<MemberId, Report> _reports = [];
     private readonly Dictionary<MemberId, TimeSpan> _nextReports = [];
-    private (MemberId Member, long Bytes, bool IsSilent) _others = (MemberId.None, long.MaxValue, false);
+    private (MemberId Member, long Bytes, bool IsSilent) _smallestPeerLimit = (MemberId.None, long.MaxValue, false);
     private TimeSpan _nextMeasurement;
 
     /// <summary>
     /// Whether this node has the least space within the quorum that has the most space, so that its current limit binds the cluster.
     /// </summary>
-    private bool _isNeeded = true;
+    private bool _isQuorumBottleneck = true;
 
     /// <summary>
     /// The space reserved for admitted commands that may not be applied yet, in two generations. Each generation is released when its
     /// expected last log index is applied.
     /// </summary>
-    private (long Bytes, long LastIndex) _older;
-    private (long Bytes, long LastIndex) _newer;
+    private (long Bytes, long LastIndex) _olderReservation;
+    private (long Bytes, long LastIndex) _newerReservation;
 
-    public long LimitBytes => Math.Min(BindingBytes, _others.Bytes);
+    public long LimitBytes => Math.Min(OwnEffectiveLimitBytes, _smallestPeerLimit.Bytes);
 
     /// <summary>The member whose disk sets <see cref="LimitBytes"/>.</summary>
-    public MemberId Smallest => BindingBytes <= _others.Bytes ? _node.Self : _others.Member;
+    public MemberId LimitingMember => OwnEffectiveLimitBytes <= _smallestPeerLimit.Bytes ? _node.Self : _smallestPeerLimit.Member;
 
     public MemberQuotas Quotas { get; } = new(context);
 
-    public bool IsOwnReached => FootprintBytes >= OwnBytes && IsReached;
+    public bool IsOwnReached => FootprintBytes >= OwnLimitBytes && IsReached;
 
     public bool IsReached => FootprintBytes >= LimitBytes;
 
     public long FootprintBytes => context.State is var state ? state.FootprintBytes - (2 * state.PinnedBytes) : 0;
 
-    private long OwnBytes => _node.Disk?.LimitBytes ?? long.MaxValue;
+    private long OwnLimitBytes => _node.Disk?.LimitBytes ?? long.MaxValue;
 
-    private long WholeBytes => _node.Disk?.WholeLimitBytes ?? long.MaxValue;
+    private long WholeDiskBytes => _node.Disk?.WholeDiskLimitBytes ?? long.MaxValue;
 
     /// <summary>The limit that this node's disk sets for the cluster.</summary>
-    private long BindingBytes => _isNeeded ? OwnBytes : WholeBytes;
+    private long OwnEffectiveLimitBytes => _isQuorumBottleneck ? OwnLimitBytes : WholeDiskBytes;
 
     /// <summary>
     /// Delays a command until the free space has been measured again, if another application may have just filled the disk. A failed write
@@ -93,15 +93,16 @@ internal sealed class DiskLimits(DutyContext context)
     public Hold? Reserve(ReadOnlyMemory<byte> command)
     {
         var appliedIndex = context.State.AppliedIndex;
-        if (appliedIndex >= _newer.LastIndex) _newer.Bytes = 0;
-        if (appliedIndex >= _older.LastIndex) (_older, _newer.Bytes) = (_newer, 0);
-        var (pendingBytes, roomBytes) = (_older.Bytes + _newer.Bytes, LimitBytes - FootprintBytes);
+        if (appliedIndex >= _newerReservation.LastIndex) _newerReservation.Bytes = 0;
+        if (appliedIndex >= _olderReservation.LastIndex) (_olderReservation, _newerReservation.Bytes) = (_newerReservation, 0);
+        var (pendingBytes, availableBytes) = (_olderReservation.Bytes + _newerReservation.Bytes, LimitBytes - FootprintBytes);
 
         // A command is written twice. It may use half of the reserve, because the disk is measured again before the next one.
         if (_node.Disk is { FreeBytes: { } freeBytes })
-            roomBytes = Math.Min(roomBytes, (freeBytes - (_node.Options.Log.ReserveBytes / 2)) / 2);
-        if (pendingBytes > 0 && pendingBytes + command.Length > roomBytes && RequestCost.NeedsSpace(command)) return s_wait;
-        _newer = (_newer.Bytes + command.Length, Math.Max(_newer.LastIndex, _node.View.Core.LastIndex) + 1);
+            availableBytes = Math.Min(availableBytes, (freeBytes - (_node.Options.Log.ReserveBytes / 2)) / 2);
+        if (pendingBytes > 0 && pendingBytes + command.Length > availableBytes && RequestCost.NeedsSpace(command)) return s_wait;
+        _newerReservation =
+            (_newerReservation.Bytes + command.Length, Math.Max(_newerReservation.LastIndex, _node.View.Core.LastIndex) + 1);
         return null;
     }
 
@@ -109,9 +110,9 @@ internal sealed class DiskLimits(DutyContext context)
     /// Releases all reservations once the whole log is applied, including those of commands that were rejected later and never reached the
     /// log.
     /// </summary>
-    public void ForgetRefused()
+    public void ReleaseUnusedReservations()
     {
-        if (context.State.AppliedIndex >= _node.View.Core.LastIndex) (_older, _newer) = (default, default);
+        if (context.State.AppliedIndex >= _node.View.Core.LastIndex) (_olderReservation, _newerReservation) = (default, default);
     }
 
     /// <summary>
@@ -124,17 +125,17 @@ internal sealed class DiskLimits(DutyContext context)
         Quotas.OnReport(from, report);
         var highest = _reports.GetValueOrDefault(from).HighestBytes;
         _reports[from] = new(report.Bytes, bytes, bytes > FootprintBytes ? Math.Max(highest ?? 0, bytes) : highest, context.Now);
-        FindSmallest();
+        RecomputeLimit();
     }
 
     /// <summary>Recomputes the cluster's limit and sends this member's report where it is due. Called once a second.</summary>
     public void Update()
     {
-        ForgetUnlimited();
-        FindSmallest();
+        RemoveStaleReports();
+        RecomputeLimit();
         if (_node.Disk is { } disk) UpdateProblem(disk);
-        if (Quotas.CreateReport(OwnBytes) is not { } report) return;
-        if (OwnBytes < long.MaxValue && context.Now >= _nextMeasurement)
+        if (Quotas.CreateReport(OwnLimitBytes) is not { } report) return;
+        if (OwnLimitBytes < long.MaxValue && context.Now >= _nextMeasurement)
         {
             _nextMeasurement = context.Now + s_reportPeriod;
             context.Tell(new MeasureSpace());
@@ -142,7 +143,7 @@ internal sealed class DiskLimits(DutyContext context)
 
         report = report with
         {
-            WholeBytes = Math.Min(WholeBytes, DiskLimit.Unlimited),
+            WholeBytes = Math.Min(WholeDiskBytes, DiskLimit.Unlimited),
             Version = ProductVersion.Text,
             ClockMs = Math.Max(0, context.Clock.GetUtcNow().ToUnixTimeMilliseconds()),
         };
@@ -156,7 +157,9 @@ internal sealed class DiskLimits(DutyContext context)
 
     public string DescribeReached()
     {
-        var (member, bytes, isSilent) = BindingBytes <= _others.Bytes ? (_node.Self, BindingBytes, false) : _others;
+        var (member, bytes, isSilent) = OwnEffectiveLimitBytes <= _smallestPeerLimit.Bytes
+            ? (_node.Self, OwnEffectiveLimitBytes, false)
+            : _smallestPeerLimit;
         return $"the store needs {FootprintBytes} bytes of disk space, and the disk of {_node.NameOf(member)} can hold only {bytes}; "
             + $"delete keys and compact, or enlarge that disk{(isSilent ? ", or remove that member, which is down" : "")}";
     }
@@ -164,7 +167,7 @@ internal sealed class DiskLimits(DutyContext context)
     /// <summary>
     /// Drops the report of a member that stays connected but has stopped reporting, because a member without any limit sends no reports.
     /// </summary>
-    private void ForgetUnlimited()
+    private void RemoveStaleReports()
     {
         foreach (var (member, report) in _reports.ToList())
         {
@@ -174,16 +177,16 @@ internal sealed class DiskLimits(DutyContext context)
         }
     }
 
-    private void FindSmallest()
+    private void RecomputeLimit()
     {
-        _others = (MemberId.None, long.MaxValue, false);
+        _smallestPeerLimit = (MemberId.None, long.MaxValue, false);
         foreach (var (member, report) in _reports.OrderBy(report => report.Key).ToList())
         {
             var isSilent = context.Now - report.ReceivedAt > s_reportLifetime;
-            var limit = isSilent || _node.IsFullAndSpare(member) ? report.HighestBytes : report.WholeBytes;
+            var limit = isSilent || _node.IsFullAndDispensable(member) ? report.HighestBytes : report.WholeDiskBytes;
             if (!context.MemberIds.Contains(member)) _ = _reports.Remove(member) | _nextReports.Remove(member);
-            else if (limit is { } bytes && bytes < _others.Bytes)
-                _others = (member, bytes, isSilent);
+            else if (limit is { } bytes && bytes < _smallestPeerLimit.Bytes)
+                _smallestPeerLimit = (member, bytes, isSilent);
         }
 
         LimitToQuorum();
@@ -194,15 +197,17 @@ internal sealed class DiskLimits(DutyContext context)
     /// <summary>Lowers the limit to the smallest current limit within the quorum that has the most space.</summary>
     private void LimitToQuorum()
     {
-        var last = _node.GetVoters().Where(_node.Reaches).OrderByDescending(GetRoom).Take(_node.GetQuorumSize()).LastOrDefault();
-        _isNeeded = last == _node.Self;
-        if (!_isNeeded && GetRoom(last) < _others.Bytes) _others = (last, GetRoom(last), false);
+        var bottleneck = _node.GetVoters().Where(_node.Reaches).OrderByDescending(GetCurrentLimit).Take(_node.GetQuorumSize())
+            .LastOrDefault();
+        _isQuorumBottleneck = bottleneck == _node.Self;
+        if (!_isQuorumBottleneck && GetCurrentLimit(bottleneck) < _smallestPeerLimit.Bytes)
+            _smallestPeerLimit = (bottleneck, GetCurrentLimit(bottleneck), false);
     }
 
-    private long GetRoom(MemberId member) =>
-        member == _node.Self ? OwnBytes : _reports.TryGetValue(member, out var report) ? report.Bytes : long.MaxValue;
+    private long GetCurrentLimit(MemberId member) =>
+        member == _node.Self ? OwnLimitBytes : _reports.TryGetValue(member, out var report) ? report.Bytes : long.MaxValue;
 
-    private void UpdateProblem(DiskGauge disk)
+    private void UpdateProblem(DiskSpaceMonitor disk)
     {
         var percent = 100.0 * FootprintBytes / Math.Max(1, disk.LimitBytes);
         var description = disk.IsNearReserve ? $"The disk of {_node.Name} has only {disk.FreeBytes >> 20} MiB free."
@@ -216,5 +221,6 @@ internal sealed class DiskLimits(DutyContext context)
                 "Delete keys and compact, remove other files from the disk, or enlarge it."));
     }
 
-    private readonly record struct Report(long Bytes, long WholeBytes, long? HighestBytes, TimeSpan ReceivedAt, TimeSpan DownAt = default);
+    private readonly record struct Report(
+        long Bytes, long WholeDiskBytes, long? HighestBytes, TimeSpan ReceivedAt, TimeSpan DownAt = default);
 }

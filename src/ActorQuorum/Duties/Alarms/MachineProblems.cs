@@ -8,7 +8,7 @@ namespace ActorQuorum.Duties.Alarms;
 /// A background task that warns the operator when the machine is unsuitable for production although the node still works: slow disk
 /// flushes, little free disk space, or a low file descriptor limit.
 /// </summary>
-internal sealed class MachineProblems(DutyContext context) : IDuty
+internal sealed class MachineProblems(BackgroundTaskContext context) : IBackgroundTask
 {
     private const double MaxFlushP99Ms = 250;
     private const double MaxFlushMedianMs = 50;
@@ -32,7 +32,7 @@ internal sealed class MachineProblems(DutyContext context) : IDuty
                 "Give the data directory a faster disk, or a dedicated disk.")
             : null;
 
-    public static NodeProblem? CheckRoom(string member, long? freeBytes) => freeBytes < MinFreeBytes
+    public static NodeProblem? CheckFreeSpace(string member, long? freeBytes) => freeBytes < MinFreeBytes
         ? new(ProblemKind.SmallDisk, $"The disk of {member} has only {freeBytes >> 20} MiB left.", "Free some space, or enlarge the disk.")
         : null;
 
@@ -46,18 +46,18 @@ internal sealed class MachineProblems(DutyContext context) : IDuty
     {
         if (context.Now < _nextCheck) return;
         _nextCheck = context.Now + s_period;
-        var flushes = _node.View.RecentFlushes.GetCounts(_node.Tally.FsyncSeconds);
+        var flushes = _node.View.RecentFlushes.GetCounts(_node.Metrics.FsyncSeconds);
         var medianMs = 1000 * (DurationBuckets.Quantile(flushes, 0.5) ?? 0);
         var p99Ms = 1000 * (DurationBuckets.Quantile(flushes, 0.99) ?? 0);
-        Show(ProblemKind.SlowFlushes, CheckFlushes(_node.Name, flushes.Sum(), medianMs, p99Ms));
+        SetOrClear(ProblemKind.SlowFlushes, CheckFlushes(_node.Name, flushes.Sum(), medianMs, p99Ms));
 
         // Skip the size checks in a simulation, whose machines are a thousand times smaller than real ones.
-        if (_node.Descriptors != DescriptorAccount.Process) return;
+        if (_node.Descriptors != FileDescriptorBudget.Process) return;
         var isNearlyFull = _node.View.Problems.Find(ProblemKind.DiskNearlyFull) is not null;
-        Show(ProblemKind.SmallDisk, isNearlyFull ? null : CheckRoom(_node.Name, _node.Disk?.FreeBytes));
-        Show(ProblemKind.FewDescriptors, CheckDescriptors(_node.Name, _node.Descriptors.Limit));
+        SetOrClear(ProblemKind.SmallDisk, isNearlyFull ? null : CheckFreeSpace(_node.Name, _node.Disk?.FreeBytes));
+        SetOrClear(ProblemKind.FewDescriptors, CheckDescriptors(_node.Name, _node.Descriptors.Limit));
     }
 
-    private void Show(ProblemKind kind, NodeProblem? problem) =>
-        _node.View.Problems.Show(kind, problem?.Description, problem?.Remedy ?? "");
+    private void SetOrClear(ProblemKind kind, NodeProblem? problem) =>
+        _node.View.Problems.SetOrClear(kind, problem?.Description, problem?.Remedy ?? "");
 }

@@ -10,7 +10,7 @@ internal readonly record struct MemberLimit(MemberId Member, long Bytes);
 /// its own quota raises the NOSPACE alarm for the cluster, so <see cref="PersistenceQuota"/> keeps Akka.Persistence journals below the
 /// smallest quota.
 /// </summary>
-internal sealed class MemberQuotas(DutyContext context)
+internal sealed class MemberQuotas(BackgroundTaskContext context)
 {
     private static readonly MemberLimit s_none = new(MemberId.None, long.MaxValue);
 
@@ -19,10 +19,10 @@ internal sealed class MemberQuotas(DutyContext context)
     private MemberLimit _othersStore = s_none;
 
     /// <summary>The smallest <c>storage.quota</c> among the members whose quota applies to all keys.</summary>
-    public MemberLimit Keys => Choose(context.State.CountsAllKeys ? context.State.QuotaBytes : long.MaxValue, _othersKeys);
+    public MemberLimit Keys => PickSmaller(context.State.CountsAllKeys ? context.State.QuotaBytes : long.MaxValue, _othersKeys);
 
     /// <summary>The smallest <c>storage.disk-quota</c>.</summary>
-    public MemberLimit Store => Choose(context.State.DiskQuotaBytes, _othersStore);
+    public MemberLimit Store => PickSmaller(context.State.DiskQuotaBytes, _othersStore);
 
     /// <summary>Returns the limits that this member reports to the others, or null if it has none.</summary>
     public DiskLimit? CreateReport(long diskLimitBytes)
@@ -47,7 +47,8 @@ internal sealed class MemberQuotas(DutyContext context)
 
     private static long ToReported(long quotaBytes) => quotaBytes < DiskLimit.Unlimited ? quotaBytes : 0;
 
-    private MemberLimit Choose(long ownBytes, MemberLimit others) => ownBytes <= others.Bytes ? new(context.Node.Self, ownBytes) : others;
+    private MemberLimit PickSmaller(long ownBytes, MemberLimit others) =>
+        ownBytes <= others.Bytes ? new(context.Node.Self, ownBytes) : others;
 
     private MemberLimit FindSmallest(Func<DiskLimit, long> getQuota)
     {

@@ -14,7 +14,7 @@ namespace ActorQuorum.Duties.Alarms;
 /// journal always leaves space for leases and locks. Journal writes stop at 70 % of a storage quota, 90 % of the key limit, or about 90 %
 /// of the smallest disk. Part of <see cref="SpaceAlarms"/>.
 /// </summary>
-internal sealed class PersistenceQuota(DutyContext context, DiskLimits disks)
+internal sealed class PersistenceQuota(BackgroundTaskContext context, DiskLimits disks)
 {
     /// <summary>
     /// The percentage of each quota that live data may reach. It is below the 75 % at which early compaction starts, so that compaction has
@@ -23,13 +23,13 @@ internal sealed class PersistenceQuota(DutyContext context, DiskLimits disks)
     private const int SharePercent = 70;
 
     /// <summary>A tenth of the disk limit is reserved. Members warn at 80 %, so the warning comes before journal writes stop.</summary>
-    private const int KeptDiskDivisor = 10;
+    private const int ReservedDiskDivisor = 10;
 
     /// <summary>
     /// The minimum reserve. Low disk space triggers a compaction only when there is much history, so the reserve must be able to hold that
     /// history.
     /// </summary>
-    private const long MinKeptDiskBytes = 48 << 20;
+    private const long MinReservedDiskBytes = 48 << 20;
 
     private const int MaxKeys = SpaceAlarms.MaxKeys / 10 * 9;
 
@@ -54,7 +54,8 @@ internal sealed class PersistenceQuota(DutyContext context, DiskLimits disks)
     }
 
     /// <summary>The space on the smallest disk that is reserved for keys outside journals. It is at most half of the disk.</summary>
-    private long KeptDiskBytes => Math.Min(Math.Max(disks.LimitBytes / KeptDiskDivisor, MinKeptDiskBytes), disks.LimitBytes / 2);
+    private long ReservedDiskBytes =>
+        Math.Min(Math.Max(disks.LimitBytes / ReservedDiskDivisor, MinReservedDiskBytes), disks.LimitBytes / 2);
 
     /// <summary>
     /// Rejects or delays a command that adds data to a journal while space is low. The command is decoded only in that case.
@@ -64,7 +65,7 @@ internal sealed class PersistenceQuota(DutyContext context, DiskLimits disks)
     public Hold? Admit(ReadOnlyMemory<byte> command, bool isFreeing)
     {
         var cause = FindCause();
-        if (cause == Cause.None || !Grows(command, context.State.View.Keys)) return null;
+        if (cause == Cause.None || !GrowsJournal(command, context.State.View.Keys)) return null;
         var reason = Describe(cause);
         var canWait = cause == Cause.DiskWithHistory && isFreeing;
         if (!canWait)
@@ -84,7 +85,7 @@ internal sealed class PersistenceQuota(DutyContext context, DiskLimits disks)
         if (command.Span is not [_, (byte)CommandKind.ChangeJournal, ..]) return command;
         _lastIndex = Math.Max(_lastIndex, context.Node.View.Core.LastIndex) + 1;
         var pending = Math.Max(1, _lastIndex - context.State.AppliedIndex);
-        return JournalChange.StampRoom(command, Math.Max(0, MeasureRoom()) / pending);
+        return JournalChange.StampAvailableBytes(command, Math.Max(0, GetBytesAvailableForCopies()) / pending);
     }
 
     /// <summary>Clears the journal-full problem once its cause has ended.</summary>
@@ -96,13 +97,13 @@ internal sealed class PersistenceQuota(DutyContext context, DiskLimits disks)
 
     private static long GetShare(MemberLimit quota, int percent = SharePercent) => quota.Bytes / 100 * percent;
 
-    private long MeasureRoom()
+    private long GetBytesAvailableForCopies()
     {
         if (FindCause() is Cause.LowDisk or Cause.KeyCount) return 0;
         var sizes = context.State.View.Keys.Sizes;
         var quotaBytes = Math.Min(
             GetShare(disks.Quotas.Keys, CopiesPercent), GetShare(disks.Quotas.Store, CopiesPercent) - sizes.LatestDiskBytes);
-        var diskBytes = disks.LimitBytes - (KeptDiskBytes / 4 * 3) - (context.State.FootprintBytes - sizes.History.Sum);
+        var diskBytes = disks.LimitBytes - (ReservedDiskBytes / 4 * 3) - (context.State.FootprintBytes - sizes.History.Sum);
         return Math.Min(quotaBytes - sizes.LatestBytes, diskBytes);
     }
 
@@ -113,18 +114,18 @@ internal sealed class PersistenceQuota(DutyContext context, DiskLimits disks)
         if (index.Sizes.LatestBytes >= GetShare(disks.Quotas.Keys)) return Cause.KeyQuota;
         if (index.Sizes.LatestBytes + index.Sizes.LatestDiskBytes >= GetShare(disks.Quotas.Store)) return Cause.StoreQuota;
         if (index.Live >= MaxKeys) return Cause.KeyCount;
-        var keptBytes = KeptDiskBytes;
-        if (context.State.FootprintBytes - index.Sizes.History.Sum >= disks.LimitBytes - keptBytes) return Cause.Disk;
+        var reservedBytes = ReservedDiskBytes;
+        if (context.State.FootprintBytes - index.Sizes.History.Sum >= disks.LimitBytes - reservedBytes) return Cause.Disk;
 
         // The journal's own MVCC history must not use up the whole reserve.
-        return disks.FootprintBytes >= disks.LimitBytes - (keptBytes / 4) ? Cause.DiskWithHistory : Cause.None;
+        return disks.FootprintBytes >= disks.LimitBytes - (reservedBytes / 4) ? Cause.DiskWithHistory : Cause.None;
     }
 
     private string Describe(Cause cause)
     {
         const string Kept = "is reserved for leases and locks";
         var sizes = context.State.View.Keys.Sizes;
-        var disk = $"the space on the disk of {context.Node.NameOf(disks.Smallest)}";
+        var disk = $"the space on the disk of {context.Node.NameOf(disks.LimitingMember)}";
         return cause switch
         {
             Cause.LowDisk => $"the disk of {context.Node.Name} has less than twice storage.reserve free, which {Kept}",
@@ -132,7 +133,7 @@ internal sealed class PersistenceQuota(DutyContext context, DiskLimits disks)
             Cause.StoreQuota => DescribeQuota(sizes.LatestBytes + sizes.LatestDiskBytes, "storage.disk-quota", disks.Quotas.Store),
             Cause.KeyCount => $"the store has {MaxKeys} keys, and the remaining capacity {Kept}",
             Cause.Disk => $"the store needs {context.State.FootprintBytes - sizes.History.Sum} bytes without its history, "
-                + $"and {disk} above {disks.LimitBytes - KeptDiskBytes} {Kept}",
+                + $"and {disk} above {disks.LimitBytes - ReservedDiskBytes} {Kept}",
             _ => $"the store needs {disks.FootprintBytes} bytes until its history is compacted, and the rest of {disk} {Kept}",
         };
 
@@ -140,24 +141,24 @@ internal sealed class PersistenceQuota(DutyContext context, DiskLimits disks)
             + $"and {setting} of {context.Node.NameOf(quota.Member)} above {GetShare(quota)} {Kept}";
     }
 
-    private static bool Grows(ReadOnlyMemory<byte> command, IKeyReader index) =>
+    private static bool GrowsJournal(ReadOnlyMemory<byte> command, IKeyReader index) =>
         Command.TryDecode(command, out var kind, out var request) && kind switch
         {
             CommandKind.Append => true,
-            _ when request.Span.IndexOf(Horizon.JournalRoot) < 0 => false,
-            CommandKind.Put => PutGrows(request, index),
-            CommandKind.Txn => TxnFields.Parse(request, out var txn) is null && Grows(txn.Body, index),
+            _ when request.Span.IndexOf(CompactionWatermark.JournalRoot) < 0 => false,
+            CommandKind.Put => PutGrowsJournal(request, index),
+            CommandKind.Txn => TxnFields.Parse(request, out var txn) is null && GrowsJournal(txn.Body, index),
             _ => false,
         };
 
-    private static bool Grows(TxnBody txn, IKeyReader index) => Grows(txn.Success, index) || Grows(txn.Failure, index);
+    private static bool GrowsJournal(TxnBody txn, IKeyReader index) => GrowsJournal(txn.Success, index) || GrowsJournal(txn.Failure, index);
 
-    private static bool Grows(RepeatedMessages<TxnOperation> operations, IKeyReader index)
+    private static bool GrowsJournal(RepeatedMessages<TxnOperation> operations, IKeyReader index)
     {
         foreach (var operation in operations)
         {
-            if (operation.Kind == TxnOperationKind.Put && PutGrows(operation.Request, index)) return true;
-            if (operation.Kind == TxnOperationKind.Txn && Grows(operation.Nested, index)) return true;
+            if (operation.Kind == TxnOperationKind.Put && PutGrowsJournal(operation.Request, index)) return true;
+            if (operation.Kind == TxnOperationKind.Txn && GrowsJournal(operation.Nested, index)) return true;
         }
 
         return false;
@@ -167,9 +168,9 @@ internal sealed class PersistenceQuota(DutyContext context, DiskLimits disks)
     /// Whether a put adds data to a journal. A put that shortens a value does not count, because earlier releases delete part of a record
     /// in this way.
     /// </summary>
-    private static bool PutGrows(ReadOnlyMemory<byte> request, IKeyReader index) =>
-        PutFields.Read(request, out var put) is null && put.Key.Span.StartsWith(Horizon.JournalRoot)
-        && !(put.Value.Length < DiskReads.TryWithout((index, put.Key), Find)?.ValueLength);
+    private static bool PutGrowsJournal(ReadOnlyMemory<byte> request, IKeyReader index) =>
+        PutFields.Read(request, out var put) is null && put.Key.Span.StartsWith(CompactionWatermark.JournalRoot)
+        && !(put.Value.Length < DiskReads.TryReadFromCache((index, put.Key), Find)?.ValueLength);
 
     private static KeyVersion Find((IKeyReader Index, ReadOnlyMemory<byte> Key) search) =>
         search.Index.TryFind(search.Key.Span, out var found) ? found.Newest : null!;

@@ -27,7 +27,7 @@ namespace ActorQuorum.Duties.Alarms;
 /// If other applications' files fill a member's disk while a majority still has space, that member drains its clients instead of reporting
 /// a shortage, and the cluster keeps accepting writes.
 /// </remarks>
-internal sealed class SpaceAlarms(DutyContext context) : IDuty
+internal sealed class SpaceAlarms(BackgroundTaskContext context) : IBackgroundTask
 {
     /// <summary>A command up to this size always fits into the log while space is low.</summary>
     private const int SmallCommandBytes = 64 << 10;
@@ -54,11 +54,11 @@ internal sealed class SpaceAlarms(DutyContext context) : IDuty
     private bool _wasQuotaReached;
 
     /// <summary>Whether this node's disk has enough free space, no member reports a shortage, and no NOSPACE alarm is active.</summary>
-    public bool HasRoom => _node.View.DiskSpace == DiskSpace.Enough && _shortages.Count == 0 && !context.State.View.Alarms.HasNoSpace;
+    public bool HasSpace => _node.View.DiskSpace == DiskSpace.Enough && _shortages.Count == 0 && !context.State.View.Alarms.HasNoSpace;
 
     public PersistenceQuota Journals => field ??= new(context, _limits);
 
-    private BlockedMembers Blocked => field ??= new(context, _alarm);
+    private FullDiskFollowerRecovery FollowerRecovery => field ??= new(context, _alarm);
 
     private bool IsQuotaReached => ReachedQuota is not null;
 
@@ -69,11 +69,11 @@ internal sealed class SpaceAlarms(DutyContext context) : IDuty
         : null;
 
     /// <summary>Whether a compaction is freeing memory, or this node is the leader and is about to propose one.</summary>
-    private bool IsFreeingMemory => context.State is var state && (state.IsFreeing || (context.IsLeading && state.SurplusRevision > 0));
+    private bool IsFreeingMemory => context.State is var state && (state.IsFreeing || (context.IsLeading && state.RevisionToCompact > 0));
 
     public void Tick()
     {
-        _limits.ForgetRefused();
+        _limits.ReleaseUnusedReservations();
         if (context.Now < _nextReport) return;
         _nextReport = context.Now + s_reportPeriod;
         _limits.Update();
@@ -84,7 +84,7 @@ internal sealed class SpaceAlarms(DutyContext context) : IDuty
         Report(isQuotaReached && _wasQuotaReached);
         _wasQuotaReached = isQuotaReached;
         if (context.IsLeading && _shortages.Count > 0 && context.Now - _leaderSince > s_reportLifetime)
-            Blocked.Help([.. _shortages.Keys.Where(member => _shortages[member].Kind == Shortage.Disk)]);
+            FollowerRecovery.TriggerIfDue([.. _shortages.Keys.Where(member => _shortages[member].Kind == Shortage.Disk)]);
     }
 
     public void Handle(object message)
@@ -94,7 +94,7 @@ internal sealed class SpaceAlarms(DutyContext context) : IDuty
             case Elected: _shortages.Clear(); _leaderSince = context.Now; break;
             case FromPeer(var from, DiskLimit report): _limits.OnReport(from, report); break;
             case DiskSpaceChanged: Report(isOverQuota: false); break;
-            case FromPeer(var from, SpaceShortage(var kind)) when context.IsLeading && !_node.IsFullAndSpare(from):
+            case FromPeer(var from, SpaceShortage(var kind)) when context.IsLeading && !_node.IsFullAndDispensable(from):
                 _shortages[from] = (kind, context.Now);
                 break;
         }
@@ -113,12 +113,12 @@ internal sealed class SpaceAlarms(DutyContext context) : IDuty
         if (state.View.Keys.Live >= MaxKeys && RequestCost.NeedsSpace(request.Payload))
             return new(QuorumError.NoSpace, $"the store has reached its limit of {MaxKeys} keys; delete keys", CanWait: false);
         var isLimitReached = _limits.IsReached;
-        if (HasRoom && !IsQuotaReached && !isLimitReached) return _limits.Reserve(request.Payload);
+        if (HasSpace && !IsQuotaReached && !isLimitReached) return _limits.Reserve(request.Payload);
         if (disk != DiskSpace.VeryLow && FitsReserve(request.Payload.Length) && !RequestCost.NeedsSpace(request.Payload))
             return state.View is { Index.HasFiles: true, Level: < FeatureLevel.BoundedSteps } ? AdmitDelete(request.Payload) : null;
 
         if (disk != DiskSpace.Enough && WouldSuccessorAccept(request.Payload)) return s_awaitsSuccessor;
-        Blocked.OnWriteRefused();
+        FollowerRecovery.OnWriteRejected();
         var reason = disk != DiskSpace.Enough
                 ? $"the leader's disk is nearly full; free some space on {_node.Name}, and writes will resume automatically"
             : ReachedQuota == Shortage.MemoryQuota
@@ -134,15 +134,15 @@ internal sealed class SpaceAlarms(DutyContext context) : IDuty
         // The node's own background maintenance can briefly use the last free space, so let the command wait.
         if (disk == DiskSpace.VeryLow && _node.Disk is { IsShared: false } && !RequestCost.NeedsSpace(request.Payload))
             return new(QuorumError.NoSpace, reason, CanWait: true);
-        return new(QuorumError.NoSpace, reason, CanWait: HasRoom && (IsFreeingMemory || !(IsQuotaReached || isLimitReached)));
+        return new(QuorumError.NoSpace, reason, CanWait: HasSpace && (IsFreeingMemory || !(IsQuotaReached || isLimitReached)));
     }
 
     /// <summary>
     /// Whether another leader could accept the command. A put needs a majority with free space, but a delete needs free space only on the
     /// leader.
     /// </summary>
-    private bool WouldSuccessorAccept(ReadOnlyMemory<byte> command) => _node.IsFullAndSpare(_node.Self)
-        || (!RequestCost.NeedsSpace(command) && _node.GetVoters().Any(voter => voter != _node.Self && _node.IsFit(voter)));
+    private bool WouldSuccessorAccept(ReadOnlyMemory<byte> command) => _node.IsFullAndDispensable(_node.Self)
+        || (!RequestCost.NeedsSpace(command) && _node.GetVoters().Any(voter => voter != _node.Self && _node.IsHealthy(voter)));
 
     /// <summary>
     /// Whether a command fits into the disk reserve. A delete can be as long as its key. From feature level 9, deletes are throttled, so
@@ -153,7 +153,7 @@ internal sealed class SpaceAlarms(DutyContext context) : IDuty
         if (commandBytes <= SmallCommandBytes) return true;
         if (context.State.View.Level < FeatureLevel.BoundedSteps) return false;
         var halfBytes = _node.Options.Log.ReserveBytes / 2;
-        return commandBytes <= halfBytes && (_node.Disk?.UnspentBytes ?? long.MaxValue) - commandBytes >= halfBytes;
+        return commandBytes <= halfBytes && (_node.Disk?.EstimatedFreeBytes ?? long.MaxValue) - commandBytes >= halfBytes;
     }
 
     /// <summary>
@@ -166,7 +166,7 @@ internal sealed class SpaceAlarms(DutyContext context) : IDuty
         if (DeleteRangeFields.Read(request, out var delete) is not null) return null;
         var index = context.State.View.Keys;
         var log = _node.Options.Log;
-        var count = DiskReads.TryWithout(delete.Interval, keys => new StrongBox<long>(index.Count(keys)))?.Value;
+        var count = DiskReads.TryReadFromCache(delete.Interval, keys => new StrongBox<long>(index.Count(keys)))?.Value;
         var sizeBytes = count * (index.Sizes.LatestBytes / Math.Max(1, index.Live));
         return sizeBytes > log.GetIndexMemoryBytes() && sizeBytes / 2 > _node.Disk?.FreeBytes - (log.ReserveBytes / 2)
             ? new(QuorumError.NoSpace,
@@ -177,16 +177,17 @@ internal sealed class SpaceAlarms(DutyContext context) : IDuty
     private void Report(bool isOverQuota)
     {
         var isFull = _node.View.DiskSpace != DiskSpace.Enough;
-        _node.View.Problems.Show(
+        _node.View.Problems.SetOrClear(
             ProblemKind.DiskFull, isFull ? $"The disk of {_node.Name} has less than storage.reserve of free space." : null,
             "Remove other files from that disk, or enlarge it. Never delete files in the data directory.");
         var shortage = isFull ? Shortage.Disk : isOverQuota ? ReachedQuota : null;
-        if (_node.IsFullAndSpare(_node.Self)) shortage = null;
+        if (_node.IsFullAndDispensable(_node.Self)) shortage = null;
         if (shortage is not { } kind) _shortages.Remove(_node.Self);
         else if (context.IsLeading) _shortages[_node.Self] = (kind, context.Now);
         else if (!context.Core.Leader.IsNone) _node.Peers.Send(context.Core.Leader, new SpaceShortage(kind));
         if (context.IsLeading) UpdateAlarms();
-        SpaceProblem.Update(context, shortage, _shortages.Count == 0 && _limits.IsReached && !IsFreeingMemory ? _limits.Smallest : null);
+        SpaceProblem.Update(
+            context, shortage, _shortages.Count == 0 && _limits.IsReached && !IsFreeingMemory ? _limits.LimitingMember : null);
     }
 
     private string Describe(MemberId member) => _shortages[member].Kind switch
@@ -202,7 +203,7 @@ internal sealed class SpaceAlarms(DutyContext context) : IDuty
     private void UpdateAlarms()
     {
         foreach (var (member, (_, reportedAt)) in _shortages.ToList())
-            if (context.Now - reportedAt > s_reportLifetime || _node.IsFullAndSpare(member))
+            if (context.Now - reportedAt > s_reportLifetime || _node.IsFullAndDispensable(member))
                 _shortages.Remove(member);
         if (!_alarm.IsReady) return;
         foreach (var member in _shortages.Keys.Except(_alarm.Members))
@@ -213,8 +214,8 @@ internal sealed class SpaceAlarms(DutyContext context) : IDuty
         }
 
         // A new leader gives the other members time to report before it clears their alarms.
-        var hasHeardOthers = context.Now - _leaderSince > s_reportLifetime;
-        foreach (var member in _alarm.Members.Except(_shortages.Keys).Where(member => hasHeardOthers || member == _node.Self))
+        var hasWaitedForReports = context.Now - _leaderSince > s_reportLifetime;
+        foreach (var member in _alarm.Members.Except(_shortages.Keys).Where(member => hasWaitedForReports || member == _node.Self))
         {
             _node.StorageLogger.LogInformation("Alarm NOSPACE cleared for {Member}", _node.NameOf(member));
             _alarm.Change(member, isActive: false);

@@ -13,20 +13,20 @@ internal static class SpaceProblem
 {
     /// <summary>Sets or clears the problem.</summary>
     /// <param name="context">The node.</param>
-    /// <param name="own">The kind of space that this member lacks, or null.</param>
+    /// <param name="ownShortage">The kind of space that this member lacks, or null.</param>
     /// <param name="fullMember">A member whose disk limit is reached, although it has reported no shortage.</param>
-    public static void Update(DutyContext context, Shortage? own, MemberId? fullMember)
+    public static void Update(BackgroundTaskContext context, Shortage? ownShortage, MemberId? fullMember)
     {
-        var problem = own is { } shortage ? Describe(shortage, context.Node.Name)
+        var problem = ownShortage is { } shortage ? Describe(shortage, context.Node.Name)
             : context.IsLeading ? FindAtLeader(context, fullMember)
             : null;
-        if (own is not null && !HasRoomForDeletes(context.Node.View))
+        if (ownShortage is not null && !HasSpaceForDeletes(context.Node.View))
             problem = problem! with { Remedy = "Remove other files from that disk, or enlarge it. Start any member that is down." };
         if (problem is null) context.Node.View.Problems.Clear(ProblemKind.NoSpace);
         else context.Node.View.Problems.Set(problem);
     }
 
-    private static bool HasRoomForDeletes(ReplicaView view) =>
+    private static bool HasSpaceForDeletes(ReplicaView view) =>
         view.DiskSpace != DiskSpace.VeryLow && view.Problems.Find(ProblemKind.CannotCatchUp) is null;
 
     private static NodeProblem Describe(Shortage shortage, string member) => shortage switch
@@ -37,7 +37,7 @@ internal static class SpaceProblem
         _ => Create($"the disk of {member} is nearly full", "Remove other files from that disk, enlarge it, or delete keys and compact."),
     };
 
-    private static NodeProblem? FindAtLeader(DutyContext context, MemberId? fullMember)
+    private static NodeProblem? FindAtLeader(BackgroundTaskContext context, MemberId? fullMember)
     {
         var view = context.State.View;
         if (view.Alarms.Activated.Any(alarm => alarm.Type == AlarmType.Nospace))

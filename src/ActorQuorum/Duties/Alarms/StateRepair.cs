@@ -14,15 +14,15 @@ namespace ActorQuorum.Duties.Alarms;
 internal sealed record SetStateAside;
 
 /// <summary>The leader's state has replaced this node's diverged state.</summary>
-internal sealed record StateRepaired : DutyMessage;
+internal sealed record StateRepaired : BackgroundTaskEvent;
 
 /// <summary>
 /// The background task that takes this member out of service while its state has diverged from that of the other members, and has the state
 /// replaced by the leader's.
 /// </summary>
 /// <remarks>
-/// Divergence is detected by the leader's periodic hash check (<see cref="StateChecks"/>), or when two members have different revisions at
-/// the same log index (<see cref="RevisionCheck"/>). In the second case either member can be wrong, so the majority decides:
+/// Divergence is detected by the leader's periodic hash check (<see cref="CorruptionChecker"/>), or when two members have different
+/// revisions at the same log index (<see cref="RevisionCheck"/>). In the second case either member can be wrong, so the majority decides:
 /// <list type="number">
 /// <item>The member polls the others for their applied index and revision.</item>
 /// <item>It stops serving while it contradicts a healthy leader, or while no majority can agree with it. If it is the leader, it transfers
@@ -31,20 +31,20 @@ internal sealed record StateRepaired : DutyMessage;
 /// </list>
 /// See docs/internals/state-machine.md, "Diverged members".
 /// </remarks>
-internal sealed class StateRepair(DutyContext context) : IDuty
+internal sealed class StateRepair(BackgroundTaskContext context) : IBackgroundTask
 {
-    private static readonly TimeSpan s_askPeriod = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan s_pollPeriod = TimeSpan.FromMilliseconds(100);
 
     /// <summary>
     /// How long a member's poll response stays valid. It is also the delay before a repair, in which the other members can discover that
     /// they all differ.
     /// </summary>
-    private static readonly TimeSpan s_answerTime = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan s_responseLifetime = TimeSpan.FromSeconds(2);
 
     private readonly Replica _node = context.Node;
     private readonly RevisionCheck _revisions = context.Node.Revisions;
-    private readonly Dictionary<MemberId, (bool IsServing, TimeSpan At)> _answers = [];
-    private TimeSpan _nextAskAt;
+    private readonly Dictionary<MemberId, (bool IsServing, TimeSpan At)> _responses = [];
+    private TimeSpan _nextPollAt;
 
     /// <summary>
     /// When a majority first disagreed with this node. Only a repair resets it, because revisions can become equal again while the keys
@@ -52,24 +52,24 @@ internal sealed class StateRepair(DutyContext context) : IDuty
     /// </summary>
     private TimeSpan? _outvotedAt;
 
-    private bool _isAccused;
+    private bool _hasHashMismatch;
     private bool _isRepairing;
-    private bool _isShown;
+    private bool _isProblemReported;
 
     /// <summary>
     /// Records whether the leader's corruption check has found that the hash of this node's state differs from the majority's.
     /// </summary>
-    public void SetAccused(bool isAccused)
+    public void SetHashMismatch(bool hasMismatch)
     {
-        _isAccused = isAccused;
-        Show();
+        _hasHashMismatch = hasMismatch;
+        PublishStatus();
     }
 
     public void Repair()
     {
         if (_isRepairing) return;
         _isRepairing = true;
-        Show();
+        PublishStatus();
         _node.StorageLogger.LogError("{Node} is replacing its corrupt state with the leader's state", _node.Name);
         if (_node.Snapshots is null) _node.Repair?.Invoke();
         else context.Tell(new SetStateAside());
@@ -78,14 +78,14 @@ internal sealed class StateRepair(DutyContext context) : IDuty
     public void Tick()
     {
         if (!_node.IsDivergent && !_revisions.HasDisagreement()) return;
-        foreach (var (member, answer) in _answers)
-            if (context.Now - answer.At > s_answerTime)
-                _answers.Remove(member);
-        _revisions.KeepOnly(_answers.Keys);
-        Decide();
-        Show();
-        if (context.Now < _nextAskAt) return;
-        _nextAskAt = context.Now + s_askPeriod;
+        foreach (var (member, response) in _responses)
+            if (context.Now - response.At > s_responseLifetime)
+                _responses.Remove(member);
+        _revisions.KeepOnly(_responses.Keys);
+        EvaluateResponses();
+        PublishStatus();
+        if (context.Now < _nextPollAt) return;
+        _nextPollAt = context.Now + s_pollPeriod;
         foreach (var member in context.MemberIds.Where(member => member != _node.Self)) _node.Peers.Send(member, new SummaryRequest(0));
         var successor = context.MemberIds.FirstOrDefault(member => IsServing(member) && context.Membership.IsVoter(member));
         if (_node.IsDivergent && context.IsLeading && !successor.IsNone) context.Tell(new HandOver(successor));
@@ -96,33 +96,33 @@ internal sealed class StateRepair(DutyContext context) : IDuty
         switch (message)
         {
             case FromPeer(var from, SummaryReply { Summary: var summary }):
-                _answers[from] = (summary.CanVote && !summary.Problems.Any(problem => problem.Is(ProblemKind.StateDiffers)), context.Now);
+                _responses[from] = (summary.CanVote && !summary.Problems.Any(problem => problem.Is(ProblemKind.StateDiffers)), context.Now);
                 _revisions.Compare(from, summary.AppliedIndex, summary.Revision, isLeader: false);
                 break;
             case StateRepaired:
                 _outvotedAt = null;
                 _isRepairing = false;
                 _revisions.IsInDoubt = false;
-                SetAccused(false);
+                SetHashMismatch(false);
                 break;
         }
     }
 
     /// <summary>Rejects commands while the state has diverged. Queries are checked later, just before they read the state.</summary>
-    public Hold? Admit(Request request) => request.Kind == RequestKind.Command ? FindRefusal(_node, request) : null;
+    public Hold? Admit(Request request) => request.Kind == RequestKind.Command ? FindRejection(_node, request) : null;
 
     /// <summary>
     /// Returns the rejection for a request on a diverged node, or null. Alarm requests are still served, because logins and membership
     /// changes use that query.
     /// </summary>
-    public static Hold? FindRefusal(Replica node, Request request) =>
+    public static Hold? FindRejection(Replica node, Request request) =>
         node.IsDivergent && request.Payload.Span is not [_, (byte)CommandKind.Alarm, ..]
             ? new(QuorumError.NoLeader, $"the state of {node.Name} differs from that of other members; use another member", CanWait: false)
             : null;
 
-    private bool IsServing(MemberId member) => _answers.GetValueOrDefault(member).IsServing;
+    private bool IsServing(MemberId member) => _responses.GetValueOrDefault(member).IsServing;
 
-    private void Decide()
+    private void EvaluateResponses()
     {
         var members = context.Membership;
         var leader = context.Core.Leader;
@@ -138,16 +138,16 @@ internal sealed class StateRepair(DutyContext context) : IDuty
         var contradictsLeader = IsServing(leader) && _revisions.AgreesWith(leader) == false;
         if (!mayBeRight || contradictsLeader) _revisions.IsInDoubt = true;
         else if (isConfirmed) _revisions.IsInDoubt = false;
-        if (context.Now - _outvotedAt >= s_answerTime && IsServing(leader) && members.IsQuorum(IsServing)) Repair();
+        if (context.Now - _outvotedAt >= s_responseLifetime && IsServing(leader) && members.IsQuorum(IsServing)) Repair();
     }
 
-    private void Show()
+    private void PublishStatus()
     {
-        _node.View.IsStateWrong = _isAccused || _isRepairing;
-        if (_node.IsDivergent == _isShown) return;
-        _isShown = !_isShown;
-        _node.Store.Watches.SetSuspended(_isShown);
-        if (!_isShown)
+        _node.View.HasDivergedState = _hasHashMismatch || _isRepairing;
+        if (_node.IsDivergent == _isProblemReported) return;
+        _isProblemReported = !_isProblemReported;
+        _node.Store.Watches.SetSuspended(_isProblemReported);
+        if (!_isProblemReported)
         {
             _node.View.Problems.Clear(ProblemKind.StateDiffers);
             return;

@@ -14,7 +14,7 @@ namespace ActorQuorum.Duties.Compaction;
 /// Akka.Persistence journals have a separate, earlier compaction revision. Every node tracks the age of revisions, but only the leader
 /// proposes compactions, and only if there is something to remove, so the log of an idle cluster does not grow.
 /// </summary>
-internal sealed class AutoCompaction(DutyContext context) : IDuty
+internal sealed class AutoCompaction(BackgroundTaskContext context) : IBackgroundTask
 {
     /// <summary>
     /// Journal history is compacted early once this many keys have been added since the change, so that it rarely gets flushed to SSTables.
@@ -24,9 +24,9 @@ internal sealed class AutoCompaction(DutyContext context) : IDuty
     private static readonly TimeSpan s_period = TimeSpan.FromSeconds(1);
 
     private readonly CompactionSchedule _schedule = new(context.Node.Options.Compaction, () => context.Node.Store.Gaps);
-    private readonly LeaderCommand _command = new(context);
-    private TimeSpan _next;
-    private (long Revision, TimeSpan SeenAt, int Keys) _journalChange;
+    private readonly SingleFlightProposer _command = new(context);
+    private TimeSpan _nextCheckAt;
+    private (long Revision, TimeSpan SeenAt, int Keys) _pendingJournalChange;
 
     /// <summary>
     /// The revision up to which history must be compacted to free space, or zero. A leader whose disk is filled by other applications'
@@ -35,12 +35,12 @@ internal sealed class AutoCompaction(DutyContext context) : IDuty
     private long SurplusRevision =>
         context.Node.Disk is { IsShared: true, IsNearReserve: true } && context.Node.GetVoters().Any(context.Node.IsPeerWithFreeSpace)
             ? 0
-            : context.State.SurplusRevision;
+            : context.State.RevisionToCompact;
 
     public void Tick()
     {
-        if (context.Now < _next) return;
-        _next = context.Now + s_period;
+        if (context.Now < _nextCheckAt) return;
+        _nextCheckAt = context.Now + s_period;
         var view = context.State.View;
         Compact(Math.Max(_schedule.Find(context.Now, view.Revision, view.Compacted) ?? 0, SurplusRevision));
         if (view.Level >= FeatureLevel.BoundedSteps) CompactPastLargeDelete(view);
@@ -59,8 +59,8 @@ internal sealed class AutoCompaction(DutyContext context) : IDuty
     /// </summary>
     private void CompactPastLargeDelete(KeyValueView view)
     {
-        var isShort = view.Alarms.HasNoSpace || context.Node.Disk is { IsAtLimit: true };
-        var revision = isShort ? context.Node.View.CompactedLargeDelete : context.Node.View.UnmergeableDelete;
+        var isLowOnSpace = view.Alarms.HasNoSpace || context.Node.Disk is { IsAtLimit: true };
+        var revision = isLowOnSpace ? context.Node.View.CompactedLargeDelete : context.Node.View.UnmergeableDelete;
         if (view.Compacted <= 0 || view.Compacted != revision || !_command.IsReady) return;
         _command.Send(Command.Encode(CommandKind.CompactPast, new CompactionRequest { Revision = view.Compacted }, Caller.Process));
     }
@@ -71,16 +71,16 @@ internal sealed class AutoCompaction(DutyContext context) : IDuty
     /// </summary>
     private void CompactJournals(JournalHistory journals, int keys)
     {
-        if (_journalChange.Revision > journals.Compacted)
+        if (_pendingJournalChange.Revision > journals.Compacted)
         {
-            var isOld = context.Now - _journalChange.SeenAt >= context.Node.Options.Compaction.JournalAge;
-            var isUrgent = keys - _journalChange.Keys >= MaxNewerKeys || context.Node.Disk is { IsShort: true };
+            var isOld = context.Now - _pendingJournalChange.SeenAt >= context.Node.Options.Compaction.JournalAge;
+            var isUrgent = keys - _pendingJournalChange.Keys >= MaxNewerKeys || context.Node.Disk is { IsLowOnSpace: true };
             if (!(isOld || isUrgent) || !_command.IsReady) return;
-            var request = new CompactionRequest { Revision = _journalChange.Revision };
+            var request = new CompactionRequest { Revision = _pendingJournalChange.Revision };
             _command.Send(Command.Encode(CommandKind.CompactJournals, request, Caller.Process));
         }
 
-        _journalChange = (journals.LastChange, context.Now, keys);
+        _pendingJournalChange = (journals.LastChange, context.Now, keys);
     }
 
     private void Compact(long revision)

@@ -7,7 +7,7 @@ namespace ActorQuorum.Duties.Members;
 /// <summary>
 /// Tests whether this member has caught up, by issuing a linearizable read (ReadIndex) that succeeds only if the member applies the
 /// leader's commit index in time. A follower's own commit index cannot show this, because it never exceeds the entries that the follower
-/// has received. <see cref="Withdrawal"/> uses the probe before a drained member serves clients again.
+/// has received. <see cref="UnhealthyMemberDrainer"/> uses the probe before a drained member serves clients again.
 /// </summary>
 internal sealed class CatchUpProbe : IReplyTo
 {
@@ -16,7 +16,7 @@ internal sealed class CatchUpProbe : IReplyTo
     /// <summary>Null while the read is pending.</summary>
     public bool? HasSucceeded { get; private set; }
 
-    public static CatchUpProbe Start(DutyContext context)
+    public static CatchUpProbe Start(BackgroundTaskContext context)
     {
         var probe = new CatchUpProbe();
         var timeout = ElectionTimeouts * context.Node.Options.Election.Timeout;
@@ -24,9 +24,9 @@ internal sealed class CatchUpProbe : IReplyTo
         return probe;
     }
 
-    void IReplyTo.AnswerFrom(KeyValueView view) => HasSucceeded = true;
+    void IReplyTo.RespondFrom(KeyValueView view) => HasSucceeded = true;
 
-    void IReplyTo.Answer(CommandResult result) => HasSucceeded = result.IsSuccess;
+    void IReplyTo.Respond(CommandResult result) => HasSucceeded = result.IsSuccess;
 
     void IReplyTo.Fail(QuorumError error, string message) => HasSucceeded = false;
 }

@@ -3,8 +3,8 @@ using ActorQuorum.Replicas;
 namespace ActorQuorum.Duties.Members;
 
 /// <summary>
-/// Reports a problem to the operator while the store uses more than 90 % of its memory quota or disk quota. <see cref="MemberSurveys"/>
-/// updates it about once a second.
+/// Reports a problem to the operator while the store uses more than 90 % of its memory quota or disk quota.
+/// <see cref="MemberStatusPoller"/> updates it about once a second.
 /// </summary>
 internal sealed class QuotaWarnings(Replica node)
 {

@@ -15,24 +15,25 @@ namespace ActorQuorum.Duties.Upgrades;
 /// </remarks>
 /// <param name="localProcessors">This node's processors. If empty, all processor commands are rejected and no member is polled.</param>
 /// <param name="electionTimeout">How long a silent member counts as reachable, and how long it has to reply.</param>
-/// <param name="ask">Sends a request with the given number, and returns whether it was sent.</param>
+/// <param name="sendRequest">Sends a request with the given number, and returns whether it was sent.</param>
 /// <param name="firstNumber">The first request number of this process.</param>
 /// <param name="logger">Logs members that lack a processor, so that an outdated build is noticed early.</param>
 /// <param name="self">This node's name.</param>
 /// <param name="nameOf">Returns a member's name.</param>
 internal sealed class ProcessorAvailability(
-    ImmutableArray<string> localProcessors, TimeSpan electionTimeout, Func<MemberId, long, bool> ask, long firstNumber, ILogger logger,
+    ImmutableArray<string> localProcessors, TimeSpan electionTimeout, Func<MemberId, long, bool> sendRequest, long firstNumber,
+    ILogger logger,
     string self, Func<MemberId, string> nameOf)
 {
     /// <summary>The polling interval once a member has replied or timed out.</summary>
-    public static readonly TimeSpan RepeatPeriod = TimeSpan.FromSeconds(5);
+    public static readonly TimeSpan PollPeriod = TimeSpan.FromSeconds(5);
 
     /// <summary>How many requests a member is sent within the reply timeout.</summary>
     private const int MaxAttempts = 4;
 
     private const int NamesShown = 20;
 
-    private readonly SortedDictionary<MemberId, ProcessorState> _others = [];
+    private readonly SortedDictionary<MemberId, MemberProcessors> _others = [];
     private long _number = firstNumber;
 
     private enum CommandSupport
@@ -58,7 +59,7 @@ internal sealed class ProcessorAvailability(
     {
         _others.Clear();
         if (localProcessors.IsEmpty) return;
-        foreach (var other in others) Expect(other, now, now);
+        foreach (var other in others) StartPolling(other, now, now);
     }
 
     public void RecordContact(MemberId member, TimeSpan now)
@@ -66,14 +67,14 @@ internal sealed class ProcessorAvailability(
         if (localProcessors.IsEmpty) return;
         if (!_others.TryGetValue(member, out var state) || state.IsUnreachable(now, electionTimeout))
             _others[member] = state = new(++_number, now, now);
-        state.Answered(now);
-        if (now >= state.NextRequestAt) Ask(member, state, now);
+        state.RecordHeartbeat(now);
+        if (now >= state.NextRequestAt) SendRequest(member, state, now);
     }
 
     /// <summary>Forgets the member's processors, because it may restart with a different build.</summary>
     public void RecordDisconnect(MemberId member, TimeSpan now)
     {
-        if (_others.TryGetValue(member, out var state)) Expect(member, state.HeardAt, now);
+        if (_others.TryGetValue(member, out var state)) StartPolling(member, state.HeardAt, now);
     }
 
     /// <summary>Returns whether the reply contained new information.</summary>
@@ -102,23 +103,23 @@ internal sealed class ProcessorAvailability(
         rejection = null;
         if (!ProcessorSet.Contains(localProcessors, processor))
         {
-            rejection = ProcessorRefusal.Unknown(processor, self);
+            rejection = ProcessorRejection.Unknown(processor, self);
             return false;
         }
 
-        var (isPending, unanswered, lacking) = (false, (List<string>?)null, (List<string>?)null);
+        var (isPending, unresponsive, lacking) = (false, (List<string>?)null, (List<string>?)null);
         foreach (var (member, state) in _others)
         {
             switch (GetSupport(state, processor, now))
             {
                 case CommandSupport.Pending: isPending = true; break;
-                case CommandSupport.NoAnswer: (unanswered ??= []).Add(nameOf(member)); break;
+                case CommandSupport.NoAnswer: (unresponsive ??= []).Add(nameOf(member)); break;
                 case CommandSupport.Unsupported: (lacking ??= []).Add(nameOf(member)); break;
             }
         }
 
-        if (lacking is not null) rejection = ProcessorRefusal.MissingOnMembers(processor, lacking);
-        else if (unanswered is not null) rejection = ProcessorRefusal.NoAnswer(processor, unanswered);
+        if (lacking is not null) rejection = ProcessorRejection.MissingOnMembers(processor, lacking);
+        else if (unresponsive is not null) rejection = ProcessorRejection.NoResponse(processor, unresponsive);
         return rejection is null && !isPending;
     }
 
@@ -126,7 +127,7 @@ internal sealed class ProcessorAvailability(
     public IReadOnlyCollection<string> GetPendingMembers(TimeSpan now) =>
         [.. _others.Where(other => GetSupport(other.Value, "", now) == CommandSupport.Pending).Select(other => nameOf(other.Key))];
 
-    private CommandSupport GetSupport(ProcessorState state, string processor, TimeSpan now)
+    private CommandSupport GetSupport(MemberProcessors state, string processor, TimeSpan now)
     {
         if (state.IsUnreachable(now, electionTimeout)) return CommandSupport.Unreachable;
         if (state.Names is { } names)
@@ -135,24 +136,24 @@ internal sealed class ProcessorAvailability(
     }
 
     /// <summary>Sends a new request and marks the member's reply as outstanding. Forgets the member if sending fails.</summary>
-    private void Expect(MemberId member, TimeSpan heardAt, TimeSpan now)
+    private void StartPolling(MemberId member, TimeSpan heardAt, TimeSpan now)
     {
-        var state = new ProcessorState(++_number, heardAt, now);
-        if (Ask(member, state, now)) _others[member] = state;
+        var state = new MemberProcessors(++_number, heardAt, now);
+        if (SendRequest(member, state, now)) _others[member] = state;
         else _others.Remove(member);
     }
 
-    private bool Ask(MemberId member, ProcessorState state, TimeSpan now)
+    private bool SendRequest(MemberId member, MemberProcessors state, TimeSpan now)
     {
         state.NextRequestAt =
-            now + (state.Names is null && now - state.Since < electionTimeout ? electionTimeout / MaxAttempts : RepeatPeriod);
-        return ask(member, state.Number);
+            now + (state.Names is null && now - state.Since < electionTimeout ? electionTimeout / MaxAttempts : PollPeriod);
+        return sendRequest(member, state.Number);
     }
 
     /// <summary>The leader's record of a member's processors. Discarded when the connection is lost.</summary>
-    private sealed class ProcessorState(long number, TimeSpan heardAt, TimeSpan now)
+    private sealed class MemberProcessors(long number, TimeSpan heardAt, TimeSpan now)
     {
-        private bool _hasAnswered;
+        private bool _hasResponded;
 
         /// <summary>The request number that the member's reply must carry.</summary>
         public long Number => number;
@@ -170,11 +171,11 @@ internal sealed class ProcessorAvailability(
 
         public bool IsUnreachable(TimeSpan at, TimeSpan electionTimeout) => at - HeardAt >= electionTimeout;
 
-        public void Answered(TimeSpan at)
+        public void RecordHeartbeat(TimeSpan at)
         {
             HeardAt = at;
-            if (_hasAnswered) return;
-            (_hasAnswered, Since) = (true, at);
+            if (_hasResponded) return;
+            (_hasResponded, Since) = (true, at);
         }
     }
 }

@@ -15,17 +15,17 @@ namespace ActorQuorum.Duties.Upgrades;
 /// Below <see cref="FeatureLevel.Outcomes"/>, every member executes the handler itself. If a member's results have diverged from those of
 /// an older leader, it reports no processors, so that processor commands are rejected until the upgrade is complete.
 /// </remarks>
-internal sealed class ProcessorRollout(DutyContext context) : IDuty
+internal sealed class ProcessorRollout(BackgroundTaskContext context) : IBackgroundTask
 {
     private static readonly Hold s_awaitsUpgrade = new(
         QuorumError.UpgradeNeeded, "a handler produces different results than on the older members; finish the upgrade", CanWait: false);
 
     private readonly ProcessorAvailability _availability = new(
         context.Node.Store.Processors, context.Node.Options.Election.Timeout,
-        (to, number) => context.Node.Peers.Send(to, new ProcessorsRequest(number)), context.Node.FirstNumber,
+        (to, number) => context.Node.Peers.Send(to, new ProcessorsRequest(number)), context.Node.FirstRequestId,
         context.Node.Logger, context.Node.Name, context.Node.NameOf);
 
-    private (MemberId Asker, long Number) _lastQuestion;
+    private (MemberId Sender, long Number) _lastPoll;
     private bool _hasChangedHandlers;
 
     public void Tick()
@@ -35,24 +35,24 @@ internal sealed class ProcessorRollout(DutyContext context) : IDuty
             && (_hasChangedHandlers || (node.View.LastConditionIndex > 0 && node.IsDivergent && node.HasOlderLeader));
         if (hasChangedHandlers == _hasChangedHandlers) return;
         _hasChangedHandlers = hasChangedHandlers;
-        if (!_lastQuestion.Asker.IsNone) Answer();
+        if (!_lastPoll.Sender.IsNone) SendProcessorList();
         if (hasChangedHandlers) ReportChangedHandlers(node);
         else node.View.Problems.Clear(ProblemKind.ProcessorChanged);
     }
 
     public void Handle(object message)
     {
-        if (message is FromPeer(var asker, ProcessorsRequest(var number)))
+        if (message is FromPeer(var sender, ProcessorsRequest(var number)))
         {
-            _lastQuestion = (asker, number);
-            Answer();
+            _lastPoll = (sender, number);
+            SendProcessorList();
         }
 
         if (!context.IsLeading) return;
         switch (message)
         {
             case Elected: _availability.Begin(context.MemberIds.Where(id => id != context.Node.Self), context.Now); break;
-            case MemberAnswered(var member): _availability.RecordContact(member, context.Now); break;
+            case MemberResponded(var member): _availability.RecordContact(member, context.Now); break;
             case PeerLost(var member): _availability.RecordDisconnect(member, context.Now); break;
             case FromPeer(var from, ProcessorsReply reply): _availability.RecordProcessors(from, reply.Number, reply.Names); break;
         }
@@ -67,7 +67,7 @@ internal sealed class ProcessorRollout(DutyContext context) : IDuty
         if (!context.IsLeading || _availability.Admits(processor, now, out var rejection)) return null;
         return new(
             QuorumError.UnknownProcessor,
-            rejection ?? ProcessorRefusal.NoAnswer(processor, _availability.GetPendingMembers(now)),
+            rejection ?? ProcessorRejection.NoResponse(processor, _availability.GetPendingMembers(now)),
             CanWait: rejection is null);
     }
 
@@ -81,6 +81,6 @@ internal sealed class ProcessorRollout(DutyContext context) : IDuty
         node.View.Problems.Set(problem);
     }
 
-    private void Answer() => context.Node.Peers.Send(
-        _lastQuestion.Asker, new ProcessorsReply(_lastQuestion.Number, _hasChangedHandlers ? [] : context.Node.Store.Processors));
+    private void SendProcessorList() => context.Node.Peers.Send(
+        _lastPoll.Sender, new ProcessorsReply(_lastPoll.Number, _hasChangedHandlers ? [] : context.Node.Store.Processors));
 }

@@ -27,11 +27,11 @@ internal sealed class AutomaticBackups
 {
     private const string Remedy = "Make backup.directory writable, give it enough free space, and check that backup.command succeeds. "
         + "The node retries automatically.";
-    private const string GoneRemedy =
+    private const string MissingBackupsRemedy =
         "Put the backups back, or restart the node to take a new backup. To move backups elsewhere, use backup.command.";
 
     private static readonly TimeSpan s_tick = TimeSpan.FromSeconds(1);
-    private static readonly TimeSpan s_lookPeriod = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan s_scanPeriod = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan s_firstRetry = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan s_maxRetry = TimeSpan.FromMinutes(15);
 
@@ -47,7 +47,7 @@ internal sealed class AutomaticBackups
     private readonly BackupFolder _folder;
     private readonly BackupWriter _writer;
     private readonly BackupThread _thread;
-    private readonly BackupOwners _owners;
+    private readonly BackupOriginResolver _owners;
     private readonly BackupCommand? _command;
     private readonly CancellationTokenSource _stop = new();
     private readonly long _startedAt;
@@ -57,7 +57,7 @@ internal sealed class AutomaticBackups
     private StoredBackup? _undelivered;
 
     private volatile string? _failure;
-    private TimeSpan _nextLookAt;
+    private TimeSpan _nextScanAt;
     private long _failureCount;
 
     /// <summary>
@@ -66,7 +66,7 @@ internal sealed class AutomaticBackups
     /// </summary>
     private volatile DatedBackup? _last;
 
-    private volatile FolderState _seen = new(Newest: null);
+    private volatile FolderState _folderState = new(Newest: null);
 
     public AutomaticBackups(NodeOptions options, Func<string, long> getFreeBytes, TimeProvider time, ILoggerFactory loggers)
     {
@@ -82,7 +82,7 @@ internal sealed class AutomaticBackups
     }
 
     /// <summary>The age of the newest backup that is in the directory, or that the command has moved away. Null if there is none.</summary>
-    public TimeSpan? Age => Now - _seen.Newest?.BegunAt;
+    public TimeSpan? Age => Now - _folderState.Newest?.BegunAt;
 
     public long FailureCount => Interlocked.Read(ref _failureCount);
 
@@ -114,37 +114,37 @@ internal sealed class AutomaticBackups
         while (getReplica().View.Core.Leader.IsNone) await Task.Delay(s_tick, _time, _stop.Token).ConfigureAwait(false);
         await TryAsync(() => ResumeAsync(getReplica().Storage.Incarnation)).ConfigureAwait(false);
         var retryAt = TimeSpan.Zero;
-        var retryPause = s_firstRetry;
+        var retryDelay = s_firstRetry;
         while (true)
         {
             await Task.Delay(s_tick, _time, _stop.Token).ConfigureAwait(false);
-            await LookAtFolderAsync().ConfigureAwait(false);
+            await ScanFolderAsync().ConfigureAwait(false);
             var isDue = !(Now - _last?.BegunAt < Period);
             if (Now < retryAt || (!isDue && _undelivered is null) || getReplica().View.Core.Leader.IsNone) continue;
             var isDone = await TryAsync(() => isDue ? TakeAsync(export, getReplica) : RetryAsync(export, getReplica)).ConfigureAwait(false);
-            retryAt = isDone ? Now : Now + Min(retryPause, Period);
-            retryPause = isDone ? s_firstRetry : Min(2 * retryPause, s_maxRetry);
+            retryAt = isDone ? Now : Now + Min(retryDelay, Period);
+            retryDelay = isDone ? s_firstRetry : Min(2 * retryDelay, s_maxRetry);
             Report(getReplica().View.Problems);
         }
     }
 
     private Task<T> UseFolderAsync<T>(Func<T> work) => _thread.RunAsync(_folder.Directory, _ => work());
 
-    private async Task LookAtFolderAsync()
+    private async Task ScanFolderAsync()
     {
-        if (_last is not { } last || Now < _nextLookAt) return;
-        _nextLookAt = Now + s_lookPeriod;
+        if (_last is not { } last || Now < _nextScanAt) return;
+        _nextScanAt = Now + s_scanPeriod;
         try
         {
-            _seen = await UseFolderAsync(() => Look(last)).ConfigureAwait(false);
+            _folderState = await UseFolderAsync(() => ScanFolder(last)).ConfigureAwait(false);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            _seen = _seen with { Newest = null, Error = e.Message.TrimEnd('.') };
+            _folderState = _folderState with { Newest = null, Error = e.Message.TrimEnd('.') };
         }
     }
 
-    private FolderState Look(DatedBackup last)
+    private FolderState ScanFolder(DatedBackup last)
     {
         var all = _folder.List().FindAll(backup => new FileInfo(backup.Path) is { Exists: true, Length: > 0 });
         var hasLast = last.IsMovedByCommand || all.Exists(backup => backup.Path == last.File.Path);
@@ -185,14 +185,14 @@ internal sealed class AutomaticBackups
     private async Task ResumeAsync(ulong incarnation)
     {
         if (await UseFolderAsync(() => FindNewest(_folder.List(), incarnation)).ConfigureAwait(false) is not { } newest) return;
-        _seen = new(newest);
+        _folderState = new(newest);
         try
         {
             await UseFolderAsync(() => BackupWriter.Verify(newest.File.Path, _thread.OnProgress)).ConfigureAwait(false);
         }
         catch
         {
-            _seen = new(Newest: null);
+            _folderState = new(Newest: null);
             throw;
         }
 
@@ -213,7 +213,7 @@ internal sealed class AutomaticBackups
             "{Action} {Subject}: {Outcome} (automatic, {Bytes} bytes in {Path})",
             "backup", "all data", "done", snapshot.SizeBytes, backup.Path);
         var taken = new DatedBackup(backup, begunAt);
-        _seen = await UseFolderAsync(() => Look(taken)).ConfigureAwait(false);
+        _folderState = await UseFolderAsync(() => ScanFolder(taken)).ConfigureAwait(false);
         _last = taken;
         _undelivered = backup;
         await DeliverAsync(getReplica()).ConfigureAwait(false);
@@ -264,21 +264,21 @@ internal sealed class AutomaticBackups
         }
 
         // If the marker file cannot be deleted, the only effect is that the command runs again after a restart.
-        await UseFolderAsync(() => _folder.DeletePendingMark(backup.Incarnation)).ConfigureAwait(false);
+        await UseFolderAsync(() => _folder.DeletePendingMarker(backup.Incarnation)).ConfigureAwait(false);
         _undelivered = null;
     }
 
-    private void OnTick(ProblemBoard problems)
+    private void OnTick(ProblemRegistry problems)
     {
         _thread.AbandonIfStalled();
         Report(problems);
     }
 
-    private void Report(ProblemBoard problems)
+    private void Report(ProblemRegistry problems)
     {
         if (FindOverdue() is { } overdue) problems.Set(overdue);
         else problems.Clear(ProblemKind.BackupOverdue);
-        if (_seen.LostData is { } earlier) problems.Set(DescribeLostData(earlier));
+        if (_folderState.LostData is { } earlier) problems.Set(DescribeLostData(earlier));
         else problems.Clear(ProblemKind.BackupsOfOtherData);
     }
 
@@ -287,16 +287,17 @@ internal sealed class AutomaticBackups
         const ProblemKind Kind = ProblemKind.BackupOverdue;
         var name = _options.Name;
         var last = _last;
-        var seen = _seen;
-        if ((_failure ?? seen.Error) is { } failure) return new(Kind, $"The automatic backup of {name} has failed: {failure}.", Remedy);
-        if (seen.Newest is { } newest)
+        var folderState = _folderState;
+        if ((_failure ?? folderState.Error) is { } failure)
+            return new(Kind, $"The automatic backup of {name} has failed: {failure}.", Remedy);
+        if (folderState.Newest is { } newest)
         {
             if (Now - newest.BegunAt <= (2 * Period) + s_firstRetry) return null;
-            var remedy = newest.BegunAt < last?.BegunAt ? $"Newer backups are missing. {GoneRemedy}" : Remedy;
+            var remedy = newest.BegunAt < last?.BegunAt ? $"Newer backups are missing. {MissingBackupsRemedy}" : Remedy;
             return new(Kind, $"The newest backup of {name} is more than twice as old as backup.period.", remedy);
         }
 
-        if (last is not null) return new(Kind, $"The backups of {name} are missing from {_folder.Directory}.", GoneRemedy);
+        if (last is not null) return new(Kind, $"The backups of {name} are missing from {_folder.Directory}.", MissingBackupsRemedy);
         return Now > Min(Period, s_maxRetry) + s_firstRetry ? new(Kind, $"{name} has no backup yet.", Remedy) : null;
     }
 

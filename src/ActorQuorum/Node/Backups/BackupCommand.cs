@@ -20,17 +20,17 @@ internal sealed class BackupCommand(NodeOptions options, BackupThread thread, Ti
     /// <exception cref="IOException">The command has failed.</exception>
     public async Task RunAsync(StoredBackup backup, ulong clusterId, bool isDrill, CancellationToken stopping)
     {
-        Dictionary<string, string?> variables = new() { ["ACTORQUORUM_CLUSTER_ID"] = $"{clusterId:x}" };
-        if (isDrill) variables["ACTORQUORUM_CLUSTER"] = $"{options.ClusterName}-{clusterId:x}";
+        Dictionary<string, string?> environment = new() { ["ACTORQUORUM_CLUSTER_ID"] = $"{clusterId:x}" };
+        if (isDrill) environment["ACTORQUORUM_CLUSTER"] = $"{options.ClusterName}-{clusterId:x}";
         var running = await thread.RunAsync(_script.Path, StartAsync).ConfigureAwait(false);
         if (!await running.ConfigureAwait(false)) throw new IOException($"backup.command failed for {backup.Path}");
 
         // Check the executable first, because a process start that hangs on a disk holds a runtime lock that the role scripts need too.
         Task<bool> StartAsync(CancellationToken abandoned)
         {
-            if (BackupSettings.ValidateCommand(options.Backup) is { } mistake) throw new IOException(mistake);
+            if (BackupSettingsValidator.ValidateCommand(options.Backup) is { } error) throw new IOException(error);
             abandoned.ThrowIfCancellationRequested();
-            return _runner.RunAsync(_script, backup.Path, variables, stopping);
+            return _runner.RunAsync(_script, backup.Path, environment, stopping);
         }
     }
 }

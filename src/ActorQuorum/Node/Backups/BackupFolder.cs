@@ -48,9 +48,9 @@ internal sealed class BackupFolder(string directory, string cluster, string memb
     }
 
     /// <returns>The error, if there is one.</returns>
-    public List<string> DeletePendingMark(ulong incarnation) => Delete([GetPendingPath(incarnation)]);
+    public List<string> DeletePendingMarker(ulong incarnation) => Delete([GetPendingPath(incarnation)]);
 
-    public StoredBackup Name(DateTimeOffset time, long revision, ulong incarnation)
+    public StoredBackup CreateEntry(DateTimeOffset time, long revision, ulong incarnation)
     {
         var stamp = time.UtcDateTime.ToString(TimeFormat, CultureInfo.InvariantCulture);
         var name = FormattableString.Invariant($"{_prefix}{stamp}_{revision}_{incarnation:x}{Extension}");

@@ -9,14 +9,14 @@ namespace ActorQuorum.Node.Backups;
 /// cluster gets a new ID, but a cluster that was wiped and bootstrapped again keeps its ID.
 /// </summary>
 /// <param name="ClusterId">The cluster's id.</param>
-/// <param name="Founding">
+/// <param name="BootstrapId">
 /// The highest incarnation (time-based data directory ID) among the initial members. A later bootstrap has a higher value.
 /// </param>
 /// <param name="IsRebuilt">Whether a restore, <c>aq recover</c> or <c>aq solo</c> created the cluster.</param>
-internal sealed record BackupOrigin(ulong ClusterId, ulong Founding, bool IsRebuilt)
+internal sealed record BackupOrigin(ulong ClusterId, ulong BootstrapId, bool IsRebuilt)
 {
     public static BackupOrigin Of(SnapshotHeader header) => new(
-        header.ClusterId, header.Metadata.Founding.Select(founder => founder.Incarnation).DefaultIfEmpty().Max(),
+        header.ClusterId, header.Metadata.Founding.Select(initialMember => initialMember.Incarnation).DefaultIfEmpty().Max(),
         IsRebuilt: header.Term >= FreshNumbers.WithoutClock.Term.Fallback);
 
     /// <summary>Returns null if the file cannot be read.</summary>

@@ -12,7 +12,7 @@ internal sealed class BackupThread(TimeProvider time, CancellationToken stopping
     private volatile Task _step = Task.CompletedTask;
     private volatile TaskCompletionSource? _stalled;
     private long _progressAt;
-    private string _place = "";
+    private string _path = "";
 
     /// <summary>Completes when the current step has returned.</summary>
     public Task Idle => _step;
@@ -27,13 +27,13 @@ internal sealed class BackupThread(TimeProvider time, CancellationToken stopping
     }
 
     /// <summary>Runs one step and returns its result.</summary>
-    /// <param name="place">The path that the step uses, for messages.</param>
+    /// <param name="path">The path that the step uses, for messages.</param>
     /// <param name="step">The work. Its token is cancelled when it is abandoned.</param>
     /// <exception cref="IOException">This step or an earlier one hangs.</exception>
-    public async Task<T> RunAsync<T>(string place, Func<CancellationToken, T> step)
+    public async Task<T> RunAsync<T>(string path, Func<CancellationToken, T> step)
     {
         if (!_step.IsCompleted) throw CreateError();
-        _place = place;
+        _path = path;
         OnProgress();
         _stalled = new(TaskCreationOptions.RunContinuationsAsynchronously);
         using var abandon = new CancellationTokenSource();
@@ -51,5 +51,5 @@ internal sealed class BackupThread(TimeProvider time, CancellationToken stopping
         throw CreateError();
     }
 
-    private IOException CreateError() => new($"the disk of {_place} has not responded for {StallTimeout.TotalSeconds:0} s");
+    private IOException CreateError() => new($"the disk of {_path} has not responded for {StallTimeout.TotalSeconds:0} s");
 }

@@ -20,7 +20,7 @@ namespace ActorQuorum.Node.Backups;
 internal sealed class BackupWriter(
     BackupFolder folder, NodeOptions options, Func<string, long> getFreeBytes, TimeProvider time, Action onProgress)
 {
-    private const int PieceBytes = 256 << 10;
+    private const int ChunkBytes = 256 << 10;
 
     /// <summary>
     /// The file is flushed after this many bytes, because one large flush at the end would delay the log's flushes on the same disk.
@@ -43,20 +43,20 @@ internal sealed class BackupWriter(
     {
         var dataDisk = replica.Disk;
         var takenAt = time.GetUtcNow();
-        WholeFile.CreateDirectory(folder.Directory, isPrivate: true);
+        AtomicFile.CreateDirectory(folder.Directory, isPrivate: true);
         var incarnation = replica.Storage.Incarnation;
         var partPath = folder.GetPartPath(incarnation, takenAt);
-        using var file = new WholeFile(partPath, partPath);
+        using var file = new AtomicFile(partPath, partPath);
         var sharesDisk = false;
-        var piece = new byte[PieceBytes];
+        var chunk = new byte[ChunkBytes];
         var startedAt = Stopwatch.GetTimestamp();
-        for (var offset = 0L; offset < export.SizeBytes; offset += PieceBytes)
+        for (var offset = 0L; offset < export.SizeBytes; offset += ChunkBytes)
         {
             if (offset % FlushBytes == 0)
             {
                 PlatformCalls.FlushData(file.Stream.SafeFileHandle, file.PartPath);
                 sharesDisk = sharesDisk || (dataDisk is not null && SharesDisk());
-                RequireRoom(export.SizeBytes, export.SizeBytes - offset, sharesDisk ? dataDisk : null);
+                RequireFreeSpace(export.SizeBytes, export.SizeBytes - offset, sharesDisk ? dataDisk : null);
                 onProgress();
             }
 
@@ -68,12 +68,12 @@ internal sealed class BackupWriter(
             }
 
             cancellationToken.ThrowIfCancellationRequested();
-            file.Stream.Write(piece, 0, export.Read(offset, piece));
+            file.Stream.Write(chunk, 0, export.Read(offset, chunk));
         }
 
         export.Dispose();
         file.Close();
-        var backup = folder.Name(takenAt, Verify(file.PartPath, onProgress), incarnation);
+        var backup = folder.CreateEntry(takenAt, Verify(file.PartPath, onProgress), incarnation);
         cancellationToken.ThrowIfCancellationRequested();
         var pendingPath = folder.GetPendingPath(incarnation);
         if (options.Backup.Command is not null && !File.Exists(pendingPath)) File.WriteAllBytes(pendingPath, []);
@@ -85,7 +85,7 @@ internal sealed class BackupWriter(
     public static long Verify(string path, Action? onProgress = null)
     {
         using var reader = new SnapshotReader(new ObservedFile(LocalFile.OpenRead(path), onProgress), path, withHash: true);
-        var revision = StateHead.Read(reader).Revision;
+        var revision = StateHeader.Read(reader).Revision;
         reader.Skip();
         reader.Finish();
         return revision;
@@ -110,12 +110,14 @@ internal sealed class BackupWriter(
     /// Throws if the rest of the backup does not fit. On the data directory's disk, enough space must remain for background maintenance,
     /// for the log, and for the store to double.
     /// </summary>
-    private void RequireRoom(long sizeBytes, long unwrittenBytes, DiskGauge? dataDisk)
+    private void RequireFreeSpace(long sizeBytes, long unwrittenBytes, DiskSpaceMonitor? dataDisk)
     {
-        var keptBytes = dataDisk is null ? 0 : sizeBytes + dataDisk.KeptBytes + (2 * (options.Log.ReserveBytes + dataDisk.LogBytes));
+        var reservedBytes = dataDisk is null
+            ? 0
+            : sizeBytes + dataDisk.WorkingSpaceBytes + (2 * (options.Log.ReserveBytes + dataDisk.LogBytes));
         var freeBytes = getFreeBytes(folder.Directory);
-        if (freeBytes - unwrittenBytes >= keptBytes) return;
-        var shared = dataDisk is null ? "" : $", and {keptBytes} must stay free for the data on the same disk";
+        if (freeBytes - unwrittenBytes >= reservedBytes) return;
+        var shared = dataDisk is null ? "" : $", and {reservedBytes} must stay free for the data on the same disk";
         throw new IOException($"{folder.Directory} has {freeBytes} bytes free, but the backup needs {unwrittenBytes}{shared}");
     }
 

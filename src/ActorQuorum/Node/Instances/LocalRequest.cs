@@ -15,7 +15,7 @@ internal readonly record struct LocalCall(RequestKind Kind, ReadOnlyMemory<byte>
     public Consistency Consistency { get; init; } = Consistency.Linearizable;
 
     /// <summary>Completes the call as part of a batch. Null if the caller's continuation might block.</summary>
-    public AnswerBatches? Batches { get; init; }
+    public CompletionBatcher? Batches { get; init; }
 
     /// <summary>Executes a query on the state that the actors have chosen for it. It never runs inside an actor.</summary>
     public Func<KeyValueView, LocalCall, ValueTask<CommandResult>>? Read { get; init; }
@@ -39,28 +39,29 @@ internal readonly record struct LocalCall(RequestKind Kind, ReadOnlyMemory<byte>
 /// completes with the first of three events: the NodeActor's response, a cancellation, or the node's termination. The object is reused only
 /// in the first case, so that a late response cannot reach the next caller.
 /// </remarks>
-internal sealed class LocalRequest(LocalRequests pool, MemoryBudget memory) : IReplyTo, IThreadPoolWorkItem, IValueTaskSource<CommandResult>
+internal sealed class LocalRequest(LocalRequestPool pool, MemoryBudget memory)
+    : IReplyTo, IThreadPoolWorkItem, IValueTaskSource<CommandResult>
 {
     private ManualResetValueTaskSourceCore<CommandResult> _completion;
     private State _state;
     private LocalCall _call;
-    private Admission.Permit? _permit;
+    private PendingRequestLimiter.Permit? _permit;
     private (RaftActors Actors, Request Request) _sent;
     private CancellationTokenRegistration _cancellation;
-    private int _takenBytes;
+    private int _reservedBytes;
 
     /// <summary>The outcome to deliver: a command result, the state on which to run the query, or an exception.</summary>
-    private object? _answer;
+    private object? _outcome;
 
     private enum State
     {
         Unused,
         Open,
-        Answered,
+        Responded,
         Abandoned,
     }
 
-    public ValueTask<CommandResult> Open(in LocalCall call, Admission.Permit? permit = null)
+    public ValueTask<CommandResult> Open(in LocalCall call, PendingRequestLimiter.Permit? permit = null)
     {
         (_call, _permit) = (call, permit);
         Interlocked.Exchange(ref _state, State.Open);
@@ -75,40 +76,40 @@ internal sealed class LocalRequest(LocalRequests pool, MemoryBudget memory) : IR
         _cancellation = _call.CancellationToken.UnsafeRegister(static (self, token) => ((LocalRequest)self!).Cancel(token), this);
     }
 
-    public void Answer(CommandResult result)
+    public void Respond(CommandResult result)
     {
-        if (!TryEnd(State.Answered)) return;
+        if (!TryComplete(State.Responded)) return;
         if (result.Payload.Length > MemoryBudget.SmallBytes)
         {
-            if (memory.TryTake(result.Payload.Length)) _takenBytes = result.Payload.Length;
-            else result = Refusal.AnswerLost.At(result.Revision);
+            if (memory.TryReserve(result.Payload.Length)) _reservedBytes = result.Payload.Length;
+            else result = Rejection.ResponseLost.At(result.Revision);
         }
 
         Schedule(result);
     }
 
-    public void AnswerFrom(KeyValueView view)
+    public void RespondFrom(KeyValueView view)
     {
-        if (TryEnd(State.Answered)) Schedule(view);
+        if (TryComplete(State.Responded)) Schedule(view);
     }
 
     public void Fail(QuorumError error, string message)
     {
-        if (TryEnd(State.Answered)) Schedule(new QuorumException(error, message));
+        if (TryComplete(State.Responded)) Schedule(new QuorumException(error, message));
     }
 
     /// <summary>Fails an open call without the NodeActor. Any thread can do this at any time.</summary>
     public void Abandon(QuorumError error, string message)
     {
-        if (TryEnd(State.Abandoned)) Schedule(new QuorumException(error, message));
+        if (TryComplete(State.Abandoned)) Schedule(new QuorumException(error, message));
     }
 
     /// <summary>Delivers the outcome, and runs the caller's continuation.</summary>
     public void Execute()
     {
-        if (_answer is CommandResult result) _completion.SetResult(result);
-        else if (_answer is KeyValueView view) _ = ReadAsync(view);
-        else _completion.SetException((Exception)_answer!);
+        if (_outcome is CommandResult result) _completion.SetResult(result);
+        else if (_outcome is KeyValueView view) _ = ReadAsync(view);
+        else _completion.SetException((Exception)_outcome!);
     }
 
     ValueTaskSourceStatus IValueTaskSource<CommandResult>.GetStatus(short token) => _completion.GetStatus(token);
@@ -130,18 +131,18 @@ internal sealed class LocalRequest(LocalRequests pool, MemoryBudget memory) : IR
         }
     }
 
-    private bool TryEnd(State end) => Interlocked.CompareExchange(ref _state, end, State.Open) == State.Open;
+    private bool TryComplete(State finalState) => Interlocked.CompareExchange(ref _state, finalState, State.Open) == State.Open;
 
     private void Cancel(CancellationToken cancellationToken)
     {
-        if (!TryEnd(State.Abandoned)) return;
+        if (!TryComplete(State.Abandoned)) return;
         _sent.Actors.Cancel(_sent.Request);
         Schedule(new TaskCanceledException("A task was canceled.", null, cancellationToken));
     }
 
-    private void Schedule(object answer)
+    private void Schedule(object outcome)
     {
-        _answer = answer;
+        _outcome = outcome;
         if (_call.Batches is { } batches) batches.Add(this);
         else ThreadPool.UnsafeQueueUserWorkItem(this, preferLocal: true);
     }
@@ -150,13 +151,13 @@ internal sealed class LocalRequest(LocalRequests pool, MemoryBudget memory) : IR
     {
         try
         {
-            _answer = await _call.Read!(view, _call).ConfigureAwait(false);
+            _outcome = await _call.Read!(view, _call).ConfigureAwait(false);
         }
 #pragma warning disable CA1031 // The caller gets the exception.
         catch (Exception failure)
 #pragma warning restore CA1031
         {
-            _answer = failure;
+            _outcome = failure;
         }
 
         Execute();
@@ -167,9 +168,9 @@ internal sealed class LocalRequest(LocalRequests pool, MemoryBudget memory) : IR
         // Dispose waits for a running cancellation callback, which could otherwise complete the next call.
         _cancellation.Dispose();
         _permit?.Dispose();
-        if (_takenBytes > 0) memory.Return(_takenBytes);
-        (_call, _sent, _cancellation, _takenBytes, _answer) = (default, default, default, 0, null);
+        if (_reservedBytes > 0) memory.Return(_reservedBytes);
+        (_call, _sent, _cancellation, _reservedBytes, _outcome) = (default, default, default, 0, null);
         _completion.Reset();
-        pool.Return(this, isReusable: _state == State.Answered);
+        pool.Return(this, isReusable: _state == State.Responded);
     }
 }

@@ -19,18 +19,18 @@ namespace ActorQuorum.Node.Instances;
 /// </summary>
 /// <remarks>
 /// The NodeActor routes requests and runs the background tasks, the ElectionActor drives the Raft core, the StorageActor writes and applies
-/// the log, the <see cref="UpkeepActor"/> takes snapshots and maintains the files, and the ClockActor distributes timer ticks.
+/// the log, the <see cref="MaintenanceActor"/> takes snapshots and maintains the files, and the ClockActor distributes timer ticks.
 /// </remarks>
 internal sealed class RaftActors
 {
     private readonly RequestInbox _inbox = new();
-    private readonly InboxDelay _delay;
+    private readonly RequestBatchingDelay _delay;
     private readonly ITimer _timer;
 
     public RaftActors(ActorHost context, Replica node)
     {
         (Context, Replica) = (context, node);
-        foreach (var peer in node.View.Members.Where(member => member.Id != node.Self)) node.Tally.AddPeer(peer.Id, peer.Name);
+        foreach (var peer in node.View.Members.Where(member => member.Id != node.Self)) node.Metrics.AddPeer(peer.Id, peer.Name);
         Core = new(node.ToRaftOptions(context.Time), node.Storage.Durable, context.Now);
         node.View.Core = CoreStatus.From(Core);
         Pending = new(node);
@@ -38,13 +38,13 @@ internal sealed class RaftActors
         _delay = new(() => context.Node.Tell(_inbox), TimeProvider.System, () => ThreadPool.PendingWorkItemCount > 0);
         context.Node = context.Start("node", () => new NodeActor(context, node, Pending));
         context.Storage = context.Start("storage", () => new StorageActor(context, node, Handlers));
-        context.Upkeep = context.Start("snapshots", () => new UpkeepActor(context, node));
+        context.Maintenance = context.Start("snapshots", () => new MaintenanceActor(context, node));
         context.Election = context.Start("election", () => new ElectionActor(context, node, Core, Handlers));
         context.Clock = context.Start("clock", () => new ClockActor(context));
 
         // Start the timer last. The actors send nothing before the first tick, so all actor references are set before they are used.
-        var ticks = new IdleTicks(context, node, Pending);
-        _timer = context.Time.CreateTimer(static ticks => ((IdleTicks)ticks!).OnTimer(), ticks, ticks.Period, ticks.Period);
+        var ticks = new IdleTickSkipper(context, node, Pending);
+        _timer = context.Time.CreateTimer(static ticks => ((IdleTickSkipper)ticks!).OnTimer(), ticks, ticks.Period, ticks.Period);
     }
 
     public ActorHost Context { get; }
@@ -77,9 +77,9 @@ internal sealed class RaftActors
     public void Cancel(Request request) => Context.Node.Tell(new RequestCancelled(request));
 
     /// <summary>Collects debug information. The StorageActor invokes the callback, unless the node stops first.</summary>
-    public void Inspect(Action<DebugReport> answer) => new Inspection(Context, Replica, answer).Begin();
+    public void Inspect(Action<DebugReport> onCompleted) => new Inspection(Context, Replica, onCompleted).Begin();
 
-    public void Survey(Action<ClusterSurvey> answer) => Context.Node.Tell(new SurveyMembers(answer));
+    public void PollMembers(Action<ClusterStatusPoll> onCompleted) => Context.Node.Tell(new PollMemberStatus(onCompleted));
 
     /// <summary>Transfers leadership, by default to the follower with the highest priority and the most entries.</summary>
     public void HandOver(MemberId successor = default) => Context.Election.Tell(new HandOver(successor));
@@ -95,9 +95,9 @@ internal sealed class RaftActors
     public void StopNode(ShutdownReason reason, Action stopped) => Context.Node.Tell(new StopNode(stopped, reason));
 
     /// <summary>Takes a fresh snapshot for export.</summary>
-    public void Export(ExportRequest request) => Context.Upkeep.Tell(new ExportSnapshot(request));
+    public void Export(ExportRequest request) => Context.Maintenance.Tell(new ExportSnapshot(request));
 
-    public void Cancel(ExportRequest request) => Context.Upkeep.Tell(new CancelExport(request));
+    public void Cancel(ExportRequest request) => Context.Maintenance.Tell(new CancelExport(request));
 
     /// <summary>Writes the pending batch and closes the log cleanly.</summary>
     public void StopStorage(Action stopped) => Context.Storage.Tell(new StopStorage(stopped));

@@ -16,20 +16,20 @@ internal sealed partial class RaftInstance
     private static readonly TimeSpan s_inspectionTimeout = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan s_handOverPeriod = TimeSpan.FromMilliseconds(100);
 
-    private readonly LocalRequests _open;
+    private readonly LocalRequestPool _requestPool;
 
     /// <summary>Sends a call to the actors. Await the result exactly once, which also releases the permit.</summary>
-    public ValueTask<CommandResult> AskAsync(in LocalCall call, Admission.Permit? permit = null)
+    public ValueTask<CommandResult> AskAsync(in LocalCall call, PendingRequestLimiter.Permit? permit = null)
     {
         try
         {
-            var request = _open.Rent();
-            var answer = request.Open(call with { Reader = Reader }, permit);
+            var request = _requestPool.Rent();
+            var completion = request.Open(call with { Reader = Reader }, permit);
 
             // The request is registered before this check, so that a concurrent shutdown cannot miss it.
-            if (HasEnded && Refusal("the node has stopped") is var refusal) request.Abandon(refusal.Error, refusal.Message);
+            if (HasEnded && CreateRejection("the node has stopped") is var rejection) request.Abandon(rejection.Error, rejection.Message);
             else request.Send(Actors, _services.Options.Limits.RequestTimeout);
-            return answer;
+            return completion;
         }
         catch
         {
@@ -49,28 +49,28 @@ internal sealed partial class RaftInstance
         return view.Revision >= watched && _reason is null && !HasEnded && !Actors.Replica.IsDivergent ? view : null;
     }
 
-    /// <inheritdoc cref="ILeaseKeeper.AskWithoutPool"/>
+    /// <inheritdoc cref="IUrgentQueryHandler.QueryWithoutPool"/>
     public void AskWithoutPool(UrgentQuery query)
     {
         var kind = Command.IsForLeader(query.Query) ? RequestKind.Lease : RequestKind.Query;
         if (HasEnded) query.Done(null);
-        else Actors.Submit(new(kind, Consistency.Linearizable, query.Query, query.Timeout, new UrgentRenewal(query)));
+        else Actors.Submit(new(kind, Consistency.Linearizable, query.Query, query.Timeout, new UrgentQueryReply(query)));
     }
 
     public Task<DebugReport> InspectAsync(CancellationToken cancellationToken) =>
         AskActorsAsync<DebugReport>(Actors.Inspect, cancellationToken);
 
-    public Task<ClusterSurvey> SurveyAsync(CancellationToken cancellationToken) =>
-        AskActorsAsync<ClusterSurvey>(Actors.Survey, cancellationToken);
+    public Task<ClusterStatusPoll> PollMembersAsync(CancellationToken cancellationToken) =>
+        AskActorsAsync<ClusterStatusPoll>(Actors.PollMembers, cancellationToken);
 
     private async Task<T> AskActorsAsync<T>(Action<Action<T>> ask, CancellationToken cancellationToken)
     {
-        var answer = new TaskCompletionSource<T>(TaskCreationOptions.RunContinuationsAsynchronously);
+        var completion = new TaskCompletionSource<T>(TaskCreationOptions.RunContinuationsAsynchronously);
         ThrowIfStopped();
-        ask(result => answer.TrySetResult(result));
+        ask(result => completion.TrySetResult(result));
         try
         {
-            return await answer.Task.WaitAsync(s_inspectionTimeout, cancellationToken).ConfigureAwait(false);
+            return await completion.Task.WaitAsync(s_inspectionTimeout, cancellationToken).ConfigureAwait(false);
         }
         catch (TimeoutException e)
         {
@@ -103,7 +103,7 @@ internal sealed partial class RaftInstance
             },
             null);
         await Task.WhenAny(result.Task, Completion).ConfigureAwait(false);
-        if (HasEnded) result.TrySetException(Refusal("the node stopped before the snapshot was taken"));
+        if (HasEnded) result.TrySetException(CreateRejection("the node stopped before the snapshot was taken"));
         return await result.Task.ConfigureAwait(false);
     }
 
@@ -147,12 +147,12 @@ internal sealed partial class RaftInstance
 
     private void ThrowIfStopped()
     {
-        if (HasEnded) throw Refusal("the node has stopped");
+        if (HasEnded) throw CreateRejection("the node has stopped");
     }
 
     /// <summary>
     /// Returns the error for a request that was not started. During a restart, the error asks the caller to retry.
     /// </summary>
-    private QuorumException Refusal(string stoppedMessage) =>
+    private QuorumException CreateRejection(string stoppedMessage) =>
         _reason is { Error: not QuorumError.Stopped } reason ? new(reason.Error, reason.Text) : new(QuorumError.Stopped, stoppedMessage);
 }

@@ -24,20 +24,20 @@ internal sealed partial class RaftInstance
         "it is waiting to rejoin its cluster and will not bootstrap a new one. "
         + "If `aq recover` or `aq snapshot restore` replaced the cluster, add the node to the new cluster and start it with --join";
 
-    private readonly LastingServices _services;
-    private readonly RealEnvironment _environment;
+    private readonly NodeLifetimeServices _services;
+    private readonly ProductionEnvironment _environment;
     private readonly LiveStorage _storage;
     private readonly StartupAuthGuard _auth;
     private readonly KeyValueStore _store;
-    private readonly Lock _endGate = new();
+    private readonly Lock _shutdownGate = new();
     private volatile ShutdownReason? _reason;
-    private Task? _ending;
+    private Task? _shutdown;
 
     private RaftInstance(
-        LastingServices services, RealEnvironment environment, RaftActors actors, LiveStorage storage, KeyValueStore store,
+        NodeLifetimeServices services, ProductionEnvironment environment, RaftActors actors, LiveStorage storage, KeyValueStore store,
         StartupAuthGuard auth)
     {
-        _open = new(services.Memory);
+        _requestPool = new(services.Memory);
         _auth = auth;
         _services = services;
         _environment = environment;
@@ -85,42 +85,42 @@ internal sealed partial class RaftInstance
     /// <param name="isRestart">Whether the new instance replaces an earlier one in this process.</param>
     /// <param name="cancellationToken">Cancels the start.</param>
     public static async Task<RaftInstance> StartAsync(
-        LastingServices services, Action changed, Action repair, Action reload, bool isRestart, CancellationToken cancellationToken)
+        NodeLifetimeServices services, Action changed, Action repair, Action reload, bool isRestart, CancellationToken cancellationToken)
     {
         var (options, loggers, logger) = (services.Options, services.Loggers, services.Logger);
-        var configured = OwnIdentity.Find(services.Files, options);
-        var machine = new KeyValueStore(processors: services.Builder.ToProcessors(options.Name, logger), memory: services.Memory)
+        var configured = NodeIdentityResolver.Find(services.Files, options);
+        var stateMachine = new KeyValueStore(processors: services.Builder.ToProcessors(options.Name, logger), memory: services.Memory)
         {
             Limits =
             {
                 QuotaBytes = options.Log.GetQuotaBytes(options.Storage),
                 IsQuotaFixed = options.Log.QuotaBytes is not null,
-                FormerQuotaBytes = options.Log.GetQuotaBytes(StorageKind.Memory),
+                LegacyQuotaBytes = options.Log.GetQuotaBytes(StorageKind.Memory),
                 DiskQuotaBytes = options.Log.DiskQuotaBytes ?? long.MaxValue,
             },
         };
         var storage = LiveStorage.Open(
-            services.Files, options, configured, services.Incarnations.Next, machine, isRestart, services.Opening);
-        var identity = OwnIdentity.FromStorage(configured, storage);
-        machine.Watches.Reader = new(storage.Values, services.Time, options.Limits.RequestTimeout);
-        machine.Watches.MaxLoadedBytes = options.Log.GetWatchBytes();
+            services.Files, options, configured, services.Incarnations.Next, stateMachine, isRestart, services.Opening);
+        var identity = NodeIdentityResolver.FromStorage(configured, storage);
+        stateMachine.Watches.Reader = new(storage.Values, services.Time, options.Limits.RequestTimeout);
+        stateMachine.Watches.MaxLoadedBytes = options.Log.GetWatchBytes();
         foreach (var note in storage.Notes) loggers.CreateLogger("ActorQuorum.Storage").LogWarning("{Node} {Note}", options.Name, note);
         if (options.Storage == StorageKind.Disk && PrivateFiles.GetPermissionWarning(options.DataDirectory) is { } exposure)
             logger.LogWarning("{Node} {Note}", options.Name, exposure);
         var waitsForItsCluster = storage is { IsReset: true, Durable.State.Proven: false } && !identity.IsJoining;
         if (waitsForItsCluster) logger.LogWarning("{Node} was reset: {Reason}", options.Name, ResetAdvice);
-        RealEnvironment? environment = null;
+        ProductionEnvironment? environment = null;
         try
         {
             var auth = new StartupAuthGuard(storage.ReadNotableEntries());
             ReplicaView? view = null;
-            environment = await RealEnvironment.StartAsync(
-                services, identity, storage, () => machine.Level, () => view is null ? default : auth.FindUsersEntry(view.State),
-                auth.HearMember, cancellationToken).ConfigureAwait(false);
-            environment.StartOtherDisk = services.Builder.Machine?.StartDisk;
+            environment = await ProductionEnvironment.StartAsync(
+                services, identity, storage, () => stateMachine.Level, () => view is null ? default : auth.GetLastAuthPosition(view.State),
+                auth.OnMemberReport, cancellationToken).ConfigureAwait(false);
+            environment.DiskThreadFactory = services.Builder.Machine?.StartDisk;
             environment.DecorateThread = services.Builder.DecorateThread;
             if (environment.Frames is { } frames) await frames.StartAsync(cancellationToken).ConfigureAwait(false);
-            var replica = new Replica(options, identity, storage, machine, environment.Peers, loggers.CreateLogger)
+            var replica = new Replica(options, identity, storage, stateMachine, environment.Peers, loggers.CreateLogger)
             {
                 Seed = BinaryPrimitives.ReadUInt64LittleEndian(RandomNumberGenerator.GetBytes(sizeof(ulong))),
                 Disk = options.Storage == StorageKind.Disk
@@ -138,14 +138,14 @@ internal sealed partial class RaftInstance
                     repair();
                 },
                 Memory = services.Memory,
-                Tally = services.Tally,
+                Metrics = services.Tally,
                 GetCollectorPauses = GC.GetTotalPauseDuration,
             };
             view = replica.View;
             view.Origin = services.Origin;
             view.RoleChanged += _ => changed();
             view.RoleChanged += change =>
-                services.Roles.ReportRole(view.RoleAt(change).InCluster(view.MostMembers, options.Election.Timeout));
+                services.Roles.ReportRole(view.RoleAt(change).InCluster(view.MaxMemberCount, options.Election.Timeout));
 
             // The node may hear from a leader before that leader appears in the membership, so notify again when it does.
             view.MembersChanged += changed;
@@ -153,8 +153,8 @@ internal sealed partial class RaftInstance
             var actors = new RaftActors(environment.Actors, replica);
             storage.ForgetCommands();
             environment.Open(environment.Actors.Node, view);
-            if (storage.IsRebuilt) _ = RecoveryWatch.RunAsync(replica, configured.Members, environment.Lifetime.Completion);
-            return new(services, environment, actors, storage, machine, auth) { IsLongReplay = isLongReplay };
+            if (storage.IsRebuilt) _ = DuplicateRecoveryMonitor.RunAsync(replica, configured.Members, environment.Lifetime.Completion);
+            return new(services, environment, actors, storage, stateMachine, auth) { IsLongReplay = isLongReplay };
         }
         catch
         {
@@ -169,18 +169,18 @@ internal sealed partial class RaftInstance
     public void BeginShutdown(ShutdownReason reason)
     {
         _reason = reason;
-        Actors.View.Silence();
+        Actors.View.SuppressNotifications();
         _store.Watches.Stop();
     }
 
     /// <summary>Rejects new requests, fails the pending ones, closes the log and releases the data directory, in that order.</summary>
     public Task ShutDownAsync(ShutdownReason reason)
     {
-        lock (_endGate) return _ending ??= ShutDownCoreAsync(reason);
+        lock (_shutdownGate) return _shutdown ??= ShutDownCoreAsync(reason);
     }
 
     /// <summary>Frees the keys of an instance that has shut down. Its status and its users can still be read.</summary>
-    public void ForgetKeys()
+    public void ReleaseKeys()
     {
         var state = Actors.View.State;
         _store.ReplaceState(new(new(), state.View.Revision, state.View.Revision, state.View.Auth, state.View.Alarms, state.View.Level));
@@ -193,7 +193,7 @@ internal sealed partial class RaftInstance
         Actors.StopClock();
 
         // If the node has failed, fail its requests now, because the remaining steps may block on a hung disk.
-        if (HasEnded) _open.Fail(QuorumError.OutcomeUnknown, reason.Unanswered);
+        if (HasEnded) _requestPool.Fail(QuorumError.OutcomeUnknown, reason.UnknownOutcomeText);
         else await StopActorAsync(stopped => Actors.StopNode(reason, stopped)).ConfigureAwait(false);
         _environment.Disconnect();
         if (!HasEnded) await StopActorAsync(Actors.StopStorage).ConfigureAwait(false);
@@ -201,11 +201,11 @@ internal sealed partial class RaftInstance
 
         // Clear the marker that attributes a crash to the running processor, because a handler that is still running at a clean stop has
         // not crashed the process.
-        if (!Completion.IsFaulted) Actors.Handlers?.Note.End();
+        if (!Completion.IsFaulted) Actors.Handlers?.CrashMarker.End();
         Actors.Handlers?.Dispose();
         if (!Completion.IsFaulted) Actors.Replica.Revisions.Save();
         if (!Completion.IsFaulted) Actors.Replica.Origin?.Close(Actors.Replica.Peers.Process);
-        _open.Fail(QuorumError.OutcomeUnknown, reason.Unanswered);
+        _requestPool.Fail(QuorumError.OutcomeUnknown, reason.UnknownOutcomeText);
         _storage.Log.Dispose();
         _storage.Dispose();
     }

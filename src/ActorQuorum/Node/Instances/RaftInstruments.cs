@@ -25,15 +25,15 @@ internal sealed class RaftInstruments : IDisposable
 
     /// <remarks>The counters survive an in-process restart, but the actors are replaced, so they are passed as a delegate.</remarks>
     public RaftInstruments(
-        object scope, string node, ActorTally tally, Func<RaftActors> actors, AutomaticBackups? backups = null,
-        Func<IEnumerable<CertificateEnd>>? getCertificates = null)
+        object scope, string node, NodeMetrics metrics, Func<RaftActors> actors, AutomaticBackups? backups = null,
+        Func<IEnumerable<CertificateExpiration>>? getCertificates = null)
     {
         _meter = CreateMeter(MeterName, scope, node);
         _actors = actors;
-        AddConsensusInstruments(tally);
-        AddRequestInstruments(tally);
-        AddStorageInstruments(tally);
-        AddPeerInstruments(tally);
+        AddConsensusInstruments(metrics);
+        AddRequestInstruments(metrics);
+        AddStorageInstruments(metrics);
+        AddPeerInstruments(metrics);
         AddBackupInstruments(backups);
         AddCertificateInstruments(getCertificates);
     }
@@ -49,11 +49,11 @@ internal sealed class RaftInstruments : IDisposable
 
     public void Dispose() => _meter.Dispose();
 
-    private void AddConsensusInstruments(ActorTally tally)
+    private void AddConsensusInstruments(NodeMetrics metrics)
     {
-        Counter("actorquorum.elections.started", "{election}", "Elections that this node started.", () => tally.ElectionsStarted);
-        Counter("actorquorum.elections.won", "{election}", "Elections that this node won.", () => tally.ElectionsWon);
-        Counter("actorquorum.leader.changes", "{term}", "Leader changes seen by this node, one per term.", () => tally.LeaderChanges);
+        Counter("actorquorum.elections.started", "{election}", "Elections that this node started.", () => metrics.ElectionsStarted);
+        Counter("actorquorum.elections.won", "{election}", "Elections that this node won.", () => metrics.ElectionsWon);
+        Counter("actorquorum.leader.changes", "{term}", "Leader changes seen by this node, one per term.", () => metrics.LeaderChanges);
         Gauge("actorquorum.leader.present", "{leader}", "1 while this node knows a leader.", () => View.Core.Leader.IsNone ? 0 : 1);
         Gauge("actorquorum.leader.self", "{leader}", "1 while this node is the leader.", () => View.Core.Role == Role.Leader ? 1 : 0);
         Gauge(
@@ -65,8 +65,8 @@ internal sealed class RaftInstruments : IDisposable
         Gauges("actorquorum.problem", "{problem}", "1 while this node has the problem. Tags: kind.", () => MeasureProblems(View.Problems));
         Counter(
             "actorquorum.commits", "{entry}", "Entries known to be committed, including those committed before this node started.",
-            () => tally.Commits);
-        Counter("actorquorum.applies", "{entry}", "Entries applied to the state machine since the node started.", () => tally.Applied);
+            () => metrics.Commits);
+        Counter("actorquorum.applies", "{entry}", "Entries applied to the state machine since the node started.", () => metrics.Applied);
         Gauge("actorquorum.commit.index", "{entry}", "Index of the last entry known to be committed.", () => View.Core.CommitIndex);
         Gauge("actorquorum.applied.index", "{entry}", "Index of the last applied entry.", () => View.State.AppliedIndex);
         Gauge("actorquorum.last.index", "{entry}", "Index of the last entry in the log.", () => View.Core.LastIndex);
@@ -75,30 +75,31 @@ internal sealed class RaftInstruments : IDisposable
         Gauge(
             "actorquorum.revision.compacted", "{revision}", "The oldest revision that can be read, or 0 before the first compaction.",
             () => Math.Max(0, View.State.View.Compacted));
-        tally.LoopDelaySeconds.Instrument =
+        metrics.LoopDelaySeconds.Instrument =
             Durations("actorquorum.loop.delay", "Event loop lag: how late each timer tick is handled. It also delays heartbeats.");
-        tally.CollectorPauseSeconds.Instrument = Durations("actorquorum.gc.pause", "Garbage collection pause time per timer tick.");
+        metrics.CollectorPauseSeconds.Instrument = Durations("actorquorum.gc.pause", "Garbage collection pause time per timer tick.");
     }
 
-    private void AddRequestInstruments(ActorTally tally)
+    private void AddRequestInstruments(NodeMetrics metrics)
     {
-        Counter("actorquorum.proposals", "{command}", "Commands that this node handled as the leader.", () => tally.Proposals);
+        Counter("actorquorum.proposals", "{command}", "Commands that this node handled as the leader.", () => metrics.Proposals);
         Counters("actorquorum.queries", "{query}", "Reads requested by this node's clients. Tags: consistency.", () =>
         [
-            new(tally.LinearizableReads, new KeyValuePair<string, object?>("consistency", "linearizable")),
-            new(tally.SerializableReads, new KeyValuePair<string, object?>("consistency", "serializable")),
+            new(metrics.LinearizableReads, new KeyValuePair<string, object?>("consistency", "linearizable")),
+            new(metrics.SerializableReads, new KeyValuePair<string, object?>("consistency", "serializable")),
         ]);
-        Gauge("actorquorum.leases", "{lease}", "Leases that exist.", () => tally.Leases);
-        Counter("actorquorum.leases.renewed", "{lease}", "Keep-alives that this node handled as the leader.", () => tally.KeepAlives);
-        Counter("actorquorum.leases.expired", "{lease}", "Leases that this node expired as the leader.", () => tally.LeasesExpired);
+        Gauge("actorquorum.leases", "{lease}", "Leases that exist.", () => metrics.Leases);
+        Counter("actorquorum.leases.renewed", "{lease}", "Keep-alives that this node handled as the leader.", () => metrics.KeepAlives);
+        Counter("actorquorum.leases.expired", "{lease}", "Leases that this node expired as the leader.", () => metrics.LeasesExpired);
         Counter(
             "actorquorum.requests.slowed", "{request}", "Writes that this node delayed or rejected as the leader (backpressure).",
-            () => tally.SlowedWrites);
-        Counter("actorquorum.requests.forwarded", "{request}", "Requests forwarded to the leader.", () => tally.Forwarded);
+            () => metrics.ThrottledWrites);
+        Counter("actorquorum.requests.forwarded", "{request}", "Requests forwarded to the leader.", () => metrics.Forwarded);
         Counter(
             "actorquorum.requests.received", "{request}", "Requests forwarded to this node by followers.",
-            () => tally.ReceivedForwarded);
-        Counters("actorquorum.requests.failed", "{request}", "Failed requests, by QuorumError. Tags: error.", () => MeasureFailures(tally));
+            () => metrics.ReceivedForwarded);
+        Counters(
+            "actorquorum.requests.failed", "{request}", "Failed requests, by QuorumError. Tags: error.", () => MeasureFailures(metrics));
         Gauge("actorquorum.requests.pending", "{request}", "Requests that have no response yet.", () => _actors().Pending.Count);
         Gauge(
             "actorquorum.requests.waiting", "{request}", "Pending requests that wait for a leader.", () => _actors().Pending.WaitingCount);
@@ -111,11 +112,11 @@ internal sealed class RaftInstruments : IDisposable
             () => _actors().Pending.FailedCommandCount);
         Gauges(
             "actorquorum.mailbox.messages", "{message}", "Messages queued for an actor. Tags: actor.", () => MeasureMailboxes(_actors()));
-        tally.ProposalSeconds.Instrument =
+        metrics.ProposalSeconds.Instrument =
             Durations("actorquorum.proposal.duration", "Time from when the leader accepts a command until it is applied.");
     }
 
-    private void AddStorageInstruments(ActorTally tally)
+    private void AddStorageInstruments(NodeMetrics metrics)
     {
         Gauge("actorquorum.log.size", "By", "Size of the write-ahead log.", () => View.LogSizeBytes);
         Gauge(
@@ -125,8 +126,8 @@ internal sealed class RaftInstruments : IDisposable
         Gauge("actorquorum.state.quota", "By", "storage.quota: the state.size at which puts are rejected.", () => View.State.QuotaBytes);
         Gauge(
             "actorquorum.memory.used", "By", "Memory accounted to all stores, client requests and connections in this process.",
-            () => HeapAccount.Process.UsedBytes);
-        Gauge("actorquorum.memory.limit", "By", "The limit for memory.used: 75% of the heap.", () => HeapAccount.Process.LimitBytes);
+            () => HeapBudget.Process.UsedBytes);
+        Gauge("actorquorum.memory.limit", "By", "The limit for memory.used: 75% of the heap.", () => HeapBudget.Process.LimitBytes);
         Gauge("actorquorum.store.size", "By", "Size of the whole store: its keys, history and values.", () => View.State.StoreBytes);
         Gauge(
             "actorquorum.store.capacity", "By",
@@ -158,15 +159,15 @@ internal sealed class RaftInstruments : IDisposable
         Gauge("actorquorum.values.size", "By", "Size of the value files, including unreclaimed space.", () => View.ValueFilesBytes);
         Counter(
             "actorquorum.values.damaged", "{value}", "Detections of a corrupt value. An unrepaired value counts repeatedly.",
-            () => View.Values?.Damaged.Totals.Found ?? 0);
+            () => View.Values?.RepairQueue.Totals.Found ?? 0);
         Counter(
             "actorquorum.values.healed", "{value}", "Corrupt values that were repaired with an intact copy.",
-            () => View.Values?.Damaged.Totals.Healed ?? 0);
+            () => View.Values?.RepairQueue.Totals.Repaired ?? 0);
         Gauge(
             "actorquorum.disk.full", "{disk}", "1 while less than storage.reserve is free.",
             () => View.DiskSpace != DiskSpace.Enough ? 1 : 0);
-        tally.FsyncSeconds.Instrument = Durations("actorquorum.log.fsync.duration", "Duration of an fsync of the write-ahead log.");
-        tally.BatchEntries = _meter.CreateHistogram(
+        metrics.FsyncSeconds.Instrument = Durations("actorquorum.log.fsync.duration", "Duration of an fsync of the write-ahead log.");
+        metrics.BatchEntries = _meter.CreateHistogram(
             "actorquorum.log.batch.entries", "{entry}", "Entries written with one fsync (the size of a group commit).", tags: null,
             new InstrumentAdvice<long> { HistogramBucketBoundaries = [0, 1, 2, 4, 8, 16, 32, 64, 128, 256, 512, 1024, 2048, 4096] });
     }
@@ -181,56 +182,58 @@ internal sealed class RaftInstruments : IDisposable
             () => backups?.FailureCount ?? 0);
     }
 
-    private void AddCertificateInstruments(Func<IEnumerable<CertificateEnd>>? getEnds) => Gauges(
+    private void AddCertificateInstruments(Func<IEnumerable<CertificateExpiration>>? getExpirations) => Gauges(
         "actorquorum.certificate.expiry", "s", "Expiry of a loaded certificate or CA certificate, as Unix time. Tags: setting.",
-        () => (getEnds?.Invoke() ?? []).Select(
-            end => new Measurement<long>(end.Time.ToUnixTimeSeconds(), new KeyValuePair<string, object?>("setting", end.File.Name))));
+        () => (getExpirations?.Invoke() ?? []).Select(
+            expiration => new Measurement<long>(
+                expiration.Time.ToUnixTimeSeconds(), new KeyValuePair<string, object?>("setting", expiration.File.Name))));
 
-    private void AddPeerInstruments(ActorTally tally)
+    private void AddPeerInstruments(NodeMetrics metrics)
     {
         Counters(
             "actorquorum.peer.messages.sent", "{message}", "Messages sent to a member. Tags: peer.",
-            () => MeasurePeers(tally, peer => peer.Sent));
+            () => MeasurePeers(metrics, peer => peer.Sent));
         Counters(
             "actorquorum.peer.messages.dropped", "{message}",
             "Messages to a member that were not sent, for example because they exceed limits.frame-size. Tags: peer.",
-            () => MeasurePeers(tally, peer => peer.Dropped));
+            () => MeasurePeers(metrics, peer => peer.Dropped));
         Counters(
             "actorquorum.peer.connections.lost", "{connection}", "Lost connections to a member. Tags: peer.",
-            () => MeasurePeers(tally, peer => peer.ConnectionsLost));
+            () => MeasurePeers(metrics, peer => peer.ConnectionsLost));
         Gauges(
             "actorquorum.peer.connected", "{connection}", "1 while this node is connected to the member. Tags: peer.",
-            () => MeasurePeers(tally, peer => _actors().Replica.Peers.GetConnectionStatus(peer.Id).IsConnected ? 1 : 0));
+            () => MeasurePeers(metrics, peer => _actors().Replica.Peers.GetConnectionStatus(peer.Id).IsConnected ? 1 : 0));
         Gauges(
             "actorquorum.peer.queue.messages", "{message}", "Messages waiting to be written to the connection to a member. Tags: peer.",
-            () => MeasurePeers(tally, peer => _actors().Replica.Peers.MeasureQueue(peer.Id).Messages));
+            () => MeasurePeers(metrics, peer => _actors().Replica.Peers.MeasureQueue(peer.Id).Messages));
         Counters(
             "actorquorum.peer.sent", "By", "Size of the messages sent to a member, without Akka.Remote's envelope and TLS. Tags: peer.",
-            () => MeasureTraffic(tally, traffic => traffic.SentBytes));
+            () => MeasureTraffic(metrics, traffic => traffic.SentBytes));
         Counters(
             "actorquorum.peer.received", "By", "Size of the messages from a member, without Akka.Remote's envelope and TLS. Tags: peer.",
-            () => MeasureTraffic(tally, traffic => traffic.ReceivedBytes));
+            () => MeasureTraffic(metrics, traffic => traffic.ReceivedBytes));
         Counters(
             "actorquorum.peer.endpoint.messages", "{message}",
             "Messages to and from a member that passed through Akka.Remote's endpoint actors. Tags: peer.",
-            () => MeasureTraffic(tally, traffic => traffic.EndpointMessages));
+            () => MeasureTraffic(metrics, traffic => traffic.EndpointMessages));
         Counters(
             "actorquorum.peer.lane.messages", "{message}",
             "Messages to and from a member that bypassed Akka.Remote's endpoint actors. Tags: peer.",
-            () => MeasureTraffic(tally, traffic => traffic.LaneMessages));
+            () => MeasureTraffic(metrics, traffic => traffic.LaneMessages));
         Counters(
             "actorquorum.peer.send.failures", "{message}",
             "Messages to a member that failed because there was no connection or they were too large. Tags: peer.",
-            () => MeasureTraffic(tally, traffic => traffic.SendFailures));
-        tally.RoundTripSeconds = Durations("actorquorum.peer.round_trip.duration", "Round-trip time of a leader's heartbeat. Tags: peer.");
+            () => MeasureTraffic(metrics, traffic => traffic.SendFailures));
+        metrics.RoundTripSeconds = Durations(
+            "actorquorum.peer.round_trip.duration", "Round-trip time of a leader's heartbeat. Tags: peer.");
     }
 
     private static long Lag(ReplicaView view) => Math.Max(0, view.Core.CommitIndex - view.State.AppliedIndex);
 
-    private static IEnumerable<Measurement<long>> MeasureFailures(ActorTally tally) => Enum.GetValues<QuorumError>().Distinct().Select(
-        error => new Measurement<long>(tally.GetFailureCount(error), new KeyValuePair<string, object?>("error", GetLabel(error))));
+    private static IEnumerable<Measurement<long>> MeasureFailures(NodeMetrics metrics) => Enum.GetValues<QuorumError>().Distinct().Select(
+        error => new Measurement<long>(metrics.GetFailureCount(error), new KeyValuePair<string, object?>("error", GetLabel(error))));
 
-    private static IEnumerable<Measurement<long>> MeasureProblems(ProblemBoard problems) => Enum.GetValues<ProblemKind>().Select(
+    private static IEnumerable<Measurement<long>> MeasureProblems(ProblemRegistry problems) => Enum.GetValues<ProblemKind>().Select(
         kind => new Measurement<long>(problems.Find(kind) is null ? 0 : 1, new KeyValuePair<string, object?>("kind", kind.ToName())));
 
     private static string GetLabel(QuorumError error) => error == QuorumError.NoSpace ? OldLabelValues.NoSpace : error.ToString();
@@ -241,11 +244,11 @@ internal sealed class RaftInstruments : IDisposable
             new KeyValuePair<string, object?>("actor", mailbox.Actor)));
 
     /// <summary>Leaves out removed members, which would otherwise look disconnected for as long as the process runs.</summary>
-    private IEnumerable<Measurement<long>> MeasurePeers(ActorTally tally, Func<PeerTally, long> value) => tally.Peers
+    private IEnumerable<Measurement<long>> MeasurePeers(NodeMetrics metrics, Func<PeerMetrics, long> value) => metrics.Peers
         .Where(peer => View.Members.Any(member => member.Id == peer.Id)).Select(peer => new Measurement<long>(value(peer), peer.Tag));
 
-    private IEnumerable<Measurement<long>> MeasureTraffic(ActorTally tally, Func<PeerTraffic, long> value) =>
-        MeasurePeers(tally, peer => _actors().Replica.Peers.GetTraffic(peer.Id) is { } traffic ? value(traffic) : 0);
+    private IEnumerable<Measurement<long>> MeasureTraffic(NodeMetrics metrics, Func<PeerTraffic, long> value) =>
+        MeasurePeers(metrics, peer => _actors().Replica.Peers.GetTraffic(peer.Id) is { } traffic ? value(traffic) : 0);
 
     private void Counter(string name, string unit, string description, Func<long> value) =>
         _meter.CreateObservableCounter(name, value, unit, description);

@@ -24,7 +24,7 @@ internal sealed class CertificateRules(
     /// <summary>Returns why a certificate with a valid chain is rejected, or null.</summary>
     public string? Check(X509Certificate2 certificate, X509Chain? chain)
     {
-        if (revoked.Count > 0 && CheckRevocation(ChainLink.ListAll(certificate, chain)) is { } refusal) return refusal;
+        if (revoked.Count > 0 && CheckRevocation(ChainLink.ListAll(certificate, chain)) is { } rejection) return rejection;
         return IsAllowed(certificate) ? null : $"its certificate has no name from {section}.allowed-common-names or allowed-hostnames";
     }
 

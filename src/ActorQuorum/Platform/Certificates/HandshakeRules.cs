@@ -32,14 +32,14 @@ internal sealed class HandshakeRules
     public CipherSuitesPolicy? Suites { get; }
 
     /// <summary>Whether one of the listed TLS 1.2 suites works with a certificate's key type. TLS 1.3 suites work with any key.</summary>
-    public bool Fits(X509Certificate2 certificate)
+    public bool SupportsKeyOf(X509Certificate2 certificate)
     {
         if (!OperatingSystem.IsLinux() || Suites is null) return true;
         using var rsa = certificate.GetRSAPublicKey();
         var needed = rsa is null ? "_ECDSA_WITH_" : "_RSA_WITH_";
         var names = Suites.AllowedCipherSuites.Select(suite => suite.ToString());
-        var older = names.Where(name => name.Contains("_WITH_", StringComparison.Ordinal)).ToList();
-        return older.Count == 0 || older.Exists(name => name.Contains(needed, StringComparison.Ordinal));
+        var tls12Names = names.Where(name => name.Contains("_WITH_", StringComparison.Ordinal)).ToList();
+        return tls12Names.Count == 0 || tls12Names.Exists(name => name.Contains(needed, StringComparison.Ordinal));
     }
 
 #pragma warning disable CA5398 // The operator has named the version.
@@ -70,9 +70,9 @@ internal sealed class HandshakeRules
         {
             return new(namesTls13 ? suites : [.. suites, .. s_tls13Suites]);
         }
-        catch (Exception refused) when (refused is PlatformNotSupportedException or CryptographicException)
+        catch (Exception failure) when (failure is PlatformNotSupportedException or CryptographicException)
         {
-            throw fail($"cannot be enforced by this machine's OpenSSL: {refused.Message}");
+            throw fail($"cannot be enforced by this machine's OpenSSL: {failure.Message}");
         }
     }
 #pragma warning restore CA5398

@@ -16,7 +16,7 @@ internal sealed class LoadedTls
     /// Whether this node's own certificate must have an allowed name. A member may list only the other members' names, so this is required
     /// only once one of its own certificates has matched the list.
     /// </summary>
-    private readonly bool _listsItself;
+    private readonly bool _requiresOwnNameAllowed;
 
     public LoadedTls(
         PortTlsSettings settings, SslStreamCertificateContext certificate, X509Certificate2Collection authorities,
@@ -27,12 +27,12 @@ internal sealed class LoadedTls
         Authorities = authorities;
         X509Certificate2[] signers = [.. authorities, .. certificate.IntermediateCertificates];
         var foreignIssuer = lists?.FindForeignIssuer(signers);
-        var dropped = lists?.FindDropped(saved is null ? previous?.Lists ?? [] : [saved], signers);
-        Lists = [.. new[] { lists, dropped }.OfType<RevokedCertificates>()];
+        var dropped = lists?.FindDropped(saved is null ? previous?.RevocationLists ?? [] : [saved], signers);
+        RevocationLists = [.. new[] { lists, dropped }.OfType<RevokedCertificates>()];
 
-        Rules = new(settings.Section, Lists, settings.CommonNames, settings.HostNames);
-        _listsItself = previous is { _listsItself: true } || Rules.IsAllowed(certificate.TargetCertificate);
-        Ends = [.. ListEnds()];
+        Rules = new(settings.Section, RevocationLists, settings.CommonNames, settings.HostNames);
+        _requiresOwnNameAllowed = previous is { _requiresOwnNameAllowed: true } || Rules.IsAllowed(certificate.TargetCertificate);
+        Expirations = [.. ListExpirations()];
         Faults = [.. FindFaults(foreignIssuer, lists?.FindDeltaWithoutBase(), dropped?.FindTrustedIssuer(signers))];
     }
 
@@ -46,11 +46,11 @@ internal sealed class LoadedTls
     /// The CRLs in the file, plus earlier CRLs that the file no longer covers, so that deploying a wrong file does not readmit a revoked
     /// certificate.
     /// </summary>
-    public IReadOnlyList<RevokedCertificates> Lists { get; }
+    public IReadOnlyList<RevokedCertificates> RevocationLists { get; }
 
     public CertificateRules Rules { get; }
 
-    public IReadOnlyList<CertificateEnd> Ends { get; }
+    public IReadOnlyList<CertificateExpiration> Expirations { get; }
 
     /// <summary>The ways in which the files and the settings contradict each other.</summary>
     public IReadOnlyList<TlsFault> Faults { get; }
@@ -59,7 +59,7 @@ internal sealed class LoadedTls
     /// Validates another member's certificate. A trusted CA must have signed it, directly or through intermediate certificates that the
     /// peer presented.
     /// </summary>
-    public CertificateVerdict JudgeMember(X509Certificate? certificate, X509Chain? presentedChain)
+    public CertificateVerdict ValidateMember(X509Certificate? certificate, X509Chain? presentedChain)
     {
         if (certificate is not X509Certificate2 member) return new("it presented no certificate");
 
@@ -72,15 +72,15 @@ internal sealed class LoadedTls
             "its certificate is not signed by this cluster's CA"));
     }
 
-    private IEnumerable<CertificateEnd> ListEnds()
+    private IEnumerable<CertificateExpiration> ListExpirations()
     {
-        yield return new(_settings.Certificate, Expiry.Of(Certificate), IsAuthority: false);
+        yield return new(_settings.Certificate, ExpirySchedule.Of(Certificate), IsAuthority: false);
         if (_settings.Authority is not { } file) yield break;
 
         // During a CA rotation the file has two CAs. Report the one that signed the node's certificate.
         var issuers = Certificate.IntermediateCertificates.Append(Certificate.TargetCertificate).Select(link => link.Issuer).ToList();
         var inUse = Authorities.MaxBy(authority => (issuers.Contains(authority.Subject), authority.NotAfter))!;
-        yield return new(file, Expiry.Of(inUse), IsAuthority: true);
+        yield return new(file, ExpirySchedule.Of(inUse), IsAuthority: true);
     }
 
     private IEnumerable<TlsFault> FindFaults(string? foreignIssuer, string? deltaIssuer, string? droppedIssuer)
@@ -110,23 +110,23 @@ internal sealed class LoadedTls
                 + "To readmit a certificate, issue a new complete CRL.");
         }
 
-        if (!Handshake.Fits(Certificate.TargetCertificate))
+        if (!Handshake.SupportsKeyOf(Certificate.TargetCertificate))
         {
             yield return new(
                 $"{_settings.Section}.cipher-suites has no TLS 1.2 suite that matches the key of {file.Name}.",
                 "Add a suite with ECDSA for an EC key, or with RSA for an RSA key. Then restart the node.");
         }
 
-        if (_settings.PeerHost is { } host && FindOwnRefusal(host) is { } refusal)
+        if (_settings.PeerHost is { } host && FindOwnRejection(host) is { } rejection)
         {
             yield return new(
-                $"Other members will reject {file.Name}, because it {refusal}.",
+                $"Other members will reject {file.Name}, because it {rejection}.",
                 $"Replace {file.Path} and its key with a member certificate for {host}, issued by a CA in {_settings.Authority!.Path}. "
                 + "The CA file must contain the cluster's CA certificate.");
         }
     }
 
-    private string? FindOwnRefusal(string host)
+    private string? FindOwnRejection(string host)
     {
         var own = Certificate.TargetCertificate;
         using var chain = CertificateFile.CreateServerChain(Authorities, [.. Certificate.IntermediateCertificates]);
@@ -135,14 +135,15 @@ internal sealed class LoadedTls
         chain.ChainPolicy.VerificationFlags = X509VerificationFlags.IgnoreNotTimeValid;
         if (!chain.BuildToAnchor(own)) return $"is not a member certificate from a CA in {_settings.Authority!.Name}";
         if (Rules.CheckRevocation(ChainLink.ListAll(own, chain)) is not null) return "is revoked";
-        if (_listsItself && !Rules.IsAllowed(own)) return $"has no name from {_settings.Section}.allowed-common-names or allowed-hostnames";
+        if (_requiresOwnNameAllowed && !Rules.IsAllowed(own))
+            return $"has no name from {_settings.Section}.allowed-common-names or allowed-hostnames";
         var canBeDialled = Uri.CheckHostName(host) != UriHostNameType.Unknown && !new HostAndPort(host, 0).HasWildcard;
         return canBeDialled && !own.MatchesHostname(host) ? $"is not valid for {host}" : null;
     }
 }
 
 /// <summary>When the certificate or CA certificate in a configured file expires.</summary>
-internal sealed record CertificateEnd(FileSetting File, Expiry Expiry, bool IsAuthority)
+internal sealed record CertificateExpiration(FileSetting File, ExpirySchedule Expiry, bool IsAuthority)
 {
     public DateTimeOffset Time => Expiry.Time;
 }
@@ -151,8 +152,8 @@ internal sealed record CertificateEnd(FileSetting File, Expiry Expiry, bool IsAu
 internal sealed record TlsFault(string Description, string Remedy);
 
 /// <summary>The result of validating a peer's certificate.</summary>
-/// <param name="Refusal">Why the certificate is rejected, or null if it is accepted.</param>
-internal sealed record CertificateVerdict(string? Refusal)
+/// <param name="Rejection">Why the certificate is rejected, or null if it is accepted.</param>
+internal sealed record CertificateVerdict(string? Rejection)
 {
     public ChainLink[] Chain { get; init; } = [];
 }

@@ -23,7 +23,7 @@ internal sealed class PortTls : IDisposable
     private readonly TimeProvider _time;
     private readonly ReloadedFiles<SslStreamCertificateContext> _certificate;
     private readonly ReloadedFiles<X509Certificate2Collection>? _authorities;
-    private readonly ReloadedFiles<RevokedCertificates>? _lists;
+    private readonly ReloadedFiles<RevokedCertificates>? _revocationLists;
     private volatile LoadedTls _loaded;
     private volatile SavedRevocations? _saved;
     private ITimer? _timer;
@@ -39,8 +39,8 @@ internal sealed class PortTls : IDisposable
         _time = time;
         _certificate = Open(
             settings.Certificate, path => CertificateFile.ReadWithPrivateKey(path, settings.KeyPath, settings.Password), settings.KeyPath);
-        if (settings.Authority is { } authority) _authorities = Open(authority, CertificateFile.ReadAuthorities);
-        if (settings.RevocationList is { } list) _lists = Open(list, path => new RevokedCertificates(path));
+        if (settings.Authority is { } authority) _authorities = Open(authority, CertificateFile.ReadCaCertificates);
+        if (settings.RevocationList is { } list) _revocationLists = Open(list, path => new RevokedCertificates(path));
         _loaded = Combine(previous: null);
     }
 
@@ -49,26 +49,26 @@ internal sealed class PortTls : IDisposable
 
     public LoadedTls Loaded => _loaded;
 
-    public IEnumerable<TlsFault> Faults => new[] { _certificate.Failure, _authorities?.Failure, _lists?.Failure }.OfType<string>()
+    public IEnumerable<TlsFault> Faults => new[] { _certificate.Failure, _authorities?.Failure, _revocationLists?.Failure }.OfType<string>()
         .Select(failure => new TlsFault(
             $"{failure.TrimEnd('.')}. The previously loaded files stay in use, but the next start would fail.",
             "Put a complete and readable file there. The node loads it without a restart."))
         .Concat(_loaded.Faults)
-        .Concat(FindEarlyUse());
+        .Concat(FindNotYetValidFault());
 
     /// <summary>Starts the periodic checks.</summary>
     public void Start() => _timer = _time.CreateTimer(state => _ = CheckAsync(), null, CheckPeriod, CheckPeriod);
 
     /// <summary>Enforces the revocation lists that an earlier process saved in a directory, and saves later ones there.</summary>
-    public void KeepListsIn(string directory)
+    public void PersistRevocationListsIn(string directory)
     {
-        if (_lists is null || _saved is not null) return;
-        _saved = RecallLists(directory);
+        if (_revocationLists is null || _saved is not null) return;
+        _saved = LoadSavedRevocationLists(directory);
         _saved.Save(_loaded);
     }
 
-    /// <summary>Like <see cref="KeepListsIn"/>, but writes nothing.</summary>
-    public SavedRevocations RecallLists(string directory)
+    /// <summary>Like <see cref="PersistRevocationListsIn"/>, but writes nothing.</summary>
+    public SavedRevocations LoadSavedRevocationLists(string directory)
     {
         var saved = new SavedRevocations(Path.Combine(directory, _settings.PeerHost is null ? "revoked-clients" : "revoked-members"));
         if (saved.Read() is { } earlier) Apply(earlier);
@@ -95,7 +95,7 @@ internal sealed class PortTls : IDisposable
     /// </summary>
     public IDisposable? Watch(ChainLink[] chain, Action<string> close)
     {
-        if (_lists is null || chain.Length == 0) return null;
+        if (_revocationLists is null || chain.Length == 0) return null;
         var connection = new WatchedConnection(this, chain, close);
         _connections[connection] = true;
 
@@ -104,7 +104,7 @@ internal sealed class PortTls : IDisposable
         return connection;
     }
 
-    private IEnumerable<TlsFault> FindEarlyUse()
+    private IEnumerable<TlsFault> FindNotYetValidFault()
     {
         var context = _loaded.Certificate;
         DateTimeOffset start = context.IntermediateCertificates.Append(context.TargetCertificate).Max(link => link.NotBefore);
@@ -115,7 +115,8 @@ internal sealed class PortTls : IDisposable
     }
 
     private Task RefreshFilesAsync() => Task.WhenAll(
-        _certificate.RefreshAsync(), _authorities?.RefreshAsync() ?? Task.CompletedTask, _lists?.RefreshAsync() ?? Task.CompletedTask);
+        _certificate.RefreshAsync(), _authorities?.RefreshAsync() ?? Task.CompletedTask, _revocationLists?.RefreshAsync()
+            ?? Task.CompletedTask);
 
     private async Task CheckAsync()
     {
@@ -132,7 +133,7 @@ internal sealed class PortTls : IDisposable
         };
 
     private LoadedTls Combine(LoadedTls? previous, RevokedCertificates? saved = null) =>
-        new(_settings, _certificate.Loaded, _authorities?.Loaded ?? [], _lists?.Loaded, previous, saved);
+        new(_settings, _certificate.Loaded, _authorities?.Loaded ?? [], _revocationLists?.Loaded, previous, saved);
 
     private void Apply(RevokedCertificates? saved)
     {
@@ -150,7 +151,7 @@ internal sealed class PortTls : IDisposable
     {
         public void CloseIfRevoked()
         {
-            if (port._loaded.Rules.CheckRevocation(chain) is { } refusal && port._connections.TryRemove(this, out _)) close(refusal);
+            if (port._loaded.Rules.CheckRevocation(chain) is { } rejection && port._connections.TryRemove(this, out _)) close(rejection);
         }
 
         public void Dispose() => port._connections.TryRemove(this, out _);

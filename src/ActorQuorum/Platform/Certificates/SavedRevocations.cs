@@ -33,7 +33,7 @@ internal sealed class SavedRevocations(string path)
         {
             using (var file = PrivateFiles.Open($"{path}.tmp", FileMode.Create, FileShare.None))
             {
-                file.Write([.. loaded.Lists.SelectMany(lists => lists.Encode())]);
+                file.Write([.. loaded.RevocationLists.SelectMany(lists => lists.Encode())]);
                 file.Flush(flushToDisk: true);
             }
 

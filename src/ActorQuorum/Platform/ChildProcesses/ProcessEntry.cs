@@ -45,7 +45,7 @@ internal sealed partial record ProcessEntry(int Id, int Parent, int Session, lon
     public bool IsDaemon(ProcessEntry ancestor) => Session != ancestor.Session || (IgnoresHangup && !ancestor.IgnoresHangup);
 
     /// <summary>Whether the process was started with this environment variable.</summary>
-    public bool HasVariable(string name, string value) =>
+    public bool HasEnvironmentVariable(string name, string value) =>
         ReadFile($"/proc/{Id}/environ", MaxEnvironmentBytes).Contains($"{name}={value}\0", StringComparison.Ordinal);
 
     private static ProcessEntry? Read(string name)

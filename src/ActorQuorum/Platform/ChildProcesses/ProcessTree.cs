@@ -7,8 +7,10 @@ namespace ActorQuorum.Platform.ChildProcesses;
 /// running. It works only where <see cref="ProcessEntry.IsSupported"/> is true.
 /// </summary>
 /// <param name="isRoot">Selects the processes whose descendants belong to the tree. It must select only what this process started.</param>
-/// <param name="isWork">Selects the processes of the tree that must terminate. The others are neither signalled nor waited for.</param>
-internal sealed class ProcessTree(Func<ProcessEntry, bool> isRoot, Func<ProcessEntry, bool> isWork)
+/// <param name="mustTerminate">
+/// Selects the processes of the tree that must terminate. The others are neither signalled nor waited for.
+/// </param>
+internal sealed class ProcessTree(Func<ProcessEntry, bool> isRoot, Func<ProcessEntry, bool> mustTerminate)
 {
     private static readonly TimeSpan s_pollInterval = TimeSpan.FromMilliseconds(20);
 
@@ -19,7 +21,7 @@ internal sealed class ProcessTree(Func<ProcessEntry, bool> isRoot, Func<ProcessE
     private HashSet<(int Id, long StartTime)> _members = [];
 
     /// <summary>Runs before each scan of the processes.</summary>
-    public Action? BeforeSearch { get; init; }
+    public Action? BeforeScan { get; init; }
 
     /// <summary>Sends a signal to the processes.</summary>
     /// <returns>The number of processes that were signalled.</returns>
@@ -61,7 +63,7 @@ internal sealed class ProcessTree(Func<ProcessEntry, bool> isRoot, Func<ProcessE
     /// <summary>Lists parents before their children, so that a script is signalled before it can react to a child's exit.</summary>
     private List<ProcessEntry> Find()
     {
-        BeforeSearch?.Invoke();
+        BeforeScan?.Invoke();
         var all = ProcessEntry.ReadAll();
         var children = all.ToLookup(process => process.Parent);
         var found = all.FindAll(process => _members.Contains((process.Id, process.StartTime)) || isRoot(process));
@@ -72,6 +74,6 @@ internal sealed class ProcessTree(Func<ProcessEntry, bool> isRoot, Func<ProcessE
                 if (child.StartTime >= found[i].StartTime && _members.Add((child.Id, child.StartTime))) found.Add(child);
         }
 
-        return [.. found.Where(isWork).OrderBy(process => process.StartTime).ThenBy(process => process.Id)];
+        return [.. found.Where(mustTerminate).OrderBy(process => process.StartTime).ThenBy(process => process.Id)];
     }
 }

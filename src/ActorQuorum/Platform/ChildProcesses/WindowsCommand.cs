@@ -17,7 +17,7 @@ internal sealed partial class WindowsCommand(IReadOnlyList<string> folders, stri
 
     private static readonly string[] s_extensions = [".com", ".exe", ".bat", ".cmd", ".ps1"];
 
-    private static readonly SearchValues<char> s_plain =
+    private static readonly SearchValues<char> s_safeCharacters =
         SearchValues.Create(@"abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_.:/\@+*?");
 
     /// <summary>Returns the start information for a command. On other systems, the command is used unchanged.</summary>
@@ -54,17 +54,18 @@ internal sealed partial class WindowsCommand(IReadOnlyList<string> folders, stri
         return found is null ? null : Path.GetFullPath(found);
     }
 
-    private static string QuoteIfNeeded(string word) => word.Length > 0 && !word.AsSpan().ContainsAnyExcept(s_plain) ? word : Quote(word);
+    private static string QuoteIfNeeded(string argument) =>
+        argument.Length > 0 && !argument.AsSpan().ContainsAnyExcept(s_safeCharacters) ? argument : Quote(argument);
 
     /// <summary>
     /// Quotes an argument for cmd.exe, to prevent command injection. Quotes protect all special characters except the percent sign, so each
     /// percent sign is followed by <c>%cd:~,%</c>, which expands to nothing and keeps it from starting an environment variable's name.
     /// </summary>
-    private static string Quote(string word)
+    private static string Quote(string argument)
     {
-        if (word.AsSpan().ContainsAny('\r', '\n'))
+        if (argument.AsSpan().ContainsAny('\r', '\n'))
             throw new Win32Exception(InvalidParameter, "a batch file cannot get an argument with a line break");
-        var text = BackslashesBeforeQuote().Replace(word, "$0$0").Replace("\"", "\"\"", StringComparison.Ordinal);
+        var text = BackslashesBeforeQuote().Replace(argument, "$0$0").Replace("\"", "\"\"", StringComparison.Ordinal);
         return $"\"{text.Replace("%", "%%cd:~,%", StringComparison.Ordinal)}\"";
     }
 

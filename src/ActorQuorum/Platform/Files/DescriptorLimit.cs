@@ -3,7 +3,8 @@ using System.Runtime.InteropServices;
 namespace ActorQuorum.Platform.Files;
 
 /// <summary>
-/// Reads this process's file descriptor limit and usage on Linux and macOS, for <see cref="DescriptorAccount"/>. Windows has no such limit.
+/// Reads this process's file descriptor limit and usage on Linux and macOS, for <see cref="FileDescriptorBudget"/>. Windows has no such
+/// limit.
 /// </summary>
 internal static partial class DescriptorLimit
 {

@@ -2,13 +2,13 @@ namespace ActorQuorum.Platform.Files;
 
 /// <summary>The file operations that the log and snapshots need, abstracted so that the simulator can inject disk faults.</summary>
 /// <remarks>
-/// If another program has a file open on Windows, calls wait and retry (see <see cref="HeldFiles"/>). Those that begin with "Try" never
-/// wait.
+/// If another program has a file open on Windows, calls wait and retry (see <see cref="LockedFileRetry"/>). Those that begin with "Try"
+/// never wait.
 /// </remarks>
 internal interface IFileSystem
 {
     /// <summary>The file descriptor budget that open files count toward.</summary>
-    DescriptorAccount Descriptors => DescriptorAccount.Unlimited;
+    FileDescriptorBudget Descriptors => FileDescriptorBudget.Unlimited;
 
     /// <summary>Durably creates <paramref name="directory"/> and its missing parents.</summary>
     void CreateDirectory(string directory);

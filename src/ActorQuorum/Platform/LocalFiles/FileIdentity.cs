@@ -20,10 +20,10 @@ internal sealed partial class FileIdentity(SafeFileHandle handle, string path)
 
     private static bool s_hasStatx = OperatingSystem.IsLinux();
 
-    private (ulong Device, ulong Inode) _own;
+    private (ulong Device, ulong Inode) _handleIdentity;
 
     /// <summary>Returns a number for the time at which a file was created, or null if the file system does not record it.</summary>
-    public static long? FindBirth(string path)
+    public static long? FindCreationTime(string path)
     {
         try
         {
@@ -42,14 +42,16 @@ internal sealed partial class FileIdentity(SafeFileHandle handle, string path)
     /// <inheritdoc cref="INamedFile.FindChange"/>
     public string? FindChange(long minLength)
     {
-        if (!s_hasStatx || !TryGetStatus(out var named)) return FindChangePortably(minLength);
-        if (_own != (named.Device, named.Inode))
+        if (!s_hasStatx || !TryGetStatus(out var pathStatus)) return FindChangePortably(minLength);
+        if (_handleIdentity != (pathStatus.Device, pathStatus.Inode))
         {
-            if (GetStatus(handle, "", EmptyPath, InodeAndSize, out var own) != 0) return FindChangePortably(minLength);
-            _own = (own.Device, own.Inode);
+            if (GetStatus(handle, "", EmptyPath, InodeAndSize, out var handleStatus) != 0) return FindChangePortably(minLength);
+            _handleIdentity = (handleStatus.Device, handleStatus.Inode);
         }
 
-        return _own != (named.Device, named.Inode) ? FileChange.Replaced : named.Size < minLength ? FileChange.Truncated : null;
+        return _handleIdentity != (pathStatus.Device, pathStatus.Inode) ? FileChange.Replaced : pathStatus.Size < minLength
+            ? FileChange.Truncated
+            : null;
     }
 
     /// <inheritdoc cref="INamedFile.FindChange"/>

@@ -86,7 +86,8 @@ internal sealed class LocalFile : IFile
 
     public void Trim()
     {
-        if (_isPreallocated) HeldFiles.Wait(_path, () => WindowsFiles.TryUse(() => RandomAccess.SetLength(_handle, Length)), Thread.Sleep);
+        if (_isPreallocated)
+            LockedFileRetry.Wait(_path, () => WindowsFiles.TryUse(() => RandomAccess.SetLength(_handle, Length)), Thread.Sleep);
         _isPreallocated = false;
     }
 

@@ -8,9 +8,9 @@ namespace ActorQuorum.Platform.LocalFiles;
 /// </summary>
 internal sealed class LocalFileSystem : IFileSystem
 {
-    public DescriptorAccount Descriptors => DescriptorAccount.Process;
+    public FileDescriptorBudget Descriptors => FileDescriptorBudget.Process;
 
-    public void CreateDirectory(string directory) => WholeFile.CreateDirectory(directory, isPrivate: true);
+    public void CreateDirectory(string directory) => AtomicFile.CreateDirectory(directory, isPrivate: true);
 
     public IReadOnlyList<string> ListDirectories(string directory) =>
         [.. Directory.EnumerateDirectories(directory).Select(path => Path.GetFileName(path)).Order(StringComparer.Ordinal)];
@@ -32,7 +32,7 @@ internal sealed class LocalFileSystem : IFileSystem
 
     public IFile OpenReadAtOnce(string path) => LocalFile.OpenRead(path);
 
-    public void Rename(string from, string to) => HeldFiles.Wait(to, () => TryRename(from, to), Thread.Sleep);
+    public void Rename(string from, string to) => LockedFileRetry.Wait(to, () => TryRename(from, to), Thread.Sleep);
 
     public bool TryRename(string from, string to)
     {
@@ -43,7 +43,7 @@ internal sealed class LocalFileSystem : IFileSystem
 
     public bool TryLink(string existing, string added) => PlatformCalls.TryLink(existing, added);
 
-    public void Delete(string path) => HeldFiles.Wait(path, () => TryDelete(path), Thread.Sleep);
+    public void Delete(string path) => LockedFileRetry.Wait(path, () => TryDelete(path), Thread.Sleep);
 
     public bool TryDelete(string path)
     {
@@ -52,7 +52,7 @@ internal sealed class LocalFileSystem : IFileSystem
             File.Delete(path);
             return true;
         }
-        catch (Exception e) when (OperatingSystem.IsWindows() && (WindowsFiles.IsShared(e) || e is UnauthorizedAccessException))
+        catch (Exception e) when (OperatingSystem.IsWindows() && (WindowsFiles.IsSharingViolation(e) || e is UnauthorizedAccessException))
         {
             // Windows denies access to a file that is mapped, or that is deleted but still open.
             return false;
@@ -72,7 +72,7 @@ internal sealed class LocalFileSystem : IFileSystem
         {
             file = PrivateFiles.Open(path, FileMode.OpenOrCreate, FileShare.None);
         }
-        catch (IOException refusal) when (WindowsFiles.IsShared(refusal) || PlatformCalls.IsHeldElsewhere(refusal.HResult))
+        catch (IOException failure) when (WindowsFiles.IsSharingViolation(failure) || PlatformCalls.IsHeldElsewhere(failure.HResult))
         {
             return null;
         }
@@ -96,7 +96,7 @@ internal sealed class LocalFileSystem : IFileSystem
     private static LocalFile OpenWhenFree(string path, Func<LocalFile> open)
     {
         LocalFile? file = null;
-        HeldFiles.Wait(path, () => WindowsFiles.TryUse(() => file = open()), Thread.Sleep);
+        LockedFileRetry.Wait(path, () => WindowsFiles.TryUse(() => file = open()), Thread.Sleep);
         return file!;
     }
 

@@ -21,7 +21,7 @@ internal static partial class WindowsFiles
     private const uint BackupSemantics = 0x02000000;
 
     /// <summary>Whether a call failed because the file is open or mapped elsewhere.</summary>
-    public static bool IsShared(Exception failure) =>
+    public static bool IsSharingViolation(Exception failure) =>
         failure is IOException { HResult: (ErrorResult | SharingViolation) or (ErrorResult | UserMappedFile) };
 
     /// <summary>Makes a call, and returns false if it fails because the file is open or mapped elsewhere.</summary>
@@ -32,7 +32,7 @@ internal static partial class WindowsFiles
             call();
             return true;
         }
-        catch (IOException e) when (IsShared(e))
+        catch (IOException e) when (IsSharingViolation(e))
         {
             return false;
         }

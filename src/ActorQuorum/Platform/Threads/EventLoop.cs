@@ -42,7 +42,7 @@ internal sealed class EventLoop(TimeProvider time, Action<Exception> onError) : 
 
     /// <summary>The actions that <see cref="RunAfterWork"/> has deferred until <see cref="EndLending"/>.</summary>
     [ThreadStatic]
-    private static Queue<Action>? s_afterLending;
+    private static Queue<Action>? s_deferredActions;
 
     private readonly ConcurrentQueue<IRunnable> _ready = new();
 
@@ -71,14 +71,14 @@ internal sealed class EventLoop(TimeProvider time, Action<Exception> onError) : 
         var loop = s_woken;
         (s_isLent, s_woken) = (false, null);
         loop?.Run(maxPasses: hasTime ? 1 : 0);
-        while (s_afterLending?.TryDequeue(out var action) == true) action();
+        while (s_deferredActions?.TryDequeue(out var action) == true) action();
     }
 
     /// <summary>Runs an action after the actors that this thread is running or is about to run, or at once if there are none.</summary>
     public static void RunAfterWork(Action action)
     {
         if (s_current is { } loop) loop.AfterPass(action);
-        else if (s_isLent) (s_afterLending ??= new()).Enqueue(action);
+        else if (s_isLent) (s_deferredActions ??= new()).Enqueue(action);
         else action();
     }
 

@@ -8,7 +8,7 @@ namespace ActorQuorum.Platform.Threads;
 internal readonly ref struct ThreadBatch(bool isOutermost)
 {
     [ThreadStatic]
-    private static Queue<Action>? s_after;
+    private static Queue<Action>? s_deferredActions;
 
     [ThreadStatic]
     private static bool s_isOpen;
@@ -23,7 +23,7 @@ internal readonly ref struct ThreadBatch(bool isOutermost)
     /// <summary>Runs an action at the end of this thread's batch. Returns false, and does nothing, if there is no batch.</summary>
     public static bool TryRunAfter(Action action)
     {
-        if (s_isOpen) (s_after ??= new()).Enqueue(action);
+        if (s_isOpen) (s_deferredActions ??= new()).Enqueue(action);
         return s_isOpen;
     }
 
@@ -31,6 +31,6 @@ internal readonly ref struct ThreadBatch(bool isOutermost)
     {
         if (!isOutermost) return;
         s_isOpen = false;
-        while (s_after?.TryDequeue(out var action) == true) action();
+        while (s_deferredActions?.TryDequeue(out var action) == true) action();
     }
 }

@@ -1,6 +1,6 @@
 namespace ActorQuorum.Platform.Turns;
 
-/// <summary>Aborts a read that has exceeded its cost limit. <see cref="ReadLanes"/> restarts it with a higher limit.</summary>
+/// <summary>Aborts a read that has exceeded its cost limit. <see cref="ReadScheduler"/> restarts it with a higher limit.</summary>
 #pragma warning disable CA1032, CA1064 // It never leaves the node.
 internal sealed class LongReadException(long steps) : Exception("The read needs a larger lane.")
 #pragma warning restore CA1032, CA1064
@@ -11,9 +11,9 @@ internal sealed class LongReadException(long steps) : Exception("The read needs 
 
 /// <summary>
 /// A thread-local scope that measures the cost of the current read, so that an expensive read can be moved off a shared thread to
-/// <see cref="ReadLanes"/>. Storage code reports its work in *steps*, each about one key, one block or 256 bytes. At the limit, a callback
-/// either raises the limit or aborts the read. Outside a scope, reporting has no effect, so writes and background maintenance can share
-/// code with reads.
+/// <see cref="ReadScheduler"/>. Storage code reports its work in *steps*, each about one key, one block or 256 bytes. At the limit, a
+/// callback either raises the limit or aborts the read. Outside a scope, reporting has no effect, so writes and background maintenance can
+/// share code with reads.
 /// </summary>
 internal readonly ref struct ReadMeter
 {
@@ -69,14 +69,14 @@ internal readonly ref struct ReadMeter
         Extend(t_spent + steps);
 
         // Still raise the limit in increments, between which the read can be paused or cancelled.
-        t_limit = Math.Min(t_limit, t_spent + ReadLanes.ShortSteps);
+        t_limit = Math.Min(t_limit, t_spent + ReadScheduler.ShortSteps);
     }
 
     /// <summary>Announces bytes that the read will probably process. A wrong guess can at most move the read off a shared thread.</summary>
     public static void GuessBytes(long sizeBytes) => Expect(Math.Min(sizeBytes / BytesPerStep, SharedSteps));
 
     /// <summary>Removes the limit for the rest of the read. Use it for work that has a small bound of its own.</summary>
-    public static void Excuse() => t_limit = long.MaxValue;
+    public static void RemoveLimit() => t_limit = long.MaxValue;
 
     public void Dispose()
     {

@@ -1,7 +1,7 @@
 namespace ActorQuorum.Platform.Turns;
 
 /// <summary>
-/// The client on whose behalf a read runs. <see cref="ReadLanes"/> uses it to share the reader threads fairly among connections, and
+/// The client on whose behalf a read runs. <see cref="ReadScheduler"/> uses it to share the reader threads fairly among connections, and
 /// records here how long the client's reads waited and ran.
 /// </summary>
 internal abstract class Requester
@@ -13,8 +13,8 @@ internal abstract class Requester
     public abstract object? Connection { get; }
 
     /// <summary>The total time that the reads have waited for a thread.</summary>
-    public TimeSpan Queued { get; set; }
+    public TimeSpan QueueTime { get; set; }
 
     /// <summary>The total time that the reads have run on their threads.</summary>
-    public TimeSpan Worked { get; set; }
+    public TimeSpan RunTime { get; set; }
 }

@@ -32,7 +32,7 @@ internal static class BatchEncoding
 
     public static int GetSize(Forward forward) =>
         SizeOf(forward.RequestId) + SizeOf((long)forward.Kind) + SizeOf(forward.Payload) + SizeOf(GetTicks(forward))
-        + SizeOf(forward.AnswersItself ? 1 : 0) + SizeOf(forward.Term) + NumberFieldSize(forward.Incarnation);
+        + SizeOf(forward.CompletesLocally ? 1 : 0) + SizeOf(forward.Term) + NumberFieldSize(forward.Incarnation);
 
     public static void Write(ref WireWriter writer, AppendEntries append, List<SharedPayload>? shared)
     {
@@ -60,7 +60,7 @@ internal static class BatchEncoding
         writer.Number(2, (long)forward.Kind);
         SharedPayload.Write(ref writer, 3, forward.Payload, shared);
         writer.Number(4, GetTicks(forward));
-        writer.Number(5, forward.AnswersItself ? 1L : 0);
+        writer.Number(5, forward.CompletesLocally ? 1L : 0);
         writer.Number(6, forward.Term);
         writer.Number(7, forward.Incarnation);
     }
@@ -89,7 +89,7 @@ internal static class BatchEncoding
             }
         }
 
-        ThrowIfDamaged(reader);
+        ThrowIfMalformed(reader);
         var entries = ReadEntries(body, count, term, previousIndex, Math.Max(1, previousTerm));
         return new(group, header.From, header.To, term, header.Incarnation, previousIndex, previousTerm, entries, commitIndex)
         {
@@ -130,15 +130,16 @@ internal static class BatchEncoding
             }
         }
 
-        ThrowIfDamaged(reader);
+        ThrowIfMalformed(reader);
         return ticks <= (ulong)TimeoutLimit.Ticks
-            ? new(id, kind, payload.ToArray(), new((long)ticks)) { AnswersItself = answersItself, Term = term, Incarnation = incarnation }
+            ? new(
+                id, kind, payload.ToArray(), new((long)ticks)) { CompletesLocally = answersItself, Term = term, Incarnation = incarnation }
             : throw new MalformedMessageException($"a timeout of {ticks} ticks exceeds {TimeoutLimit}");
     }
 
-    public static void ThrowIfDamaged(in WireReader reader)
+    public static void ThrowIfMalformed(in WireReader reader)
     {
-        if (reader.IsDamaged) throw new MalformedMessageException("it is not valid protobuf");
+        if (reader.IsMalformed) throw new MalformedMessageException("it is not valid protobuf");
     }
 
     private static ImmutableArray<Entry> ReadEntries(ReadOnlyMemory<byte> body, int count, long term, long lastIndex, long lastTerm)
@@ -177,7 +178,7 @@ internal static class BatchEncoding
             }
         }
 
-        ThrowIfDamaged(reader);
+        ThrowIfMalformed(reader);
         return new(index, term, kind, payload);
     }
 

@@ -58,7 +58,7 @@ internal static partial class MessageEncoding
         Group(m.Group), header.From, header.To, Number(m.Term), header.Incarnation, Number(m.Round), m.CanVote)
     {
         Session = Number(m.Session),
-        Trouble = ToTrouble(m.Trouble),
+        Trouble = ToHealthIssue(m.Trouble),
         Candidacy = m.Candidacy is { } candidacy ? FromWire(candidacy) : null,
     };
 
@@ -72,7 +72,7 @@ internal static partial class MessageEncoding
     public static int ToPriority(uint number) => (int)Math.Min(number, int.MaxValue);
 
     /// <summary>Ignores a kind of health issue that only a later release knows.</summary>
-    private static MemberTrouble ToTrouble(uint number) => number <= (uint)MemberTrouble.Superseded ? (MemberTrouble)number : default;
+    private static MemberTrouble ToHealthIssue(uint number) => number <= (uint)MemberTrouble.Superseded ? (MemberTrouble)number : default;
 
     private static RequestVote FromWire(Wire.RequestVote m, in MessageHeader header) => new(
         Group(m.Group), header.From, header.To, Number(m.Term), header.Incarnation,

@@ -49,7 +49,7 @@ internal static partial class MessageEncoding
             }
         }
 
-        BatchEncoding.ThrowIfDamaged(reader);
+        BatchEncoding.ThrowIfMalformed(reader);
         return new([.. forwards], [.. replies]);
     }
 

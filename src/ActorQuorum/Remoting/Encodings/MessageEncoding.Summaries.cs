@@ -34,8 +34,8 @@ internal static partial class MessageEncoding
             StateQuotaBytes = Math.Min((ulong)summary.StateQuotaBytes, NumberLimit - 1),
             ValueBytes = (ulong)summary.ValueBytes,
             DiskQuotaBytes = Math.Min((ulong)summary.DiskQuotaBytes, NumberLimit - 1),
-            DamagedValues = (ulong)summary.DamagedValues,
-            HealedValues = (ulong)summary.HealedValues,
+            DamagedValues = (ulong)summary.CorruptValues,
+            HealedValues = (ulong)summary.RepairedValues,
             PurgedRevision = (ulong)summary.PurgedRevision,
             Revision = (ulong)summary.Revision,
             Requests = (ulong)summary.Requests,
@@ -48,13 +48,13 @@ internal static partial class MessageEncoding
 
     private static Wire.Problem ToWire(MemberProblem problem) => new()
     {
-        Kind = problem.Kind, Description = Shorten(problem.Description), Remedy = Shorten(problem.Remedy), IsWarning = problem.IsWarning,
+        Kind = problem.Kind, Description = Truncate(problem.Description), Remedy = Truncate(problem.Remedy), IsWarning = problem.IsWarning,
     };
 
     private static MemberProblem FromWire(Wire.Problem m) =>
-        new(MemberId.None, Shorten(m.Kind), Shorten(m.Description), Shorten(m.Remedy)) { IsWarning = m.IsWarning };
+        new(MemberId.None, Truncate(m.Kind), Truncate(m.Description), Truncate(m.Remedy)) { IsWarning = m.IsWarning };
 
-    private static string Shorten(string text) =>
+    private static string Truncate(string text) =>
         text.Length <= PeerSummary.MaxProblemLength ? text : text[..(PeerSummary.MaxProblemLength - 1)] + "…";
 
     private static Wire.Election ToWire(ElectionRecord election) => new()
@@ -82,7 +82,7 @@ internal static partial class MessageEncoding
             Term = Number(m.Term),
             Leader = new(m.Leader),
             CanVote = m.CanVote,
-            Trouble = ToTrouble(m.Trouble),
+            Trouble = ToHealthIssue(m.Trouble),
             CommitIndex = Number(m.CommitIndex),
             AppliedIndex = Number(m.AppliedIndex),
             Uptime = Duration(m.UptimeMs),
@@ -91,8 +91,8 @@ internal static partial class MessageEncoding
             StateQuotaBytes = Number(m.StateQuotaBytes),
             ValueBytes = Number(m.ValueBytes),
             DiskQuotaBytes = Number(m.DiskQuotaBytes),
-            DamagedValues = Number(m.DamagedValues),
-            HealedValues = Number(m.HealedValues),
+            CorruptValues = Number(m.DamagedValues),
+            RepairedValues = Number(m.HealedValues),
             PurgedRevision = Number(m.PurgedRevision),
             Revision = Number(m.Revision),
             Requests = Number(m.Requests),

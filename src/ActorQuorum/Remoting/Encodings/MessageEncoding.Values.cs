@@ -66,7 +66,7 @@ internal static partial class MessageEncoding
     private static RangeVersion FromWire(Wire.RangeVersion m) =>
         new(m.Key.Memory, Number(m.Revision), Number(m.CreateRevision), Number(m.Version), m.Lease, m.Value.Memory);
 
-    private static WritePace FromWire(Wire.WritePace m) => new(Math.Max(1, Saturate(m.WriteBytes)), Saturate(m.DeleteBytes));
+    private static WriteRateLimits FromWire(Wire.WritePace m) => new(Math.Max(1, Saturate(m.WriteBytes)), Saturate(m.DeleteBytes));
 
     private static long Saturate(ulong number) => long.CreateSaturating(number);
 

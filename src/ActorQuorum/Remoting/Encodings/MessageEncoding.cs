@@ -70,7 +70,7 @@ internal static partial class MessageEncoding
         SnapshotBase => "BS",
         IndexRangeRequest => "IW",
         IndexRangeReply => "IT",
-        WritePace => "WP",
+        WriteRateLimits => "WP",
         Ballot => "BA",
         Greeting => "HI",
         _ => throw Unsendable(message),
@@ -228,7 +228,7 @@ internal static partial class MessageEncoding
             Bytes = (ulong)limit.Bytes, KeyQuota = (ulong)limit.KeyQuotaBytes, StoreQuota = (ulong)limit.StoreQuotaBytes,
             WholeBytes = (ulong)limit.WholeBytes, Version = limit.Version, ClockMs = (ulong)limit.ClockMs,
         },
-        WritePace(var writes, var deletes) => new Wire.WritePace { WriteBytes = (ulong)writes, DeleteBytes = (ulong)deletes },
+        WriteRateLimits(var writes, var deletes) => new Wire.WritePace { WriteBytes = (ulong)writes, DeleteBytes = (ulong)deletes },
         DigestRequest m => new Wire.DigestRequest
         {
             Number = (ulong)m.Number, Index = (ulong)m.Index, Revision = (ulong)m.Revision,

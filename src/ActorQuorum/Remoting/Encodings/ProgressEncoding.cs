@@ -79,7 +79,7 @@ internal static class ProgressEncoding
             }
         }
 
-        BatchEncoding.ThrowIfDamaged(reader);
+        BatchEncoding.ThrowIfMalformed(reader);
         return new(group, header.From, header.To, term, header.Incarnation, isSuccess, matchIndex, hintIndex, hintTerm, canVote)
         {
             Session = session,
@@ -112,7 +112,7 @@ internal static class ProgressEncoding
             }
         }
 
-        BatchEncoding.ThrowIfDamaged(reader);
+        BatchEncoding.ThrowIfMalformed(reader);
         return new(group, header.From, header.To, term, header.Incarnation, commitIndex, round)
         {
             Session = session, Founding = founding, CommitTerm = commitTerm, KnownIncarnation = knownIncarnation, Priority = priority,

@@ -53,7 +53,7 @@ internal sealed class OutboundLane(Address peer, PeerTraffic traffic)
     public static byte[] Serialize(PeerEnvelope envelope)
     {
         var message = MessageEncoding.Measure(envelope.Header, envelope.Message);
-        envelope.Lane?.Count(message, isOnLane: false);
+        envelope.Lane?.RecordSent(message, isOnLane: false);
 
         // Store the envelope without its message, so that the thread does not keep the message in memory.
         s_serialized = envelope with { Message = Greeting.Instance };
@@ -77,7 +77,7 @@ internal sealed class OutboundLane(Address peer, PeerTraffic traffic)
             var sized = MessageEncoding.Measure(header, message);
             if (connection.TryWrite(new(receiver.Recipient, sized)))
             {
-                Count(sized, isOnLane: true);
+                RecordSent(sized, isOnLane: true);
                 return;
             }
         }
@@ -89,7 +89,7 @@ internal sealed class OutboundLane(Address peer, PeerTraffic traffic)
         }
     }
 
-    private void Count(in SizedMessage message, bool isOnLane)
+    private void RecordSent(in SizedMessage message, bool isOnLane)
     {
         traffic.RecordSent(message.SizeBytes);
         traffic.RecordPath(isOnLane);

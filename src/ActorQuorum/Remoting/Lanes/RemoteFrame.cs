@@ -117,7 +117,7 @@ internal readonly struct RemoteFrame
         if (!reader.Next() || reader.Tag != WireReader.MakeTag(number, WireType.Length)) return false;
         content = reader.Bytes(fields);
         fields = fields[reader.Position..];
-        return !reader.IsDamaged;
+        return !reader.IsMalformed;
     }
 
     private static bool TrySkipSerializer(ref ReadOnlyMemory<byte> fields)

@@ -42,7 +42,7 @@ internal sealed record Forward(long RequestId, RequestKind Kind, ReadOnlyMemory<
     /// Whether the follower completes the request itself when it applies the command's entry, and so needs no reply if the command succeeds
     /// with an empty result. A reply does no harm.
     /// </summary>
-    public bool AnswersItself { get; init; }
+    public bool CompletesLocally { get; init; }
 
     /// <summary>
     /// The follower's term if this query also counts as its confirmation of the leader for ReadIndex (see <see cref="ReadWitness"/>).

@@ -55,10 +55,10 @@ internal sealed record PeerSummary
     public long DiskQuotaBytes { get; init; }
 
     /// <summary>How often a corrupt value was found since startup.</summary>
-    public long DamagedValues { get; init; }
+    public long CorruptValues { get; init; }
 
     /// <summary>The number of corrupt values that were repaired since startup.</summary>
-    public long HealedValues { get; init; }
+    public long RepairedValues { get; init; }
 
     /// <summary>Journal data that was deleted before this revision has been purged from the member's files. Zero after a start.</summary>
     public long PurgedRevision { get; init; }

@@ -14,14 +14,14 @@ internal abstract class RefusingSerializer(ExtendedActorSystem system, int id, s
 {
     public override int Identifier => id;
 
-    public override string Manifest(object o) => throw Refusal(o);
+    public override string Manifest(object o) => throw CreateException(o);
 
-    public override byte[] ToBinary(object obj) => throw Refusal(obj);
+    public override byte[] ToBinary(object obj) => throw CreateException(obj);
 
     public override object FromBinary(byte[] bytes, string manifest) => throw new RefusedException(
         $"Akka's {name} serializer (number {id}) is turned off, because members do not use it");
 
-    private RefusedException Refusal(object o) => new(
+    private RefusedException CreateException(object o) => new(
         $"a {o?.GetType().FullName} cannot be sent: Akka's {name} serializer is turned off. "
         + "Bind the type to your own serializer (akka.actor.serialization-bindings).");
 }

@@ -76,7 +76,7 @@ internal sealed class FrameBuffer(Stream stream) : IDisposable
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
     public async ValueTask<bool> FillAsync(CancellationToken cancellationToken = default)
     {
-        MakeRoom();
+        PrepareBuffer();
         var count = await stream.ReadAsync(_buffer.AsMemory(_end), cancellationToken).ConfigureAwait(false);
         _end += count;
         return count > 0;
@@ -85,7 +85,7 @@ internal sealed class FrameBuffer(Stream stream) : IDisposable
     /// <summary>Like <see cref="FillAsync"/>, but blocks the calling thread instead of using the thread pool.</summary>
     public bool Fill()
     {
-        MakeRoom();
+        PrepareBuffer();
         var count = stream.Read(_buffer, _end, _buffer.Length - _end);
         _end += count;
         return count > 0;
@@ -101,7 +101,7 @@ internal sealed class FrameBuffer(Stream stream) : IDisposable
     /// <summary>
     /// Grows or shrinks the buffer. Its size depends on the bytes actually received, never on a length that the peer claims.
     /// </summary>
-    private void MakeRoom()
+    private void PrepareBuffer()
     {
         var waiting = _end - _start;
         var size = Math.Max(InitialBytes, (int)BitOperations.RoundUpToPowerOf2((uint)waiting + (InitialBytes / 2)));

@@ -9,7 +9,7 @@ namespace ActorQuorum.Remoting.Sockets;
 internal sealed class InboundLoad(int messageLimit, long byteLimit) : Setup
 {
     private readonly Lock _gate = new();
-    private TaskCompletionSource? _room;
+    private TaskCompletionSource? _capacityAvailable;
     private long _messages;
     private long _bytes;
 
@@ -29,36 +29,36 @@ internal sealed class InboundLoad(int messageLimit, long byteLimit) : Setup
     {
         Interlocked.Decrement(ref _messages);
         Interlocked.Add(ref _bytes, -sizeBytes);
-        if (Volatile.Read(ref _room) is not null && HasRoom) Release();
+        if (Volatile.Read(ref _capacityAvailable) is not null && IsBelowLowWatermark) Release();
     }
 
     /// <summary>
     /// Completes immediately if no limit is reached. Otherwise, waits until both counts have dropped to half their limits.
     /// </summary>
-    public Task WaitForRoomAsync()
+    public Task WaitForCapacityAsync()
     {
         if (!IsFull) return Task.CompletedTask;
-        Task room;
+        Task capacityAvailable;
         lock (_gate)
         {
-            _room ??= new(TaskCreationOptions.RunContinuationsAsynchronously);
-            room = _room.Task;
+            _capacityAvailable ??= new(TaskCreationOptions.RunContinuationsAsynchronously);
+            capacityAvailable = _capacityAvailable.Task;
         }
 
         // Check again, because the last message may have been dequeued before _room was set.
         Interlocked.MemoryBarrier();
-        if (HasRoom) Release();
-        return room;
+        if (IsBelowLowWatermark) Release();
+        return capacityAvailable;
     }
 
-    private bool HasRoom => Messages <= messageLimit / 2 && Bytes <= byteLimit / 2;
+    private bool IsBelowLowWatermark => Messages <= messageLimit / 2 && Bytes <= byteLimit / 2;
 
     private void Release()
     {
         lock (_gate)
         {
-            _room?.TrySetResult();
-            _room = null;
+            _capacityAvailable?.TrySetResult();
+            _capacityAvailable = null;
         }
     }
 }

@@ -32,7 +32,7 @@ internal sealed class PeerAdmission : IExtension
 
     public Func<string?> GetLeaderHost { get; set; } = static () => null;
 
-    public Func<MemberNotice?> GetNotice { get; set; } = static () => null;
+    public Func<MembershipAnnouncement?> GetNotice { get; set; } = static () => null;
 
     public static PeerAdmission Get(ActorSystem system) => system.WithExtension<PeerAdmission, Provider>();
 

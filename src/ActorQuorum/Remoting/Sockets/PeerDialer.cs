@@ -16,10 +16,10 @@ namespace ActorQuorum.Remoting.Sockets;
 /// to resolve the host name, connect and complete the TLS handshake. An open connection is closed when its host name starts resolving to
 /// another address.
 /// </summary>
-internal sealed class PeerDialer(SocketTransport transport, PortTls? files, CancellationToken stopping)
+internal sealed class PeerDialer(SocketTransport transport, PortTls? portTls, CancellationToken stopping)
 {
     private readonly DialBackoff _backoff = new(TimeProvider.System);
-    private readonly PeerNames _names = new(address => address.ResolveAsync(CancellationToken.None));
+    private readonly PeerHostResolver _resolver = new(address => address.ResolveAsync(CancellationToken.None));
     private int _dials;
 
     /// <inheritdoc cref="DialBackoff.Reset"/>
@@ -47,48 +47,49 @@ internal sealed class PeerDialer(SocketTransport transport, PortTls? files, Canc
         var at = new HostAndPort(remote.Host.Trim('[', ']'), remote.Port ?? 0);
         using var timeout = CancellationTokenSource.CreateLinkedTokenSource(stopping);
         timeout.CancelAfter(options.ConnectTimeout);
-        var resolved = await _names.ResolveAsync(at, timeout.Token).ConfigureAwait(false);
+        var resolved = await _resolver.ResolveAsync(at, timeout.Token).ConfigureAwait(false);
         var attempt = Interlocked.Increment(ref _dials) & int.MaxValue;
         var socket = await PeerSockets.DialAsync(at, resolved, attempt, options.StallTimeout, timeout.Token).ConfigureAwait(false);
-        var reached = at.HasName ? (socket.RemoteEndPoint as IPEndPoint)?.Address : null;
+        var connectedAddress = at.HasName ? (socket.RemoteEndPoint as IPEndPoint)?.Address : null;
         await PollingThread.LeaveAsync();
         var network = new HandshakeStream(socket);
         Stream stream = network;
-        var verdict = new CertificateVerdict(Refusal: null);
+        var verdict = new CertificateVerdict(Rejection: null);
         try
         {
-            if (files is not null)
+            if (portTls is not null)
             {
                 var sslStream = new SslStream(stream);
                 stream = sslStream;
-                var loaded = await files.RefreshAsync().ConfigureAwait(false);
+                var loaded = await portTls.RefreshAsync().ConfigureAwait(false);
                 var tls = PeerTls.CreateClientOptions(loaded, at.Host, result => verdict = result);
                 await sslStream.AuthenticateAsClientAsync(tls, timeout.Token).ConfigureAwait(false);
             }
 
             network.IsEstablished = true;
-            var association = transport.Open(stream, new FrameBuffer(stream), remote, verdict.Chain, reached);
-            if (reached is not null) _ = FollowNameAsync(association, at, reached);
+            var association = transport.Open(stream, new FrameBuffer(stream), remote, verdict.Chain, connectedAddress);
+            if (connectedAddress is not null) _ = CloseOnAddressChangeAsync(association, at, connectedAddress);
             return association;
         }
         catch (Exception cause)
         {
             await stream.DisposeAsync().ConfigureAwait(false);
-            var problem = $"the TLS handshake failed ({verdict.Refusal ?? cause.Message.TrimEnd('.')}).";
-            var where = reached is null ? $"{at}" : $"{at} ({reached})";
+            var problem = $"the TLS handshake failed ({verdict.Rejection ?? cause.Message.TrimEnd('.')}).";
+            var where = connectedAddress is null ? $"{at}" : $"{at} ({connectedAddress})";
             if (cause is AuthenticationException)
                 transport.Warn($"dial {at}", remote, $"Cannot connect to {where}: {problem}", LogThrottle.ForeignPeriods);
             throw new InvalidAssociationException(problem, cause);
         }
     }
 
-    private async Task FollowNameAsync(SocketAssociation association, HostAndPort at, IPAddress reached)
+    private async Task CloseOnAddressChangeAsync(SocketAssociation association, HostAndPort at, IPAddress connectedAddress)
     {
         var interval = transport.Options.NameCheckInterval;
-        if (await _names.WaitForMoveAsync(at, reached, interval, association.Closed).ConfigureAwait(false) is not { } current) return;
+        if (await _resolver.WaitForMoveAsync(at, connectedAddress, interval, association.Closed).ConfigureAwait(false) is not { } current)
+            return;
         transport.Warn(
             "moved", association.RemoteAddress,
-            $"{at.Host} now resolves to {string.Join(", ", current.AsEnumerable())} instead of {reached}. Connecting again.");
+            $"{at.Host} now resolves to {string.Join(", ", current.AsEnumerable())} instead of {connectedAddress}. Connecting again.");
         association.Close(DisassociateInfo.Unknown);
     }
 }
@@ -154,7 +155,7 @@ internal sealed class DialBackoff(TimeProvider time)
 /// <summary>
 /// Resolves the host names of other members. A result is used for only one connection attempt, because addresses can change.
 /// </summary>
-internal sealed class PeerNames(Func<HostAndPort, Task<IPAddress[]>> resolve)
+internal sealed class PeerHostResolver(Func<HostAndPort, Task<IPAddress[]>> resolve)
 {
     private const int MaxLookups = 1024;
 

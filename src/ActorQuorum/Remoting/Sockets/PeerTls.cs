@@ -64,8 +64,8 @@ internal static class PeerTls
         CertificateChainPolicy = CertificateFile.CreatePolicy(tls.Authorities),
         RemoteCertificateValidationCallback = (_, certificate, chain, errors) =>
         {
-            var verdict = tls.JudgeMember(certificate, chain);
-            if (verdict.Refusal is null && errors.HasFlag(SslPolicyErrors.RemoteCertificateNameMismatch))
+            var verdict = tls.ValidateMember(certificate, chain);
+            if (verdict.Rejection is null && errors.HasFlag(SslPolicyErrors.RemoteCertificateNameMismatch))
                 verdict = new($"its certificate is not valid for {host}");
             return IsAccepted(verdict, report);
         },
@@ -80,7 +80,7 @@ internal static class PeerTls
         EnabledSslProtocols = tls.Handshake.Protocols,
         CipherSuitesPolicy = tls.Handshake.Suites,
         CertificateChainPolicy = CertificateFile.CreatePolicy(tls.Authorities),
-        RemoteCertificateValidationCallback = (_, certificate, chain, _) => IsAccepted(tls.JudgeMember(certificate, chain), report),
+        RemoteCertificateValidationCallback = (_, certificate, chain, _) => IsAccepted(tls.ValidateMember(certificate, chain), report),
     };
 
     private static InvalidOperationException Invalid(string key, string problem) => new($"{Section}.{key} {problem}");
@@ -93,7 +93,7 @@ internal static class PeerTls
     private static bool IsAccepted(CertificateVerdict verdict, Action<CertificateVerdict> report)
     {
         report(verdict);
-        return verdict.Refusal is null;
+        return verdict.Rejection is null;
     }
 
     private static FileSetting? FindFile(Config config, string key) =>

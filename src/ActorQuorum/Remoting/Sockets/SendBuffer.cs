@@ -24,7 +24,7 @@ internal sealed class SendBuffer
     private int _start;
     private int _end;
 
-    public int Count { get; private set; }
+    public int SizeBytes { get; private set; }
 
     public int Frames { get; private set; }
 
@@ -44,8 +44,8 @@ internal sealed class SendBuffer
     {
         var sizeBytes = frame.SizeBytes;
         BeginFrame(sizeBytes);
-        var room = GetRoom();
-        if (sizeBytes <= room.Length) _end += frame.WriteTo(room);
+        var free = GetFreeSpan();
+        if (sizeBytes <= free.Length) _end += frame.WriteTo(free);
         else AppendInParts(frame);
     }
 
@@ -56,7 +56,7 @@ internal sealed class SendBuffer
 
     private void Clear(int keptArrays)
     {
-        Count = 0;
+        SizeBytes = 0;
         Frames = 0;
         _start = 0;
         _end = 0;
@@ -73,7 +73,7 @@ internal sealed class SendBuffer
         Span<byte> prefix = stackalloc byte[FrameBuffer.PrefixBytes];
         BinaryPrimitives.WriteUInt32LittleEndian(prefix, (uint)sizeBytes);
         Append(prefix);
-        Count += prefix.Length + sizeBytes;
+        SizeBytes += prefix.Length + sizeBytes;
         Frames++;
     }
 
@@ -115,7 +115,7 @@ internal sealed class SendBuffer
     }
 
     /// <summary>Returns the free part of the last array. It is never empty.</summary>
-    private Span<byte> GetRoom()
+    private Span<byte> GetFreeSpan()
     {
         if (_arrays.Count == 0 || _end == SliceBytes)
         {
@@ -132,9 +132,9 @@ internal sealed class SendBuffer
     {
         while (!bytes.IsEmpty)
         {
-            var room = GetRoom();
-            var length = Math.Min(bytes.Length, room.Length);
-            bytes[..length].CopyTo(room);
+            var free = GetFreeSpan();
+            var length = Math.Min(bytes.Length, free.Length);
+            bytes[..length].CopyTo(free);
             bytes = bytes[length..];
             _end += length;
         }

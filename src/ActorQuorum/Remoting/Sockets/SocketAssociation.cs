@@ -60,7 +60,7 @@ internal sealed class SocketAssociation : AssociationHandle, ILaneConnection
     {
         get
         {
-            lock (_gate) return new(_waiting.Frames + _sending.Frames, (long)_waiting.Count + _sending.Count);
+            lock (_gate) return new(_waiting.Frames + _sending.Frames, (long)_waiting.SizeBytes + _sending.SizeBytes);
         }
     }
 
@@ -69,32 +69,32 @@ internal sealed class SocketAssociation : AssociationHandle, ILaneConnection
 
     public override bool Write(ByteString payload)
     {
-        bool hasRoom;
+        bool fits;
         lock (_gate)
         {
             if (_isClosing || _isClosed) return false;
-            hasRoom = HasRoomFor(payload.Length);
-            if (hasRoom) _waiting.AppendFrame(payload.Span);
+            fits = CanQueue(payload.Length);
+            if (fits) _waiting.AppendFrame(payload.Span);
             _hasWritten = true;
         }
 
-        EndWrite(hasRoom);
-        if (hasRoom && _transport.Lanes.AreEnabled) OutboundLane.OnWritten(this, payload.Memory);
-        return hasRoom;
+        EndWrite(fits);
+        if (fits && _transport.Lanes.AreEnabled) OutboundLane.OnWritten(this, payload.Memory);
+        return fits;
     }
 
     public bool TryWrite(in RemoteFrame frame)
     {
-        bool hasRoom;
+        bool fits;
         lock (_gate)
         {
             if (_isClosing || _isClosed) return false;
-            hasRoom = HasRoomFor(frame.SizeBytes);
-            if (hasRoom) _waiting.AppendFrame(frame);
+            fits = CanQueue(frame.SizeBytes);
+            if (fits) _waiting.AppendFrame(frame);
         }
 
-        EndWrite(hasRoom);
-        return hasRoom;
+        EndWrite(fits);
+        return fits;
     }
 
     [Obsolete("Akka.Remote marks this method as obsolete, but still calls it.")]
@@ -106,7 +106,7 @@ internal sealed class SocketAssociation : AssociationHandle, ILaneConnection
         lock (_gate)
         {
             _isClosing = true;
-            if (_isSending || _waiting.Count > 0) return;
+            if (_isSending || _waiting.SizeBytes > 0) return;
         }
 
         Close(DisassociateInfo.Unknown);
@@ -123,7 +123,7 @@ internal sealed class SocketAssociation : AssociationHandle, ILaneConnection
         }
 
         _stream.Dispose();
-        _transport.Forget(this);
+        _transport.OnClosed(this);
         _closed.SetResult();
         ReadHandlerSource.Task.ContinueWith(
             reader => reader.Result.Notify(new Disassociated(info)),
@@ -141,7 +141,7 @@ internal sealed class SocketAssociation : AssociationHandle, ILaneConnection
         lock (_gate)
         {
             // The peer expects Akka's handshake as the first frame.
-            if (!_hasWritten || _isClosing || _isClosed || !HasRoomFor(0)) return false;
+            if (!_hasWritten || _isClosing || _isClosed || !CanQueue(0)) return false;
             _waiting.AppendFrame(frame);
         }
 
@@ -154,11 +154,11 @@ internal sealed class SocketAssociation : AssociationHandle, ILaneConnection
 
     public override int GetHashCode() => RuntimeHelpers.GetHashCode(this);
 
-    private bool HasRoomFor(int sizeBytes) => sizeBytes <= _transport.Options.SendQueueBytes - _waiting.Count;
+    private bool CanQueue(int sizeBytes) => sizeBytes <= _transport.Options.SendQueueBytes - _waiting.SizeBytes;
 
-    private void EndWrite(bool hadRoom)
+    private void EndWrite(bool wasQueued)
     {
-        if (hadRoom) ScheduleFlush();
+        if (wasQueued) ScheduleFlush();
         else Fail("queue", $"more than {_transport.Options.SendQueueBytes} bytes are queued for it");
     }
 
@@ -228,7 +228,7 @@ internal sealed class SocketAssociation : AssociationHandle, ILaneConnection
         lock (_gate)
         {
             _sending.Clear();
-            if (_waiting.Count > 0 && !_isClosed)
+            if (_waiting.SizeBytes > 0 && !_isClosed)
             {
                 (_waiting, _sending) = (_sending, _waiting);
                 return true;

@@ -23,7 +23,7 @@ internal sealed class SocketReader(
     private readonly PeerAdmission _admission = PeerAdmission.Get(transport.System);
     private long _reportedAt;
     private bool _hasDelivered;
-    private MemberNotice? _sentNotice;
+    private MembershipAnnouncement? _sentNotice;
 
     /// <summary>Returns when the peer has closed the connection.</summary>
     public Task RunAsync() => PollingThread.IsInUse
@@ -35,7 +35,7 @@ internal sealed class SocketReader(
         for (var readsWithoutWait = 0; ;)
         {
             Deliver();
-            await transport.Load.WaitForRoomAsync().ConfigureAwait(false);
+            await transport.Load.WaitForCapacityAsync().ConfigureAwait(false);
             var read = received.FillAsync();
             readsWithoutWait = read.IsCompleted ? readsWithoutWait + 1 : 0;
             if (!await read.ConfigureAwait(false)) break;
@@ -51,7 +51,8 @@ internal sealed class SocketReader(
         do
         {
             Deliver();
-            if (transport.Load.WaitForRoomAsync() is { IsCompleted: false } room) Task.WaitAny(room, connection.Closed);
+            if (transport.Load.WaitForCapacityAsync() is { IsCompleted: false } capacityAvailable)
+                Task.WaitAny(capacityAvailable, connection.Closed);
         }
         while (received.Fill());
     }
@@ -62,7 +63,7 @@ internal sealed class SocketReader(
         EventLoop.Lend();
         try
         {
-            ReportLife();
+            FeedFailureDetector();
             var isReceiptDue = connection.Progress.RecordRead(hasCompletedFrame: !frames.IsEmpty, received.IsInsideFrame);
             if (isReceiptDue) connection.TrySendHeartbeat(LinkProgress.Receipt.Span);
             if (connection.IsInbound) SendNotice();
@@ -70,8 +71,8 @@ internal sealed class SocketReader(
             {
                 var frame = FrameBuffer.Split(ref frames);
                 if (frame.Span.SequenceEqual(LinkProgress.Receipt.Span)) connection.Progress.RecordReceipt();
-                if (!connection.IsInbound && MemberNotice.Read(frame) is { } notice)
-                    SendQueues.Get(transport.System).RecordNotice(connection.RemoteAddress, notice);
+                if (!connection.IsInbound && MembershipAnnouncement.Read(frame) is { } notice)
+                    PeerSocketRegistry.Get(transport.System).RecordNotice(connection.RemoteAddress, notice);
                 if (!_hasDelivered || !transport.Lanes.TryDeliver(frame))
                     listener.Notify(new InboundPayload(ByteString.CopyFrom(frame.Span)));
                 _hasDelivered = true;
@@ -93,10 +94,10 @@ internal sealed class SocketReader(
     /// Feeds a synthetic heartbeat to Akka's failure detector, which sees neither incomplete frames nor those on the fast path. It waits
     /// until Akka's handshake has been delivered.
     /// </summary>
-    private void ReportLife()
+    private void FeedFailureDetector()
     {
         var now = transport.Time.GetTimestamp();
-        if (!_hasDelivered || transport.Time.GetElapsedTime(_reportedAt, now) < transport.LifeReportPeriod) return;
+        if (!_hasDelivered || transport.Time.GetElapsedTime(_reportedAt, now) < transport.SyntheticHeartbeatPeriod) return;
         _reportedAt = now;
         listener.Notify(s_heartbeat);
     }

@@ -51,10 +51,10 @@ internal sealed class SocketTransport : global::Akka.Remote.Transport.Transport,
         Load = system.Settings.Setup.Get<InboundLoad>() is { HasValue: true } load ? load.Value : new(int.MaxValue, long.MaxValue);
         Lanes = PeerLanes.Enable(system, GetType());
         var pause = system.Settings.Config.GetTimeSpan("akka.remote.transport-failure-detector.acceptable-heartbeat-pause");
-        LifeReportPeriod = pause / 8;
+        SyntheticHeartbeatPeriod = pause / 8;
         Time = system.Settings.Setup.Get<LinkTimeSetup>() is { HasValue: true } clock ? clock.Value.Time : TimeProvider.System;
-        SendQueues.Get(system).Observe(_open.Select(entry => entry.Key));
-        SendQueues.Get(system).Tls = _tls;
+        PeerSocketRegistry.Get(system).Observe(_open.Select(entry => entry.Key));
+        PeerSocketRegistry.Get(system).Tls = _tls;
     }
 
     public SocketTransportOptions Options { get; }
@@ -64,11 +64,11 @@ internal sealed class SocketTransport : global::Akka.Remote.Transport.Transport,
     public PeerLanes Lanes { get; }
 
     /// <summary>How often a connection feeds a synthetic heartbeat to Akka's failure detector while bytes are arriving.</summary>
-    public TimeSpan LifeReportPeriod { get; }
+    public TimeSpan SyntheticHeartbeatPeriod { get; }
 
     public TimeProvider Time { get; }
 
-    private static DescriptorAccount Descriptors => DescriptorAccount.Process;
+    private static FileDescriptorBudget Descriptors => FileDescriptorBudget.Process;
 
     public override bool IsResponsibleFor(Address remote) => true;
 
@@ -159,7 +159,7 @@ internal sealed class SocketTransport : global::Akka.Remote.Transport.Transport,
         return association;
     }
 
-    public void Forget(SocketAssociation association)
+    public void OnClosed(SocketAssociation association)
     {
         if (_open.TryRemove(association, out _)) Descriptors.RemoveConnection();
     }
@@ -230,10 +230,10 @@ internal sealed class SocketTransport : global::Akka.Remote.Transport.Transport,
         using var handshake = CancellationTokenSource.CreateLinkedTokenSource(_stopping.Token);
         handshake.CancelAfter(Options.HandshakeTimeout);
         var pending = _pending.Add(caller.Address, handshake);
-        var verdict = new CertificateVerdict(Refusal: null);
+        var verdict = new CertificateVerdict(Rejection: null);
         try
         {
-            if (!TryMakeRoomFor(remote)) throw new IOException($"{_open.Count} connections are already open");
+            if (!TryAdmitConnection(remote)) throw new IOException($"{_open.Count} connections are already open");
             PeerSockets.Tune(socket, Options.StallTimeout);
             if (_tls is not null)
             {
@@ -256,7 +256,7 @@ internal sealed class SocketTransport : global::Akka.Remote.Transport.Transport,
                 var rejection = await PeerAdmission.Get(System).CheckAsync(
                     certificate, RemoteFrame.ReadAdvertisedHost(received.FirstFrame),
                     _tls!.Loaded.Certificate.TargetCertificate, Options.Host, handshake.Token).ConfigureAwait(false);
-                verdict = verdict with { Refusal = rejection };
+                verdict = verdict with { Rejection = rejection };
                 if (rejection == PeerAdmission.UnknownHost) await SendNoticeAsync(stream, handshake.Token).ConfigureAwait(false);
                 if (rejection is not null) throw new IOException(rejection);
             }
@@ -275,10 +275,11 @@ internal sealed class SocketTransport : global::Akka.Remote.Transport.Transport,
             await stream.DisposeAsync().ConfigureAwait(false);
             received?.Dispose();
             if (_stopping.IsCancellationRequested) return;
-            var refusal = verdict.Refusal;
-            var reason = refusal ?? (cause is OperationCanceledException ? "it did not identify itself in time" : cause.Message);
-            var periods = refusal is null ? 1 : LogThrottle.ForeignPeriods;
-            var kind = refusal is null ? cause.GetType().Name : "certificate";
+            var certificateRejection = verdict.Rejection;
+            var reason = certificateRejection
+                ?? (cause is OperationCanceledException ? "it did not identify itself in time" : cause.Message);
+            var periods = certificateRejection is null ? 1 : LogThrottle.ForeignPeriods;
+            var kind = certificateRejection is null ? cause.GetType().Name : "certificate";
             Warn(kind, remote, $"Closed a connection from {caller}: {reason.TrimEnd('.')}.", periods);
         }
         finally
@@ -300,9 +301,9 @@ internal sealed class SocketTransport : global::Akka.Remote.Transport.Transport,
     /// Returns whether another connection is allowed. At the limit, closes a connection of the host that has the most, so that a
     /// single host cannot lock out the others.
     /// </summary>
-    private bool TryMakeRoomFor(Address remote)
+    private bool TryAdmitConnection(Address remote)
     {
-        var hasDescriptor = _open.Count < DescriptorAccount.MinPeers || Descriptors.RoomForPeers > 0;
+        var hasDescriptor = _open.Count < FileDescriptorBudget.MinPeers || Descriptors.AvailableForPeers > 0;
         if (_open.Count < Options.MaxConnections && hasDescriptor) return true;
         var busiest = _open.Keys.GroupBy(association => association.RemoteAddress.Host).MaxBy(host => host.Count());
         if (busiest is null || busiest.Key == remote.Host) return false;

@@ -53,7 +53,7 @@ internal static class VersionSort
             for (var next = start; start < end; start = next)
             {
                 while (next < end && ranks[next] == ranks[start]) next++;
-                if (ranks[start].Place == 0) versions[start..next].Sort(CompareKeys);
+                if (ranks[start].SignedDistance == 0) versions[start..next].Sort(CompareKeys);
                 else if (next - start > 1) groups.Push(start..next);
             }
         }
@@ -74,7 +74,7 @@ internal static class VersionSort
                 var value = buffer.AsSpan(0, versions[i].ValueLength);
                 if (i != middle) versions[i].CopyTo(value);
                 var rank = i == middle ? default : Rank.Of(value, pivot);
-                ranks[i] = isDescending ? new(-rank.Place, ~rank.Next) : rank;
+                ranks[i] = isDescending ? new(-rank.SignedDistance, ~rank.NextBytes) : rank;
             }
         }
         finally
@@ -84,9 +84,11 @@ internal static class VersionSort
         }
     }
 
-    /// <param name="Place">Zero for the pivot's value, and negative for a lower one. A longer common prefix is closer to zero.</param>
-    /// <param name="Next">The eight bytes after the common prefix, padded with zeros.</param>
-    private readonly record struct Rank(int Place, ulong Next) : IComparable<Rank>
+    /// <param name="SignedDistance">
+    /// Zero for the pivot's value, and negative for a lower one. A longer common prefix is closer to zero.
+    /// </param>
+    /// <param name="NextBytes">The eight bytes after the common prefix, padded with zeros.</param>
+    private readonly record struct Rank(int SignedDistance, ulong NextBytes) : IComparable<Rank>
     {
         public static Rank Of(ReadOnlySpan<byte> value, ReadOnlySpan<byte> pivot)
         {
@@ -97,6 +99,7 @@ internal static class VersionSort
             return new(side * (int.MaxValue - common), BinaryPrimitives.ReadUInt64BigEndian(next));
         }
 
-        public int CompareTo(Rank other) => Place != other.Place ? Place.CompareTo(other.Place) : Next.CompareTo(other.Next);
+        public int CompareTo(Rank other) =>
+            SignedDistance != other.SignedDistance ? SignedDistance.CompareTo(other.SignedDistance) : NextBytes.CompareTo(other.NextBytes);
     }
 }

@@ -15,11 +15,11 @@ namespace ActorQuorum.StateMachine.Appends;
 /// <see cref="AppendBatch.IsStrict"/>.
 /// </param>
 /// <param name="LastSequenceNr">The sequence number of the last event, which becomes the new head.</param>
-/// <param name="Events">The number of events.</param>
+/// <param name="EventCount">The number of events.</param>
 /// <param name="Tags">The tags of all events.</param>
 /// <param name="Value">The encoded events. Their epoch field is 0 until the state machine assigns offsets.</param>
 internal sealed record AppendRecord(
-    int Number, KeyName Id, long KnownHighest, long LastSequenceNr, int Events, KeyName[] Tags, ReadOnlyMemory<byte> Value)
+    int Number, KeyName Id, long KnownHighest, long LastSequenceNr, int EventCount, KeyName[] Tags, ReadOnlyMemory<byte> Value)
 {
     /// <summary>
     /// The most keys that a record without tags writes: the events, the head, the entry in the all-events index, and the entry in the list
@@ -31,7 +31,7 @@ internal sealed record AppendRecord(
     /// Whether the writer has verified that <see cref="KnownHighest"/> is the head in the clusters that previously owned this persistence
     /// ID.
     /// </summary>
-    public bool Continues { get; init; }
+    public bool IsContinuation { get; init; }
 
     /// <summary>
     /// The fingerprint of the writing actor incarnation, which becomes <see cref="IdRecord.Writer"/>. Zero if the batch carries no
@@ -59,12 +59,14 @@ internal enum AppendResult : byte
     /// <summary>The slice (the group of persistence IDs) that contains this ID belongs to another cluster.</summary>
     OtherCluster = 2,
 
-    /// <summary>The persistence ID may have events in a cluster that owned it earlier. See <see cref="AppendRecord.Continues"/>.</summary>
+    /// <summary>
+    /// The persistence ID may have events in a cluster that owned it earlier. See <see cref="AppendRecord.IsContinuation"/>.
+    /// </summary>
     EarlierHead = 3,
 }
 
 /// <summary>
-/// Whether an append packs several index entries into one key (a <see cref="SharedEntry"/>). The numbers are stored in the log.
+/// Whether an append packs several index entries into one key (a <see cref="SharedIndexEntry"/>). The numbers are stored in the log.
 /// </summary>
 internal enum Sharing
 {
@@ -78,7 +80,7 @@ internal enum Sharing
 
 /// <summary>
 /// The request of <see cref="CommandKind.Append"/>, which stores a batch of Akka.Persistence events in one revision. The journal client
-/// encodes it, the leader stamps it with its cluster ID and time, and <see cref="AppendRun"/> applies it.
+/// encodes it, the leader stamps it with its cluster ID and time, and <see cref="AppendApplier"/> applies it.
 /// </summary>
 /// <param name="ClusterId">The Raft cluster ID of the leader that appended the command to the log.</param>
 /// <param name="Time">That leader's clock, in microseconds since 2020.</param>
@@ -101,7 +103,7 @@ internal sealed record AppendBatch(long ClusterId, long Time, PersistenceKeys Ke
     /// <summary>Indicates that a <see cref="ShareId"/> follows. Valid only together with <see cref="StrictFlag"/>.</summary>
     private const int ShareFlag = 8;
 
-    /// <summary>Indicates <see cref="NamesWriters"/>. Valid only together with <see cref="StrictFlag"/>.</summary>
+    /// <summary>Indicates <see cref="HasWriterFingerprints"/>. Valid only together with <see cref="StrictFlag"/>.</summary>
     private const int WritersFlag = 16;
 
     private static readonly DateTimeOffset s_origin = new(2020, 1, 1, 0, 0, 0, TimeSpan.Zero);
@@ -120,8 +122,8 @@ internal sealed record AppendBatch(long ClusterId, long Time, PersistenceKeys Ke
     /// </summary>
     public long? ShareId { get; init; }
 
-    /// <summary>Whether each record ends with the writer fingerprints that <see cref="WriteWriters"/> encodes.</summary>
-    public bool NamesWriters { get; init; }
+    /// <summary>Whether each record ends with the writer fingerprints that <see cref="WriteFingerprints"/> encodes.</summary>
+    public bool HasWriterFingerprints { get; init; }
 
     public int KeyCount => Records.Sum(record => AppendRecord.UntaggedKeys + record.Tags.Length);
 
@@ -169,7 +171,7 @@ internal sealed record AppendBatch(long ClusterId, long Time, PersistenceKeys Ke
 
     /// <summary>
     /// Adds a record to a request. If the request has a <see cref="ShareId"/>, the caller must then write
-    /// <see cref="AppendRecord.Continues"/> as a number.
+    /// <see cref="AppendRecord.IsContinuation"/> as a number.
     /// </summary>
     public static void Write(
         PackedWriter request, KeyName id, long knownHighest, long last, IReadOnlyCollection<string> tags, ReadOnlySpan<byte> value)
@@ -183,11 +185,11 @@ internal sealed record AppendBatch(long ClusterId, long Time, PersistenceKeys Ke
     /// Ends a record with the fingerprints of its writer and of the expected previous writer. They are usually equal, and are then sent
     /// only once.
     /// </summary>
-    public static void WriteWriters(PackedWriter request, int writer, int? knownWriter)
+    public static void WriteFingerprints(PackedWriter request, int writer, int? knownWriter)
     {
         var known = knownWriter is null ? KnownWriter.Any : knownWriter == writer ? KnownWriter.Same : KnownWriter.Other;
-        request.Mark(writer).Number((int)known);
-        if (known == KnownWriter.Other) request.Mark(knownWriter!.Value);
+        request.Fingerprint(writer).Number((int)known);
+        if (known == KnownWriter.Other) request.Fingerprint(knownWriter!.Value);
     }
 
     /// <summary>Returns a copy of a command with the leader's cluster ID and time filled in.</summary>
@@ -214,8 +216,8 @@ internal sealed record AppendBatch(long ClusterId, long Time, PersistenceKeys Ke
             var sharing = (Sharing)(flags & ~(StrictFlag | ShareFlag | WritersFlag));
             var isStrict = (flags & StrictFlag) != 0;
             long? shareId = (flags & ShareFlag) == 0 ? null : reader.FixedNumber();
-            var namesWriters = (flags & WritersFlag) != 0;
-            if ((shareId is not null || namesWriters) && !isStrict) return null;
+            var hasWriterFingerprints = (flags & WritersFlag) != 0;
+            if ((shareId is not null || hasWriterFingerprints) && !isStrict) return null;
             var count = reader.Count();
             if (count > MaxRecords || !Enum.IsDefined(sharing) || !PersistenceKeys.IsName(prefix)) return null;
             var records = new AppendRecord[count];
@@ -225,13 +227,13 @@ internal sealed record AppendBatch(long ClusterId, long Time, PersistenceKeys Ke
             {
                 records[i] = ReadRecord(ref reader, request, i, keysLeft, flags);
                 keysLeft -= AppendRecord.UntaggedKeys + records[i].Tags.Length;
-                events += records[i].Events;
+                events += records[i].EventCount;
             }
 
             if (!reader.IsAtEnd || events > MaxEvents) return null;
             return new(clusterId, Math.Clamp(time, 1, MaxTime), new(prefix), records)
             {
-                Sharing = sharing, IsStrict = isStrict, ShareId = shareId, NamesWriters = namesWriters,
+                Sharing = sharing, IsStrict = isStrict, ShareId = shareId, HasWriterFingerprints = hasWriterFingerprints,
             };
         }
         catch (InvalidDataException)
@@ -246,16 +248,18 @@ internal sealed record AppendBatch(long ClusterId, long Time, PersistenceKeys Ke
         var knownHighest = reader.Number();
         var last = reader.Number();
         var tagCount = reader.Count();
-        if (AppendRecord.UntaggedKeys + tagCount > keysLeft || last <= knownHighest || last < 0) throw reader.Damaged();
+        if (AppendRecord.UntaggedKeys + tagCount > keysLeft || last <= knownHighest || last < 0) throw reader.Corrupt();
         var tags = tagCount == 0 ? [] : new KeyName[tagCount];
         for (var i = 0; i < tagCount; i++) tags[i] = reader.Name(request);
-        if (tagCount > 1 && tags.DistinctBy(tag => new Bytes(tag.Memory)).Count() < tagCount) throw reader.Damaged();
+        if (tagCount > 1 && tags.DistinctBy(tag => new Bytes(tag.Memory)).Count() < tagCount) throw reader.Corrupt();
         var value = reader.Bytes(request);
-        var continues = (flags & ShareFlag) != 0 && reader.Number() != 0;
-        var writer = (flags & WritersFlag) == 0 ? 0 : reader.Mark();
+        var isContinuation = (flags & ShareFlag) != 0 && reader.Number() != 0;
+        var writer = (flags & WritersFlag) == 0 ? 0 : reader.Fingerprint();
         return new(number, id, knownHighest, last, CountEvents(value.Span), tags, value)
         {
-            Continues = continues, Writer = writer, KnownWriter = (flags & WritersFlag) == 0 ? null : ReadKnownWriter(ref reader, writer),
+            IsContinuation = isContinuation, Writer = writer, KnownWriter = (flags & WritersFlag) == 0
+                ? null
+                : ReadKnownWriter(ref reader, writer),
         };
     }
 
@@ -263,8 +267,8 @@ internal sealed record AppendBatch(long ClusterId, long Time, PersistenceKeys Ke
     {
         KnownWriter.Any => null,
         KnownWriter.Same => writer,
-        KnownWriter.Other => reader.Mark(),
-        _ => throw reader.Damaged(),
+        KnownWriter.Other => reader.Fingerprint(),
+        _ => throw reader.Corrupt(),
     };
 
     /// <summary>Returns the number of events in an encoded record. Throws unless the record has epoch 0 and at least one event.</summary>
@@ -274,7 +278,7 @@ internal sealed record AppendBatch(long ClusterId, long Time, PersistenceKeys Ke
         reader.Number();
         reader.Bytes();
         var events = reader.Count();
-        return record[1] == 0 && events > 0 ? events : throw reader.Damaged();
+        return record[1] == 0 && events > 0 ? events : throw reader.Corrupt();
     }
 
     /// <summary>How the expected previous writer is encoded. The numbers are stored in the log.</summary>

@@ -22,12 +22,12 @@ internal readonly record struct DeletedEntry(KeyName Tag, int Epoch, long Revisi
 /// entries, in one revision. Keys that are already missing are skipped.
 /// </summary>
 /// <remarks>
-/// This is a dedicated command because one index key can hold entries of several persistence IDs (a <see cref="SharedEntry"/>), so their
-/// transactions would conflict on it. Such a key is rewritten with its remaining entries.
+/// This is a dedicated command because one index key can hold entries of several persistence IDs (a <see cref="SharedIndexEntry"/>), so
+/// their transactions would conflict on it. Such a key is rewritten with its remaining entries.
 /// </remarks>
 internal sealed record DeleteBatch(PersistenceKeys Keys, KeyName Id, List<DeletedEntry> Entries)
 {
-    /// <summary>An upper bound for the value of a <see cref="SharedEntry"/> that an append writes.</summary>
+    /// <summary>An upper bound for the value of a <see cref="SharedIndexEntry"/> that an append writes.</summary>
     private const int MaxSharedBytes = 2048;
 
     /// <summary>Returns null if the request is malformed, or exceeds a limit.</summary>
@@ -69,8 +69,8 @@ internal sealed record DeleteBatch(PersistenceKeys Keys, KeyName Id, List<Delete
         if (stored is not { ValueLength: <= MaxSharedBytes } || stored.CreateRevision != entry.Revision) return null;
         var key = ByteString.CopyFrom(stored.Key);
         var value = ByteString.CopyFrom(stored.Value.Span);
-        var entries = SharedEntry.Read(Keys.Index(entry.Tag), new() { Key = key, Value = value, CreateRevision = entry.Revision });
-        return entries.FindAll(next => next.Names(Id, entry.LastSequenceNr)) is [var found] ? found.LastOffset : null;
+        var entries = SharedIndexEntry.Read(Keys.Index(entry.Tag), new() { Key = key, Value = value, CreateRevision = entry.Revision });
+        return entries.FindAll(next => next.RefersTo(Id, entry.LastSequenceNr)) is [var found] ? found.LastOffset : null;
     }
 
     /// <param name="index">The index.</param>
@@ -83,7 +83,7 @@ internal sealed record DeleteBatch(PersistenceKeys Keys, KeyName Id, List<Delete
     public WriteOutcome Apply(IKeyIndex index, long revision, bool canErase)
     {
         OrderedDictionary<KeyVersion, List<IndexEntry>> changes = new(KeyVersion.Identity);
-        Dictionary<KeyVersion, DeletedEntry> misnamed = new(KeyVersion.Identity);
+        Dictionary<KeyVersion, DeletedEntry> toRename = new(KeyVersion.Identity);
         foreach (var entry in Entries)
         {
             if (entry.Tag.Span.IsEmpty && Find(Keys.Record(Id, entry.LastSequenceNr).Span, entry) is { } record) changes[record] = [];
@@ -93,25 +93,26 @@ internal sealed record DeleteBatch(PersistenceKeys Keys, KeyName Id, List<Delete
             }
             else if (FindShared(index, entry) is { ValueLength: <= MaxSharedBytes } shared)
             {
-                var rest = changes.GetValueOrDefault(shared) ?? SharedEntry.Decode(shared.Key, shared.Value, entry.Epoch, entry.Revision);
-                var removed = rest.RemoveAll(other => other.Names(Id, entry.LastSequenceNr));
-                if (canErase && shared.HasKey(GetSharedKey(entry, Id, entry.LastSequenceNr))) misnamed[shared] = entry;
-                if (removed > 0 || misnamed.ContainsKey(shared)) changes[shared] = rest;
+                var remaining = changes.GetValueOrDefault(shared)
+                    ?? SharedIndexEntry.Decode(shared.Key, shared.Value, entry.Epoch, entry.Revision);
+                var removed = remaining.RemoveAll(other => other.RefersTo(Id, entry.LastSequenceNr));
+                if (canErase && shared.HasKey(GetSharedKey(entry, Id, entry.LastSequenceNr))) toRename[shared] = entry;
+                if (removed > 0 || toRename.ContainsKey(shared)) changes[shared] = remaining;
             }
         }
 
         var scratch = new PackedWriter();
-        foreach (var (version, rest) in changes)
+        foreach (var (version, remaining) in changes)
         {
-            if (rest.Count == 0)
+            if (remaining.Count == 0)
             {
                 index.Delete(version, revision);
                 continue;
             }
 
-            var value = SharedEntry.Encode(CollectionsMarshal.AsSpan(rest), scratch);
-            if (misnamed.TryGetValue(version, out var entry))
-                index.Rename(version, GetSharedKey(entry, rest[^1].Id, rest[^1].LastSequenceNr), value, revision);
+            var value = SharedIndexEntry.Encode(CollectionsMarshal.AsSpan(remaining), scratch);
+            if (toRename.TryGetValue(version, out var entry))
+                index.Rename(version, GetSharedKey(entry, remaining[^1].Id, remaining[^1].LastSequenceNr), value, revision);
             else index.Put(version.Key, value, revision);
         }
 
@@ -125,11 +126,12 @@ internal sealed record DeleteBatch(PersistenceKeys Keys, KeyName Id, List<Delete
         new(Tag: new(reader.Bytes(request)), Epoch: (int)reader.Number(), Revision: reader.Number(), LastSequenceNr: reader.Number());
 
     private byte[] GetSharedKey(DeletedEntry entry, KeyName id, long lastSequenceNr) =>
-        SharedEntry.GetKey(Keys.Index(entry.Tag), entry.Epoch, entry.Revision, id, lastSequenceNr);
+        SharedIndexEntry.GetKey(Keys.Index(entry.Tag), entry.Epoch, entry.Revision, id, lastSequenceNr);
 
     private KeyVersion? FindShared(IKeyIndex index, DeletedEntry entry)
     {
-        using var scan = index.Scan(SharedEntry.Search(Keys.Index(entry.Tag), entry.Epoch, entry.Revision, Id, entry.LastSequenceNr));
+        using var scan = index.Scan(
+            SharedIndexEntry.GetSearchRange(Keys.Index(entry.Tag), entry.Epoch, entry.Revision, Id, entry.LastSequenceNr));
         return scan.MoveNext() ? scan.Current.Newest : null;
     }
 }

@@ -11,8 +11,8 @@ namespace ActorQuorum.StateMachine.Appends;
 /// An offset consists of the epoch number (31 bits), the revision relative to the epoch's start (11 bits) and the event's position in its
 /// write (<see cref="PositionBits"/> bits). A writer cannot know its transaction's revision in advance, so index keys begin with the epoch
 /// number, and readers sort each epoch by revision. A transaction commits only if its epoch is current and the previous transaction
-/// committed less than <see cref="Revisions"/> after the epoch's start, which limits an epoch's size. An <see cref="AppendRun"/> writes the
-/// same entries, but chooses the offsets itself and can put an era marker (see <see cref="IssuedOffsets"/>) into the middle bits.
+/// committed less than <see cref="Revisions"/> after the epoch's start, which limits an epoch's size. An <see cref="AppendApplier"/> writes
+/// the same entries, but chooses the offsets itself and can put an era marker (see <see cref="IssuedOffsets"/>) into the middle bits.
 /// </remarks>
 /// <param name="Number">The version of the epoch key.</param>
 /// <param name="Start">The revision at which the epoch key was written.</param>
@@ -37,9 +37,9 @@ internal sealed record Epoch(int Number, long Start)
     /// <summary>
     /// Returns the middle bits of an offset: a relative revision up to <see cref="Revisions"/>, or an era marker above that.
     /// </summary>
-    public static int GetMark(long offset) => (int)((uint)offset >> PositionBits);
+    public static int GetMarker(long offset) => (int)((uint)offset >> PositionBits);
 
-    public static long ToOffset(int number, long mark, long position) => GetOffsetBefore(number) | (mark << PositionBits) | position;
+    public static long ToOffset(int number, long marker, long position) => GetOffsetBefore(number) | (marker << PositionBits) | position;
 
     /// <summary>Returns the offset that comes before all events of an epoch, and after those of earlier epochs.</summary>
     public static long GetOffsetBefore(int number) => (long)number << NumberShift;

@@ -24,7 +24,7 @@ internal sealed record EarlierEvents(int Cluster, long Head, int Writer = 0, lon
     /// <summary>
     /// Whether the earlier cluster's current record still describes these events. A restore can replace them with others.
     /// </summary>
-    public bool AreIn(IdRecord record) => !record.IsErasing && record.Head == Head
+    public bool Matches(IdRecord record) => !record.IsErasing && record.Head == Head
         && (CreatedAt == 0 || CreatedAt == record.CreatedAt) && (Writer == 0 || record.Writer == 0 || Writer == record.Writer);
 }
 
@@ -49,7 +49,7 @@ internal sealed record IdRecord(long Head, int Writer)
     /// </summary>
     public const byte ErasingFormat = 2;
 
-    private const int SnapshotBeside = 2;
+    private const int SnapshotColocated = 2;
 
     public static IdRecord None { get; } = new(Head: 0, Writer: 0);
 
@@ -72,7 +72,7 @@ internal sealed record IdRecord(long Head, int Writer)
     /// <summary>
     /// Whether that snapshot is in the same cluster and journal as this record, in which case a restore cannot lose the snapshot alone.
     /// </summary>
-    public bool IsSnapshotBeside { get; init; }
+    public bool IsSnapshotColocated { get; init; }
 
     /// <summary>An import is unfinished while the head is below this number.</summary>
     public long ImportedTo { get; init; }
@@ -93,28 +93,28 @@ internal sealed record IdRecord(long Head, int Writer)
         var isErasing = value is [ErasingFormat, ..] && value.Length == HeadEnd;
         var reader = new PackedReader(key, value, isErasing ? ErasingFormat : PackedWriter.Format);
         var head = reader.FixedNumber();
-        var record = new IdRecord(head, reader.IsAtEnd ? 0 : reader.Mark()) { CreatedAt = createdAt, IsErasing = isErasing };
+        var record = new IdRecord(head, reader.IsAtEnd ? 0 : reader.Fingerprint()) { CreatedAt = createdAt, IsErasing = isErasing };
         if (reader.IsAtEnd) return record;
-        record = record with { DeletedTo = reader.Number(), DeletedWriter = reader.Mark() };
-        var need = reader.Number();
+        record = record with { DeletedTo = reader.Number(), DeletedWriter = reader.Fingerprint() };
+        var snapshotRequirement = reader.Number();
         record = record with
         {
-            NeedsSnapshot = need != 0, IsSnapshotBeside = need == SnapshotBeside,
+            NeedsSnapshot = snapshotRequirement != 0, IsSnapshotColocated = snapshotRequirement == SnapshotColocated,
             ImportedTo = reader.Number(), SnapshotClusters = reader.Number(),
         };
         if (reader.IsAtEnd) return record;
         var cluster = reader.Number() - 1;
-        if (cluster is < EarlierEvents.Nowhere or >= JournalMap.MaxClusters) throw reader.Damaged();
-        return record with { Earlier = new((int)cluster, reader.Number(), reader.Mark(), reader.Number()) };
+        if (cluster is < EarlierEvents.Nowhere or >= JournalMap.MaxClusters) throw reader.Corrupt();
+        return record with { Earlier = new((int)cluster, reader.Number(), reader.Fingerprint(), reader.Number()) };
     }
 
     /// <summary>
     /// Returns the record after deleting the events up to sequence number <paramref name="to"/>. A number below <see cref="DeletedTo"/>
     /// changes nothing.
     /// </summary>
-    public IdRecord Delete(long to, int writer, bool needsSnapshot, bool isBeside = false)
+    public IdRecord Delete(long to, int writer, bool needsSnapshot, bool isColocated = false)
     {
-        var changed = this with { NeedsSnapshot = needsSnapshot, IsSnapshotBeside = needsSnapshot && isBeside };
+        var changed = this with { NeedsSnapshot = needsSnapshot, IsSnapshotColocated = needsSnapshot && isColocated };
         if (to > DeletedTo) return changed with { DeletedTo = to, DeletedWriter = writer };
         return to == DeletedTo && to > 0 && needsSnapshot ? changed : this;
     }
@@ -123,11 +123,12 @@ internal sealed record IdRecord(long Head, int Writer)
     {
         var writer = new PackedWriter().FixedNumber(Head);
         if (IsErasing) return [ErasingFormat, .. writer.Written[1..]];
-        if (Writer != 0 || !HasOnlyHead) writer.Mark(Writer);
+        if (Writer != 0 || !HasOnlyHead) writer.Fingerprint(Writer);
         if (HasOnlyHead) return writer.Written.ToArray();
-        var need = NeedsSnapshot && IsSnapshotBeside ? SnapshotBeside : NeedsSnapshot ? 1 : 0;
-        writer.Number(DeletedTo).Mark(DeletedWriter).Number(need).Number(ImportedTo).Number(SnapshotClusters);
-        if (Earlier is { } earlier) writer.Number(earlier.Cluster + 1).Number(earlier.Head).Mark(earlier.Writer).Number(earlier.CreatedAt);
+        var snapshotRequirement = NeedsSnapshot && IsSnapshotColocated ? SnapshotColocated : NeedsSnapshot ? 1 : 0;
+        writer.Number(DeletedTo).Fingerprint(DeletedWriter).Number(snapshotRequirement).Number(ImportedTo).Number(SnapshotClusters);
+        if (Earlier is { } earlier)
+            writer.Number(earlier.Cluster + 1).Number(earlier.Head).Fingerprint(earlier.Writer).Number(earlier.CreatedAt);
         return writer.Written.ToArray();
     }
 }

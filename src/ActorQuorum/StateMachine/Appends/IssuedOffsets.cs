@@ -4,19 +4,19 @@ using ActorQuorum.Core;
 namespace ActorQuorum.StateMachine.Appends;
 
 /// <summary>An era: the range of journal offsets that one Raft cluster has issued.</summary>
-/// <param name="Mark">
-/// The era marker in the offsets of its appends (see <see cref="Epoch.GetMark"/>). Zero for the time before the first append.
+/// <param name="Marker">
+/// The era marker in the offsets of its appends (see <see cref="Epoch.GetMarker"/>). Zero for the time before the first append.
 /// </param>
 /// <param name="First">The first offset.</param>
 /// <param name="Last">The last offset.</param>
 /// <param name="HasUnmarked">Whether plain transactions, whose offsets have no marker, have written events too.</param>
-internal readonly record struct OffsetEra(int Mark, long First, long Last, bool HasUnmarked)
+internal readonly record struct OffsetEra(int Marker, long First, long Last, bool HasUnmarked)
 {
     public bool MayHaveIssued(long offset)
     {
         if (offset < First) return false;
-        var mark = Epoch.GetMark(offset);
-        return mark > Epoch.Revisions ? mark == Mark : HasUnmarked;
+        var marker = Epoch.GetMarker(offset);
+        return marker > Epoch.Revisions ? marker == Marker : HasUnmarked;
     }
 }
 
@@ -33,7 +33,7 @@ internal readonly record struct OffsetEra(int Mark, long First, long Last, bool 
 internal sealed record IssuedOffsets(long ClusterId, ImmutableArray<OffsetEra> Eras)
 {
     private const int MaxEras = 256;
-    private const int Marks = Epoch.Revisions - 1;
+    private const int MarkerCount = Epoch.Revisions - 1;
 
     public long Last => Eras is [.., var era] ? era.Last : 0;
 
@@ -56,10 +56,10 @@ internal sealed record IssuedOffsets(long ClusterId, ImmutableArray<OffsetEra> E
             var list = new PackedReader(keys.Eras.Span, erasValue);
             clusterId = list.FixedNumber();
             while (!list.IsAtEnd && eras.Count < MaxEras)
-                eras.Add(new(Mark: (int)list.Number(), First: list.Number(), Last: list.Number(), HasUnmarked: list.Number() != 0));
+                eras.Add(new(Marker: (int)list.Number(), First: list.Number(), Last: list.Number(), HasUnmarked: list.Number() != 0));
         }
 
-        if (eras.Count == 0) eras.Add(new(Mark: 0, First: 1, Last: 0, HasUnmarked: true));
+        if (eras.Count == 0) eras.Add(new(Marker: 0, First: 1, Last: 0, HasUnmarked: true));
         var reader = new PackedReader(keys.LastWrite.Span, lastWrite);
         var isAppend = !reader.IsAtEnd;
         var last = isAppend ? reader.Number() : GetLastOfTransaction(lastRevision, epoch);
@@ -75,23 +75,23 @@ internal sealed record IssuedOffsets(long ClusterId, ImmutableArray<OffsetEra> E
     /// <summary>
     /// Returns a marker that no era uses. The seed makes it unlikely that another journal or another restore picks the same one.
     /// </summary>
-    public int ChooseMark(ulong seed)
+    public int ChooseMarker(ulong seed)
     {
-        Invariant.Check(Eras.Length < Marks, $"{Eras.Length} eras must leave a mark unused");
-        return Enumerable.Range((int)(seed % Marks), Marks)
-            .Select(number => Epoch.Revisions + 1 + (number % Marks))
-            .First(mark => Eras.All(era => era.Mark != mark));
+        Invariant.Check(Eras.Length < MarkerCount, $"{Eras.Length} eras must leave a mark unused");
+        return Enumerable.Range((int)(seed % MarkerCount), MarkerCount)
+            .Select(number => Epoch.Revisions + 1 + (number % MarkerCount))
+            .First(marker => Eras.All(era => era.Marker != marker));
     }
 
-    public IssuedOffsets Begin(long clusterId, long first) =>
-        new(clusterId, [.. Eras.TakeLast(MaxEras - 1), new(Epoch.GetMark(first), first, first, HasUnmarked: false)]);
+    public IssuedOffsets BeginEra(long clusterId, long first) =>
+        new(clusterId, [.. Eras.TakeLast(MaxEras - 1), new(Epoch.GetMarker(first), first, first, HasUnmarked: false)]);
 
     /// <summary>Encodes the eras without the last offset of the current one, which changes with every write.</summary>
     public byte[] EncodeEras()
     {
         var writer = new PackedWriter().FixedNumber(ClusterId);
         foreach (var (i, era) in Eras.Index())
-            writer.Number(era.Mark).Number(era.First).Number(i < Eras.Length - 1 ? era.Last : 0).Number(era.HasUnmarked ? 1 : 0);
+            writer.Number(era.Marker).Number(era.First).Number(i < Eras.Length - 1 ? era.Last : 0).Number(era.HasUnmarked ? 1 : 0);
         return writer.Written.ToArray();
     }
 

@@ -76,7 +76,7 @@ internal sealed class JournalMap
         for (var i = 0; i < moves.Length; i++) moves[i] = ReadMove(ref reader, clusters.Length, owners);
         var sealedMoves = ReadBelow(ref reader, moves.Length + 1);
         var areNamed = Array.TrueForAll(clusters, next => PersistenceKeys.IsName(next.Name) && next.Endpoints.Length <= MaxEndpointsLength);
-        if (version < 1 || clusters.Length == 0 || !areNamed || !reader.IsAtEnd) throw reader.Damaged();
+        if (version < 1 || clusters.Length == 0 || !areNamed || !reader.IsAtEnd) throw reader.Corrupt();
         return new(version, [.. clusters], [.. moves], sealedMoves);
     }
 
@@ -97,15 +97,15 @@ internal sealed class JournalMap
 
     /// <summary>Plans the moves to a new cluster. All earlier moves must be sealed.</summary>
     /// <param name="added">The new cluster.</param>
-    /// <param name="relieved">
+    /// <param name="drainedCluster">
     /// The cluster that transfers all its slices. If null, slices are taken from all clusters to balance them.
     /// </param>
-    public JournalMap Plan(JournalCluster added, int? relieved)
+    public JournalMap Plan(JournalCluster added, int? drainedCluster)
     {
         var owned = Enumerable.Range(0, Clusters.Length).Select(cluster => GetSlicesOf(cluster).ToList()).ToList();
         var kept = owned.ConvertAll(slices => slices.Count);
-        if (relieved is { } source) kept[source] = 0;
-        var wanted = relieved is null ? Slices.Count / (kept.Count(count => count > 0) + 1) : 0;
+        if (drainedCluster is { } source) kept[source] = 0;
+        var wanted = drainedCluster is null ? Slices.Count / (kept.Count(count => count > 0) + 1) : 0;
         for (var taken = 0; taken < wanted; taken++) kept[kept.IndexOf(kept.Max())]--;
 
         // Prefer to keep slices that have already moved often, so that each persistence ID depends on few clusters.
@@ -156,7 +156,7 @@ internal sealed class JournalMap
         for (var i = 0; i < slices.Length; i++)
         {
             slices[i] = ReadBelow(ref reader, Slices.Count);
-            if (owners[slices[i]] != from || to <= from) throw reader.Damaged();
+            if (owners[slices[i]] != from || to <= from) throw reader.Corrupt();
             owners[slices[i]] = to;
         }
 
@@ -166,6 +166,6 @@ internal sealed class JournalMap
     private static int ReadBelow(ref PackedReader reader, int limit)
     {
         var number = reader.Number();
-        return number >= 0 && number < limit ? (int)number : throw reader.Damaged();
+        return number >= 0 && number < limit ? (int)number : throw reader.Corrupt();
     }
 }

@@ -45,9 +45,9 @@ internal sealed record JournalPurge(PersistenceKeys Keys, long Revision)
         return (byte[])[.. command.Span, .. report.Written];
     }
 
-    public static List<string> ReadReport(ReadOnlySpan<byte> answer)
+    public static List<string> ReadReport(ReadOnlySpan<byte> response)
     {
-        var reader = new PackedReader(default, answer);
+        var reader = new PackedReader(default, response);
         List<string> unfinished = [];
         while (!reader.IsAtEnd) unfinished.Add(reader.Text());
         return unfinished;
@@ -62,6 +62,6 @@ internal sealed record JournalPurge(PersistenceKeys Keys, long Revision)
     public WriteOutcome Begin(IKeyIndex index, long revision)
     {
         index.Put(Keys.Key('z').Span, PackedWriter.Empty.Memory, revision);
-        return RevisionAnswer.Create(revision);
+        return RevisionResponse.Create(revision);
     }
 }

@@ -22,7 +22,7 @@ internal sealed record JournalShare(long JournalId, long Id, long RaftId, long V
 
     /// <summary>
     /// A bitmap of the settled slices, whose <see cref="IdRecord"/> values have all been copied to this cluster. Null until the first
-    /// <see cref="Settlement"/>.
+    /// <see cref="SettleSlicesStep"/>.
     /// </summary>
     public byte[]? Settled { get; init; }
 
@@ -30,7 +30,7 @@ internal sealed record JournalShare(long JournalId, long Id, long RaftId, long V
     /// A hash that changes whenever the share does. A client sends it with a read, so that no second read is needed to check that its
     /// routing is current.
     /// </summary>
-    public long Token => ShareGuard.ToToken(Id, RaftId, Version, Settled?.Sum(bits => BitOperations.PopCount(bits)) ?? -1);
+    public long Token => JournalRoutingGuard.ToToken(Id, RaftId, Version, Settled?.Sum(bits => BitOperations.PopCount(bits)) ?? -1);
 
     public static JournalShare Create(JournalMap map, long id, long raftId)
     {
@@ -57,7 +57,7 @@ internal sealed record JournalShare(long JournalId, long Id, long RaftId, long V
             JournalId: reader.FixedNumber(), Id: reader.FixedNumber(), RaftId: reader.FixedNumber(), Version: reader.Number(),
             Owned: reader.Bytes().ToArray(), Inherited: reader.Bytes().ToArray());
         if (reader.Rest.Length == 2 + SetBytes && reader.Rest is [0x80, 1, ..]) share = share with { Settled = reader.Bytes().ToArray() };
-        return share.Owned.Length == SetBytes && share.Inherited.Length == SetBytes ? share : throw reader.Damaged();
+        return share.Owned.Length == SetBytes && share.Inherited.Length == SetBytes ? share : throw reader.Corrupt();
     }
 
     public bool Owns(int slice) => Contains(Owned, slice);

@@ -70,7 +70,7 @@ internal sealed record MapChange(PersistenceKeys Keys, MapStep Step, long Id, Jo
     {
         var share = JournalShare.Find(index, Keys.Share.Span);
         var hasData = index.Count(Keys.Data) > 0;
-        var (map, raftId) = share is null ? Begin(hasData) : Continue(share, hasData);
+        var (map, raftId) = share is null ? ApplyToNewCluster(hasData) : ApplyToExistingShare(share, hasData);
         if (map is null) return new(null);
         var settled = keepsSettled ? share?.Settled : null;
         index.Put(Keys.Share.Span, (JournalShare.Create(map, Id, raftId) with { Settled = settled }).Encode(), revision);
@@ -78,13 +78,13 @@ internal sealed record MapChange(PersistenceKeys Keys, MapStep Step, long Id, Jo
         return new(null, HasChanged: true);
     }
 
-    private (JournalMap? Map, long RaftId) Begin(bool hasData)
+    private (JournalMap? Map, long RaftId) ApplyToNewCluster(bool hasData)
     {
         if (Step is not (MapStep.Join or MapStep.Rejoin) || (hasData && Id != Map.JournalId)) return default;
         return (Map, Step == MapStep.Join ? RaftId : 0);
     }
 
-    private (JournalMap? Map, long RaftId) Continue(JournalShare share, bool hasData)
+    private (JournalMap? Map, long RaftId) ApplyToExistingShare(JournalShare share, bool hasData)
     {
         if (share.JournalId != Map.JournalId || share.Id != Id || Map.Version < share.Version) return default;
         return Step switch

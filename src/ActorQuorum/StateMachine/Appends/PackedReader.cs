@@ -35,7 +35,7 @@ internal ref struct PackedReader
     public long Number()
     {
         var length = 0;
-        if (!Varint.TryRead(_rest, ref length, out var number)) throw Damaged();
+        if (!Varint.TryRead(_rest, ref length, out var number)) throw Corrupt();
         _rest = _rest[length..];
         return (long)number;
     }
@@ -44,12 +44,12 @@ internal ref struct PackedReader
     public int Count()
     {
         var count = Number();
-        return count >= 0 && count <= _rest.Length ? (int)count : throw Damaged();
+        return count >= 0 && count <= _rest.Length ? (int)count : throw Corrupt();
     }
 
     public long FixedNumber() => BinaryPrimitives.ReadInt64BigEndian(Take(sizeof(long)));
 
-    public int Mark() => BinaryPrimitives.ReadInt32BigEndian(Take(sizeof(int)));
+    public int Fingerprint() => BinaryPrimitives.ReadInt32BigEndian(Take(sizeof(int)));
 
     public ReadOnlySpan<byte> Bytes() => Take(Count());
 
@@ -60,17 +60,17 @@ internal ref struct PackedReader
         return value.Slice(value.Length - _rest.Length - length, length);
     }
 
-    public KeyName Name(ReadOnlyMemory<byte> value) => new KeyName(Bytes(value)) is { IsValid: true } name ? name : throw Damaged();
+    public KeyName Name(ReadOnlyMemory<byte> value) => new KeyName(Bytes(value)) is { IsValid: true } name ? name : throw Corrupt();
 
     public string Text() => PackedText.Decode(Bytes());
 
-    public Guid Id() => Bytes() is { Length: 16 } bytes ? new(bytes, bigEndian: true) : throw Damaged();
+    public Guid Id() => Bytes() is { Length: 16 } bytes ? new(bytes, bigEndian: true) : throw Corrupt();
 
-    public readonly InvalidDataException Damaged() => Invalid("is damaged: restore it from a backup");
+    public readonly InvalidDataException Corrupt() => Invalid("is damaged: restore it from a backup");
 
     private ReadOnlySpan<byte> Take(int count)
     {
-        if (count > _rest.Length) throw Damaged();
+        if (count > _rest.Length) throw Corrupt();
         var taken = _rest[..count];
         _rest = _rest[count..];
         return taken;

@@ -43,9 +43,9 @@ internal sealed class PackedWriter
     }
 
     /// <summary>Writes the fingerprint of an event's writer as four big-endian bytes.</summary>
-    public PackedWriter Mark(int mark)
+    public PackedWriter Fingerprint(int fingerprint)
     {
-        BinaryPrimitives.WriteInt32BigEndian(_buffer.GetSpan(sizeof(int)), mark);
+        BinaryPrimitives.WriteInt32BigEndian(_buffer.GetSpan(sizeof(int)), fingerprint);
         _buffer.Advance(sizeof(int));
         return this;
     }

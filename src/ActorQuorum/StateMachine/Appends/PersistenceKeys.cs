@@ -27,7 +27,7 @@ internal sealed class PersistenceKeys
 
     public PersistenceKeys(string keyPrefix)
     {
-        _root = [.. Horizon.JournalRoot, .. Encoding.ASCII.GetBytes(keyPrefix), (byte)'/'];
+        _root = [.. CompactionWatermark.JournalRoot, .. Encoding.ASCII.GetBytes(keyPrefix), (byte)'/'];
         Prefix = keyPrefix;
         Eras = Key('v');
         Epoch = Key('o');
@@ -125,8 +125,8 @@ internal sealed class PersistenceKeys
     public KeyInterval Snapshots(KeyName id, long from, long to = long.MaxValue) =>
         new(Snapshot(id, to).Memory, After(Snapshot(id, from)).Memory);
 
-    /// <summary>The key of a <see cref="DeleteNote"/>.</summary>
-    public ByteString Note(KeyName id) => Key('d', id.Span);
+    /// <summary>The key of a <see cref="DeleteMarker"/>.</summary>
+    public ByteString DeleteMarkerKey(KeyName id) => Key('d', id.Span);
 
     public ByteString Upload(KeyName id) => Key('u', id.Span);
 

@@ -49,7 +49,7 @@ internal sealed record RecordTrim(PersistenceKeys Keys, KeyName Id, long LastSeq
     }
 
     /// <summary>Reads the fields that consecutive events can share: the writer, the manifests, the serializer and the tags.</summary>
-    private static ReadOnlySpan<byte> ReadDescription(scoped ref PackedReader reader)
+    private static ReadOnlySpan<byte> ReadSharedFields(scoped ref PackedReader reader)
     {
         var start = reader.Rest;
         reader.Bytes();
@@ -72,12 +72,12 @@ internal sealed record RecordTrim(PersistenceKeys Keys, KeyName Id, long LastSeq
         var count = reader.Count();
         var sequenceNr = 0L;
         var timestamp = 0L;
-        ReadOnlySpan<byte> description = default;
+        ReadOnlySpan<byte> sharedFields = default;
         for (var deleted = 0; deleted < count; deleted++)
         {
             sequenceNr += reader.Number();
             timestamp += reader.Number();
-            if (reader.Number() != 0) description = ReadDescription(ref reader);
+            if (reader.Number() != 0) sharedFields = ReadSharedFields(ref reader);
             if (sequenceNr <= ToSequenceNr)
             {
                 reader.Bytes();
@@ -86,10 +86,10 @@ internal sealed record RecordTrim(PersistenceKeys Keys, KeyName Id, long LastSeq
 
             if (deleted == 0) return null;
             var start = new PackedWriter().Number(epoch).Bytes(longId).Number(count - deleted);
-            start.Number(sequenceNr).Number(timestamp).Number(description.IsEmpty ? 0 : 1);
-            return [.. start.Written, .. description, .. reader.Rest];
+            start.Number(sequenceNr).Number(timestamp).Number(sharedFields.IsEmpty ? 0 : 1);
+            return [.. start.Written, .. sharedFields, .. reader.Rest];
         }
 
-        throw reader.Damaged();
+        throw reader.Corrupt();
     }
 }

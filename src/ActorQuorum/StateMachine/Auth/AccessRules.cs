@@ -28,26 +28,26 @@ internal struct AccessRules
 
     /// <summary>Checks a command or query.</summary>
     /// <returns>The rejection, or null if the request is permitted. A malformed request also yields null and fails later.</returns>
-    public static Refusal? Check(AuthState auth, in Caller caller, CommandKind kind, ReadOnlyMemory<byte> request, IKeyReader index)
+    public static Rejection? Check(AuthState auth, in Caller caller, CommandKind kind, ReadOnlyMemory<byte> request, IKeyReader index)
     {
         if (!auth.IsEnabled || caller.Kind == CallerKind.Process) return null;
-        if (auth.FindUser(caller, out var user) is { } refusal) return refusal;
-        return user.IsRoot || new AccessRules(auth, user, index).IsPermitted(kind, request) ? null : AuthRefusal.Denied;
+        if (auth.FindUser(caller, out var user) is { } rejection) return rejection;
+        return user.IsRoot || new AccessRules(auth, user, index).IsPermitted(kind, request) ? null : AuthRejection.Denied;
     }
 
     /// <summary>Checks a request that only root may send.</summary>
-    public static Refusal? CheckRoot(AuthState auth, in Caller caller) =>
+    public static Rejection? CheckRoot(AuthState auth, in Caller caller) =>
         !auth.IsEnabled || caller.Kind == CallerKind.Process ? null
-        : auth.FindUser(caller, out var user) ?? (user.IsRoot ? null : AuthRefusal.Denied);
+        : auth.FindUser(caller, out var user) ?? (user.IsRoot ? null : AuthRejection.Denied);
 
     /// <summary>Checks a request that every user may send.</summary>
-    public static Refusal? CheckUser(AuthState auth, in Caller caller) =>
+    public static Rejection? CheckUser(AuthState auth, in Caller caller) =>
         !auth.IsEnabled || caller.Kind == CallerKind.Process ? null : auth.FindUser(caller, out _);
 
     /// <summary>Checks a request for a key or range, such as a watch.</summary>
-    public static Refusal? CheckKeys(AuthState auth, in Caller caller, KeyAccess access, KeyInterval interval) =>
+    public static Rejection? CheckKeys(AuthState auth, in Caller caller, KeyAccess access, KeyInterval interval) =>
         !auth.IsEnabled || caller.Kind == CallerKind.Process ? null
-        : auth.FindUser(caller, out var user) ?? (auth.Permits(user, access, interval) ? null : AuthRefusal.Denied);
+        : auth.FindUser(caller, out var user) ?? (auth.Permits(user, access, interval) ? null : AuthRejection.Denied);
 
     private bool IsPermitted(CommandKind kind, ReadOnlyMemory<byte> request) => kind switch
     {
@@ -126,7 +126,7 @@ internal struct AccessRules
     private readonly bool AreKeysPermitted(KeyAccess access, Lease lease, IKeyReader index)
     {
         var rights = _auth.GetRights(_user, access);
-        return rights.Include(from => index.FindLeaseKey(lease, from, isHarmless: rights.IncludeKey));
+        return rights.Covers(from => index.FindLeaseKey(lease, from, isAcceptable: rights.CoversKey));
     }
 
     private readonly bool AreAllPermitted(KeyAccess access, IEnumerable<Lease> leases)

@@ -9,7 +9,7 @@ namespace ActorQuorum.StateMachine.Auth;
 internal sealed partial class AuthState
 {
     /// <summary>Returns the new state, or this instance if the change has no effect or is rejected.</summary>
-    public AuthState Apply(AuthChange change, out Refusal? refusal)
+    public AuthState Apply(AuthChange change, out Rejection? rejection)
     {
         var (next, reason) = change.Kind switch
         {
@@ -24,9 +24,9 @@ internal sealed partial class AuthState
             AuthChange.Types.Kind.DeleteRole => DeleteRole(change.Role),
             AuthChange.Types.Kind.GrantPermission => GrantPermission(change.Role, change.Permission),
             AuthChange.Types.Kind.RevokePermission => RevokePermission(change.Role, change.Permission),
-            _ => Refused(Refusal.UnknownCommand),
+            _ => Rejected(Rejection.UnknownCommand),
         };
-        refusal = reason;
+        rejection = reason;
         return next;
     }
 
@@ -36,7 +36,7 @@ internal sealed partial class AuthState
         !interval.Start.IsEmpty
         && (interval.IsSingle || interval.IsOpen || interval.Start.Span.SequenceCompareTo(interval.RangeEnd.Span) < 0);
 
-    private (AuthState, Refusal?) Refused(Refusal refusal) => (this, refusal);
+    private (AuthState, Rejection?) Rejected(Rejection rejection) => (this, rejection);
 
     private AuthState With(
         bool? isEnabled = null,
@@ -44,81 +44,81 @@ internal sealed partial class AuthState
         ImmutableSortedDictionary<string, AuthRole>? roles = null) =>
         new(isEnabled ?? IsEnabled, Revision + 1, TokenKey, users ?? Users, roles ?? Roles);
 
-    private (AuthState, Refusal?) Enable(ReadOnlyMemory<byte> tokenKey) =>
+    private (AuthState, Rejection?) Enable(ReadOnlyMemory<byte> tokenKey) =>
         IsEnabled ? (this, null)
-        : !Users.TryGetValue(AuthUser.Root, out var root) ? Refused(AuthRefusal.NoRootUser)
-        : !root.IsRoot ? Refused(AuthRefusal.NoRootRole)
+        : !Users.TryGetValue(AuthUser.Root, out var root) ? Rejected(AuthRejection.NoRootUser)
+        : !root.IsRoot ? Rejected(AuthRejection.NoRootRole)
         : (new(isEnabled: true, Revision, tokenKey, Users, Roles), null);
 
-    private (AuthState, Refusal?) AddUser(AuthChange change)
+    private (AuthState, Rejection?) AddUser(AuthChange change)
     {
-        if (change.User.Length == 0) return Refused(AuthRefusal.NoUser);
-        if (Users.ContainsKey(change.User)) return Refused(AuthRefusal.UserExists);
+        if (change.User.Length == 0) return Rejected(AuthRejection.NoUser);
+        if (Users.ContainsKey(change.User)) return Rejected(AuthRejection.UserExists);
         var user = new AuthUser(change.User, change.NoPassword ? default : change.Secret.Memory, change.NoPassword, [], Revision + 1);
         return (With(users: Users.Add(user.Name, user)), null);
     }
 
-    private (AuthState, Refusal?) DeleteUser(string name) =>
-        IsEnabled && name == AuthUser.Root ? Refused(AuthRefusal.BadManagement)
-        : !Users.ContainsKey(name) ? Refused(AuthRefusal.UserNotFound)
+    private (AuthState, Rejection?) DeleteUser(string name) =>
+        IsEnabled && name == AuthUser.Root ? Rejected(AuthRejection.BadManagement)
+        : !Users.ContainsKey(name) ? Rejected(AuthRejection.UserNotFound)
         : (With(users: Users.Remove(name)), null);
 
-    private (AuthState, Refusal?) SetPassword(string name, ReadOnlyMemory<byte> hash)
+    private (AuthState, Rejection?) SetPassword(string name, ReadOnlyMemory<byte> hash)
     {
-        if (!Users.TryGetValue(name, out var user)) return Refused(AuthRefusal.UserNotFound);
+        if (!Users.TryGetValue(name, out var user)) return Rejected(AuthRejection.UserNotFound);
         var updated = user with { PasswordHash = user.HasNoPassword ? default : hash, CredentialRevision = Revision + 1 };
         return (With(users: Users.SetItem(name, updated)), null);
     }
 
-    private (AuthState, Refusal?) GrantRole(string name, string role)
+    private (AuthState, Rejection?) GrantRole(string name, string role)
     {
-        if (!Users.TryGetValue(name, out var user)) return Refused(AuthRefusal.UserNotFound);
-        if (role != AuthRole.Root && !Roles.ContainsKey(role)) return Refused(AuthRefusal.RoleNotFound);
+        if (!Users.TryGetValue(name, out var user)) return Rejected(AuthRejection.UserNotFound);
+        if (role != AuthRole.Root && !Roles.ContainsKey(role)) return Rejected(AuthRejection.RoleNotFound);
         if (user.Roles.Contains(role)) return (this, null);
         return (With(users: Users.SetItem(name, user with { Roles = user.Roles.Add(role).Sort(StringComparer.Ordinal) })), null);
     }
 
-    private (AuthState, Refusal?) RevokeRole(string name, string role)
+    private (AuthState, Rejection?) RevokeRole(string name, string role)
     {
-        if (IsEnabled && name == AuthUser.Root && role == AuthRole.Root) return Refused(AuthRefusal.BadManagement);
-        if (!Users.TryGetValue(name, out var user)) return Refused(AuthRefusal.UserNotFound);
-        if (!user.Roles.Contains(role)) return Refused(AuthRefusal.RoleNotGranted);
+        if (IsEnabled && name == AuthUser.Root && role == AuthRole.Root) return Rejected(AuthRejection.BadManagement);
+        if (!Users.TryGetValue(name, out var user)) return Rejected(AuthRejection.UserNotFound);
+        if (!user.Roles.Contains(role)) return Rejected(AuthRejection.RoleNotGranted);
         return (With(users: Users.SetItem(name, WithoutRole(user, role))), null);
     }
 
-    private (AuthState, Refusal?) AddRole(string name) =>
-        name.Length == 0 ? Refused(AuthRefusal.NoRole)
-        : Roles.ContainsKey(name) ? Refused(AuthRefusal.RoleExists)
+    private (AuthState, Rejection?) AddRole(string name) =>
+        name.Length == 0 ? Rejected(AuthRejection.NoRole)
+        : Roles.ContainsKey(name) ? Rejected(AuthRejection.RoleExists)
         : (With(roles: Roles.Add(name, new(name, []))), null);
 
-    private (AuthState, Refusal?) DeleteRole(string name)
+    private (AuthState, Rejection?) DeleteRole(string name)
     {
-        if (IsEnabled && name == AuthRole.Root) return Refused(AuthRefusal.BadManagement);
-        if (!Roles.ContainsKey(name)) return Refused(AuthRefusal.RoleNotFound);
+        if (IsEnabled && name == AuthRole.Root) return Rejected(AuthRejection.BadManagement);
+        if (!Roles.ContainsKey(name)) return Rejected(AuthRejection.RoleNotFound);
         var holders = Users.Values
             .Where(user => user.Roles.Contains(name))
             .Select(user => KeyValuePair.Create(user.Name, WithoutRole(user, name)));
         return (With(users: Users.SetItems(holders), roles: Roles.Remove(name)), null);
     }
 
-    private (AuthState, Refusal?) GrantPermission(string name, StoredPermission? stored)
+    private (AuthState, Rejection?) GrantPermission(string name, StoredPermission? stored)
     {
-        if (stored is null) return Refused(AuthRefusal.NoPermission);
+        if (stored is null) return Rejected(AuthRejection.NoPermission);
         var permission = ToPermission(stored);
-        if (!IsValidInterval(permission.Interval)) return Refused(AuthRefusal.BadManagement);
-        if (!Roles.TryGetValue(name, out var role)) return Refused(AuthRefusal.RoleNotFound);
+        if (!IsValidInterval(permission.Interval)) return Rejected(AuthRejection.BadManagement);
+        if (!Roles.TryGetValue(name, out var role)) return Rejected(AuthRejection.RoleNotFound);
         var permissions = role.Permissions.RemoveAll(old => old.HasInterval(permission.Interval)).Add(permission)
             .Sort((left, right) => KeyPermission.CompareIntervals(left.Interval, right.Interval));
         return (With(roles: Roles.SetItem(name, role with { Permissions = permissions })), null);
     }
 
-    private (AuthState, Refusal?) RevokePermission(string name, StoredPermission? stored)
+    private (AuthState, Rejection?) RevokePermission(string name, StoredPermission? stored)
     {
-        if (!Roles.TryGetValue(name, out var role)) return Refused(AuthRefusal.RoleNotFound);
+        if (!Roles.TryGetValue(name, out var role)) return Rejected(AuthRejection.RoleNotFound);
         var interval = ToPermission(stored ?? new()).Interval;
         var permissions = role.Permissions.RemoveAll(old => old.HasInterval(interval));
         return permissions.Length == role.Permissions.Length
-            ? Refused(AuthRefusal.PermissionNotGranted)
+            ? Rejected(AuthRejection.PermissionNotGranted)
             : (With(roles: Roles.SetItem(name, role with { Permissions = permissions })), null);
     }
 }

@@ -33,7 +33,7 @@ internal sealed partial class AuthState
         }
         catch (Exception e) when (e is InvalidProtocolBufferException or ArgumentException)
         {
-            throw source.Damaged($"its users and roles cannot be read: {e.Message}");
+            throw source.CorruptionError($"its users and roles cannot be read: {e.Message}");
         }
     }
 

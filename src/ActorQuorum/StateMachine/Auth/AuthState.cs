@@ -63,17 +63,17 @@ internal sealed partial class AuthState
 
     /// <summary>Finds the user that a caller logged in as.</summary>
     /// <returns>Null on success; otherwise, the reason why the credentials are invalid.</returns>
-    public Refusal? FindUser(in Caller caller, out AuthUser user)
+    public Rejection? FindUser(in Caller caller, out AuthUser user)
     {
         user = null!;
-        if (string.IsNullOrEmpty(caller.User)) return AuthRefusal.NoUser;
+        if (string.IsNullOrEmpty(caller.User)) return AuthRejection.NoUser;
         return Users.TryGetValue(caller.User, out user!) && user.CredentialRevision == caller.CredentialRevision
             ? null
-            : AuthRefusal.OldCredentials;
+            : AuthRejection.OldCredentials;
     }
 
     public bool Permits(AuthUser user, KeyAccess access, KeyInterval interval) =>
-        user.IsRoot || GetRights(user, access).Include(interval);
+        user.IsRoot || GetRights(user, access).Covers(interval);
 
     /// <summary>
     /// Returns the keys for which the user's roles grant this access. Callers must check for root separately, because root needs no grants.

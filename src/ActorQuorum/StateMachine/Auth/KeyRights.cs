@@ -22,7 +22,7 @@ internal sealed class KeyRights
     /// <summary>
     /// Whether the rights cover every key in <paramref name="interval"/>. For an empty interval, only the start key is checked.
     /// </summary>
-    public bool Include(KeyInterval interval)
+    public bool Covers(KeyInterval interval)
     {
         var requested = Interval.From(interval);
         return Find(requested.Start.Span) is { } found && !requested.EndsAfter(found);
@@ -35,7 +35,7 @@ internal sealed class KeyRights
     /// <param name="findNext">
     /// Returns the set's first key at or after its argument, or null. It may also return any earlier key that the rights cover.
     /// </param>
-    public bool Include(Func<byte[], byte[]?> findNext)
+    public bool Covers(Func<byte[], byte[]?> findNext)
     {
         for (var key = findNext([]); key is not null;)
         {
@@ -46,7 +46,7 @@ internal sealed class KeyRights
         return true;
     }
 
-    public bool IncludeKey(byte[] key) => Find(key) is not null;
+    public bool CoversKey(byte[] key) => Find(key) is not null;
 
     private Interval? Find(ReadOnlySpan<byte> key)
     {

@@ -11,76 +11,77 @@ namespace ActorQuorum.StateMachine.Captures;
 /// </summary>
 /// <param name="store">Receives the SSTables.</param>
 /// <param name="values">Receives the large values.</param>
-/// <param name="head">The header of the incoming snapshot.</param>
+/// <param name="header">The header of the incoming snapshot.</param>
 /// <param name="earlier">For an incremental transfer, the local snapshot on which the versions build. Otherwise null.</param>
 /// <param name="current">The node's current index. Values that it already has on disk are not written again.</param>
 #pragma warning disable CA1001 // Release disposes the writer, once the published state has its files.
-internal sealed class IndexImport(ValueStore store, ValueCopier values, StateHead head, FileList? earlier, KeyIndexRoot? current = null)
+internal sealed class IndexImport(
+    ValueStore store, ValueCopier values, StateHeader header, SSTableManifest? earlier, KeyIndexRoot? current = null)
 #pragma warning restore CA1001
 {
-    private readonly RunWriter _writer = new(store, head.Horizon, earlier?.Runs ?? RunSet.Empty);
+    private readonly SortedRunWriter _writer = new(store, header.Watermark, earlier?.Runs ?? LayerStack.Empty);
     private readonly Dictionary<long, int> _keysByLease = new(earlier?.KeysByLease ?? []);
     private readonly KeySizes _empty = new() { MinDiskBytes = store.Options.InlineBytes + 1 };
     private StoredBytes _latest = new(earlier?.Sizes.LatestBytes ?? 0, earlier?.Sizes.LatestDiskBytes ?? 0);
     private byte[]? _key;
 
     /// <summary>The current key's live version in the earlier snapshot.</summary>
-    private KeyVersion? _below;
+    private KeyVersion? _earlierVersion;
 
     /// <summary>
     /// Called with the maximum size of an SSTable before each file is started and before it is completed, so that the owner can free disk
     /// space.
     /// </summary>
-    public Action<long>? MakeRoom { get; init; }
+    public Action<long>? EnsureFreeSpace { get; init; }
 
     /// <summary>
     /// Whether the earlier snapshot contains everything up to <paramref name="revision"/>, which an incremental transfer omits.
     /// </summary>
-    public bool HasUpTo(long revision) => revision <= (earlier?.Head.Revision ?? 0);
+    public bool HasUpTo(long revision) => revision <= (earlier?.Header.Revision ?? 0);
 
     public void Add(KeyVersion version)
     {
         if (HasUpTo(version.ModRevision)) return;
-        if (_key is null) MakeRoom?.Invoke(_writer.FileBytes);
+        if (_key is null) EnsureFreeSpace?.Invoke(_writer.FileBytes);
         if (!version.HasKey(_key)) BeginKey(version);
-        if (_below is not null) version.Cover(_below);
-        if (_empty.BelongsOnDisk(version)) version.MoveTo(store, Place(version).Location);
+        if (_earlierVersion is not null) version.Shadow(_earlierVersion);
+        if (_empty.BelongsOnDisk(version)) version.MoveTo(store, StoreValue(version).Location);
         if (_writer.MustEndBefore(version))
         {
-            MakeRoom?.Invoke(_writer.FileBytes);
+            EnsureFreeSpace?.Invoke(_writer.FileBytes);
             _writer.EndFileAtOnce(version);
-            MakeRoom?.Invoke(_writer.FileBytes);
+            EnsureFreeSpace?.Invoke(_writer.FileBytes);
         }
 
         _writer.Add(version);
     }
 
     /// <summary>Makes all files durable, and returns the manifest of the resulting index.</summary>
-    public FileList Complete()
+    public SSTableManifest Complete()
     {
-        MakeRoom?.Invoke(_writer.FileBytes);
+        EnsureFreeSpace?.Invoke(_writer.FileBytes);
         _writer.EndFileAtOnce(next: null);
         if (earlier is null) _writer.RequireFile();
         _writer.EndFileAtOnce(next: null);
         values.Complete();
-        var runs = earlier?.Runs ?? RunSet.Empty;
-        if (_writer.Files.Count > 0) runs = runs.WithNewest(new FileRun(_writer.Files));
+        var runs = earlier?.Runs ?? LayerStack.Empty;
+        if (_writer.Files.Count > 0) runs = runs.WithNewest(new SortedRun(_writer.Files));
         var latest = _empty with { LatestBytes = _latest.Keys, LatestDiskBytes = _latest.Values };
-        return new(head, runs, latest.WithHistory(runs.MeasureHistory(head.Compacted)), head.Compacted, _keysByLease);
+        return new(header, runs, latest.WithHistory(runs.MeasureHistory(header.Compacted)), header.Compacted, _keysByLease);
     }
 
-    /// <inheritdoc cref="RunWriter.Dispose"/>
+    /// <inheritdoc cref="SortedRunWriter.Dispose"/>
     public void Release() => _writer.Dispose();
 
     private void BeginKey(KeyVersion newest)
     {
         _key = newest.Key;
-        _below = earlier?.Runs.FindLive(newest.Key);
-        if (_below is not null) Count(_below, sign: -1);
-        if (newest.IsLive) Count(newest, sign: 1);
+        _earlierVersion = earlier?.Runs.FindLive(newest.Key);
+        if (_earlierVersion is not null) UpdateTotals(_earlierVersion, sign: -1);
+        if (newest.IsLive) UpdateTotals(newest, sign: 1);
     }
 
-    private ValueReference Place(KeyVersion version) =>
+    private ValueReference StoreValue(KeyVersion version) =>
         FindKnown(version) is { } known && values.TryShare(known, version.Value.Span) ? known : values.Add(version.Value.Span);
 
     private ValueReference? FindKnown(KeyVersion version)
@@ -96,7 +97,7 @@ internal sealed class IndexImport(ValueStore store, ValueCopier values, StateHea
         }
     }
 
-    private void Count(KeyVersion live, int sign)
+    private void UpdateTotals(KeyVersion live, int sign)
     {
         var size = _empty.Measure(live, withKey: true);
         _latest = sign > 0 ? _latest + size : _latest - size;

@@ -16,7 +16,7 @@ namespace ActorQuorum.StateMachine.Captures;
 /// <param name="beginKeys">Creates the writer for the header and for the keys or their SSTable manifest.</param>
 /// <param name="onDisposed">Called once on any thread, when this object is disposed.</param>
 internal sealed class KeyValueCapture(
-    KeyValueView view, IEnumerable<Action<ISnapshotSink>>? writes, Func<StateHead, IStateCapture> beginKeys, Action onDisposed)
+    KeyValueView view, IEnumerable<Action<ISnapshotSink>>? writes, Func<StateHeader, IStateCapture> beginKeys, Action onDisposed)
     : IStateCapture
 {
     private readonly IStateCapture _keys = beginKeys(
@@ -64,7 +64,7 @@ internal sealed class KeyValueCapture(
         return true;
     }
 
-    public void OnPlaced(SnapshotReferences references) => _keys.OnPlaced(references);
+    public void OnCommitted(SnapshotReferences references) => _keys.OnCommitted(references);
 
     public void Dispose()
     {
@@ -77,23 +77,23 @@ internal sealed class KeyValueCapture(
     private static bool HasBcrypt(KeyValueView view) => view.Level >= FeatureLevel.WriteSessions && view.Auth.HasBcryptHashes;
 
     private static byte ChooseFormat(KeyValueView view, bool hasWrites) =>
-        HasBcrypt(view) ? StateHead.FormatWithBcrypt
-        : hasWrites ? StateHead.FormatWithWrites
-        : view.Level >= FeatureLevel.LeaseTimes ? StateHead.FormatWithLeaseTimes
-        : !view.Gaps.All.IsEmpty ? StateHead.FormatWithGaps
-        : view.Level > FeatureLevel.Initial ? StateHead.FormatWithLevel
-        : StateHead.FormatWithoutLevel;
+        HasBcrypt(view) ? StateHeader.FormatWithBcrypt
+        : hasWrites ? StateHeader.FormatWithWrites
+        : view.Level >= FeatureLevel.LeaseTimes ? StateHeader.FormatWithLeaseTimes
+        : !view.Gaps.All.IsEmpty ? StateHeader.FormatWithGaps
+        : view.Level > FeatureLevel.Initial ? StateHeader.FormatWithLevel
+        : StateHeader.FormatWithoutLevel;
 }
 
 /// <summary>Writes the snapshot header, and then each key with its versions, newest first. Compacted versions are omitted.</summary>
-internal sealed class KeyCapture(StateHead head, IEnumerable<KeyVersion> versions) : IStateCapture
+internal sealed class KeyCapture(StateHeader header, IEnumerable<KeyVersion> versions) : IStateCapture
 {
     /// <summary>The number of bytes that an omitted version counts against the budget of a step.</summary>
     private const int OmittedBytes = 16;
 
     private readonly IEnumerator<KeyVersion> _versions = versions.GetEnumerator();
-    private readonly ReadableVersions _readable = new(head.Horizon);
-    private bool _hasHead;
+    private readonly ReadableVersions _readable = new(header.Watermark);
+    private bool _isHeaderWritten;
     private bool _hasKey;
 
     public bool AllowsReferences => false;
@@ -101,8 +101,8 @@ internal sealed class KeyCapture(StateHead head, IEnumerable<KeyVersion> version
     public bool WriteNext(ISnapshotSink sink, long budgetBytes)
     {
         var end = sink.WrittenBytes + budgetBytes;
-        if (!_hasHead) head.WriteTo(sink);
-        for (_hasHead = true; sink.WrittenBytes < end;)
+        if (!_isHeaderWritten) header.WriteTo(sink);
+        for (_isHeaderWritten = true; sink.WrittenBytes < end;)
         {
             if (!_versions.MoveNext())
             {
@@ -111,7 +111,7 @@ internal sealed class KeyCapture(StateHead head, IEnumerable<KeyVersion> version
                 return false;
             }
 
-            if (_versions.Current.ModRevision > (head.Since ?? 0) && _readable.Accept(_versions.Current)) Write(sink, _versions.Current);
+            if (_versions.Current.ModRevision > (header.Since ?? 0) && _readable.Accept(_versions.Current)) Write(sink, _versions.Current);
             else end -= OmittedBytes;
         }
 

@@ -14,11 +14,11 @@ namespace ActorQuorum.StateMachine.Captures;
 /// <see cref="KeyValueRestore"/>.
 /// </summary>
 /// <param name="source">The snapshot, which has been read up to its keys.</param>
-/// <param name="head">The snapshot's header.</param>
+/// <param name="header">The snapshot's header.</param>
 /// <param name="current">The node's current index.</param>
 /// <param name="values">Receives the large values. Null if the node has no value files.</param>
 /// <param name="inlineBytes">The size of the largest value that stays in memory.</param>
-internal sealed class SnapshotImport(SnapshotReader source, StateHead head, KeyIndexRoot current, ValueCopier? values, int inlineBytes)
+internal sealed class SnapshotImport(SnapshotReader source, StateHeader header, KeyIndexRoot current, ValueCopier? values, int inlineBytes)
 {
     /// <summary>
     /// The memory for a version that the restored state shares with the current one: its entries in the tree, the history and the sort
@@ -32,7 +32,7 @@ internal sealed class SnapshotImport(SnapshotReader source, StateHead head, KeyI
     private readonly ArrayBufferWriter<byte> _value = new();
 
     /// <summary>Whether the result refers to value files.</summary>
-    public bool HasReferences => values is not null && head.Level >= FeatureLevel.ValueFiles;
+    public bool HasReferences => values is not null && header.Level >= FeatureLevel.ValueFiles;
 
     /// <summary>The approximate memory that the new state needs while the current one still exists.</summary>
     public long RestoreBytes { get; private set; }
@@ -42,12 +42,12 @@ internal sealed class SnapshotImport(SnapshotReader source, StateHead head, KeyI
     /// self-contained.
     /// </summary>
     /// <param name="target">The new snapshot.</param>
-    /// <param name="stepped">Called after each version or block.</param>
-    public SnapshotReferences? CopyTo(ISnapshotSink target, Action stepped)
+    /// <param name="onProgress">Called after each version or block.</param>
+    public SnapshotReferences? CopyTo(ISnapshotSink target, Action onProgress)
     {
         var references = HasReferences ? new ReferenceWriter(target) : null;
         var sink = references ?? target;
-        (head with { Since = null }).WriteTo(sink);
+        (header with { Since = null }).WriteTo(sink);
         while (references is not null && CopyNumber(sink) is > 0 and var lengthPlusOne)
         {
             var key = source.ReadBytes(lengthPlusOne - 1, "a key");
@@ -60,14 +60,14 @@ internal sealed class SnapshotImport(SnapshotReader source, StateHead head, KeyI
                 var same = known?.ModRevision == revision ? known : null;
                 var inlineBytes = CopyVersion(references, same);
                 RestoreBytes += SharedVersionBytes + (isNewest && same is { Older: null } ? 0 : NewVersionBytes + inlineBytes);
-                stepped();
+                onProgress();
             }
         }
 
         for (var rest = source.ReadSome(); !rest.IsEmpty; rest = source.ReadSome())
         {
             sink.Write(rest);
-            stepped();
+            onProgress();
         }
 
         source.Finish();
@@ -85,7 +85,7 @@ internal sealed class SnapshotImport(SnapshotReader source, StateHead head, KeyI
         sink.WriteId(source.ReadId());
         var length = CopyNumber(sink);
         if (length > Math.Min(source.MaxRemainingBytes, Array.MaxLength))
-            throw source.Damaged($"a value has a length of {length} bytes, but at most {source.MaxRemainingBytes} bytes follow");
+            throw source.CorruptionError($"a value has a length of {length} bytes, but at most {source.MaxRemainingBytes} bytes follow");
         var value = _value.GetSpan((int)length)[..(int)length];
         source.Read(value);
         if (length <= inlineBytes)

@@ -15,7 +15,7 @@ internal sealed class CompactedRevision
 
     public long Value => Volatile.Read(ref _value);
 
-    public Horizon Horizon => new(Value, Volatile.Read(ref _journals));
+    public CompactionWatermark Watermark => new(Value, Volatile.Read(ref _journals));
 
     public void RaiseJournals(long revision) => Volatile.Write(ref _journals, revision);
 

@@ -227,17 +227,17 @@ internal sealed class KeyHistory
         version = null;
         if (_journals.Reader is null && _journals.Revision < compacted) _journals = (compacted, ReadFrom(_journals.Revision));
         if (_journals.Reader is not { } reader) return false;
-        if (!reader.MoveNextKept() || reader.Current.ModRevision > _journals.Revision)
+        if (!reader.MoveNextSkippingRemoved() || reader.Current.ModRevision > _journals.Revision)
         {
             _journals.Reader = null;
             return true;
         }
 
-        version = Horizon.IsJournal(reader.Current.Key) ? reader.Current : null;
+        version = CompactionWatermark.IsJournal(reader.Current.Key) ? reader.Current : null;
         if (version?.ModRevision < compacted)
         {
             WrittenBytes -= GetWrittenSize(version);
-            reader.Blank();
+            reader.ReplaceWithBlank();
         }
 
         _journals.Reader = reader;
@@ -280,7 +280,7 @@ internal sealed class KeyHistory
             Volatile.Write(ref _last, next);
         }
 
-        _last.HasOnlyJournals = _last.HasOnlyJournals && Horizon.IsJournal(version.Key);
+        _last.HasOnlyJournals = _last.HasOnlyJournals && CompactionWatermark.IsJournal(version.Key);
         _last.Versions[_last.Count] = version;
         _last.Count++;
         _addedBytes += GetSize(version);
@@ -339,7 +339,7 @@ internal sealed class KeyHistory
         /// Like <see cref="MoveNext"/>, but skips versions that a compaction has removed instead of stopping. Only the writing thread may
         /// call it.
         /// </summary>
-        public bool MoveNextKept()
+        public bool MoveNextSkippingRemoved()
         {
             for (; !MoveNext(); _next++)
                 if (_next >= _chunk.Count || _chunk.Versions[_next] is not null)
@@ -351,7 +351,7 @@ internal sealed class KeyHistory
         /// Replaces the current version with a placeholder of the same revision, which keeps the chunk searchable. Adjacent placeholders of
         /// one revision share an object.
         /// </summary>
-        public readonly void Blank() => Volatile.Write(
+        public readonly void ReplaceWithBlank() => Volatile.Write(
             ref _chunk.Versions[_next - 1],
             _next > 1 && _chunk.Versions[_next - 2] is { } before && IsBlank(before) && before.ModRevision == Current.ModRevision
                 ? before

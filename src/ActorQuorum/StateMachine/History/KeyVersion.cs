@@ -60,16 +60,16 @@ internal sealed class KeyVersion : StoredValue
     public bool IsLive => Version > 0;
 
     /// <summary>Whether the key is live in the LSM layers below this version's layer, so that this version shadows it.</summary>
-    public bool CoversLive { get; set; }
+    public bool ShadowsLive { get; set; }
 
     /// <summary>
     /// Whether this version, as the key's newest in its LSM layer, matters to a read of the current state: it is live, or it is a tombstone
     /// that shadows a live version below. Such a version is called a head.
     /// </summary>
-    public bool IsHead => IsLive || CoversLive;
+    public bool IsHead => IsLive || ShadowsLive;
 
     /// <summary>Describes the version that this one replaced. In an SSTable, only a key's oldest version stores this.</summary>
-    public Replaced Replaced
+    public ReplacedVersionInfo Replaced
     {
         get => new(_replacedCode);
         set => _replacedCode = value.Code;
@@ -110,19 +110,19 @@ internal sealed class KeyVersion : StoredValue
     public void LinkOlder(KeyVersion older)
     {
         _older = older;
-        CoversLive = older.CoversLive;
-        Replaced = Replaced.Of(older);
+        ShadowsLive = older.ShadowsLive;
+        Replaced = ReplacedVersionInfo.Of(older);
     }
 
     /// <summary>
     /// Makes this the key's oldest version in its layer, shadowing a live version in an older layer. Call this before other threads can see
     /// it.
     /// </summary>
-    public void Cover(KeyVersion below)
+    public void Shadow(KeyVersion below)
     {
         _older = null;
-        CoversLive = true;
-        Replaced = Replaced.Of(below);
+        ShadowsLive = true;
+        Replaced = ReplacedVersionInfo.Of(below);
     }
 
     /// <summary>Returns a copy that is linked to its predecessor from an older layer.</summary>
@@ -146,7 +146,7 @@ internal sealed class KeyVersion : StoredValue
     }
 
     /// <summary>Lists this version and its predecessors, for as long as their revision is <paramref name="revision"/>.</summary>
-    public IEnumerable<KeyVersion> ListOf(long revision)
+    public IEnumerable<KeyVersion> ListAtRevision(long revision)
     {
         for (var version = this; version?.ModRevision == revision; version = version.Older) yield return version;
     }

@@ -8,21 +8,21 @@ namespace ActorQuorum.StateMachine.History;
 /// <param name="Fallback">The amount to add otherwise. It is at least 2.</param>
 internal readonly record struct NumberSkip(long Target, long Fallback)
 {
-    private const long MarkMask = 0xFFFF;
-    private const long MoveMark = 0xC0B1;
+    private const long MarkerMask = 0xFFFF;
+    private const long MoveMarker = 0xC0B1;
 
     /// <summary>
     /// Whether a number has the low 16 bits that <see cref="MarkAsMove"/> sets. One in 65,536 other numbers matches by chance.
     /// </summary>
-    public static bool HasMoveMark(long number) => (number & MarkMask) == MoveMark;
+    public static bool HasMoveMarker(long number) => (number & MarkerMask) == MoveMarker;
 
     /// <summary>
     /// Rounds both numbers up so that their low 16 bits indicate that the data directory may only have been moved, without losing writes.
     /// The marker is encoded in the numbers because members of every release store those.
     /// </summary>
-    public NumberSkip MarkAsMove() => new(Target == 0 ? 0 : AddMark(Target), AddMark(Fallback));
+    public NumberSkip MarkAsMove() => new(Target == 0 ? 0 : AddMarker(Target), AddMarker(Fallback));
 
     public long ApplyTo(long current) => Target > current + 1 ? Target : current + Fallback;
 
-    private static long AddMark(long number) => number + ((MoveMark - number) & MarkMask);
+    private static long AddMarker(long number) => number + ((MoveMarker - number) & MarkerMask);
 }

@@ -4,9 +4,9 @@ namespace ActorQuorum.StateMachine.History;
 /// Filters out the versions that no read can see, because they are compacted or too new. It is used when versions are copied or hashed, and
 /// expects them grouped by key, newest first.
 /// </summary>
-/// <param name="horizon">The oldest readable revision.</param>
+/// <param name="watermark">The oldest readable revision.</param>
 /// <param name="revision">The newest revision to accept.</param>
-internal sealed class ReadableVersions(Horizon horizon, long revision = long.MaxValue)
+internal sealed class ReadableVersions(CompactionWatermark watermark, long revision = long.MaxValue)
 {
     private byte[]? _key;
     private bool _isKeyComplete;
@@ -19,7 +19,7 @@ internal sealed class ReadableVersions(Horizon horizon, long revision = long.Max
         if (version.ModRevision > revision) return false;
         IsNewKey = !version.HasKey(_key);
         if (_isKeyComplete && !IsNewKey) return false;
-        var compacted = horizon.For(version.Key);
+        var compacted = watermark.For(version.Key);
         (_key, _isKeyComplete) = (version.Key, version.ModRevision <= compacted);
 
         // To a reader, a tombstone below the compacted revision is the same as a key that never existed.

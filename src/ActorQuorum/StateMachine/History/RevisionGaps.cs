@@ -10,7 +10,7 @@ internal readonly record struct RevisionGap(long Before, long After)
 {
     public long Length => After - Before - 1;
 
-    public bool MayBeMove => NumberSkip.HasMoveMark(After) || NumberSkip.HasMoveMark(After - Before);
+    public bool MayBeMove => NumberSkip.HasMoveMarker(After) || NumberSkip.HasMoveMarker(After - Before);
 }
 
 /// <summary>
@@ -31,14 +31,14 @@ internal sealed class RevisionGaps
     public static RevisionGaps ReadFrom(ISnapshotSource source, long revision, long compacted)
     {
         var count = source.ReadNumber();
-        if (count > MaxCount) throw source.Damaged($"it has {count} gaps in its revisions, but the limit is {MaxCount}");
+        if (count > MaxCount) throw source.CorruptionError($"it has {count} gaps in its revisions, but the limit is {MaxCount}");
         var gaps = new RevisionGap[count];
         var earliest = Math.Max(compacted, 1);
         foreach (ref var gap in gaps.AsSpan())
         {
             gap = new(source.ReadNumber(), source.ReadNumber());
             if (gap.Before < earliest || gap.Length < 1 || gap.After > revision)
-                throw source.Damaged($"it cannot have a gap between the revisions {gap.Before} and {gap.After}");
+                throw source.CorruptionError($"it cannot have a gap between the revisions {gap.Before} and {gap.After}");
             earliest = gap.After;
         }
 

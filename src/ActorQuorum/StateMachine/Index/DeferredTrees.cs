@@ -61,12 +61,12 @@ internal sealed class DeferredTrees
 
         // A negative generation forces copying, because no node of the frozen tree has it, even if a revert has put an earlier reader's
         // nodes into the index.
-        var edition = -revision;
+        var generation = -revision;
         var root = start.Root;
         var reader = start.History.ReadFrom(start.Revision + 1);
         var versions = 0L;
         for (; reader.MoveNext() && reader.Current.ModRevision <= revision; versions++)
-            root = new TreeEdit(reader.Current.Key, revision, edition, RunSet.Empty) { Existing = reader.Current }.ApplyTo(root);
+            root = new TreeEdit(reader.Current.Key, revision, generation, LayerStack.Empty) { Existing = reader.Current }.ApplyTo(root);
         Interlocked.Add(ref _builtBytes, versions * LeafBytes);
         return root;
     }

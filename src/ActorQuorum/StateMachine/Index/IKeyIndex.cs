@@ -17,7 +17,7 @@ namespace ActorQuorum.StateMachine.Index;
 internal interface IKeyReader
 {
     /// <summary>The revision that selects the newest version of each key.</summary>
-    const long Newest = IKeyRun.Newest;
+    const long Newest = IVersionLayer.Newest;
 
     /// <summary>The number of keys that exist.</summary>
     int Live { get; }
@@ -55,11 +55,11 @@ internal interface IKeyReader
     /// <summary>Returns the first key of a lease at or after a key, or null.</summary>
     /// <param name="lease">The lease.</param>
     /// <param name="from">The lowest key.</param>
-    /// <param name="isHarmless">
+    /// <param name="isAcceptable">
     /// Returns true for keys that the caller accepts even if they no longer belong to the lease, which lets the search skip many deleted
     /// keys.
     /// </param>
-    byte[]? FindLeaseKey(Lease lease, byte[] from, Func<byte[], bool> isHarmless);
+    byte[]? FindLeaseKey(Lease lease, byte[] from, Func<byte[], bool> isAcceptable);
 }
 
 /// <summary>
@@ -105,7 +105,7 @@ internal interface IKeyIndex : IKeyReader
     /// <summary>
     /// Deletes a large range with a single range tombstone. If the range is too small for that, it returns false and changes nothing.
     /// </summary>
-    bool TryRemove(KeyInterval interval, int count, long revision);
+    bool TryDeleteRange(KeyInterval interval, int count, long revision);
 
     /// <summary>Returns a view that no edit changes. Any thread can read it. No revision may be in progress.</summary>
     IKeyReader Freeze();

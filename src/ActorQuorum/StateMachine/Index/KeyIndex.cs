@@ -21,15 +21,15 @@ namespace ActorQuorum.StateMachine.Index;
 internal sealed class KeyIndex : IKeyIndex
 {
     private readonly DeferredTrees _deferred = new();
-    private IndexNode _root = new IndexLeaf(edition: 0);
-    private long _edition;
+    private IndexNode _root = new IndexLeaf(generation: 0);
+    private long _generation;
     private int _live;
     private StoredBytes _treeBytes;
 
     // Only in a fork: the index that it was forked from, the options for range tombstones, and whether a range tombstone has forced its
     // pending revision into the older layers.
     private KeyIndexRoot _parent;
-    private ValueStoreOptions? _removals;
+    private ValueStoreOptions? _rangeDeleteOptions;
     private bool _hasSealed;
 
     public KeyIndex()
@@ -47,8 +47,8 @@ internal sealed class KeyIndex : IKeyIndex
     }
 
     /// <summary>Creates an index whose keys are all in files.</summary>
-    public KeyIndex(RunSet files, KeySizes sizes, long measuredAt, KeyHistory history, LeaseTable leases)
-        : this(new IndexLeaf(edition: 0), files.NetKeys, sizes, history, leases)
+    public KeyIndex(LayerStack files, KeySizes sizes, long measuredAt, KeyHistory history, LeaseTable leases)
+        : this(new IndexLeaf(generation: 0), files.NetKeys, sizes, history, leases)
     {
         Older = files;
         MeasuredAt = measuredAt;
@@ -58,7 +58,7 @@ internal sealed class KeyIndex : IKeyIndex
     public KeyHistory History { get; private set; } = new();
 
     /// <summary>The LSM layers below the tree. Once a layer has been added, the set is never empty again.</summary>
-    public RunSet Older { get; private set; } = RunSet.Empty;
+    public LayerStack Older { get; private set; } = LayerStack.Empty;
 
     /// <inheritdoc cref="KeyIndexRoot.HasFiles"/>
     public bool HasFiles => !Older.IsEmpty;
@@ -113,7 +113,8 @@ internal sealed class KeyIndex : IKeyIndex
     public IEnumerable<KeyVersion> Versions(ReadOnlyMemory<byte> from = default, long revision = IKeyReader.Newest) =>
         Current.Versions(from, revision);
 
-    public byte[]? FindLeaseKey(Lease lease, byte[] from, Func<byte[], bool> isHarmless) => Current.FindLeaseKey(lease, from, isHarmless);
+    public byte[]? FindLeaseKey(Lease lease, byte[] from, Func<byte[], bool> isAcceptable) =>
+        Current.FindLeaseKey(lease, from, isAcceptable);
 
     IKeyReader IKeyIndex.Freeze() => Freeze();
 
@@ -124,32 +125,32 @@ internal sealed class KeyIndex : IKeyIndex
     public KeyIndexRoot Freeze()
     {
         // A fork cannot hide later puts by revision, because its history does not know the current one. It makes no in-place puts anyway.
-        var isByRevision = HasFiles && _parent.Node is null;
-        var deferred = isByRevision ? _deferred.TryDefer(_root, History, VersionsWritten) : null;
-        if (deferred is null) _edition++;
-        return Current with { HidesLaterPuts = isByRevision, Deferred = deferred };
+        var hidesLaterPuts = HasFiles && _parent.Node is null;
+        var deferred = hidesLaterPuts ? _deferred.TryDefer(_root, History, VersionsWritten) : null;
+        if (deferred is null) _generation++;
+        return Current with { HidesLaterPuts = hidesLaterPuts, Deferred = deferred };
     }
 
     public void Revert(IKeyReader frozen) => Revert((KeyIndexRoot)frozen);
 
     private void Revert(KeyIndexRoot frozen)
     {
-        TakeOver(frozen);
+        CopyStateFrom(frozen);
         History.Undo();
         while (Unwritten is [.., var last] && last.ModRevision > History.Revision) Unwritten.RemoveAt(Unwritten.Count - 1);
     }
 
     /// <summary>Returns a copy that another thread can edit. This index must not change while the copy is in use.</summary>
-    /// <param name="removals">
+    /// <param name="rangeDeleteOptions">
     /// The thresholds for range tombstones. If it is null, or if there are no older layers, each deleted key gets its own tombstone.
     /// </param>
-    public KeyIndex Fork(ValueStoreOptions? removals = null)
+    public KeyIndex Fork(ValueStoreOptions? rangeDeleteOptions = null)
     {
-        _edition++;
+        _generation++;
         return new(_root, _live, Sizes, new(), Leases)
         {
-            _edition = _edition, _treeBytes = _treeBytes, _parent = Current, Older = Older, Journals = Journals,
-            _removals = Older.IsEmpty ? null : removals,
+            _generation = _generation, _treeBytes = _treeBytes, _parent = Current, Older = Older, Journals = Journals,
+            _rangeDeleteOptions = Older.IsEmpty ? null : rangeDeleteOptions,
         };
     }
 
@@ -159,7 +160,7 @@ internal sealed class KeyIndex : IKeyIndex
     public static KeyIndex CreateDraft(KeyIndexRoot frozen)
     {
         var draft = new KeyIndex { _parent = frozen };
-        draft.TakeOver(frozen);
+        draft.CopyStateFrom(frozen);
 
         // Start a new tree above the frozen one, because the store can put newer versions into the frozen leaves in place. Reading them as
         // a layer hides those versions, but a copied leaf would not.
@@ -171,8 +172,8 @@ internal sealed class KeyIndex : IKeyIndex
     public void Adopt(KeyIndex fork)
     {
         Invariant.Check(fork._parent.Node == _root && fork._parent.Older == Older, "the index has changed while a fork of it was in use");
-        TakeOver(fork.Current);
-        _edition = fork._edition;
+        CopyStateFrom(fork.Current);
+        _generation = fork._generation;
         VersionsWritten += fork.VersionsWritten;
         if (fork._hasSealed) StartHistory(History.Revision + 1);
         else History.AdoptPending(fork.History);
@@ -180,7 +181,7 @@ internal sealed class KeyIndex : IKeyIndex
     }
 
     public KeyVersion? Put(ReadOnlySpan<byte> key, ReadOnlyMemory<byte> value, long revision, long lease = 0, bool isFinal = false) =>
-        Apply(new(key, revision, _edition, Older) { Value = value, Lease = lease, IsInPlace = isFinal && HasFiles });
+        Apply(new(key, revision, _generation, Older) { Value = value, Lease = lease, IsInPlace = isFinal && HasFiles });
 
     /// <summary>Returns the live version of a key in the older runs, or null if there is none, or if the tree has the key.</summary>
     public KeyVersion? FindBelowTree(ReadOnlySpan<byte> key) => !Older.IsEmpty && _root.Find(key) is null ? Older.FindLive(key) : null;
@@ -190,7 +191,7 @@ internal sealed class KeyIndex : IKeyIndex
     /// <see cref="FindBelowTree"/>.
     /// </summary>
     public void PutOver(KeyVersion? below, ReadOnlySpan<byte> key, ReadOnlyMemory<byte> value, long revision) =>
-        Apply(new(key, revision, _edition, RunSet.Empty) { Value = value, Previous = below, IsInPlace = HasFiles && below is null });
+        Apply(new(key, revision, _generation, LayerStack.Empty) { Value = value, Previous = below, IsInPlace = HasFiles && below is null });
 
     /// <summary>Like <see cref="PutOver"/>, but deletes the key if it exists.</summary>
     public void DeleteOver(KeyVersion? below, ReadOnlySpan<byte> key, long revision)
@@ -204,9 +205,9 @@ internal sealed class KeyIndex : IKeyIndex
     /// </summary>
     public Memory<byte>[] AllocateValues(List<int> lengths)
     {
-        var leaveTogether = HasFiles && (lengths.Min() >= Sizes.MinDiskBytes || lengths.Max() < Sizes.MinDiskBytes);
+        var areFreedTogether = HasFiles && (lengths.Min() >= Sizes.MinDiskBytes || lengths.Max() < Sizes.MinDiskBytes);
         var sum = lengths.Sum();
-        var shared = leaveTogether && sum <= ushort.MaxValue ? new byte[sum] : null;
+        var shared = areFreedTogether && sum <= ushort.MaxValue ? new byte[sum] : null;
         var values = new Memory<byte>[lengths.Count];
         var start = 0;
         for (var i = 0; i < values.Length; i++)
@@ -219,38 +220,39 @@ internal sealed class KeyIndex : IKeyIndex
     }
 
     public void PutAllocated(ReadOnlySpan<byte> key, Memory<byte> value, long revision) =>
-        Apply(new(key, revision, _edition, Older) { Value = value, SharesArray = true });
+        Apply(new(key, revision, _generation, Older) { Value = value, SharesArray = true });
 
     public void PutInSeries(byte[] key, int prefixLength, Memory<byte> value, long revision)
     {
         _deferred.OnPutInSeries();
-        Apply(new(key, revision, _edition, Older) { Value = value, SharesArray = true, SeriesKey = key, PrefixLength = prefixLength });
+        Apply(new(key, revision, _generation, Older) { Value = value, SharesArray = true, SeriesKey = key, PrefixLength = prefixLength });
     }
 
     public void PutVersion(ReadOnlySpan<byte> key, ReadOnlyMemory<byte> value, long revision, long version) =>
-        Apply(new(key, revision, _edition, Older) { Value = value, MinVersion = version });
+        Apply(new(key, revision, _generation, Older) { Value = value, MinVersion = version });
 
     public void Rename(KeyVersion current, ReadOnlySpan<byte> key, ReadOnlyMemory<byte> value, long revision)
     {
         Delete(current, revision);
-        Apply(new(key, revision, _edition, Older) { Value = value, MinVersion = current.Version + 1, CreatedAt = current.CreateRevision });
+        Apply(
+            new(key, revision, _generation, Older) { Value = value, MinVersion = current.Version + 1, CreatedAt = current.CreateRevision });
     }
 
     public void KeepValue(KeyVersion current, long revision, long lease) => Apply(Sizes.BelongsOnDisk(current)
-        ? new(current.Key, revision, _edition, Older) { KeepsValue = true, Lease = lease, Previous = current }
-        : new(current.Key, revision, _edition, Older) { Value = current.Value, Lease = lease, Previous = current });
+        ? new(current.Key, revision, _generation, Older) { KeepsValue = true, Lease = lease, Previous = current }
+        : new(current.Key, revision, _generation, Older) { Value = current.Value, Lease = lease, Previous = current });
 
     /// <summary>Deletes a live key by adding a tombstone.</summary>
-    public void Delete(ReadOnlySpan<byte> key, long revision) => Apply(new(key, revision, _edition, Older) { IsDelete = true });
+    public void Delete(ReadOnlySpan<byte> key, long revision) => Apply(new(key, revision, _generation, Older) { IsDelete = true });
 
     public void Delete(KeyVersion current, long revision) =>
-        Apply(new(current.Key, revision, _edition, Older) { IsDelete = true, Previous = current });
+        Apply(new(current.Key, revision, _generation, Older) { IsDelete = true, Previous = current });
 
-    public bool TryRemove(KeyInterval interval, int count, long revision) =>
-        !interval.IsSingle && TryRemove(KeyRange.Of(interval), null, count, revision);
+    public bool TryDeleteRange(KeyInterval interval, int count, long revision) =>
+        !interval.IsSingle && TryDeleteRange(KeyRange.Of(interval), null, count, revision);
 
-    /// <summary>Like <see cref="TryRemove(KeyInterval, int, long)"/>, for the keys of a lease.</summary>
-    public bool TryRemove(Lease lease, long revision) => TryRemove(KeyRange.All, lease, lease.KeyCount, revision);
+    /// <summary>Like <see cref="TryDeleteRange(KeyInterval, int, long)"/>, for the keys of a lease.</summary>
+    public bool TryDeleteRange(Lease lease, long revision) => TryDeleteRange(KeyRange.All, lease, lease.KeyCount, revision);
 
     public void CompactJournals(long revision)
     {
@@ -262,7 +264,7 @@ internal sealed class KeyIndex : IKeyIndex
     /// <summary>Removes a key from the tree if this tombstone is its only version.</summary>
     public void RemoveDeleted(KeyVersion tombstone)
     {
-        if (KeyRemoval.TryRemove(ref _root, tombstone, _edition)) Sizes = Sizes.Without(tombstone);
+        if (KeyRemoval.TryRemove(ref _root, tombstone, _generation)) Sizes = Sizes.Without(tombstone);
     }
 
     /// <summary>Freezes the tree as the newest older layer, and starts an empty tree. No revision may be in progress.</summary>
@@ -270,11 +272,11 @@ internal sealed class KeyIndex : IKeyIndex
     {
         Invariant.Check(History.Pending.Count == 0, "a tree was sealed during a revision");
         if (_root.Count == 0) return;
-        StartTree(Older.WithNewest(new MemoryRun(Current)));
+        StartTree(Older.WithNewest(new Memtable(Current)));
         StartHistory(History.Revision);
     }
 
-    /// <inheritdoc cref="RunSet.Replace"/>
+    /// <inheritdoc cref="LayerStack.Replace"/>
     public void Replace(ImmutableArray<ILayer> inputs, ImmutableArray<ILayer> outputs)
     {
         Older = Older.Replace(inputs, outputs);
@@ -303,7 +305,7 @@ internal sealed class KeyIndex : IKeyIndex
         if (_hasSealed) SealRevision();
     }
 
-    private void TakeOver(KeyIndexRoot root)
+    private void CopyStateFrom(KeyIndexRoot root)
     {
         _root = root.Node;
         _live = root.Live;
@@ -314,25 +316,26 @@ internal sealed class KeyIndex : IKeyIndex
         Journals = root.Journals;
     }
 
-    private bool TryRemove(KeyRange keys, Lease? lease, int expectedKeys, long revision)
+    private bool TryDeleteRange(KeyRange keys, Lease? lease, int expectedKeys, long revision)
     {
-        if (_removals is null) return false;
+        if (_rangeDeleteOptions is null) return false;
         var leaseId = lease?.Id ?? 0;
         var addedBytes = Sizes.TotalBytes - _parent.Sizes.TotalBytes;
-        if (!RemovalScan.IsWorthIt(Current.Runs.ListLive(keys, leaseId), expectedKeys, addedBytes, _removals)) return false;
+        if (!RangeTombstoneBuilder.IsLargeEnough(Current.Runs.ListLive(keys, leaseId), expectedKeys, addedBytes, _rangeDeleteOptions))
+            return false;
 
         // The deletes of one transaction share a range tombstone, unless the transaction has changed one of their keys in between.
-        var earlier = lease is null && Older.All[0] is Removal { Lease: 0 } top && top.LastRevision == revision && !HasInTree(keys)
+        var earlier = lease is null && Older.All[0] is RangeTombstone { Lease: 0 } top && top.LastRevision == revision && !HasInTree(keys)
             ? top
             : null;
         if (earlier is null) SealRevision();
-        var scan = new RemovalScan(revision, Sizes, _removals.BlockBytes);
+        var scan = new RangeTombstoneBuilder(revision, Sizes, _rangeDeleteOptions.BlockBytes);
         foreach (var range in earlier?.FindGaps(keys) ?? [keys])
             scan.Add(range, Older.ListLive(range, leaseId), expectedKeys, isLease: lease is not null);
         Invariant.Check(scan.Count == expectedKeys, $"a delete has found {scan.Count} keys, but the index counts {expectedKeys}");
 
         Older = earlier is null
-            ? Older.WithNewest(new Removal(revision, leaseId, [.. scan.Spans]))
+            ? Older.WithNewest(new RangeTombstone(revision, leaseId, [.. scan.Spans]))
             : Older.From(1).WithNewest(earlier.With(scan.Spans));
         _live -= scan.Count;
         Sizes = scan.Sizes;
@@ -352,16 +355,16 @@ internal sealed class KeyIndex : IKeyIndex
     {
         History.SortPending();
         var tree = _hasSealed ? Current : Current with { History = _parent.History, Revision = _parent.Revision };
-        if (_root.Count > 0) StartTree(Older.WithNewest(new MemoryRun(tree, [.. History.Pending])));
+        if (_root.Count > 0) StartTree(Older.WithNewest(new Memtable(tree, [.. History.Pending])));
         History.Undo();
         _hasSealed = true;
     }
 
-    private void StartTree(RunSet older)
+    private void StartTree(LayerStack older)
     {
         Older = older;
         Leases = Leases.WithoutRecentKeys();
-        _root = new IndexLeaf(_edition);
+        _root = new IndexLeaf(_generation);
         _treeBytes = default;
     }
 
@@ -377,7 +380,7 @@ internal sealed class KeyIndex : IKeyIndex
         _live += edit.Delta.Net;
         Sizes = Sizes.With(added, edit.Previous);
         _treeBytes += Sizes.Measure(added, withKey: added.Older is null);
-        if (Horizon.IsJournal(added.Key))
+        if (CompactionWatermark.IsJournal(added.Key))
             Journals = new(Journals.Compacted, added.ModRevision, edit.IsDelete ? added.ModRevision : Journals.LastDelete);
         var leaseBefore = edit.Previous?.Lease ?? 0;
         if (leaseBefore != added.Lease) Leases = Leases.Move(added.Key, leaseBefore, added.Lease);

@@ -12,7 +12,7 @@ internal sealed class KeyIndexBuilder(int minDiskBytes = 0)
 {
     private readonly List<IndexChild> _leaves = [];
     private readonly Dictionary<long, List<byte[]>> _keysByLease = [];
-    private IndexLeaf _leaf = new(edition: 0);
+    private IndexLeaf _leaf = new(generation: 0);
 
     public int Live { get; private set; }
 
@@ -88,7 +88,7 @@ internal sealed class KeyIndexBuilder(int minDiskBytes = 0)
         var branches = new List<IndexChild>((nodes.Count / IndexNode.Capacity) + 1);
         for (var from = 0; from < nodes.Count; from += IndexNode.Capacity)
         {
-            var branch = new IndexBranch(edition: 0);
+            var branch = new IndexBranch(generation: 0);
             for (var i = from; i < Math.Min(from + IndexNode.Capacity, nodes.Count); i++)
             {
                 branch.Insert(branch.Count, nodes[i]);
@@ -103,6 +103,6 @@ internal sealed class KeyIndexBuilder(int minDiskBytes = 0)
     private void CloseLeaf()
     {
         _leaves.Add(new IndexChild(_leaf.Count == 0 ? [] : _leaf.Slots[0].Key, _leaf, _leaf.Counts));
-        _leaf = new IndexLeaf(edition: 0);
+        _leaf = new IndexLeaf(generation: 0);
     }
 }

@@ -8,13 +8,13 @@ namespace ActorQuorum.StateMachine.Index;
 /// A node of the key index's copy-on-write B+tree. <see cref="KeyIndex.Freeze"/> normally starts a new generation. Nodes of earlier
 /// generations are shared with readers, so they are copied before an edit, except as <see cref="TreeEdit.IsInPlace"/> allows.
 /// </summary>
-internal abstract class IndexNode(long edition)
+internal abstract class IndexNode(long generation)
 {
     /// <summary>The maximum number of slots in a leaf, and of children in a branch.</summary>
     public const int Capacity = 32;
 
     /// <summary>The generation of the index in which the node was created.</summary>
-    public long Edition { get; } = edition;
+    public long Generation { get; } = generation;
 
     /// <summary>The number of used slots or children.</summary>
     public int Count { get; set; }
@@ -27,17 +27,17 @@ internal abstract class IndexNode(long edition)
 
 /// <summary>The key counts of a subtree.</summary>
 /// <param name="Live">The number of live keys.</param>
-/// <param name="Covering">The number of keys that shadow a live version in older LSM layers.</param>
-internal readonly record struct KeyCounts(int Live, int Covering)
+/// <param name="Shadowing">The number of keys that shadow a live version in older LSM layers.</param>
+internal readonly record struct KeyCounts(int Live, int Shadowing)
 {
     /// <summary>The amount by which these keys change the live count of the older layers.</summary>
-    public int Net => Live - Covering;
+    public int Net => Live - Shadowing;
 
-    public static KeyCounts operator +(KeyCounts left, KeyCounts right) => new(left.Live + right.Live, left.Covering + right.Covering);
+    public static KeyCounts operator +(KeyCounts left, KeyCounts right) => new(left.Live + right.Live, left.Shadowing + right.Shadowing);
 
-    public static KeyCounts operator -(KeyCounts left, KeyCounts right) => new(left.Live - right.Live, left.Covering - right.Covering);
+    public static KeyCounts operator -(KeyCounts left, KeyCounts right) => new(left.Live - right.Live, left.Shadowing - right.Shadowing);
 
-    public static KeyCounts Of(KeyVersion newest) => new(newest.IsLive ? 1 : 0, newest.CoversLive ? 1 : 0);
+    public static KeyCounts Of(KeyVersion newest) => new(newest.IsLive ? 1 : 0, newest.ShadowsLive ? 1 : 0);
 }
 
 /// <summary>A key and its newest version, which may be a tombstone.</summary>
@@ -62,7 +62,7 @@ internal struct IndexTags
 /// <param name="Counts">The keys in the subtree, for counting ranges and skipping deleted keys without visiting it.</param>
 internal record struct IndexChild(byte[] LowKey, IndexNode Node, KeyCounts Counts);
 
-internal sealed class IndexLeaf(long edition) : IndexNode(edition)
+internal sealed class IndexLeaf(long generation) : IndexNode(generation)
 {
     private IndexSlots _slots;
 
@@ -76,7 +76,7 @@ internal sealed class IndexLeaf(long edition) : IndexNode(edition)
 
     private Span<byte> Tags => ((Span<byte>)_tags)[..Count];
 
-    public IndexLeaf Copy(long edition) => new(edition) { Count = Count, _slots = _slots, _tags = _tags };
+    public IndexLeaf Copy(long generation) => new(generation) { Count = Count, _slots = _slots, _tags = _tags };
 
     /// <summary>Returns the slot of <paramref name="key"/>, or -1. Unlike <see cref="Search"/>, it rarely reads another key.</summary>
     public int IndexOf(ReadOnlySpan<byte> key)
@@ -166,7 +166,7 @@ internal sealed class IndexLeaf(long edition) : IndexNode(edition)
     /// <summary>Moves the slots starting at <paramref name="from"/> into a new leaf.</summary>
     public IndexLeaf SplitOff(int from)
     {
-        var right = new IndexLeaf(Edition) { Count = Count - from };
+        var right = new IndexLeaf(Generation) { Count = Count - from };
         var moved = Slots[from..];
         moved.CopyTo(right.Slots);
         moved.Clear();
@@ -179,7 +179,7 @@ internal sealed class IndexLeaf(long edition) : IndexNode(edition)
 }
 
 /// <summary>An inner node, with its subtrees in key order. Most copies never get another child, so a copy has no spare capacity.</summary>
-internal sealed class IndexBranch(long edition) : IndexNode(edition)
+internal sealed class IndexBranch(long generation) : IndexNode(generation)
 {
     private const int GrowthStep = 4;
 
@@ -187,7 +187,7 @@ internal sealed class IndexBranch(long edition) : IndexNode(edition)
 
     public Span<IndexChild> Children => _children.AsSpan(0, Count);
 
-    public IndexBranch Copy(long edition) => new(edition) { Count = Count, _children = Children.ToArray() };
+    public IndexBranch Copy(long generation) => new(generation) { Count = Count, _children = Children.ToArray() };
 
     public int Search(ReadOnlySpan<byte> key)
     {
@@ -249,7 +249,7 @@ internal sealed class IndexBranch(long edition) : IndexNode(edition)
     public IndexBranch SplitOff(int from)
     {
         var moved = Children[from..];
-        var right = new IndexBranch(Edition) { Count = moved.Length, _children = moved.ToArray() };
+        var right = new IndexBranch(Generation) { Count = moved.Length, _children = moved.ToArray() };
         moved.Clear();
         Count = from;
         return right;

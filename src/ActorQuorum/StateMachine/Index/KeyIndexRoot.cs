@@ -32,7 +32,7 @@ internal readonly record struct KeyIndexRoot(IndexNode Node, int Live, LeaseTabl
     public Lazy<IndexNode>? Deferred { get; init; }
 
     /// <summary>The LSM layers below the tree.</summary>
-    public required RunSet Older { get; init; }
+    public required LayerStack Older { get; init; }
 
     public required KeyHistory History { get; init; }
 
@@ -47,7 +47,7 @@ internal readonly record struct KeyIndexRoot(IndexNode Node, int Live, LeaseTabl
 
     public JournalHistory Journals { get; init; }
 
-    public Horizon Horizon => new(Oldest, Journals.Compacted);
+    public CompactionWatermark Watermark => new(Oldest, Journals.Compacted);
 
     /// <summary>
     /// With older layers, <see cref="Sizes"/> counts the history after this revision. It lags behind <see cref="Oldest"/> until a
@@ -80,7 +80,7 @@ internal readonly record struct KeyIndexRoot(IndexNode Node, int Live, LeaseTabl
         get
         {
             var sizeBytes = History.WrittenBytes;
-            foreach (var layer in Older.HasTrees ? Older.All : []) sizeBytes += (layer as MemoryRun)?.History.WrittenBytes ?? 0;
+            foreach (var layer in Older.HasMemtables ? Older.All : []) sizeBytes += (layer as Memtable)?.History.WrittenBytes ?? 0;
             return sizeBytes;
         }
     }
@@ -90,7 +90,7 @@ internal readonly record struct KeyIndexRoot(IndexNode Node, int Live, LeaseTabl
     /// flushed.
     /// </summary>
     public long WaitingBytes =>
-        Older.HasTrees ? TreeBytes.Keys + Older.MemoryBytes - Older.All.Last(static layer => layer is MemoryRun).Bytes.Keys : 0;
+        Older.HasMemtables ? TreeBytes.Keys + Older.MemoryBytes - Older.All.Last(static layer => layer is Memtable).Bytes.Keys : 0;
 
     /// <summary>
     /// The disk space that the keys need: the size of the SSTables after a flush, or that of a transfer to another member if it is larger.
@@ -98,29 +98,30 @@ internal readonly record struct KeyIndexRoot(IndexNode Node, int Live, LeaseTabl
     public long StoredKeyBytes => Math.Max(Older.UsedBytes + UnwrittenBytes, KeySizes.ToWrittenBytes(Sizes.TotalBytes, Live));
 
     /// <summary>The tree and all layers below it.</summary>
-    public RunSet Runs => Older.WithNewest(new MemoryRun(this));
+    public LayerStack Runs => Older.WithNewest(new Memtable(this));
 
-    public bool TryFind(ReadOnlySpan<byte> key, out IndexSlot found) => IsFound(See(Node.Find(key)) ?? Older.Found.Find(key), out found);
+    public bool TryFind(ReadOnlySpan<byte> key, out IndexSlot found) =>
+        IsFound(GetVisible(Node.Find(key)) ?? Older.RowCache.Find(key), out found);
 
     /// <summary>
     /// Given a key's newest version in the tree, returns the version that is visible to this root. See <see cref="TreeEdit.IsInPlace"/>.
     /// </summary>
     [return: NotNullIfNotNull(nameof(newest))]
-    public KeyVersion? See(KeyVersion? newest) => HidesLaterPuts ? newest?.At(Revision) : newest;
+    public KeyVersion? GetVisible(KeyVersion? newest) => HidesLaterPuts ? newest?.At(Revision) : newest;
 
     public bool TryFind(ReadOnlySpan<byte> key, long revision, out IndexSlot found) =>
         revision == Newest
             ? TryFind(key, out found)
-            : IsFound(See(Node.Find(key))?.At(revision) ?? Older.Find(key, revision), out found);
+            : IsFound(GetVisible(Node.Find(key))?.At(revision) ?? Older.Find(key, revision), out found);
 
     public int Count(KeyInterval interval)
     {
         if (interval.IsSingle) return TryFind(interval.Start.Span, out _) ? 1 : 0;
         if (interval.IsOpen) return Math.Max(0, Live - Node.CountBelow(interval.Start.Span) - Older.CountBelow(interval.Start.Span));
         var inTree = Node.CountBelow(interval.RangeEnd.Span) - Node.CountBelow(interval.Start.Span);
-        if (Older.IsEmpty || Older.Gaps.Contains(interval)) return Math.Max(0, inTree);
+        if (Older.IsEmpty || Older.KnownEmptyRanges.Contains(interval)) return Math.Max(0, inTree);
         var inOlder = Older.CountBelow(interval.RangeEnd.Span) - Older.CountBelow(interval.Start.Span);
-        if (inOlder == 0) Older.Gaps.Add(interval);
+        if (inOlder == 0) Older.KnownEmptyRanges.Add(interval);
         return Math.Max(0, inTree + inOlder);
     }
 
@@ -151,10 +152,10 @@ internal readonly record struct KeyIndexRoot(IndexNode Node, int Live, LeaseTabl
         if (LosesCompactedVersions) return null;
         var count = Count(interval);
         if (Revision - revision > count) return null;
-        var allowed = count;
+        var changesLeft = count;
         foreach (var change in Runs.Changes(revision + 1, KeyRange.Of(interval)))
         {
-            if (allowed-- == 0) return null;
+            if (changesLeft-- == 0) return null;
             if (change.NetKeys != 0 && interval.Contains(change.Key)) count -= change.NetKeys;
         }
 
@@ -165,7 +166,7 @@ internal readonly record struct KeyIndexRoot(IndexNode Node, int Live, LeaseTabl
     {
         if (Older.IsEmpty) return new(this, interval, revision);
         if (interval.IsSingle) return new(TryFind(interval.Start.Span, revision, out var found) ? [found.Newest] : []);
-        if (revision == Newest && Older.Gaps.Contains(interval)) return new(this, interval, revision);
+        if (revision == Newest && Older.KnownEmptyRanges.Contains(interval)) return new(this, interval, revision);
         var keys = KeyRange.Of(interval);
         return new(revision == Newest ? Runs.ScanNewest(keys) : Runs.ScanAt(keys, revision));
     }
@@ -175,16 +176,16 @@ internal readonly record struct KeyIndexRoot(IndexNode Node, int Live, LeaseTabl
     /// <summary>Lists the newest versions of a lease's keys, in key order.</summary>
     public IEnumerable<KeyVersion> GetLeaseKeys(Lease lease, byte[]? from = null)
     {
-        var layers = Leases.HasOnlyRecent(lease) ? new([new MemoryRun(this)]) : Runs;
+        var layers = Leases.HasOnlyRecent(lease) ? new([new Memtable(this)]) : Runs;
         return layers.ListLive(new(from ?? [], null), lease.Id).Take(lease.KeyCount);
     }
 
-    public byte[]? FindLeaseKey(Lease lease, byte[] from, Func<byte[], bool> isHarmless)
+    public byte[]? FindLeaseKey(Lease lease, byte[] from, Func<byte[], bool> isAcceptable)
     {
         ReadMeter.Spend();
         return Leases.HasOnlyRecent(lease)
             ? Leases.ListRecent(lease.Id, from).FirstOrDefault()
-            : Runs.ScanLease(new(from, null), lease.Id, isHarmless).FirstOrDefault().Key;
+            : Runs.ScanLease(new(from, null), lease.Id, isAcceptable).FirstOrDefault().Key;
     }
 
     /// <summary>Returns the size of the history after <see cref="Oldest"/>. It depends only on the content of the store.</summary>

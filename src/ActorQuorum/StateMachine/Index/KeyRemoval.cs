@@ -14,14 +14,14 @@ internal static class KeyRemoval
     private const int MaxMergedCount = IndexNode.Capacity * 3 / 4;
 
     /// <summary>Removes the key of a tombstone. Returns false if the key has since been re-created.</summary>
-    public static bool TryRemove(ref IndexNode root, KeyVersion tombstone, long edition)
+    public static bool TryRemove(ref IndexNode root, KeyVersion tombstone, long generation)
     {
         if (!ReferenceEquals(root.Find(tombstone.Key), tombstone))
         {
             return false;
         }
 
-        root = Remove(root, tombstone.Key, edition);
+        root = Remove(root, tombstone.Key, generation);
         while (root is IndexBranch { Count: 1 } branch)
         {
             root = branch.Children[0].Node;
@@ -30,36 +30,36 @@ internal static class KeyRemoval
         return true;
     }
 
-    private static IndexNode Remove(IndexNode node, ReadOnlySpan<byte> key, long edition)
+    private static IndexNode Remove(IndexNode node, ReadOnlySpan<byte> key, long generation)
     {
         if (node is IndexLeaf leaf)
         {
-            var writable = leaf.Edition == edition ? leaf : leaf.Copy(edition);
+            var writable = leaf.Generation == generation ? leaf : leaf.Copy(generation);
             writable.RemoveAt(writable.Search(key));
             return writable;
         }
 
         var branch = (IndexBranch)node;
-        var writableBranch = branch.Edition == edition ? branch : branch.Copy(edition);
+        var writableBranch = branch.Generation == generation ? branch : branch.Copy(generation);
         var at = writableBranch.Search(key);
         ref var child = ref writableBranch.Children[at];
-        child.Node = Remove(child.Node, key, edition);
+        child.Node = Remove(child.Node, key, generation);
         if (child.Node.Count == 0)
         {
             writableBranch.RemoveAt(at);
         }
         else if (child.Node.Count < MergeThreshold
-            && (at == 0 || !TryMerge(writableBranch, at - 1, edition))
+            && (at == 0 || !TryMerge(writableBranch, at - 1, generation))
             && at + 1 < writableBranch.Count)
         {
-            TryMerge(writableBranch, at, edition);
+            TryMerge(writableBranch, at, generation);
         }
 
         return writableBranch;
     }
 
     // Merges a child with its right neighbour, unless the result would be too full.
-    private static bool TryMerge(IndexBranch branch, int at, long edition)
+    private static bool TryMerge(IndexBranch branch, int at, long generation)
     {
         ref var left = ref branch.Children[at];
         var right = branch.Children[at + 1];
@@ -70,14 +70,14 @@ internal static class KeyRemoval
 
         if (left.Node is IndexLeaf leaf)
         {
-            var writable = leaf.Edition == edition ? leaf : leaf.Copy(edition);
+            var writable = leaf.Generation == generation ? leaf : leaf.Copy(generation);
             writable.Append((IndexLeaf)right.Node);
             left.Node = writable;
         }
         else
         {
             var inner = (IndexBranch)left.Node;
-            var writable = inner.Edition == edition ? inner : inner.Copy(edition);
+            var writable = inner.Generation == generation ? inner : inner.Copy(generation);
             writable.Append((IndexBranch)right.Node, right.LowKey);
             left.Node = writable;
         }

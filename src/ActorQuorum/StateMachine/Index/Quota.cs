@@ -20,7 +20,7 @@ internal readonly record struct Quota(long LimitBytes, long SizeBytes, long KeyB
     /// <summary>
     /// The fraction of the history that a compaction should keep. It is 1 if no compaction is needed, or if it would free too little.
     /// </summary>
-    public double ShareToKeep
+    public double FractionToKeep
     {
         get
         {

@@ -13,7 +13,7 @@ namespace ActorQuorum.StateMachine.Index;
 /// A series is a sequence of ascending inserts with one prefix, such as journal events. After a few such inserts, one check proves that the
 /// older layers have no later key with that prefix, and the following inserts skip the lookup there.
 /// </remarks>
-internal ref struct TreeEdit(ReadOnlySpan<byte> key, long revision, long edition, RunSet older)
+internal ref struct TreeEdit(ReadOnlySpan<byte> key, long revision, long generation, LayerStack older)
 {
     /// <summary>A series reaches this length only after the older layers were found to have no later key with its prefix.</summary>
     private const byte ProvenLength = 4;
@@ -21,7 +21,7 @@ internal ref struct TreeEdit(ReadOnlySpan<byte> key, long revision, long edition
     private readonly ReadOnlySpan<byte> _key = key;
 
     /// <summary>The right half of a split node, which the parent must insert.</summary>
-    private IndexChild? _right;
+    private IndexChild? _splitSibling;
 
     public ReadOnlyMemory<byte> Value { get; init; }
 
@@ -66,8 +66,8 @@ internal ref struct TreeEdit(ReadOnlySpan<byte> key, long revision, long edition
     {
         if (IsInPlace && TryOverwrite(root)) return root;
         root = Write(root, isRightmost: true);
-        if (_right is not { } right) return root;
-        var top = new IndexBranch(edition);
+        if (_splitSibling is not { } right) return root;
+        var top = new IndexBranch(generation);
         top.Insert(0, new IndexChild([], root, root.Counts));
         top.Insert(1, right);
         return top;
@@ -90,7 +90,7 @@ internal ref struct TreeEdit(ReadOnlySpan<byte> key, long revision, long edition
 
     private IndexLeaf WriteLeaf(IndexLeaf leaf, bool isRightmost)
     {
-        var writable = leaf.Edition == edition ? leaf : leaf.Copy(edition);
+        var writable = leaf.Generation == generation ? leaf : leaf.Copy(generation);
         var isAtEnd = SeriesKey is not null && writable.Slots is [.., var last] && _key.SequenceCompareTo(last.Key) > 0;
         var at = isAtEnd ? ~writable.Count : writable.Search(_key);
         if (at >= 0)
@@ -124,24 +124,24 @@ internal ref struct TreeEdit(ReadOnlySpan<byte> key, long revision, long edition
             writable.Insert(at, inserted);
         }
 
-        _right = new IndexChild(right.Slots[0].Key, right, right.Counts);
+        _splitSibling = new IndexChild(right.Slots[0].Key, right, right.Counts);
         return writable;
     }
 
     private IndexBranch WriteBranch(IndexBranch branch, bool isRightmost)
     {
-        var writable = branch.Edition == edition ? branch : branch.Copy(edition);
+        var writable = branch.Generation == generation ? branch : branch.Copy(generation);
         var at = writable.Search(_key);
         ref var child = ref writable.Children[at];
         child.Node = Write(child.Node, isRightmost && at == writable.Count - 1);
         child.Counts += Delta;
-        if (_right is not { } sibling)
+        if (_splitSibling is not { } sibling)
         {
             return writable;
         }
 
         child.Counts -= sibling.Counts;
-        _right = null;
+        _splitSibling = null;
         at++;
         if (writable.Count < IndexNode.Capacity)
         {
@@ -160,7 +160,7 @@ internal ref struct TreeEdit(ReadOnlySpan<byte> key, long revision, long edition
             writable.Insert(at, sibling);
         }
 
-        _right = new IndexChild(right.Children[0].LowKey, right, right.Counts);
+        _splitSibling = new IndexChild(right.Children[0].LowKey, right, right.Counts);
         return writable;
     }
 
@@ -188,7 +188,7 @@ internal ref struct TreeEdit(ReadOnlySpan<byte> key, long revision, long edition
     /// <param name="isNew">Whether the older runs are known to lack the key.</param>
     private KeyVersion CreateVersion(byte[] storedKey, KeyVersion? inTree, bool isNew = false)
     {
-        if (Existing is not null) return Count(Existing, inTree);
+        if (Existing is not null) return UpdateDelta(Existing, inTree);
         if (inTree is not null) Previous = inTree;
         else if (Previous is null && !isNew) Previous = older.FindLive(storedKey);
         Invariant.Check(Previous is null || Previous.ModRevision <= revision, $"a key has a version after revision {revision} already");
@@ -197,11 +197,11 @@ internal ref struct TreeEdit(ReadOnlySpan<byte> key, long revision, long edition
         if (IsDelete) Added = KeyVersion.Tombstone(storedKey, Previous!, revision);
         else if (KeepsValue) Added = KeyVersion.KeepValue(Previous!, revision, Lease);
         else Added = KeyVersion.Put(storedKey, Previous, revision, Value, Lease, MinVersion, SharesArray, CreatedAt);
-        if (inTree is null && Previous is not null) Added.Cover(Previous);
-        return Count(Added, inTree);
+        if (inTree is null && Previous is not null) Added.Shadow(Previous);
+        return UpdateDelta(Added, inTree);
     }
 
-    private KeyVersion Count(KeyVersion added, KeyVersion? inTree)
+    private KeyVersion UpdateDelta(KeyVersion added, KeyVersion? inTree)
     {
         Delta = KeyCounts.Of(added) - (inTree is null ? default : KeyCounts.Of(inTree));
         return added;

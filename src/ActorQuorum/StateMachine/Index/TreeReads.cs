@@ -21,7 +21,7 @@ internal static class TreeReads
         return at >= 0 ? leaf.Slots[at].Newest : null;
     }
 
-    /// <inheritdoc cref="IKeyRun.CountBelow"/>
+    /// <inheritdoc cref="IVersionLayer.CountBelow"/>
     public static int CountBelow(this IndexNode node, ReadOnlySpan<byte> key)
     {
         var below = 0;

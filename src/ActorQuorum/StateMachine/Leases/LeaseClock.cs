@@ -43,7 +43,7 @@ internal sealed class LeaseClock
     /// <summary>The remaining time of shorter leases is never recorded, so that their renewals never wait for the disk.</summary>
     private const long MinRecordedTtlSeconds = 5;
 
-    private static readonly TimeSpan s_regularPause = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan s_minRegularInterval = TimeSpan.FromSeconds(1);
 
     private readonly Dictionary<long, Countdown> _leases = [];
     private readonly PriorityQueue<Countdown, TimeSpan> _queue = new();
@@ -97,7 +97,7 @@ internal sealed class LeaseClock
     /// </summary>
     public bool IsRenewalRegular(long id, TimeSpan now) =>
         _leases.TryGetValue(id, out var lease) && lease.Deadline - now is var left && left >= lease.Ttl / 3
-        && (lease.Ttl - left >= s_regularPause || lease.Ttl - left >= lease.Ttl / 4);
+        && (lease.Ttl - left >= s_minRegularInterval || lease.Ttl - left >= lease.Ttl / 4);
 
     public LeaseState Find(long id, TimeSpan now, out long ttlSeconds, out TimeSpan remaining)
     {
@@ -149,7 +149,7 @@ internal sealed class LeaseClock
     /// Returns the leases that seem abandoned, and that a change of leader would extend by at least <paramref name="gain"/>.
     /// </summary>
     public IEnumerable<long> FindIdle(TimeSpan now, TimeSpan gain) =>
-        _leases.Values.Where(lease => IsIdle(lease, now) && lease.TimeOfNewLeader - (lease.Deadline - now) >= gain)
+        _leases.Values.Where(lease => IsIdle(lease, now) && lease.TimeAfterFailover - (lease.Deadline - now) >= gain)
             .Select(lease => lease.Id);
 
     /// <summary>
@@ -184,7 +184,7 @@ internal sealed class LeaseClock
 
     private void Start(Countdown lease, TimeSpan now)
     {
-        (lease.Deadline, lease.IsExpiring, lease.WasRenewed, lease.IsBeingRecorded) = (now + lease.TimeOfNewLeader, false, false, false);
+        (lease.Deadline, lease.IsExpiring, lease.WasRenewed, lease.IsBeingRecorded) = (now + lease.TimeAfterFailover, false, false, false);
         _queue.Enqueue(lease, lease.Deadline);
     }
 
@@ -211,7 +211,7 @@ internal sealed class LeaseClock
         /// <summary>The remaining time that the applied log has recorded; zero if there is none.</summary>
         public TimeSpan Recorded { get; set; }
 
-        public TimeSpan TimeOfNewLeader => Recorded > TimeSpan.Zero ? Recorded : Ttl;
+        public TimeSpan TimeAfterFailover => Recorded > TimeSpan.Zero ? Recorded : Ttl;
 
         /// <summary>Whether a remaining time was proposed, and has not been applied yet.</summary>
         public bool IsBeingRecorded { get; set; }

@@ -18,10 +18,10 @@ internal struct LeaseFields : IWireFields
 
     public readonly long GrantedId => _second;
 
-    public static Refusal? Read(ReadOnlyMemory<byte> request, out LeaseFields fields)
+    public static Rejection? Read(ReadOnlyMemory<byte> request, out LeaseFields fields)
     {
         fields = default;
-        return WireFields.TryRead(request, ref fields) ? null : Refusal.MalformedMessage;
+        return WireFields.TryRead(request, ref fields) ? null : Rejection.MalformedMessage;
     }
 
     public bool TryReadField(ref WireReader reader, ReadOnlyMemory<byte> message)
@@ -84,7 +84,7 @@ internal static class LeaseRequests
             else reader.Skip();
         }
 
-        return !reader.IsDamaged;
+        return !reader.IsMalformed;
     }
 
     /// <summary>A command that records remaining times. Each id (field 1) is followed by its time (field 2), unless that is zero.</summary>
@@ -115,7 +115,7 @@ internal static class LeaseRequests
             else reader.Skip();
         }
 
-        return !reader.IsDamaged;
+        return !reader.IsMalformed;
     }
 
     private static ReadOnlyMemory<byte> Encode(CommandKind kind, in Caller caller, long first = 0, long second = 0)

@@ -12,7 +12,7 @@ namespace ActorQuorum.StateMachine.Merges;
 /// <list type="number">
 /// <item><see cref="ChooseRoutine"/> combines about four runs of similar size, to limit the number of layers that a read must
 /// search.</item>
-/// <item><see cref="ChooseAtRest"/> merges more eagerly while there are few writes.</item>
+/// <item><see cref="ChooseIdleMerge"/> merges more eagerly while there are few writes.</item>
 /// <item><see cref="ChooseSweep"/> merges all layers (a full compaction), to free the space of obsolete versions.</item>
 /// </list>
 /// Merges proceed one file at a time (see <see cref="MergeStep"/>), and each step must fit the available disk space and memory.
@@ -33,10 +33,10 @@ internal sealed class MergePlanner(KeyIndexRoot index, ValueStore store)
     /// <summary>
     /// A run is merged with the newer ones once their total size is this many times its own, so that about four equal runs become one.
     /// </summary>
-    private const double Growth = 2.5;
+    private const double SizeRatio = 2.5;
 
-    /// <summary>Like <see cref="Growth"/>, for an idle store.</summary>
-    private const double GrowthAtRest = 0.25;
+    /// <summary>Like <see cref="SizeRatio"/>, for an idle store.</summary>
+    private const double IdleSizeRatio = 0.25;
 
     /// <summary>
     /// An idle merge skips runs that are larger than the index divided by this number. Only a few runs can be that large.
@@ -51,10 +51,10 @@ internal sealed class MergePlanner(KeyIndexRoot index, ValueStore store)
 
     private const int MinCursorBytes = 1 << 20;
 
-    private readonly RunSet _layers = index.Older;
+    private readonly LayerStack _layers = index.Older;
 
     /// <summary>The disk space that a merge may use temporarily.</summary>
-    public long RoomBytes { get; init; } = long.MaxValue;
+    public long TemporaryBytes { get; init; } = long.MaxValue;
 
     /// <summary>The disk space that a merge may use permanently, when it expands a range tombstone into individual tombstones.</summary>
     public long SpareBytes { get; init; } = long.MaxValue;
@@ -64,18 +64,19 @@ internal sealed class MergePlanner(KeyIndexRoot index, ValueStore store)
 
     /// <summary>The merges that have started but not finished.</summary>
     public IEnumerable<MergeChoice> Unfinished => Enumerable.Range(0, _layers.All.Length)
-        .Where(at => _layers.All[at] is FileRun { PendingInputs: > 0 })
-        .Select(at => new MergeChoice(at, ((FileRun)_layers.All[at]).PendingInputs + 1, Continues: true));
+        .Where(at => _layers.All[at] is SortedRun { PendingInputs: > 0 })
+        .Select(at => new MergeChoice(at, ((SortedRun)_layers.All[at]).PendingInputs + 1, IsContinuation: true));
 
     /// <summary>The space that the unfinished merges will need for individual tombstones.</summary>
     public long PendingRemovalBytes => Unfinished.Sum(GetRemovalBytes);
 
     /// <summary>Whether a range tombstone at the compaction revision cannot be merged, because there is no space to expand it.</summary>
     public bool KeepsCompactedRemoval => Enumerable.Range(0, _layers.All.Length)
-        .Any(at => _layers.All[at] is Removal removal && removal.LastRevision == index.Oldest && !HasSpare(new(at, 1)));
+        .Any(at => _layers.All[at] is RangeTombstone rangeTombstone && rangeTombstone.LastRevision == index.Oldest
+            && !HasSpaceForTombstones(new(at, 1)));
 
     /// <summary>Returns the number of layers above which merging counts as behind.</summary>
-    public static int GetLayerLimit(RunSet layers, ValueStoreOptions options) =>
+    public static int GetLayerLimit(LayerStack layers, ValueStoreOptions options) =>
         layers.CursorBytes > GetCursorLimit(options) ? MaxLayersOfLongKeys : MaxLayers;
 
     public bool ReachesOldest(MergeChoice choice) => choice.End == _layers.All.Length;
@@ -86,18 +87,18 @@ internal sealed class MergePlanner(KeyIndexRoot index, ValueStore store)
     public MergeChoice? ChooseRoutine()
     {
         var candidates = Unfinished.Where(CanContinue).ToList();
-        if (Unfinished.Count() < MaxUnfinished && (ChooseSimilar(Growth, CanBegin) ?? ChooseSmallestPair()) is { } added)
+        if (Unfinished.Count() < MaxUnfinished && (ChooseSimilar(SizeRatio, CanBegin) ?? ChooseSmallestPair()) is { } added)
             candidates.Add(added);
         return candidates.Count > 0 ? candidates.MinBy(GetCostPerLayer) : ChooseOutdated();
     }
 
     /// <summary>Returns a merge that makes reads faster, but is worth its cost only while there are few writes, or null.</summary>
-    public MergeChoice? ChooseAtRest()
+    public MergeChoice? ChooseIdleMerge()
     {
         if (!IsBounded || _layers.All.Length <= FewLayers) return null;
-        return ChooseSimilar(GrowthAtRest, choice => CanBegin(choice) && GetLayers(choice).All(IsMinorRun));
+        return ChooseSimilar(IdleSizeRatio, choice => CanBegin(choice) && GetLayers(choice).All(IsMinorRun));
 
-        bool IsMinorRun(ILayer layer) => layer is FileRun run && run.UsedBytes <= _layers.UsedBytes / LargeDivisor;
+        bool IsMinorRun(ILayer layer) => layer is SortedRun run && run.UsedBytes <= _layers.UsedBytes / LargeDivisor;
     }
 
     /// <summary>
@@ -108,18 +109,18 @@ internal sealed class MergePlanner(KeyIndexRoot index, ValueStore store)
     {
         var end = _layers.All.Length;
         var first = end;
-        while (first > 0 && IsReadable(_layers.All[first - 1]) && HasSpare(new(first - 1, end - first + 1))) first--;
+        while (first > 0 && IsReadable(_layers.All[first - 1]) && HasSpaceForTombstones(new(first - 1, end - first + 1))) first--;
         var all = new MergeChoice(first, end - first);
 
         // If little live data remains, a step cannot need much space, however many files it reads partially.
-        var isSmall = _layers.UsedBytes - IndexUse.Of(index).GarbageBytes <= (RunSet.FilesPerStep - 1) * store.IndexFileBytes;
+        var isSmall = _layers.UsedBytes - IndexDiskUsage.Of(index).GarbageBytes <= (LayerStack.FilesPerStep - 1) * store.IndexFileBytes;
         isFinal = isSmall ? FitsMemory(all) : FitsStep(all);
         if (isFinal) return all.Count > 0 ? all : null;
         foreach (var unfinished in Unfinished.Where(choice => choice.First >= first)) return unfinished;
         for (var start = first; start < end - 2; start++)
         {
             var count = 0;
-            while (start + count < end - 1 && _layers.All[start + count] is FileRun && FitsStep(new(start, count + 1))) count++;
+            while (start + count < end - 1 && _layers.All[start + count] is SortedRun && FitsStep(new(start, count + 1))) count++;
             if (count >= 2) return new(start, count);
         }
 
@@ -128,21 +129,22 @@ internal sealed class MergePlanner(KeyIndexRoot index, ValueStore store)
     }
 
     /// <summary>Whether routine merging is behind, and could proceed if the disk had more free space.</summary>
-    public bool LacksRoom() =>
+    public bool LacksSpace() =>
         _layers.All.Length > GetLayerLimit(_layers, store.Options) && new MergePlanner(index, store).ChooseRoutine() is not null;
 
     private static long GetCursorLimit(ValueStoreOptions options) => Math.Max(MinCursorBytes, 4 * options.IndexMemoryBytes);
 
-    private static long GetSize(ILayer layer) => layer is Removal removal ? removal.WrittenBytes : ((FileRun)layer).UsedBytes;
+    private static long GetSize(ILayer layer) =>
+        layer is RangeTombstone rangeTombstone ? rangeTombstone.WrittenBytes : ((SortedRun)layer).UsedBytes;
 
     private static bool IsReadable(ILayer layer) =>
-        layer is Removal || (layer is FileRun run && !run.Files.Any(file => file.File.IsDamaged));
+        layer is RangeTombstone || (layer is SortedRun run && !run.Files.Any(file => file.File.IsCorrupt));
 
     private IEnumerable<ILayer> GetLayers(MergeChoice choice) => _layers.All.Skip(choice.First).Take(choice.Count);
 
     private long GetCostPerLayer(MergeChoice choice) => GetLayers(choice).Sum(GetSize) / (choice.Count - 1);
 
-    private MergeChoice? ChooseSimilar(double growth, Func<MergeChoice, bool> isAllowed)
+    private MergeChoice? ChooseSimilar(double sizeRatio, Func<MergeChoice, bool> isAllowed)
     {
         var smallBytes = Math.Max(1, store.Options.IndexMemoryBytes / SmallDivisor);
         for (var first = 0; first < _layers.All.Length; first++)
@@ -152,7 +154,7 @@ internal sealed class MergePlanner(KeyIndexRoot index, ValueStore store)
             for (var count = 1; count <= MaxInputs && isAllowed(new(first, count)); count++)
             {
                 var sizeBytes = Math.Max(smallBytes, GetSize(_layers.All[first + count - 1]));
-                if (newerBytes >= growth * sizeBytes) best = new(first, count);
+                if (newerBytes >= sizeRatio * sizeBytes) best = new(first, count);
                 newerBytes += sizeBytes;
             }
 
@@ -175,7 +177,7 @@ internal sealed class MergePlanner(KeyIndexRoot index, ValueStore store)
     {
         for (var at = 0; IsBounded && at < _layers.All.Length; at++)
         {
-            var isOutdated = _layers.All[at] is FileRun run && run.Files.Any(file => file.Summary.Format < KeyFileSummary.CurrentFormat);
+            var isOutdated = _layers.All[at] is SortedRun run && run.Files.Any(file => file.Summary.Format < SSTableMetadata.CurrentFormat);
             if (isOutdated && CanBegin(new(at, 1))) return new(at, 1);
         }
 
@@ -185,33 +187,33 @@ internal sealed class MergePlanner(KeyIndexRoot index, ValueStore store)
     private bool CanBegin(MergeChoice choice) =>
         choice.End <= _layers.All.Length && GetLayers(choice).All(IsReadable)
         && !Unfinished.Any(other => other.First < choice.End && choice.First < other.End)
-        && FitsStep(choice) && HasSpare(choice) && GetNeededRoom(choice) <= RoomBytes;
+        && FitsStep(choice) && HasSpaceForTombstones(choice) && GetNeededSpace(choice) <= TemporaryBytes;
 
     /// <summary>Whether one step stays within the disk and memory limits. Each input keeps one partly rewritten file on the disk.</summary>
     private bool FitsStep(MergeChoice choice)
     {
-        var cutBytes = GetLayers(choice).OfType<FileRun>().Sum(run => Math.Min(run.LargestFileBytes, store.IndexFileBytes));
-        return cutBytes <= (RunSet.FilesPerStep - 1) * store.IndexFileBytes && FitsMemory(choice);
+        var cutBytes = GetLayers(choice).OfType<SortedRun>().Sum(run => Math.Min(run.LargestFileBytes, store.IndexFileBytes));
+        return cutBytes <= (LayerStack.FilesPerStep - 1) * store.IndexFileBytes && FitsMemory(choice);
     }
 
     private bool FitsMemory(MergeChoice choice) =>
-        choice.Count <= 2 || GetLayers(choice).OfType<FileRun>().Sum(run => run.CursorBytes) <= GetCursorLimit(store.Options);
+        choice.Count <= 2 || GetLayers(choice).OfType<SortedRun>().Sum(run => run.CursorBytes) <= GetCursorLimit(store.Options);
 
-    private long GetNeededRoom(MergeChoice choice)
+    private long GetNeededSpace(MergeChoice choice)
     {
-        var runs = GetLayers(choice).OfType<FileRun>().ToList();
+        var runs = GetLayers(choice).OfType<SortedRun>().ToList();
         var allBytes = runs.Sum(run => run.UsedBytes);
         return IsBounded ? Math.Min(allBytes, runs.Sum(run => run.LargestFileBytes) + store.IndexFileBytes) : allBytes;
     }
 
     /// <summary>Uses at most half of the spare space, because concurrent writes consume it too.</summary>
-    private bool HasSpare(MergeChoice choice) => GetRemovalBytes(choice) <= SpareBytes / 2;
+    private bool HasSpaceForTombstones(MergeChoice choice) => GetRemovalBytes(choice) <= SpareBytes / 2;
 
     /// <summary>
     /// Returns the size of the tombstones that a merge writes. A compacted range tombstone needs none if the merge includes the oldest
     /// layer.
     /// </summary>
-    private long GetRemovalBytes(MergeChoice choice) => GetLayers(choice).OfType<Removal>()
-        .Where(removal => removal.LastRevision >= index.Oldest || !ReachesOldest(choice))
-        .Sum(removal => removal.WrittenBytes);
+    private long GetRemovalBytes(MergeChoice choice) => GetLayers(choice).OfType<RangeTombstone>()
+        .Where(rangeTombstone => rangeTombstone.LastRevision >= index.Oldest || !ReachesOldest(choice))
+        .Sum(rangeTombstone => rangeTombstone.WrittenBytes);
 }

@@ -11,8 +11,8 @@ namespace ActorQuorum.StateMachine.Merges;
 /// <summary>A range of adjacent LSM layers to merge.</summary>
 /// <param name="First">The position of the newest layer.</param>
 /// <param name="Count">The number of layers.</param>
-/// <param name="Continues">Whether the first layer is the output of this merge's earlier steps.</param>
-internal readonly record struct MergeChoice(int First, int Count, bool Continues = false)
+/// <param name="IsContinuation">Whether the first layer is the output of this merge's earlier steps.</param>
+internal readonly record struct MergeChoice(int First, int Count, bool IsContinuation = false)
 {
     public int End => First + Count;
 }
@@ -42,13 +42,13 @@ internal sealed class MergeStep : IDisposable
     /// <summary>
     /// The inputs and the layers below them. Newer layers are excluded, so that the step does not keep a memtable in memory.
     /// </summary>
-    private readonly RunSet _layers;
-    private readonly bool _continues;
+    private readonly LayerStack _layers;
+    private readonly bool _isContinuation;
     private readonly bool _hasOtherFiles;
-    private readonly Horizon _horizon;
+    private readonly CompactionWatermark _watermark;
     private readonly KeySizes _sizes;
     private readonly IDisposable? _pin;
-    private RunWriter? _writer;
+    private SortedRunWriter? _writer;
     private IEnumerator<int>? _rows;
     private long _memoryBytes;
     private volatile bool _isDisposed;
@@ -56,20 +56,20 @@ internal sealed class MergeStep : IDisposable
     /// <param name="store">Gets the new files.</param>
     /// <param name="index">All layers.</param>
     /// <param name="choice">The layers to merge.</param>
-    /// <param name="horizon">The oldest revision that must stay readable.</param>
-    public MergeStep(ValueStore store, RunSet index, MergeChoice choice, Horizon horizon)
+    /// <param name="watermark">The oldest revision that must stay readable.</param>
+    public MergeStep(ValueStore store, LayerStack index, MergeChoice choice, CompactionWatermark watermark)
     {
         _store = store;
         _layers = index.From(choice.First);
-        _continues = choice.Continues;
+        _isContinuation = choice.IsContinuation;
         _hasOtherFiles = index.All.Where((_, at) => at < choice.First + FirstSource || at >= choice.End)
-            .Any(layer => layer is FileRun { Slices.IsEmpty: false });
-        _horizon = horizon;
+            .Any(layer => layer is SortedRun { Slices.IsEmpty: false });
+        _watermark = watermark;
         _sizes = new() { MinDiskBytes = store.Options.InlineBytes + 1 };
         _pin = _layers.Pin();
         Inputs = index.All[choice.First..choice.End];
         FileBytes = store.IndexFileBytes;
-        Invariant.Check(!choice.Continues || Earlier!.PendingInputs == choice.Count - 1, "a merge continues with other inputs");
+        Invariant.Check(!choice.IsContinuation || EarlierOutput!.PendingInputs == choice.Count - 1, "a merge continues with other inputs");
     }
 
     public ImmutableArray<ILayer> Inputs { get; }
@@ -83,10 +83,10 @@ internal sealed class MergeStep : IDisposable
     /// </summary>
     public bool IsBounded { get; init; }
 
-    /// <inheritdoc cref="RunWriter.FileBytes"/>
+    /// <inheritdoc cref="SortedRunWriter.FileBytes"/>
     public long FileBytes { get; init; }
 
-    /// <inheritdoc cref="RunWriter.KeptFreeBytes"/>
+    /// <inheritdoc cref="SortedRunWriter.KeptFreeBytes"/>
     public long KeptFreeBytes { get; init; }
 
     /// <summary>Relocates values out of sparse value files during the merge. If null, no value is moved.</summary>
@@ -94,9 +94,9 @@ internal sealed class MergeStep : IDisposable
 
     public bool IsDisposed => _isDisposed;
 
-    private FileRun? Earlier => _continues ? (FileRun)Inputs[0] : null;
+    private SortedRun? EarlierOutput => _isContinuation ? (SortedRun)Inputs[0] : null;
 
-    private int FirstSource => _continues ? 1 : 0;
+    private int FirstSource => _isContinuation ? 1 : 0;
 
     /// <summary>Continues until the budget is spent, and returns the bytes spent. After an exception, the step cannot continue.</summary>
     /// <exception cref="DiskFullException">The disk is full.</exception>
@@ -123,26 +123,26 @@ internal sealed class MergeStep : IDisposable
         _rows?.Dispose();
         _writer?.Dispose();
         _pin?.Dispose();
-        _store.AddUpkeepMemory(-Interlocked.Exchange(ref _memoryBytes, 0));
+        _store.AddMaintenanceMemory(-Interlocked.Exchange(ref _memoryBytes, 0));
         _isDisposed = true;
     }
 
     private IEnumerator<int> Begin()
     {
         // Estimate the writer's memory as that of one more input.
-        _memoryBytes = Inputs.OfType<FileRun>().Sum(run => run.CursorBytes) * (Inputs.Length + 1) / Inputs.Length;
-        _store.AddUpkeepMemory(_memoryBytes);
-        _writer = new(_store, _horizon, _layers.From(Inputs.Length))
+        _memoryBytes = Inputs.OfType<SortedRun>().Sum(run => run.CursorBytes) * (Inputs.Length + 1) / Inputs.Length;
+        _store.AddMaintenanceMemory(_memoryBytes);
+        _writer = new(_store, _watermark, _layers.From(Inputs.Length))
         {
             FileBytes = FileBytes,
             KeptFreeBytes = KeptFreeBytes,
-            Place = Values is null ? version => ValueMover.Locate(_store, version) : Values.Place,
+            LocateValue = Values is null ? version => ValueMover.Locate(_store, version) : Values.Place,
         };
         return Copy(_writer).GetEnumerator();
     }
 
     /// <summary>Performs the merge as an iterator, which yields the cost of each row so that <see cref="Advance"/> can pause it.</summary>
-    private IEnumerable<int> Copy(RunWriter writer)
+    private IEnumerable<int> Copy(SortedRunWriter writer)
     {
         var copiedBytes = new StoredBytes[Inputs.Length - FirstSource];
         using var versions = new SortedMerge<KeyVersion>(Enumerable.Range(FirstSource, copiedBytes.Length).Select(Read), SortedMerge.ByKey);
@@ -180,20 +180,21 @@ internal sealed class MergeStep : IDisposable
         Complete(writer, rest: []);
     }
 
-    private IEnumerable<KeyVersion> Read(int at) => Inputs[at] is MemoryRun tree ? tree.KeptVersions(_horizon) : _layers.VersionsOf(at);
+    private IEnumerable<KeyVersion> Read(int at) => Inputs[at] is Memtable tree ? tree.KeptVersions(_watermark) : _layers.VersionsOf(at);
 
-    private ILayer CutInput(int at, Cut cut, StoredBytes copiedBytes)
+    private ILayer CutInput(int at, CutPoint cut, StoredBytes copiedBytes)
     {
-        if (Inputs[at] is not Removal removal) return ((FileRun)Inputs[at]).After(cut, copiedBytes);
-        var end = removal.LastRevision > cut.Revision ? KeyRange.After(cut.Key) : cut.Key;
-        return removal.From(end, _layers.From(at + 1), _sizes);
+        if (Inputs[at] is not RangeTombstone rangeTombstone) return ((SortedRun)Inputs[at]).After(cut, copiedBytes);
+        var end = rangeTombstone.LastRevision > cut.Revision ? KeyRange.After(cut.Key) : cut.Key;
+        return rangeTombstone.From(end, _layers.From(at + 1), _sizes);
     }
 
-    private void Complete(RunWriter writer, ImmutableArray<ILayer> rest)
+    private void Complete(SortedRunWriter writer, ImmutableArray<ILayer> rest)
     {
         Values?.Flush();
-        var written = new FileRun(writer.Files);
-        var output = new FileRun([.. Earlier?.Slices ?? [], .. written.Slices], written.Bytes + (Earlier?.Bytes ?? default), rest.Length);
+        var written = new SortedRun(writer.Files);
+        var output = new SortedRun([.. EarlierOutput?.Slices ?? [], .. written.Slices], written.Bytes + (EarlierOutput?.Bytes ?? default),
+            rest.Length);
         Outputs = output.Slices.IsEmpty && rest.IsEmpty ? [] : [output, .. rest];
     }
 }

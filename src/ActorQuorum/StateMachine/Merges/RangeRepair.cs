@@ -25,10 +25,10 @@ internal sealed class RangeRepair : IDisposable
     private readonly ValueStore _store;
     private readonly KeyIndexRoot _index;
     private readonly IDisposable? _pin;
-    private readonly HashSet<KeyFile> _damaged = [];
+    private readonly HashSet<SSTable> _corruptFiles = [];
     private readonly ValueCopier _values;
-    private readonly RunWriter _received;
-    private readonly List<RunWriter> _writers;
+    private readonly SortedRunWriter _received;
+    private readonly List<SortedRunWriter> _writers;
 
     /// <summary>Reads the corrupt files to find the range of lost keys.</summary>
     /// <param name="store">The files.</param>
@@ -38,14 +38,14 @@ internal sealed class RangeRepair : IDisposable
     /// </param>
     public RangeRepair(ValueStore store, KeyIndexRoot index, int attempt)
     {
-        Invariant.Check(!index.Older.HasTrees, "a repair began while a tree waits to be written");
+        Invariant.Check(!index.Older.HasMemtables, "a repair began while a tree waits to be written");
         _store = store;
         _index = index;
         _pin = index.Older.Pin();
-        _values = new(store, store.RequireRoom);
-        _received = new(store, index.Horizon, RunSet.Empty);
+        _values = new(store, store.RequireFreeSpace);
+        _received = new(store, index.Watermark, LayerStack.Empty);
         _writers = [_received];
-        Keys = FindDamagedKeys(attempt);
+        Keys = FindCorruptKeys(attempt);
         Next = new(Keys?.From ?? []);
     }
 
@@ -58,10 +58,10 @@ internal sealed class RangeRepair : IDisposable
     public long Revision => _index.LayersRevision;
 
     /// <summary>The other member must not have compacted beyond this point, or it would lack versions that this index needs.</summary>
-    public Horizon MaxHorizon => new(Math.Min(_index.Oldest, Revision), Math.Min(_index.Horizon.Highest, Revision));
+    public CompactionWatermark MaxWatermark => new(Math.Min(_index.Oldest, Revision), Math.Min(_index.Watermark.Highest, Revision));
 
     /// <summary>The position from which to request more versions. Everything before it has arrived.</summary>
-    public Cut Next { get; private set; }
+    public CutPoint Next { get; private set; }
 
     public long ReceivedBytes { get; private set; }
 
@@ -72,7 +72,7 @@ internal sealed class RangeRepair : IDisposable
     public void Add(KeyVersion version)
     {
         ReceivedBytes += version.Key.Length + version.ValueLength;
-        var isKeyComplete = version.ModRevision <= _index.Horizon.For(version.Key);
+        var isKeyComplete = version.ModRevision <= _index.Watermark.For(version.Key);
         Next = isKeyComplete ? new(KeyRange.After(version.Key)) : new(version.Key, version.ModRevision - 1);
         if (version.ValueLength > _store.Options.InlineBytes) version.MoveTo(_store, _values.Add(version.Value.Span).Location);
         Add(_received, version);
@@ -84,13 +84,13 @@ internal sealed class RangeRepair : IDisposable
     /// <exception cref="IOException">The disk is full, or another block is corrupt too.</exception>
     public ImmutableArray<ILayer>? Complete()
     {
-        var repaired = RunSet.Empty;
+        var repaired = LayerStack.Empty;
         foreach (var layer in Inputs.Reverse()) repaired = repaired.WithNewest(Repair(layer, repaired));
         _received.EndFileAtOnce(next: null);
         if (repaired.Files.IsEmpty) _received.RequireFile();
         _received.EndFileAtOnce(next: null);
         _values.Complete();
-        if (_received.Files.Count > 0) repaired = repaired.WithNewest(new FileRun(_received.Files));
+        if (_received.Files.Count > 0) repaired = repaired.WithNewest(new SortedRun(_received.Files));
         return repaired.NetKeys == _index.Older.NetKeys ? repaired.All : null;
     }
 
@@ -109,7 +109,7 @@ internal sealed class RangeRepair : IDisposable
         _pin?.Dispose();
     }
 
-    private static void Add(RunWriter writer, KeyVersion version)
+    private static void Add(SortedRunWriter writer, KeyVersion version)
     {
         if (writer.MustEndBefore(version)) writer.EndFileAtOnce(version);
         writer.Add(version);
@@ -118,10 +118,10 @@ internal sealed class RangeRepair : IDisposable
     /// <summary>
     /// Returns the range of lost keys in one file. Several parts of the file can be in use, and all of them are considered.
     /// </summary>
-    private static KeyRange? FindLostKeys(IGrouping<KeyFile, FileSlice> slices)
+    private static KeyRange? FindLostKeys(IGrouping<SSTable, SSTableSlice> slices)
     {
-        if (slices.Key.FindDamagedKeys() is not { } damaged) return null;
-        var lost = slices.Select(slice => damaged.Intersect(slice.Range)).Where(keys => !keys.IsEmpty).ToList();
+        if (slices.Key.FindCorruptKeys() is not { } corrupt) return null;
+        var lost = slices.Select(slice => corrupt.Intersect(slice.Range)).Where(keys => !keys.IsEmpty).ToList();
         return lost.Count == 0 ? null : lost.Aggregate((left, right) => left.Union(right));
     }
 
@@ -129,18 +129,18 @@ internal sealed class RangeRepair : IDisposable
     /// Selects one corrupt file, and all others whose lost ranges touch its range, and returns the combined range. Later repairs handle the
     /// remaining files.
     /// </summary>
-    private KeyRange? FindDamagedKeys(int attempt)
+    private KeyRange? FindCorruptKeys(int attempt)
     {
-        var files = Inputs.OfType<FileRun>().SelectMany(run => run.Slices).Where(slice => slice.File.File.IsDamaged)
+        var files = Inputs.OfType<SortedRun>().SelectMany(run => run.Slices).Where(slice => slice.File.File.IsCorrupt)
             .GroupBy(slice => slice.File).Select(slices => (File: slices.Key, Keys: FindLostKeys(slices))).ToList();
         var first = attempt % Math.Max(1, files.Count);
         var found = files.Skip(first).Concat(files.Take(first));
         KeyRange? all = null;
 
         // Repeat until no file is added, because each added file can widen the range.
-        for (var count = -1; count != _damaged.Count;)
+        for (var count = -1; count != _corruptFiles.Count;)
         {
-            count = _damaged.Count;
+            count = _corruptFiles.Count;
             foreach (var (file, keys) in found)
             {
                 if (keys is { } lost)
@@ -149,7 +149,7 @@ internal sealed class RangeRepair : IDisposable
                     all = all?.Union(lost) ?? lost;
                 }
 
-                _damaged.Add(file);
+                _corruptFiles.Add(file);
             }
         }
 
@@ -161,27 +161,28 @@ internal sealed class RangeRepair : IDisposable
     }
 
     /// <summary>
-    /// Cutting keys out of a span of a <see cref="Removal"/> recounts the rest of that span in the layers below. Two corrupt ranges under
-    /// one span must therefore be repaired together, because the repair of each range would fail to read the other.
+    /// Cutting keys out of a span of a <see cref="RangeTombstone"/> recounts the rest of that span in the layers below. Two corrupt ranges
+    /// under one span must therefore be repaired together, because the repair of each range would fail to read the other.
     /// </summary>
-    private bool IsReadToCutRemoval(KeyRange cut, KeyFile file, KeyRange lost) => Inputs
-        .TakeWhile(layer => layer is not FileRun run || !run.Files.Contains(file))
-        .OfType<Removal>().SelectMany(removal => removal.Spans)
+    private bool IsReadToCutRemoval(KeyRange cut, SSTable file, KeyRange lost) => Inputs
+        .TakeWhile(layer => layer is not SortedRun run || !run.Files.Contains(file))
+        .OfType<RangeTombstone>().SelectMany(rangeTombstone => rangeTombstone.Spans)
         .Any(span => span.Keys.Overlaps(cut) && span.Keys.Overlaps(lost));
 
-    private ILayer Repair(ILayer layer, RunSet below)
+    private ILayer Repair(ILayer layer, LayerStack below)
     {
-        if (layer is Removal removal) return Keys is null ? removal : removal.Without(Keys.Value, below, _index.Sizes);
-        var run = Keys is null ? (FileRun)layer : ((FileRun)layer).Without(Keys.Value);
-        return run.With([.. run.Slices.SelectMany(slice => _damaged.Contains(slice.File) ? Rewrite(slice, below) : [slice])]);
+        if (layer is RangeTombstone rangeTombstone)
+            return Keys is null ? rangeTombstone : rangeTombstone.Without(Keys.Value, below, _index.Sizes);
+        var run = Keys is null ? (SortedRun)layer : ((SortedRun)layer).Without(Keys.Value);
+        return run.With([.. run.Slices.SelectMany(slice => _corruptFiles.Contains(slice.File) ? Rewrite(slice, below) : [slice])]);
     }
 
-    private ImmutableArray<FileSlice> Rewrite(FileSlice slice, RunSet below)
+    private ImmutableArray<SSTableSlice> Rewrite(SSTableSlice slice, LayerStack below)
     {
-        var writer = new RunWriter(_store, _index.Horizon, below) { Place = version => ValueMover.Locate(_store, version) };
+        var writer = new SortedRunWriter(_store, _index.Watermark, below) { LocateValue = version => ValueMover.Locate(_store, version) };
         _writers.Add(writer);
-        foreach (var version in slice.Versions(default, IKeyRun.Newest)) Add(writer, version);
+        foreach (var version in slice.Versions(default, IVersionLayer.Newest)) Add(writer, version);
         writer.EndFileAtOnce(next: null);
-        return new FileRun(writer.Files).Slices;
+        return new SortedRun(writer.Files).Slices;
     }
 }

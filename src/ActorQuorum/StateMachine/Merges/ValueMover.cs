@@ -10,16 +10,16 @@ namespace ActorQuorum.StateMachine.Merges;
 /// </summary>
 internal sealed class ValueMover(ValueStore store)
 {
-    private readonly ValueCopier _copier = new(store, store.RequireRoom);
+    private readonly ValueCopier _copier = new(store, store.RequireFreeSpace);
 
     /// <summary>The numbers of the files to empty.</summary>
-    public IReadOnlySet<int> Emptied { get; set; } = new HashSet<int>();
+    public IReadOnlySet<int> FilesToEmpty { get; set; } = new HashSet<int>();
 
     public long MovedBytes { get; private set; }
 
     /// <summary>Returns the current location of a value without moving it, or null if it is not in a value file.</summary>
     public static ValueReference? Locate(ValueStore store, KeyVersion version) =>
-        version.Reference is { } value ? value with { Location = store.Files.Healed.Resolve(value.Location) } : null;
+        version.Reference is { } value ? value with { Location = store.Files.Repaired.Resolve(value.Location) } : null;
 
     /// <summary>
     /// Returns the location to store in the new row, moving the value if necessary, or null to keep it inline. A large value is inline only
@@ -29,13 +29,13 @@ internal sealed class ValueMover(ValueStore store)
     {
         if (Locate(store, version) is not { } value)
             return version.ValueLength <= store.Options.InlineBytes ? null : Add(version.Value.Span);
-        if (!Emptied.Contains(ValueFiles.GetNumber(value.Location))) return value;
+        if (!FilesToEmpty.Contains(ValueFiles.GetNumber(value.Location))) return value;
 
         // A corrupt value stays where it is until it is repaired.
         var buffer = BufferPool.Rent(value.Length);
         var bytes = buffer.AsSpan(0, value.Length);
         if (store.Files.Read(value.Location, value.Crc, bytes) is null) value = Add(bytes);
-        else store.Damaged.Suspect(value.Location);
+        else store.RepairQueue.Suspect(value.Location);
         BufferPool.Return(buffer);
         return value;
     }

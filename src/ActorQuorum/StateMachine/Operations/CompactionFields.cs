@@ -10,10 +10,10 @@ internal struct CompactionFields : IWireFields
     /// <summary>The oldest revision that stays readable.</summary>
     public long Revision { get; private set; }
 
-    public static Refusal? Read(ReadOnlyMemory<byte> request, out CompactionFields fields)
+    public static Rejection? Read(ReadOnlyMemory<byte> request, out CompactionFields fields)
     {
         fields = default;
-        return WireFields.TryRead(request, ref fields) ? null : Refusal.MalformedMessage;
+        return WireFields.TryRead(request, ref fields) ? null : Rejection.MalformedMessage;
     }
 
     public bool TryReadField(ref WireReader reader, ReadOnlyMemory<byte> message)

@@ -55,11 +55,11 @@ internal struct CompareFields : IWireFields
 
     private readonly ReadOnlySpan<byte> Value => OperandMatchesTarget ? _value.Span : default;
 
-    public static Refusal? Read(ReadOnlyMemory<byte> compare, out CompareFields fields)
+    public static Rejection? Read(ReadOnlyMemory<byte> compare, out CompareFields fields)
     {
         fields = default;
-        return !WireFields.TryRead(compare, ref fields) ? Refusal.MalformedMessage
-            : fields._key.IsEmpty ? Refusal.NoKey
+        return !WireFields.TryRead(compare, ref fields) ? Rejection.MalformedMessage
+            : fields._key.IsEmpty ? Rejection.NoKey
             : null;
     }
 

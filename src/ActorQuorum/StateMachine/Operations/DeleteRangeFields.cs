@@ -13,11 +13,11 @@ internal struct DeleteRangeFields : IWireFields
     /// <summary>Whether the response must contain the deleted versions.</summary>
     public bool WantsPrevious { get; private set; }
 
-    public static Refusal? Read(ReadOnlyMemory<byte> request, out DeleteRangeFields fields)
+    public static Rejection? Read(ReadOnlyMemory<byte> request, out DeleteRangeFields fields)
     {
         fields = default;
-        return !WireFields.TryRead(request, ref fields) ? Refusal.MalformedMessage
-            : fields.Interval.Start.IsEmpty ? Refusal.NoKey
+        return !WireFields.TryRead(request, ref fields) ? Rejection.MalformedMessage
+            : fields.Interval.Start.IsEmpty ? Rejection.NoKey
             : null;
     }
 

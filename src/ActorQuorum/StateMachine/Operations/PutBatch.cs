@@ -39,7 +39,7 @@ internal struct PutBatch(ReadOnlyMemory<byte> request)
     /// Whether a command can be batched. Puts of journal keys cannot, because the leader's admission control examines their keys.
     /// </summary>
     public static bool CanContain(ReadOnlyMemory<byte> command) =>
-        command.Length <= MaxPutBytes && TryRead(command, out var put) && !Horizon.IsJournal(put.Fields.Key.Span);
+        command.Length <= MaxPutBytes && TryRead(command, out var put) && !CompactionWatermark.IsJournal(put.Fields.Key.Span);
 
     /// <summary>Returns false unless the command is a plain put.</summary>
     public static bool TryRead(ReadOnlyMemory<byte> command, out BatchedPut put)
@@ -56,14 +56,14 @@ internal struct PutBatch(ReadOnlyMemory<byte> request)
     /// <summary>Returns what a put adds to the size of a batch.</summary>
     public static int Measure(ReadOnlyMemory<byte> put) => LengthBytes + put.Length;
 
-    /// <summary>Encodes a batch, preceded by <paramref name="roomBytes"/> unused bytes that the caller can fill.</summary>
-    public static byte[] Encode<T>(ReadOnlySpan<T> puts, Func<T, ReadOnlyMemory<byte>> getCommand, int roomBytes = 0)
+    /// <summary>Encodes a batch, preceded by <paramref name="headroomBytes"/> unused bytes that the caller can fill.</summary>
+    public static byte[] Encode<T>(ReadOnlySpan<T> puts, Func<T, ReadOnlyMemory<byte>> getCommand, int headroomBytes = 0)
     {
-        var sizeBytes = roomBytes + Command.PrefixBytes;
+        var sizeBytes = headroomBytes + Command.PrefixBytes;
         foreach (var put in puts) sizeBytes += Measure(getCommand(put));
         var batch = new byte[sizeBytes];
-        s_prefix.Span.CopyTo(batch.AsSpan(roomBytes));
-        var rest = batch.AsSpan(roomBytes + Command.PrefixBytes);
+        s_prefix.Span.CopyTo(batch.AsSpan(headroomBytes));
+        var rest = batch.AsSpan(headroomBytes + Command.PrefixBytes);
         foreach (var put in puts)
         {
             var command = getCommand(put);

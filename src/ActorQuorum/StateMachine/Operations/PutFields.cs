@@ -24,13 +24,13 @@ internal struct PutFields : IWireFields
     /// <summary>Whether the key must exist.</summary>
     public readonly bool NeedsPrevious => IgnoresValue || IgnoresLease;
 
-    public static Refusal? Read(ReadOnlyMemory<byte> request, out PutFields fields)
+    public static Rejection? Read(ReadOnlyMemory<byte> request, out PutFields fields)
     {
         fields = default;
-        return !WireFields.TryRead(request, ref fields) ? Refusal.MalformedMessage
-            : fields.Key.IsEmpty ? Refusal.NoKey
-            : fields.IgnoresValue && !fields.Value.IsEmpty ? Refusal.ValueProvided
-            : fields.IgnoresLease && fields.Lease != 0 ? Refusal.LeaseProvided
+        return !WireFields.TryRead(request, ref fields) ? Rejection.MalformedMessage
+            : fields.Key.IsEmpty ? Rejection.NoKey
+            : fields.IgnoresValue && !fields.Value.IsEmpty ? Rejection.ValueProvided
+            : fields.IgnoresLease && fields.Lease != 0 ? Rejection.LeaseProvided
             : null;
     }
 

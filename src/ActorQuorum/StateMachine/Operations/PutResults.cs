@@ -12,12 +12,12 @@ internal static class PutResults
 {
     private const uint Length = (uint)WireType.Length;
 
-    public static ReadOnlyMemory<byte> Encode(List<(int Position, CommandResult Result)>? exceptions)
+    public static ReadOnlyMemory<byte> Encode(List<(int Position, CommandResult Result)>? explicitResults)
     {
-        if (exceptions is null) return default;
+        if (explicitResults is null) return default;
         using var payload = new MemoryStream();
         string? lastError = null;
-        foreach (var (position, result) in exceptions)
+        foreach (var (position, result) in explicitResults)
         {
             var error = result.Error is null || result.Error == lastError ? [] : Encoding.UTF8.GetBytes(result.Error);
             lastError = result.Error ?? lastError;
@@ -42,13 +42,13 @@ internal static class PutResults
         var listed = 0;
         string? lastError = null;
         var reader = new WireReader(batch.Payload.Span);
-        for (; reader.Next(); listed++) ReadException(reader.Bytes(batch.Payload), results, ref lastError);
+        for (; reader.Next(); listed++) ReadExplicitResult(reader.Bytes(batch.Payload), results, ref lastError);
         var revision = batch.Revision - (count - listed);
         foreach (ref var result in results.AsSpan()) result ??= new(0, null, ++revision, default);
         return results;
     }
 
-    private static void ReadException(ReadOnlyMemory<byte> item, CommandResult[] results, ref string? lastError)
+    private static void ReadExplicitResult(ReadOnlyMemory<byte> item, CommandResult[] results, ref string? lastError)
     {
         var position = 0L;
         var code = 0;

@@ -69,13 +69,13 @@ internal struct RangeFields : IWireFields
     /// <summary>Whether the keys can be returned straight from the index, without sorting or filtering.</summary>
     public readonly bool IsInKeyOrder => SortOrder == SortOrder.None && SortTarget == SortTarget.Key && !HasRevisionBounds;
 
-    public static Refusal? Read(ReadOnlyMemory<byte> request, out RangeFields fields)
+    public static Rejection? Read(ReadOnlyMemory<byte> request, out RangeFields fields)
     {
         fields = default;
-        return !WireFields.TryRead(request, ref fields) ? Refusal.MalformedMessage
-            : fields.Interval.Start.IsEmpty ? Refusal.NoKey
+        return !WireFields.TryRead(request, ref fields) ? Rejection.MalformedMessage
+            : fields.Interval.Start.IsEmpty ? Rejection.NoKey
             : (uint)fields.SortOrder > (uint)SortOrder.Descending || (uint)fields.SortTarget > (uint)SortTarget.Value
-                ? Refusal.UnknownSort
+                ? Rejection.UnknownSort
             : null;
     }
 

@@ -29,7 +29,7 @@ internal ref struct RequestCost
     private readonly long _revision;
     private long _keysLeft;
     private long _bytesLeft;
-    private long _mostSkipped;
+    private long _maxSkippedVersions;
     private long _putBytes;
     private long _largestPutBytes;
     private int _puts;
@@ -186,8 +186,8 @@ internal ref struct RequestCost
         }
 
         // Do not count the longest history scan. Otherwise, a single read of a long history could exceed the limit.
-        _keysLeft -= Math.Min(scan.SkippedVersions, _mostSkipped);
-        _mostSkipped = Math.Max(scan.SkippedVersions, _mostSkipped);
+        _keysLeft -= Math.Min(scan.SkippedVersions, _maxSkippedVersions);
+        _maxSkippedVersions = Math.Max(scan.SkippedVersions, _maxSkippedVersions);
         return _keysLeft >= 0 && _bytesLeft >= 0;
     }
 }

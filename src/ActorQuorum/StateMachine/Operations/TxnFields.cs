@@ -15,7 +15,7 @@ internal readonly struct TxnFields
     /// </summary>
     public const int OperationLimit = 128;
 
-    /// <summary>The operation limit for a "wide" request, which is one that begins with <see cref="WideMark"/>.</summary>
+    /// <summary>The operation limit for a "wide" request, which is one that begins with <see cref="WidePrefix"/>.</summary>
     public const int WideLimit = 1_000_000;
 
     private readonly TxnShape _shape;
@@ -30,7 +30,7 @@ internal readonly struct TxnFields
     /// The prefix that a server adds to a request which it has accepted above the usual limit. It is unambiguous, because no protobuf
     /// message begins with a zero byte.
     /// </summary>
-    public static ReadOnlySpan<byte> WideMark => "\0wide"u8;
+    public static ReadOnlySpan<byte> WidePrefix => "\0wide"u8;
 
     public TxnBody Body { get; }
 
@@ -57,21 +57,21 @@ internal readonly struct TxnFields
     private bool CanConflict => _shape.Puts > 0 && _shape.MaxWrites > 1;
 
     /// <summary>Reads the request of a command or query, and makes all checks.</summary>
-    public static Refusal? Read(ReadOnlyMemory<byte> request, out TxnFields fields) =>
-        Parse(request, out fields) ?? (fields.HasConflict() ? Refusal.DuplicateKey : null);
+    public static Rejection? Read(ReadOnlyMemory<byte> request, out TxnFields fields) =>
+        Parse(request, out fields) ?? (fields.HasConflict() ? Rejection.DuplicateKey : null);
 
     /// <summary>Like <see cref="Read"/>, but leaves out <see cref="HasConflict"/>, and so allocates nothing.</summary>
-    public static Refusal? Parse(ReadOnlyMemory<byte> request, out TxnFields fields) => request.Span.StartsWith(WideMark)
-        ? Parse(request[WideMark.Length..], WideLimit, out fields)
+    public static Rejection? Parse(ReadOnlyMemory<byte> request, out TxnFields fields) => request.Span.StartsWith(WidePrefix)
+        ? Parse(request[WidePrefix.Length..], WideLimit, out fields)
         : Parse(request, OperationLimit, out fields);
 
     /// <summary>Parses a client's message, which has no prefix, against the given operation limit.</summary>
-    public static Refusal? Parse(ReadOnlyMemory<byte> message, int limit, out TxnFields fields)
+    public static Rejection? Parse(ReadOnlyMemory<byte> message, int limit, out TxnFields fields)
     {
         fields = default;
-        if (!TxnShape.TryRead(message, depthLeft: OperationLimit, limit, out var shape)) return Refusal.MalformedMessage;
+        if (!TxnShape.TryRead(message, depthLeft: OperationLimit, limit, out var shape)) return Rejection.MalformedMessage;
         if (shape.HasInvalidPart || shape.Width > limit || shape.Nesting > OperationLimit)
-            return FindRefusal(new TxnBody(message), limit, OperationLimit) ?? throw new UnreachableException("The txn is valid.");
+            return FindRejection(new TxnBody(message), limit, OperationLimit) ?? throw new UnreachableException("The txn is valid.");
         fields = new(message, shape);
         return null;
     }
@@ -80,30 +80,30 @@ internal readonly struct TxnFields
     public bool HasConflict() => CanConflict && TxnConflicts.Exist(Body, _shape.Puts);
 
     // Check in the same order as etcd, so that a request with several problems gets the same error.
-    private static Refusal? FindRefusal(TxnBody txn, int limit, int nestedLeft)
+    private static Rejection? FindRejection(TxnBody txn, int limit, int nestedLeft)
     {
         var count = Math.Max(txn.Compares.Count(), Math.Max(txn.Success.Count(), txn.Failure.Count()));
-        if (count > limit) return Refusal.TooManyOperations;
+        if (count > limit) return Rejection.TooManyOperations;
         foreach (var compare in txn.Compares)
             if (compare.Interval.Start.IsEmpty)
-                return Refusal.NoKey;
-        return FindRefusal(txn.Success, limit - count, nestedLeft) ?? FindRefusal(txn.Failure, limit - count, nestedLeft);
+                return Rejection.NoKey;
+        return FindRejection(txn.Success, limit - count, nestedLeft) ?? FindRejection(txn.Failure, limit - count, nestedLeft);
     }
 
-    private static Refusal? FindRefusal(RepeatedMessages<TxnOperation> branch, int limit, int nestedLeft)
+    private static Rejection? FindRejection(RepeatedMessages<TxnOperation> branch, int limit, int nestedLeft)
     {
         // Even in a wide txn, the number of nested txns along each path has the usual limit.
         foreach (var operation in branch)
             if (operation.Kind == TxnOperationKind.Txn)
                 nestedLeft--;
-        if (nestedLeft < 0) return Refusal.TooManyOperations;
+        if (nestedLeft < 0) return Rejection.TooManyOperations;
 
         foreach (var operation in branch)
         {
-            var refusal = operation.Kind == TxnOperationKind.Txn
-                ? FindRefusal(operation.Nested, limit, nestedLeft)
+            var rejection = operation.Kind == TxnOperationKind.Txn
+                ? FindRejection(operation.Nested, limit, nestedLeft)
                 : operation.ReadTraits(out _);
-            if (refusal is not null) return refusal;
+            if (rejection is not null) return rejection;
         }
 
         return null;

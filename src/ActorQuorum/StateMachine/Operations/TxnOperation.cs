@@ -38,30 +38,30 @@ internal struct TxnOperation : IWireFields
     }
 
     /// <summary>Parses an operation that is not a nested txn. Returns why it is invalid, or null.</summary>
-    public readonly Refusal? ReadTraits(out OperationTraits traits)
+    public readonly Rejection? ReadTraits(out OperationTraits traits)
     {
-        Refusal? refusal;
+        Rejection? rejection;
         switch (Kind)
         {
             case TxnOperationKind.Range:
-                refusal = RangeFields.Read(Request, out var range);
+                rejection = RangeFields.Read(Request, out var range);
                 traits = new(ReturnsKeys: true, IsOnOneKey: range.Interval.IsSingle && range.Revision <= 0)
                 {
                     DependsOnState = range.Revision != 0, IsSerializable = range.IsSerializable,
                 };
-                return refusal;
+                return rejection;
             case TxnOperationKind.Put:
-                refusal = PutFields.Read(Request, out var put);
+                rejection = PutFields.Read(Request, out var put);
                 traits = new(put.WantsPrevious, IsOnOneKey: true) { DependsOnState = put.NeedsPrevious || put.Lease != 0 };
-                return refusal;
+                return rejection;
             case TxnOperationKind.DeleteRange:
-                refusal = DeleteRangeFields.Read(Request, out var delete);
+                rejection = DeleteRangeFields.Read(Request, out var delete);
                 traits = new(delete.WantsPrevious, delete.Interval.IsSingle);
-                return refusal;
+                return rejection;
             default:
                 // etcd returns this error for an empty operation.
                 traits = default;
-                return Refusal.NoSuchKey;
+                return Rejection.NoSuchKey;
         }
     }
 }

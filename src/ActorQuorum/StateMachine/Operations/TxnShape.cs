@@ -75,7 +75,7 @@ internal struct TxnShape
         shape.AddAlternative(failure.Shape);
         shape.Width += Math.Max(compares, Math.Max(success.Operations, failure.Operations));
         shape.NeedsQuorum |= success.Operations + failure.Operations == 0;
-        return !reader.IsDamaged;
+        return !reader.IsMalformed;
     }
 
     private static bool TryRead(in TxnOperation operation, int depthLeft, int limit, out TxnShape shape, out bool returnsKeys)
@@ -89,23 +89,23 @@ internal struct TxnShape
             return isWellFormed;
         }
 
-        var refusal = operation.ReadTraits(out var traits);
+        var rejection = operation.ReadTraits(out var traits);
         returnsKeys = traits.ReturnsKeys;
         shape.Puts = operation.Kind == TxnOperationKind.Put ? 1 : 0;
         shape.MaxPuts = shape.Puts;
         shape.MaxWrites = operation.Kind is TxnOperationKind.Put or TxnOperationKind.DeleteRange ? 1 : 0;
-        shape.HasInvalidPart = refusal is not null;
+        shape.HasInvalidPart = rejection is not null;
         shape.NeedsQuorum = !traits.IsSerializable;
         shape.HasVariableCost = !traits.IsOnOneKey;
-        return refusal != Refusal.MalformedMessage;
+        return rejection != Rejection.MalformedMessage;
     }
 
     private bool TryAddCompare(ReadOnlyMemory<byte> message)
     {
-        var refusal = CompareFields.Read(message, out var compare);
-        HasInvalidPart |= refusal is not null;
+        var rejection = CompareFields.Read(message, out var compare);
+        HasInvalidPart |= rejection is not null;
         HasVariableCost |= !compare.Interval.IsSingle;
-        return refusal != Refusal.MalformedMessage;
+        return rejection != Rejection.MalformedMessage;
     }
 
     private void AddAlternative(in TxnShape branch)
@@ -136,14 +136,14 @@ internal struct TxnShape
     {
         private TxnShape _steps;
         private int _nestedTxns;
-        private int _values;
+        private int _keyReturningOperations;
 
         public int Operations { get; private set; }
 
         public readonly TxnShape Shape => _steps with
         {
             Nesting = _steps.Nesting + _nestedTxns,
-            HasVariableCost = _steps.HasVariableCost || _values > MaxUncountedValues,
+            HasVariableCost = _steps.HasVariableCost || _keyReturningOperations > MaxUncountedValues,
         };
 
         /// <summary>Adds a RequestOp. Only its last field counts, but all must be well-formed.</summary>
@@ -163,8 +163,8 @@ internal struct TxnShape
 
             _steps.AddStep(shape);
             if (operation.Kind == TxnOperationKind.Txn) _nestedTxns++;
-            if (returnsKeys) _values++;
-            return !reader.IsDamaged;
+            if (returnsKeys) _keyReturningOperations++;
+            return !reader.IsMalformed;
         }
     }
 }

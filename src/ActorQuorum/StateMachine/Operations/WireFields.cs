@@ -29,7 +29,7 @@ internal static class WireFields
             }
         }
 
-        return !reader.IsDamaged;
+        return !reader.IsMalformed;
     }
 
     /// <summary>Reads the first two fields of RangeRequest and DeleteRangeRequest.</summary>

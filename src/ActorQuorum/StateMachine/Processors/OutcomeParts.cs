@@ -11,10 +11,10 @@ namespace ActorQuorum.StateMachine.Processors;
 /// </summary>
 internal sealed class OutcomeParts
 {
-    private readonly List<ReadOnlyMemory<byte>> _earlier = [];
+    private readonly List<ReadOnlyMemory<byte>> _parts = [];
 
     /// <summary>The log indexes of the parts received so far of the newest multi-part batch, excluding its final part.</summary>
-    private (long First, long Last) _open = (0, -1);
+    private (long First, long Last) _incompleteRange = (0, -1);
 
     public static bool Is(ReadOnlySpan<byte> command) => command is [_, (byte)CommandKind.Outcomes, ..];
 
@@ -41,24 +41,24 @@ internal sealed class OutcomeParts
     /// Whether more parts should follow this entry. No snapshot may end at such an entry, because snapshots do not contain incomplete
     /// batches.
     /// </summary>
-    public bool IsOpenAt(long index) => index >= _open.First && index <= _open.Last;
+    public bool IsOpenAt(long index) => index >= _incompleteRange.First && index <= _incompleteRange.Last;
 
     /// <summary>Adds the part in a log entry. Returns the batch if this is its last part, and otherwise null.</summary>
     public OutcomeBatch? Add(long index, ReadOnlyMemory<byte> request)
     {
         // A new leader can replace the last parts of a batch, which then has no effect.
-        if (!IsOpenAt(index - 1)) _earlier.Clear();
+        if (!IsOpenAt(index - 1)) _parts.Clear();
         var position = 0;
         if (!Varint.TryRead(request.Span, ref position, out var before) || !Varint.TryRead(request.Span, ref position, out var after)
-            || before != (ulong)_earlier.Count)
+            || before != (ulong)_parts.Count)
         {
-            _earlier.Clear();
+            _parts.Clear();
             return null;
         }
 
-        _earlier.Add(request[position..]);
+        _parts.Add(request[position..]);
         if (after == 0) return Join();
-        _open = (index - (long)before, index);
+        _incompleteRange = (index - (long)before, index);
         return null;
     }
 
@@ -66,9 +66,9 @@ internal sealed class OutcomeParts
     {
         try
         {
-            if (_earlier is [var only]) return OutcomeBatch.Parser.ParseFrom(only.Span);
-            using var whole = new MemoryStream(_earlier.Sum(part => part.Length));
-            foreach (var part in _earlier) whole.Write(part.Span);
+            if (_parts is [var only]) return OutcomeBatch.Parser.ParseFrom(only.Span);
+            using var whole = new MemoryStream(_parts.Sum(part => part.Length));
+            foreach (var part in _parts) whole.Write(part.Span);
             return OutcomeBatch.Parser.ParseFrom(whole.GetBuffer(), 0, (int)whole.Length);
         }
         catch (InvalidProtocolBufferException)
@@ -77,7 +77,7 @@ internal sealed class OutcomeParts
         }
         finally
         {
-            _earlier.Clear();
+            _parts.Clear();
         }
     }
 }

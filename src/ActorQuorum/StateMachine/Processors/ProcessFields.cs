@@ -29,11 +29,11 @@ internal struct ProcessFields : IWireFields
     public static ProcessFields Of(ReadOnlyMemory<byte> command) =>
         Command.TryDecode(command, out _, out var request) && Read(request, out var fields) is null ? fields : default;
 
-    public static Refusal? Read(ReadOnlyMemory<byte> request, out ProcessFields fields)
+    public static Rejection? Read(ReadOnlyMemory<byte> request, out ProcessFields fields)
     {
         fields = default;
-        return !WireFields.TryRead(request, ref fields) ? Refusal.MalformedMessage
-            : !ProcessorNames.IsValid(fields._name.Span) ? ProcessorRefusal.BadName
+        return !WireFields.TryRead(request, ref fields) ? Rejection.MalformedMessage
+            : !ProcessorNames.IsValid(fields._name.Span) ? ProcessorRejection.BadName
             : null;
     }
 

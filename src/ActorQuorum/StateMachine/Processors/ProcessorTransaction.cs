@@ -53,7 +53,7 @@ public sealed class ProcessorTransaction
     /// <summary>The store's revision before this command.</summary>
     public long Revision { get; }
 
-    /// <inheritdoc cref="ProcessorRun.IsDraft"/>
+    /// <inheritdoc cref="ProcessorExecution.IsDraft"/>
     internal bool IsDraft { get; init; }
 
     /// <summary>Whether <see cref="LegacyRangeLimit"/> has hidden keys from the handler.</summary>

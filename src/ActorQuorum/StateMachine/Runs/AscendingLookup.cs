@@ -6,7 +6,7 @@ namespace ActorQuorum.StateMachine.Runs;
 /// Looks up many keys in ascending order in the layers of the LSM tree, such as the keys of a lease. A point lookup descends the B-tree of
 /// every run, so after several lookups this class switches to a sequential scan, for as long as the keys are close together.
 /// </summary>
-internal sealed class AscendingLookup(RunSet runs) : IDisposable
+internal sealed class AscendingLookup(LayerStack runs) : IDisposable
 {
     /// <summary>Starting a scan costs as much as a few lookups, and is wasted if the keys are far apart.</summary>
     private const int SearchesBeforeScan = 32;
@@ -16,19 +16,19 @@ internal sealed class AscendingLookup(RunSet runs) : IDisposable
     /// <summary>With huge keys, a scan holds too much memory, and saves little.</summary>
     private const long MaxCursorBytes = 4 << 20;
 
-    private SortedMerge<KeyVersion>? _heads;
+    private SortedMerge<KeyVersion>? _scan;
     private int _searches;
 
-    /// <summary>Like <see cref="RunSet.FindLive"/>. The key must be greater than all earlier keys.</summary>
+    /// <summary>Like <see cref="LayerStack.FindLive"/>. The key must be greater than all earlier keys.</summary>
     public KeyVersion? FindLive(byte[] key)
     {
         if (_searches >= SearchesBeforeScan && runs.CursorBytes is > 0 and <= MaxCursorBytes)
         {
-            _heads ??= RunScans.MergeHeads(runs.All, key);
-            for (var rows = 0; rows < MaxRowsPerKey && _heads.MoveNext(); rows++)
+            _scan ??= LayerScans.MergeHeads(runs.All, key);
+            for (var rows = 0; rows < MaxRowsPerKey && _scan.MoveNext(); rows++)
             {
-                var order = _heads.Current.Key.AsSpan().SequenceCompareTo(key);
-                if (order == 0) return runs.IsLive(_heads.Current, _heads.Source) ? _heads.Current : null;
+                var order = _scan.Current.Key.AsSpan().SequenceCompareTo(key);
+                if (order == 0) return runs.IsLive(_scan.Current, _scan.Source) ? _scan.Current : null;
                 if (order > 0) break;
             }
 
@@ -43,8 +43,8 @@ internal sealed class AscendingLookup(RunSet runs) : IDisposable
 
     private void EndScan()
     {
-        _heads?.Dispose();
-        _heads = null;
+        _scan?.Dispose();
+        _scan = null;
         _searches = 0;
     }
 }

@@ -69,9 +69,9 @@ internal readonly record struct KeyRange(byte[] From, byte[]? To)
 /// A position in the order of versions (by key, then newest first), at which a merge or a repair splits a run. The given version, the key's
 /// older versions and all higher keys come after it.
 /// </summary>
-internal readonly record struct Cut(byte[] Key, long Revision = IKeyRun.Newest)
+internal readonly record struct CutPoint(byte[] Key, long Revision = IVersionLayer.Newest)
 {
-    public bool IsWithinKey => Revision != IKeyRun.Newest;
+    public bool IsWithinKey => Revision != IVersionLayer.Newest;
 
     public bool IsAfter(ReadOnlySpan<byte> key, long revision)
     {

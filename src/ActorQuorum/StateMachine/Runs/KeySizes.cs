@@ -56,9 +56,9 @@ internal readonly record struct KeySizes(long TotalBytes, long LatestBytes)
     /// Journal keys do not count, because their history is short and has its own compaction revision, whereas the sums in an SSTable can
     /// serve only one.
     /// </remarks>
-    public StoredBytes MeasureHistory(KeyVersion change, Replaced replaced)
+    public StoredBytes MeasureHistory(KeyVersion change, ReplacedVersionInfo replaced)
     {
-        if (Horizon.IsJournal(change.Key)) return default;
+        if (CompactionWatermark.IsJournal(change.Key)) return default;
         var tombstone = change.IsLive ? default : Measure(change, withKey: true);
         if (!replaced.IsLive) return tombstone;
         var length = replaced.ValueLength;

@@ -6,7 +6,7 @@ using ActorQuorum.Durability.Values;
 namespace ActorQuorum.StateMachine.Runs;
 
 /// <summary>
-/// Re-sorts rows for <see cref="KeyFileWriter"/>: it collects them in key order, and returns them ordered by a number (a revision or a
+/// Re-sorts rows for <see cref="SSTableWriter"/>: it collects them in key order, and returns them ordered by a number (a revision or a
 /// lease ID) and then by key. As in a <see cref="Block"/>, each key omits the prefix that it shares with the first key of its chunk.
 /// </summary>
 /// <remarks>
@@ -78,7 +78,7 @@ internal sealed class RowSorter(ValueStore store) : IDisposable
 
         fields = new(row.Fields);
         ClearRow(sizeof(long) + row.Shared + row.Suffix.Length);
-        KeyFile.WriteRowNumber(_row.GetSpan(sizeof(long)), row.Number);
+        SSTable.WriteRowNumber(_row.GetSpan(sizeof(long)), row.Number);
         _row.Advance(sizeof(long));
         _row.Raw(chunk.FirstKey[..row.Shared]);
         _row.Raw(row.Suffix);
@@ -91,12 +91,12 @@ internal sealed class RowSorter(ValueStore store) : IDisposable
         _chunks.Clear();
         _unread = null;
         Count = 0;
-        Take(-_countedBytes);
+        AccountMemory(-_countedBytes);
     }
 
     private static void SortRows(Span<byte> rows)
     {
-        var places = ArrayPool<Place>.Shared.Rent(ChunkBytes / MinRowBytes);
+        var positions = ArrayPool<RowPosition>.Shared.Rent(ChunkBytes / MinRowBytes);
         var copy = ArrayPool<byte>.Shared.Rent(ChunkBytes);
         rows.CopyTo(copy);
         var count = 0;
@@ -105,18 +105,18 @@ internal sealed class RowSorter(ValueStore store) : IDisposable
         {
             var start = reader.Position;
             var number = Decode(ref reader).Number;
-            places[count++] = new(number, start, reader.Position - start);
+            positions[count++] = new(number, start, reader.Position - start);
         }
 
-        places.AsSpan(0, count).Sort();
-        foreach (var place in places.AsSpan(0, count))
+        positions.AsSpan(0, count).Sort();
+        foreach (var position in positions.AsSpan(0, count))
         {
-            copy.AsSpan(place.Start, place.Length).CopyTo(rows);
-            rows = rows[place.Length..];
+            copy.AsSpan(position.Start, position.Length).CopyTo(rows);
+            rows = rows[position.Length..];
         }
 
         ArrayPool<byte>.Shared.Return(copy);
-        ArrayPool<Place>.Shared.Return(places);
+        ArrayPool<RowPosition>.Shared.Return(positions);
     }
 
     private static StoredRow Decode(scoped ref RowReader reader) =>
@@ -143,7 +143,7 @@ internal sealed class RowSorter(ValueStore store) : IDisposable
         _row.ResetWrittenCount();
         var capacity = _row.Capacity;
         _row.GetSpan(sizeBytes);
-        if (_row.Capacity > capacity) Take(_row.Capacity - capacity);
+        if (_row.Capacity > capacity) AccountMemory(_row.Capacity - capacity);
     }
 
     /// <summary>Starts a chunk. For a very long key, the chunk has space for only one row.</summary>
@@ -152,15 +152,15 @@ internal sealed class RowSorter(ValueStore store) : IDisposable
         var minBytes = key.Length + rowBytes;
         var bytes = minBytes <= ChunkBytes ? ArrayPool<byte>.Shared.Rent(ChunkBytes) : new byte[minBytes];
         key.CopyTo(bytes);
-        Take(bytes.Length);
+        AccountMemory(bytes.Length);
         _chunks.Add(new(bytes, key.Length));
         return _chunks[^1];
     }
 
-    private void Take(long bytes)
+    private void AccountMemory(long bytes)
     {
         _countedBytes += bytes;
-        store.AddUpkeepMemory(bytes);
+        store.AddMaintenanceMemory(bytes);
     }
 
     /// <summary>A key, followed by rows.</summary>
@@ -187,8 +187,8 @@ internal sealed class RowSorter(ValueStore store) : IDisposable
         public ReadOnlySpan<byte> Fields;
     }
 
-    private readonly record struct Place(long Number, int Start, int Length) : IComparable<Place>
+    private readonly record struct RowPosition(long Number, int Start, int Length) : IComparable<RowPosition>
     {
-        public int CompareTo(Place other) => Number != other.Number ? Number.CompareTo(other.Number) : Start - other.Start;
+        public int CompareTo(RowPosition other) => Number != other.Number ? Number.CompareTo(other.Number) : Start - other.Start;
     }
 }

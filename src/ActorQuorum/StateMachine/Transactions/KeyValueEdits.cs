@@ -19,35 +19,35 @@ internal static class KeyValueEdits
     /// <summary>
     /// Puts a key. Returns null and changes nothing if <c>ignore_value</c> or <c>ignore_lease</c> is set for a missing key.
     /// </summary>
-    public static EncodedAnswer? Put(IKeyIndex index, in PutFields fields, long revision, MemoryBudget? memory, bool isFinal = false)
+    public static EncodedResponse? Put(IKeyIndex index, in PutFields fields, long revision, MemoryBudget? memory, bool isFinal = false)
     {
         IndexSlot previous = default;
         var exists = (fields.NeedsPrevious || fields.WantsPrevious) && index.TryFind(fields.Key.Span, out previous);
         if (fields.NeedsPrevious && !exists) return null;
 
         // Read before writing, so that a value that is not available leaves nothing to undo.
-        var answer = fields.WantsPrevious && exists ? KeyValueAnswer.Put(previous, memory) : default;
+        var response = fields.WantsPrevious && exists ? KeyValueResponseEncoder.Put(previous, memory) : default;
         var lease = fields.IgnoresLease ? previous.Newest.Lease : fields.Lease;
         if (fields.IgnoresValue) index.KeepValue(previous.Newest, revision, lease);
         else index.Put(fields.Key.Span, fields.Value, revision, lease, isFinal);
-        return answer;
+        return response;
     }
 
     /// <summary>Deletes a range. Returns null and changes nothing if the response would be too large.</summary>
-    public static EncodedAnswer? DeleteRange(
-        IKeyIndex index, in DeleteRangeFields fields, long revision, long answerLimitBytes, MemoryBudget? memory, out int deleted)
+    public static EncodedResponse? DeleteRange(
+        IKeyIndex index, in DeleteRangeFields fields, long revision, long responseLimitBytes, MemoryBudget? memory, out int deleted)
     {
         deleted = index.Count(fields.Interval);
-        if (deleted == 0) return default(EncodedAnswer);
-        if (KeyValueAnswer.DeleteRange(index, fields, deleted, answerLimitBytes, memory) is not { } answer)
+        if (deleted == 0) return default(EncodedResponse);
+        if (KeyValueResponseEncoder.DeleteRange(index, fields, deleted, responseLimitBytes, memory) is not { } response)
         {
             deleted = 0;
             return null;
         }
 
-        if (index.TryRemove(fields.Interval, deleted, revision)) return answer;
+        if (index.TryDeleteRange(fields.Interval, deleted, revision)) return response;
         foreach (var key in FindKeys(index, fields.Interval)) index.Delete(key, revision);
-        return answer;
+        return response;
     }
 
     /// <summary>Enumerates the keys of a range in small batches. The caller can delete each key that it gets.</summary>

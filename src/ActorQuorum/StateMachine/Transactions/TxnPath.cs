@@ -5,20 +5,20 @@ using ActorQuorum.StateMachine.Operations;
 namespace ActorQuorum.StateMachine.Transactions;
 
 /// <summary>
-/// Evaluates the comparisons of an etcd transaction, and records which branches it and its nested txns take, for <see cref="TxnRun"/> to
-/// execute. As in etcd, all branches are chosen before the first write, so the comparisons of a nested txn see the store as it was before
-/// the outermost txn.
+/// Evaluates the comparisons of an etcd transaction, and records which branches it and its nested txns take, for <see cref="TxnExecutor"/>
+/// to execute. As in etcd, all branches are chosen before the first write, so the comparisons of a nested txn see the store as it was
+/// before the outermost txn.
 /// </summary>
 internal sealed class TxnPath
 {
     private readonly Queue<bool> _branches = new();
     private readonly RevisionGaps _gaps;
-    private Refusal? _putRefusal;
-    private Refusal? _rangeRefusal;
+    private Rejection? _putRejection;
+    private Rejection? _rangeRejection;
     private long _oldestRead = long.MaxValue;
     private long _oldestJournalRead = long.MaxValue;
-    private bool _writes;
-    private bool _dependsOnWrites;
+    private bool _hasWrites;
+    private bool _canFailMidway;
 
     private TxnPath(RevisionGaps gaps) => _gaps = gaps;
 
@@ -26,30 +26,31 @@ internal sealed class TxnPath
     public int Operations { get; private set; }
 
     /// <summary>Whether a range in the chosen branches reads a compacted revision.</summary>
-    public bool ReadsBelow(Horizon compacted) => _oldestRead < compacted.All || _oldestJournalRead < compacted.Highest;
+    public bool ReadsBelow(CompactionWatermark compacted) => _oldestRead < compacted.All || _oldestJournalRead < compacted.Highest;
 
     /// <summary>
     /// Whether the txn can fail after its first write, and so may need a rollback. That happens if the response grows too large, if a put
     /// sets <c>ignore_value</c> or <c>ignore_lease</c> for a key that the txn has deleted, or if needed data cannot be read.
     /// </summary>
-    public bool MayFail => _writes && _dependsOnWrites;
+    public bool MayFail => _hasWrites && _canFailMidway;
 
     /// <summary>
     /// Evaluates the comparisons, and checks the operations that depend on the state. Returns null if the path can be executed.
     /// </summary>
-    public static Refusal? Choose(TxnFields txn, IKeyReader index, long revision, Horizon compacted, RevisionGaps gaps, out TxnPath path)
+    public static Rejection? Choose(TxnFields txn, IKeyReader index, long revision, CompactionWatermark compacted, RevisionGaps gaps,
+        out TxnPath path)
     {
         path = new TxnPath(gaps);
         path.Choose(txn.Body, index, revision, compacted);
 
         // As in etcd, put errors take precedence over range errors.
-        return path._putRefusal ?? path._rangeRefusal;
+        return path._putRejection ?? path._rangeRejection;
     }
 
     /// <summary>Advances to the next txn in execution order, and returns whether its comparisons succeeded.</summary>
     public bool Next() => _branches.Dequeue();
 
-    private void Choose(TxnBody txn, IKeyReader index, long revision, Horizon compacted)
+    private void Choose(TxnBody txn, IKeyReader index, long revision, CompactionWatermark compacted)
     {
         var isSuccess = AllHold(txn.Compares, index);
         _branches.Enqueue(isSuccess);
@@ -63,47 +64,47 @@ internal sealed class TxnPath
                     Choose(operation.Nested, index, revision, compacted);
                     break;
                 case TxnOperationKind.Put when traits.DependsOnState:
-                    _putRefusal ??= CheckPut(operation, index);
+                    _putRejection ??= CheckPut(operation, index);
                     break;
                 case TxnOperationKind.Range when traits.DependsOnState:
-                    _rangeRefusal ??= CheckRange(operation, revision, compacted);
+                    _rangeRejection ??= CheckRange(operation, revision, compacted);
                     break;
                 default:
                     break;
             }
 
-            _writes |= operation.Kind is TxnOperationKind.Put or TxnOperationKind.DeleteRange;
+            _hasWrites |= operation.Kind is TxnOperationKind.Put or TxnOperationKind.DeleteRange;
 
             // Any operation after the first, and any range, can fail midway because it needs to read an SSTable.
-            _dependsOnWrites |= Operations > 0 || !traits.IsOnOneKey;
-            _dependsOnWrites |= traits.ReturnsKeys || (operation.Kind == TxnOperationKind.Put && traits.DependsOnState);
+            _canFailMidway |= Operations > 0 || !traits.IsOnOneKey;
+            _canFailMidway |= traits.ReturnsKeys || (operation.Kind == TxnOperationKind.Put && traits.DependsOnState);
             Operations++;
         }
     }
 
-    private static Refusal? CheckPut(in TxnOperation operation, IKeyReader index)
+    private static Rejection? CheckPut(in TxnOperation operation, IKeyReader index)
     {
         PutFields.Read(operation.Request, out var put);
-        return put.NeedsPrevious && !index.TryFind(put.Key.Span, out _) ? Refusal.NoSuchKey
-            : put.Lease != 0 && index.Leases.Find(put.Lease) is null ? Refusal.NoSuchLease
+        return put.NeedsPrevious && !index.TryFind(put.Key.Span, out _) ? Rejection.NoSuchKey
+            : put.Lease != 0 && index.Leases.Find(put.Lease) is null ? Rejection.NoSuchLease
             : null;
     }
 
-    private Refusal? CheckRange(in TxnOperation operation, long revision, Horizon compacted)
+    private Rejection? CheckRange(in TxnOperation operation, long revision, CompactionWatermark compacted)
     {
         RangeFields.Read(operation.Request, out var range);
         if (range.Revision > 0) RecordOldRead(range);
-        return range.Revision > revision ? Refusal.FutureRevision
+        return range.Revision > revision ? Rejection.FutureRevision
 
             // As in etcd, a negative revision is not treated as "newest" in this check, unlike in a standalone range.
-            : range.Revision < compacted.For(range.Interval) || _gaps.Contains(range.Revision) ? Refusal.Compacted
+            : range.Revision < compacted.For(range.Interval) || _gaps.Contains(range.Revision) ? Rejection.Compacted
             : null;
     }
 
     private void RecordOldRead(in RangeFields range)
     {
         _oldestRead = Math.Min(_oldestRead, range.Revision);
-        if (Horizon.IsJournal(range.Interval.Start.Span) || range.Interval.Contains(Horizon.JournalRoot))
+        if (CompactionWatermark.IsJournal(range.Interval.Start.Span) || range.Interval.Contains(CompactionWatermark.JournalRoot))
             _oldestJournalRead = Math.Min(_oldestJournalRead, range.Revision);
     }
 

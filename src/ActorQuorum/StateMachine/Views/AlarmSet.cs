@@ -36,9 +36,9 @@ internal sealed record AlarmSet(ImmutableSortedSet<ActiveAlarm> Activated, Immut
     /// </summary>
     private static readonly ActiveAlarm s_unattributedCorruption = new(AlarmType.Corrupt, 0);
 
-    private static readonly Refusal s_noSpace = new(ResourceExhausted, "etcdserver: mvcc: database space exceeded");
-    private static readonly Refusal s_corrupt = new(DataLoss, "etcdserver: corrupt cluster");
-    private static readonly Refusal s_tooMany =
+    private static readonly Rejection s_noSpace = new(ResourceExhausted, "etcdserver: mvcc: database space exceeded");
+    private static readonly Rejection s_corrupt = new(DataLoss, "etcdserver: corrupt cluster");
+    private static readonly Rejection s_tooMany =
         new(ResourceExhausted, $"actorquorum: {MaxAlarms} alarms are active; deactivate some of them first");
 
     public static AlarmSet None { get; } = new([], []);
@@ -58,7 +58,7 @@ internal sealed record AlarmSet(ImmutableSortedSet<ActiveAlarm> Activated, Immut
         }
         catch (InvalidProtocolBufferException)
         {
-            throw source.Damaged("its list of alarms cannot be decoded");
+            throw source.CorruptionError("its list of alarms cannot be decoded");
         }
     }
 
@@ -73,7 +73,7 @@ internal sealed record AlarmSet(ImmutableSortedSet<ActiveAlarm> Activated, Immut
     public byte[] Encode() => new StoredAlarms { Activated = { Activated.Select(Store) }, Raised = { Raised.Select(Store) } }.ToByteArray();
 
     /// <summary>Returns a rejection if an alarm blocks the request. Requests that can only free space are always permitted.</summary>
-    public Refusal? Restrict(CommandKind kind, ReadOnlyMemory<byte> request)
+    public Rejection? Restrict(CommandKind kind, ReadOnlyMemory<byte> request)
     {
         if (IsEmpty || kind is CommandKind.Alarm or CommandKind.ClusterAlarm or CommandKind.Auth or CommandKind.HashKV
             or CommandKind.DeleteRange or CommandKind.Compact or CommandKind.LeaseRevoke or CommandKind.LeasesExpired
@@ -85,9 +85,9 @@ internal sealed record AlarmSet(ImmutableSortedSet<ActiveAlarm> Activated, Immut
     }
 
     /// <summary>Applies etcd's AlarmRequest and returns the new set. The response lists the requested or changed alarms.</summary>
-    public AlarmSet Apply(ReadOnlyMemory<byte> request, bool isFromCluster, out byte[] answer, out Refusal? refusal)
+    public AlarmSet Apply(ReadOnlyMemory<byte> request, bool isFromCluster, out byte[] response, out Rejection? rejection)
     {
-        (answer, refusal) = ([], null);
+        (response, rejection) = ([], null);
         AlarmRequest parsed;
         try
         {
@@ -95,7 +95,7 @@ internal sealed record AlarmSet(ImmutableSortedSet<ActiveAlarm> Activated, Immut
         }
         catch (InvalidProtocolBufferException)
         {
-            refusal = Refusal.MalformedMessage;
+            rejection = Rejection.MalformedMessage;
             return this;
         }
 
@@ -103,24 +103,24 @@ internal sealed record AlarmSet(ImmutableSortedSet<ActiveAlarm> Activated, Immut
         switch (parsed.Action)
         {
             case AlarmRequest.Types.AlarmAction.Get:
-                answer = Answer(All.Where(active => parsed.Alarm is AlarmType.None || active.Type == parsed.Alarm));
+                response = EncodeResponse(All.Where(active => parsed.Alarm is AlarmType.None || active.Type == parsed.Alarm));
                 return this;
             case AlarmRequest.Types.AlarmAction.Activate when parsed.Alarm is AlarmType.Nospace or AlarmType.Corrupt:
-                refusal = Activated.Count + Raised.Count < MaxAlarms ? null : s_tooMany;
-                answer = Answer([alarm]);
-                return refusal is not null ? this
+                rejection = Activated.Count + Raised.Count < MaxAlarms ? null : s_tooMany;
+                response = EncodeResponse([alarm]);
+                return rejection is not null ? this
                     : isFromCluster ? this with { Raised = Raised.Add(alarm) }
                     : this with { Activated = Activated.Add(alarm) };
             case AlarmRequest.Types.AlarmAction.Deactivate when Activated.Contains(alarm) || Raised.Contains(alarm):
                 // A client can also clear an alarm that the cluster raised. If the cause persists, the cluster raises it again.
-                answer = Answer([alarm]);
+                response = EncodeResponse([alarm]);
                 return new(isFromCluster ? Activated : Activated.Remove(alarm), Raised.Remove(alarm));
             default:
                 return this;
         }
     }
 
-    private static byte[] Answer(IEnumerable<ActiveAlarm> alarms) => new AlarmResponse
+    private static byte[] EncodeResponse(IEnumerable<ActiveAlarm> alarms) => new AlarmResponse
     {
         Alarms = { alarms.Select(alarm => new AlarmMember { Alarm = alarm.Type, MemberID = alarm.MemberId }) },
     }.ToByteArray();

@@ -25,14 +25,14 @@ internal static class ContentDigest
         Add(hash, view.Level);
         Add(hash, view.Revision);
         Add(hash, view.Compacted);
-        if (view.Horizon.Journals > 0) Add(hash, view.Horizon.Journals);
+        if (view.Watermark.Journals > 0) Add(hash, view.Watermark.Journals);
         foreach (var gap in view.Gaps.All)
         {
             Add(hash, gap.Before);
             Add(hash, gap.After);
         }
 
-        new KeyHasher(hash, view.Horizon).AddAll(view.Keys.Versions());
+        new KeyHasher(hash, view.Watermark).AddAll(view.Keys.Versions());
 
         foreach (var lease in view.Keys.Leases.All)
         {
@@ -47,8 +47,8 @@ internal static class ContentDigest
         if (view.Writes != default)
         {
             Add(hash, (long)view.Writes.Checksum);
-            Add(hash, (long)view.Writes.Seal);
-            Add(hash, view.Writes.SealIndex);
+            Add(hash, (long)view.Writes.CheckpointChecksum);
+            Add(hash, view.Writes.CheckpointIndex);
         }
 
         return Convert.ToHexStringLower(hash.GetHashAndReset());
@@ -58,7 +58,7 @@ internal static class ContentDigest
     /// Hashes the keys and their readable versions up to a revision. Members with the same compacted revision get the same hash.
     /// </summary>
     /// <remarks><paramref name="onHashed"/> receives the size of each key and version, and can block to throttle the work.</remarks>
-    public static uint Compute(IKeyReader index, long revision, Horizon compacted, Action<long>? onHashed = null)
+    public static uint Compute(IKeyReader index, long revision, CompactionWatermark compacted, Action<long>? onHashed = null)
     {
         using var hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
         new KeyHasher(hash, compacted, revision).AddAll(index.Versions(), onHashed);
@@ -75,7 +75,7 @@ internal static class ContentDigest
 }
 
 /// <summary>Hashes keys and their readable versions up to a revision.</summary>
-internal sealed class KeyHasher(IncrementalHash hash, Horizon compacted, long revision = long.MaxValue)
+internal sealed class KeyHasher(IncrementalHash hash, CompactionWatermark compacted, long revision = long.MaxValue)
 {
     private const int MinBytes = 100;
 
@@ -110,7 +110,7 @@ internal sealed class KeyHasher(IncrementalHash hash, Horizon compacted, long re
 
         ContentDigest.Add(hash, version.ModRevision, version.CreateRevision, version.Version, version.Lease, version.ValueLength);
         if (UsesChecksums) ContentDigest.Add(hash, version.Crc);
-        else hash.AppendData(version.Read(keeps: false).Span);
+        else hash.AppendData(version.Read(fillsCache: false).Span);
         return MinBytes + (_readable.IsNewKey ? MinBytes + version.Key.Length : 0)
             + (UsesChecksums && version.Reference is not null ? 0 : version.ValueLength);
     }

@@ -20,7 +20,7 @@ internal sealed class DigestScan(KeyValueView view, long revision) : IDisposable
 
     public long HashedBytes { get; private set; }
 
-    private KeyHasher Hasher => field ??= new(_hash, view.Horizon, revision) { UsesChecksums = true };
+    private KeyHasher Hasher => field ??= new(_hash, view.Watermark, revision) { UsesChecksums = true };
 
     /// <summary>Hashes the next batch of keys. Returns false when all keys have been hashed.</summary>
     public bool Advance(long budgetBytes)
@@ -44,7 +44,7 @@ internal sealed class DigestScan(KeyValueView view, long revision) : IDisposable
     {
         Hasher.EndKey();
         _hash.AppendData(view.Auth.Encode());
-        var hash = BinaryPrimitives.ReadUInt64LittleEndian(_hash.GetHashAndReset()) ^ view.Writes.Seal;
+        var hash = BinaryPrimitives.ReadUInt64LittleEndian(_hash.GetHashAndReset()) ^ view.Writes.CheckpointChecksum;
         return _hasFailed || view.MayLackVersions ? null : hash;
     }
 

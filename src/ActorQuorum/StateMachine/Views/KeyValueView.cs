@@ -22,7 +22,7 @@ namespace ActorQuorum.StateMachine.Views;
 /// once the store has compacted the requested revision.
 /// </summary>
 internal sealed class KeyValueView(
-    KeyIndexRoot index, long revision, CompactedRevision compacted, long answerLimitBytes, MemoryBudget memory)
+    KeyIndexRoot index, long revision, CompactedRevision compacted, long responseLimitBytes, MemoryBudget memory)
 {
     private const int MaxUncountedCursorBytes = 1 << 20;
 
@@ -31,12 +31,12 @@ internal sealed class KeyValueView(
     /// </summary>
     private const int OperationBytes = 16;
 
-    public Horizon Horizon { get; } = compacted.Horizon;
+    public CompactionWatermark Watermark { get; } = compacted.Watermark;
 
-    public long Compacted => Horizon.All;
+    public long Compacted => Watermark.All;
 
     /// <summary>Whether the store has been compacted since the view was created.</summary>
-    public bool WasCompactedSince => compacted.Horizon != Horizon;
+    public bool WasCompactedSince => compacted.Watermark != Watermark;
 
     /// <summary>Whether a later compaction may have removed old versions from this view.</summary>
     public bool MayLackVersions => WasCompactedSince && Index.LosesCompactedVersions;
@@ -56,7 +56,7 @@ internal sealed class KeyValueView(
     /// <summary>The cluster's feature level when the view was created.</summary>
     public int Level { get; init; } = FeatureLevel.Initial;
 
-    public WriteSummary Writes { get; init; }
+    public DeduplicationSummary Writes { get; init; }
 
     public long QuotaBytes { get; init; } = long.MaxValue;
 
@@ -75,7 +75,7 @@ internal sealed class KeyValueView(
         // Charge large scans to the memory budget: a scan holds a block of each LSM run, and the blocks of very long keys are large.
         var cursorBytes = Math.Min(Index.Older.CursorBytes, memory.MaxBytes / 2);
         if (cursorBytes <= MaxUncountedCursorBytes || !Scans(query)) return Execute(query, onHashed);
-        if (!memory.TryTake(cursorBytes)) return Refusal.NoMemoryFor(cursorBytes, memory.MaxBytes).At(Revision);
+        if (!memory.TryReserve(cursorBytes)) return Rejection.NoMemoryFor(cursorBytes, memory.MaxBytes).At(Revision);
         try
         {
             return Execute(query, onHashed);
@@ -97,13 +97,13 @@ internal sealed class KeyValueView(
     {
         if (!Command.TryDecode(query, out var kind, out var request, out var caller))
         {
-            return Refusal.UnknownCommand.At(Revision);
+            return Rejection.UnknownCommand.At(Revision);
         }
 
         ReadMeter.Spend(request.Length / OperationBytes);
-        if (Auth.IsEnabled && AccessRules.Check(Auth, caller, kind, request, Keys) is { } refusal)
+        if (Auth.IsEnabled && AccessRules.Check(Auth, caller, kind, request, Keys) is { } rejection)
         {
-            return refusal.At(Revision);
+            return rejection.At(Revision);
         }
 
         if (!Alarms.IsEmpty && Alarms.Restrict(kind, request) is { } restriction)
@@ -116,11 +116,11 @@ internal sealed class KeyValueView(
             CommandKind.Range => Range(request),
             CommandKind.Txn => Txn(request),
             CommandKind.LeaseKeys => GetLeaseKeys(request),
-            CommandKind.Leases => ToResult(LeaseAnswers.EncodeIds(Keys.Leases, memory)),
-            CommandKind.LeaseAccess => Answer(default),
+            CommandKind.Leases => ToResult(LeaseResponses.EncodeIds(Keys.Leases, memory)),
+            CommandKind.LeaseAccess => Succeed(default),
             CommandKind.Alarm => ListAlarms(request),
             CommandKind.HashKV => Hash(request, onHashed),
-            _ => Refusal.UnknownCommand.At(Revision),
+            _ => Rejection.UnknownCommand.At(Revision),
         };
     }
 
@@ -130,7 +130,7 @@ internal sealed class KeyValueView(
         && TxnFields.Parse(request, out var txn) is null && RequestCost.IsExpensiveWrite(txn, Keys);
 
     /// <summary>Returns an error if a transaction would take too long or is not permitted. This check is itself expensive.</summary>
-    public CommandResult? RefuseIfExcessive(ReadOnlyMemory<byte> request)
+    public CommandResult? RejectIfExcessive(ReadOnlyMemory<byte> request)
     {
         if (!Command.TryDecode(request, out var kind, out var message, out var caller) || kind != CommandKind.Txn) return null;
 
@@ -138,112 +138,112 @@ internal sealed class KeyValueView(
         ReadMeter.Spend(message.Length / OperationBytes);
 
         // Check the permissions first, because the estimate reveals how many keys a range has.
-        if (Auth.IsEnabled && AccessRules.Check(Auth, caller, kind, message, Keys) is { } refusal) return refusal.At(Revision);
+        if (Auth.IsEnabled && AccessRules.Check(Auth, caller, kind, message, Keys) is { } rejection) return rejection.At(Revision);
         var isExcessive = TxnFields.Parse(message, out var txn) is null && RequestCost.IsExcessive(txn, Keys, Revision, QuotaBytes);
-        return isExcessive ? Refusal.TooMuchWork.At(Revision) : null;
+        return isExcessive ? Rejection.TooMuchWork.At(Revision) : null;
     }
 
     private CommandResult Range(ReadOnlyMemory<byte> request)
     {
-        if (RangeFields.Read(request, out var fields) is { } refusal)
+        if (RangeFields.Read(request, out var fields) is { } rejection)
         {
-            return refusal.At(Revision);
+            return rejection.At(Revision);
         }
 
-        if (ShareGuard.CheckRead(Keys, fields) is { } misrouted) return misrouted.At(Revision);
+        if (JournalRoutingGuard.CheckRead(Keys, fields) is { } misrouted) return misrouted.At(Revision);
         if (fields.Revision > Revision)
         {
-            return Refusal.FutureRevision.At(Revision);
+            return Rejection.FutureRevision.At(Revision);
         }
 
         var readRevision = fields.Revision <= 0 || fields.Revision == Revision ? IKeyReader.Newest : fields.Revision;
-        if (readRevision < compacted.Horizon.For(fields.Interval) || Gaps.Contains(readRevision))
+        if (readRevision < compacted.Watermark.For(fields.Interval) || Gaps.Contains(readRevision))
         {
-            return Refusal.Compacted.At(Revision);
+            return Rejection.Compacted.At(Revision);
         }
 
         // Exempt a single-key read from the work limit, because the request size limit already bounds the size of a value.
-        if (fields.Interval.IsSingle && readRevision == IKeyReader.Newest) ReadMeter.Excuse();
-        var result = RangeAnswer.Encode(Keys, fields, readRevision, answerLimitBytes, memory);
+        if (fields.Interval.IsSingle && readRevision == IKeyReader.Newest) ReadMeter.RemoveLimit();
+        var result = RangeResponseBuilder.Encode(Keys, fields, readRevision, responseLimitBytes, memory);
 
         // Check again, because a compaction during the read may have dropped versions.
-        return readRevision < compacted.Horizon.For(fields.Interval) ? Refusal.Compacted.At(Revision)
-            : result is { } answer ? ToResult(answer)
-            : Refusal.AnswerTooLarge.At(Revision);
+        return readRevision < compacted.Watermark.For(fields.Interval) ? Rejection.Compacted.At(Revision)
+            : result is { } response ? ToResult(response)
+            : Rejection.ResponseTooLarge.At(Revision);
     }
 
     private CommandResult Txn(ReadOnlyMemory<byte> request)
     {
-        if (TxnFields.Read(request, out var txn) is { } refusal)
+        if (TxnFields.Read(request, out var txn) is { } rejection)
         {
-            return refusal.At(Revision);
+            return rejection.At(Revision);
         }
 
         if (!txn.IsReadOnly)
         {
-            return Refusal.UnknownCommand.At(Revision);
+            return Rejection.UnknownCommand.At(Revision);
         }
 
-        if (TxnPath.Choose(txn, Keys, Revision, compacted.Horizon, Gaps, out var path) is { } pathRefusal)
+        if (TxnPath.Choose(txn, Keys, Revision, compacted.Watermark, Gaps, out var path) is { } pathRejection)
         {
-            return pathRefusal.At(Revision);
+            return pathRejection.At(Revision);
         }
 
-        using var run = new TxnRun(Keys, Revision, answerLimitBytes, memory);
-        var answer = run.Execute(txn, path);
+        using var run = new TxnExecutor(Keys, Revision, responseLimitBytes, memory);
+        var response = run.Execute(txn, path);
 
         // Check again, because a compaction during the read may have dropped versions.
-        return path.ReadsBelow(compacted.Horizon) ? Refusal.Compacted.At(Revision)
-            : answer is not null ? ToResult(answer.Encode(), copies: 2)
-            : run.Refusal!.At(Revision);
+        return path.ReadsBelow(compacted.Watermark) ? Rejection.Compacted.At(Revision)
+            : response is not null ? ToResult(response.Encode(), copies: 2)
+            : run.Rejection!.At(Revision);
     }
 
     private CommandResult ListAlarms(ReadOnlyMemory<byte> request) =>
-        !ReferenceEquals(Alarms.Apply(request, isFromCluster: false, out var answer, out var refusal), Alarms)
-            ? Refusal.UnknownCommand.At(Revision)
-            : refusal?.At(Revision) ?? Answer(answer);
+        !ReferenceEquals(Alarms.Apply(request, isFromCluster: false, out var response, out var rejection), Alarms)
+            ? Rejection.UnknownCommand.At(Revision)
+            : rejection?.At(Revision) ?? Succeed(response);
 
     private CommandResult Hash(ReadOnlyMemory<byte> request, Action<long>? onHashed)
     {
         // HashKVRequest and CompactionRequest both have the revision in field 1, so they can share a parser.
-        if (CompactionFields.Read(request, out var fields) is { } refusal)
+        if (CompactionFields.Read(request, out var fields) is { } rejection)
         {
-            return refusal.At(Revision);
+            return rejection.At(Revision);
         }
 
         var readRevision = fields.Revision <= 0 ? Revision : fields.Revision;
         if (readRevision > Revision)
         {
-            return Refusal.FutureRevision.At(Revision);
+            return Rejection.FutureRevision.At(Revision);
         }
 
-        while (compacted.Horizon is var oldest && readRevision >= oldest.Highest && !Gaps.Contains(readRevision))
+        while (compacted.Watermark is var oldest && readRevision >= oldest.Highest && !Gaps.Contains(readRevision))
         {
             var hash = ContentDigest.Compute(Keys, readRevision, new(oldest.Highest), onHashed);
 
             // Retry if a concurrent compaction may have dropped versions before they were hashed.
-            if (compacted.Horizon == oldest || !Index.LosesCompactedVersions)
+            if (compacted.Watermark == oldest || !Index.LosesCompactedVersions)
             {
-                return Answer(
+                return Succeed(
                     new HashKVResponse { Hash = hash, CompactRevision = oldest.Highest, HashRevision = readRevision }.ToByteArray());
             }
         }
 
-        return Refusal.Compacted.At(Revision);
+        return Rejection.Compacted.At(Revision);
     }
 
     private CommandResult GetLeaseKeys(ReadOnlyMemory<byte> request) =>
-        LeaseFields.Read(request, out var fields) is { } refusal ? refusal.At(Revision)
+        LeaseFields.Read(request, out var fields) is { } rejection ? rejection.At(Revision)
         : Keys.Leases.Find(fields.Id) is { } lease
-            ? ToResult(LeaseAnswers.EncodeKeys(Index.GetLeaseKeys(lease).Select(version => version.Key), memory))
-        : Refusal.NoSuchLease.At(Revision);
+            ? ToResult(LeaseResponses.EncodeKeys(Index.GetLeaseKeys(lease).Select(version => version.Key), memory))
+        : Rejection.NoSuchLease.At(Revision);
 
     /// <summary>
     /// Converts a response to a result, or to an error if it did not fit into memory. A txn needs two copies, because its parts are built
     /// first.
     /// </summary>
-    private CommandResult ToResult(EncodedAnswer answer, int copies = 1) =>
-        answer.IsWritten ? Answer(answer.Bytes) : Refusal.NoMemoryFor(answer.SizeBytes, memory.MaxBytes / copies).At(Revision);
+    private CommandResult ToResult(EncodedResponse response, int copies = 1) =>
+        response.IsWritten ? Succeed(response.Bytes) : Rejection.NoMemoryFor(response.SizeBytes, memory.MaxBytes / copies).At(Revision);
 
-    private CommandResult Answer(ReadOnlyMemory<byte> payload) => new(0, null, Revision, payload);
+    private CommandResult Succeed(ReadOnlyMemory<byte> payload) => new(0, null, Revision, payload);
 }

@@ -39,7 +39,7 @@ internal sealed record LostKey(KeyVersion Version, bool IsCurrent)
 
     /// <summary>Whether a read of the view can return this version. Also true if the index is currently unreadable.</summary>
     public static bool IsInUse(KeyValueView view, StoredValue value) =>
-        value is KeyVersion version && IsVisible(view, version, Math.Max(version.ModRevision, view.Horizon.For(version.Key)));
+        value is KeyVersion version && IsVisible(view, version, Math.Max(version.ModRevision, view.Watermark.For(version.Key)));
 
     /// <summary>Groups the lost values of a view by key, in key order.</summary>
     public static List<LostKey> Group(KeyValueView view, IEnumerable<StoredValue> values) =>

@@ -11,12 +11,12 @@ namespace ActorQuorum.StateMachine.Views;
 /// <param name="View">The keys, leases, users and alarms.</param>
 /// <param name="SizeBytes">The size that counts toward the quota, including old versions.</param>
 /// <param name="QuotaBytes">The size at which the leader starts to reject commands that need memory.</param>
-/// <param name="SurplusRevision">
+/// <param name="RevisionToCompact">
 /// The revision to compact to in order to stay within the quota. Zero if no compaction is needed, or if it would not help.
 /// </param>
 /// <param name="IsFreeing">Whether the versions of an earlier compaction are still being freed.</param>
 internal sealed record PublishedState(
-    long AppliedIndex, long AppliedTerm, KeyValueView View, long SizeBytes, long QuotaBytes, long SurplusRevision, bool IsFreeing)
+    long AppliedIndex, long AppliedTerm, KeyValueView View, long SizeBytes, long QuotaBytes, long RevisionToCompact, bool IsFreeing)
 {
     /// <summary>The <see cref="StoreBytes"/> at which the leader starts to reject commands that need space.</summary>
     public long DiskQuotaBytes { get; init; } = long.MaxValue;

@@ -19,8 +19,8 @@ namespace ActorQuorum.StateMachine.Views;
 /// </remarks>
 internal sealed class StartupAuthGuard
 {
-    private readonly LogPosition _switchedAt;
-    private readonly LogPosition _changedAt;
+    private readonly LogPosition _lastEnableOrDisable;
+    private readonly LogPosition _lastAuthChange;
     private readonly List<(LogPosition Entry, AuthChange Change)> _changes = [];
     private readonly bool _logAddsUser;
     private volatile StrongBox<LogPosition>? _leaderEntry;
@@ -34,10 +34,10 @@ internal sealed class StartupAuthGuard
         foreach (var entry in entries)
         {
             if (ReadChange(entry) is not { } change) continue;
-            _changedAt = new(entry.Index, entry.Term);
-            _changes.Add((_changedAt, change));
+            _lastAuthChange = new(entry.Index, entry.Term);
+            _changes.Add((_lastAuthChange, change));
             _logAddsUser |= change.Kind == AuthChange.Types.Kind.AddUser;
-            if (change.Kind is AuthChange.Types.Kind.Enable or AuthChange.Types.Kind.Disable) _switchedAt = _changedAt;
+            if (change.Kind is AuthChange.Types.Kind.Enable or AuthChange.Types.Kind.Disable) _lastEnableOrDisable = _lastAuthChange;
         }
     }
 
@@ -50,7 +50,7 @@ internal sealed class StartupAuthGuard
     {
         if (IsLocked(state)) return AuthState.Locked;
         var users = state.View.Auth;
-        if (!users.IsEnabled || !IsPending(_changedAt, state)) return users;
+        if (!users.IsEnabled || !IsPending(_lastAuthChange, state)) return users;
 
         var position = new LogPosition(state.AppliedIndex, state.AppliedTerm);
         if (_restricted is { } cached && cached.Entry == position) return cached.Users;
@@ -69,20 +69,20 @@ internal sealed class StartupAuthGuard
     {
         if (state.View.Auth.IsEnabled) return false;
         if (IsPending(_memberEntry.Value, state)) return true;
-        return mayHaveMissedEntries && (!state.View.Auth.Users.IsEmpty || (_logAddsUser && IsPending(_changedAt, state)));
+        return mayHaveMissedEntries && (!state.View.Auth.Users.IsEmpty || (_logAddsUser && IsPending(_lastAuthChange, state)));
     }
 
-    public bool IsReplaying(PublishedState state) => IsPending(_changedAt, state) || IsPending(LeaderEntry, state);
+    public bool IsReplaying(PublishedState state) => IsPending(_lastAuthChange, state) || IsPending(LeaderEntry, state);
 
     /// <summary>
     /// Returns a log position at or after the last auth change, for reporting to other members. Its index is zero if authentication is
     /// disabled.
     /// </summary>
-    public LogPosition FindUsersEntry(PublishedState state)
+    public LogPosition GetLastAuthPosition(PublishedState state)
     {
         if (!IsLocked(state) && !state.View.Auth.IsEnabled) return default;
         if (IsPending(LeaderEntry, state)) return LeaderEntry;
-        if (IsPending(_changedAt, state)) return _changedAt;
+        if (IsPending(_lastAuthChange, state)) return _lastAuthChange;
 
         var applied = _applied;
         if (applied?.Users != state.View.Auth) _applied = applied = new(state.View.Auth, new(state.AppliedIndex, state.AppliedTerm));
@@ -90,22 +90,23 @@ internal sealed class StartupAuthGuard
     }
 
     /// <summary>
-    /// Records a leader's <see cref="FindUsersEntry"/>. Only the first report counts, because otherwise every later auth change would lock
-    /// the node again.
+    /// Records a leader's <see cref="GetLastAuthPosition"/>. Only the first report counts, because otherwise every later auth change would
+    /// lock the node again.
     /// </summary>
-    public void HearLeader(LogPosition usersEntry) => _leaderEntry ??= new(usersEntry);
+    public void OnLeaderReport(LogPosition authPosition) => _leaderEntry ??= new(authPosition);
 
     /// <summary>
-    /// Records the <see cref="FindUsersEntry"/> of any member. Every message carries it, so an update that is lost in a race is harmless.
+    /// Records the <see cref="GetLastAuthPosition"/> of any member. Every message carries it, so an update that is lost in a race is
+    /// harmless.
     /// </summary>
-    public void HearMember(LogPosition usersEntry, bool isLeader)
+    public void OnMemberReport(LogPosition authPosition, bool isLeader)
     {
-        if (isLeader) HearLeader(usersEntry);
+        if (isLeader) OnLeaderReport(authPosition);
         var known = _memberEntry.Value;
-        if ((usersEntry.Term, usersEntry.Index).CompareTo((known.Term, known.Index)) > 0) _memberEntry = new(usersEntry);
+        if ((authPosition.Term, authPosition.Index).CompareTo((known.Term, known.Index)) > 0) _memberEntry = new(authPosition);
     }
 
-    private bool IsLocked(PublishedState state) => IsPending(_switchedAt, state) || IsPending(LeaderEntry, state);
+    private bool IsLocked(PublishedState state) => IsPending(_lastEnableOrDisable, state) || IsPending(LeaderEntry, state);
 
     /// <summary>
     /// Whether a log entry has yet to be applied. Terms never decrease along the log, so if an earlier applied entry has a higher term, a

@@ -21,14 +21,14 @@ internal struct ChangeReader : IDisposable
     private readonly WatchSource _source;
     private readonly WatchOptions _options;
     private readonly IKeyReader? _published;
-    private IEnumerator<KeyChange>? _stored;
-    private KeyHistory.Reader _recent;
+    private IEnumerator<KeyChange>? _layerChanges;
+    private KeyHistory.Reader _historyReader;
     private KeyChange _change;
     private int _unwanted;
     private int _maxUnwanted;
 
     /// <summary>The revisions up to <see cref="_searchedRevision"/> in which the watch's keys have changed. Null before a search.</summary>
-    private SortedSet<long>? _wanted;
+    private SortedSet<long>? _wantedRevisions;
 
     private long _searchedRevision;
 
@@ -44,7 +44,7 @@ internal struct ChangeReader : IDisposable
         _maxUnwanted = MinUnwanted;
         ReadsFiles = revision <= source.History.Start;
         Open(revision);
-        Latest = ReadsFiles ? source.History.Start : _recent.Latest;
+        Latest = ReadsFiles ? source.History.Start : _historyReader.Latest;
     }
 
     public bool ReadsFiles { get; }
@@ -52,15 +52,15 @@ internal struct ChangeReader : IDisposable
     /// <summary>The last revision that this reader covers.</summary>
     public long Latest { get; }
 
-    public readonly long Revision => ReadsFiles ? _change.Revision : _recent.Current.ModRevision;
+    public readonly long Revision => ReadsFiles ? _change.Revision : _historyReader.Current.ModRevision;
 
-    private readonly byte[] Key => ReadsFiles ? _change.Key : _recent.Current.Key;
+    private readonly byte[] Key => ReadsFiles ? _change.Key : _historyReader.Current.Key;
 
     /// <summary>Moves to the next change, which may belong to a key that is not watched.</summary>
     public bool MoveNext()
     {
         if (_unwanted >= _maxUnwanted) SkipUnwanted();
-        if (!(ReadsFiles ? MoveInFiles() : _recent.MoveNext()) || Revision > Latest) return false;
+        if (!(ReadsFiles ? MoveInFiles() : _historyReader.MoveNext()) || Revision > Latest) return false;
         _unwanted = _options.Keys.Contains(Key) ? 0 : _unwanted + 1;
         return true;
     }
@@ -71,28 +71,28 @@ internal struct ChangeReader : IDisposable
     {
         first = null;
         if (_unwanted > 0) return null;
-        var last = ReadsFiles ? _source.Older.Find(_change.Key, _change.Revision) : _recent.Current;
+        var last = ReadsFiles ? _source.Older.Find(_change.Key, _change.Revision) : _historyReader.Current;
         if (last is null) return null;
         if (MayHaveOpposite(last)) first = Prepare(FindOpposite(last));
         return Prepare(last);
     }
 
-    public readonly void Dispose() => _stored?.Dispose();
+    public readonly void Dispose() => _layerChanges?.Dispose();
 
     private void Open(long revision)
     {
-        _stored?.Dispose();
-        if (ReadsFiles) _stored = _source.Older.Changes(revision, KeyRange.Of(_options.Keys)).GetEnumerator();
-        else _recent = _source.History.ReadFrom(revision);
+        _layerChanges?.Dispose();
+        if (ReadsFiles) _layerChanges = _source.Older.Changes(revision, KeyRange.Of(_options.Keys)).GetEnumerator();
+        else _historyReader = _source.History.ReadFrom(revision);
     }
 
     /// <summary>Skips duplicates, because two layers can list the same key for one revision.</summary>
     private bool MoveInFiles()
     {
         var previous = _change;
-        while (_stored!.MoveNext())
+        while (_layerChanges!.MoveNext())
         {
-            _change = _stored.Current;
+            _change = _layerChanges.Current;
             if (_change.CompareTo(previous) != 0) return true;
         }
 
@@ -109,7 +109,7 @@ internal struct ChangeReader : IDisposable
             return;
         }
 
-        var later = _wanted!.GetViewBetween(revision, long.MaxValue);
+        var later = _wantedRevisions!.GetViewBetween(revision, long.MaxValue);
         var next = later.Min > 0 ? later.Min : _searchedRevision + 1;
         if (next > revision) Open(next);
         _unwanted = 0;
@@ -121,7 +121,7 @@ internal struct ChangeReader : IDisposable
     /// </summary>
     private void Search(long fromRevision)
     {
-        var layers = ReadsFiles ? _source.Older : FindTree();
+        var layers = ReadsFiles ? _source.Older : FindMemtable();
         if (layers is null) return;
         var keys = KeyRange.Of(_options.Keys);
         SortedSet<long> wanted = [];
@@ -137,25 +137,25 @@ internal struct ChangeReader : IDisposable
             }
         }
 
-        _wanted = wanted;
+        _wantedRevisions = wanted;
         _searchedRevision = ReadsFiles ? Latest : layers.All[0].LastRevision;
     }
 
-    private readonly RunSet? FindTree() =>
-        _published is KeyIndexRoot root && root.History == _source.History ? new([new MemoryRun(root)]) : null;
+    private readonly LayerStack? FindMemtable() =>
+        _published is KeyIndexRoot root && root.History == _source.History ? new([new Memtable(root)]) : null;
 
     private readonly bool MayHaveOpposite(KeyVersion last) =>
         ReadsFiles ? !last.IsLive || last.CreateRevision == last.ModRevision : last.Older?.ModRevision == last.ModRevision;
 
     private readonly KeyVersion? FindOpposite(KeyVersion last) =>
-        (ReadsFiles ? _source.Older.FindAll(last.Key, last.ModRevision) : last.ListOf(last.ModRevision))
+        (ReadsFiles ? _source.Older.FindAll(last.Key, last.ModRevision) : last.ListAtRevision(last.ModRevision))
         .FirstOrDefault(version => version.IsLive != last.IsLive);
 
     private readonly KeyVersion? Prepare(KeyVersion? change)
     {
         if (change is null || !_options.Includes(change)) return null;
         var before = change.ModRevision - 1;
-        var needsPrevious = !_options.SkipsPrevious && (ReadsFiles || change.CoversLive) && change.At(before) is null;
+        var needsPrevious = !_options.SkipsPrevious && (ReadsFiles || change.ShadowsLive) && change.At(before) is null;
         return needsPrevious && _source.Older.Find(change.Key, before) is { IsLive: true } previous ? change.WithOlder(previous) : change;
     }
 }

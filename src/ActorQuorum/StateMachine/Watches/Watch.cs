@@ -41,22 +41,23 @@ internal sealed class Watch : IDisposable
     private readonly bool _wasCompacted;
 
     /// <summary>The first revision that the client asked for, or 0 if it watches from now on.</summary>
-    private readonly long _from;
+    private readonly long _startRevision;
 
     internal Watch(WatchHub hub, WatchOptions options, long from, long? now)
     {
-        (_hub, Options, _from) = (hub, options, from);
-        Next = from > 0 ? from : (now ?? hub.Source.History.Revision) + 1;
-        _wasCompacted = Next < hub.Source.Compacted.Horizon.For(options.Keys);
+        (_hub, Options, _startRevision) = (hub, options, from);
+        NextRevision = from > 0 ? from : (now ?? hub.Source.History.Revision) + 1;
+        _wasCompacted = NextRevision < hub.Source.Compacted.Watermark.For(options.Keys);
     }
 
     public WatchOptions Options { get; }
 
     /// <summary>The next revision to read. All changes before it were read.</summary>
-    public long Next { get; internal set; }
+    public long NextRevision { get; internal set; }
 
     /// <summary>The revision from which a new watch can continue after <see cref="WatchState.Compacted"/>.</summary>
-    public long CompactedRevision => Math.Max(_hub.Source.Compacted.Horizon.For(Options.Keys), _hub.Source.History.Gaps.RoundUp(_from));
+    public long CompactedRevision =>
+        Math.Max(_hub.Source.Compacted.Watermark.For(Options.Keys), _hub.Source.History.Gaps.RoundUp(_startRevision));
 
     /// <summary>Called on any thread when there is something to read after <see cref="TryWait"/>. It must not block.</summary>
     public required Action OnReady { get; init; }
@@ -77,16 +78,16 @@ internal sealed class Watch : IDisposable
     /// </summary>
     public WatchState Read(List<KeyVersion> changes, int maxChanges, long maxBytes, int maxListed = int.MaxValue)
     {
-        if (FindEnd() is { } end) return end;
-        var (source, start, initialCount) = (_hub.Source, Next, changes.Count);
+        if (GetTerminalState() is { } end) return end;
+        var (source, start, initialCount) = (_hub.Source, NextRevision, changes.Count);
         var history = source.History;
         using var reader = new ChangeReader(source, start, Options, _hub.Published);
 
         // A start revision that a restore has skipped means that the client may have seen changes that are lost. Check after creating the
         // reader, so that it cannot pass a gap that was added in between.
-        if (history.Gaps.InvalidatesWatchFrom(_from)) return WatchState.Compacted;
+        if (history.Gaps.InvalidatesWatchFrom(_startRevision)) return WatchState.Compacted;
         var (revision, latest, versions, sizeBytes, loadedBytes) = (start - 1, reader.Latest, 0, 0L, 0L);
-        while (source.Kept.For(Options.Keys) <= start && reader.MoveNext())
+        while (source.Retained.For(Options.Keys) <= start && reader.MoveNext())
         {
             if (reader.Revision > revision || changes.Count == maxListed)
             {
@@ -113,18 +114,18 @@ internal sealed class Watch : IDisposable
         }
 
         // A concurrent compaction may have dropped versions during the read.
-        if (source.Kept.For(Options.Keys) > start)
+        if (source.Retained.For(Options.Keys) > start)
         {
             changes.RemoveRange(initialCount, changes.Count - initialCount);
             return WatchState.Compacted;
         }
 
-        Next = Math.Max(start, latest + 1);
+        NextRevision = Math.Max(start, latest + 1);
         return latest < reader.Latest || (reader.ReadsFiles && latest < history.Revision) ? WatchState.Behind : WatchState.UpToDate;
     }
 
     /// <summary>Like <see cref="Read"/> into an empty list, but returns null instead of doing a long read or accessing the disk.</summary>
-    public WatchState? TryReadAtOnce(List<KeyVersion> changes, in WatchLimits limits)
+    public WatchState? TryReadInline(List<KeyVersion> changes, in WatchLimits limits)
     {
         try
         {
@@ -141,16 +142,16 @@ internal sealed class Watch : IDisposable
 
     /// <summary>Like <see cref="Read"/> into an empty list, but a long read continues on another thread.</summary>
     /// <exception cref="QuorumException">An SSTable is corrupt, or a revision does not fit into memory.</exception>
-    public ValueTask<WatchState> ReadAsync(List<KeyVersion> changes, in WatchLimits limits, ReadTurn turn) =>
-        TryReadAtOnce(changes, limits) is { } state ? new(state) : new(ReadOnThreadAsync(changes, limits, turn));
+    public ValueTask<WatchState> ReadAsync(List<KeyVersion> changes, in WatchLimits limits, ReadSchedulingOptions turn) =>
+        TryReadInline(changes, limits) is { } state ? new(state) : new(ReadOnThreadAsync(changes, limits, turn));
 
     /// <summary>Returns a cursor with the same options and position. It needs no disposal, and cannot wait.</summary>
-    public Watch Copy() => new(_hub, Options, from: 0, now: Next - 1) { OnReady = static () => { }, IsCopy = true };
+    public Watch Copy() => new(_hub, Options, from: 0, now: NextRevision - 1) { OnReady = static () => { }, IsCopy = true };
 
     /// <summary>Returns why the watch cannot continue, if that is known without reading.</summary>
-    public WatchState? FindEnd() =>
+    public WatchState? GetTerminalState() =>
         _hub.IsStopped || (Group is null && !IsCopy) ? WatchState.Closed
-        : (_wasCompacted && !IsCopy) || _hub.Source.History.Gaps.InvalidatesWatchFrom(_from) ? WatchState.Compacted
+        : (_wasCompacted && !IsCopy) || _hub.Source.History.Gaps.InvalidatesWatchFrom(_startRevision) ? WatchState.Compacted
         : null;
 
     /// <summary>Enumerates the changes of one revision without collecting them. It can block on disk reads.</summary>
@@ -168,12 +169,12 @@ internal sealed class Watch : IDisposable
             if (last is not null) yield return last;
         }
 
-        if (source.Kept.For(Options.Keys) > revision)
-            throw new ValueUnavailableException(ValueProblem.Gone, null, $"Revision {revision} has been compacted.");
+        if (source.Retained.For(Options.Keys) > revision)
+            throw new ValueUnavailableException(ValueProblem.Deleted, null, $"Revision {revision} has been compacted.");
     }
 
     /// <summary>Returns the version before a change, or null if the key did not exist or the version was compacted.</summary>
-    public KeyVersion? GetPrevious(KeyVersion change) => change.ModRevision > _hub.Source.Kept.For(change.Key) ? change.Previous : null;
+    public KeyVersion? GetPrevious(KeyVersion change) => change.ModRevision > _hub.Source.Retained.For(change.Key) ? change.Previous : null;
 
     /// <summary>
     /// Registers for the next change. If this method returns true, do not read until <see cref="OnReady"/> is called. If it returns
@@ -189,7 +190,7 @@ internal sealed class Watch : IDisposable
         $"the changes of revision {revision} do not fit into this member's memory; "
         + "read the keys again and watch from that read's revision, and delete fewer keys at a time");
 
-    private async Task<WatchState> ReadOnThreadAsync(List<KeyVersion> changes, WatchLimits limits, ReadTurn turn)
+    private async Task<WatchState> ReadOnThreadAsync(List<KeyVersion> changes, WatchLimits limits, ReadSchedulingOptions turn)
     {
         WatchState ReadAgain(Watch watch)
         {

@@ -7,13 +7,13 @@ using ActorQuorum.StateMachine.Runs;
 namespace ActorQuorum.StateMachine.Watches;
 
 /// <summary>Where watches read changes from: the in-memory history, and the older layers of the LSM tree.</summary>
-internal sealed record WatchSource(KeyHistory History, CompactedRevision Compacted, RunSet Older)
+internal sealed record WatchSource(KeyHistory History, CompactedRevision Compacted, LayerStack Older)
 {
     /// <summary>
     /// The oldest revision that an open watch can still read. It can be below the compaction revision, because history is retained for
     /// lagging watches.
     /// </summary>
-    public Horizon Kept => Compacted.Horizon with { All = History.Oldest };
+    public CompactionWatermark Retained => Compacted.Watermark with { All = History.Oldest };
 
     /// <summary>
     /// Returns the history of the active or frozen memtable that contains a revision, or null if the revision is on disk.
@@ -21,7 +21,7 @@ internal sealed record WatchSource(KeyHistory History, CompactedRevision Compact
     public KeyHistory? FindHistory(long revision) => revision > History.Start ? History : FindSealed(revision);
 
     private KeyHistory? FindSealed(long revision) =>
-        Older.All.OfType<MemoryRun>().FirstOrDefault(run => run.History.Start < revision && revision <= run.History.Revision)?.History;
+        Older.All.OfType<Memtable>().FirstOrDefault(run => run.History.Start < revision && revision <= run.History.Revision)?.History;
 }
 
 /// <summary>
@@ -30,12 +30,12 @@ internal sealed record WatchSource(KeyHistory History, CompactedRevision Compact
 /// </summary>
 internal sealed class WatchHub(KeyHistory history, CompactedRevision compacted) : IThreadPoolWorkItem
 {
-    private const int VersionsPerTurn = 4096;
+    private const int VersionsPerBatch = 4096;
     private readonly Lock _gate = new();
     private readonly WatchGroups _groups = new();
     private readonly List<WatchGroup> _found = [];
     private readonly List<Watch> _ready = [];
-    private volatile WatchSource _source = new(history, compacted, RunSet.Empty);
+    private volatile WatchSource _source = new(history, compacted, LayerStack.Empty);
     private volatile bool _isStopped;
     private volatile bool _isSuspended;
     private int _count;
@@ -99,11 +99,11 @@ internal sealed class WatchHub(KeyHistory history, CompactedRevision compacted) 
     {
         if (Count == 0) return revision;
         var recent = _source.History.FindRecent(RetainedBytes);
-        return Math.Min(Holds.Oldest, isExact ? Math.Max(recent, FindReadByAll()) : recent);
+        return Math.Min(Holds.Oldest, isExact ? Math.Max(recent, FindRevisionReadByAll()) : recent);
     }
 
     /// <summary>Returns a revision that all watches have read, or zero if that cannot be determined without blocking.</summary>
-    public long FindReadByAll()
+    public long FindRevisionReadByAll()
     {
         if (!_gate.TryEnter()) return 0;
         var matched = _waiting == Count ? _matchedRevision : 0;
@@ -112,7 +112,7 @@ internal sealed class WatchHub(KeyHistory history, CompactedRevision compacted) 
     }
 
     /// <summary>Wakes the watches affected by new changes. Only the thread that modifies the store may call this method.</summary>
-    public void Announce()
+    public void NotifyChanges()
     {
         // Prevents a lost wakeup: either this thread sees a watch that is starting to wait, or that watch sees the new revision.
         Interlocked.MemoryBarrier();
@@ -120,7 +120,8 @@ internal sealed class WatchHub(KeyHistory history, CompactedRevision compacted) 
     }
 
     /// <summary>Switches to the history of a newly installed snapshot, or to new LSM layers with the same content.</summary>
-    public void ReplaceSource(KeyHistory history, CompactedRevision compacted, RunSet older) => _source = new(history, compacted, older);
+    public void ReplaceSource(KeyHistory history, CompactedRevision compacted, LayerStack older) =>
+        _source = new(history, compacted, older);
 
     /// <summary>Closes all watches when the node stops.</summary>
     public void Stop()
@@ -155,7 +156,7 @@ internal sealed class WatchHub(KeyHistory history, CompactedRevision compacted) 
         lock (_gate)
         {
             while (HasUnmatchedChanges) MatchBatch(woken);
-            progress = watch.IsWaiting ? Math.Max(_matchedRevision, Math.Min(watch.Next - 1, _source.History.Revision)) : null;
+            progress = watch.IsWaiting ? Math.Max(_matchedRevision, Math.Min(watch.NextRevision - 1, _source.History.Revision)) : null;
         }
 
         foreach (var other in woken) other.OnReady();
@@ -170,8 +171,8 @@ internal sealed class WatchHub(KeyHistory history, CompactedRevision compacted) 
         lock (_gate)
         {
             if (IsStopped || watch.Group is null) return false;
-            if (_waiting == 0) _matchedRevision = Math.Min(watch.Next - 1, _source.History.Revision);
-            else if (_matchedRevision >= watch.Next) return false;
+            if (_waiting == 0) _matchedRevision = Math.Min(watch.NextRevision - 1, _source.History.Revision);
+            else if (_matchedRevision >= watch.NextRevision) return false;
             watch.IsWaiting = true;
             watch.Group.WaitingCount++;
             Interlocked.Increment(ref _waiting);
@@ -234,7 +235,7 @@ internal sealed class WatchHub(KeyHistory history, CompactedRevision compacted) 
         while (reader.MoveNext())
         {
             var change = reader.Current;
-            if (++versions > VersionsPerTurn && change.ModRevision > first)
+            if (++versions > VersionsPerBatch && change.ModRevision > first)
             {
                 // Stop at a revision boundary. The next batch starts again at the beginning of this revision.
                 matchedRevision = change.ModRevision - 1;
@@ -247,7 +248,7 @@ internal sealed class WatchHub(KeyHistory history, CompactedRevision compacted) 
         }
 
         // Revisions were skipped, or compacted before they could be matched. Wake every watch, so that each can check its position.
-        if (source.Kept.Highest > first || source.History.Gaps.HasEndBetween(first, matchedRevision)) WakeAll(woken);
+        if (source.Retained.Highest > first || source.History.Gaps.HasEndBetween(first, matchedRevision)) WakeAll(woken);
         Volatile.Write(ref _matchedRevision, matchedRevision);
     }
 
@@ -258,7 +259,7 @@ internal sealed class WatchHub(KeyHistory history, CompactedRevision compacted) 
         foreach (var watch in group.Watches)
         {
             // Skip watches that start at a later revision.
-            if (!watch.IsWaiting || change.ModRevision < watch.Next) continue;
+            if (!watch.IsWaiting || change.ModRevision < watch.NextRevision) continue;
             if (hasChangedTwice || watch.Options.Accepts(change)) Wake(watch, first, woken);
         }
     }
@@ -279,7 +280,7 @@ internal sealed class WatchHub(KeyHistory history, CompactedRevision compacted) 
     /// </summary>
     private void Wake(Watch watch, long first, List<Watch> woken)
     {
-        watch.Next = Math.Max(watch.Next, first);
+        watch.NextRevision = Math.Max(watch.NextRevision, first);
         StopWaiting(watch);
         woken.Add(watch);
     }

@@ -31,8 +31,8 @@ internal readonly record struct KeyedWrite(UInt128 Key, uint Fingerprint)
 
 /// <summary>
 /// The replicated table that maps each idempotency key to the result of its successful write, so that a retry with the same key is not
-/// applied again. It is part of <see cref="PastWrites"/>. A full table rejects new keys, because evicting an old one early could let its
-/// write be applied twice.
+/// applied again. It is part of <see cref="DeduplicationTables"/>. A full table rejects new keys, because evicting an old one early could
+/// let its write be applied twice.
 /// </summary>
 internal sealed class IdempotencyKeys
 {
@@ -40,13 +40,13 @@ internal sealed class IdempotencyKeys
 
     private const int BytesPerKey = 220;
 
-    private readonly Dictionary<UInt128, Kept> _byKey = [];
-    private readonly Queue<Kept> _byAge = new();
-    private readonly KeptResults _kept = new(32 << 20);
+    private readonly Dictionary<UInt128, StoredResult> _byKey = [];
+    private readonly Queue<StoredResult> _byAge = new();
+    private readonly ResultBudget _resultBudget = new(32 << 20);
 
     public bool IsFull => _byKey.Count >= MaxCount;
 
-    public long SizeBytes => ((long)_byKey.Count * BytesPerKey) + _kept.SizeBytes;
+    public long SizeBytes => ((long)_byKey.Count * BytesPerKey) + _resultBudget.SizeBytes;
 
     /// <summary>The log index of the oldest write, or zero if there is none.</summary>
     public long OldestIndex => _byAge.TryPeek(out var oldest) ? oldest.Index : 0;
@@ -57,10 +57,10 @@ internal sealed class IdempotencyKeys
     public CommandResult? Find(in KeyedWrite write) => _byKey.GetValueOrDefault(write.Key) switch
     {
         null => null,
-        var kept => kept.Write == write ? kept.Result : Refusal.IdempotencyKeyReused.At(kept.Result.Revision),
+        var stored => stored.Write == write ? stored.Result : Rejection.IdempotencyKeyReused.At(stored.Result.Revision),
     };
 
-    public void Add(in KeyedWrite write, long index, CommandResult result) => Add(new(write, index, _kept.Keep(result)));
+    public void Add(in KeyedWrite write, long index, CommandResult result) => Add(new(write, index, _resultBudget.Keep(result)));
 
     /// <summary>Forgets the writes at or before a log index.</summary>
     public void ForgetUpTo(long index)
@@ -68,7 +68,7 @@ internal sealed class IdempotencyKeys
         while (_byAge.TryPeek(out var oldest) && oldest.Index <= index)
         {
             _byKey.Remove(_byAge.Dequeue().Write.Key);
-            _kept.Release(oldest.Result);
+            _resultBudget.Release(oldest.Result);
             Checksum -= oldest.Hash;
         }
     }
@@ -77,7 +77,7 @@ internal sealed class IdempotencyKeys
     public IEnumerable<Action<ISnapshotSink>> Capture()
     {
         var all = _byAge.ToArray();
-        return all.Select(kept => (Action<ISnapshotSink>)kept.WriteTo).Prepend(sink => sink.WriteNumber(all.Length));
+        return all.Select(stored => (Action<ISnapshotSink>)stored.WriteTo).Prepend(sink => sink.WriteNumber(all.Length));
     }
 
     public static IdempotencyKeys ReadFrom(ISnapshotSource source)
@@ -88,24 +88,24 @@ internal sealed class IdempotencyKeys
         {
             source.Read(key);
             var write = new KeyedWrite(BinaryPrimitives.ReadUInt128LittleEndian(key), (uint)source.ReadNumber());
-            var kept = new Kept(write, source.ReadNumber(), table._kept.Read(source));
-            if (kept.Index < previous || table.IsFull || table._byKey.ContainsKey(write.Key))
-                throw source.Damaged("its idempotency keys are out of order, repeated or too many");
-            previous = kept.Index;
-            table.Add(kept);
+            var stored = new StoredResult(write, source.ReadNumber(), table._resultBudget.Read(source));
+            if (stored.Index < previous || table.IsFull || table._byKey.ContainsKey(write.Key))
+                throw source.CorruptionError("its idempotency keys are out of order, repeated or too many");
+            previous = stored.Index;
+            table.Add(stored);
         }
 
         return table;
     }
 
-    private void Add(Kept kept)
+    private void Add(StoredResult stored)
     {
-        _byKey.Add(kept.Write.Key, kept);
-        _byAge.Enqueue(kept);
-        Checksum += kept.Hash;
+        _byKey.Add(stored.Write.Key, stored);
+        _byAge.Enqueue(stored);
+        Checksum += stored.Hash;
     }
 
-    private sealed record Kept(KeyedWrite Write, long Index, CommandResult Result)
+    private sealed record StoredResult(KeyedWrite Write, long Index, CommandResult Result)
     {
         public ulong Hash => RecordHash.Of((long)Write.Key, (long)(Write.Key >> 64), Write.Fingerprint, Index, Result.Revision);
 
@@ -116,7 +116,7 @@ internal sealed class IdempotencyKeys
             sink.Write(key);
             sink.WriteNumber(Write.Fingerprint);
             sink.WriteNumber(Index);
-            KeptResults.Write(sink, Result);
+            ResultBudget.Write(sink, Result);
         }
     }
 }

@@ -22,19 +22,19 @@ internal sealed class WriteSessions
 
     private readonly Dictionary<long, LinkedListNode<Session>> _byId = [];
     private readonly LinkedList<Session> _byLastUse = new();
-    private readonly KeptResults _kept = new(16 << 20);
+    private readonly ResultBudget _resultBudget = new(16 << 20);
     private int _resultCount;
-    private ulong _sum;
+    private ulong _hashSum;
 
     /// <summary>The eviction watermark: the last log index at which an evicted session was used.</summary>
-    private long _horizon;
+    private long _evictedUpTo;
 
     public int Count => _byId.Count;
 
     /// <summary>The log index at which the least recently used session was last used, or zero if there is no session.</summary>
     public long OldestUse => _byLastUse.First?.Value.LastUse ?? 0;
 
-    public ulong Checksum => _sum + (ulong)_horizon;
+    public ulong Checksum => _hashSum + (ulong)_evictedUpTo;
 
     /// <summary>Returns the result of an earlier attempt, or null.</summary>
     public CommandResult? Find(in WriteNumber write, string owner) =>
@@ -48,20 +48,20 @@ internal sealed class WriteSessions
     /// </summary>
     public bool IsNew(in WriteNumber write, string owner, long index) => write.Since < index
         && (_byId.GetValueOrDefault(write.Session)?.Value is { } session
-            ? session.IsOwnedBy(write, owner) && write.Number >= session.Floor && write.Since >= session.Horizon
-            : write.Since >= _horizon);
+            ? session.IsOwnedBy(write, owner) && write.Number >= session.Floor && write.Since >= session.EvictedUpTo
+            : write.Since >= _evictedUpTo);
 
     public void Add(in WriteNumber write, string owner, long index, CommandResult result)
     {
         if (_byId.TryGetValue(write.Session, out var node))
         {
-            _sum -= node.Value.Hash;
+            _hashSum -= node.Value.Hash;
             _byLastUse.Remove(node);
         }
         else
         {
             // Inherit the watermark, because an earlier session with this ID may have been evicted.
-            _byId[write.Session] = node = new(new(write.Session, write.IsFromNode ? null : owner) { Horizon = _horizon });
+            _byId[write.Session] = node = new(new(write.Session, write.IsFromNode ? null : owner) { EvictedUpTo = _evictedUpTo });
         }
 
         _byLastUse.AddLast(node);
@@ -73,76 +73,77 @@ internal sealed class WriteSessions
         // The number can already be present: a client chooses its session ID, so a put in a batch can have the same session and number as
         // the batch itself.
         var position = session.Search(write.Number);
-        if (position < 0) Insert(session, ~position, new(write.Number, index, _kept.Keep(result)));
+        if (position < 0) Insert(session, ~position, new(write.Number, index, _resultBudget.Keep(result)));
         if (session.Results.Count > MaxResultsPerSession)
         {
             // Remove many at once, because each removal moves the whole list.
             var count = MaxResultsPerSession / 16;
-            session.Horizon = Math.Max(session.Horizon, session.Results.Take(count).Max(each => each.Index));
+            session.EvictedUpTo = Math.Max(session.EvictedUpTo, session.Results.Take(count).Max(each => each.Index));
             RemoveResults(session, count);
         }
 
-        _sum += session.Hash;
-        while (_byId.Count > MaxSessions || _resultCount > MaxResults) ForgetIdlest();
+        _hashSum += session.Hash;
+        while (_byId.Count > MaxSessions || _resultCount > MaxResults) EvictLeastRecentlyUsed();
     }
 
     /// <summary>Evicts the sessions that were last used at or before a log index.</summary>
     public void ForgetUpTo(long index)
     {
-        while (_byId.Count > 0 && OldestUse <= index) ForgetIdlest();
+        while (_byId.Count > 0 && OldestUse <= index) EvictLeastRecentlyUsed();
     }
 
     /// <summary>Copies the table for a snapshot. Each of the returned steps writes a small part of the copy.</summary>
     public IEnumerable<Action<ISnapshotSink>> Capture()
     {
-        var (horizon, sessions) = (_horizon, _byLastUse.Select(session => session with { Results = [.. session.Results] }).ToList());
+        var (evictedUpTo, sessions) =
+            (_evictedUpTo, _byLastUse.Select(session => session with { Results = [.. session.Results] }).ToList());
         return sessions
             .SelectMany(session => session.Results.Select(each => (Action<ISnapshotSink>)each.WriteTo).Prepend(session.WriteTo))
             .Prepend(sink =>
             {
-                sink.WriteNumber(horizon);
+                sink.WriteNumber(evictedUpTo);
                 sink.WriteNumber(sessions.Count);
             });
     }
 
     public static WriteSessions ReadFrom(ISnapshotSource source)
     {
-        var table = new WriteSessions { _horizon = source.ReadNumber() };
+        var table = new WriteSessions { _evictedUpTo = source.ReadNumber() };
         for (var count = source.ReadNumber(); count > 0; count--)
         {
             var id = source.ReadId();
             var owner = source.ReadNumber() is > 0 and var size ? Encoding.UTF8.GetString(source.ReadBytes(size - 1, "an owner")) : null;
-            var (floor, horizon, lastUse) = (source.ReadNumber(), source.ReadNumber(), source.ReadNumber());
-            var session = new Session(id, owner) { Floor = floor, Horizon = horizon, LastUse = lastUse };
+            var (floor, evictedUpTo, lastUse) = (source.ReadNumber(), source.ReadNumber(), source.ReadNumber());
+            var session = new Session(id, owner) { Floor = floor, EvictedUpTo = evictedUpTo, LastUse = lastUse };
             if (session.LastUse < (table._byLastUse.Last?.Value.LastUse ?? 1) || table._byId.Count == MaxSessions
                 || !table._byId.TryAdd(id, table._byLastUse.AddLast(session)))
-                throw source.Damaged("its write sessions are out of order, repeated or too many");
-            table._sum += session.Hash;
+                throw source.CorruptionError("its write sessions are out of order, repeated or too many");
+            table._hashSum += session.Hash;
             for (var results = source.ReadNumber(); results > 0; results--)
             {
-                var kept = new Kept(source.ReadNumber(), source.ReadNumber(), table._kept.Read(source));
-                if (~session.Search(kept.Number) != session.Results.Count || table._resultCount == MaxResults)
-                    throw source.Damaged("the results of a write session are out of order or too many");
-                table.Insert(session, session.Results.Count, kept);
+                var stored = new SessionResult(source.ReadNumber(), source.ReadNumber(), table._resultBudget.Read(source));
+                if (~session.Search(stored.Number) != session.Results.Count || table._resultCount == MaxResults)
+                    throw source.CorruptionError("the results of a write session are out of order or too many");
+                table.Insert(session, session.Results.Count, stored);
             }
         }
 
         return table;
     }
 
-    private void Insert(Session session, int position, Kept kept)
+    private void Insert(Session session, int position, SessionResult stored)
     {
-        session.Results.Insert(position, kept);
+        session.Results.Insert(position, stored);
         _resultCount++;
-        _sum += kept.Hash;
+        _hashSum += stored.Hash;
     }
 
     private void RemoveResults(Session session, int count)
     {
-        foreach (ref readonly var kept in CollectionsMarshal.AsSpan(session.Results)[..count])
+        foreach (ref readonly var stored in CollectionsMarshal.AsSpan(session.Results)[..count])
         {
-            _kept.Release(kept.Result);
-            _sum -= kept.Hash;
+            _resultBudget.Release(stored.Result);
+            _hashSum -= stored.Hash;
         }
 
         session.Results.RemoveRange(0, count);
@@ -150,17 +151,17 @@ internal sealed class WriteSessions
         _resultCount -= count;
     }
 
-    private void ForgetIdlest()
+    private void EvictLeastRecentlyUsed()
     {
         var session = _byLastUse.First!.Value;
         _byLastUse.RemoveFirst();
         _byId.Remove(session.Id);
         RemoveResults(session, session.Results.Count);
-        _sum -= session.Hash;
-        _horizon = session.LastUse;
+        _hashSum -= session.Hash;
+        _evictedUpTo = session.LastUse;
     }
 
-    private readonly record struct Kept(long Number, long Index, CommandResult Result)
+    private readonly record struct SessionResult(long Number, long Index, CommandResult Result)
     {
         public ulong Hash => RecordHash.Of(Number, Index, Result.Revision);
 
@@ -168,7 +169,7 @@ internal sealed class WriteSessions
         {
             sink.WriteNumber(Number);
             sink.WriteNumber(Index);
-            KeptResults.Write(sink, Result);
+            ResultBudget.Write(sink, Result);
         }
     }
 
@@ -178,17 +179,17 @@ internal sealed class WriteSessions
     private sealed record Session(long Id, string? Owner)
     {
         /// <summary>Ordered by number.</summary>
-        public List<Kept> Results { get; init; } = [];
+        public List<SessionResult> Results { get; init; } = [];
 
         /// <summary>The sender has acknowledged all results below this sequence number.</summary>
         public long Floor { get; set; }
 
         /// <summary>The session's eviction watermark: no unacknowledged result after this log index has been evicted.</summary>
-        public long Horizon { get; set; }
+        public long EvictedUpTo { get; set; }
 
         public long LastUse { get; set; }
 
-        public ulong Hash => RecordHash.Of(Id, Floor, Horizon, LastUse);
+        public ulong Hash => RecordHash.Of(Id, Floor, EvictedUpTo, LastUse);
 
         public bool IsOwnedBy(in WriteNumber write, string owner) => Owner == (write.IsFromNode ? null : owner);
 
@@ -204,14 +205,14 @@ internal sealed class WriteSessions
             sink.WriteNumber(Owner is null ? 0 : owner.Length + 1);
             sink.Write(owner);
             sink.WriteNumber(Floor);
-            sink.WriteNumber(Horizon);
+            sink.WriteNumber(EvictedUpTo);
             sink.WriteNumber(LastUse);
             sink.WriteNumber(Results.Count);
         }
     }
 
-    private readonly struct ByNumber(long number) : IComparable<Kept>
+    private readonly struct ByNumber(long number) : IComparable<SessionResult>
     {
-        public int CompareTo(Kept other) => number.CompareTo(other.Number);
+        public int CompareTo(SessionResult other) => number.CompareTo(other.Number);
     }
 }

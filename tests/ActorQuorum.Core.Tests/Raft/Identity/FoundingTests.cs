@@ -5,8 +5,8 @@ using ActorQuorum.Core.Tests.Harness;
 namespace ActorQuorum.Core.Tests.Raft.Identity;
 
 /// <summary>
-/// The first start of a cluster (docs/internals/protocols.md, "Bootstrapping a cluster"). A member does not vote until it knows the incarnation
-/// of every founder.
+/// The first start of a cluster (docs/internals/protocols.md, "Bootstrapping a cluster"). A member does not vote until it knows the
+/// incarnation of every founder.
 /// </summary>
 [Trait("Row", "RN-5")]
 public sealed class FoundingTests

@@ -38,7 +38,7 @@ public sealed class JournalPurgeTests : IAsyncLifetime
         (await SendAsync(root, second)).ShouldNotBeNull();
     }
 
-    private static async Task<long> MarkAsync(QuorumClient client) => RevisionAnswer.Read((await SendAsync(client, 0))!.Value);
+    private static async Task<long> MarkAsync(QuorumClient client) => RevisionResponse.Read((await SendAsync(client, 0))!.Value);
 
     private static Task<ReadOnlyMemory<byte>?> SendAsync(QuorumClient client, long revision) =>
         client.Store.TrySendAsync(CommandKind.PurgeJournal, new JournalPurge(new("team"), revision).Encode(), default);

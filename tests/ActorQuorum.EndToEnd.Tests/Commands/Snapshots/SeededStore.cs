@@ -53,7 +53,7 @@ internal sealed class SeededStore(string address, int seed) : IDisposable
     /// <summary>Each call draws another shape, so that small and large values lie next to each other.</summary>
     public async Task LoadAsync()
     {
-        var shape = LoadShape.Draw(((ulong)seed << 8) + _shapes++, s_scale);
+        var shape = LoadShape.CreateRandom(((ulong)seed << 8) + _shapes++, s_scale);
         shape = shape with { PutsPerRequest = Math.Min(shape.PutsPerRequest, LoadShape.UsualTxnOperations) };
         await CallAsync(node => node.KV.PutAsync(new() { Key = ByteString.CopyFromUtf8("shape"), Value = Describe(shape) }));
         foreach (var (writer, _) in shape.Writers.Index().Where(pair => pair.Item is not (LoadKind.Journal or LoadKind.NestedTransactions)))

@@ -22,7 +22,7 @@ public sealed class LoginTests
         var tokens = new List<string?>();
         for (var minute = 0; minute < 6; minute++)
         {
-            tokens.Add(await login.GetTokenAsync(node, isStranger: _ => Task.FromResult(false), CancellationToken.None));
+            tokens.Add(await login.GetTokenAsync(node, isForeignNode: _ => Task.FromResult(false), CancellationToken.None));
             time.Advance(TimeSpan.FromMinutes(1));
         }
 

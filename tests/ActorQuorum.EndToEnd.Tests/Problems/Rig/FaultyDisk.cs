@@ -13,7 +13,7 @@ internal sealed class FaultyDisk(string root) : IFileSystem
     private long _capacityBytes = RoomyBytes;
 
     /// <summary>Unlimited by default, because the nodes of all rows together would reserve all descriptors of the process.</summary>
-    public DescriptorAccount Descriptors { get; set; } = DescriptorAccount.Unlimited;
+    public FileDescriptorBudget Descriptors { get; set; } = FileDescriptorBudget.Unlimited;
 
     /// <summary>Lets other files take all space except <paramref name="freeBytes"/>.</summary>
     public void Fill(long freeBytes) => Volatile.Write(ref _capacityBytes, MeasureUsedBytes() + freeBytes);

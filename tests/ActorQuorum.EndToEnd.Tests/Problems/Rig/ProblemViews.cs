@@ -58,7 +58,7 @@ internal sealed partial class ProblemViews(Machine machine, ProblemRow row)
         var status = await ShouldPrintAsync("status");
         status.Output.ShouldContain($"({row.Name})");
         var health = await ShouldPrintAsync("health");
-        health.ExitCode.ShouldBe(worst.GetSeverity() == Severity.NotReady || worst.RefusesWrites() ? 1 : 0, health.ToString());
+        health.ExitCode.ShouldBe(worst.GetSeverity() == Severity.NotReady || worst.RejectsWrites() ? 1 : 0, health.ToString());
         var doctor = await ShouldPrintAsync("doctor");
         doctor.ExitCode.ShouldBe(1, doctor.ToString());
     }

@@ -40,7 +40,7 @@ internal static class Damage
         await trial.StartAsync(3);
         await trial.PutOnAllAsync("before");
         await trial.N3.StopAsync();
-        trial.N2.Node.Replica.Store.Apply(0, StoredText.Put("stray", "value"));
+        trial.N2.Node.Replica.Store.Apply(0, StringCommands.Put("stray", "value"));
         await trial.N1.Store.PutAsync("after", "value");
         await trial.SeeAsync(trial.N2);
 
@@ -53,7 +53,7 @@ internal static class Damage
     {
         await trial.StartAsync(2, "storage.check-interval = 4s");
         await trial.PutOnAllAsync("key");
-        DamagedValue.FlipBit(trial.N2.Node.Replica.Store, "key");
+        MemoryCorruption.FlipBit(trial.N2.Node.Replica.Store, "key");
         await trial.SeeAsync(trial.N1);
 
         var best = await trial.N1.SaveBackupAsync();

@@ -11,7 +11,7 @@ internal static class Disks
         trial.Create(1);
 
         // Only a node with the real descriptors judges the size of its machine.
-        trial.N1.Disk.Descriptors = DescriptorAccount.Process;
+        trial.N1.Disk.Descriptors = FileDescriptorBudget.Process;
         await trial.StartAsync();
         trial.N1.Disk.Fill(freeMiB << 20);
         await trial.SeeAsync(trial.N1);

@@ -11,7 +11,7 @@ internal static class TlsFiles
     public static async Task InstallShortCertificateAsync(Trial trial)
     {
         await StartAsync(trial);
-        using var authority = new DevelopmentAuthority(
+        using var authority = new DevelopmentCertificateAuthority(
             X509Certificate2.CreateFromPemFile(trial.GetPath("ca.crt"), trial.GetPath("ca.key")));
 
         // The CA has been valid for an hour, so this certificate is in the last fifth of its lifetime.

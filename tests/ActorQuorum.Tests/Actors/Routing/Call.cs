@@ -21,13 +21,13 @@ internal class Call : IReplyTo
 
     public Action<CommandResult>? CheckResult { get; init; }
 
-    public void Answer(CommandResult result)
+    public void Respond(CommandResult result)
     {
         End((object?)result.Error ?? result.Revision);
         CheckResult?.Invoke(result);
     }
 
-    public void AnswerFrom(KeyValueView view) => End(Read);
+    public void RespondFrom(KeyValueView view) => End(Read);
 
     public void Fail(QuorumError error, string message)
     {
@@ -39,7 +39,7 @@ internal class Call : IReplyTo
 
     public void Receive(ForwardReply reply)
     {
-        if (reply.Result is { } result) Answer(result);
+        if (reply.Result is { } result) Respond(result);
         else End((object?)reply.Error ?? Read);
     }
 

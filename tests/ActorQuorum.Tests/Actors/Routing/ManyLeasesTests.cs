@@ -28,7 +28,7 @@ public sealed class ManyLeasesTests
         foreach (var id in isThrottled ? ids : [])
         {
             node.Node.Store.Apply(2 * id, LeaseRequests.Grant(id, TtlSeconds));
-            node.Node.Store.Apply((2 * id) + 1, StoredText.Put($"{id}", "", id));
+            node.Node.Store.Apply((2 * id) + 1, StringCommands.Put($"{id}", "", id));
         }
 
         node.Publish((2 * count) + 1);
@@ -43,10 +43,10 @@ public sealed class ManyLeasesTests
             {
                 LeaseRequests.TryReadExpired(GetBody(expiry.Payload), out var expired).ShouldBeTrue();
                 expired.Count.ShouldBeInRange(1, 100);
-                node.End(new(expiry.RequestId, WaitEnd.Applied, 1));
+                node.End(new(expiry.RequestId, WaitOutcome.Applied, 1));
             }
 
-            node.Node.Tally.LeasesExpired.ShouldBe(Math.Min(count, tick * perTick));
+            node.Node.Metrics.LeasesExpired.ShouldBe(Math.Min(count, tick * perTick));
         }
     }
 
@@ -55,12 +55,12 @@ public sealed class ManyLeasesTests
         bool isRejected, [Values("nothing", "new term", "full disk", "expiry")] string meanwhile)
     {
         var clock = new LeaseClock();
-        var recorder = new LeaseTimeRecorder();
+        var recorder = new LeaseCheckpointer();
         var now = TimeSpan.FromSeconds(2);
         var ids = CreateIds(MaxStep + 10);
         clock.Apply(Change(LeaseChangeKind.Granted, ids), TimeSpan.Zero);
         Take().ShouldBe(ids[..MaxStep]);
-        if (isRejected) recorder.Refused(clock);
+        if (isRejected) recorder.OnRejected(clock);
         clock.Renew(1, now, out _).ShouldBe(isRejected ? LeaseState.Alive : LeaseState.Recorded);
 
         clock.Renew(ids[^1], now, out _);
@@ -107,10 +107,10 @@ public sealed class ManyLeasesTests
         var keys = new LeaseTimeToLiveResponse { Keys = { ids.Select(id => ByteString.CopyFromUtf8($"{id}")) } };
         var memory = new MemoryBudget(bytes);
 
-        Compare(leases, LeaseAnswers.EncodeIds(node.Node.View.State.View.Keys.Leases, memory));
-        Compare(keys, LeaseAnswers.EncodeKeys(keys.Keys.Select(key => key.ToByteArray()), memory));
+        Compare(leases, LeaseResponses.EncodeIds(node.Node.View.State.View.Keys.Leases, memory));
+        Compare(keys, LeaseResponses.EncodeKeys(keys.Keys.Select(key => key.ToByteArray()), memory));
 
-        void Compare(IMessage expected, EncodedAnswer actual)
+        void Compare(IMessage expected, EncodedResponse actual)
         {
             actual.SizeBytes.ShouldBe(expected.CalculateSize());
             actual.IsWritten.ShouldBe(actual.SizeBytes <= Math.Max(MemoryBudget.SmallBytes, memory.MaxBytes));

@@ -13,14 +13,14 @@ public sealed class NodeActorTests
 {
     private static readonly TimeSpan Tick = TimeSpan.FromMilliseconds(10);
     private static readonly MemberId s_third = new(3);
-    private readonly NodeRig _node = new();
+    private readonly NodeFixture _node = new();
 
     [Fact]
     public void A_request_waits_for_a_leader_and_is_proposed_once()
     {
         var (request, reply) = _node.Ask();
         _node.TakeProposalIds().ShouldBeEmpty();
-        _node.Turn(NodeRig.Self);
+        _node.Turn(NodeFixture.Self);
         _node.TakeProposalIds().ShouldBe([request.Id]);
         _node.Advance(Tick);
         _node.TakeProposalIds().ShouldBeEmpty();
@@ -30,8 +30,8 @@ public sealed class NodeActorTests
     [Fact]
     public void The_limit_of_pending_requests_grows_with_the_cluster()
     {
-        _node.Follow(new Membership([new Voter(NodeRig.Self, 1), new Voter(NodeRig.Other, 1)]));
-        _node.Pending.MaxRequests.ShouldBe(2 * NodeRig.MaxPending);
+        _node.Follow(new Membership([new Voter(NodeFixture.Self, 1), new Voter(NodeFixture.Other, 1)]));
+        _node.Pending.MaxRequests.ShouldBe(2 * NodeFixture.MaxPending);
     }
 
     [Fact]
@@ -44,7 +44,7 @@ public sealed class NodeActorTests
         _node.Pending.Count.ShouldBe(0);
         _node.Pending.WaitingCount.ShouldBe(0);
         _node.Pending.IsFull.ShouldBeFalse();
-        _node.Turn(NodeRig.Self);
+        _node.Turn(NodeFixture.Self);
         _node.TakeProposalIds().ShouldBeEmpty();
     }
 
@@ -56,13 +56,13 @@ public sealed class NodeActorTests
         long revision, int usersAhead, bool isHashed)
     {
         var store = _node.Node.Store;
-        for (var i = 0; i < 3; i++) store.Apply(1, StoredText.Put("key", $"{i}"));
+        for (var i = 0; i < 3; i++) store.Apply(1, StringCommands.Put("key", $"{i}"));
         store.Apply(1, Command.Encode(CommandKind.Compact, new ActorQuorum.Etcd.CompactionRequest { Revision = 3 }));
-        _node.Turn(NodeRig.Other);
+        _node.Turn(NodeFixture.Other);
         _node.Peers.Take();
 
         var users = store.View.Auth.Version + usersAhead;
-        _node.Tell(new FromPeer(NodeRig.Other, new DigestRequest(7, Index: 1, revision, Compacted: 3, users)));
+        _node.Tell(new FromPeer(NodeFixture.Other, new DigestRequest(7, Index: 1, revision, Compacted: 3, users)));
         _node.Apply(1);
 
         _node.Peers.Sent.ShouldBe(isHashed ? [] : [new DigestReply(7, null)]);
@@ -73,7 +73,7 @@ public sealed class NodeActorTests
     public void Waiting_requests_fail_when_the_member_is_detached()
     {
         var (_, reply) = _node.Ask();
-        _node.Follow(new Membership([new Voter(NodeRig.Other, 1)]));
+        _node.Follow(new Membership([new Voter(NodeFixture.Other, 1)]));
         reply.Answers.ShouldBe([nameof(QuorumError.NotAMember)]);
         _node.Pending.Count.ShouldBe(0);
     }
@@ -85,9 +85,9 @@ public sealed class NodeActorTests
     [Trait("Row", "CO-2")]
     public void A_membership_change_is_retried_on_the_next_tick_if_the_leader_is_not_ready()
     {
-        _node.Follow(new Membership([new Voter(NodeRig.Other, 1)]));
-        _node.Turn(NodeRig.Self);
-        var (request, reply) = _node.Change(new DetachMembers([NodeRig.Other]));
+        _node.Follow(new Membership([new Voter(NodeFixture.Other, 1)]));
+        _node.Turn(NodeFixture.Self);
+        var (request, reply) = _node.Change(new DetachMembers([NodeFixture.Other]));
         _node.TakeChanges().ShouldBe([request.Id]);
         _node.RefuseChange(new(request.Id, MembershipRefusal.NotReady, "the leader was just elected"));
         _node.TakeChanges().ShouldBeEmpty();
@@ -99,10 +99,10 @@ public sealed class NodeActorTests
     [Fact]
     public void A_command_refused_during_a_hand_over_is_retried_on_the_next_tick()
     {
-        _node.Turn(NodeRig.Self);
+        _node.Turn(NodeFixture.Self);
         var (request, reply) = _node.Ask();
         _node.TakeProposalIds().ShouldBe([request.Id]);
-        _node.Turn(NodeRig.Self, refused: [new(request.Id)]);
+        _node.Turn(NodeFixture.Self, refused: [new(request.Id)]);
         _node.TakeProposalIds().ShouldBeEmpty();
         _node.Advance(Tick);
         _node.TakeProposalIds().ShouldBe([request.Id]);
@@ -112,10 +112,10 @@ public sealed class NodeActorTests
     [Fact]
     public void A_command_refused_by_a_former_leader_is_forwarded_to_the_next_one()
     {
-        _node.Turn(NodeRig.Self);
+        _node.Turn(NodeFixture.Self);
         var (request, reply) = _node.Ask();
-        _node.Turn(NodeRig.Other);
-        _node.Turn(NodeRig.Other, refused: [new(request.Id)]);
+        _node.Turn(NodeFixture.Other);
+        _node.Turn(NodeFixture.Other, refused: [new(request.Id)]);
         _node.Peers.Sent.ShouldHaveSingleItem().ShouldBeOfType<Forward>().RequestId.ShouldBe(request.Id);
         reply.Answers.ShouldBeEmpty();
     }
@@ -123,14 +123,14 @@ public sealed class NodeActorTests
     [Fact]
     public void A_late_answer_to_a_request_from_before_a_restart_is_ignored()
     {
-        _node.Turn(NodeRig.Other);
+        _node.Turn(NodeFixture.Other);
         var (oldRequest, _) = _node.Ask();
-        var restarted = new NodeRig(seed: 0x5EED);
-        restarted.Turn(NodeRig.Other);
+        var restarted = new NodeFixture(seed: 0x5EED);
+        restarted.Turn(NodeFixture.Other);
         var (request, reply) = restarted.Ask();
 
-        restarted.Tell(new FromPeer(NodeRig.Other, new ForwardReply(oldRequest.Id, null, QuorumError.Refused, "old")));
-        restarted.Tell(new FromPeer(NodeRig.Other, new ForwardReply(request.Id, null, QuorumError.Refused, "new")));
+        restarted.Tell(new FromPeer(NodeFixture.Other, new ForwardReply(oldRequest.Id, null, QuorumError.Refused, "old")));
+        restarted.Tell(new FromPeer(NodeFixture.Other, new ForwardReply(request.Id, null, QuorumError.Refused, "new")));
 
         reply.Message.ShouldBe("new");
     }
@@ -138,20 +138,20 @@ public sealed class NodeActorTests
     [Fact]
     public void A_command_refused_by_an_overloaded_leader_fails_immediately()
     {
-        _node.Turn(NodeRig.Self);
+        _node.Turn(NodeFixture.Self);
         var (request, reply) = _node.Ask();
-        _node.Turn(NodeRig.Self, refused: [new(request.Id, IsOverloaded: true)]);
+        _node.Turn(NodeFixture.Self, refused: [new(request.Id, IsOverloaded: true)]);
         reply.Answers.ShouldBe([nameof(QuorumError.Overloaded)]);
     }
 
     [Fact]
     public void A_followers_query_is_answered_from_its_own_state_at_the_leaders_read_index()
     {
-        _node.Turn(NodeRig.Other);
+        _node.Turn(NodeFixture.Other);
         var (request, reply) = _node.Ask(RequestKind.Query);
         var forward = _node.Peers.Sent.ShouldHaveSingleItem().ShouldBeOfType<Forward>();
         forward.Payload.IsEmpty.ShouldBeTrue("the leader does not need the query");
-        _node.Tell(new FromPeer(NodeRig.Other, new ForwardReply(request.Id, null, null, null, ReadIndex: 7)));
+        _node.Tell(new FromPeer(NodeFixture.Other, new ForwardReply(request.Id, null, null, null, ReadIndex: 7)));
         _node.AwaitedIndexes.ShouldBe([7]);
         reply.Answers.ShouldBeEmpty();
         _node.Apply(7);
@@ -161,10 +161,10 @@ public sealed class NodeActorTests
     [Fact]
     public void A_read_whose_index_is_applied_does_not_ask_the_storage_actor()
     {
-        _node.Turn(NodeRig.Self);
+        _node.Turn(NodeFixture.Self);
         _node.Apply(9);
         var (request, reply) = _node.Ask(RequestKind.Query);
-        _node.Turn(NodeRig.Self, reads: [new(9, [request.Id])]);
+        _node.Turn(NodeFixture.Self, reads: [new(9, [request.Id])]);
         reply.Answers.ShouldBe(["shown"]);
         _node.Storage.ShouldBeEmpty();
     }
@@ -176,7 +176,7 @@ public sealed class NodeActorTests
     {
         var reply = ForwardWrite(index, resultBytes: 0);
         reply.Answers.Count.ShouldBe(isAtOnce ? 1 : 0);
-        _node.Tell(new PeerLost(NodeRig.Other));
+        _node.Tell(new PeerLost(NodeFixture.Other));
         _node.Apply(7);
         reply.Answers.ShouldBe(["answered"]);
     }
@@ -185,11 +185,11 @@ public sealed class NodeActorTests
     public void A_follower_that_does_not_catch_up_says_that_the_write_was_applied_and_frees_its_result()
     {
         var reply = ForwardWrite(index: 7, resultBytes: 600_000);
-        _node.Node.Memory.TryTake(600_000).ShouldBeFalse("the waiting result is charged to the budget");
+        _node.Node.Memory.TryReserve(600_000).ShouldBeFalse("the waiting result is charged to the budget");
         _node.Advance(TimeSpan.FromSeconds(7));
         reply.Answers.ShouldBe([nameof(QuorumError.OutcomeUnknown)]);
         reply.Message!.ShouldStartWith("the leader has applied the command, but n1 has not caught up");
-        _node.Node.Memory.TryTake(600_000).ShouldBeTrue();
+        _node.Node.Memory.TryReserve(600_000).ShouldBeTrue();
     }
 
     [Fact]
@@ -213,14 +213,14 @@ public sealed class NodeActorTests
     [Fact]
     public void The_queries_of_one_turn_share_one_request_to_the_leader()
     {
-        _node.Turn(NodeRig.Other);
+        _node.Turn(NodeFixture.Other);
         var (first, second) = _node.AskTwoQueries();
         var forward = _node.Peers.Sent.ShouldHaveSingleItem().ShouldBeOfType<Forward>();
-        _node.Tell(new FromPeer(NodeRig.Other, new ForwardReply(forward.RequestId, null, null, null, ReadIndex: 7)));
+        _node.Tell(new FromPeer(NodeFixture.Other, new ForwardReply(forward.RequestId, null, null, null, ReadIndex: 7)));
         _node.Apply(7);
         first.Answers.ShouldBe(["shown"]);
         second.Answers.ShouldBe(["shown"]);
-        _node.Node.Tally.LinearizableReads.ShouldBe(2);
+        _node.Node.Metrics.LinearizableReads.ShouldBe(2);
     }
 
     [Fact]
@@ -234,10 +234,10 @@ public sealed class NodeActorTests
     [Fact]
     public void A_leader_answers_a_forwarded_query_with_only_the_read_index()
     {
-        _node.Turn(NodeRig.Self);
-        _node.Tell(new FromPeer(NodeRig.Other, new Forward(3, RequestKind.Query, default, TimeSpan.FromSeconds(7))));
+        _node.Turn(NodeFixture.Self);
+        _node.Tell(new FromPeer(NodeFixture.Other, new Forward(3, RequestKind.Query, default, TimeSpan.FromSeconds(7))));
         var id = _node.TakeReadIds().ShouldHaveSingleItem();
-        _node.Turn(NodeRig.Self, reads: [new(9, [id])]);
+        _node.Turn(NodeFixture.Self, reads: [new(9, [id])]);
         _node.Peers.Sent.ShouldHaveSingleItem().ShouldBe(new ForwardReply(3, null, null, null, ReadIndex: 9));
         _node.Storage.ShouldBeEmpty();
         _node.Pending.Count.ShouldBe(0);
@@ -246,11 +246,11 @@ public sealed class NodeActorTests
     [Fact]
     public void A_command_has_an_unknown_outcome_when_its_leader_is_lost()
     {
-        _node.Turn(NodeRig.Other);
+        _node.Turn(NodeFixture.Other);
         var (request, reply) = _node.Ask();
-        _node.Tell(new PeerLost(NodeRig.Other));
-        _node.Tell(new PeerLost(NodeRig.Other));
-        _node.Tell(new FromPeer(NodeRig.Other, new ForwardReply(request.Id, new(0, null, 1, default), null, null)));
+        _node.Tell(new PeerLost(NodeFixture.Other));
+        _node.Tell(new PeerLost(NodeFixture.Other));
+        _node.Tell(new FromPeer(NodeFixture.Other, new ForwardReply(request.Id, new(0, null, 1, default), null, null)));
         _node.Advance(TimeSpan.FromSeconds(8));
         _node.Tell(new RequestCancelled(request));
         reply.Answers.ShouldBe([nameof(QuorumError.OutcomeUnknown)]);
@@ -261,9 +261,9 @@ public sealed class NodeActorTests
     [InlineData(false)]
     public void A_request_refused_by_a_stopping_leader_is_forwarded_to_the_next_one(bool isQuery)
     {
-        _node.Turn(NodeRig.Other);
+        _node.Turn(NodeFixture.Other);
         var (request, reply) = _node.Ask(isQuery ? RequestKind.Query : RequestKind.Command);
-        _node.Tell(new FromPeer(NodeRig.Other, new ForwardReply(request.Id, null, QuorumError.Stopped, "the node is stopping")));
+        _node.Tell(new FromPeer(NodeFixture.Other, new ForwardReply(request.Id, null, QuorumError.Stopped, "the node is stopping")));
         reply.Answers.ShouldBeEmpty();
         _node.Peers.Take();
         _node.Turn(s_third);
@@ -275,17 +275,17 @@ public sealed class NodeActorTests
     [Fact]
     public void A_forwarded_query_is_retried_on_a_new_leader_but_a_command_is_not()
     {
-        _node.Turn(NodeRig.Other);
+        _node.Turn(NodeFixture.Other);
         var (query, answer) = _node.Ask(RequestKind.Query);
         _node.Ask(RequestKind.Command);
         _node.Turn(default);
-        _node.Turn(NodeRig.Other);
+        _node.Turn(NodeFixture.Other);
         _node.Peers.Take().Length.ShouldBe(2, "the leader is the same");
         _node.Turn(s_third);
         var (to, message) = _node.Peers.Take().ShouldHaveSingleItem();
         to.ShouldBe(s_third);
         message.ShouldBeOfType<Forward>().RequestId.ShouldBe(query.Id);
-        _node.Tell(new FromPeer(NodeRig.Other, new ForwardReply(query.Id, null, null, null, ReadIndex: 7)));
+        _node.Tell(new FromPeer(NodeFixture.Other, new ForwardReply(query.Id, null, null, null, ReadIndex: 7)));
         _node.Storage.ShouldBeEmpty("the former leader's reply is ignored");
         answer.Answers.ShouldBeEmpty();
     }
@@ -308,10 +308,10 @@ public sealed class NodeActorTests
     [Fact]
     public void A_command_whose_entry_was_replaced_is_proposed_again()
     {
-        _node.Turn(NodeRig.Self);
+        _node.Turn(NodeFixture.Self);
         var (request, reply) = _node.Ask();
         _node.TakeProposalIds();
-        _node.Tell(new StateApplied(null, [new(request.Id, WaitEnd.Replaced, 5)]));
+        _node.Tell(new StateApplied(null, [new(request.Id, WaitOutcome.Replaced, 5)]));
         _node.TakeProposalIds().ShouldBe([request.Id]);
         reply.Answers.ShouldBeEmpty();
     }
@@ -319,24 +319,25 @@ public sealed class NodeActorTests
     [Fact]
     public void An_applied_command_is_answered_once()
     {
-        _node.Turn(NodeRig.Self);
+        _node.Turn(NodeFixture.Self);
         var (request, reply) = _node.Ask();
-        _node.Tell(new StateApplied(null, [new(request.Id, WaitEnd.Applied, 5, new(0, null, 1, default))]));
+        _node.Tell(new StateApplied(null, [new(request.Id, WaitOutcome.Applied, 5, new(0, null, 1, default))]));
         _node.Tell(new StopNode(() => { }, ShutdownReason.Stop));
         reply.Answers.ShouldBe(["answered"]);
         _node.Pending.Count.ShouldBe(0);
     }
 
     [Theory]
-    [InlineData(NodeRig.MaxPending, 2)]
-    [InlineData(1, NodeRig.MaxPendingBytes)]
+    [InlineData(NodeFixture.MaxPending, 2)]
+    [InlineData(1, NodeFixture.MaxPendingBytes)]
     public void Too_many_forwarded_requests_are_refused(long requests, long bytesEach)
     {
-        _node.Turn(NodeRig.Self);
+        _node.Turn(NodeFixture.Self);
         for (var i = 1; i <= requests + 1; i++)
         {
-            _node.Tell(new FromPeer(NodeRig.Other, new Forward(i, RequestKind.Command, NodeRig.Put(bytesEach), TimeSpan.FromSeconds(7))));
-            _node.Advance(Round.SlowTime);
+            _node.Tell(
+                new FromPeer(NodeFixture.Other, new Forward(i, RequestKind.Command, NodeFixture.Put(bytesEach), TimeSpan.FromSeconds(7))));
+            _node.Advance(GroupCommitGate.SlowTime);
         }
 
         var refused = _node.Peers.Sent.ShouldHaveSingleItem().ShouldBeOfType<ForwardReply>();
@@ -351,7 +352,7 @@ public sealed class NodeActorTests
     public void A_stopping_node_reports_which_requests_had_no_effect(string reasonName, QuorumError error)
     {
         var (_, waiting) = _node.Ask();
-        _node.Turn(NodeRig.Other);
+        _node.Turn(NodeFixture.Other);
         var (_, forwarded) = _node.Ask();
         _node.Peers.IsUp = false;
         _node.Turn(default);
@@ -368,10 +369,10 @@ public sealed class NodeActorTests
 
     private RecordedReply ForwardWrite(long index, int resultBytes)
     {
-        _node.Turn(NodeRig.Other);
+        _node.Turn(NodeFixture.Other);
         var (request, reply) = _node.Ask();
         var result = new CommandResult(0, null, 2, new byte[resultBytes]);
-        _node.Tell(new FromPeer(NodeRig.Other, new ForwardReply(request.Id, result, null, null) { AppliedIndex = index }));
+        _node.Tell(new FromPeer(NodeFixture.Other, new ForwardReply(request.Id, result, null, null) { AppliedIndex = index }));
         return reply;
     }
 }

@@ -7,7 +7,7 @@ namespace ActorQuorum.Tests.Actors.Routing;
 public sealed class NodeLeaseTests
 {
     private const long Lease = 7;
-    private readonly NodeRig _node = new();
+    private readonly NodeFixture _node = new();
 
     [Fact]
     public void A_keep_alive_is_answered_when_the_leadership_is_confirmed_however_long_applying_takes()
@@ -16,9 +16,9 @@ public sealed class NodeLeaseTests
         var (request, reply) = _node.AskLease(LeaseRequests.KeepAlive(Lease));
         _node.TakeReadIds().ShouldBe([request.Id]);
         reply.Answers.ShouldBeEmpty();
-        _node.Turn(NodeRig.Self, reads: [new(9, [request.Id])]);
+        _node.Turn(NodeFixture.Self, reads: [new(9, [request.Id])]);
         reply.Answers.ShouldBe(["answered"]);
-        LeaseAnswers.Read(reply.Result!.Payload).TtlSeconds.ShouldBe(5);
+        LeaseResponses.Read(reply.Result!.Payload).TtlSeconds.ShouldBe(5);
     }
 
     [Fact]
@@ -27,7 +27,7 @@ public sealed class NodeLeaseTests
         BecomeLeaderWithLease();
         var (request, reply) = _node.AskLease(LeaseRequests.KeepAlive(Lease));
         _node.Ask(RequestKind.Command, LeaseRequests.Revoke(Lease), timeout: null);
-        _node.Turn(NodeRig.Self, reads: [new(9, [request.Id])]);
+        _node.Turn(NodeFixture.Self, reads: [new(9, [request.Id])]);
         reply.Answers.ShouldBeEmpty();
         _node.Apply(9, new(false, [new(LeaseChangeKind.Removed, Lease, 5)]));
         reply.Result!.Error.ShouldBe("etcdserver: requested lease not found");
@@ -43,7 +43,7 @@ public sealed class NodeLeaseTests
         var (request, reply) = _node.AskLease(LeaseRequests.KeepAlive(Lease));
         _node.TakeReadIds().ShouldBeEmpty();
 
-        _node.Turn(NodeRig.Self, refused: [new(expiry.RequestId, IsOverloaded: true)]);
+        _node.Turn(NodeFixture.Self, refused: [new(expiry.RequestId, IsOverloaded: true)]);
         _node.Advance(TimeSpan.FromMilliseconds(1));
         _node.TakeProposals().Length.ShouldBe(1, "the lease expires again");
         _node.Apply(1, new(false, [new(LeaseChangeKind.Removed, Lease, 5)]));
@@ -55,14 +55,14 @@ public sealed class NodeLeaseTests
     public void A_follower_expires_no_leases_and_forwards_keep_alives()
     {
         BecomeLeaderWithLease();
-        _node.Turn(NodeRig.Other);
+        _node.Turn(NodeFixture.Other);
         _node.Advance(TimeSpan.FromSeconds(10));
         _node.TakeProposals().ShouldBeEmpty();
         var (request, reply) = _node.AskLease(LeaseRequests.KeepAlive(Lease));
         var forward = _node.Peers.Sent.OfType<Forward>().ShouldHaveSingleItem();
         forward.Kind.ShouldBe(RequestKind.Lease);
         forward.Payload.ToArray().ShouldBe(LeaseRequests.KeepAlive(Lease).ToArray());
-        _node.Tell(new FromPeer(NodeRig.Other, new ForwardReply(request.Id, new(0, null, 1, default), null, null)));
+        _node.Tell(new FromPeer(NodeFixture.Other, new ForwardReply(request.Id, new(0, null, 1, default), null, null)));
         reply.Answers.ShouldBe(["answered"]);
     }
 
@@ -71,10 +71,10 @@ public sealed class NodeLeaseTests
     {
         BecomeLeaderWithLease();
         _node.Advance(TimeSpan.FromSeconds(4));
-        _node.Turn(NodeRig.Other);
+        _node.Turn(NodeFixture.Other);
         _node.Advance(TimeSpan.FromSeconds(4));
         _node.Term = 3;
-        _node.Turn(NodeRig.Self);
+        _node.Turn(NodeFixture.Self);
         _node.Advance(TimeSpan.FromSeconds(4.9));
         _node.TakeProposals().ShouldBeEmpty();
         _node.Advance(TimeSpan.FromSeconds(0.2));
@@ -93,7 +93,7 @@ public sealed class NodeLeaseTests
 
     private void BecomeLeaderWithLease()
     {
-        _node.Turn(NodeRig.Self);
+        _node.Turn(NodeFixture.Self);
         _node.Apply(1, new(false, [new(LeaseChangeKind.Granted, Lease, 5)]));
     }
 }

@@ -9,7 +9,7 @@ namespace ActorQuorum.Tests.Actors.Routing;
 [Trait("Kind", "gate")]
 public sealed class OwnAnswerTests
 {
-    private readonly NodeRig _node = new();
+    private readonly NodeFixture _node = new();
 
     public OwnAnswerTests()
     {
@@ -20,12 +20,12 @@ public sealed class OwnAnswerTests
     [Fact]
     public void A_follower_answers_once_from_its_own_result()
     {
-        _node.Turn(NodeRig.Other);
+        _node.Turn(NodeFixture.Other);
         var (first, second, result) = (_node.Ask(), _node.Ask(), new CommandResult(0, null, 5, default));
 
         _node.Tell(new StateApplied(null, []) { OwnWrites = [new(1, result)] });
         second.Reply.Result.ShouldBe(result);
-        _node.Tell(new FromPeer(NodeRig.Other, new ForwardReply(second.Request.Id, result, null, null)));
+        _node.Tell(new FromPeer(NodeFixture.Other, new ForwardReply(second.Request.Id, result, null, null)));
 
         (first.Reply.Answers.Count, second.Reply.Answers.Count).ShouldBe((0, 1));
     }
@@ -33,12 +33,12 @@ public sealed class OwnAnswerTests
     [Fact]
     public void After_a_snapshot_the_follower_asks_the_leader_for_the_result()
     {
-        _node.Turn(NodeRig.Other);
+        _node.Turn(NodeFixture.Other);
         _node.Ask();
         _node.Tell(new StateApplied(null, []) { HasSkippedEntries = true });
 
         var sent = _node.Peers.Sent.OfType<Forward>().ToList();
-        sent.Select(forward => forward.AnswersItself).ShouldBe([true, false]);
+        sent.Select(forward => forward.CompletesLocally).ShouldBe([true, false]);
         sent[1].Payload.ShouldBe(sent[0].Payload);
     }
 
@@ -49,12 +49,13 @@ public sealed class OwnAnswerTests
     [InlineData(true, "refused", 0, 1)]
     public void The_leader_omits_only_an_empty_success_that_the_follower_expects(bool answersItself, string? error, int size, int replies)
     {
-        _node.Turn(NodeRig.Self);
-        var forward = new Forward(1, RequestKind.Command, NodeRig.Put(10), TimeSpan.FromSeconds(7)) { AnswersItself = answersItself };
-        _node.Tell(new FromPeer(NodeRig.Other, forward));
+        _node.Turn(NodeFixture.Self);
+        var forward = new Forward(
+            1, RequestKind.Command, NodeFixture.Put(10), TimeSpan.FromSeconds(7)) { CompletesLocally = answersItself };
+        _node.Tell(new FromPeer(NodeFixture.Other, forward));
 
         var result = new CommandResult(error is null ? 0 : 3, error, 5, new byte[size]);
-        _node.Tell(new StateApplied(null, [new(_node.TakeProposalIds().Single(), WaitEnd.Applied, 2, result)]));
+        _node.Tell(new StateApplied(null, [new(_node.TakeProposalIds().Single(), WaitOutcome.Applied, 2, result)]));
 
         _node.Peers.Sent.OfType<ForwardReply>().Count().ShouldBe(replies);
     }

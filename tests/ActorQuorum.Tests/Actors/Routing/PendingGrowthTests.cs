@@ -13,11 +13,11 @@ namespace ActorQuorum.Tests.Actors.Routing;
 [Trait("Kind", "gate")]
 public sealed class PendingGrowthTests
 {
-    private readonly NodeRig _rig = new();
+    private readonly NodeFixture _fixture = new();
 
     public PendingGrowthTests()
     {
-        _rig.Turn(NodeRig.Self);
+        _fixture.Turn(NodeFixture.Self);
         SetSize(999_990);
     }
 
@@ -26,14 +26,14 @@ public sealed class PendingGrowthTests
     {
         var (first, _) = Send(Puts(10));
         var (second, _) = Send(Puts(10));
-        _rig.TakeProposalIds().ShouldBe([first.Id]);
+        _fixture.TakeProposalIds().ShouldBe([first.Id]);
 
-        _rig.Pending.Remove(first);
-        _rig.Tell(new StateApplied(null, []));
-        _rig.TakeProposalIds().ShouldBeEmpty();
+        _fixture.Pending.Remove(first);
+        _fixture.Tell(new StateApplied(null, []));
+        _fixture.TakeProposalIds().ShouldBeEmpty();
 
-        _rig.Tell(new StateApplied(null, [new(first.Id, WaitEnd.Applied, 1, new(0, null, 2, default))]));
-        _rig.TakeProposalIds().ShouldBe([second.Id]);
+        _fixture.Tell(new StateApplied(null, [new(first.Id, WaitOutcome.Applied, 1, new(0, null, 2, default))]));
+        _fixture.TakeProposalIds().ShouldBe([second.Id]);
     }
 
     [Fact]
@@ -44,7 +44,7 @@ public sealed class PendingGrowthTests
         var (large, _) = Send(Puts(128));
         Send(Puts(128));
 
-        _rig.TakeProposalIds().ShouldBe([small.Id, large.Id]);
+        _fixture.TakeProposalIds().ShouldBe([small.Id, large.Id]);
     }
 
     [Fact]
@@ -53,21 +53,21 @@ public sealed class PendingGrowthTests
         var (put, _) = Send(Puts(10));
         var (delete, _) = Send(Command.Encode(CommandKind.DeleteRange, Txns.Delete("a", "z").RequestDeleteRange));
 
-        _rig.TakeProposalIds().ShouldBe([put.Id, delete.Id]);
+        _fixture.TakeProposalIds().ShouldBe([put.Id, delete.Id]);
     }
 
     [Fact]
     public void A_refused_proposal_and_a_new_term_end_reservations()
     {
         var (first, _) = Send(Puts(10));
-        _rig.Turn(NodeRig.Self, refused: [new Refused(first.Id, IsOverloaded: true)]);
+        _fixture.Turn(NodeFixture.Self, refused: [new Refused(first.Id, IsOverloaded: true)]);
         var (second, _) = Send(Puts(10));
-        _rig.Term++;
-        _rig.Turn(NodeRig.Self);
+        _fixture.Term++;
+        _fixture.Turn(NodeFixture.Self);
         SetSize(999_990);
         var (third, _) = Send(Puts(10));
 
-        _rig.TakeProposalIds().ShouldBe([first.Id, second.Id, third.Id]);
+        _fixture.TakeProposalIds().ShouldBe([first.Id, second.Id, third.Id]);
     }
 
     [Fact]
@@ -79,7 +79,7 @@ public sealed class PendingGrowthTests
         var (delete, _) = Send(Command.Encode(CommandKind.Auth, new AuthChange { Kind = AuthChange.Types.Kind.DeleteRole, Role = "r" }));
 
         added.Answers.ShouldBe([nameof(QuorumError.NoSpace)]);
-        _rig.TakeProposalIds().ShouldBe([delete.Id]);
+        _fixture.TakeProposalIds().ShouldBe([delete.Id]);
     }
 
     [Theory]
@@ -103,12 +103,13 @@ public sealed class PendingGrowthTests
         Command.Encode(CommandKind.Txn, Txns.Do([.. Enumerable.Range(0, count).Select(i => Txns.Put($"{i}"))]));
 
     private void SetSize(long sizeBytes) =>
-        _rig.Node.View.State = _rig.Node.View.State with { AppliedTerm = _rig.Term, QuotaBytes = 1_000_000, SizeBytes = sizeBytes };
+        _fixture.Node.View.State = _fixture.Node.View.State
+            with { AppliedTerm = _fixture.Term, QuotaBytes = 1_000_000, SizeBytes = sizeBytes };
 
     private (Request Request, RecordedReply Reply) Send(ReadOnlyMemory<byte> command)
     {
-        var sent = _rig.Ask(RequestKind.Command, command, null);
-        _rig.Advance(Round.SlowTime);
+        var sent = _fixture.Ask(RequestKind.Command, command, null);
+        _fixture.Advance(GroupCommitGate.SlowTime);
         return sent;
     }
 }

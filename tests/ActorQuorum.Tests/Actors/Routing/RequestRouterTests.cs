@@ -42,7 +42,7 @@ public sealed class RequestRouterTests
             call.Mentions(Progress).ShouldBe(leader != 0 && (member == Self || member == _node.Leader) && held != "with a reason");
             call.Mentions("may or may not").ShouldBe(error == QuorumError.OutcomeUnknown);
             (error == QuorumError.LeaderUnreachable).ShouldBe(_node.Leader == s_peer && held == "silently");
-            _node.Node.Tally.GetFailureCount(error).ShouldBe(calls.Count(other => error.Equals(other.Outcome)));
+            _node.Node.Metrics.GetFailureCount(error).ShouldBe(calls.Count(other => error.Equals(other.Outcome)));
         }
     }
 
@@ -55,7 +55,7 @@ public sealed class RequestRouterTests
         _node.Tick();
         call.Outcome.ShouldBe(isRemoved ? (object)QuorumError.NotAMember : null);
 
-        var read = new Call(RequestKind.Query, StoredText.Get("key"));
+        var read = new Call(RequestKind.Query, StringCommands.Get("key"));
         _node.Router.Accept(new(RequestKind.Query, Consistency.Serializable, read.Request.Payload, read.Request.Timeout, read));
         _node.Flush();
         read.Outcome.ShouldBe(Call.Read);
@@ -83,7 +83,9 @@ public sealed class RequestRouterTests
     public void A_rejected_request_goes_to_a_new_leader_at_once_and_to_the_same_one_after_a_tick(bool isRead, bool hasNewLeader)
     {
         _node.Elect(Self);
-        Call call = isRead ? new(RequestKind.Query, StoredText.Get("key")) : new(RequestKind.Change, new DetachMembers([s_peer]).Encode());
+        Call call = isRead
+            ? new(RequestKind.Query, StringCommands.Get("key"))
+            : new(RequestKind.Change, new DetachMembers([s_peer]).Encode());
         _node.Router.Accept(call.Request);
         _node.Flush();
         if (hasNewLeader) _node.Elect(s_peer, term: 2);
@@ -98,8 +100,8 @@ public sealed class RequestRouterTests
     public void A_member_with_a_corrupt_state_serves_only_its_alarms(bool isCorrupt)
     {
         _node.Elect(Self);
-        _node.Node.View.IsStateWrong = isCorrupt;
-        var get = new Call(RequestKind.Query, StoredText.Get("key"));
+        _node.Node.View.HasDivergedState = isCorrupt;
+        var get = new Call(RequestKind.Query, StringCommands.Get("key"));
         var alarms = new Call(RequestKind.Query, Command.Encode(CommandKind.Alarm, new AlarmRequest()));
         _node.Router.Accept(get.Request);
         _node.Router.Accept(alarms.Request);
@@ -107,7 +109,7 @@ public sealed class RequestRouterTests
         reads.ForEach(read => _node.Confirm(read.RequestId, _node.Applied));
         get.Outcome.ShouldBe(isCorrupt ? QuorumError.NoLeader : Call.Read);
         alarms.Outcome.ShouldBe(Call.Read);
-        if (!isCorrupt) (reads.Count, _node.Node.Tally.LinearizableReads).ShouldBe((1, 2L), "reads share one confirmation");
+        if (!isCorrupt) (reads.Count, _node.Node.Metrics.LinearizableReads).ShouldBe((1, 2L), "reads share one confirmation");
     }
 
     [Fact]
@@ -116,14 +118,14 @@ public sealed class RequestRouterTests
         _node.Elect(Self);
         var result = new CommandResult(0, null, 1, GC.AllocateUninitializedArray<byte>(3 << 20));
         for (var id = 1; id <= 4; id++)
-            _node.Router.Accept(s_peer, new(id, RequestKind.Command, StoredText.Delete("key"), TimeSpan.FromDays(1)));
-        foreach (var propose in _node.Take<Propose>()) _node.End(new(propose.RequestId, WaitEnd.Applied, 1, result));
+            _node.Router.Accept(s_peer, new(id, RequestKind.Command, StringCommands.Delete("key"), TimeSpan.FromDays(1)));
+        foreach (var propose in _node.Take<Propose>()) _node.End(new(propose.RequestId, WaitOutcome.Applied, 1, result));
         _node.Flush().ShouldHaveSingleItem();
         _node.Tick();
         _node.Flush().ShouldHaveSingleItem();
         _node.Router.Stop(ShutdownReason.Stop);
-        _node.Node.Memory.TakenBytes.ShouldBe(0);
-        _node.Node.Tally.ProposalSeconds.Counts.Sum().ShouldBe(4);
+        _node.Node.Memory.ReservedBytes.ShouldBe(0);
+        _node.Node.Metrics.ProposalSeconds.Counts.Sum().ShouldBe(4);
     }
 
     [Theory]
@@ -153,7 +155,7 @@ public sealed class RequestRouterTests
             node.Flush();
         }
 
-        (node.Node.Tally.KeepAlives, node.Pending.Count).ShouldBe((2, 0));
+        (node.Node.Metrics.KeepAlives, node.Pending.Count).ShouldBe((2, 0));
     }
 
     [Theory, AllCombinations]
@@ -165,10 +167,10 @@ public sealed class RequestRouterTests
         follower.Elect(s_peer, term: 3);
         follower.Node.View.Core = follower.Node.View.Core with { CanWitness = canWitness };
         follower.Node.Revisions.Record(index: 1, revisionsDiffer ? 6 : 5);
-        follower.Router.Accept(new Call(RequestKind.Command, StoredText.Put("key", "value")).Request);
-        (follower.Take<Forward>() is [{ AnswersItself: true, Term: 0 }]).ShouldBeTrue("a write names no witness");
+        follower.Router.Accept(new Call(RequestKind.Command, StringCommands.Put("key", "value")).Request);
+        (follower.Take<Forward>() is [{ CompletesLocally: true, Term: 0 }]).ShouldBeTrue("a write names no witness");
 
-        var call = new Call(RequestKind.Query, StoredText.Get("key"));
+        var call = new Call(RequestKind.Query, StringCommands.Get("key"));
         follower.Router.Accept(call.Request);
         _node.Router.Accept(s_peer, follower.Take<Forward>().Single());
         var read = _node.Take<Read>().Single();
@@ -182,7 +184,9 @@ public sealed class RequestRouterTests
 
     private Call Submit(bool isRead)
     {
-        Call call = isRead ? new(RequestKind.Query, StoredText.Get("key"), 1) : new(RequestKind.Command, StoredText.Delete("key"), 1);
+        Call call = isRead
+            ? new(RequestKind.Query, StringCommands.Get("key"), 1)
+            : new(RequestKind.Command, StringCommands.Delete("key"), 1);
         _node.Router.Accept(call.Request);
         _node.Flush();
         return call;

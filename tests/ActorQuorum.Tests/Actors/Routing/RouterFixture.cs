@@ -16,12 +16,12 @@ using ActorQuorum.Tests.Replicas;
 namespace ActorQuorum.Tests.Actors.Routing;
 
 /// <summary>A real router and lease keeper. The test simulates the core, the storage, the other duties and the other members.</summary>
-internal sealed class RouterFixture : IDuty
+internal sealed class RouterFixture : IBackgroundTask
 {
-    private readonly ActorRig _actors = new();
+    private readonly ActorFixture _actors = new();
     private readonly IndexWaiters _waiters = new();
     private readonly List<object> _work = [];
-    private readonly DutyContext _duty;
+    private readonly BackgroundTaskContext _duty;
     private readonly WriteAdmission _admission;
 
     public RouterFixture(int level, NodeOptions? options = null, MemoryBudget? memory = null)
@@ -45,7 +45,7 @@ internal sealed class RouterFixture : IDuty
 
     public PendingRequests Pending { get; }
 
-    public LeaseKeeper Leases { get; }
+    public LeaseManager Leases { get; }
 
     public RequestRouter Router { get; }
 
@@ -74,7 +74,7 @@ internal sealed class RouterFixture : IDuty
     }
 
     /// <summary>The only other voter asks the leader to slow down.</summary>
-    public void ReportPace(WritePace pace)
+    public void ReportPace(WriteRateLimits pace)
     {
         Peers.Level = FeatureLevel.Current;
         _duty.Membership = new([new Voter(Node.Self, 1), new Voter(new(2), 1)]);
@@ -83,7 +83,7 @@ internal sealed class RouterFixture : IDuty
 
     public void Refuse(long id, bool isOverloaded = false)
     {
-        _duty.Continue(id, isRefused: true);
+        _duty.Continue(id, isRejected: true);
         Router.OnElectionTurn(new([new Refused(id, isOverloaded)], [], [], Node.View.Core));
     }
 
@@ -93,9 +93,9 @@ internal sealed class RouterFixture : IDuty
 
     public void Publish(long index) => Node.View.State = Node.Store.Publish(index, 1) with { QuotaBytes = 1L << 50 };
 
-    public void End(EndedWait wait)
+    public void End(CompletedWait wait)
     {
-        if (wait.RequestId < 0) _duty.Continue(wait.RequestId, isRefused: false);
+        if (wait.RequestId < 0) _duty.Continue(wait.RequestId, isRejected: false);
         else Router.OnWaitEnded(wait);
     }
 
@@ -115,7 +115,7 @@ internal sealed class RouterFixture : IDuty
         _actors.Advance(TimeSpan.Zero);
         foreach (var (id, index) in _actors.Storage.OfType<AwaitIndexes>().SelectMany(next => next.Waits)) _waiters.AddRead(id, index);
         _actors.Storage.Clear();
-        foreach (var wait in _waiters.TakeEnded(Applied)) End(wait);
+        foreach (var wait in _waiters.TakeCompleted(Applied)) End(wait);
         Router.Flush();
         List<(MemberId, object)> sent = [.. _work.Select(work => (Node.Self, work))];
         _work.Clear();

@@ -21,21 +21,21 @@ public sealed class WriteNumberReplayTests
         const int LevelIndex = 3;
         var log = Enumerable.Range(1, 5).Select(index => index == LevelIndex
             ? new Entry(index, 1, EntryKind.FeatureLevel, FeatureLevel.Encode(level))
-            : new(index, 1, EntryKind.Command, StoredText.Put("key", "value"))).ToList();
+            : new(index, 1, EntryKind.Command, StringCommands.Put("key", "value"))).ToList();
         using var storage = Restart(log);
         var node = TestReplica.Create(new RecordedPeers(), storage: storage);
         var pending = new PendingRequests(node);
-        var session = new OwnSession(node, pending);
+        var session = new NodeWriteSession(node, pending);
         var allowsNumbers = level >= FeatureLevel.WriteSessions;
         for (var applied = 0; applied <= log.Count; applied++)
         {
             if (applied == LevelIndex) node.Store.RaiseLevel(applied, level);
             node.View.State = node.Store.Publish(applied, 1);
-            var request = new Call(RequestKind.Command, StoredText.Delete("key")).Request;
+            var request = new Call(RequestKind.Command, StringCommands.Delete("key")).Request;
             pending.Add(request, TimeSpan.FromSeconds(applied));
-            var waits = !session.TryNumber(request, TimeSpan.FromSeconds(applied + waitedSeconds));
+            var waits = !session.TryAssignSequenceNumber(request, TimeSpan.FromSeconds(applied + waitedSeconds));
             waits.ShouldBe(allowsNumbers && applied < LevelIndex && waitedSeconds < 1);
-            request.CanRepeat.ShouldBe(allowsNumbers && applied >= LevelIndex);
+            request.CanRetry.ShouldBe(allowsNumbers && applied >= LevelIndex);
         }
     }
 

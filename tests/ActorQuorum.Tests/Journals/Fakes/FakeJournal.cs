@@ -43,7 +43,7 @@ internal sealed class FakeJournal(Random random, int level = FeatureLevel.Curren
     {
         Restore(name, backup);
         foreach (var keys in Clusters.Count > 1 ? Keys : [])
-            await new JournalGrowth(new(Link(Clusters.Keys), keys) { TakesAnyMap = true }).AcceptAsync(name, null, default);
+            await new JournalGrowth(new(Link(Clusters.Keys), keys) { AcceptsAnyMap = true }).AcceptAsync(name, null, default);
     }
 
     public PluginProcess Connect(Func<Task>? beforeRequest = null) => new(Keys, keys => new(Link(["first"], beforeRequest), keys));

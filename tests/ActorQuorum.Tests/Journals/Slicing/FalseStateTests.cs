@@ -14,7 +14,7 @@ namespace ActorQuorum.Tests.Journals.Slicing;
 
 /// <summary>Histories in which a reader has once got a wrong answer.</summary>
 [Trait("Kind", "gate")]
-public sealed class FalseStateTests : ActorsRig
+public sealed class FalseStateTests : ActorsFixture
 {
     [Fact]
     public async Task An_id_of_version_0_10_does_not_recover_a_part_of_its_next_life()
@@ -120,8 +120,8 @@ public sealed class FalseStateTests : ActorsRig
         await PersistAsync(1);
         await GrowAsync();
         await PersistAsync(2, 3);
-        var place = await IdPlace.FindAsync(Connect().Journal, KeyName.Of(Id), isUrgent: false, default);
-        await place.Part.TryChangeAsync(new IdDelete(place.Id, place.Record.CreatedAt, To: 2), default);
+        var place = await IdLocation.FindAsync(Connect().Journal, KeyName.Of(Id), isUrgent: false, default);
+        await place.Part.TryChangeAsync(new DeleteEventsStep(place.Id, place.Record.CreatedAt, To: 2), default);
 
         StopFirst();
 
@@ -134,7 +134,8 @@ public sealed class FalseStateTests : ActorsRig
         var map = await Rig.AddAsync("b");
         var former = Rig["first"];
         var backup = SaveBackup("first");
-        await Connect().Journal.Open(map.Clusters[0]).ChangeAsync(MapStep.Update, map.Plan(new(1, "c", "c"), relieved: null), default);
+        await Connect().Journal.Open(map.Clusters[0])
+            .ChangeAsync(MapStep.Update, map.Plan(new(1, "c", "c"), drainedCluster: null), default);
         await RestoreAsync("first", backup);
 
         Rig["first"] = former;
@@ -224,14 +225,14 @@ public sealed class FalseStateTests : ActorsRig
     private async Task GrowAsync()
     {
         foreach (var router in Connect().Routers)
-            await new JournalGrowth(router) { FirstEndpoints = "first" }.AddAsync("b", "b", relieves: null, default);
+            await new JournalGrowth(router) { FirstEndpoints = "first" }.AddAsync("b", "b", clusterToDrain: null, default);
     }
 
     private async Task RestoreAllAsync(string cluster, FakeJournalCluster backup)
     {
         Rig[cluster] = backup;
         foreach (var keys in Keys)
-            await new JournalGrowth(new(Rig.Link(["first", "b"]), keys) { TakesAnyMap = true }).AcceptAsync(cluster, null, default);
+            await new JournalGrowth(new(Rig.Link(["first", "b"]), keys) { AcceptsAnyMap = true }).AcceptAsync(cluster, null, default);
     }
 
     private async Task<SnapshotDeleter> OpenDeleterAsync()

@@ -10,7 +10,7 @@ using Xunit.Abstractions;
 namespace ActorQuorum.Tests.Journals.Slicing;
 
 /// <summary>Once a move has settled, a former cluster is asked only for what it really has.</summary>
-public sealed class IndependenceTests(ITestOutputHelper output) : ActorsRig
+public sealed class IndependenceTests(ITestOutputHelper output) : ActorsFixture
 {
     /// <summary>docs/performance.md has the printed figures.</summary>
     [Fact]
@@ -126,7 +126,7 @@ public sealed class IndependenceTests(ITestOutputHelper output) : ActorsRig
         Rig.OnRequest = endpoint => _ = endpoint != "b" ? 0 : throw new QuorumException(QuorumError.NoLeader, "it is gone");
         Dictionary<string, QuorumStore> named = new() { ["first"] = Rig.Open("first"), ["b"] = Rig.Open("moved") };
 
-        await new JournalGrowth(new(new(named), Keys[0]) { TakesAnyMap = true }).AcceptAsync("b", "moved", default);
+        await new JournalGrowth(new(new(named), Keys[0]) { AcceptsAnyMap = true }).AcceptAsync("b", "moved", default);
 
         await FailAsync(running.WriteAsync(Id, 2));
         await Eventually.ShouldBeAsync(() => running.Router.Current!.Parts[1].Cluster.Endpoints == "moved", "the program has the new map");
@@ -137,7 +137,7 @@ public sealed class IndependenceTests(ITestOutputHelper output) : ActorsRig
     [Trait("Length", "medium")]
     public async Task Reads_that_crowd_before_a_silent_cluster_fail_before_their_timeout()
     {
-        var gate = new OutageGate(() => Task.CompletedTask);
+        var gate = new OutageCircuitBreaker(() => Task.CompletedTask);
         var silence = new TaskCompletionSource<CommandResult>();
 
         var reads = Enumerable.Range(0, 33).Select(_ => gate.WaitAsync(silence.Task)).ToList();

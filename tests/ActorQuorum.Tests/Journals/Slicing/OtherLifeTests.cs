@@ -6,7 +6,7 @@ namespace ActorQuorum.Tests.Journals.Slicing;
 
 /// <summary>An erased id begins again with the same sequence numbers. Nothing may join the two lives.</summary>
 [Trait("Kind", "gate")]
-public sealed class OtherLifeTests : ActorsRig
+public sealed class OtherLifeTests : ActorsFixture
 {
     [Fact]
     public async Task An_erased_snapshot_does_not_replace_the_events_that_a_tool_has_deleted()

@@ -7,7 +7,7 @@ namespace ActorQuorum.Tests.Journals.Slicing;
 
 /// <summary>An operator accepts a copy while its original is down, and then the original returns.</summary>
 [Trait("Kind", "gate")]
-public sealed class ReplacedClusterTests : ActorsRig
+public sealed class ReplacedClusterTests : ActorsFixture
 {
     [Theory]
     [InlineData("first")]
@@ -113,7 +113,7 @@ public sealed class ReplacedClusterTests : ActorsRig
     {
         Dictionary<string, QuorumStore> named = new() { [name] = Rig.Open(endpoint) };
         if (alsoNamed is not null) named[alsoNamed] = Rig.Open(alsoNamed);
-        var links = new ClusterLinks(named, cluster => Rig.Open(cluster.Endpoints));
-        await new JournalGrowth(new(links, Keys[0]) { TakesAnyMap = true }).AcceptAsync(name, endpoint, default);
+        var links = new ClusterConnections(named, cluster => Rig.Open(cluster.Endpoints));
+        await new JournalGrowth(new(links, Keys[0]) { AcceptsAnyMap = true }).AcceptAsync(name, endpoint, default);
     }
 }

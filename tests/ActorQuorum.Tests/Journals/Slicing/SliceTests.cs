@@ -24,7 +24,7 @@ public sealed class SliceTests(ITestOutputHelper output)
         for (var added = 1; added < JournalMap.MaxClusters; added++)
         {
             var before = map;
-            map = map.Plan(new(added + 1, $"c{added}", ""), relieved: null);
+            map = map.Plan(new(added + 1, $"c{added}", ""), drainedCluster: null);
             while (map.NextMove is not null) map = map.SealNext(leavesData: true);
 
             var owners = Enumerable.Range(0, Slices.Count).Select(map.GetOwner).ToList();
@@ -66,48 +66,48 @@ public sealed class SliceTests(ITestOutputHelper output)
     [InlineData(16)]
     public async Task The_busiest_cluster_gets_little_more_than_an_even_share_of_the_bytes(int clusters)
     {
-        var rig = DiskJournalCluster.CreateClusters();
-        for (var i = 1; i < clusters; i++) await rig.AddAsync($"c{i}");
-        rig.CommandBytes.Clear();
+        var fixture = DiskJournalCluster.CreateClusters();
+        for (var i = 1; i < clusters; i++) await fixture.AddAsync($"c{i}");
+        fixture.CommandBytes.Clear();
 
-        await rig.Start().WriteAllAsync(Enumerable.Range(0, 100_000).Select(i => $"account-{i}"), number: 1);
+        await fixture.Start().WriteAllAsync(Enumerable.Range(0, 100_000).Select(i => $"account-{i}"), number: 1);
 
-        var share = rig.CommandBytes.Values.Max() / rig.CommandBytes.Values.Average();
+        var share = fixture.CommandBytes.Values.Max() / fixture.CommandBytes.Values.Average();
         output.WriteLine($"{clusters} clusters: {share:0.000} times an even share");
-        rig.CommandBytes.Count.ShouldBe(clusters);
+        fixture.CommandBytes.Count.ShouldBe(clusters);
         share.ShouldBeLessThan(1.15);
     }
 
     [Fact]
     public async Task A_persist_is_one_request_to_one_cluster_also_for_an_id_with_events_in_another()
     {
-        var rig = DiskJournalCluster.CreateClusters();
-        await rig.Start().WriteAsync(FakeJournalClusters.LateId, 1);
-        var map = await rig.AddAsync("b");
-        var process = rig.Start();
+        var fixture = DiskJournalCluster.CreateClusters();
+        await fixture.Start().WriteAsync(FakeJournalClusters.LateId, 1);
+        var map = await fixture.AddAsync("b");
+        var process = fixture.Start();
         string[] ids = [FakeJournalClusters.LateId, FakeJournalClusters.FindId(map, "b"), FakeJournalClusters.FindId(map, "first")];
         foreach (var (id, cluster) in ids.Zip(["b", "b", "first"]))
         {
             var next = (await process.RecoverAsync(id)).Length + 1;
-            rig.Requests.Clear();
+            fixture.Requests.Clear();
 
             await process.WriteAsync(id, next);
             await process.WriteAsync(id, next + 1);
 
-            rig.Requests.ShouldBe([new(cluster, 2)]);
+            fixture.Requests.ShouldBe([new(cluster, 2)]);
         }
     }
 
     [Fact]
     public async Task A_journal_on_one_cluster_reads_no_map()
     {
-        var rig = DiskJournalCluster.CreateClusters();
-        var process = rig.Start();
+        var fixture = DiskJournalCluster.CreateClusters();
+        var process = fixture.Start();
 
         await process.WriteAsync("a", 1);
         (await process.RecoverAsync("a")).ShouldBe([1]);
 
         // The append, the head and the record.
-        rig.Requests["first"].ShouldBe(3);
+        fixture.Requests["first"].ShouldBe(3);
     }
 }

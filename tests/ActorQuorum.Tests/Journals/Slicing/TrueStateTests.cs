@@ -11,7 +11,7 @@ namespace ActorQuorum.Tests.Journals.Slicing;
 
 /// <summary>A recovery gives a true state or fails, whatever the operator did. The id moves when the journal grows.</summary>
 [Trait("Kind", "gate")]
-public sealed class TrueStateTests : ActorsRig
+public sealed class TrueStateTests : ActorsFixture
 {
     [Theory]
     [InlineData(false)]
@@ -115,7 +115,7 @@ public sealed class TrueStateTests : ActorsRig
         var items = await new JournalExport(tool.Journal, tool.Snapshots).ReadIdAsync(Id, default).ToListAsync();
         await tool.EraseAsync(Id, default);
         var actor = await PersistAsync(8, 9);
-        var check = new ImportCheck(new(tool.Journal, isUrgent: false));
+        var check = new ImportValidator(new(tool.Journal, isUrgent: false));
         await check.AddAsync(items, default);
 
         if (isDeletedByActor) await actor.SnapshotAsync(keptEvents: 0);
@@ -143,14 +143,14 @@ public sealed class TrueStateTests : ActorsRig
     public async Task A_restore_that_loses_a_snapshot_under_its_own_prefix_fails_the_recovery()
     {
         Keys = [TestEvents.Keys, new("snapshots")];
-        await new JournalGrowth(Connect().Routers[1]).AddAsync("b", "b", relieves: null, default);
+        await new JournalGrowth(Connect().Routers[1]).AddAsync("b", "b", clusterToDrain: null, default);
         var backup = SaveBackup("b");
         var actor = await PersistAsync(1, 2);
         await actor.SnapshotAsync(keptEvents: 0);
         await actor.PersistAsync([1, 2, 3]);
 
         Rig["b"] = backup;
-        await new JournalGrowth(new(Rig.Link(["first"]), Keys[1]) { TakesAnyMap = true }).AcceptAsync("b", endpoints: null, default);
+        await new JournalGrowth(new(Rig.Link(["first"]), Keys[1]) { AcceptsAnyMap = true }).AcceptAsync("b", endpoints: null, default);
 
         (await FailAsync(RecoverAsync())).ShouldStartWith("the events up to 2 are deleted, and the snapshot that replaced them is missing");
     }
@@ -314,7 +314,7 @@ public sealed class TrueStateTests : ActorsRig
         await PersistAsync(1);
         Rig["copy"] = SaveBackup("first");
         Dictionary<string, QuorumStore> named = new() { ["first"] = Rig.Open("copy") };
-        var links = new ClusterLinks(named, next => Rig.Open(next.Endpoints));
+        var links = new ClusterConnections(named, next => Rig.Open(next.Endpoints));
         var copy = new PluginProcess(Keys, keys => new(links, keys));
         var revision = Rig["b"].Revision;
 
@@ -326,7 +326,7 @@ public sealed class TrueStateTests : ActorsRig
 
         Rig["b"].Revision.ShouldBe(revision);
 
-        Task AcceptAsync() => new JournalGrowth(new(links, Keys[0]) { TakesAnyMap = true }).AcceptAsync("first", null, default);
+        Task AcceptAsync() => new JournalGrowth(new(links, Keys[0]) { AcceptsAnyMap = true }).AcceptAsync("first", null, default);
     }
 
     [Fact]

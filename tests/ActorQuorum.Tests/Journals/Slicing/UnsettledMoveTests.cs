@@ -9,7 +9,7 @@ using ActorQuorum.Proofs.JournalOperators;
 namespace ActorQuorum.Tests.Journals.Slicing;
 
 /// <summary>An actor can continue in a new cluster before its record arrives. Its earlier deletes must not look like a loss.</summary>
-public sealed class UnsettledMoveTests : ActorsRig
+public sealed class UnsettledMoveTests : ActorsFixture
 {
     [Theory]
     [InlineData(0, false)]

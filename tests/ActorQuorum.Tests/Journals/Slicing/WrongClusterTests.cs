@@ -14,18 +14,18 @@ public sealed class WrongClusterTests : IAsyncLifetime
 {
     private static readonly string s_id = FakeJournalClusters.LateId;
 
-    private readonly FakeJournalClusters _rig = DiskJournalCluster.CreateClusters();
+    private readonly FakeJournalClusters _fixture = DiskJournalCluster.CreateClusters();
     private FakeJournalCluster _beforeGrowth = null!;
     private JournalProcess _running = null!;
     private string _stayingId = null!;
 
     public async Task InitializeAsync()
     {
-        _running = _rig.Start();
+        _running = _fixture.Start();
         await _running.WriteAsync(s_id, 1);
-        _beforeGrowth = _rig["first"].Copy(clusterId: 77);
+        _beforeGrowth = _fixture["first"].Copy(clusterId: 77);
         await _running.WriteAsync(s_id, 2);
-        _stayingId = FakeJournalClusters.FindId(await _rig.AddAsync("b"), "first");
+        _stayingId = FakeJournalClusters.FindId(await _fixture.AddAsync("b"), "first");
         await _running.WriteAsync(s_id, 3);
     }
 
@@ -34,7 +34,7 @@ public sealed class WrongClusterTests : IAsyncLifetime
     [Fact]
     public async Task The_requests_of_an_old_package_are_refused_but_tools_read_all_keys()
     {
-        var (store, keys, id) = (_rig.Open("first"), TestEvents.Keys, KeyName.Of(s_id));
+        var (store, keys, id) = (_fixture.Open("first"), TestEvents.Keys, KeyName.Of(s_id));
         var byTransaction = JournalProcess.Record(s_id, 3);
         await new TxnCommitter(store, keys).CommitAsync([byTransaction]);
         var snapshot = new TxnRequest
@@ -60,7 +60,7 @@ public sealed class WrongClusterTests : IAsyncLifetime
     [Fact]
     public async Task Swapped_clusters_are_named()
     {
-        (_rig["first"], _rig["b"]) = (_rig["b"], _rig["first"]);
+        (_fixture["first"], _fixture["b"]) = (_fixture["b"], _fixture["first"]);
 
         await AllShouldFailAsync("cluster 'b' is swapped: its endpoints lead to cluster 'first'");
     }
@@ -68,7 +68,7 @@ public sealed class WrongClusterTests : IAsyncLifetime
     [Fact]
     public async Task An_empty_cluster_in_the_place_of_another_is_named()
     {
-        _rig["b"] = new DiskJournalCluster(_rig["b"].ClusterId);
+        _fixture["b"] = new DiskJournalCluster(_fixture["b"].ClusterId);
 
         await AllShouldFailAsync("cluster 'b' holds no part of the journal");
         await _running.WriteAsync(_stayingId, 1);
@@ -79,7 +79,7 @@ public sealed class WrongClusterTests : IAsyncLifetime
     {
         var other = DiskJournalCluster.CreateClusters();
         await other.AddAsync("b");
-        _rig["b"] = other["b"];
+        _fixture["b"] = other["b"];
 
         await AllShouldFailAsync("cluster 'b' belongs to another journal");
     }
@@ -87,7 +87,7 @@ public sealed class WrongClusterTests : IAsyncLifetime
     [Fact]
     public async Task A_cluster_that_neither_the_setup_nor_the_map_can_reach_is_named()
     {
-        var links = new ClusterLinks(new Dictionary<string, QuorumStore> { ["first"] = _rig.Open("first") });
+        var links = new ClusterConnections(new Dictionary<string, QuorumStore> { ["first"] = _fixture.Open("first") });
         var process = new JournalProcess(new(links, TestEvents.Keys));
 
         (await FailAsync(process.RecoverAsync(s_id))).ShouldStartWith("cluster 'b': it is missing in this application's setup");
@@ -97,22 +97,22 @@ public sealed class WrongClusterTests : IAsyncLifetime
     [Fact]
     public async Task Clusters_that_are_swapped_before_the_journal_grows_are_noticed()
     {
-        _rig["first"] = new DiskJournalCluster();
-        _rig["b"] = _beforeGrowth;
+        _fixture["first"] = new DiskJournalCluster();
+        _fixture["b"] = _beforeGrowth;
 
-        (await FailAsync(_rig.Start("b").RecoverAsync(s_id))).ShouldStartWith("cluster 'b' has data with the key prefix");
+        (await FailAsync(_fixture.Start("b").RecoverAsync(s_id))).ShouldStartWith("cluster 'b' has data with the key prefix");
     }
 
     [Fact]
     public async Task A_restored_cluster_serves_once_it_is_accepted_and_a_projection_can_resume()
     {
-        var backup = _rig["b"].Copy(clusterId: 88);
+        var backup = _fixture["b"].Copy(clusterId: 88);
         await _running.WriteAsync(s_id, 4);
         var offset = (await _running.QueryAsync())[^1].OffsetText;
-        _rig["b"] = backup;
+        _fixture["b"] = backup;
         await AllShouldFailAsync("cluster 'b' was restored");
 
-        await _rig.AcceptAsync("b");
+        await _fixture.AcceptAsync("b");
 
         (await FailAsync(_running.WriteAsync(s_id, 5))).ShouldContain("would leave a gap");
         (await _running.RecoverAsync(s_id)).ShouldBe([1, 2, 3]);
@@ -125,28 +125,28 @@ public sealed class WrongClusterTests : IAsyncLifetime
     [Fact]
     public async Task A_restore_that_undoes_a_seal_gets_it_back_and_the_lost_events_are_named()
     {
-        _rig["first"] = _beforeGrowth;
-        (await FailAsync(_rig.Start("b").RecoverAsync(s_id))).ShouldStartWith("cluster 'first' holds no part");
+        _fixture["first"] = _beforeGrowth;
+        (await FailAsync(_fixture.Start("b").RecoverAsync(s_id))).ShouldStartWith("cluster 'first' holds no part");
         (await FailAsync(_running.WriteAsync(_stayingId, 1))).ShouldStartWith("cluster 'first' holds no part");
 
-        await _rig.AcceptAsync("first", "b");
+        await _fixture.AcceptAsync("first", "b");
 
-        await Should.ThrowAsync<QuorumException>(TestEvents.StoreAsync(_rig.Open("first"), JournalProcess.Record(s_id, 2)));
+        await Should.ThrowAsync<QuorumException>(TestEvents.StoreAsync(_fixture.Open("first"), JournalProcess.Record(s_id, 2)));
         await _running.WriteAsync(_stayingId, 1);
-        (await FailAsync(_rig.Start().RecoverAsync(s_id))).ShouldStartWith("cluster 'first' lacks the events 2 to 2");
-        (await _rig.Start().RecoverAsync(s_id, from: 3)).ShouldBe([3]);
+        (await FailAsync(_fixture.Start().RecoverAsync(s_id))).ShouldStartWith("cluster 'first' lacks the events 2 to 2");
+        (await _fixture.Start().RecoverAsync(s_id, from: 3)).ShouldBe([3]);
     }
 
     [Fact]
     public async Task A_lost_replacement_names_each_cluster_that_could_have_had_it()
     {
-        await _rig.AddAsync("c", relieves: "b");
-        var backup = _rig["c"].Copy(clusterId: 88);
+        await _fixture.AddAsync("c", relieves: "b");
+        var backup = _fixture["c"].Copy(clusterId: 88);
         await _running.WriteAsync(s_id, 4);
         await _running.DeleteAsync(s_id, 2);
 
-        _rig["c"] = backup;
-        await _rig.AcceptAsync("c");
+        _fixture["c"] = backup;
+        await _fixture.AcceptAsync("c");
 
         (await FailAsync(_running.RecoverAsync(s_id))).ShouldStartWith("cluster 'c' or 'b' was restored to a time before this ID deleted");
     }
@@ -156,12 +156,12 @@ public sealed class WrongClusterTests : IAsyncLifetime
     [InlineData(true)]
     public async Task A_recovery_fails_if_a_restore_has_lost_what_replaced_the_deleted_events(bool isBackupLater)
     {
-        var backup = _rig["b"].Copy(clusterId: 88);
+        var backup = _fixture["b"].Copy(clusterId: 88);
         await _running.DeleteAsync(s_id, 2);
         (await _running.RecoverAsync(s_id)).ShouldBe([3]);
 
-        _rig["b"] = isBackupLater ? _rig["b"].Copy(clusterId: 88) : backup;
-        await _rig.AcceptAsync("b");
+        _fixture["b"] = isBackupLater ? _fixture["b"].Copy(clusterId: 88) : backup;
+        await _fixture.AcceptAsync("b");
 
         (await _running.RecoverAsync(s_id, from: 3)).ShouldBe([3]);
         if (isBackupLater) (await _running.RecoverAsync(s_id)).ShouldBe([3]);
@@ -171,8 +171,8 @@ public sealed class WrongClusterTests : IAsyncLifetime
     [Fact]
     public async Task While_a_cluster_is_down_the_others_serve_also_a_process_that_starts()
     {
-        _rig.OnRequest = endpoint => _ = endpoint != "first" ? 0 : throw new QuorumException(QuorumError.NoLeader, "no quorum");
-        var process = _rig.Start("b");
+        _fixture.OnRequest = endpoint => _ = endpoint != "first" ? 0 : throw new QuorumException(QuorumError.NoLeader, "no quorum");
+        var process = _fixture.Start("b");
 
         (await process.RecoverAsync(s_id, from: 3)).ShouldBe([3]);
         await process.WriteAsync(s_id, 4);
@@ -183,22 +183,22 @@ public sealed class WrongClusterTests : IAsyncLifetime
     public async Task Recoveries_do_not_wait_for_a_cluster_while_a_probe_does()
     {
         var probe = new TaskCompletionSource();
-        var gate = new OutageGate(() => probe.Task);
+        var gate = new OutageCircuitBreaker(() => probe.Task);
         gate.OnFailed(new(QuorumError.NoSpace, "full"));
-        gate.ThrowIfClosed();
+        gate.ThrowIfTripped();
 
         gate.OnFailed(new(QuorumError.NoLeader, "no quorum"));
 
-        Should.Throw<QuorumException>(gate.ThrowIfClosed).Message.ShouldBe("no quorum");
+        Should.Throw<QuorumException>(gate.ThrowIfTripped).Message.ShouldBe("no quorum");
         probe.SetResult();
-        await Eventually.ShouldBeAsync(() => Xunit.Record.Exception(gate.ThrowIfClosed) is null, "the gate opens");
+        await Eventually.ShouldBeAsync(() => Xunit.Record.Exception(gate.ThrowIfTripped) is null, "the gate opens");
     }
 
     private static async Task<string> FailAsync(Task request) => (await Should.ThrowAsync<QuorumException>(request)).Message;
 
     private async Task AllShouldFailAsync(string error)
     {
-        foreach (var process in new[] { _running, _rig.Start(), _rig.Start("b") })
+        foreach (var process in new[] { _running, _fixture.Start(), _fixture.Start("b") })
         {
             (await FailAsync(process.RecoverAsync(s_id))).ShouldStartWith(error);
             (await FailAsync(process.WriteAsync(s_id, 4))).ShouldStartWith(error);

@@ -23,7 +23,7 @@ public sealed class ExpensiveRequestTests
 
         var results = await Task.WhenAll(Enumerable.Range(0, 5).Select(_ => cluster["n1"].ProposeAsync(command))).InTime();
 
-        results.Count(result => result == Refusal.TooMuchWork.At(2)).ShouldBe(4, "only the first transaction finds an empty store");
+        results.Count(result => result == Rejection.TooMuchWork.At(2)).ShouldBe(4, "only the first transaction finds an empty store");
     }
 
     [Fact]
@@ -33,7 +33,7 @@ public sealed class ExpensiveRequestTests
         var node = cluster["n1"];
         await node.ProposeAsync(Encode(s_puts));
 
-        (await node.QueryAsync(Encode(s_scans), Consistency.Linearizable)).ShouldBe(Refusal.TooMuchWork.At(2));
+        (await node.QueryAsync(Encode(s_scans), Consistency.Linearizable)).ShouldBe(Rejection.TooMuchWork.At(2));
         (await node.QueryAsync(Encode(s_scans[..20]), Consistency.Linearizable)).Error.ShouldBeNull();
     }
 

@@ -8,7 +8,7 @@ public sealed class LocalRequestTests
 {
     private static readonly CommandResult s_result = new(0, null, 1, default);
 
-    private readonly LocalRequests _pool = new(MemoryBudget.Unlimited);
+    private readonly LocalRequestPool _pool = new(MemoryBudget.Unlimited);
 
     [Fact]
     public async Task A_late_answer_to_an_abandoned_call_never_reaches_the_next_caller()
@@ -20,17 +20,17 @@ public sealed class LocalRequestTests
 
         var next = _pool.Rent();
         var second = next.Open(default).AsTask();
-        abandoned.Answer(s_result with { Revision = 2 });
-        next.Answer(s_result);
+        abandoned.Respond(s_result with { Revision = 2 });
+        next.Respond(s_result);
         (await second).ShouldBe(s_result);
     }
 
     [Fact]
     public async Task A_query_keeps_its_permit_until_its_read_has_ended()
     {
-        var (admission, request, read) = (new Admission(1, 1), _pool.Rent(), new TaskCompletionSource<CommandResult>());
+        var (admission, request, read) = (new PendingRequestLimiter(1, 1), _pool.Rent(), new TaskCompletionSource<CommandResult>());
         var answer = request.Open(new() { Read = (_, _) => new(read.Task) }, admission.TryEnter(1, out _)).AsTask();
-        request.AnswerFrom(new KeyValueStore().View);
+        request.RespondFrom(new KeyValueStore().View);
         admission.IsIdle.ShouldBeFalse();
         read.SetException(new IOException());
         await Should.ThrowAsync<IOException>(answer);
@@ -40,9 +40,9 @@ public sealed class LocalRequestTests
     [Fact]
     public void After_a_burst_the_pool_keeps_a_limited_number_of_requests()
     {
-        LocalRequest[] Rent() => [.. Enumerable.Range(0, 2 * LocalRequests.MaxUnused).Select(_ => _pool.Rent())];
+        LocalRequest[] Rent() => [.. Enumerable.Range(0, 2 * LocalRequestPool.MaxUnused).Select(_ => _pool.Rent())];
         var burst = Rent();
         foreach (var request in burst) _pool.Return(request, isReusable: true);
-        Rent().Intersect(burst).Count().ShouldBe(LocalRequests.MaxUnused);
+        Rent().Intersect(burst).Count().ShouldBe(LocalRequestPool.MaxUnused);
     }
 }

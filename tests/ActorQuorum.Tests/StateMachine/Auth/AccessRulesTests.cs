@@ -11,7 +11,7 @@ public sealed class AccessRulesTests
 {
     private const string Denied = "7 etcdserver: permission denied";
 
-    private readonly AuthRig _rig = AuthRig.Enabled();
+    private readonly AuthFixture _fixture = AuthFixture.Enabled();
 
     // The user may read r..s, write w..x, and do both with b..c.
     [Theory]
@@ -36,14 +36,14 @@ public sealed class AccessRulesTests
     [InlineData("""{"requestTxn":{"success":[{"requestTxn":{"compare":[{"key":"dw=="}]}}]}}""", false)]
     public void Requests_need_permissions_for_all_their_keys(string operation, bool isPermitted)
     {
-        var caller = _rig.Add("alice", (KeyAccess.Read, "r", "s"), (KeyAccess.Write, "w", "x"), (KeyAccess.ReadWrite, "b", "c"));
+        var caller = _fixture.Add("alice", (KeyAccess.Read, "r", "s"), (KeyAccess.Write, "w", "x"), (KeyAccess.ReadWrite, "b", "c"));
         var request = JsonParser.Default.Parse<RequestOp>(operation);
 
         // Send the request both on its own and inside a transaction.
         var txn = new TxnRequest { Success = { request } };
         Error(Send(request, caller)).ShouldBe(isPermitted ? "" : Denied);
-        Error(_rig.Apply(CommandKind.Txn, txn, caller)).ShouldBe(isPermitted ? "" : Denied);
-        Error(Send(request, _rig.GetCaller("root"))).ShouldBe("");
+        Error(_fixture.Apply(CommandKind.Txn, txn, caller)).ShouldBe(isPermitted ? "" : Denied);
+        Error(Send(request, _fixture.GetCaller("root"))).ShouldBe("");
         Error(Send(request, Caller.Process)).ShouldBe("");
         Error(Send(request, default)).ShouldBe("3 etcdserver: user name is empty");
     }
@@ -51,25 +51,25 @@ public sealed class AccessRulesTests
     [Fact]
     public void Only_root_can_compact_or_call_processors_or_change_users()
     {
-        var alice = _rig.Add("alice", (KeyAccess.ReadWrite, "\0", "\0"));
+        var alice = _fixture.Add("alice", (KeyAccess.ReadWrite, "\0", "\0"));
 
         // As a change of users, these bytes delete a user who does not exist.
         var request = new CompactionRequest { Revision = 4 };
         foreach (var kind in new[] { CommandKind.Compact, CommandKind.Process, CommandKind.Auth })
         {
-            Error(_rig.Apply(kind, request, alice)).ShouldBe(Denied);
-            Error(_rig.Apply(kind, request, _rig.GetCaller("root"))).ShouldNotBe(Denied);
+            Error(_fixture.Apply(kind, request, alice)).ShouldBe(Denied);
+            Error(_fixture.Apply(kind, request, _fixture.GetCaller("root"))).ShouldNotBe(Denied);
         }
     }
 
     [Fact]
     public void A_write_fails_if_its_permission_is_revoked_first()
     {
-        var alice = _rig.Add("alice", (KeyAccess.Write, "a", ""));
-        _rig.Put("a", alice).IsSuccess.ShouldBeTrue();
-        _rig.MustApply("role revoke alice a");
-        Error(_rig.Put("a", alice)).ShouldBe(Denied);
-        _rig.Store.Revision.ShouldBe(2);
+        var alice = _fixture.Add("alice", (KeyAccess.Write, "a", ""));
+        _fixture.Put("a", alice).IsSuccess.ShouldBeTrue();
+        _fixture.MustApply("role revoke alice a");
+        Error(_fixture.Put("a", alice)).ShouldBe(Denied);
+        _fixture.Store.Revision.ShouldBe(2);
     }
 
     [Theory]
@@ -77,50 +77,50 @@ public sealed class AccessRulesTests
     [InlineData("user delete alice; user add alice; user grant alice alice")]
     public void Commands_sent_with_old_credentials_are_refused(string changes)
     {
-        var alice = _rig.Add("alice", (KeyAccess.Write, "a", ""));
-        _rig.MustApply(changes.Split("; "));
-        Error(_rig.Put("a", alice)).ShouldBe("3 etcdserver: revision of auth store is old");
-        Error(_rig.Put("a", _rig.GetCaller("alice"))).ShouldBe("");
+        var alice = _fixture.Add("alice", (KeyAccess.Write, "a", ""));
+        _fixture.MustApply(changes.Split("; "));
+        Error(_fixture.Put("a", alice)).ShouldBe("3 etcdserver: revision of auth store is old");
+        Error(_fixture.Put("a", _fixture.GetCaller("alice"))).ShouldBe("");
     }
 
     [Fact]
     public void Writes_without_a_user_are_refused_once_authentication_is_enabled()
     {
-        _rig.MustApply("disable");
-        _rig.Put("a", default).IsSuccess.ShouldBeTrue();
-        _rig.MustApply("enable");
-        Error(_rig.Put("a", default)).ShouldBe("3 etcdserver: user name is empty");
+        _fixture.MustApply("disable");
+        _fixture.Put("a", default).IsSuccess.ShouldBeTrue();
+        _fixture.MustApply("enable");
+        Error(_fixture.Put("a", default)).ShouldBe("3 etcdserver: user name is empty");
     }
 
     [Fact]
     public void Revoking_a_permission_does_not_affect_reads_from_an_earlier_view()
     {
-        var alice = _rig.Add("alice", (KeyAccess.Read, "a", ""));
-        var before = _rig.Store.View;
-        _rig.MustApply("role revoke alice a");
+        var alice = _fixture.Add("alice", (KeyAccess.Read, "a", ""));
+        var before = _fixture.Store.View;
+        _fixture.MustApply("role revoke alice a");
         var query = Command.Encode(CommandKind.Range, new RangeRequest { Key = ByteString.CopyFromUtf8("a") }, alice);
         Error(before.Query(query)).ShouldBe("");
-        Error(_rig.Store.View.Query(query)).ShouldBe(Denied);
+        Error(_fixture.Store.View.Query(query)).ShouldBe(Denied);
     }
 
     [Fact]
     public void Using_a_lease_requires_permission_for_its_attached_keys()
     {
-        var (alice, bob) = (_rig.Add("alice", (KeyAccess.ReadWrite, "a", "")), _rig.Add("bob", (KeyAccess.ReadWrite, "b", "")));
+        var (alice, bob) = (_fixture.Add("alice", (KeyAccess.ReadWrite, "a", "")), _fixture.Add("bob", (KeyAccess.ReadWrite, "b", "")));
         Error(Lease(LeaseRequests.Grant(7, 60, default))).ShouldBe("3 etcdserver: user name is empty");
         Error(Lease(LeaseRequests.Grant(7, 60, alice))).ShouldBe("");
         Error(Put("a", alice)).ShouldBe("");
         Error(Put("b", bob)).ShouldBe(Denied);
         Error(Lease(LeaseRequests.Revoke(7, bob))).ShouldBe(Denied);
-        var cases = new[] { (alice, ""), (bob, Denied), (_rig.GetCaller("root"), ""), (default, "3 etcdserver: user name is empty") };
+        var cases = new[] { (alice, ""), (bob, Denied), (_fixture.GetCaller("root"), ""), (default, "3 etcdserver: user name is empty") };
         foreach (var (caller, error) in cases)
             foreach (var query in new[] { LeaseRequests.Keys(7, caller), LeaseRequests.All(caller), LeaseRequests.Access(7, caller) })
-                Error(_rig.Store.View.Query(query)).ShouldBe(error);
+                Error(_fixture.Store.View.Query(query)).ShouldBe(error);
         Error(Lease(LeaseRequests.Revoke(7, alice))).ShouldBe("");
 
-        CommandResult Lease(ReadOnlyMemory<byte> command) => _rig.Store.Apply(1, command);
+        CommandResult Lease(ReadOnlyMemory<byte> command) => _fixture.Store.Apply(1, command);
         CommandResult Put(string key, Caller caller) =>
-            _rig.Apply(CommandKind.Put, new PutRequest { Key = ByteString.CopyFromUtf8(key), Lease = 7 }, caller);
+            _fixture.Apply(CommandKind.Put, new PutRequest { Key = ByteString.CopyFromUtf8(key), Lease = 7 }, caller);
     }
 
     /// <summary>Every node applies the request, so its cost must not be O(puts × keys).</summary>
@@ -128,10 +128,10 @@ public sealed class AccessRulesTests
     public void The_permission_check_for_a_lease_does_not_visit_all_its_keys()
     {
         const int Ranges = 200;
-        var alice = _rig.Add("alice", [.. Enumerable.Range(0, Ranges).Select(i => (KeyAccess.Write, $"{i:000}/", $"{i:000}0"))]);
-        _rig.Store.Apply(1, LeaseRequests.Grant(7, 60, Caller.Process));
+        var alice = _fixture.Add("alice", [.. Enumerable.Range(0, Ranges).Select(i => (KeyAccess.Write, $"{i:000}/", $"{i:000}0"))]);
+        _fixture.Store.Apply(1, LeaseRequests.Grant(7, 60, Caller.Process));
         for (var i = 0; i < 100 * Ranges; i++)
-            Error(_rig.Apply(CommandKind.Put, Put($"{i % Ranges:000}/{i}"), Caller.Process)).ShouldBe("");
+            Error(_fixture.Apply(CommandKind.Put, Put($"{i % Ranges:000}/{i}"), Caller.Process)).ShouldBe("");
         var puts = Enumerable.Range(0, 100).Select(i => new RequestOp { RequestPut = Put($"000/{i}") });
         var txn = Command.Encode(CommandKind.Txn, new TxnRequest { Success = { puts } }, alice);
 
@@ -140,31 +140,31 @@ public sealed class AccessRulesTests
         Check().ShouldBeNull();
         (GC.GetAllocatedBytesForCurrentThread() - before).ShouldBeLessThan(200_000);
 
-        _rig.MustApply("role revoke alice 199/ 1990");
-        Error(_rig.Store.Apply(1, txn)).ShouldBe(Denied);
+        _fixture.MustApply("role revoke alice 199/ 1990");
+        Error(_fixture.Store.Apply(1, txn)).ShouldBe(Denied);
 
         static PutRequest Put(string key) => new() { Key = ByteString.CopyFromUtf8(key), Lease = 7 };
 
-        Refusal? Check()
+        Rejection? Check()
         {
             Command.TryDecode(txn, out var kind, out var request, out var caller).ShouldBeTrue();
-            return AccessRules.Check(_rig.State, caller, kind, request, _rig.Store.View.Index);
+            return AccessRules.Check(_fixture.State, caller, kind, request, _fixture.Store.View.Index);
         }
     }
 
     [Fact]
     public void Leases_expire_regardless_of_permissions()
     {
-        _rig.Store.Apply(1, LeaseRequests.Grant(7, 60, Caller.Process));
-        _rig.Store.Apply(2, LeaseRequests.Expire([7])).IsSuccess.ShouldBeTrue();
-        _rig.Store.View.Query(LeaseRequests.Keys(7, Caller.Process)).Code.ShouldBe(5);
+        _fixture.Store.Apply(1, LeaseRequests.Grant(7, 60, Caller.Process));
+        _fixture.Store.Apply(2, LeaseRequests.Expire([7])).IsSuccess.ShouldBeTrue();
+        _fixture.Store.View.Query(LeaseRequests.Keys(7, Caller.Process)).Code.ShouldBe(5);
     }
 
     [Fact]
     public void An_invalid_request_gets_a_validation_error_instead_of_a_permission_error()
     {
-        var alice = _rig.Add("alice", (KeyAccess.Read, "a", ""));
-        Error(_rig.Apply(CommandKind.Put, new PutRequest(), alice)).ShouldBe("3 etcdserver: key is not provided");
+        var alice = _fixture.Add("alice", (KeyAccess.Read, "a", ""));
+        Error(_fixture.Apply(CommandKind.Put, new PutRequest(), alice)).ShouldBe("3 etcdserver: key is not provided");
     }
 
     [Theory]
@@ -181,9 +181,10 @@ public sealed class AccessRulesTests
 
     private CommandResult Send(RequestOp request, Caller caller) => request.RequestCase switch
     {
-        RequestOp.RequestOneofCase.RequestRange => _rig.Store.View.Query(Command.Encode(CommandKind.Range, request.RequestRange, caller)),
-        RequestOp.RequestOneofCase.RequestPut => _rig.Apply(CommandKind.Put, request.RequestPut, caller),
-        RequestOp.RequestOneofCase.RequestDeleteRange => _rig.Apply(CommandKind.DeleteRange, request.RequestDeleteRange, caller),
-        _ => _rig.Apply(CommandKind.Txn, request.RequestTxn, caller),
+        RequestOp.RequestOneofCase.RequestRange =>
+            _fixture.Store.View.Query(Command.Encode(CommandKind.Range, request.RequestRange, caller)),
+        RequestOp.RequestOneofCase.RequestPut => _fixture.Apply(CommandKind.Put, request.RequestPut, caller),
+        RequestOp.RequestOneofCase.RequestDeleteRange => _fixture.Apply(CommandKind.DeleteRange, request.RequestDeleteRange, caller),
+        _ => _fixture.Apply(CommandKind.Txn, request.RequestTxn, caller),
     };
 }

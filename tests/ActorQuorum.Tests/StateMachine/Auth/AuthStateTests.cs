@@ -7,7 +7,7 @@ namespace ActorQuorum.Tests.StateMachine.Auth;
 
 public sealed class AuthStateTests
 {
-    private readonly AuthRig _rig = new();
+    private readonly AuthFixture _fixture = new();
 
     [Theory]
     [InlineData("", "enable", "9 etcdserver: root user does not exist")]
@@ -38,78 +38,78 @@ public sealed class AuthStateTests
     [InlineData("user add root; user grant root root; role add root; enable; disable", "role delete root", "")]
     public void A_change_is_refused_as_in_etcd(string before, string change, string error)
     {
-        _rig.MustApply(before.Split("; ", StringSplitOptions.RemoveEmptyEntries));
-        var state = _rig.State;
+        _fixture.MustApply(before.Split("; ", StringSplitOptions.RemoveEmptyEntries));
+        var state = _fixture.State;
 
-        var result = _rig.Apply(AuthRig.Parse(change), Caller.Process);
+        var result = _fixture.Apply(AuthFixture.Parse(change), Caller.Process);
 
         (result.IsSuccess ? "" : $"{result.Code} {result.Error}").ShouldBe(error);
-        if (!result.IsSuccess) _rig.State.ShouldBeSameAs(state);
+        if (!result.IsSuccess) _fixture.State.ShouldBeSameAs(state);
     }
 
     [Fact]
     public void Each_change_increments_the_auth_revision_but_not_the_store_revision()
     {
-        _rig.State.Revision.ShouldBe(1);
-        _rig.MustApply("user add root", "user grant root root", "role add r", "role grant r a", "enable");
-        (_rig.State.Revision, _rig.Store.Revision).ShouldBe((5, 1));
-        _rig.MustApply("user grant root root", "enable");
-        _rig.State.Revision.ShouldBe(5, "nothing changed");
-        _rig.MustApply("disable");
-        _rig.State.Revision.ShouldBe(6);
+        _fixture.State.Revision.ShouldBe(1);
+        _fixture.MustApply("user add root", "user grant root root", "role add r", "role grant r a", "enable");
+        (_fixture.State.Revision, _fixture.Store.Revision).ShouldBe((5, 1));
+        _fixture.MustApply("user grant root root", "enable");
+        _fixture.State.Revision.ShouldBe(5, "nothing changed");
+        _fixture.MustApply("disable");
+        _fixture.State.Revision.ShouldBe(6);
     }
 
     [Fact]
     public void A_deleted_role_is_revoked_from_all_users()
     {
-        _rig.MustApply("role add r", "role add s", "user add a", "user grant a s", "user grant a r");
-        _rig.State.Users["a"].Roles.ShouldBe(["r", "s"]);
-        _rig.MustApply("role delete r");
-        _rig.State.Users["a"].Roles.ShouldBe(["s"]);
+        _fixture.MustApply("role add r", "role add s", "user add a", "user grant a s", "user grant a r");
+        _fixture.State.Users["a"].Roles.ShouldBe(["r", "s"]);
+        _fixture.MustApply("role delete r");
+        _fixture.State.Users["a"].Roles.ShouldBe(["s"]);
     }
 
     [Fact]
     public void A_permission_for_the_same_range_replaces_the_previous_one()
     {
-        _rig.MustApply("role add r", "role grant r b", "role grant r a c", "role grant r a b", "role grant r a c 2");
-        _rig.State.Roles["r"].Permissions
+        _fixture.MustApply("role add r", "role grant r b", "role grant r a c", "role grant r a b", "role grant r a c 2");
+        _fixture.State.Roles["r"].Permissions
             .Select(permission => (
                 permission.Interval.RangeEnd.Length == 0 ? "b" : $"a{(char)permission.Interval.RangeEnd.Span[0]}", permission.Access))
             .ShouldBe([("ab", KeyAccess.Read), ("ac", KeyAccess.ReadWrite), ("b", KeyAccess.Read)]);
-        _rig.MustApply("role revoke r a c");
-        _rig.State.Roles["r"].Permissions.Length.ShouldBe(2);
+        _fixture.MustApply("role revoke r a c");
+        _fixture.State.Roles["r"].Permissions.Length.ShouldBe(2);
     }
 
     [Fact]
     public void A_snapshot_restores_users_and_roles()
     {
-        var rig = AuthRig.Enabled();
-        rig.Add("alice", (KeyAccess.Write, "a", "b"), (KeyAccess.Read, "c", ""));
-        rig.MustApply("user password alice");
+        var fixture = AuthFixture.Enabled();
+        fixture.Add("alice", (KeyAccess.Write, "a", "b"), (KeyAccess.Read, "c", ""));
+        fixture.MustApply("user password alice");
 
-        var restored = StoreHelpers.Restore(StateStream.Of(rig.Store));
+        var restored = StoreHelpers.Restore(StateStream.Of(fixture.Store));
 
-        restored.View.Auth.Encode().ShouldBe(rig.State.Encode());
+        restored.View.Auth.Encode().ShouldBe(fixture.State.Encode());
         restored.View.Auth.IsEnabled.ShouldBeTrue();
-        restored.View.Auth.Users["alice"].CredentialRevision.ShouldBe(rig.State.Revision);
-        ContentDigest.Compute(restored.View).ShouldBe(ContentDigest.Compute(rig.Store.View));
-        rig.MustApply("user add bob");
-        ContentDigest.Compute(restored.View).ShouldNotBe(ContentDigest.Compute(rig.Store.View));
+        restored.View.Auth.Users["alice"].CredentialRevision.ShouldBe(fixture.State.Revision);
+        ContentDigest.Compute(restored.View).ShouldBe(ContentDigest.Compute(fixture.Store.View));
+        fixture.MustApply("user add bob");
+        ContentDigest.Compute(restored.View).ShouldNotBe(ContentDigest.Compute(fixture.Store.View));
     }
 
     [Fact]
     public void Damaged_users_and_roles_change_the_hash_that_members_compare()
     {
-        var (one, other, damaged) = (AuthRig.Enabled(), AuthRig.Enabled(), AuthRig.Enabled());
+        var (one, other, damaged) = (AuthFixture.Enabled(), AuthFixture.Enabled(), AuthFixture.Enabled());
         one.Add("alice", [2]);
         other.Add("alice", [2]);
         damaged.Add("alice", [3]);
         Hash(one).ShouldBe(Hash(other));
         Hash(one).ShouldNotBe(Hash(damaged));
 
-        static ulong? Hash(AuthRig rig)
+        static ulong? Hash(AuthFixture fixture)
         {
-            using var scan = new DigestScan(rig.Store.View, rig.Store.Revision);
+            using var scan = new DigestScan(fixture.Store.View, fixture.Store.Revision);
             return scan.Finish();
         }
     }
@@ -122,8 +122,8 @@ public sealed class AuthStateTests
             ["user add root", "user grant root root", "enable", "user add a", "disable", "enable", "disable", "user delete a"];
         foreach (var change in changes)
         {
-            _rig.MustApply(change);
-            versions.Add(_rig.Store.View.Auth.Version);
+            _fixture.MustApply(change);
+            versions.Add(_fixture.Store.View.Auth.Version);
         }
 
         versions.ShouldBe(versions.Distinct());
@@ -132,12 +132,12 @@ public sealed class AuthStateTests
     [Fact]
     public void A_restarted_node_admits_no_client_before_it_knows_whether_authentication_is_enabled()
     {
-        var enable = new Entry(2, 1, EntryKind.Command, Command.Encode(CommandKind.Auth, AuthRig.Parse("enable"), Caller.Process));
-        var other = new Entry(3, 1, EntryKind.Command, Command.Encode(CommandKind.Auth, AuthRig.Parse("user add a"), Caller.Process));
+        var enable = new Entry(2, 1, EntryKind.Command, Command.Encode(CommandKind.Auth, AuthFixture.Parse("enable"), Caller.Process));
+        var other = new Entry(3, 1, EntryKind.Command, Command.Encode(CommandKind.Auth, AuthFixture.Parse("user add a"), Caller.Process));
         var started = new StartupAuthGuard([enable, other]);
 
-        AccessRules.CheckRoot(started.GetState(_rig.Store.Publish(1, 1)), default).ShouldBe(AuthRefusal.NoUser);
-        started.GetState(_rig.Store.Publish(2, 1)).ShouldBeSameAs(_rig.State);
+        AccessRules.CheckRoot(started.GetState(_fixture.Store.Publish(1, 1)), default).ShouldBe(AuthRejection.NoUser);
+        started.GetState(_fixture.Store.Publish(2, 1)).ShouldBeSameAs(_fixture.State);
     }
 
     [Theory]
@@ -145,23 +145,23 @@ public sealed class AuthStateTests
     [InlineData("disable", true)]
     public void A_restarted_node_knows_that_its_users_are_outdated(string change, bool isLocked)
     {
-        var entry = new Entry(2, 1, EntryKind.Command, Command.Encode(CommandKind.Auth, AuthRig.Parse(change), Caller.Process));
+        var entry = new Entry(2, 1, EntryKind.Command, Command.Encode(CommandKind.Auth, AuthFixture.Parse(change), Caller.Process));
         var started = new StartupAuthGuard([entry]);
 
-        (started.IsReplaying(_rig.Store.Publish(1, 1)), started.GetState(_rig.Store.Publish(1, 1)) == AuthState.Locked)
+        (started.IsReplaying(_fixture.Store.Publish(1, 1)), started.GetState(_fixture.Store.Publish(1, 1)) == AuthState.Locked)
             .ShouldBe((true, isLocked));
-        (started.IsReplaying(_rig.Store.Publish(2, 1)), started.GetState(_rig.Store.Publish(2, 1)) == AuthState.Locked)
+        (started.IsReplaying(_fixture.Store.Publish(2, 1)), started.GetState(_fixture.Store.Publish(2, 1)) == AuthState.Locked)
             .ShouldBe((false, false));
     }
 
     [Fact]
     public void A_restarted_node_does_not_wait_for_a_command_that_a_new_leader_replaced()
     {
-        var entry = new Entry(9, 1, EntryKind.Command, Command.Encode(CommandKind.Auth, AuthRig.Parse("disable"), Caller.Process));
+        var entry = new Entry(9, 1, EntryKind.Command, Command.Encode(CommandKind.Auth, AuthFixture.Parse("disable"), Caller.Process));
         var started = new StartupAuthGuard([entry]);
 
-        started.IsReplaying(_rig.Store.Publish(appliedIndex: 3, appliedTerm: 2)).ShouldBeFalse();
-        started.GetState(_rig.Store.Publish(appliedIndex: 3, appliedTerm: 2)).ShouldBeSameAs(_rig.State);
+        started.IsReplaying(_fixture.Store.Publish(appliedIndex: 3, appliedTerm: 2)).ShouldBeFalse();
+        started.GetState(_fixture.Store.Publish(appliedIndex: 3, appliedTerm: 2)).ShouldBeSameAs(_fixture.State);
     }
 
     [Fact]
@@ -169,7 +169,7 @@ public sealed class AuthStateTests
     {
         var damaged = new Entry(2, 1, EntryKind.Command, new byte[] { 1, (byte)CommandKind.Auth, 0xFF });
         new StartupAuthGuard([damaged])
-            .GetState(_rig.Store.Publish(1, 1)).ShouldBeSameAs(_rig.State);
-        _rig.Store.Apply(2, damaged.Payload).IsSuccess.ShouldBeFalse();
+            .GetState(_fixture.Store.Publish(1, 1)).ShouldBeSameAs(_fixture.State);
+        _fixture.Store.Apply(2, damaged.Payload).IsSuccess.ShouldBeFalse();
     }
 }

@@ -8,14 +8,14 @@ public sealed class AuthTokensTests
 {
     private static readonly TimeSpan s_almostLifetime = AuthTokens.Lifetime - TimeSpan.FromSeconds(1);
 
-    private readonly AuthRig _rig = AuthRig.Enabled();
+    private readonly AuthFixture _fixture = AuthFixture.Enabled();
     private readonly ManualTime _time = new();
     private readonly AuthTokens _issuer;
     private readonly AuthTokens _other;
 
     public AuthTokensTests()
     {
-        _rig.Add("alice");
+        _fixture.Add("alice");
         _time.Advance(TimeSpan.FromDays(20_000));
         (_issuer, _other) = (new(_time), new(_time));
     }
@@ -24,8 +24,8 @@ public sealed class AuthTokensTests
     public void A_token_works_on_every_member()
     {
         var token = Issue();
-        _issuer.Find(_rig.State, token).ShouldBe(_rig.GetCaller("alice"));
-        _other.Find(_rig.State, token).ShouldBe(_rig.GetCaller("alice"));
+        _issuer.Find(_fixture.State, token).ShouldBe(_fixture.GetCaller("alice"));
+        _other.Find(_fixture.State, token).ShouldBe(_fixture.GetCaller("alice"));
     }
 
     [Fact]
@@ -35,7 +35,7 @@ public sealed class AuthTokensTests
         foreach (var isValid in new[] { true, true, false, false })
         {
             _time.Advance(TimeSpan.FromHours(1));
-            (tokens.Find(_rig.State, token) is not null).ShouldBe(isValid);
+            (tokens.Find(_fixture.State, token) is not null).ShouldBe(isValid);
         }
     }
 
@@ -46,13 +46,13 @@ public sealed class AuthTokensTests
         for (var i = 0; i < 3; i++)
         {
             _time.Advance(s_almostLifetime);
-            _issuer.Find(_rig.State, token).ShouldNotBeNull();
+            _issuer.Find(_fixture.State, token).ShouldNotBeNull();
         }
 
-        _other.Find(_rig.State, token).ShouldBeNull("the token was not used on this member");
+        _other.Find(_fixture.State, token).ShouldBeNull("the token was not used on this member");
         _time.Advance(AuthTokens.Lifetime + TimeSpan.FromSeconds(1));
-        _issuer.Find(_rig.State, token).ShouldBeNull();
-        _issuer.Find(_rig.State, token).ShouldBeNull("an expired token stays invalid");
+        _issuer.Find(_fixture.State, token).ShouldBeNull();
+        _issuer.Find(_fixture.State, token).ShouldBeNull("an expired token stays invalid");
     }
 
     [Theory]
@@ -63,18 +63,18 @@ public sealed class AuthTokensTests
     public void A_token_is_invalidated_by_a_new_password_a_deleted_user_or_disabled_authentication(string changes)
     {
         var token = Issue();
-        _issuer.Find(_rig.State, token).ShouldNotBeNull();
-        _rig.MustApply(changes.Split("; "));
-        _issuer.Find(_rig.State, token).ShouldBeNull();
-        _other.Find(_rig.State, token).ShouldBeNull();
+        _issuer.Find(_fixture.State, token).ShouldNotBeNull();
+        _fixture.MustApply(changes.Split("; "));
+        _issuer.Find(_fixture.State, token).ShouldBeNull();
+        _other.Find(_fixture.State, token).ShouldBeNull();
     }
 
     [Fact]
     public void A_token_survives_role_changes()
     {
         var token = Issue();
-        _rig.MustApply("role add other", "user grant alice other", "user add bob");
-        _other.Find(_rig.State, token).ShouldNotBeNull();
+        _fixture.MustApply("role add other", "user grant alice other", "user add bob");
+        _other.Find(_fixture.State, token).ShouldNotBeNull();
     }
 
     [Fact]
@@ -82,9 +82,10 @@ public sealed class AuthTokensTests
     {
         var token = Issue();
         for (var i = 0; i < token.Length; i++)
-            _issuer.Find(_rig.State, string.Concat(token.AsSpan(0, i), token[i] == 'A' ? "Q" : "A", token.AsSpan(i + 1))).ShouldBeNull();
+            _issuer.Find(_fixture.State, string.Concat(token.AsSpan(0, i), token[i] == 'A' ? "Q" : "A", token.AsSpan(i + 1)))
+                .ShouldBeNull();
         foreach (var other in new[] { "", ".", "abc.12", new string('A', 1000), token[..^4], token + "AAAA" })
-            _issuer.Find(_rig.State, other).ShouldBeNull(other);
+            _issuer.Find(_fixture.State, other).ShouldBeNull(other);
     }
 
     [Theory]
@@ -96,10 +97,10 @@ public sealed class AuthTokensTests
     {
         for (var user = "bob"; user.Length < 6; user += "b")
         {
-            _rig.Add(user);
-            var token = _issuer.Issue(_rig.State, _rig.State.Users[user]);
-            _other.Find(_rig.State, token + ignored).ShouldBeNull();
-            _other.Find(_rig.State, token).ShouldNotBeNull();
+            _fixture.Add(user);
+            var token = _issuer.Issue(_fixture.State, _fixture.State.Users[user]);
+            _other.Find(_fixture.State, token + ignored).ShouldBeNull();
+            _other.Find(_fixture.State, token).ShouldNotBeNull();
         }
     }
 
@@ -119,9 +120,9 @@ public sealed class AuthTokensTests
     private WeakReference UseOnce()
     {
         var token = Issue();
-        _issuer.Find(_rig.State, token).ShouldNotBeNull();
+        _issuer.Find(_fixture.State, token).ShouldNotBeNull();
         return new(token);
     }
 
-    private string Issue() => _issuer.Issue(_rig.State, _rig.State.Users["alice"]);
+    private string Issue() => _issuer.Issue(_fixture.State, _fixture.State.Users["alice"]);
 }

@@ -29,7 +29,7 @@ public sealed class KeyRightsTests
         var keys = Gen.Choose(0, 4).SelectMany(count => Gen.ArrayOf(Keys.Few, count));
         Prop.ForAll(permissions.ToArbitrary(), keys.ToArbitrary(), (granted, requested) =>
         {
-            new KeyRights(granted).Include(from => requested.Where(key => Keys.Order.Compare(key, from) >= 0).Min(Keys.Order))
+            new KeyRights(granted).Covers(from => requested.Where(key => Keys.Order.Compare(key, from) >= 0).Min(Keys.Order))
                 .ShouldBe(requested.All(key => granted.Any(permission => Has(permission, key))));
         }).Check(FixedCases.From(firstSeed).WithMaxTest(5000));
     }
@@ -41,7 +41,7 @@ public sealed class KeyRightsTests
             .SelectMany(permission => new[] { permission.Start.ToArray(), permission.RangeEnd.ToArray(), [.. permission.Start.Span, 0] })
             .Append(s_last);
         var keys = boundaries.Where(key => Has(requested, key)).Append(requested.Start.ToArray());
-        new KeyRights(granted).Include(requested).ShouldBe(keys.All(key => granted.Any(permission => Has(permission, key))));
+        new KeyRights(granted).Covers(requested).ShouldBe(keys.All(key => granted.Any(permission => Has(permission, key))));
     }
 
     private static bool IsPermission(KeyInterval interval) =>

@@ -21,7 +21,7 @@ public sealed class ProcessorModelTests
     [InlineData(4)]
     public void Two_nodes_that_apply_the_same_commands_match_the_model(int seed)
     {
-        var (one, other) = (new ProcessorRig(("script", RunScript)), new ProcessorRig(("script", RunScript)));
+        var (one, other) = (new ProcessorFixture(("script", RunScript)), new ProcessorFixture(("script", RunScript)));
         var model = new SortedDictionary<string, string>(StringComparer.Ordinal);
         var random = new Random(seed);
         for (var i = 0; i < Commands; i++)
@@ -65,7 +65,7 @@ public sealed class ProcessorModelTests
                 outcome.Result.ToByteArray().ShouldBe(result.Payload.ToArray());
                 var differs = random.Next(3) == 0;
                 var own = differs ? ProcessFields.Encode("script", "p1=other"u8) : command;
-                if (random.Next(3) == 0) follower.Adopt(outcome);
+                if (random.Next(3) == 0) follower.ApplyLogged(outcome);
                 else follower.Compare(Read(own), logIndex: 1, outcome).ShouldBe(!differs);
             }
         }

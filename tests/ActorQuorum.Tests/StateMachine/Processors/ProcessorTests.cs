@@ -16,9 +16,9 @@ public sealed class ProcessorTests
     [Fact]
     public void A_handler_gets_its_payload_and_its_answer_is_the_result()
     {
-        var rig = new ProcessorRig(("greet", (_, payload) => $"hello {payload}"));
+        var fixture = new ProcessorFixture(("greet", (_, payload) => $"hello {payload}"));
 
-        var result = rig.Run("greet", "world");
+        var result = fixture.Run("greet", "world");
 
         (result.Code, result.Error, new Bytes(result.Payload).ToString()).ShouldBe((0, null, "hello world"));
     }
@@ -26,7 +26,7 @@ public sealed class ProcessorTests
     [Fact]
     public void All_writes_of_a_command_have_one_revision_and_are_visible_to_its_reads()
     {
-        var rig = new ProcessorRig(("move", (store, _) =>
+        var fixture = new ProcessorFixture(("move", (store, _) =>
         {
             store.Put("to", store.Get("from")!.Value);
             store.Delete("from").ShouldBeTrue();
@@ -35,20 +35,20 @@ public sealed class ProcessorTests
             store.Revision.ShouldBe(2);
             return string.Join(',', store.Range(StoreRange.All).Select(pair => $"{pair.Key}={pair.Value}"));
         }));
-        rig.Put("from", "gold");
+        fixture.Put("from", "gold");
 
-        var result = rig.Run("move");
+        var result = fixture.Run("move");
 
         new Bytes(result.Payload).ToString().ShouldBe("to=gold");
         result.Revision.ShouldBe(3);
-        (rig.Value("from"), rig.Value("to")).ShouldBe((null, "gold"));
-        (rig.Value("from", 2), rig.Value("to", 2)).ShouldBe(("gold", null));
+        (fixture.Value("from"), fixture.Value("to")).ShouldBe((null, "gold"));
+        (fixture.Value("from", 2), fixture.Value("to", 2)).ShouldBe(("gold", null));
     }
 
     [Fact]
     public void Several_writes_of_a_key_create_one_version()
     {
-        var rig = new ProcessorRig(("work", (store, _) =>
+        var fixture = new ProcessorFixture(("work", (store, _) =>
         {
             for (var i = 0; i < 5; i++) store.Put("many", $"{i}");
             store.Delete("back");
@@ -59,23 +59,23 @@ public sealed class ProcessorTests
             store.Delete("gone");
             return default;
         }));
-        rig.Put("back", "first");
-        rig.Put("gone", "first");
+        fixture.Put("back", "first");
+        fixture.Put("gone", "first");
 
-        rig.Run("work").Revision.ShouldBe(4);
+        fixture.Run("work").Revision.ShouldBe(4);
 
-        var many = rig.Find("many")!;
+        var many = fixture.Find("many")!;
         (many.Value.ToStringUtf8(), many.Version, many.CreateRevision, many.ModRevision).ShouldBe(("4", 1, 4, 4));
-        var back = rig.Find("back")!;
+        var back = fixture.Find("back")!;
         (back.Value.ToStringUtf8(), back.Version, back.CreateRevision, back.ModRevision).ShouldBe(("again", 2, 2, 4));
-        (rig.Find("passing"), rig.Find("gone")).ShouldBe((null, null));
-        rig.Value("gone", 3).ShouldBe("first");
+        (fixture.Find("passing"), fixture.Find("gone")).ShouldBe((null, null));
+        fixture.Value("gone", 3).ShouldBe("first");
     }
 
     [Fact]
     public void A_command_without_changes_creates_no_revision()
     {
-        var rig = new ProcessorRig(
+        var fixture = new ProcessorFixture(
             ("read", (store, _) => store.Get("k") ?? default),
             ("vain", (store, _) =>
             {
@@ -83,56 +83,56 @@ public sealed class ProcessorTests
                 store.Delete("passing");
                 return default;
             }));
-        rig.Put("k", "v");
-        var before = rig.Digest();
+        fixture.Put("k", "v");
+        var before = fixture.Digest();
 
-        rig.Run("read").Revision.ShouldBe(2);
-        rig.Run("vain").Revision.ShouldBe(2);
-        rig.Digest().ShouldBe(before);
+        fixture.Run("read").Revision.ShouldBe(2);
+        fixture.Run("vain").Revision.ShouldBe(2);
+        fixture.Digest().ShouldBe(before);
     }
 
     [Fact]
     public void An_exception_discards_the_changes_and_its_text_is_not_sent_to_the_caller()
     {
-        var rig = new ProcessorRig(("burn", (store, _) =>
+        var fixture = new ProcessorFixture(("burn", (store, _) =>
         {
             store.Put("a", "burnt");
             store.Delete("b");
             store.Put("c", "burnt");
             throw new InvalidOperationException("secret of this machine");
         }));
-        rig.Put("a", "1");
-        rig.Put("b", "2");
-        var before = rig.Digest();
+        fixture.Put("a", "1");
+        fixture.Put("b", "2");
+        var before = fixture.Digest();
 
-        var result = rig.Run("burn");
+        var result = fixture.Run("burn");
 
         (result.Code, result.Revision).ShouldBe((Failed, 3));
         result.Error!.ShouldContain("'burn' failed");
         result.Error!.ShouldNotContain("secret");
-        rig.Digest().ShouldBe(before);
-        var failure = rig.Failures.ShouldHaveSingleItem();
+        fixture.Digest().ShouldBe(before);
+        var failure = fixture.Failures.ShouldHaveSingleItem();
         (failure.Name, failure.Index, failure.Cause.Message).ShouldBe(("burn", 3, "secret of this machine"));
-        rig.Put("a", "goes on");
-        (rig.Value("a"), rig.Value("b"), rig.Value("c")).ShouldBe(("goes on", "2", null));
+        fixture.Put("a", "goes on");
+        (fixture.Value("a"), fixture.Value("b"), fixture.Value("c")).ShouldBe(("goes on", "2", null));
     }
 
     [Fact]
     public void A_refusal_by_a_handler_reaches_the_caller_and_discards_the_changes()
     {
-        var rig = new ProcessorRig(("pay", (store, _) =>
+        var fixture = new ProcessorFixture(("pay", (store, _) =>
         {
             store.Put("paid", "yes");
             throw new ProcessorException("not enough money" + new string('!', 2000));
         }));
 
-        var result = rig.Run("pay");
+        var result = fixture.Run("pay");
 
         result.Code.ShouldBe(Failed);
         result.Error!.ShouldStartWith("actorquorum: the processor 'pay' refused: not enough money!");
         result.Error!.Length.ShouldBeLessThan(1100);
-        rig.Find("paid").ShouldBeNull();
-        rig.Failures.ShouldBeEmpty();
+        fixture.Find("paid").ShouldBeNull();
+        fixture.Failures.ShouldBeEmpty();
     }
 
     [Fact]
@@ -157,7 +157,7 @@ public sealed class ProcessorTests
             while (true) store.Get("k");
         }
 
-        var rig = new ProcessorRig(
+        var fixture = new ProcessorFixture(
             ("reads", (store, _) => Swallow(() =>
             {
                 store.Put("k", "v");
@@ -189,11 +189,11 @@ public sealed class ProcessorTests
                 store.Put("k", "v");
                 return new byte[ProcessorTransaction.ResultLimitBytes + 1];
             }));
-        var before = rig.Digest();
+        var before = fixture.Digest();
 
         string[] errors = [.. new[] { "reads", "writes", "ranges", "wraps", "answers" }.Select(name =>
         {
-            var result = rig.Run(name);
+            var result = fixture.Run(name);
             result.Code.ShouldBe(Failed);
             result.Payload.Length.ShouldBe(0);
             return result.Error!;
@@ -204,8 +204,8 @@ public sealed class ProcessorTests
         errors[2].ShouldContain("more than 100000 reads and writes");
         errors[3].ShouldContain("more than 100000 reads and writes");
         errors[4].ShouldContain("a result over 1 MiB");
-        rig.Failures.ShouldBeEmpty();
-        rig.Digest().ShouldBe(before);
+        fixture.Failures.ShouldBeEmpty();
+        fixture.Digest().ShouldBe(before);
     }
 
     [Fact]
@@ -214,20 +214,20 @@ public sealed class ProcessorTests
         ProcessorTransaction? captured = null;
         var value = "mutable"u8.ToArray();
         var answer = "mutable"u8.ToArray();
-        var rig = new ProcessorRig(("keep", (store, _) =>
+        var fixture = new ProcessorFixture(("keep", (store, _) =>
         {
             captured = store;
             store.Put("k", value);
             return answer;
         }));
 
-        var result = rig.Run("keep");
+        var result = fixture.Run("keep");
         value[0] = (byte)'X';
         answer[0] = (byte)'X';
 
         Should.Throw<InvalidOperationException>(() => captured!.Put("k", "later"));
         Should.Throw<InvalidOperationException>(() => captured!.Get("k"));
-        rig.Value("k").ShouldBe("mutable");
+        fixture.Value("k").ShouldBe("mutable");
         new Bytes(result.Payload).ToString().ShouldBe("mutable");
     }
 
@@ -235,7 +235,7 @@ public sealed class ProcessorTests
     public void Only_the_thread_of_the_handler_can_use_the_transaction()
     {
         Exception? exception = null;
-        var rig = new ProcessorRig(("share", (store, _) =>
+        var fixture = new ProcessorFixture(("share", (store, _) =>
         {
             var other = new Thread(() => exception = Record.Exception(() => store.Put("k", "v")));
             other.Start();
@@ -243,29 +243,29 @@ public sealed class ProcessorTests
             return default;
         }));
 
-        rig.Run("share").Code.ShouldBe(0);
+        fixture.Run("share").Code.ShouldBe(0);
 
         exception.ShouldBeOfType<InvalidOperationException>();
-        rig.Find("k").ShouldBeNull();
+        fixture.Find("k").ShouldBeNull();
     }
 
     [Fact]
     public void An_empty_key_is_an_error_in_the_handler()
     {
-        var rig = new ProcessorRig(("empty", (store, _) =>
+        var fixture = new ProcessorFixture(("empty", (store, _) =>
         {
             store.Put(default, "v");
             return default;
         }));
 
-        rig.Run("empty").Code.ShouldBe(Failed);
-        rig.Failures.ShouldHaveSingleItem().Cause.ShouldBeOfType<ArgumentException>();
+        fixture.Run("empty").Code.ShouldBe(Failed);
+        fixture.Failures.ShouldHaveSingleItem().Cause.ShouldBeOfType<ArgumentException>();
     }
 
     [Fact]
     public void The_processor_of_a_command_can_be_read_before_it_is_logged()
     {
-        var store = new ProcessorRig(("known", (_, _) => default)).Store;
+        var store = new ProcessorFixture(("known", (_, _) => default)).Store;
 
         store.Commands.Validate(ProcessFields.Encode("known", default), out var known).ShouldBeNull();
         store.Commands.Validate(ProcessFields.Encode("unknown", default), out var unknown).ShouldBeNull();
@@ -276,7 +276,7 @@ public sealed class ProcessorTests
 
     [Fact]
     public void The_processors_of_a_node_are_sorted_by_name() =>
-        new ProcessorRig(("b", Nothing), ("a", Nothing), ("B", Nothing)).Store.Processors.ShouldBe(["B", "a", "b"]);
+        new ProcessorFixture(("b", Nothing), ("a", Nothing), ("B", Nothing)).Store.Processors.ShouldBe(["B", "a", "b"]);
 
     [Fact]
     public void The_number_of_processors_is_limited()
@@ -293,27 +293,27 @@ public sealed class ProcessorTests
     public void A_handler_that_sends_a_request_fails_immediately_and_the_next_one_can_run()
     {
         Exception? exception = null;
-        var rig = new ProcessorRig(("ask", (store, _) =>
+        var fixture = new ProcessorFixture(("ask", (store, _) =>
         {
             store.Put("k", "v");
-            exception = Record.Exception(ProcessorRun.ThrowIfInHandler);
-            ProcessorRun.ThrowIfInHandler();
+            exception = Record.Exception(ProcessorExecution.ThrowIfInHandler);
+            ProcessorExecution.ThrowIfInHandler();
             return default;
         }));
 
-        rig.Run("ask").Code.ShouldBe(Failed);
+        fixture.Run("ask").Code.ShouldBe(Failed);
 
         exception.ShouldBeOfType<InvalidOperationException>().Message.ShouldContain("A processor cannot send requests");
-        rig.Find("k").ShouldBeNull();
-        ProcessorRun.ThrowIfInHandler();
+        fixture.Find("k").ShouldBeNull();
+        ProcessorExecution.ThrowIfInHandler();
     }
 
     [Fact]
     public void A_log_entry_for_a_missing_processor_stops_the_node()
     {
-        var rig = new ProcessorRig(("known", (_, _) => default));
+        var fixture = new ProcessorFixture(("known", (_, _) => default));
 
-        var error = Should.Throw<MissingProcessorException>(() => rig.Run("of-another-build"));
+        var error = Should.Throw<MissingProcessorException>(() => fixture.Run("of-another-build"));
 
         error.Message.ShouldContain("entry 1 of the log needs the processor 'of-another-build'");
     }
@@ -328,7 +328,7 @@ public sealed class ProcessorTests
     {
         ProcessorNames.Validate(name)!.ShouldContain("A processor's name must have 1 to 64");
         Should.Throw<ArgumentException>(() => new QuorumBuilder().AddProcessor(name, (_, _) => default));
-        new ProcessorRig().Run(name).Code.ShouldBe(3);
+        new ProcessorFixture().Run(name).Code.ShouldBe(3);
     }
 
     [Fact]
@@ -342,10 +342,10 @@ public sealed class ProcessorTests
     [Fact]
     public void A_damaged_command_returns_an_error_instead_of_throwing()
     {
-        var rig = new ProcessorRig(("a", (_, _) => default));
+        var fixture = new ProcessorFixture(("a", (_, _) => default));
         byte[][] commands = [[1, 6], [1, 6, 0x0A], [1, 6, 0x0A, 200], [1, 6, 0x12, 1, 1], [1, 6, 0xFF, 0xFF]];
 
-        var results = Array.ConvertAll(commands, bytes => rig.Apply(bytes));
+        var results = Array.ConvertAll(commands, bytes => fixture.Apply(bytes));
 
         // The two commands that are valid messages lack a name.
         results.Select(result => result.Code).ShouldBe([3, 13, 13, 3, 13]);

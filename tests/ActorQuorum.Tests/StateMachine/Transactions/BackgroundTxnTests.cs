@@ -11,7 +11,7 @@ namespace ActorQuorum.Tests.StateMachine.Transactions;
 public sealed class BackgroundTxnTests
 {
     private const int KeyCount = 5000;
-    private readonly KeyValueStore _store = new(answerLimitBytes: 1000);
+    private readonly KeyValueStore _store = new(responseLimitBytes: 1000);
 
     public BackgroundTxnTests()
     {
@@ -45,7 +45,7 @@ public sealed class BackgroundTxnTests
         var before = Digest;
         Begin(Do(Put("a"), Get("k", "l"))).Invoke();
 
-        _store.Continue().ShouldBe(Refusal.AnswerTooLarge.At(KeyCount + 1));
+        _store.Continue().ShouldBe(Rejection.ResponseTooLarge.At(KeyCount + 1));
         Digest.ShouldBe(before);
     }
 

@@ -90,7 +90,7 @@ public sealed class RequestCostTests
         IsExcessive(Do([.. puts, .. ranges])).ShouldBeTrue();
     }
 
-    private bool IsExcessive(TxnRequest txn) => _store.View.RefuseIfExcessive(Command.Encode(CommandKind.Txn, txn)) is not null;
+    private bool IsExcessive(TxnRequest txn) => _store.View.RejectIfExcessive(Command.Encode(CommandKind.Txn, txn)) is not null;
 
     private static ReadOnlyMemory<byte> ReadAllKeys(string options)
     {

@@ -64,8 +64,8 @@ public sealed class TxnMemoryTests
         var result = Apply(store, command, isAwaited: true);
 
         answerBytes.ShouldBeGreaterThan(command.Length);
-        result.ShouldBe(Refusal.AnswerLost.At(2));
-        memory.TakenBytes.ShouldBe(0);
+        result.ShouldBe(Rejection.ResponseLost.At(2));
+        memory.ReservedBytes.ShouldBe(0);
     }
 
     [Fact]

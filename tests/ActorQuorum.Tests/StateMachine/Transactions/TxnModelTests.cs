@@ -56,7 +56,7 @@ public sealed class TxnModelTests
         var rolledBack = 0;
         Prop.ForAll(Gen.ArrayOf(TxnScripts.Txn, 80).ToArbitrary(), script =>
         {
-            var store = new KeyValueStore(answerLimitBytes: 60);
+            var store = new KeyValueStore(responseLimitBytes: 60);
             var unbounded = new KeyValueStore();
             foreach (var txn in script)
             {
@@ -64,9 +64,9 @@ public sealed class TxnModelTests
                 var view = store.View;
                 var before = ContentDigest.Compute(view);
                 var result = store.Apply(1, command);
-                if (result.Code == Refusal.AnswerTooLarge.Code)
+                if (result.Code == Rejection.ResponseTooLarge.Code)
                 {
-                    result.ShouldBe(Refusal.AnswerTooLarge.At(view.Revision));
+                    result.ShouldBe(Rejection.ResponseTooLarge.At(view.Revision));
                     rolledBack++;
                 }
                 else
@@ -100,7 +100,7 @@ public sealed class TxnModelTests
         int valid = 0, invalid = 0;
         Prop.ForAll(damaged.ToArbitrary(), message =>
         {
-            var isMessage = TxnFields.Read(message, out _) != Refusal.MalformedMessage;
+            var isMessage = TxnFields.Read(message, out _) != Rejection.MalformedMessage;
             isMessage.ShouldBe(Parses(message), Convert.ToHexString(message));
             (valid, invalid) = isMessage ? (valid + 1, invalid) : (valid, invalid + 1);
         }).Check(FixedCases.From(firstSeed).WithMaxTest(5000));

@@ -185,7 +185,7 @@ public sealed class TxnRefusalTests
     [InlineData("1204220212FF")]
     [InlineData("1A0422021201")]
     public void Bytes_that_are_not_a_transaction_are_refused(string message) =>
-        _store.Apply(1, (byte[])[1, 4, .. Convert.FromHexString(message)]).ShouldBe(Refusal.MalformedMessage.At(1));
+        _store.Apply(1, (byte[])[1, 4, .. Convert.FromHexString(message)]).ShouldBe(Rejection.MalformedMessage.At(1));
 
     private static RequestOp PutKeepingValue(string key) => new() { RequestPut = new PutRequest { Key = Bytes(key), IgnoreValue = true } };
 

@@ -197,7 +197,7 @@ public sealed class TxnTests
     {
         foreach (var txn in new[] { Do(Put("a")), Txn([], [], Put("a")), Do(Nested([], [], Delete("a"))) })
         {
-            _store.View.Query(Command.Encode(CommandKind.Txn, txn)).ShouldBe(Refusal.UnknownCommand.At(1));
+            _store.View.Query(Command.Encode(CommandKind.Txn, txn)).ShouldBe(Rejection.UnknownCommand.At(1));
         }
     }
 

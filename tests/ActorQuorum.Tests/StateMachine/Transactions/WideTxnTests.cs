@@ -18,13 +18,13 @@ public sealed class WideTxnTests
     [Fact]
     public void Only_a_marked_command_exceeds_the_old_limit_and_it_leaves_the_event_loop()
     {
-        var rig = IndexRig.Create();
+        var fixture = IndexFixture.Create();
 
-        rig.Apply(Command.Encode(CommandKind.Txn, s_puts))!.Error.ShouldBe(Refusal.TooManyOperations.Error);
+        fixture.Apply(Command.Encode(CommandKind.Txn, s_puts))!.Error.ShouldBe(Rejection.TooManyOperations.Error);
         CommandSet.Current.GetLevel(Mark(s_puts)).ShouldBe(FeatureLevel.WideTxns);
         TxnFields.Read(Mark(s_puts)[Command.PrefixBytes..], out var fields).ShouldBeNull();
-        RequestCost.IsExpensiveWrite(fields, rig.Store.View.Keys).ShouldBeTrue();
-        (rig.Apply(Mark(s_puts))!.Revision, rig.Store.View.Keys.Live).ShouldBe((2, 5000));
+        RequestCost.IsExpensiveWrite(fields, fixture.Store.View.Keys).ShouldBeTrue();
+        (fixture.Apply(Mark(s_puts))!.Revision, fixture.Store.View.Keys.Live).ShouldBe((2, 5000));
     }
 
     [Theory]
@@ -36,7 +36,7 @@ public sealed class WideTxnTests
         TxnRequest txn = new();
         for (var i = 0; i < depth; i++) txn = new() { Success = { Enumerable.Repeat(new RequestOp { RequestTxn = txn }, width) } };
 
-        IndexRig.Create().Apply(Mark(txn))!.Error.ShouldBe(Refusal.TooManyOperations.Error);
+        IndexFixture.Create().Apply(Mark(txn))!.Error.ShouldBe(Rejection.TooManyOperations.Error);
     }
 
     [Fact]
@@ -51,5 +51,5 @@ public sealed class WideTxnTests
     }
 
     private static ReadOnlyMemory<byte> Mark(TxnRequest txn) =>
-        Command.Encode(CommandKind.Txn, [.. TxnFields.WideMark, .. txn.ToByteArray()], Caller.Process);
+        Command.Encode(CommandKind.Txn, [.. TxnFields.WidePrefix, .. txn.ToByteArray()], Caller.Process);
 }

@@ -23,8 +23,8 @@ internal sealed class AppliedOnce(CommittedIsDurable committed, CoverageCounts c
     public bool IsCommitted(ReadOnlyMemory<byte> command)
     {
         for (; _readCount < committed.Entries.Count; _readCount++)
-            if (committed.Entries[_readCount].Entry is { Kind: EntryKind.Command } entry && GetId(entry.Payload) is { } each)
-                _committed.Add(each);
+            if (committed.Entries[_readCount].Entry is { Kind: EntryKind.Command } entry && GetId(entry.Payload) is { } writeId)
+                _committed.Add(writeId);
         return GetId(command) is { } id && _committed.Contains(id);
     }
 
@@ -39,7 +39,7 @@ internal sealed class AppliedOnce(CommittedIsDurable committed, CoverageCounts c
             return;
         }
 
-        coverage.RepeatedWrites++;
+        coverage.DuplicateWrites++;
         var isSame = result.Revision == first.Result.Revision && result.Payload.Span.SequenceEqual(first.Result.Payload.Span);
         Require(!hasChanged && (isSame || isExpired), $"the write at {first.Index} is applied again at {entry.Index}");
     }

@@ -52,15 +52,15 @@ internal sealed class CommittedChanges(CommittedIsDurable committed, AppliedOnce
         // Each command of a batch has its own revision.
         if (PutBatch.Is(entry.Payload.Span) || OutcomeParts.Is(entry.Payload.Span))
             for (var revision = before + 1; revision < _store.Revision; revision++)
-                Compare(revision, _store.View.Keys.Scan(s_all, revision));
-        Compare(_store.Revision, _store.View.Keys.Scan(s_all));
+                RecordDifferences(revision, _store.View.Keys.Scan(s_all, revision));
+        RecordDifferences(_store.Revision, _store.View.Keys.Scan(s_all));
     }
 
-    private void Compare(long revision, LiveKeys keys)
+    private void RecordDifferences(long revision, LiveKeys keys)
     {
         var content = new SortedDictionary<string, (long, string)>(StringComparer.Ordinal);
         foreach (var slot in keys)
-            if (!Horizon.IsJournal(slot.Key) && slot.Key.Length <= MaxWatchedKeyBytes)
+            if (!CompactionWatermark.IsJournal(slot.Key) && slot.Key.Length <= MaxWatchedKeyBytes)
                 content.Add(ToText(slot.Key), (slot.Newest.ModRevision, ToText(slot.Newest.Value.Span)));
         foreach (var key in _content.Keys.Union(content.Keys).Order(StringComparer.Ordinal))
         {

@@ -20,7 +20,7 @@ internal sealed class LeaseDecisionsStayInTheirTerm(CoverageCounts coverage) : C
         if (core.Role != Role.Leader) return;
         if (!_leaderships.TryGetValue(node.Number, out var leadership) || leadership.Term != core.Term)
             _leaderships[node.Number] = leadership = new(core.Term, now);
-        if (input is not Propose { RequestId: < 0 } propose || ReadTimes(propose.Payload) is not { } times) return;
+        if (input is not Propose { RequestId: < 0 } propose || ReadRemainingTtls(propose.Payload) is not { } times) return;
         if (core.Log.LastIndex == core.Log.BaseIndex || !node.GetEntry(core.Log.LastIndex).Payload.Equals(propose.Payload))
         {
             if (propose.OnlyInTerm != core.Term) coverage.StaleLeaseDecisions++;
@@ -30,18 +30,18 @@ internal sealed class LeaseDecisionsStayInTheirTerm(CoverageCounts coverage) : C
         foreach (var (id, remainingMilliseconds) in times)
         {
             if (node.View.Keys.Leases.Find(id) is not { } lease) continue;
-            var given = lease.RemainingMilliseconds > 0 ? lease.RemainingMilliseconds : lease.TtlMilliseconds;
+            var initialMilliseconds = lease.RemainingMilliseconds > 0 ? lease.RemainingMilliseconds : lease.TtlMilliseconds;
             var elapsed = (now - leadership.Since).TotalMilliseconds;
             Require(
-                remainingMilliseconds + elapsed >= given,
-                $"{node.Name} leaves lease {id} {remainingMilliseconds} of {given} ms, but has led term {core.Term} for {elapsed:F0} ms");
+                remainingMilliseconds + elapsed >= initialMilliseconds,
+                $"{node.Name} leaves lease {id} {remainingMilliseconds} of {initialMilliseconds} ms, but has led term {core.Term} for {elapsed:F0} ms");
         }
     }
 
     /// <summary>
     /// Returns the remaining TTL that a command assigns to each lease (zero for an expiry), or null if the command does not shorten leases.
     /// </summary>
-    private static IEnumerable<LeaseTime>? ReadTimes(ReadOnlyMemory<byte> payload) =>
+    private static IEnumerable<LeaseTime>? ReadRemainingTtls(ReadOnlyMemory<byte> payload) =>
         !Command.TryDecode(payload, out var kind, out var request) ? null
         : kind == CommandKind.LeasesExpired && LeaseRequests.TryReadExpired(request, out var ids) ? ids.Select(id => new LeaseTime(id, 0))
         : kind == CommandKind.LeaseTimes && LeaseRequests.TryReadTimes(request, out var times)

@@ -16,7 +16,7 @@ internal sealed class LeasesLastTheirTtl(CommittedIsDurable committed, Simulatio
     public const long MaxDriftPerMillion = 50_000;
 
     private const long Million = 1_000_000;
-    private readonly Dictionary<long, TimeSpan> _lastsUntil = [];
+    private readonly Dictionary<long, TimeSpan> _validUntil = [];
     private readonly Dictionary<long, TimeSpan> _expiredAt = [];
     private readonly Dictionary<long, TimeSpan> _revokedAt = [];
     private readonly Dictionary<long, TimeSpan> _arrivedAt = [];
@@ -26,9 +26,9 @@ internal sealed class LeasesLastTheirTtl(CommittedIsDurable committed, Simulatio
     public TimeSpan RecordRenewal(long id, TimeSpan sentAt, long ttlSeconds)
     {
         var until = sentAt + (TimeSpan.FromSeconds(ttlSeconds) * Million / (Million + MaxDriftPerMillion));
-        if (until > _lastsUntil.GetValueOrDefault(id)) _lastsUntil[id] = until;
+        if (until > _validUntil.GetValueOrDefault(id)) _validUntil[id] = until;
         if (_expiredAt.TryGetValue(id, out var expiredAt)) Check(id, expiredAt);
-        return _lastsUntil[id];
+        return _validUntil[id];
     }
 
     /// <summary>Records the time at which an application's keep-alive reached a node. Other requests are ignored.</summary>
@@ -77,7 +77,7 @@ internal sealed class LeasesLastTheirTtl(CommittedIsDurable committed, Simulatio
 
     private void Check(long id, TimeSpan expiredAt)
     {
-        var until = _lastsUntil.GetValueOrDefault(id);
+        var until = _validUntil.GetValueOrDefault(id);
         Require(
             expiredAt >= until,
             $"lease {id} expired at {expiredAt.TotalSeconds:F3} s, but a client can rely on it until {until.TotalSeconds:F3} s");

@@ -75,7 +75,7 @@ internal sealed class ReadsConfirmedByMajority : ClusterInvariant
 
     private sealed class Leadership(long term)
     {
-        private readonly Dictionary<(MemberId Member, ulong Incarnation), (bool CanVote, long Round)> _answers = [];
+        private readonly Dictionary<(MemberId Member, ulong Incarnation), (bool CanVote, long Round)> _replies = [];
 
         public long Term => term;
 
@@ -92,11 +92,11 @@ internal sealed class ReadsConfirmedByMajority : ClusterInvariant
         /// </summary>
         public void RecordReply(RaftMessage reply, bool canVote, long round)
         {
-            var last = _answers.GetValueOrDefault((reply.From, reply.Incarnation));
-            _answers[(reply.From, reply.Incarnation)] = (last.CanVote || canVote, Math.Max(last.Round, round));
+            var last = _replies.GetValueOrDefault((reply.From, reply.Incarnation));
+            _replies[(reply.From, reply.Incarnation)] = (last.CanVote || canVote, Math.Max(last.Round, round));
         }
 
         public bool HasConfirmed(MemberId member, ulong incarnation, long round) =>
-            _answers.TryGetValue((member, incarnation), out var last) && last.CanVote && last.Round >= round;
+            _replies.TryGetValue((member, incarnation), out var last) && last.CanVote && last.Round >= round;
     }
 }

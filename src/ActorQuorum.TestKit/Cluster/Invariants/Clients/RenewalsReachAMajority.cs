@@ -14,11 +14,11 @@ namespace ActorQuorum.TestKit.Cluster.Invariants.Clients;
 /// </remarks>
 internal sealed class RenewalsReachAMajority(IReadOnlyList<SimulatedNode> nodes, Simulation simulation) : ClusterInvariant
 {
-    private readonly Dictionary<(MemberId From, MemberId To), TimeSpan> _spokeAt = [];
+    private readonly Dictionary<(MemberId From, MemberId To), TimeSpan> _lastDeliveredSendTime = [];
 
     public void OnDelivered((MemberId From, MemberId To) link, TimeSpan sentAt)
     {
-        if (sentAt > _spokeAt.GetValueOrDefault(link)) _spokeAt[link] = sentAt;
+        if (sentAt > _lastDeliveredSendTime.GetValueOrDefault(link)) _lastDeliveredSendTime[link] = sentAt;
     }
 
     /// <summary>Call this when a keep-alive is sent to a node. Returns the check to run when the keep-alive is acknowledged.</summary>
@@ -27,13 +27,13 @@ internal sealed class RenewalsReachAMajority(IReadOnlyList<SimulatedNode> nodes,
         var sentAt = simulation.Now;
         var before = ListMemberships();
         return () => Require(
-            before.Concat(ListMemberships()).Any(members => nodes.Any(leader => HasHeardMajority(leader.Id, members))),
+            before.Concat(ListMemberships()).Any(members => nodes.Any(leader => HasHeardFromMajority(leader.Id, members))),
             $"{receiver.Name} acknowledges a renewal from {sentAt.TotalSeconds:F3} s, but no node has heard from a majority since");
 
-        bool HasHeardMajority(MemberId leader, Membership members) =>
-            HasSpoken(leader, receiver.Id) && Majority.IsReached(members, id => HasSpoken(id, leader));
+        bool HasHeardFromMajority(MemberId leader, Membership members) =>
+            HasDeliveredSince(leader, receiver.Id) && Majority.IsReached(members, id => HasDeliveredSince(id, leader));
 
-        bool HasSpoken(MemberId from, MemberId to) => from == to || _spokeAt.GetValueOrDefault((from, to)) >= sentAt;
+        bool HasDeliveredSince(MemberId from, MemberId to) => from == to || _lastDeliveredSendTime.GetValueOrDefault((from, to)) >= sentAt;
     }
 
     private List<Membership> ListMemberships() => [.. nodes.Where(node => node.IsRunning).Select(node => node.Core.Membership)];

@@ -15,8 +15,8 @@ internal sealed class RequestNumbersAreNotReused : ClusterInvariant
     {
         if (message is Forward forward) Check(node, forward.RequestId);
         else if (message is RequestBatch batch)
-            foreach (var each in batch.Forwards)
-                Check(node, each.RequestId);
+            foreach (var batched in batch.Forwards)
+                Check(node, batched.RequestId);
     }
 
     public override void Crashed(SimulatedNode node)

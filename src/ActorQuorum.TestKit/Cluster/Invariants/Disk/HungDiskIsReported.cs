@@ -11,7 +11,7 @@ internal sealed class HungDiskIsReported(CoverageCounts coverage) : ClusterInvar
 {
     private const int MaxTimeouts = 6;
 
-    private readonly Dictionary<int, Wait> _waits = [];
+    private readonly Dictionary<int, PendingWrites> _waits = [];
 
     public override void Handled(SimulatedNode node, TimeSpan now, RaftInput input)
     {
@@ -19,9 +19,9 @@ internal sealed class HungDiskIsReported(CoverageCounts coverage) : ClusterInvar
         if (input is Persisted persisted)
         {
             if (wait.Duration > node.ElectionTimeout * MaxTimeouts) coverage.HungDisks++;
-            (wait.Answered, wait.Duration, wait.LastTick) = (persisted.Sequence, TimeSpan.Zero, null);
+            (wait.CompletedSequence, wait.Duration, wait.LastTick) = (persisted.Sequence, TimeSpan.Zero, null);
         }
-        else if (wait.Requested > wait.Answered)
+        else if (wait.RequestedSequence > wait.CompletedSequence)
         {
             if (now - wait.LastTick is { } gap && gap <= node.ElectionTimeout / 2) wait.Duration += gap;
             wait.LastTick = now;
@@ -34,16 +34,16 @@ internal sealed class HungDiskIsReported(CoverageCounts coverage) : ClusterInvar
     {
         if (effects.Persist is not { } persist) return;
         if (!_waits.TryGetValue(node.Number, out var wait)) _waits[node.Number] = wait = new();
-        wait.Requested = persist.Sequence;
+        wait.RequestedSequence = persist.Sequence;
     }
 
     public override void Crashed(SimulatedNode node) => _waits.Remove(node.Number);
 
-    private sealed class Wait
+    private sealed class PendingWrites
     {
-        public long Requested { get; set; }
+        public long RequestedSequence { get; set; }
 
-        public long Answered { get; set; }
+        public long CompletedSequence { get; set; }
 
         public TimeSpan Duration { get; set; }
 

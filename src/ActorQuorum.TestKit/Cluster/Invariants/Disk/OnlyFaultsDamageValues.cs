@@ -9,23 +9,23 @@ namespace ActorQuorum.TestKit.Cluster.Invariants.Disk;
 /// </summary>
 internal sealed class OnlyFaultsDamageValues(ValueCounts coverage) : ClusterInvariant
 {
-    private readonly Dictionary<int, (long Healed, bool LacksRoom)> _before = [];
+    private readonly Dictionary<int, (long Healed, bool LacksRoom)> _lastSeen = [];
 
     public void Check(SimulatedNode node)
     {
         if (node.Values.Store is not { } store) return;
-        var ((found, healed), before) = (store.Damaged.Totals, _before.GetValueOrDefault(node.Number));
-        if (found > 0 && !node.Values.WasDamaged) Require(false, $"{node.Name} has found a damaged value, but no fault has damaged one");
-        if (node.Actors!.Replica.IsIndexDamaged && !node.Values.WasDamaged) Require(false, $"{node.Name} has a damaged index file");
-        if (before == (healed, store.New.LacksRoom)) return;
-        coverage.Healed += healed - before.Healed;
-        if (store.New.LacksRoom && !before.LacksRoom) coverage.FullDisks++;
-        _before[node.Number] = (healed, store.New.LacksRoom);
+        var ((found, repaired), before) = (store.RepairQueue.Totals, _lastSeen.GetValueOrDefault(node.Number));
+        if (found > 0 && !node.Values.WasCorrupted) Require(false, $"{node.Name} has found a damaged value, but no fault has damaged one");
+        if (node.Actors!.Replica.IsIndexCorrupt && !node.Values.WasCorrupted) Require(false, $"{node.Name} has a damaged index file");
+        if (before == (repaired, store.WriteBuffer.IsDiskFull)) return;
+        coverage.Repaired += repaired - before.Healed;
+        if (store.WriteBuffer.IsDiskFull && !before.LacksRoom) coverage.FullDisks++;
+        _lastSeen[node.Number] = (repaired, store.WriteBuffer.IsDiskFull);
     }
 
     public override void Crashed(SimulatedNode node)
     {
-        _before.Remove(node.Number);
+        _lastSeen.Remove(node.Number);
         if (node.Failure?.Message.Contains(ValueFiles.Suffix, StringComparison.Ordinal) == true) coverage.FailedFlushes++;
     }
 }

@@ -10,18 +10,18 @@ namespace ActorQuorum.TestKit.Cluster.Invariants.Disk;
 /// </summary>
 internal sealed class ReadFilesStay : ClusterInvariant
 {
-    private readonly Dictionary<int, Watched> _nodes = [];
+    private readonly Dictionary<int, TrackedNode> _nodes = [];
 
     public void Check(SimulatedNode node)
     {
-        if (!_nodes.TryGetValue(node.Number, out var watched)) _nodes[node.Number] = watched = new();
-        if (node.Snapshot is { } newest) watched.Snapshots[newest.Path] = newest;
-        if (watched.DiskSteps == node.Disk.Steps) return;
-        watched.DiskSteps = node.Disk.Steps;
-        foreach (var snapshot in watched.Snapshots.Values)
+        if (!_nodes.TryGetValue(node.Number, out var tracked)) _nodes[node.Number] = tracked = new();
+        if (node.Snapshot is { } newest) tracked.Snapshots[newest.Path] = newest;
+        if (tracked.DiskSteps == node.Disk.Steps) return;
+        tracked.DiskSteps = node.Disk.Steps;
+        foreach (var snapshot in tracked.Snapshots.Values)
         {
             if (node.Disk.IsOpen(snapshot.Path)) Check(node, snapshot);
-            else if (snapshot.Path != node.Snapshot?.Path) watched.Snapshots.Remove(snapshot.Path);
+            else if (snapshot.Path != node.Snapshot?.Path) tracked.Snapshots.Remove(snapshot.Path);
         }
     }
 
@@ -35,12 +35,12 @@ internal sealed class ReadFilesStay : ClusterInvariant
         var existing = node.Disk.FilesUnder(node.ValueDirectory).Select(file => file.Path).ToHashSet();
         foreach (var number in references.Files)
         {
-            if (!existing.Contains(store.Files.GetPath(number)) && !node.Values.WasDamagedAt(ValueFiles.ToLocation(number, 0)))
+            if (!existing.Contains(store.Files.GetPath(number)) && !node.Values.WasCorruptedAt(ValueFiles.ToLocation(number, 0)))
                 Require(false, $"{node.Name} has deleted {store.Files.GetPath(number)} while {snapshot.Path} is being read");
         }
     }
 
-    private sealed class Watched
+    private sealed class TrackedNode
     {
         public Dictionary<string, SnapshotFile> Snapshots { get; } = [];
 

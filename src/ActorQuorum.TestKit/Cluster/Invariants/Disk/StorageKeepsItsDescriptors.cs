@@ -13,8 +13,8 @@ internal static class StorageKeepsItsDescriptors
 
     public static void Check(SimulatedNode node)
     {
-        var account = node.Disk.Descriptors;
-        var (open, reserved) = (account.Count(), account.MaxValueFiles + DescriptorAccount.StorageFiles);
+        var budget = node.Disk.Descriptors;
+        var (open, reserved) = (budget.Count(), budget.MaxValueFiles + FileDescriptorBudget.StorageFiles);
         if (open <= reserved) return;
         throw new GuaranteeViolationException(
             nameof(StorageKeepsItsDescriptors), $"{node.Name} has {open} open files, but reserved {reserved}");

@@ -11,16 +11,16 @@ internal static class TrimmedLogRecovers
 {
     public static void Check(SimulatedNode node, ulong clusterId, Action trim)
     {
-        var wasDamaged = FindDamage(node, clusterId) is not null;
+        var wasCorrupt = FindRecoveryError(node, clusterId) is not null;
         trim();
-        if (!wasDamaged && FindDamage(node, clusterId) is { } damage)
-            throw new GuaranteeViolationException(nameof(TrimmedLogRecovers), $"{node.Name} could not restart now: {damage}");
+        if (!wasCorrupt && FindRecoveryError(node, clusterId) is { } error)
+            throw new GuaranteeViolationException(nameof(TrimmedLogRecovers), $"{node.Name} could not restart now: {error}");
     }
 
     /// <summary>
     /// Runs recovery on a copy of the log, so that the simulation is unaffected. Returns the error message, or null on success.
     /// </summary>
-    private static string? FindDamage(SimulatedNode node, ulong clusterId)
+    private static string? FindRecoveryError(SimulatedNode node, ulong clusterId)
     {
         var files = node.Disk.FilesUnder(node.LogDirectory).ToDictionary(file => file.Path, file => node.Disk.Bytes(file.Path));
         var options = new WriteAheadLogOptions { ClusterId = clusterId, Member = node.Id, Incarnation = node.Incarnation };
@@ -29,9 +29,9 @@ internal static class TrimmedLogRecovers
             if (files.Count > 0) WriteAheadLog.Open(SimulatedDisk.Restore(0, files), node.LogDirectory, options, out _).Dispose();
             return null;
         }
-        catch (IOException damage)
+        catch (IOException error)
         {
-            return damage.Message;
+            return error.Message;
         }
     }
 }

@@ -23,33 +23,33 @@ internal sealed class BestMemberLeads(SimulatedCluster cluster, Func<string, int
     /// </summary>
     private const int StableTimeouts = 20;
 
-    private static readonly ReadOnlyMemory<byte> s_noChange = Command.Encode(CommandKind.Txn, new TxnRequest());
+    private static readonly ReadOnlyMemory<byte> s_noOpCommand = Command.Encode(CommandKind.Txn, new TxnRequest());
 
     /// <summary>
     /// The highest priority among the voters. Members that are low on disk space are excluded, because they do not request the leadership.
     /// </summary>
-    private int Highest => cluster.Members
+    private int HighestPriority => cluster.Members
         .Where(node => cluster.Voters.Contains(node.Name) && node.Actors!.View.DiskSpace == DiskSpace.Enough)
         .Select(node => priorityOf(node.Name)).DefaultIfEmpty().Max();
 
-    private bool IsLedByBest => cluster.Leader is { } leader && priorityOf(leader.Name) >= Highest;
+    private bool IsLedByBest => cluster.Leader is { } leader && priorityOf(leader.Name) >= HighestPriority;
 
     public void Require()
     {
         for (var deadline = cluster.Now + TimeSpan.FromSeconds(WithinSeconds); !IsLedByBest; cluster.RunFor(TimeSpan.FromSeconds(1)))
         {
-            if (cluster.Now > deadline) throw Violation($"no voter with priority {Highest} leads after {WithinSeconds} s");
+            if (cluster.Now > deadline) throw Violation($"no voter with priority {HighestPriority} leads after {WithinSeconds} s");
 
             // The clients have stopped, so send a no-op write: a node notices that its slow disk has recovered only when a write is fast.
             if (cluster.Leader is { } writer && cluster.Members.Any(node => node.Core.SlowDisk is not null))
-                cluster.Send(writer, RequestKind.Command, Consistency.Linearizable, s_noChange);
+                cluster.Send(writer, RequestKind.Command, Consistency.Linearizable, s_noOpCommand);
         }
 
         var leader = cluster.RunUntilLeader();
         var term = leader.Term;
 
         // Also wait out the hold period, during which a leader keeps a transferred leadership regardless of priorities.
-        cluster.RunFor(LeaderFitness.HandOverHold + (leader.ElectionTimeout * StableTimeouts));
+        cluster.RunFor(LeaderEligibility.HandOverHold + (leader.ElectionTimeout * StableTimeouts));
         if (cluster.Leader?.Term != term) throw Violation($"{leader.Name} has the highest priority, but has lost the leadership");
     }
 

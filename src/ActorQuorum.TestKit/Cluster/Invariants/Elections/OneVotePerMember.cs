@@ -17,7 +17,7 @@ internal sealed class OneVotePerMember : ClusterInvariant
 
     public override void Wiped(SimulatedNode node)
     {
-        if (node.IsDiskBound) _awaitingAcceptance.Add(node.Number);
+        if (node.IsDirectoryRegistered) _awaitingAcceptance.Add(node.Number);
     }
 
     public override void Started(SimulatedNode node, DurableState recovered)

@@ -44,9 +44,9 @@ internal sealed class FeaturesWaitForAll(IReadOnlyList<SimulatedNode> nodes, Com
     }
 
     /// <summary>Called when a node has stopped, or has not started, because its release is too old.</summary>
-    public void FoundTooOld(SimulatedNode node, CommandSet release)
+    public void OnReleaseTooOld(SimulatedNode node, CommandSet release)
     {
-        coverage.TooOld++;
+        coverage.ReleasesTooOld++;
         Require(
             release.SupportedLevel < _appendedLevel,
             $"{node.Name} cannot run a release with level {release.SupportedLevel}, but no leader has raised the level beyond that");

@@ -18,12 +18,12 @@ internal sealed class SoloKeepsDurableEntries(
     : ClusterInvariant
 {
     private readonly int _inheritedCount = committed.Entries.Count;
-    private bool _hasBegun;
+    private bool _isChecked;
 
     public override void Started(SimulatedNode node, DurableState recovered)
     {
-        if (_hasBegun) return;
-        _hasBegun = true;
+        if (_isChecked) return;
+        _isChecked = true;
         Require(
             !clusterIds.Contains(node.ClusterId),
             $"{node.Name} went solo with the cluster id {node.ClusterId:x16}, which another cluster has");

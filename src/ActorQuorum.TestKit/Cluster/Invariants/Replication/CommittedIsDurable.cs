@@ -46,7 +46,7 @@ internal sealed class CommittedIsDurable(IReadOnlyList<SimulatedNode> nodes, IRe
 
     public override void Wiped(SimulatedNode node)
     {
-        if (node.RecordedLog is { } disk && !node.HasForgottenEntries) _lostDisks[node.Number] = disk;
+        if (node.RecordedLog is { } disk && !node.HasLostEntriesInRollback) _lostDisks[node.Number] = disk;
     }
 
     private bool Holds(SimulatedNode node, Entry entry)

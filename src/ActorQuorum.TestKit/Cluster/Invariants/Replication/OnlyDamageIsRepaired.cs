@@ -14,8 +14,8 @@ internal sealed class OnlyDamageIsRepaired(IReadOnlyList<SimulatedNode> nodes, C
     {
         var replica = node.Actors!.Replica;
         if (replica.IsDivergent)
-            Require(nodes.Any(other => other.ChangedKeys.Count > 0), $"{node.Name} has withdrawn, but no state is damaged");
-        if (!replica.View.NeedsOtherState) _repairing.Remove(node);
+            Require(nodes.Any(other => other.CorruptedKeys.Count > 0), $"{node.Name} has withdrawn, but no state is damaged");
+        if (!replica.View.NeedsReplacementState) _repairing.Remove(node);
         else if (_repairing.Add(node)) coverage.Repairs++;
     }
 }

@@ -22,15 +22,15 @@ internal sealed class OnlyNeededSnapshotsAreInstalled(CoverageCounts coverage) :
         var hasEntry = snapshot.Index <= log.BaseIndex || (snapshot.Index <= log.LastIndex && log.TermAt(snapshot.Index) == snapshot.Term);
         if (!hasEntry && term >= node.Core.Term) return;
         var isNeeded = arrived.IsStateDamaged || (arrived.IsNeededToApply && snapshot.Index > node.AppliedIndex);
-        if (isNeeded && node.Values.WasDamaged && term >= node.Core.Term)
+        if (isNeeded && node.Values.WasCorrupted && term >= node.Core.Term)
         {
             coverage.Values.SnapshotsForBlockedNodes++;
             return;
         }
 
         var replica = node.Actors!.Replica;
-        var avoidsOwnState = replica.View.NeedsOtherState || replica.Storage.LastProcessIndex > node.AppliedIndex;
-        if (isNeeded && avoidsOwnState && term >= node.Core.Term) return;
+        var cannotUseOwnLog = replica.View.NeedsReplacementState || replica.Storage.LastProcessIndex > node.AppliedIndex;
+        if (isNeeded && cannotUseOwnLog && term >= node.Core.Term) return;
         coverage.UnneededSnapshots++;
         _receivedUnneeded.Add(node.Number);
     }

@@ -87,9 +87,9 @@ internal sealed class SnapshotEqualsLog(CommittedIsDurable committed, CoverageCo
 
         // A repair begins by taking a snapshot of the corrupt state. Skip the comparison in that case, unless the corruption is the bit
         // flip of the random faults, which ReadDigest can undo.
-        var savesDamage = node.Actors!.View is { IsStateWrong: true, NeedsOtherState: false }
-            && node.ChangedKeys.Any(key => key != DamagedValue.Key);
-        foreach (var digest in savesDamage ? [] : ReadDigests(node, snapshot))
+        var hasIrreversibleCorruption = node.Actors!.View is { HasDivergedState: true, NeedsReplacementState: false }
+            && node.CorruptedKeys.Any(key => key != MemoryCorruption.Key);
+        foreach (var digest in hasIrreversibleCorruption ? [] : ReadDigests(node, snapshot))
         {
             Require(
                 digest == expected.Digest,
@@ -115,7 +115,7 @@ internal sealed class SnapshotEqualsLog(CommittedIsDurable committed, CoverageCo
             return [stored, ReadDigest(node, new ExpandedSnapshot(node.Disk.OpenRead(snapshot.Path), snapshot, values), values: null)];
         }
 
-        if (node.Values.WasDamagedAt(location)) return ReadDamaged(node, snapshot, values);
+        if (node.Values.WasCorruptedAt(location)) return ReadDigestsOfCorrupt(node, snapshot, values);
         throw new GuaranteeViolationException(
             "SnapshotKeepsItsValues", $"{snapshot.Path} of {node.Name} refers to a lost value in {values.Files.Describe(location)}");
     }
@@ -124,7 +124,7 @@ internal sealed class SnapshotEqualsLog(CommittedIsDurable committed, CoverageCo
     /// Reads a snapshot that refers to a corrupt value, as a transfer or a backup would. The read may fail, but it must never return wrong
     /// bytes.
     /// </summary>
-    private string[] ReadDamaged(SimulatedNode node, SnapshotFile snapshot, ValueStore values)
+    private string[] ReadDigestsOfCorrupt(SimulatedNode node, SnapshotFile snapshot, ValueStore values)
     {
         if (snapshot.References!.Keys is not null) return [];
         using var expanded = new ExpandedSnapshot(node.Disk.OpenRead(snapshot.Path), snapshot, values);
@@ -148,7 +148,7 @@ internal sealed class SnapshotEqualsLog(CommittedIsDurable committed, CoverageCo
         Require(
             !reader.Header.HasReferences || restored.Level >= FeatureLevel.ValueFiles,
             $"{node.Name} has a snapshot with references at feature level {restored.Level}");
-        DamagedValue.Repair(restored);
+        MemoryCorruption.Repair(restored);
         return ContentDigest.Compute(restored.View);
     }
 

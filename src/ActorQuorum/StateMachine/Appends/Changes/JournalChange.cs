@@ -28,7 +28,7 @@ internal enum ChangeResult : byte
     /// There is no space to keep copies of the events for projections. This is sent as a rejection, which clients of all releases
     /// understand.
     /// </summary>
-    NoRoom = 5,
+    NoSpace = 5,
 }
 
 /// <summary>One operation that a <see cref="JournalChange"/> can carry.</summary>
@@ -38,7 +38,7 @@ internal interface IJournalStep
     void WriteTo(PackedWriter request);
 
     /// <exception cref="InvalidDataException">A stored value is corrupt. The index is then unchanged.</exception>
-    ChangeResult Apply(ChangeScope scope);
+    ChangeResult Apply(JournalChangeContext scope);
 }
 
 /// <summary>
@@ -55,7 +55,7 @@ internal sealed record JournalChange(PersistenceKeys Keys, long ShareId, IJourna
 {
     private const int FailedPrecondition = 9;
 
-    private static readonly Refusal s_noRoom = new(
+    private static readonly Rejection s_noSpace = new(
         FailedPrecondition,
         "actorquorum: projections still need these events, and the store has no room for their copies; see `aq journal projections`, "
         + "let them catch up or remove them, and delete again");
@@ -64,12 +64,12 @@ internal sealed record JournalChange(PersistenceKeys Keys, long ShareId, IJourna
     /// How much the events kept for projections may grow the store. The leader sets it, because quotas are not part of the replicated
     /// state.
     /// </summary>
-    public long RoomBytes { get; private init; } = long.MaxValue;
+    public long AvailableBytes { get; private init; } = long.MaxValue;
 
     /// <inheritdoc cref="MapChange.RaftId"/>
     public long RaftId { get; private init; }
 
-    public bool IsForProjection => Step is SlotChange or SlotRelease;
+    public bool IsForProjection => Step is UpdateSlotStep or ReleaseRetainedEventsStep;
 
     /// <summary>Returns null if the request is malformed.</summary>
     public static JournalChange? Read(ReadOnlyMemory<byte> request)
@@ -78,23 +78,23 @@ internal sealed record JournalChange(PersistenceKeys Keys, long ShareId, IJourna
         {
             var reader = new PackedReader(default, request.Span);
             var raftId = reader.FixedNumber();
-            var roomBytes = reader.FixedNumber() is < 0 and var inverted ? ~inverted : long.MaxValue;
+            var availableBytes = reader.FixedNumber() is < 0 and var inverted ? ~inverted : long.MaxValue;
             var prefix = reader.Text();
             var shareId = reader.FixedNumber();
             IJournalStep step = reader.Number() switch
             {
-                IdArrival.Kind => IdArrival.Read(ref reader, request),
-                IdDelete.Kind => IdDelete.Read(ref reader, request, prefix),
-                IdRelease.Kind => IdRelease.Read(ref reader, request),
-                IdErasure.Kind => IdErasure.Read(ref reader, request),
-                Settlement.Kind => Settlement.Read(ref reader),
-                Separation.Kind => Separation.Read(ref reader),
-                SlotChange.Kind => SlotChange.Read(ref reader, request),
-                SlotRelease.Kind => SlotRelease.Read(ref reader, request),
-                _ => throw reader.Damaged(),
+                StoreIdRecordStep.Kind => StoreIdRecordStep.Read(ref reader, request),
+                DeleteEventsStep.Kind => DeleteEventsStep.Read(ref reader, request, prefix),
+                ReleaseDependenciesStep.Kind => ReleaseDependenciesStep.Read(ref reader, request),
+                BeginErasureStep.Kind => BeginErasureStep.Read(ref reader, request),
+                SettleSlicesStep.Kind => SettleSlicesStep.Read(ref reader),
+                DetachRestoredClusterStep.Kind => DetachRestoredClusterStep.Read(ref reader),
+                UpdateSlotStep.Kind => UpdateSlotStep.Read(ref reader, request),
+                ReleaseRetainedEventsStep.Kind => ReleaseRetainedEventsStep.Read(ref reader, request),
+                _ => throw reader.Corrupt(),
             };
             return reader.IsAtEnd && PersistenceKeys.IsName(prefix)
-                ? new(new(prefix), shareId, step) { RaftId = raftId, RoomBytes = roomBytes }
+                ? new(new(prefix), shareId, step) { RaftId = raftId, AvailableBytes = availableBytes }
                 : null;
         }
         catch (InvalidDataException)
@@ -104,15 +104,15 @@ internal sealed record JournalChange(PersistenceKeys Keys, long ShareId, IJourna
     }
 
     /// <summary>
-    /// Returns a copy of a command with <see cref="RoomBytes"/> filled in. It overwrites the leader's time, which no step reads, and is
-    /// stored inverted so that it cannot be mistaken for a time.
+    /// Returns a copy of a command with <see cref="AvailableBytes"/> filled in. It overwrites the leader's time, which no step reads, and
+    /// is stored inverted so that it cannot be mistaken for a time.
     /// </summary>
-    public static ReadOnlyMemory<byte> StampRoom(ReadOnlyMemory<byte> command, long roomBytes)
+    public static ReadOnlyMemory<byte> StampAvailableBytes(ReadOnlyMemory<byte> command, long availableBytes)
     {
         if (!Command.TryDecode(command, out _, out var request) || request.Length <= 2 * sizeof(long)) return command;
         command.Span.Overlaps(request.Span, out var start);
         var copy = command.ToArray();
-        BinaryPrimitives.WriteInt64BigEndian(copy.AsSpan(start + 1 + sizeof(long)), ~roomBytes);
+        BinaryPrimitives.WriteInt64BigEndian(copy.AsSpan(start + 1 + sizeof(long)), ~availableBytes);
         return copy;
     }
 
@@ -126,15 +126,15 @@ internal sealed record JournalChange(PersistenceKeys Keys, long ShareId, IJourna
     /// <inheritdoc cref="IJournalStep.Apply"/>
     public WriteOutcome Apply(IKeyIndex index, long revision, bool hasProjections)
     {
-        var scope = new ChangeScope(index, Keys, revision, JournalShare.Find(index, Keys.Share.Span), RaftId)
+        var scope = new JournalChangeContext(index, Keys, revision, JournalShare.Find(index, Keys.Share.Span), RaftId)
         {
-            HasProjections = hasProjections, RoomBytes = RoomBytes,
+            HasProjections = hasProjections, AvailableBytes = AvailableBytes,
         };
-        var isMeant = (scope.Share?.Id ?? 0) == ShareId && !scope.IsRestored;
-        if (!isMeant && Step is not Separation) return new(ShareGuard.Misrouted);
+        var isIntendedCluster = (scope.Share?.Id ?? 0) == ShareId && !scope.IsRestored;
+        if (!isIntendedCluster && Step is not DetachRestoredClusterStep) return new(JournalRoutingGuard.Misrouted);
         var result = Step.Apply(scope);
-        if (result == ChangeResult.NoRoom) return new(s_noRoom);
-        byte[] answer = [(byte)result];
-        return new(null, new(answer.Length, answer), scope.HasChanged);
+        if (result == ChangeResult.NoSpace) return new(s_noSpace);
+        byte[] response = [(byte)result];
+        return new(null, new(response.Length, response), scope.HasChanged);
     }
 }

@@ -23,7 +23,7 @@ internal static class JournalCommands
         CommandKind.DeleteEvents => DeleteBatch.Read(request)?.Keys,
         CommandKind.MapJournal => MapChange.Read(request)?.Keys,
         CommandKind.PurgeJournal => JournalPurge.Read(request)?.Keys,
-        CommandKind.NoteDelete => DeleteNote.Read(request)?.Keys,
+        CommandKind.NoteDelete => DeleteMarker.Read(request)?.Keys,
         CommandKind.ChangeJournal => JournalChange.Read(request)?.Keys,
         _ => RecordTrim.Read(request)?.Keys,
     };
@@ -41,25 +41,25 @@ internal static class JournalCommands
     public static WriteOutcome Apply(IKeyIndex index, CommandKind kind, ReadOnlyMemory<byte> request, long revision, int level)
     {
         Invariant.Check(Command.IsForJournal(kind), $"{kind} is not a command of a journal");
-        var knowsClusters = level >= FeatureLevel.JournalClusters;
+        var supportsMultipleClusters = level >= FeatureLevel.JournalClusters;
         var before = index.Freeze();
         try
         {
             var outcome = kind switch
             {
                 CommandKind.Append => Append(index, request, revision, level),
-                CommandKind.DeleteEvents => DeleteBatch.Read(request)?.Apply(index, revision, canErase: knowsClusters),
+                CommandKind.DeleteEvents => DeleteBatch.Read(request)?.Apply(index, revision, canErase: supportsMultipleClusters),
                 CommandKind.MapJournal => MapChange.Read(request)?.Apply(index, revision, level >= FeatureLevel.IdRecords),
                 CommandKind.PurgeJournal => JournalPurge.Read(request)?.Begin(index, revision),
-                CommandKind.NoteDelete => DeleteNote.Read(request)?.Apply(index, revision),
+                CommandKind.NoteDelete => DeleteMarker.Read(request)?.Apply(index, revision),
                 CommandKind.ChangeJournal => JournalChange.Read(request)?.Apply(index, revision, level >= FeatureLevel.Projections),
                 _ => RecordTrim.Read(request)?.Apply(index, revision),
             };
-            return outcome ?? new(Refusal.MalformedMessage);
+            return outcome ?? new(Rejection.MalformedMessage);
         }
-        catch (InvalidDataException damage)
+        catch (InvalidDataException corruption)
         {
-            return new(new Refusal(DataLoss, $"actorquorum: {damage.Message}"));
+            return new(new Rejection(DataLoss, $"actorquorum: {corruption.Message}"));
         }
         catch (ValueUnavailableException)
         {
@@ -72,6 +72,6 @@ internal static class JournalCommands
     {
         if (AppendBatch.Read(request) is not { } batch) return null;
         var share = level >= FeatureLevel.JournalClusters ? JournalShare.Find(index, batch.Keys.Share.Span) : null;
-        return new AppendRun(index, batch, revision, share, hasRecords: level >= FeatureLevel.IdRecords).Apply();
+        return new AppendApplier(index, batch, revision, share, hasIdRecords: level >= FeatureLevel.IdRecords).Apply();
     }
 }

@@ -21,8 +21,8 @@ internal readonly record struct SlotKeys(PersistenceKeys Journal, KeyName Name)
     /// <summary>The key of the <see cref="ProjectionSlot"/>.</summary>
     public ByteString Slot => Journal.Key(Letter, Name.Span);
 
-    /// <summary>The key of the <see cref="SlotAccount"/>.</summary>
-    public ByteString Account => PersistenceKeys.After(Slot);
+    /// <summary>The key of the <see cref="SlotCounters"/>.</summary>
+    public ByteString Counters => PersistenceKeys.After(Slot);
 
     /// <summary>The prefix of the deleted records that the projection still needs.</summary>
     public ByteString Kept => Journal.Key(KeptLetter, Name.Span);

@@ -1,0 +1,91 @@
+using ActorQuorum.Scheduling;
+
+namespace ActorQuorum.Locks;
+
+/// <summary>
+/// The fallback with which <see cref="RenewedLease"/> survives thread pool starvation: it sends keep-alives from a dedicated thread while
+/// the regular keep-alive, which runs on the pool, is overdue.
+/// </summary>
+/// <remarks>
+/// <list type="number">
+/// <item>When the regular keep-alive is overdue, queue a probe work item on the pool.</item>
+/// <item>If the probe runs within 20 ms, the pool is not the cause, so only check again later.</item>
+/// <item>Otherwise, send a keep-alive without using the pool.</item>
+/// </list>
+/// A lease signals that its holder can still work, so the lease stops using this fallback when <see cref="IsPoolHung"/> is true.
+/// </remarks>
+internal sealed class FallbackLeaseRenewal : IDisposable
+{
+    /// <summary>
+    /// A request runs about ten work items on the pool, so a pool that delays each item by this much is too slow for keep-alives.
+    /// </summary>
+    private static readonly TimeSpan s_maxPoolDelay = TimeSpan.FromMilliseconds(20);
+
+    private readonly Action<Action<bool>> _renew;
+    private readonly ITimer _overdueTimer;
+    private readonly ITimer _probeTimeout;
+    private readonly Backoff _backoff = Backoff.Quick();
+    private readonly TimeProvider _time;
+    private readonly TimeSpan _maxStall;
+    private volatile PoolProbe? _probe;
+    private long _poolRenewedAt;
+
+    /// <param name="urgentTime">A clock whose timers need no pool thread.</param>
+    /// <param name="maxStall">How long the lease is kept alive while the pool completes no work.</param>
+    /// <param name="renew">
+    /// Sends one keep-alive and reports whether it succeeded. On success, it must also call <see cref="ScheduleAfter"/>.
+    /// </param>
+    public FallbackLeaseRenewal(TimeProvider urgentTime, TimeSpan maxStall, Action<Action<bool>> renew)
+    {
+        _renew = renew;
+        _time = urgentTime;
+        _maxStall = maxStall;
+        OnPoolRenewed();
+        _overdueTimer = urgentTime.CreateTimer(_ => ProbePool(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+        _probeTimeout = urgentTime.CreateTimer(_ => RenewIfPoolIsStarved(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+    }
+
+    /// <summary>
+    /// Whether the pool has neither completed work nor renewed the lease for longer than the stall limit. The stall is measured first,
+    /// because measuring starts the sampling, which must begin long before its result is needed.
+    /// </summary>
+    public bool IsPoolHung() =>
+        Scheduler.MeasurePoolStall() > _maxStall && _time.GetElapsedTime(Volatile.Read(ref _poolRenewedAt)) > _maxStall;
+
+    public void OnPoolRenewed() => Volatile.Write(ref _poolRenewedAt, _time.GetTimestamp());
+
+    public void ScheduleAfter(TimeSpan delay) => _overdueTimer.Change(delay, Timeout.InfiniteTimeSpan);
+
+    public void Dispose()
+    {
+        _overdueTimer.Dispose();
+        _probeTimeout.Dispose();
+    }
+
+    private void ProbePool()
+    {
+        Scheduler.Queue(_probe = new());
+        _probeTimeout.Change(s_maxPoolDelay, Timeout.InfiniteTimeSpan);
+    }
+
+    private void RenewIfPoolIsStarved()
+    {
+        if (_probe!.HasRun) OnAttempted(isRenewed: false);
+        else _renew(OnAttempted);
+    }
+
+    private void OnAttempted(bool isRenewed)
+    {
+        if (isRenewed) _backoff.Reset();
+        else ScheduleAfter(_backoff.Next());
+    }
+
+    private sealed class PoolProbe : IThreadPoolWorkItem
+    {
+        private volatile bool _hasRun;
+
+        public bool HasRun => _hasRun;
+
+        public void Execute() => _hasRun = true;
+    }
+}

@@ -1,0 +1,155 @@
+using System.Diagnostics;
+using ActorQuorum.Commands;
+using ActorQuorum.Etcd;
+using ActorQuorum.Scheduling;
+using ActorQuorum.Stores;
+using Google.Protobuf;
+
+namespace ActorQuorum.Locks;
+
+/// <summary>
+/// Detects the loss of keys that this process holds with one lease, such as lock keys. A key is lost when it is deleted or detached from
+/// the lease. Used by <see cref="LockSession"/> and <see cref="LeasedKey"/>.
+/// </summary>
+/// <remarks>
+/// A watch on each key reports a loss immediately. In addition, the lease's keys are polled after each keep-alive, because the number of
+/// watches is limited and a watch can stall.
+/// </remarks>
+internal sealed class HeldKeyMonitor
+{
+    /// <summary>Each watch costs a read when it begins, and memory in the node.</summary>
+    public const int MaxWatches = 32;
+
+    // Most locks are released within this time, and therefore never need a watch.
+    private static readonly TimeSpan s_watchDelay = TimeSpan.FromMilliseconds(20);
+    private static readonly TimeSpan s_checkTimeout = TimeSpan.FromSeconds(2);
+
+    private readonly QuorumStore _store;
+    private readonly RenewedLease _lease;
+    private readonly Lock _gate = new();
+    private readonly Dictionary<ByteString, Action> _onLost = [];
+    private readonly Dictionary<ByteString, CancellationTokenSource> _watches = [];
+    private readonly HashSet<ByteString> _unwatchedKeys = [];
+    private Task _check = Task.CompletedTask;
+
+    public HeldKeyMonitor(QuorumStore store, RenewedLease lease)
+    {
+        (_store, _lease) = (store, lease);
+        lease.Renewed += StartCheck;
+        lease.RenewedWithoutPool += CheckWithoutPool;
+    }
+
+    public bool Contains(ByteString key)
+    {
+        lock (_gate) return _onLost.ContainsKey(key);
+    }
+
+    /// <summary>Adds a key that was created with the lease. <paramref name="onLost"/> is called at most once.</summary>
+    public void Add(ByteString key, Action onLost)
+    {
+        lock (_gate)
+        {
+            _onLost.Add(key, onLost);
+            if (_watches.Count < MaxWatches) StartWatch(key);
+            else _unwatchedKeys.Add(key);
+        }
+    }
+
+    /// <summary>Stops monitoring a key.</summary>
+    /// <returns>The key's callback, or null if the key was already removed.</returns>
+    public Action? Remove(ByteString key)
+    {
+        lock (_gate)
+        {
+            _unwatchedKeys.Remove(key);
+            if (_watches.Remove(key, out var watch))
+            {
+                _ = StopWatchAsync(watch);
+                if (_unwatchedKeys.FirstOrDefault() is { } next && _unwatchedKeys.Remove(next)) StartWatch(next);
+            }
+
+            return _onLost.Remove(key, out var onLost) ? onLost : null;
+        }
+    }
+
+    private static async Task StopWatchAsync(CancellationTokenSource watch)
+    {
+        using (watch) await watch.SignalAsync().AnyContext();
+    }
+
+    private void StartWatch(ByteString key)
+    {
+        var watch = _watches[key] = CancellationTokenSource.CreateLinkedTokenSource(_lease.Lost);
+        _ = WatchAsync(key, watch.Token);
+    }
+
+    private async Task WatchAsync(ByteString key, CancellationToken stop)
+    {
+        Activity.Current = null;
+        Backoff? retries = null;
+        for (var pause = s_watchDelay; ; pause = (retries ??= Backoff.Patient()).Next())
+        {
+            await Task.Delay(pause, Scheduler.Time, stop).AnyContext(ConfigureAwaitOptions.SuppressThrowing);
+            if (stop.IsCancellationRequested) return;
+            try
+            {
+                if (await WaitForLossAsync(key, stop).AnyContext()) Remove(key)?.Invoke();
+                if (stop.IsCancellationRequested) return;
+            }
+            catch (Exception e) when (e is QuorumException or CompactedException or OperationCanceledException)
+            {
+                // The next attempt reads the key again, so it misses nothing.
+            }
+            catch (Exception e) when (e is NotSupportedException or ObjectDisposedException)
+            {
+                return; // The store has no watches, or its client is closed.
+            }
+        }
+    }
+
+    /// <returns>True if the key is lost, or false if the watch ended first.</returns>
+    private async Task<bool> WaitForLossAsync(ByteString key, CancellationToken stop)
+    {
+        var (found, revision) = await _store.RangeAsync(new RangeRequest { Key = key, KeysOnly = true }, stop).AnyContext();
+        if (found.Kvs is not [var current] || current.Lease != _lease.Id) return true;
+        var interval = new KeyInterval(key.Memory, default);
+        await foreach (var changes in _store.WatchAsync(interval, revision + 1, WatchKind.Lock, stop).AnyContext())
+            if (changes.Changes[0].Entry?.Lease != _lease.Id) return true;
+        return false;
+    }
+
+    private void CheckWithoutPool()
+    {
+        List<ByteString> held;
+        lock (_gate) held = [.. _onLost.Keys];
+        if (held.Count == 0) return;
+        _store.Leases.ReadKeysWithoutPool(_lease.Id, s_checkTimeout, stored =>
+        {
+            foreach (var key in held.Except(stored)) Remove(key)?.Invoke();
+        });
+    }
+
+    private void StartCheck()
+    {
+        if (_check.IsCompleted) _check = CheckAsync();
+    }
+
+    private async Task CheckAsync()
+    {
+        // List the keys before the request, because the response may lack a key that is added later.
+        HashSet<ByteString> missingKeys;
+        lock (_gate) missingKeys = [.. _onLost.Keys];
+        if (missingKeys.Count == 0) return;
+        try
+        {
+            using var timeout = new CancellationTokenSource(s_checkTimeout, Scheduler.Time);
+            if (await _store.Leases.GetAsync(_lease.Id, timeout.Token).AnyContext() is { } lease)
+                missingKeys.ExceptWith(lease.Keys.Select(key => key.ToByteString()));
+            foreach (var key in missingKeys) Remove(key)?.Invoke();
+        }
+        catch (Exception e) when (e is QuorumException or OperationCanceledException)
+        {
+            // The next renewal starts another check.
+        }
+    }
+}

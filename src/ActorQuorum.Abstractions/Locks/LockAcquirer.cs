@@ -1,0 +1,225 @@
+using ActorQuorum.Etcd;
+using ActorQuorum.Scheduling;
+using ActorQuorum.Stores;
+using Google.Protobuf;
+
+namespace ActorQuorum.Locks;
+
+/// <summary>
+/// Acquires a lock, read lock or semaphore slot for <see cref="QuorumLocks"/>, and removes the waiter's key if the acquisition fails, times
+/// out or is cancelled.
+/// </summary>
+/// <remarks>
+/// <list type="number">
+/// <item>Create a unique key in the lock queue, attached to the lease of the current <see cref="LockSession"/>.</item>
+/// <item>Unless the lock is granted immediately, wait in <see cref="LockQueue"/> (exclusive locks) or <see cref="SharedLockQueue"/>
+/// (readers and semaphores).</item>
+/// <item>On a timeout, leave the queue, unless the waiter has reached its head in the meantime.</item>
+/// <item>If the key or the lease is lost while waiting, start again with a new key.</item>
+/// </list>
+/// </remarks>
+internal sealed class LockAcquirer(QuorumStore store, QuorumLockOptions options, Func<Task<LockSession>> getSession)
+{
+    private const int MaxAttempts = 3;
+
+    /// <summary>An attempt with an unknown outcome is retried within this time, even if the caller's own timeout is shorter.</summary>
+    private static readonly TimeSpan s_minRetryWindow = TimeSpan.FromSeconds(5);
+
+    private readonly LockQueue _queue = new(store);
+    private readonly SharedLockQueue _sharedQueue = new(store);
+    private readonly NonBlockingLockJoin _nonBlockingJoin = new(store, new(store));
+    private readonly LockQueueScanner _scanner = new(store);
+    private readonly ByteString _holder = ByteString.CopyFromUtf8(options.CliOverrides?.Value ?? options.Holder);
+    private long _lastNumber;
+
+    private enum WaitResult
+    {
+        Acquired,
+        TimedOut,
+
+        /// <summary>The waiter's key was deleted, or its lease was lost.</summary>
+        Lost,
+    }
+
+    public async Task<QuorumLock?> AcquireAsync(
+        string name, ByteString nameBytes, LockSharing sharing, TimeSpan wait, CancellationToken cancellationToken)
+    {
+        // Timers are limited to 49 days, so treat a longer wait as infinite.
+        if (wait.TotalMilliseconds >= uint.MaxValue - 1) wait = Timeout.InfiniteTimeSpan;
+        var start = options.Time.GetTimestamp();
+        for (var attempt = 1; ; attempt++)
+        {
+            try
+            {
+                return await AttemptAsync(name, nameBytes, sharing, wait, start, cancellationToken).AnyContext();
+            }
+            catch (QuorumException e) when (e.Error == QuorumError.OutcomeUnknown && attempt < MaxAttempts && HasTime())
+            {
+                // The leader has changed. Retrying is safe, because the failed attempt's key has been or will be deleted.
+            }
+        }
+
+        bool HasTime()
+        {
+            var elapsed = options.Time.GetElapsedTime(start);
+            return wait == Timeout.InfiniteTimeSpan || elapsed < wait || elapsed < s_minRetryWindow;
+        }
+    }
+
+    private async Task<QuorumLock?> AttemptAsync(
+        string name, ByteString nameBytes, LockSharing sharing, TimeSpan wait, long start, CancellationToken cancellationToken)
+    {
+        while (true)
+        {
+            cancellationToken.ThrowIfCancellationRequested();
+            var session = await getSession().WaitAsync(cancellationToken).AnyContext();
+            var number = Interlocked.Increment(ref _lastNumber);
+
+            // The first key of the aq command has no suffix, because scripts expect NAME/LEASE.
+            var uniqueSuffix = options.CliOverrides is not null && number == 1 ? "" : LockWaiterKey.CreateSuffix(number, sharing);
+            var key = LockWaiter.CreateKey(nameBytes, session.Lease.Id, uniqueSuffix);
+            if (!session.TryAdd(key)) continue;
+            var joined = await JoinAsync(session, nameBytes, key, sharing, wait, cancellationToken).AnyContext();
+            if (joined is null)
+            {
+                session.Remove(key);
+                if (session.Lease.IsValid) return null;
+                continue;
+            }
+
+            (joined, var isAdmitted) = await FindPositionAsync(session, joined, sharing, cancellationToken).AnyContext();
+            var remaining = wait == Timeout.InfiniteTimeSpan ? wait : wait - options.Time.GetElapsedTime(start);
+            var result = isAdmitted ? WaitResult.Acquired : wait == Timeout.InfiniteTimeSpan || remaining > TimeSpan.Zero
+                ? await WaitAsync(session, joined, sharing, remaining, cancellationToken).AnyContext()
+                : WaitResult.TimedOut;
+            if (result == WaitResult.TimedOut && await LeaveUnlessFirstAsync(session, joined.Waiter, cancellationToken).AnyContext())
+                return null;
+            if (result != WaitResult.Lost && session.Lease.IsValid) return new(session, name, key, joined.Waiter.CreateRevision);
+            await WaitBrieflyAsync(session.DiscardAsync(key, isCreated: true), cancellationToken).AnyContext();
+        }
+    }
+
+    /// <summary>
+    /// Leaves the queue after a timeout, or returns false if the waiter has become the holder in the meantime. Without this check, many
+    /// short waits could each time out behind a waiter that is already leaving, so that nobody would acquire the lock.
+    /// </summary>
+    private async Task<bool> LeaveUnlessFirstAsync(LockSession session, LockWaiter waiter, CancellationToken cancellationToken)
+    {
+        var leaving = session.LeaveUnlessFirstAsync(waiter);
+        var isHolder = false;
+        try
+        {
+            await WaitBrieflyAsync(leaving, cancellationToken).AnyContext();
+            isHolder = leaving is { IsCompletedSuccessfully: true, Result: false };
+            return !isHolder;
+        }
+        finally
+        {
+            if (!isHolder) _ = DiscardIfKeptAsync();
+        }
+
+        async Task DiscardIfKeptAsync()
+        {
+            if (!await leaving.AnyContext()) await session.DiscardAsync(waiter.Key, isCreated: true).AnyContext();
+        }
+    }
+
+    /// <summary>
+    /// Waits a limited time for a key's removal, so that an outage does not block the caller. The removal continues in the background.
+    /// </summary>
+    private async Task WaitBrieflyAsync(Task leaving, CancellationToken cancellationToken)
+    {
+        await leaving.WaitAsync(store.Leases.LeaveTimeout, options.Time, cancellationToken)
+            .AnyContext(ConfigureAwaitOptions.SuppressThrowing);
+        cancellationToken.ThrowIfCancellationRequested();
+    }
+
+    /// <summary>
+    /// Adds a waiter to the queue. Returns null if the lease no longer exists, or if the timeout is zero and no slot is free.
+    /// </summary>
+    private async Task<JoinedWaiter?> JoinAsync(
+        LockSession session, ByteString name, ByteString key, LockSharing sharing, TimeSpan wait, CancellationToken cancellationToken)
+    {
+        try
+        {
+            return wait == TimeSpan.Zero
+                ? await _nonBlockingJoin.TryAsync(name, key, session.Lease.Id, _holder, sharing, cancellationToken).AnyContext()
+                : await _queue.JoinAsync(name, key, session.Lease.Id, _holder, cancellationToken).AnyContext();
+        }
+        catch (QuorumException e) when (e.Error == QuorumError.Refused && e.Code == ErrorCode.NoSuchLease)
+        {
+            await session.Lease.LoseAsync(RenewedLease.ExpiredReason).AnyContext();
+            await session.Lease.DisposeAsync().AnyContext();
+            return null;
+        }
+        catch (QuorumException e) when (e.Error is not (QuorumError.OutcomeUnknown or QuorumError.Stopped))
+        {
+            session.Remove(key);
+            throw;
+        }
+        catch (QuorumException)
+        {
+            await WaitBrieflyAsync(session.DiscardAsync(key, isCreated: false), cancellationToken).AnyContext();
+            throw;
+        }
+        catch
+        {
+            _ = session.DiscardAsync(key, isCreated: false);
+            throw;
+        }
+    }
+
+    private async Task<(JoinedWaiter Joined, bool IsAdmitted)> FindPositionAsync(
+        LockSession session, JoinedWaiter joined, LockSharing sharing, CancellationToken cancellationToken)
+    {
+        try
+        {
+            if (sharing != LockSharing.Exclusive && !joined.IsFirst)
+                return (joined, await _sharedQueue.IsAdmittedAsync(joined.Waiter, sharing, cancellationToken).AnyContext());
+            joined = await _scanner.SkipOtherKeysAsync(joined, cancellationToken).AnyContext();
+            return (joined, joined.IsFirst);
+        }
+        catch
+        {
+            _ = session.DiscardAsync(joined.Waiter.Key, isCreated: true);
+            throw;
+        }
+    }
+
+    private async Task<WaitResult> WaitAsync(
+        LockSession session, JoinedWaiter joined, LockSharing sharing, TimeSpan limit, CancellationToken cancellationToken)
+    {
+        using var stop = new CancellationTokenSource(limit, options.Time);
+        await using var cancelRegistration =
+            cancellationToken.UnsafeRegister(static stop => ((CancellationTokenSource)stop!).Cancel(), stop);
+        await using var lostRegistration = session.Lease.CancelWhenLost(stop);
+        Backoff? retries = null;
+        while (true)
+        {
+            try
+            {
+                var isHolder = sharing == LockSharing.Exclusive
+                    ? await _queue.WaitAsync(joined, stop.Token).AnyContext() is not null
+                    : await _sharedQueue.WaitAsync(joined.Waiter, sharing, stop.Token).AnyContext();
+                return isHolder ? WaitResult.Acquired : WaitResult.Lost;
+            }
+            catch (OperationCanceledException) when (stop.IsCancellationRequested && !cancellationToken.IsCancellationRequested)
+            {
+                return session.Lease.IsValid ? WaitResult.TimedOut : WaitResult.Lost;
+            }
+            catch (QuorumException e) when (e.IsTemporary)
+            {
+                // The waiter keeps its position as long as the lease is alive, so retry.
+                joined = joined with { Position = null };
+                await Task.Delay((retries ??= Backoff.Patient()).Next(), options.Time, stop.Token)
+                    .AnyContext(ConfigureAwaitOptions.SuppressThrowing);
+            }
+            catch
+            {
+                _ = session.DiscardAsync(joined.Waiter.Key, isCreated: true);
+                cancellationToken.ThrowIfCancellationRequested();
+                throw;
+            }
+        }
+    }
+}

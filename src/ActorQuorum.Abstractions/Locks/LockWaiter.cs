@@ -1,0 +1,155 @@
+using System.Globalization;
+using System.Text;
+using ActorQuorum.Commands;
+using ActorQuorum.Etcd;
+using Google.Protobuf;
+
+namespace ActorQuorum.Locks;
+
+/// <summary>
+/// One entry in the queue of a lock or an election, which is either waiting or holding the lock. This type also builds the etcd requests
+/// that <see cref="LockQueue"/> and the lock and election services send.
+/// </summary>
+/// <remarks>
+/// This is etcd's lock recipe. Each waiter creates a leased key under NAME/, and the key with the lowest create revision holds the lock (or
+/// is the leader). Every other waiter watches its predecessor's key, so that a release wakes only one client.
+/// </remarks>
+/// <param name="Name">The name of the lock or the election.</param>
+/// <param name="Key">The waiter's key. It is deleted when the client's lease expires or is revoked.</param>
+/// <param name="CreateRevision">The revision that created the key. It increases with each new holder.</param>
+internal sealed record LockWaiter(ByteString Name, ByteString Key, long CreateRevision)
+{
+    private const byte Separator = (byte)'/';
+
+    /// <summary>
+    /// Builds the key NAME/LEASE, with the lease ID in hexadecimal. This matches etcd's Go client, so both can compete for the same lock.
+    /// Waiters that share a lease each append a different suffix from <see cref="LockWaiterKey.CreateSuffix"/>.
+    /// </summary>
+    public static ByteString CreateKey(ByteString name, long lease, string uniqueSuffix = "")
+    {
+        var suffix = string.Create(CultureInfo.InvariantCulture, $"{lease:x}{uniqueSuffix}");
+        return ByteString.CopyFrom([.. name.Span, Separator, .. Encoding.ASCII.GetBytes(suffix)]);
+    }
+
+    public static KeyInterval AllKeys(ByteString name) => new(Concat(name, Separator), Concat(name, Separator + 1));
+
+    /// <summary>Builds a transaction that adds a waiter and reads its position in the queue. An existing key is left unchanged.</summary>
+    public static TxnRequest Join(ByteString name, ByteString key, long lease, ByteString value) => new()
+    {
+        Compare = { CreatedAt(key, 0) },
+        Success = { Put(key, lease, value), new RequestOp { RequestRange = LastTwoKeys(name) } },
+        Failure = { new RequestOp { RequestRange = new() { Key = key } } },
+    };
+
+    /// <summary>
+    /// Like <see cref="Join"/> for a new key, but the transaction fails if any key under the name was created after
+    /// <paramref name="revision"/>. On failure it reads the two newest keys.
+    /// </summary>
+    public static TxnRequest JoinIfNoneNewer(ByteString name, ByteString key, long lease, ByteString value, long revision)
+    {
+        var newest = LastTwoKeys(name);
+        var allAreOlder = CreatedAt(newest.Key, revision + 1);
+        allAreOlder.RangeEnd = newest.RangeEnd;
+        allAreOlder.Result = Compare.Types.CompareResult.Less;
+        return new()
+        {
+            Compare = { allAreOlder },
+            Success = { Put(key, lease, value), new RequestOp { RequestRange = newest } },
+            Failure = { new RequestOp { RequestRange = newest } },
+        };
+    }
+
+    /// <summary>Builds a transaction that deletes the key, unless the key has since been deleted or re-created.</summary>
+    public static TxnRequest Leave(ByteString key, long createRevision) => new()
+    {
+        Compare = { CreatedAt(key, createRevision) },
+        Success = { new RequestOp { RequestDeleteRange = new() { Key = key } } },
+    };
+
+    /// <summary>Builds a transaction that changes the key's value, unless the key has since been deleted or re-created.</summary>
+    /// <remarks>
+    /// The key keeps its current lease if attaching <paramref name="lease"/> would stop it from being recognized as a waiter's key.
+    /// </remarks>
+    public static TxnRequest Change(ByteString key, long createRevision, long lease, ByteString value) => new()
+    {
+        Compare = { CreatedAt(key, createRevision) },
+        Success =
+        {
+            LockWaiterKey.HasLeaseSuffix(key.Span, lease)
+                ? Put(key, lease, value)
+                : new() { RequestPut = new() { Key = key, Value = value, IgnoreLease = true } },
+        },
+    };
+
+    /// <summary>Selects the key that was created first.</summary>
+    public static RangeRequest First(ByteString name) => Select(name, RangeRequest.Types.SortOrder.Ascend, limit: 1);
+
+    /// <summary>Builds a transaction that succeeds if this waiter is the holder, and deletes its key otherwise.</summary>
+    public TxnRequest LeaveUnlessFirst(long lease)
+    {
+        var all = First(Name);
+        var noneIsOlder = CreatedAt(all.Key, CreateRevision - 1);
+        noneIsOlder.RangeEnd = all.RangeEnd;
+        noneIsOlder.Result = Compare.Types.CompareResult.Greater;
+        var hasLease = new Compare { Key = Key, Target = Compare.Types.CompareTarget.Lease, Lease = lease };
+        return new()
+        {
+            Compare = { CreatedAt(Key, CreateRevision), hasLease, noneIsOlder },
+            Failure = { new RequestOp { RequestDeleteRange = new() { Key = Key } } },
+        };
+    }
+
+    /// <summary>Selects this waiter's key and the key created before it, which may be an unrelated key rather than a waiter's.</summary>
+    public RangeRequest QueryPosition()
+    {
+        var request = LastTwoKeys(Name);
+        request.MaxCreateRevision = CreateRevision;
+        return request;
+    }
+
+    /// <summary>Parses this waiter's position in the queue.</summary>
+    /// <param name="response">The response to <see cref="QueryPosition"/>, or the range in the response to <see cref="Join"/>.</param>
+    /// <param name="predecessor">The predecessor's key, or null if this waiter is first.</param>
+    /// <returns>Whether this waiter's key exists.</returns>
+    public bool TryReadPosition(RangeResponse response, out ByteString? predecessor)
+    {
+        predecessor = response.Kvs.Count > 1 ? response.Kvs[1].Key : null;
+        return response.Kvs is [var own, ..] && own.CreateRevision == CreateRevision && LockWaiterKey.Matches(Name, own);
+    }
+
+    private static byte[] Concat(ByteString name, byte separator) => [.. name.Span, separator];
+
+    /// <summary>
+    /// Selects the two newest keys. The values are omitted, because a waiter keeps the response in memory while it waits.
+    /// </summary>
+    private static RangeRequest LastTwoKeys(ByteString name)
+    {
+        var request = Select(name, RangeRequest.Types.SortOrder.Descend, limit: 2);
+        request.KeysOnly = true;
+        return request;
+    }
+
+    private static RangeRequest Select(ByteString name, RangeRequest.Types.SortOrder order, long limit)
+    {
+        var keys = AllKeys(name);
+        return new()
+        {
+            Key = ByteString.CopyFrom(keys.Start.Span),
+            RangeEnd = ByteString.CopyFrom(keys.RangeEnd.Span),
+            SortTarget = RangeRequest.Types.SortTarget.Create,
+            SortOrder = order,
+            Limit = limit,
+        };
+    }
+
+    private static Compare CreatedAt(ByteString key, long revision) => new()
+    {
+        Key = key,
+        Target = Compare.Types.CompareTarget.Create,
+        Result = Compare.Types.CompareResult.Equal,
+        CreateRevision = revision,
+    };
+
+    private static RequestOp Put(ByteString key, long lease, ByteString value) =>
+        new() { RequestPut = new() { Key = key, Value = value, Lease = lease } };
+}

@@ -1,0 +1,59 @@
+using ActorQuorum.Scheduling;
+using ActorQuorum.Stores;
+using Google.Protobuf;
+
+namespace ActorQuorum.Locks;
+
+/// <summary>Implements a try-lock with a zero timeout: it joins the lock queue only if a slot is free.</summary>
+/// <remarks>
+/// If every caller joined and then left on failure, the keys of the failed callers would block each other, and under contention nobody
+/// would acquire a free lock. This class therefore counts the free slots first, and claims the last slot with a transaction that fails if
+/// another waiter has joined since.
+/// </remarks>
+internal sealed class NonBlockingLockJoin(QuorumStore store, LockQueue queue)
+{
+    private const int MaxAttempts = 8;
+
+    private readonly LockQueueScanner _search = new(store);
+
+    /// <summary>
+    /// Joins the queue, or returns null if no slot is free. The caller must still check whether the new waiter holds the lock.
+    /// </summary>
+    public async Task<JoinedWaiter?> TryAsync(
+        ByteString name, ByteString key, long lease, ByteString value, LockSharing sharing, CancellationToken cancellationToken)
+    {
+        for (var attempt = 0; attempt < MaxAttempts; attempt++)
+        {
+            var (freeSlots, revision) = await CountFreeSlotsAsync(name, sharing, cancellationToken).AnyContext();
+            if (freeSlots <= 0) return null;
+            if (freeSlots > 1 || sharing.IsReader) break;
+
+            // Several callers may have seen the last free slot, but only one of them may join.
+            var request = LockWaiter.JoinIfNoneNewer(name, key, lease, value, revision);
+            var (response, joinedAt) = await store.CommitAsync(request, cancellationToken).AnyContext();
+            if (response.Succeeded) return JoinedWaiter.Read(name, key, value, response, joinedAt);
+
+            // Unrelated keys under the name also fail the condition. In that case, join unconditionally.
+            if (!response.Responses[0].ResponseRange.Kvs.Any(other => LockWaiterKey.Matches(name, other))) break;
+            if (sharing == LockSharing.Exclusive) return null;
+        }
+
+        return await queue.JoinAsync(name, key, lease, value, cancellationToken).AnyContext();
+    }
+
+    private async Task<(int Places, long Revision)> CountFreeSlotsAsync(ByteString name, LockSharing sharing, CancellationToken token)
+    {
+        if (sharing == LockSharing.Exclusive)
+        {
+            var request = LockWaiter.First(name);
+            request.KeysOnly = true;
+            var (oldest, readAt) = await store.RangeAsync(request, token).AnyContext();
+            if (oldest.Kvs.Count == 0) return (1, readAt);
+            if (LockWaiterKey.Matches(name, oldest.Kvs[0])) return (0, readAt);
+        }
+
+        List<ByteString> others = [];
+        var revision = await _search.VisitAsync(name, long.MaxValue, other => others.Add(other.Key), token).AnyContext();
+        return (sharing.CountFreeSlots(others.FindAll(sharing.IsBlockedBy)), revision);
+    }
+}

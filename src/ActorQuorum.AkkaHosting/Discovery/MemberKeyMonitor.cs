@@ -1,0 +1,71 @@
+using ActorQuorum.AkkaHosting.Membership;
+using Akka.Cluster;
+using Akka.Event;
+
+namespace ActorQuorum.AkkaHosting.Discovery;
+
+/// <summary>
+/// Runs after <see cref="ClusterFormation"/> has joined an Akka.Cluster. It publishes this member as a contact point for joining, and downs
+/// the member if its key in the store is deleted or cannot be renewed, because a second cluster could then form.
+/// </summary>
+/// <param name="cluster">The cluster extension.</param>
+/// <param name="keys">The keys of the cluster's processes.</param>
+/// <param name="lease">The lease of this member's key.</param>
+/// <param name="contact">The member through which this member joined, or null if this member bootstrapped the cluster.</param>
+internal sealed class MemberKeyMonitor(Cluster cluster, MemberKeys keys, MemberLease lease, Contact? contact)
+{
+    private static readonly TimeSpan s_checkInterval = TimeSpan.FromSeconds(1);
+
+    private readonly ClusterMembership _membership = ClusterMembership.For(cluster.System);
+    private bool _isPublished;
+    private int _isDowned;
+
+    /// <summary>Runs until the cluster extension has stopped.</summary>
+    public async Task RunAsync(CancellationToken cancellationToken)
+    {
+        _membership.RemoveWhen(() => lease.WasAtRisk);
+        lease.AtRisk.UnsafeRegister(_ => Down($"its key in ActorQuorum could not be renewed ({lease.Reason})"), null);
+        while (!cluster.IsTerminated)
+        {
+            try
+            {
+                if (await FindProblemAsync(cancellationToken).ConfigureAwait(false) is { } problem) Down(problem);
+            }
+            catch (QuorumException error)
+            {
+                cluster.System.Log.Debug("Could not check this member's key in ActorQuorum, retrying: {0}", error.Message);
+            }
+
+            await Task.Delay(s_checkInterval, cancellationToken).ConfigureAwait(false);
+        }
+    }
+
+    private async Task<string?> FindProblemAsync(CancellationToken cancellationToken)
+    {
+        if (!_isPublished)
+        {
+            var key = keys.GetKey(lease.Id);
+            var deleted = $"its key {key} was deleted from ActorQuorum";
+            if (!await keys.TryMarkJoinedAsync(lease.Id, cancellationToken).ConfigureAwait(false)) return deleted;
+            _isPublished = true;
+            lease.Hold(key, onLost: () => Down(deleted));
+        }
+
+        // If the contact stopped before it gossiped this member to the others, they would ignore this member forever. The status is checked
+        // again after the read, because the join may have completed meanwhile.
+        return contact is not null && IsJoining() && !await keys.ExistsAsync(contact.Key, cancellationToken).ConfigureAwait(false)
+            && IsJoining()
+                ? $"the member {contact.Address} ended before the join was complete"
+                : null;
+    }
+
+    private bool IsJoining() => cluster.SelfMember.Status == MemberStatus.Joining;
+
+    private void Down(string reason)
+    {
+        _membership.MarkRemoved();
+        if (cluster.IsTerminated || Interlocked.Exchange(ref _isDowned, 1) != 0) return;
+        cluster.System.Log.Error("Downing {0}, because {1}. Restart the process to join again", cluster.SelfAddress, reason);
+        cluster.Down(cluster.SelfAddress);
+    }
+}

@@ -1,0 +1,77 @@
+using System.Runtime.CompilerServices;
+using ActorQuorum.Client;
+using ActorQuorum.Journals.Growth;
+using ActorQuorum.Journals.Slicing;
+using ActorQuorum.Scheduling;
+using ActorQuorum.StateMachine.Appends;
+using ActorQuorum.Stores;
+using Akka.Actor;
+
+namespace ActorQuorum.AkkaHosting.Persistence.Access;
+
+/// <summary>
+/// The state that all ActorQuorum persistence plugins of one actor system share: the connections to the journal's clusters, and one
+/// <see cref="JournalRouter"/> (which maps persistence IDs to clusters) for each key prefix.
+/// </summary>
+internal sealed class PluginConnections
+{
+    private static readonly ConditionalWeakTable<ActorSystem, PluginConnections> s_stores = [];
+
+    private readonly ActorSystem _system;
+    private readonly JournalClusters _setup;
+    private readonly Dictionary<string, JournalRouter> _routers = [];
+
+    private PluginConnections(ActorSystem system)
+    {
+        _system = system;
+        _setup = system.Settings.Setup.Get<JournalClusters>().GetOrElse(new());
+        var named = _setup.CopyStores();
+        if (!named.ContainsKey(JournalMap.FirstName)) named[JournalMap.FirstName] = QuorumSetup.GetStore(system);
+        Links = new(named, Connect);
+    }
+
+    public ClusterConnections Links { get; }
+
+    /// <summary>
+    /// Serializes the deletion of an actor's events with the deletion of its last snapshot, which Akka sends to two different plugins.
+    /// </summary>
+    public PersistenceIdQueue Deletes { get; } = new();
+
+    public static PluginConnections Of(ActorSystem system) => s_stores.GetValue(system, static system => new(system));
+
+    public JournalRouter GetRouter(string keyPrefix)
+    {
+        lock (_routers)
+        {
+            if (_routers.TryGetValue(keyPrefix, out var router)) return router;
+            router = _routers[keyPrefix] = new(Links, new(keyPrefix));
+            Scheduler.Detach(KeepSettledAsync, router);
+            return router;
+        }
+    }
+
+    /// <summary>Runs the background task that completes moves of slices between clusters, until the actor system terminates.</summary>
+    private async Task KeepSettledAsync(JournalRouter router)
+    {
+        using var stop = new CancellationTokenSource();
+        var settling = new RecordMover(router).KeepSettledAsync(stop.Token);
+        await _system.WhenTerminated.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await stop.CancelAsync().ConfigureAwait(false);
+        await settling.ConfigureAwait(false);
+    }
+
+    private QuorumStore Connect(JournalCluster cluster)
+    {
+        try
+        {
+            var options = new QuorumClientOptions { Endpoints = [cluster.Endpoints] };
+            var client = new QuorumClient(_setup.ConfigureClient?.Invoke(cluster.Name, options) ?? options);
+            _ = _system.WhenTerminated.ContinueWith(_ => client.Dispose(), TaskScheduler.Default);
+            return client.Store;
+        }
+        catch (Exception e) when (e is not QuorumException)
+        {
+            throw new QuorumException(QuorumError.Refused, $"its client cannot be created: {e.Message}", e);
+        }
+    }
+}

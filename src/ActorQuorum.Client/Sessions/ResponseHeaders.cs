@@ -1,0 +1,51 @@
+using ActorQuorum.Client.Calls;
+using ActorQuorum.Etcd;
+using Google.Protobuf;
+
+namespace ActorQuorum.Client.Sessions;
+
+/// <summary>
+/// Reads the cluster ID from the header of a response, so that the client can detect a response from a foreign cluster. Behind a load
+/// balancer, nothing else reveals a foreign node that does not check the cluster ID in requests, such as etcd or an older release.
+/// </summary>
+internal static class ResponseHeaders
+{
+    private const byte HeaderTag = (1 << 3) | 2;
+    private const byte ClusterIdTag = 1 << 3;
+
+    /// <summary>
+    /// Decodes the cluster ID by hand, because a protobuf parser would allocate. A response begins with its header, and the header begins
+    /// with the ID as a varint.
+    /// </summary>
+    public static ulong? ReadClusterId(ByteString response)
+    {
+        if (response.Span is not [HeaderTag, > 0 and < 0x80, ClusterIdTag, .. var digits]) return null;
+        var id = 0ul;
+        for (var i = 0; i < digits.Length; i++)
+        {
+            id |= (digits[i] & 0x7Ful) << (7 * i);
+            if (digits[i] < 0x80) break;
+        }
+
+        return id;
+    }
+
+    public static ulong? FindClusterId<T>(T response, CallRules rules) => response switch
+    {
+        ByteString encoded when rules.HasEncodedHeader => ReadClusterId(encoded),
+        LeaseKeepAliveResponse renewal => renewal.Header?.ClusterId,
+        _ => null,
+    };
+
+    /// <summary>
+    /// Returns the failure for a response from a foreign cluster. A write counts as having an unknown outcome, because a hedged copy of it
+    /// may have reached the client's own cluster.
+    /// </summary>
+    public static CallFailedException FromForeignCluster(Endpoint endpoint, CallRules rules)
+    {
+        var rejection = endpoint.TranslateException(Endpoint.OtherCluster());
+        return rules.RetryMode == RetryMode.Idempotent
+            ? rejection
+            : new(CallFailure.ResponseLost, rejection.Message, rejection) { Address = endpoint.Address };
+    }
+}

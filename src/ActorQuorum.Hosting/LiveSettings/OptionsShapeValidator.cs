@@ -1,0 +1,125 @@
+using System.Collections;
+using System.ComponentModel;
+using System.Diagnostics.CodeAnalysis;
+using System.Reflection;
+using ActorQuorum.LiveSettings;
+using Microsoft.Extensions.Configuration;
+
+namespace ActorQuorum.Hosting.LiveSettings;
+
+/// <summary>
+/// Checks by reflection that the settings stored in the cluster have the shape of an options type, for <c>KeepLastValid</c>. For example,
+/// it finds plain text in place of a list, which the configuration binder would silently skip, leaving the property at its default.
+/// </summary>
+[UnconditionalSuppressMessage("Trimming", "IL2026", Justification = TrimmingJustification)]
+[UnconditionalSuppressMessage("Trimming", "IL2067", Justification = TrimmingJustification)]
+[UnconditionalSuppressMessage("Trimming", "IL2072", Justification = TrimmingJustification)]
+[UnconditionalSuppressMessage("Trimming", "IL2070", Justification = TrimmingJustification)]
+internal sealed class OptionsShapeValidator(IDictionary<string, string?> settings, SettingNames names, IConfiguration merged)
+{
+    public const string ExpectedObject = "a JSON object";
+
+    private const int MaxDepth = 64;
+    public const string TrimmingJustification = "A property whose metadata was trimmed is not checked.";
+
+    private readonly ILookup<string, string> _children = settings.Keys.SelectMany(ListSelfAndAncestors)
+        .Distinct(StringComparer.OrdinalIgnoreCase)
+        .ToLookup(name => ConfigurationPath.GetParentPath(name) ?? "", StringComparer.OrdinalIgnoreCase);
+
+    /// <summary>
+    /// Returns the first setting that does not match its type, with a description of the expected value, or null. Plain text in a parent of
+    /// the section also counts, because a malformed JSON document there removes the section's values.
+    /// </summary>
+    public (string Name, string Expected)? FindMismatch(string section, Type options) =>
+        ListSelfAndAncestors(section).FirstOrDefault(names.IsText) is { } text ? (text, ExpectedObject) : FindAt(section, options);
+
+    public bool HasStoredChildren(string name) => _children.Contains(name);
+
+    /// <summary>
+    /// Lists the bindable properties. If two properties map to the same key, the one with a setter is used, because the other is computed
+    /// from it.
+    /// </summary>
+    public static IEnumerable<PropertyInfo> ListProperties(Type type) =>
+        type.GetProperties(BindingFlags.Public | BindingFlags.Instance).Where(property => property.GetIndexParameters() is [])
+            .OrderBy(property => !property.CanWrite).DistinctBy(GetKey);
+
+    /// <summary>Lists a path and then its ancestors: <c>A:B:C</c>, <c>A:B</c>, <c>A</c>.</summary>
+    private static IEnumerable<string> ListSelfAndAncestors(string name)
+    {
+        var parts = name.Split(':', MaxDepth);
+        return Enumerable.Range(1, parts.Length).Reverse().Select(count => string.Join(':', parts, 0, count));
+    }
+
+    public static string GetKey(PropertyInfo property) =>
+        property.GetCustomAttribute<ConfigurationKeyNameAttribute>()?.Name ?? property.Name;
+
+    /// <summary>
+    /// Returns the item type of a collection, or null if the type is not a collection. For a dictionary, it returns the value type and sets
+    /// <paramref name="key"/> to the key type.
+    /// </summary>
+    public static Type? FindItemType(Type type, out Type key)
+    {
+        key = typeof(string);
+        var item = type.GetInterfaces().Append(type).FirstOrDefault(each => Is(each, typeof(IEnumerable<>)))?.GenericTypeArguments[0];
+        if (item is null) return type.IsAssignableTo(typeof(IEnumerable)) ? typeof(object) : null;
+        if (!Is(item, typeof(KeyValuePair<,>))) return item;
+        key = item.GenericTypeArguments[0];
+        return item.GenericTypeArguments[1];
+
+        static bool Is(Type closed, Type open) => closed.IsGenericType && closed.GetGenericTypeDefinition() == open;
+    }
+
+    public static string Join(string section, string key) => section.Length == 0 ? key : $"{section}:{key}";
+
+    private (string Name, string Expected)? FindAt(string name, Type type)
+    {
+        if (type == typeof(object) || type == typeof(byte[]) || type.IsAssignableTo(typeof(IConfiguration))) return null;
+        var isStored = settings.TryGetValue(name, out var value);
+        var hasChildren = _children.Contains(name);
+        var allowsNull = !type.IsValueType || Nullable.GetUnderlyingType(type) is not null;
+        if (value is null && !hasChildren && (!isStored || allowsNull)) return null;
+        var converter = TypeDescriptor.GetConverter(type);
+        if (converter.CanConvertFrom(typeof(string)))
+        {
+            // Check the effective value, because a later configuration source can override the stored one.
+            value = merged[name];
+            var plain = Nullable.GetUnderlyingType(type) ?? type;
+            var fits = value is null ? Type.GetTypeCode(plain) == TypeCode.Object
+                && plain != typeof(TimeSpan) : CanConvert(converter, value);
+            return fits ? null : (name, $"a value of the type {plain.Name}");
+        }
+
+        var item = FindItemType(type, out var key);
+        var isEmptyArray = item is not null && value == "";
+        if (names.IsText(name) || !(hasChildren || names.IsDocument(name) || isEmptyArray))
+            return (name, item is null ? ExpectedObject : "a JSON array or object, such as []");
+        if (item is null && _children[name].Contains(Join(name, "0"), StringComparer.OrdinalIgnoreCase)) return (name, ExpectedObject);
+        var mismatches = item is null ? FindInProperties(name, type) : _children[name].Select(child => FindInItem(child, key, item));
+        return mismatches.FirstOrDefault(mismatch => mismatch is not null);
+    }
+
+    private (string Name, string Expected)? FindInItem(string name, Type key, Type item)
+    {
+        var isFolder = name.EndsWith(':');
+        if (isFolder) return null;
+        if (!CanConvert(TypeDescriptor.GetConverter(key), ConfigurationPath.GetSectionKey(name)))
+            return (name, $"named with a valid dictionary key of the type {key.Name}");
+        return FindAt(name, item);
+    }
+
+    private IEnumerable<(string Name, string Expected)?> FindInProperties(string name, Type type) =>
+        ListProperties(type).Select(property => FindAt(Join(name, GetKey(property)), property.PropertyType));
+
+    private static bool CanConvert(TypeConverter converter, string value)
+    {
+        try
+        {
+            converter.ConvertFromInvariantString(value);
+            return true;
+        }
+        catch (Exception error) when (error is FormatException or ArgumentException or NotSupportedException or OverflowException)
+        {
+            return false;
+        }
+    }
+}

@@ -1,0 +1,33 @@
+using ActorQuorum.StateMachine.Appends;
+
+namespace ActorQuorum.Journals;
+
+/// <summary>
+/// Identifies one event of a persistence ID by its sequence number and a hash of its writer (the actor incarnation that persisted it), much
+/// as Raft identifies a log entry by index and term.
+/// </summary>
+/// <remarks>
+/// Each writer produces one linear history, and its first event records which writer it follows, so a matching fingerprint implies that all
+/// earlier events match too. After an erasure or a restore from backup, the same sequence number has a different writer, which is how a
+/// diverged history is detected.
+/// </remarks>
+/// <param name="SequenceNr">The event's sequence number, or zero for no event.</param>
+/// <param name="Writer">The <see cref="StoredEvent.Writer"/>, or zero if it is unknown.</param>
+internal readonly record struct EventFingerprint(long SequenceNr, int Writer)
+{
+    /// <summary>
+    /// Returns whether the history that <paramref name="record"/> describes includes this event, or null if the caller must read the stored
+    /// event to decide.
+    /// </summary>
+    public bool? IsIn(IdRecord record)
+    {
+        if (SequenceNr > record.Head) return false;
+        if (Writer == 0 || SequenceNr == 0 || SequenceNr < record.DeletedTo) return true;
+        if (SequenceNr == record.DeletedTo) return record.DeletedWriter == 0 || record.DeletedWriter == Writer;
+        if (SequenceNr == record.Head && record.Writer == Writer) return true;
+        return SequenceNr == record.Earlier?.Head && record.Earlier.Writer == Writer ? true : null;
+    }
+
+    /// <summary>Whether <paramref name="stored"/> has the same sequence number but a different known writer.</summary>
+    public bool Contradicts(StoredEvent stored) => stored.SequenceNr == SequenceNr && stored.Writer != 0 && stored.Writer != Writer;
+}

@@ -1,0 +1,168 @@
+using ActorQuorum.Commands;
+using ActorQuorum.Journals.Slicing;
+using ActorQuorum.Scheduling;
+
+namespace ActorQuorum.Journals.Exports;
+
+/// <summary>Thrown when a line of an import file fails validation, before anything has been imported.</summary>
+#pragma warning disable CA1032, CA1064 // Only the command catches it.
+internal sealed class InvalidLineException(ExportItem item, string problem) : Exception(problem)
+#pragma warning restore CA1032, CA1064
+{
+    public ExportItem Item => item;
+}
+
+/// <summary>What an import knows about one persistence ID: its state in the journal, and a summary of its lines in the file.</summary>
+internal sealed class ImportedId(IdLocation place)
+{
+    public IdLocation Place => place;
+
+    /// <summary>The highest sequence number in the journal. It rises during the import.</summary>
+    public long Head { get; set; } = place.Record.Head;
+
+    public int Writer { get; set; } = place.Record.Writer;
+
+    /// <summary>Whether the journal had no events for this ID, or only those from an earlier run of the same import.</summary>
+    public bool HasOnlyImportedEvents => place.Record.Head == 0 || place.Record.ImportedTo == Highest;
+
+    public ExportedRecord? Record { get; set; }
+
+    public ExportedEvent? First { get; set; }
+
+    public long Last { get; set; }
+
+    /// <summary>
+    /// The writer fingerprint of the file's event whose sequence number is <see cref="Head"/>, or zero if the file has no such event.
+    /// </summary>
+    public int WriterAtHead { get; set; }
+
+    public long Checksum { get; set; }
+
+    /// <summary>The last event up to which the file continues the journal without a gap.</summary>
+    public long ContinuedTo { get; set; } = place.Record.Head;
+
+    public bool HasGap { get; set; }
+
+    public List<long> Snapshots => field ??= [];
+
+    public long DeletedTo => Record?.Deleted.SequenceNr ?? 0;
+
+    public long Highest => Math.Max(Last, DeletedTo);
+
+    public bool IsEdited => Record is not null && Record.Checksum != Checksum;
+
+    /// <summary>
+    /// Whether to import the snapshot with this sequence number. A snapshot would hide edits of earlier events, so an edited ID keeps only
+    /// the oldest snapshot that covers its deleted events.
+    /// </summary>
+    public bool ShouldImportSnapshot(long snapshot) =>
+        !IsEdited || (DeletedTo > 0 && snapshot == Snapshots.Where(number => number >= DeletedTo).DefaultIfEmpty(-1).Min());
+}
+
+/// <summary>
+/// The validation pass of <see cref="JournalImport"/>: compares the whole file with the journal before anything is stored. Each persistence
+/// ID's events must be in order, must equal those that are already stored, and must continue the stored history.
+/// </summary>
+internal sealed class ImportValidator(ChainReader reader)
+{
+    public Dictionary<string, ImportedId> Ids { get; } = [];
+
+    /// <summary>The persistence IDs and tags of the events that the import would add. Each event is also listed with a null tag.</summary>
+    public HashSet<(string Id, string? Tag)> NewTags { get; } = [];
+
+    /// <summary>Validates the next page of lines.</summary>
+    /// <exception cref="InvalidLineException">A line cannot be stored.</exception>
+    public async Task AddAsync(List<ExportItem> page, CancellationToken cancellationToken)
+    {
+        var unknown = page.Select(item => item.PersistenceId).Distinct().Where(id => !Ids.ContainsKey(id)).ToList();
+        var places = await Task.WhenAll(unknown.Select(id => reader.FindAsync(KeyName.Of(id), cancellationToken))).AnyContext();
+        foreach (var (id, place) in unknown.Zip(places))
+        {
+            if (place.Record.IsErasing)
+                throw new InvalidLineException(page.Find(item => item.PersistenceId == id)!, "is being erased. Finish that first");
+            Ids[id] = new(place);
+        }
+
+        foreach (var item in page) Add(item, Ids[item.PersistenceId]);
+        var known = page.OfType<ExportedEvent>().Where(next => next.Event.SequenceNr <= Ids[next.PersistenceId].Head);
+        var comparing = known.GroupBy(next => next.PersistenceId).Select(events => CompareAsync([.. events], cancellationToken));
+        await Task.WhenAll(comparing).AnyContext();
+    }
+
+    /// <summary>Runs the checks that need the whole file.</summary>
+    /// <exception cref="InvalidLineException">The file's events for a persistence ID do not continue its stored events.</exception>
+    public async Task FinishAsync(CancellationToken cancellationToken)
+    {
+        foreach (var id in Ids.Values.Where(id => id.Head > 0 && id.Highest > id.Head))
+        {
+            var line = (ExportItem?)id.First ?? id.Record!;
+            if ((id.First?.Event.SequenceNr - 1 ?? id.DeletedTo) > id.Head)
+            {
+                throw new InvalidLineException(
+                    line, $"would leave a gap, because the journal ends at event {id.Head}. Import the earlier events too");
+            }
+
+            // Events were deleted while the export ran. A snapshot can replace them only for an ID that is new to the journal.
+            if (id.ContinuedTo < id.DeletedTo)
+            {
+                throw new InvalidLineException(
+                    id.Record!, $"would leave a gap, because the file lacks the deleted event {id.ContinuedTo + 1}. Erase the ID first");
+            }
+
+            if (!id.HasOnlyImportedEvents && !await ContinuesAsync(id, cancellationToken).AnyContext())
+                throw new InvalidLineException(line, "does not continue the events in the journal. Export those, and erase the ID first");
+        }
+    }
+
+    /// <summary>
+    /// Whether the file's history includes the last stored event. A file with only later events does not identify their predecessor, so it
+    /// is trusted.
+    /// </summary>
+    private async Task<bool> ContinuesAsync(ImportedId id, CancellationToken cancellationToken)
+    {
+        var writer = id.WriterAtHead == 0 && id.DeletedTo == id.Head ? id.Record!.Deleted.Writer : id.WriterAtHead;
+        if (writer == 0) return id.Record is null;
+        return await reader.ConfirmsAsync(id.Place, new(id.Head, writer), cancellationToken).AnyContext();
+    }
+
+    private static bool AreEqual(StoredEvent left, StoredEvent right) => left.Timestamp == right.Timestamp
+        && left.HasSameMetadata(right) && left.Payload.Bytes.AsSpan().SequenceEqual(right.Payload.Bytes);
+
+    private void Add(ExportItem item, ImportedId id)
+    {
+        switch (item)
+        {
+            case ExportedEvent { Event.SequenceNr: var number } next:
+                const string Rule = "List the events of a persistence ID in order, and each only once";
+                if (number <= id.Last) throw new InvalidLineException(item, $"follows event {id.Last}. {Rule}");
+                id.HasGap |= id.First is not null && number - 1 > Math.Max(id.Last, id.Head);
+                id.First ??= next with { Found = next.Found with { Event = next.Event with { Payload = default } } };
+                id.Last = number;
+                if (number > id.Head) NewTags.UnionWith(next.Event.Tags.Append<string?>(null).Select(tag => (item.PersistenceId, tag)));
+                if (number == id.ContinuedTo + 1) id.ContinuedTo = number;
+                if (number == id.Head) id.WriterAtHead = next.Event.Writer;
+                id.Checksum += next.Checksum;
+                break;
+            case ExportedSnapshot snapshot:
+                id.Snapshots.Add(snapshot.SequenceNr);
+                break;
+            case ExportedRecord record:
+                id.Record = record;
+                break;
+            case ExportedLoss loss:
+                throw new InvalidLineException(item, $"has lost events: {loss.Problem}. Add them, and remove this line");
+        }
+    }
+
+    private async Task CompareAsync(List<ExportedEvent> events, CancellationToken cancellationToken)
+    {
+        var wanted = events.ToDictionary(next => next.Event.SequenceNr);
+        var id = KeyName.Of(events[0].PersistenceId);
+        var pages = reader.ReadAsync(id, events[0].Event.SequenceNr, events[^1].Event.SequenceNr, cancellationToken);
+        await foreach (var stored in pages.SelectMany(page => page).AnyContext())
+        {
+            if (wanted.TryGetValue(stored.SequenceNr, out var fromFile) && !AreEqual(stored, fromFile.Event))
+                throw new InvalidLineException(fromFile, "differs from the one in the journal. Export its events, and erase the ID first");
+        }
+    }
+}

@@ -1,0 +1,116 @@
+using System.Diagnostics.CodeAnalysis;
+using ActorQuorum.Commands;
+using ActorQuorum.Journals.Slicing;
+using ActorQuorum.Journals.Writing;
+using ActorQuorum.Scheduling;
+using ActorQuorum.StateMachine.Appends;
+
+namespace ActorQuorum.Journals.Growth;
+
+/// <summary>Detects data loss when a restore from backup undoes half of a delete that spans two clusters.</summary>
+/// <remarks>
+/// <para>An actor deletes old events and snapshots because it has newer ones. If its persistence ID has moved, the newer data is in the
+/// current owner and the deleted data was in a former one, so restoring the current owner loses both. To detect that, a
+/// <see cref="DeleteMarker"/> is written to the owner before the delete, and its revision is stored in the former cluster. A recovery fails
+/// if the owner's marker is missing or older than that revision.</para>
+/// <para>From feature level 10, the <see cref="IdRecord"/>s of both clusters serve this purpose. Markers remain for clusters below that
+/// level, and for deletes by older releases.</para>
+/// </remarks>
+internal static class DeleteMarkers
+{
+    /// <summary>Writes both markers. Call this before deleting in a cluster that no longer owns the persistence ID's slice.</summary>
+    public static async Task WriteAsync(JournalView view, JournalPart former, KeyName id, CancellationToken cancellationToken)
+    {
+        var owner = view.GetOwner(id);
+        var note = new DeleteMarker(owner.Keys, id, view.Parts.IndexOf(owner), Revision: 0);
+        var revision = await SendAsync(owner, note, cancellationToken).AnyContext();
+        await SendAsync(former, note with { Revision = revision }, cancellationToken).AnyContext();
+    }
+
+    /// <summary>Returns an error if a cluster has lost the data that justified a delete in a former owner, and otherwise null.</summary>
+    public static async Task<QuorumException?> FindLossAsync(JournalView view, KeyName id, CancellationToken cancellationToken)
+    {
+        foreach (var former in view.GetChain(id).Skip(1))
+        {
+            var key = former.Keys.DeleteMarkerKey(id);
+            if ((await new StoreReader(former.Urgent).GetAsync(key, cancellationToken).AnyContext()).Entry is not { } stored) continue;
+            var (cluster, revision) = DeleteMarker.Decode(stored);
+
+            // A marker that names a cluster unknown to this view was written after the recovery began.
+            if (revision == 0 || cluster < 0 || cluster >= view.Parts.Length) continue;
+            var laterCluster = view.Parts[(int)cluster];
+            var (ownerMarker, _) = await new StoreReader(laterCluster.Urgent).GetAsync(key, cancellationToken).AnyContext();
+            if ((ownerMarker?.ModRevision ?? 0) < revision) return ClusterErrors.LostReplacement([laterCluster], former);
+        }
+
+        return null;
+    }
+
+    /// <summary>Like the other overload, but also checks a snapshot store with a separate key prefix, which has its own markers.</summary>
+    public static async Task<QuorumException?> FindLossAsync(
+        IdLocation place, JournalView? snapshots, CancellationToken cancellationToken) =>
+        await FindLossAsync(place.View, place.Id, cancellationToken).AnyContext()
+        ?? (HasOwnPrefix(snapshots, place) ? await FindSnapshotLossAsync(place, snapshots, cancellationToken).AnyContext() : null);
+
+    /// <summary>
+    /// Checks for a lost snapshot when a delete by an older release was copied into the record during a move. The move sees neither the new
+    /// owner's snapshots nor those under another key prefix, so the record may wrongly say that no snapshot is needed.
+    /// </summary>
+    public static async Task<QuorumException?> FindMovedLossAsync(
+        IdLocation place, long snapshotAt, JournalView? snapshots, CancellationToken cancellationToken)
+    {
+        var (view, _, id, record) = place;
+        if (record.NeedsSnapshot || record.DeletedWriter != 0 || snapshotAt >= record.DeletedTo) return null;
+        if (place.IsAtOwner && (!HasOwnPrefix(snapshots, place) || record.DeletedTo > record.Earlier?.Head)) return null;
+        if (await FindLossAsync(place, snapshots, cancellationToken).AnyContext() is { } loss) return loss;
+        if (record.Earlier is not { } earlier) return null;
+
+        // The move also recorded the delete in the former cluster. If that entry is gone, a restore may have lost the snapshot too.
+        foreach (var former in view.GetChain(id).Skip(1))
+        {
+            var (stored, _) = await new StoreReader(former.Urgent).GetAsync(former.Keys.Head(id), cancellationToken).AnyContext();
+            var found = IdRecord.Decode(stored);
+            var isOriginal = earlier.Matches(found) && found.Earlier?.Head != found.Head;
+            if (isOriginal && found.DeletedTo >= Math.Min(record.DeletedTo, earlier.Head)) return null;
+        }
+
+        return RecordErrors.MissingSnapshot(record.DeletedTo);
+    }
+
+    /// <summary>
+    /// Checks the markers of a separate snapshot store. It also detects a restore that has brought back an erased persistence ID in a
+    /// cluster that the snapshot store no longer reads, because the events would then be recovered without their snapshot.
+    /// </summary>
+    private static async Task<QuorumException?> FindSnapshotLossAsync(
+        IdLocation place, JournalView view, CancellationToken cancellationToken)
+    {
+        var id = place.Id;
+        if (await FindLossAsync(view, id, cancellationToken).AnyContext() is { } loss) return loss;
+        var owner = view.GetOwner(id);
+        var consulted = view.GetChain(id).ToList();
+        if (consulted.Count > 1 && owner.Share?.IsSettled(Slices.Of(id)) == true)
+        {
+            var (stored, _) = await new StoreReader(owner.Urgent).GetAsync(owner.Keys.Head(id), cancellationToken).AnyContext();
+            var snapshotClusterMask = IdRecord.Decode(stored).SnapshotClusters;
+            consulted.RemoveAll(part => (snapshotClusterMask & (1L << view.Parts.IndexOf(part))) == 0);
+        }
+
+        var withEvents = place.View.GetChain(id).Select(part => part.Name);
+        foreach (var former in view.Parts.TakeWhile(part => part != owner).Except(consulted).IntersectBy(withEvents, part => part.Name))
+        {
+            var hidden = await new StoreReader(former.Urgent).FindFirstAsync(former.Keys.Snapshots(id, 0), cancellationToken).AnyContext();
+            if (hidden is not null) return RecordErrors.ForeignSnapshot(PersistenceKeys.GetSnapshotSequenceNr(hidden));
+        }
+
+        return null;
+    }
+
+    private static bool HasOwnPrefix([NotNullWhen(true)] JournalView? snapshots, IdLocation place) =>
+        snapshots is not null && snapshots.Parts[0].Keys.Prefix != place.Part.Keys.Prefix;
+
+    private static async Task<long> SendAsync(JournalPart part, DeleteMarker note, CancellationToken cancellationToken)
+    {
+        var response = await part.NonUrgent.TrySendAsync(CommandKind.NoteDelete, note.Encode(), cancellationToken).AnyContext();
+        return RevisionResponse.Read(response ?? throw CommandSender.MultiClusterUnsupported($"cluster '{part.Name}'"));
+    }
+}

@@ -1,0 +1,54 @@
+using ActorQuorum.Commands;
+using ActorQuorum.Etcd;
+using ActorQuorum.Journals.Slicing;
+using ActorQuorum.Journals.Writing;
+using ActorQuorum.Scheduling;
+using ActorQuorum.StateMachine.Appends;
+
+namespace ActorQuorum.Journals.Ids;
+
+/// <summary>
+/// Scans all journal indexes of a cluster during an erasure, and deletes the erased persistence ID's orphaned entries, which no event
+/// record points to.
+/// </summary>
+/// <remarks>
+/// One index key can hold the entries of several IDs, and is named after one of them. Deletes below feature level 9 could leave a key named
+/// after a deleted entry, so the scan also renames all such keys, because they may reveal an ID that was erased earlier.
+/// </remarks>
+internal sealed class OrphanedIndexEntryEraser(JournalPart part, KeyName erased)
+{
+    private const int FirstPageKeys = 32;
+
+    private readonly PersistenceKeys _keys = part.Keys;
+
+    /// <summary>Scans the index of all events and the tag indexes.</summary>
+    /// <param name="revision">Entries created after this revision are kept, because the persistence ID may have been reused.</param>
+    /// <param name="cancellationToken">Cancels the scan.</param>
+    public async Task EraseAsync(long revision, CancellationToken cancellationToken)
+    {
+        var deleter = new EventDeleter(part.NonUrgent, _keys);
+        foreach (var start in new[] { _keys.AllIndex, _keys.Key('t') })
+        {
+            var pages = new StoreReader(part.NonUrgent).ReadPagesAsync(PersistenceKeys.WithPrefix(start), FirstPageKeys, cancellationToken);
+            await foreach (var page in pages.AnyContext())
+            {
+                var found = page.Where(stored => stored.CreateRevision <= revision).SelectMany(FindEntries);
+                foreach (var entries in found.GroupBy(next => new Bytes(next.Id.Memory), next => next.Entry))
+                    await deleter.FlushAsync(new(_keys, new(entries.Key.Memory), [.. entries]), cancellationToken).AnyContext();
+            }
+        }
+    }
+
+    private IEnumerable<(KeyName Id, DeletedEntry Entry)> FindEntries(KeyValue stored)
+    {
+        var isTagged = !stored.Key.Span.StartsWith(_keys.AllIndex.Span);
+        var tag = isTagged ? KeyName.AtStartOf(stored.Key.Memory[_keys.AllIndex.Length..]) : default;
+        var index = _keys.Index(tag);
+        var epoch = PersistenceKeys.GetEpoch(index, stored.Key);
+        var entries = SharedIndexEntry.Read(index, stored);
+        var name = SharedIndexEntry.ReadName(index, stored);
+        var unwanted = entries.FindAll(entry => entry.Id.Span.SequenceEqual(erased.Span));
+        if (!entries.Exists(entry => entry.RefersTo(name.Id, name.LastSequenceNr))) unwanted.Add(name);
+        return unwanted.Select(entry => (entry.Id, new DeletedEntry(tag, epoch, entry.Revision, entry.LastSequenceNr)));
+    }
+}

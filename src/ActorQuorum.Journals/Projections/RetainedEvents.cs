@@ -1,0 +1,143 @@
+using ActorQuorum.Commands;
+using ActorQuorum.Journals.Growth;
+using ActorQuorum.Journals.Slicing;
+using ActorQuorum.Scheduling;
+using ActorQuorum.StateMachine.Appends;
+using ActorQuorum.StateMachine.Appends.Changes;
+using ActorQuorum.StateMachine.Appends.Slots;
+
+namespace ActorQuorum.Journals.Projections;
+
+/// <summary>
+/// Reads and releases the deleted events that one cluster retains for one projection. When an actor deletes events that a projection has
+/// not handled yet, the cluster keeps a copy of their records until the projection has passed them, much like a PostgreSQL replication
+/// slot.
+/// </summary>
+internal sealed class RetainedEvents(JournalPart part, string name)
+{
+    private const int FirstPageRecords = 32;
+
+    private readonly SlotKeys _keys = new(part.Keys, KeyName.Of(name));
+
+    /// <summary>
+    /// Deletes the retained events of a persistence ID for all projections. The ID must be marked as being erased, so that no new copies
+    /// appear.
+    /// </summary>
+    public static async Task EraseAsync(JournalPart part, KeyName id, long revision, CancellationToken cancellationToken)
+    {
+        foreach (var name in await ProjectionRegistration.ListNamesAsync(part, cancellationToken).AnyContext())
+        {
+            var retained = new RetainedEvents(part, name);
+            var isNeeded = await retained.HasUnhandledAsync(id, cancellationToken).AnyContext();
+
+            // Increment the counter before the delete, so that it survives an interruption, and again afterwards, so that a worker that
+            // read the copies in between discards them.
+            if (isNeeded) await ProjectionRegistration.ChangeAsync(part, name, IncrementErasures, cancellationToken).AnyContext();
+            await retained.ReleaseAsync(long.MaxValue, IsErased, modifiedAt: 0, cancellationToken).AnyContext();
+            if (isNeeded) await ProjectionRegistration.ChangeAsync(part, name, IncrementErasures, cancellationToken).AnyContext();
+        }
+
+        static ProjectionRegistration IncrementErasures(ProjectionRegistration stored) =>
+            stored with { CopyErasures = stored.CopyErasures + 1 };
+
+        // Keep copies from later revisions, because the persistence ID may have been reused.
+        bool IsErased(IndexEntry entry) => entry.Revision <= revision && entry.Id.Span.SequenceEqual(id.Span);
+    }
+
+    /// <summary>Returns the names of the projections that still need deleted events of a persistence ID.</summary>
+    public static Task<List<string>> ListWaitingAsync(JournalRouter router, string persistenceId, CancellationToken cancellationToken) =>
+        router.RunAsync(
+            async view =>
+            {
+                var id = KeyName.Of(persistenceId);
+                List<string> names = [];
+                foreach (var part in view.GetChain(id))
+                {
+                    foreach (var name in await ProjectionRegistration.ListNamesAsync(part, cancellationToken).AnyContext())
+                        if (!names.Contains(name) && await new RetainedEvents(part, name).HasUnhandledAsync(id, cancellationToken)
+                            .AnyContext())
+                            names.Add(name);
+                }
+
+                return names;
+            },
+            cancellationToken);
+
+    /// <summary>Deletes the retained events that a projection has already handled.</summary>
+    public static Task ReleaseAsync(ProjectionRegistration stored, CancellationToken cancellationToken) => stored.Account.KeptBytes == 0
+        ? Task.CompletedTask
+        : new RetainedEvents(stored.Part, stored.Name).ReleaseAsync(
+            stored.Slot.Positions.Max(next => next.Offset), entry => !stored.Slot.Needs(entry.Id, entry.LastOffset), stored.ModifiedAt,
+            cancellationToken);
+
+    public Task ReleaseAllAsync(CancellationToken cancellationToken) =>
+        ReleaseAsync(long.MaxValue, _ => true, modifiedAt: 0, cancellationToken);
+
+    /// <summary>
+    /// Returns the events of the retained records whose last offset is greater than <paramref name="after"/> and at most
+    /// <paramref name="last"/>.
+    /// </summary>
+    public async Task<List<FoundEvent>> ReadAsync(
+        StoreReader reader, SliceRange slices, long after, long last, CancellationToken cancellationToken)
+    {
+        List<FoundEvent> events = [];
+        await foreach (var page in reader.ReadPagesAsync(GetRange(after, last), FirstPageRecords, cancellationToken).AnyContext())
+        {
+            foreach (var stored in page)
+            {
+                var entry = _keys.ReadKept(stored.Key);
+                if (!slices.Contains(entry.Id)) continue;
+                events.AddRange(await new EventReader(reader, part.Keys).DecodeAsync(entry, stored, cancellationToken).AnyContext());
+            }
+        }
+
+        return events;
+    }
+
+    /// <summary>
+    /// Returns the key range for a range of offsets. A key without a persistence ID sorts before all others of the same offset, and an
+    /// overflow of the highest offset still yields a higher key.
+    /// </summary>
+    private KeyInterval GetRange(long after, long last) => new(_keys.GetKept(after + 1).Memory, _keys.GetKept(unchecked(last + 1)).Memory);
+
+    /// <summary>Returns the offset of an ID's last retained record, or zero.</summary>
+    public async Task<long> FindLastAsync(KeyName id, CancellationToken cancellationToken)
+    {
+        var last = 0L;
+        var request = StoreReader.Request(GetRange(after: -1, long.MaxValue), ReleaseRetainedEventsStep.MaxRecords);
+        request.KeysOnly = true;
+        await foreach (var page in new StoreReader(part.NonUrgent).ReadPagesAsync(request, cancellationToken).AnyContext())
+            foreach (var entry in page.Select(stored => _keys.ReadKept(stored.Key)).Where(entry => entry.Id.Span.SequenceEqual(id.Span)))
+                last = entry.LastOffset;
+        return last;
+    }
+
+    private async Task<bool> HasUnhandledAsync(KeyName id, CancellationToken cancellationToken)
+    {
+        var last = await FindLastAsync(id, cancellationToken).AnyContext();
+        try
+        {
+            return last > 0 && (await ProjectionRegistration.ReadAsync(part, name, cancellationToken).AnyContext()).Slot.Needs(id, last);
+        }
+        catch (InvalidDataException)
+        {
+            // A corrupt registration must not prevent an erasure. The projection reports the corruption itself.
+            return false;
+        }
+    }
+
+    private async Task ReleaseAsync(long last, Func<IndexEntry, bool> predicate, long modifiedAt, CancellationToken cancellationToken)
+    {
+        var request = StoreReader.Request(GetRange(after: -1, last), ReleaseRetainedEventsStep.MaxRecords);
+        request.KeysOnly = true;
+        await foreach (var page in new StoreReader(part.NonUrgent).ReadPagesAsync(request, cancellationToken).AnyContext())
+        {
+            var selected = page.Select(stored => _keys.ReadKept(stored.Key) with { Revision = stored.CreateRevision }).Where(predicate);
+            foreach (var records in selected.Chunk(ReleaseRetainedEventsStep.MaxRecords))
+            {
+                var release = new ReleaseRetainedEventsStep(_keys.Name, modifiedAt, [.. records]);
+                if (await part.TryChangeAsync(release, cancellationToken).AnyContext() != ChangeResult.Done) return;
+            }
+        }
+    }
+}

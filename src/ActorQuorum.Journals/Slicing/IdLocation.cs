@@ -1,0 +1,35 @@
+using ActorQuorum.Commands;
+using ActorQuorum.Scheduling;
+using ActorQuorum.StateMachine.Appends;
+
+namespace ActorQuorum.Journals.Slicing;
+
+/// <summary>
+/// The newest <see cref="IdRecord"/> of a persistence ID (its highest sequence number, last writer and delete state), with the cluster that
+/// holds it. That cluster is normally the ID's current owner, but can be a former owner until the record has been copied after a move.
+/// </summary>
+internal sealed record IdLocation(JournalView View, JournalPart Part, KeyName Id, IdRecord Record)
+{
+    public bool IsAtOwner => Part == View.GetOwner(Id);
+
+    public static Task<IdLocation> FindAsync(JournalRouter router, KeyName id, bool isUrgent, CancellationToken cancellationToken) =>
+        router.RunAsync(view => FindAsync(router, view, id, isUrgent, cancellationToken), cancellationToken);
+
+    /// <summary>Searches the ID's owner and then its former owners. For a new ID, it returns an empty record at the owner.</summary>
+    public static async Task<IdLocation> FindAsync(
+        JournalRouter router, JournalView view, KeyName id, bool isUrgent, CancellationToken cancellationToken)
+    {
+        var chain = view.GetChain(id);
+        foreach (var part in chain)
+        {
+            var reads = await ConfirmedReads.OpenAsync(router, view, part, isUrgent, cancellationToken).AnyContext();
+            var record = await reads.ReadRecordAsync(id, cancellationToken).AnyContext();
+            if (record.CreatedAt != 0) return new(view, part, id, record);
+            if (reads.IsSettled(id)) break;
+        }
+
+        return new(view, chain[0], id, IdRecord.None);
+    }
+
+    public IdLocation RequireNotErasing() => Record.IsErasing ? throw RecordErrors.Erasing() : this;
+}

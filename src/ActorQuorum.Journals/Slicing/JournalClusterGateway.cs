@@ -1,0 +1,88 @@
+using ActorQuorum.Commands;
+using ActorQuorum.Etcd;
+using ActorQuorum.Scheduling;
+using ActorQuorum.StateMachine.Appends;
+using ActorQuorum.Stores;
+using Google.Protobuf;
+
+namespace ActorQuorum.Journals.Slicing;
+
+/// <summary>
+/// Decorates the connection to one cluster of a journal. When the cluster rejects a request as misrouted, it refreshes the journal's map of
+/// clusters and throws <see cref="StaleRouteException"/>. If the journal has a map, it also flags each read as routed by the map, and adds
+/// the cluster's name to errors.
+/// </summary>
+/// <param name="name">The cluster's name.</param>
+/// <param name="isMapped">Whether the journal has a map.</param>
+/// <param name="connect">Returns the underlying gateway. If it throws, the next request calls it again.</param>
+/// <param name="onMisrouted">Adopts the cluster's map, or throws if this is the wrong cluster.</param>
+internal sealed class JournalClusterGateway(string name, bool isMapped, Func<IStoreGateway> connect, Func<Task> onMisrouted) : IStoreGateway
+{
+    /// <summary>
+    /// The encoded field that flags a read as routed. It is placed before the request's own fields, and the last value wins in protobuf, so
+    /// a request can override it with the token of a specific slice assignment.
+    /// </summary>
+    private static readonly byte[] s_routedFlag = new RangeRequest { Revision = JournalRoutingGuard.MappedRevision }.ToByteArray();
+
+    private IStoreGateway? _inner;
+
+    public OutageCircuitBreaker? Outage { get; init; }
+
+    /// <summary>Called when the cluster does not respond.</summary>
+    public Action? OnNoResponse { get; init; }
+
+    public ReplacementCheck? Replacement { get; init; }
+
+    public ulong ClusterId => Inner.ClusterId;
+
+    public ClusterEpoch? Epoch => _inner?.Epoch;
+
+    private IStoreGateway Inner => _inner ??= connect();
+
+    public Task<CommandResult> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken) =>
+        SendAsync(command, consistency: null, cancellationToken);
+
+    public Task<CommandResult> QueryAsync(ReadOnlyMemory<byte> query, Consistency consistency, CancellationToken cancellationToken) =>
+        SendAsync(isMapped ? AddRoutedFlag(query) : query, consistency, cancellationToken);
+
+    public IAsyncEnumerable<StoreChanges> WatchAsync(KeyInterval keys, long fromRevision, CancellationToken cancellationToken) =>
+        Inner.WatchAsync(keys, fromRevision, cancellationToken);
+
+    private static ReadOnlyMemory<byte> AddRoutedFlag(ReadOnlyMemory<byte> query) => Command.TryDecode(query, out _, out var request)
+        ? (byte[])[.. query.Span[..^request.Length], .. s_routedFlag, .. request.Span]
+        : query;
+
+    private async Task<CommandResult> SendAsync(ReadOnlyMemory<byte> request, Consistency? consistency, CancellationToken cancellationToken)
+    {
+        if (consistency is not null) Outage?.ThrowIfTripped();
+        CommandResult result;
+        try
+        {
+            var sending = consistency is { } wanted
+                ? Inner.QueryAsync(request, wanted, cancellationToken)
+                : Inner.ProposeAsync(request, cancellationToken);
+            result = await (consistency is not null && Outage is { } gate ? gate.WaitAsync(sending) : sending).AnyContext();
+        }
+        catch (QuorumException e) when (isMapped)
+        {
+            var named = new QuorumException(e.Error, AddName(e.Message), e) { Cause = e.Cause };
+            Outage?.OnFailed(named);
+            if (e.IsTemporary || e.Error == QuorumError.OutcomeUnknown) OnNoResponse?.Invoke();
+            throw named;
+        }
+
+        if (result.IsSuccess && Replacement is { } check) await check.OnResponseAsync(isWrite: consistency is null).AnyContext();
+        if (result.Error is not { } error) return result;
+        if (error.Contains(JournalRoutingGuard.Misrouted.Error, StringComparison.Ordinal))
+        {
+            await onMisrouted().AnyContext();
+            throw new StaleRouteException();
+        }
+
+        // Do not prefix this error, because the store recognizes a write that has taken effect by how its error begins.
+        var keepsText = !isMapped || error.StartsWith(EtcdErrors.TookEffect, StringComparison.Ordinal);
+        return keepsText ? result : result with { Error = AddName(error) };
+    }
+
+    private string AddName(string error) => $"cluster '{name}': {error}";
+}

@@ -1,0 +1,117 @@
+using ActorQuorum.StateMachine.Runs;
+using ActorQuorum.TestKit.Cluster;
+
+namespace ActorQuorum.Proofs.Pressure;
+
+/// <summary>
+/// Checks the nodes' disk space accounting in a <see cref="PressureRun"/>: a node must not underestimate the size of its files,
+/// overestimate its free space, fill its disk completely, or write far more than the load requires (write amplification).
+/// </summary>
+internal sealed class DiskAccountingChecks(PressureContext context, PressureFaults faults)
+{
+    private const string Guarantee = "AccountsCountAll";
+
+    /// <summary>The garbage that background maintenance may leave in a store of any size.</summary>
+    private const int GarbageBytes = PressureSettings.SegmentBytes;
+
+    /// <summary>Tolerance for free space that the node measured between two of this checker's samples.</summary>
+    private const int UnmeasuredBytes = PressureSettings.SegmentBytes / 8;
+
+    /// <summary>
+    /// The maximum write amplification. The median over all seeds is 3, and small keys on nearly full disks cause the most.
+    /// </summary>
+    private const int MaxWriteAmplification = 20;
+
+    /// <summary>
+    /// An allowance of whole-disk rewrites, because a fault can make a node fetch or rewrite its entire store regardless of the load.
+    /// </summary>
+    private const int DiskRewrites = 10;
+
+    private static readonly TimeSpan s_samplePeriod = TimeSpan.FromMilliseconds(500);
+
+    /// <summary>
+    /// How long files must stay unchanged to count as idle. It exceeds both maintenance's wait for a snapshot and the interval between disk
+    /// measurements.
+    /// </summary>
+    private static readonly TimeSpan s_idleTime = TimeSpan.FromSeconds(7);
+
+    private readonly SimulatedCluster _cluster = context.Cluster;
+
+    public void WatchForOverflows()
+    {
+        foreach (var node in _cluster.Nodes)
+        {
+            node.Disk.DiskFull = path =>
+            {
+                if (!faults.IsShared(node)) context.Report("DisksNeverOverflow", $"{node.Name} has filled its disk with {path}");
+            };
+        }
+    }
+
+    /// <summary>
+    /// Runs until the value files and SSTables stop changing, and then compares their sizes with each node's own accounting.
+    /// </summary>
+    /// <returns>False if background maintenance was still active after <paramref name="within"/>.</returns>
+    public bool CheckWhenIdle(TimeSpan within)
+    {
+        var deadline = context.Now + within;
+        var changedAt = context.Now;
+        var files = ListFiles();
+        var mostFreeBytes = _cluster.Nodes.ToDictionary(node => node, _ => 0L);
+        while (context.Now - changedAt < s_idleTime)
+        {
+            if (context.Now >= deadline) return false;
+            _cluster.RunFor(s_samplePeriod);
+            var current = ListFiles();
+            var hasChanged = !current.SequenceEqual(files) || _cluster.Nodes.Any(IsUnsettled);
+            if (hasChanged) changedAt = context.Now;
+            files = current;
+            foreach (var node in _cluster.Nodes)
+                mostFreeBytes[node] = Math.Max(hasChanged ? 0 : mostFreeBytes[node], node.Disk.GetFreeBytes(node.ValueDirectory));
+        }
+
+        foreach (var node in _cluster.Nodes) Check(node, mostFreeBytes[node]);
+        context.Count(PressureEvent.AccountCheck);
+        return true;
+    }
+
+    /// <summary>
+    /// Checks that the bytes written stay proportional to the load, even on a disk so full that reclaiming any garbage seems worthwhile.
+    /// </summary>
+    public void CheckWrittenBytes(long acceptedBytes)
+    {
+        var writtenBytes = _cluster.Nodes.Max(node => node.Disk.WrittenBytes);
+        if (writtenBytes > (MaxWriteAmplification * acceptedBytes) + (DiskRewrites * context.Shape.DiskBytes))
+            context.Report("UpkeepIsProportional", $"a node has written {writtenBytes} bytes for a load of {acceptedBytes}");
+    }
+
+    /// <summary>
+    /// Whether the node is down, shares its disk, or has pending work that changes no file for a while: a slow merge (LSM compaction), or
+    /// deleted journal events that await compaction.
+    /// </summary>
+    private bool IsUnsettled(SimulatedNode node)
+    {
+        if (!node.IsRunning || faults.IsShared(node)) return true;
+        var index = node.View.Index;
+        var isMerging = index.Older.All.Any(layer => layer is SortedRun { PendingInputs: > 0 });
+        return isMerging || index.Journals.LastChange > index.Journals.Compacted;
+    }
+
+    private List<(string Path, int Length)> ListFiles() =>
+        [.. _cluster.Nodes.SelectMany(node => node.Disk.FilesUnder(node.ValueDirectory))];
+
+    private void Check(SimulatedNode node, long freeBytes)
+    {
+        var state = node.Actors!.View.State;
+        var fileBytes = node.Disk.FilesUnder(node.ValueDirectory).Sum(file => (long)file.Length);
+
+        // Value files are reclaimed only when their garbage is half as large as the values in use.
+        if (fileBytes > state.FootprintBytes + (state.View.Keys.Sizes.DiskBytes / 2) + GarbageBytes)
+            context.Report(Guarantee, $"{node.Name} counts {state.FootprintBytes} bytes for its store, but the files take {fileBytes}");
+        var gauge = node.Actors.Replica.Disk!;
+        if (gauge.FreeBytes > freeBytes + UnmeasuredBytes)
+            context.Report(Guarantee, $"{node.Name} counts {gauge.FreeBytes} free bytes, but its disk had at most {freeBytes}");
+        if (gauge.LimitBytes > context.Shape.DiskBytes - PressureSettings.ReserveBytes)
+            context.Report(Guarantee, $"{node.Name} permits a store of {gauge.LimitBytes} bytes, which leaves no reserve on its disk");
+    }
+}

@@ -1,0 +1,92 @@
+using ActorQuorum.Platform;
+using ActorQuorum.Server.Errors;
+using ActorQuorum.StateMachine.Operations;
+using Grpc.Core;
+
+namespace ActorQuorum.Server.Calls;
+
+/// <summary>
+/// Charges large responses to the client memory budget until the client has read them, so that slow readers cannot exhaust the heap. The
+/// etcd services call it before they return a response.
+/// </summary>
+internal sealed class ResponseMemory(MemoryBudget budget, TimeProvider time)
+{
+    /// <summary>A list of keys or leases takes this many times its encoded size once it is parsed.</summary>
+    public const int ListCopies = 4;
+
+    // A message is charged four times its size for JSON, because it is also held as text in a doubling buffer.
+    private const int JsonCopies = 4;
+    private const int JsonLimitBytes = 64 << 20;
+
+    // A lower threshold for JSON, because the JSON of small keys is several times their encoded size.
+    private const int SmallJsonBytes = 2 << 10;
+
+    private const int MaxWaits = 4;
+
+    public MemoryBudget Budget => budget;
+
+    /// <summary>
+    /// Reserves memory for an encoded response until the call completes. A large response is then sent in pieces, as a
+    /// <see cref="ClientCall.LargeResponse"/>.
+    /// </summary>
+    /// <returns>How many bytes of the payload the marshaller must write, or null if there is not enough memory.</returns>
+    public int? TryReserve(ReadOnlyMemory<byte> payload, ClientCall call)
+    {
+        if (payload.Length <= (call.IsJson ? SmallJsonBytes : MemoryBudget.SmallBytes)) return payload.Length;
+        if (!budget.TryReserve(payload.Length)) return null;
+        Keep(new(budget, payload.Length), call, payload);
+        return 0;
+    }
+
+    /// <summary>Returns the error for a query whose <see cref="TryReserve"/> has failed.</summary>
+    public Rejection GetRejection(int sizeBytes) => Rejection.NoMemoryFor(sizeBytes, budget.MaxBytes);
+
+    /// <summary>
+    /// Waits briefly if clients that may be stalled hold the memory, so that it can be reclaimed. Returns false if a retry is pointless.
+    /// </summary>
+    public async Task<bool> WaitForStalledAsync(int attempt, CancellationToken cancellationToken)
+    {
+        if (attempt > MaxWaits || !budget.Waits.HasLarge(budget.Heap?.Clients ?? budget)) return false;
+        await Task.Delay(StalledClientTracker.Grace / 2, time, cancellationToken);
+        return true;
+    }
+
+    /// <summary>Reserves memory for a response message until the call completes, which is when the client has read it.</summary>
+    /// <inheritdoc cref="Take"/>
+    public void Reserve(int sizeBytes, ServerCallContext context, Rejection rejection, int copies = 1)
+    {
+        if (Take(sizeBytes, context, rejection, copies) is not { } reservation) return;
+        var call = ClientCall.Of(context);
+        Keep(reservation, call, rest: default);
+        if (call.ExemptBuffers(sizeBytes) is { } exemption) call.RegisterForDispose(exemption);
+    }
+
+    /// <summary>Reserves memory for a response message until the result is disposed. Returns null for a small response.</summary>
+    /// <exception cref="RpcException">
+    /// There is not enough memory. For a write, the error always says that the write took effect.
+    /// </exception>
+    public MemoryReservation? Take(int sizeBytes, ServerCallContext context, Rejection rejection, int copies = 1)
+    {
+        if (sizeBytes <= MemoryBudget.SmallBytes) return null;
+        var maxBytes = budget.MaxBytes / copies;
+        var isJson = ClientCall.Of(context).IsJson;
+        var maxJsonBytes = Math.Min(JsonLimitBytes, maxBytes / JsonCopies);
+        var neededBytes = (long)sizeBytes * copies * (isJson ? JsonCopies : 1);
+        var canFit = sizeBytes <= (isJson ? maxJsonBytes : maxBytes);
+        if (canFit && budget.TryReserve(neededBytes)) return new(budget, neededBytes);
+        if (canFit || rejection == Rejection.ResponseLost) throw rejection.ToException();
+        throw sizeBytes > maxBytes
+            ? Rejection.NoMemoryFor(sizeBytes, maxBytes).ToException()
+            : new Status(
+                StatusCode.InvalidArgument,
+                $"actorquorum: the response has {sizeBytes} bytes, but this member can convert only {maxJsonBytes} to JSON; use gRPC")
+                .ToException();
+    }
+
+    private static void Keep(MemoryReservation reservation, ClientCall call, ReadOnlyMemory<byte> rest)
+    {
+        call.RegisterForDispose(reservation);
+        call.Memory = reservation;
+        call.LargeResponse = rest;
+    }
+}

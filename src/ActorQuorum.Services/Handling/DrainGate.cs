@@ -1,0 +1,141 @@
+using System.Text;
+using ActorQuorum.Etcd;
+using ActorQuorum.Node;
+using ActorQuorum.Replicas;
+using ActorQuorum.Server.Auth;
+using ActorQuorum.Server.Calls;
+using ActorQuorum.Server.Errors;
+using Grpc.Core;
+
+namespace ActorQuorum.Server.Handling;
+
+/// <summary>
+/// Moves clients to other members while this member is drained (it is unhealthy and has stopped serving data) or removed. It rejects new
+/// data calls with a retryable error, cancels streams and lock waits, and closes their connections. The port stays open, because operators
+/// and probes need it.
+/// </summary>
+internal sealed class DrainGate(IQuorumNode node, TimeProvider time) : IDisposable
+{
+    private static readonly TimeSpan s_period = TimeSpan.FromSeconds(1);
+
+    /// <summary>
+    /// The error for etcd's Go client, which reconnects immediately and sends calls round-robin to all endpoints. It retries a write on the
+    /// next endpoint only after this exact text, which means that nothing was sent (isSafeRetryMutableRPC).
+    /// </summary>
+    private static readonly Status s_notSent = new(StatusCode.Unavailable, "there is no connection available");
+
+    private readonly IServedNode? _served = IServedNode.Of(node);
+    private readonly Lock _gate = new();
+    private readonly HashSet<LongCall> _longCalls = [];
+    private ITimer? _timer;
+
+    public bool IsClosed => DrainReason is not null;
+
+    private NodeProblem? DrainReason => _served?.View?.DrainReason;
+
+    /// <exception cref="RpcException">The call must go to another member. It has had no effect.</exception>
+    public void Check(ClientCall call, bool isStream)
+    {
+        if (DrainReason is not { } cause) return;
+        var isGo = IsGoClient(call);
+        if (call.Method == "/etcdserverpb.Maintenance/Snapshot")
+        {
+            var reason = $"actorquorum: {cause.Description} Its data may be stale, so save the backup from another member.";
+            throw new Status(StatusCode.Unavailable, reason).ToException();
+        }
+
+        if (!CallAccess.IsDataCall(call.Method) && !(isGo && NeedsOtherMember(call))) return;
+
+        // Close a Go client's connection only after a delay, because it reconnects immediately and would otherwise handshake for every
+        // third call.
+        call.CloseConnection(after: isGo ? s_period : TimeSpan.Zero);
+        if (isGo) throw s_notSent.ToException();
+        var status = ErrorTable.ToStatus(cause.Kind == ProblemKind.Removed ? QuorumError.NotAMember : QuorumError.NoLeader);
+        if (isStream) status = ErrorTable.TryAgain(status);
+        throw new RpcException(status, new() { { EtcdErrors.ReasonTrailer, Encoding.UTF8.GetBytes(cause.Description) } }, status.Detail);
+    }
+
+    /// <summary>Cancels a stream or a lock wait within a second after the node drains. Dispose the result when the call ends.</summary>
+    public IDisposable? Supervise(ClientCall call)
+    {
+        // Keep-alive streams call Link themselves, which saves a second token source on streams that often carry a single request.
+        if (!CallAccess.IsDataCall(call.Method) || call.Method == "/etcdserverpb.Lease/LeaseKeepAlive") return null;
+        var source = Link(call);
+        call.Begin(call.Method, call.Deadline, source.Token);
+        return source;
+    }
+
+    /// <summary>Returns a token source that is canceled when the call is canceled or the node drains.</summary>
+    public CancellationTokenSource Link(ClientCall call)
+    {
+        var supervised = new LongCall(this, call);
+        lock (_gate)
+        {
+            _longCalls.Add(supervised);
+            if (_timer is null) StartTimer();
+        }
+
+        return supervised;
+    }
+
+    public void Dispose()
+    {
+        lock (_gate) _timer?.Dispose();
+    }
+
+    private static bool IsGoClient(ClientCall call) =>
+        call.GetHeader("user-agent").ToString().Contains("grpc-go/", StringComparison.Ordinal);
+
+    /// <summary>
+    /// Whether a non-data call, such as a login or a membership call, must go elsewhere because this node's state is stale. Maintenance
+    /// calls always address this node.
+    /// </summary>
+    private bool NeedsOtherMember(ClientCall call) =>
+        !call.Method.StartsWith("/etcdserverpb.Maintenance/", StringComparison.Ordinal) && _served!.View!.IsStale;
+
+    private void StartTimer()
+    {
+        using (ExecutionContext.SuppressFlow()) _timer = time.CreateTimer(_ => OnTimer(), null, s_period, Timeout.InfiniteTimeSpan);
+    }
+
+    private void OnTimer()
+    {
+        LongCall[] ended;
+        lock (_gate)
+        {
+            ended = IsClosed ? [.. _longCalls] : [];
+            foreach (var call in ended) call.MarkCanceledByDrain();
+            _timer!.Dispose();
+            _timer = null;
+            if (_longCalls.Count > 0) StartTimer();
+        }
+
+        // Cancel outside the lock, because a cancellation can run the rest of the call synchronously.
+        foreach (var call in ended) call.Cancel();
+    }
+
+    private sealed class LongCall : CancellationTokenSource
+    {
+        private readonly DrainGate _owner;
+        private readonly ClientCall _call;
+        private readonly CancellationTokenRegistration _link;
+
+        public LongCall(DrainGate owner, ClientCall call)
+        {
+            _owner = owner;
+            _call = call;
+            _link = call.CancellationToken.UnsafeRegister(static self => ((LongCall)self!).Cancel(), this);
+        }
+
+        public void MarkCanceledByDrain() => _call.IsCanceledByDrain = true;
+
+#pragma warning disable CA2215 // The source has no timer, and can be cancelled after the call has ended.
+        protected override void Dispose(bool disposing)
+#pragma warning restore CA2215
+        {
+            lock (_owner._gate) _owner._longCalls.Remove(this);
+            _link.Dispose();
+            if (_call.IsCanceledByDrain) _call.CloseConnection(after: TimeSpan.Zero);
+        }
+    }
+}

@@ -1,0 +1,69 @@
+using ActorQuorum.Locks;
+using ActorQuorum.Server.Calls;
+using ActorQuorum.Server.Errors;
+using ActorQuorum.Stores;
+using Google.Protobuf;
+using Grpc.Core;
+
+namespace ActorQuorum.Server.Locks;
+
+/// <summary>
+/// The queueing logic that <see cref="LockService"/> and <see cref="ElectionService"/> share, for one call and with the calling user's
+/// permissions. As in etcd, each waiter creates a key under the lock's name, attached to its lease, and the waiter with the oldest key
+/// holds the lock.
+/// </summary>
+internal sealed class LockWaiterCall(QuorumStore store, ClientCall call, CancellationToken longCallsEnd)
+{
+    // The TTL of the lease that is granted if the request specifies none. As in etcd, that lease is never renewed.
+    private static readonly TimeSpan s_defaultLease = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan s_leaveTimeout = TimeSpan.FromSeconds(5);
+    private readonly LockQueue _queue = new(store);
+
+    // Whether this call granted the lease itself. The client then does not know the lease, so a retry cannot find the same key.
+    private bool _hasGrantedLease;
+
+    public QuorumStore Store => store;
+
+    public async Task<long> GetLeaseAsync(long lease, CancellationToken cancellationToken)
+    {
+        _hasGrantedLease = lease == 0;
+        return _hasGrantedLease ? await store.Leases.GrantAsync(s_defaultLease, cancellationToken: cancellationToken) : lease;
+    }
+
+    /// <summary>Adds the client to the queue of waiters. Joining again with the same lease reuses the existing key.</summary>
+    public Task<JoinedWaiter> JoinAsync(ByteString name, long lease, ByteString value, CancellationToken cancellationToken) =>
+        _queue.JoinAsync(name, LockWaiter.CreateKey(name, lease), lease, value, cancellationToken);
+
+    /// <summary>
+    /// Waits until the client is first in the queue, and fails with <paramref name="expired"/> if its lease expires. A failed wait deletes
+    /// the client's key, unless the node is stopping or draining and the client supplied the lease, so that such a client keeps its
+    /// position when it retries on another member.
+    /// </summary>
+    /// <returns>The revision at which the client was found to be first.</returns>
+    public async Task<long> WaitAsync(JoinedWaiter joined, Status expired, CancellationToken cancellationToken)
+    {
+        try
+        {
+            return await _queue.WaitAsync(joined, cancellationToken) ?? throw expired.ToException();
+        }
+        catch when (_hasGrantedLease || !(longCallsEnd.IsCancellationRequested || call.IsCanceledByDrain))
+        {
+            await LeaveAsync(joined.Waiter);
+            throw;
+        }
+    }
+
+    /// <summary>Deletes the key even if the call was cancelled. If this fails, the key is deleted when the lease expires.</summary>
+    private async Task LeaveAsync(LockWaiter candidate)
+    {
+        using var timeout = new CancellationTokenSource(s_leaveTimeout);
+        try
+        {
+            await store.CommitAsync(LockWaiter.Leave(candidate.Key, candidate.CreateRevision), timeout.Token);
+        }
+        catch (Exception e) when (e is QuorumException or OperationCanceledException)
+        {
+            // The caller throws the original error.
+        }
+    }
+}

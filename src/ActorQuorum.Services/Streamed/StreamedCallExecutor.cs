@@ -1,0 +1,140 @@
+using System.Runtime.CompilerServices;
+using ActorQuorum.Commands;
+using ActorQuorum.Etcd;
+using ActorQuorum.Platform;
+using ActorQuorum.Scheduling;
+using ActorQuorum.Server.Calls;
+using ActorQuorum.Server.Etcd;
+using ActorQuorum.Server.Metrics;
+using ActorQuorum.Server.Records;
+using ActorQuorum.StateMachine.Appends;
+using ActorQuorum.StateMachine.Operations;
+using Google.Protobuf;
+using Grpc.Core;
+
+namespace ActorQuorum.Server.Streamed;
+
+/// <summary>
+/// Executes one call from a multiplexed <see cref="CallService"/> stream (Put, DeleteRange, Range or a journal append), with the same
+/// result, metrics and logging as the corresponding unary method.
+/// </summary>
+internal sealed class StreamedCallExecutor(
+    KeyValueService keys, ServerInstruments instruments, CallErrors errors, AuditLog audit, SlowRequestLogger slow)
+{
+    private readonly MethodMetrics _put = CreateMetrics("etcdserverpb.KV", CommandKind.Put);
+    private readonly MethodMetrics _delete = CreateMetrics("etcdserverpb.KV", CommandKind.DeleteRange);
+    private readonly MethodMetrics _range = CreateMetrics("etcdserverpb.KV", CommandKind.Range);
+    private readonly MethodMetrics _append = CreateMetrics("actorquorum.v1.Writes", CommandKind.Append);
+
+    /// <summary>
+    /// Whether a call can be served on the stream. A write qualifies only if its response is small, because it cannot be declined once it
+    /// has run.
+    /// </summary>
+    public static bool CanServe(StreamedCall call) => call.Request.Length <= MemoryBudget.SmallBytes && call.Kind switch
+    {
+        (int)CommandKind.Put => PutFields.Read(call.Request.Memory, out var put) is null && !put.WantsPrevious,
+        (int)CommandKind.DeleteRange => DeleteRangeFields.Read(call.Request.Memory, out var delete) is null && !delete.WantsPrevious,
+        (int)CommandKind.Range => true,
+        (int)CommandKind.Append => JournalCommands.ReadKeys(CommandKind.Append, call.Request.Memory) is not null,
+        _ => false,
+    };
+
+    /// <summary>Executes a call. It never throws, because every error is returned in the response.</summary>
+    [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
+    public async ValueTask<StreamedAnswer> ExecuteAsync(
+        StreamedCall call, Caller caller, StreamClient client, CancellationToken cancellationToken)
+    {
+        var startedAt = Scheduler.Time.GetTimestamp();
+        var kind = (CommandKind)call.Kind;
+        StreamedAnswer reply;
+        try
+        {
+            reply = ToResponse(kind, await keys.SendAsync(Prepare(kind, call, caller) with { Requester = client }, cancellationToken));
+        }
+#pragma warning disable CA1031 // The client gets every error as a status.
+        catch (Exception error)
+#pragma warning restore CA1031
+        {
+            reply = ToResponse(errors.ToRpcException(error, CallService.Method, GetInterruption(error, call, startedAt)));
+        }
+
+        reply.Id = call.Id;
+        if (reply.IsDeclined) return reply;
+        var metrics = GetMetrics(kind);
+        instruments.RecordStart(metrics);
+        instruments.RecordCall(ServerInstruments.Grpc, metrics.Method.FullName, (StatusCode)reply.Code, startedAt);
+        Record(call, reply, caller.User, client, Scheduler.Time.GetElapsedTime(startedAt));
+        return reply;
+    }
+
+    private static MethodMetrics CreateMetrics(string service, CommandKind kind)
+    {
+        var bytes = Marshallers.Create<byte[]>(static message => message, static message => message);
+        return new(new Method<byte[], byte[]>(MethodType.Unary, service, kind.ToString(), bytes, bytes));
+    }
+
+    private static StreamedAnswer ToResponse(RpcException error) => new()
+    {
+        Code = (int)error.StatusCode,
+        Error = error.Status.Detail,
+        Reason = ByteString.CopyFrom(error.Trailers.GetValueBytes(EtcdErrors.ReasonTrailer) ?? []),
+    };
+
+    private static Interruption GetInterruption(Exception error, StreamedCall call, long startedAt)
+    {
+        if (error is not OperationCanceledException) return Interruption.None;
+
+        // A timer can fire a little early.
+        var isLate = call.TimeoutMs > 0 && Scheduler.Time.GetElapsedTime(startedAt).TotalMilliseconds >= call.TimeoutMs - 20;
+        return isLate ? Interruption.ByDeadline : Interruption.ByClient;
+    }
+
+    private void Record(StreamedCall call, StreamedAnswer reply, string? user, StreamClient client, TimeSpan total)
+    {
+        var (kind, code) = ((CommandKind)call.Kind, (StatusCode)reply.Code);
+        var isDenied = AuditLog.IsDenial(code, reply.Error);
+        var isSlow = slow.ShouldLog(total, Math.Max(call.Request.Length, reply.Response.Length));
+        if (!isDenied && !isSlow) return;
+        var (method, range) = (GetMetrics(kind).Method.FullName, LogText.DescribeKeys(kind, call.Request.Memory));
+        if (isDenied) audit.OnDenied(method, range, user, client.Address);
+        if (!isSlow) return;
+        slow.Write(new(method, range, user, client.Address, code, total)
+        {
+            RequestBytes = call.Request.Length, ResponseBytes = reply.Response.Length,
+        });
+    }
+
+    private MethodMetrics GetMetrics(CommandKind kind) => kind switch
+    {
+        CommandKind.Put => _put,
+        CommandKind.DeleteRange => _delete,
+        CommandKind.Range => _range,
+        _ => _append,
+    };
+
+    private StoreRequest Prepare(CommandKind kind, StreamedCall call, in Caller caller)
+    {
+        var request = kind == CommandKind.Append
+            ? new(Command.Encode(kind, call.Request.Span, caller), Read: null, IsJson: false)
+            : keys.Prepare(kind, RequestBuffer.Create(new(call.Request.Memory)), caller);
+        return request.Read is not null || call.Number.IsEmpty
+            ? request
+            : request with { Bytes = WriteMetadata.AddNumber(request.Bytes, call.Number.Span) };
+    }
+
+    private StreamedAnswer ToResponse(CommandKind kind, CommandResult result)
+    {
+        // Decline, so that the client retries with the unary method, which can wait for memory, send large responses in pieces, and handle
+        // a missing user on a lagging node.
+        var isTooLarge = result.Payload.Length > MemoryBudget.SmallBytes || result.Error == Rejection.NoMemory.Error;
+        if ((kind == CommandKind.Range && isTooLarge) || result.ErrorCode == ErrorCode.NoUser) return new() { IsDeclined = true };
+        if (!result.IsSuccess) return new() { Code = result.Code, Error = result.Error };
+        if (kind == CommandKind.Append)
+            return new() { Response = new JournalResponse { Refused = UnsafeByteOperations.UnsafeWrap(result.Payload) }.ToByteString() };
+        var header = keys.CreateHeader(result);
+        var response = new byte[header.FieldSize + result.Payload.Length];
+        header.WriteField(response.AsSpan(0, header.FieldSize));
+        result.Payload.Span.CopyTo(response.AsSpan(header.FieldSize));
+        return new() { Response = UnsafeByteOperations.UnsafeWrap(response) };
+    }
+}

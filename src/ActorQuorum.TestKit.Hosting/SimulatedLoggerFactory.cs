@@ -1,0 +1,56 @@
+using ActorQuorum.GenericHost;
+using ActorQuorum.LiveSettings;
+using ActorQuorum.TestKit.Cluster;
+using ActorQuorum.TestKit.Cluster.UserCode;
+using Akka.Event;
+using Microsoft.Extensions.Logging;
+using LogLevel = Microsoft.Extensions.Logging.LogLevel;
+
+namespace ActorQuorum.TestKit.Hosting;
+
+/// <summary>
+/// The logger factory of a <see cref="SimulatedHost"/>, which writes the application's log to the simulation's trace. It also reports
+/// logged exceptions to the simulation, because the host and ActorQuorum's leader services reveal a failed service only by logging it.
+/// </summary>
+internal sealed class SimulatedLoggerFactory(UserProcess process) : ILoggerFactory
+{
+    private static readonly string[] s_supervisors = [typeof(LeaderScope).Namespace!, typeof(QuorumConfigurationProvider).Namespace!];
+
+    public ILogger CreateLogger(string categoryName) => new Logger(process, categoryName);
+
+    public void AddProvider(ILoggerProvider provider)
+    {
+    }
+
+    public void Dispose()
+    {
+    }
+
+    private sealed class Logger(UserProcess process, string category) : ILogger
+    {
+        public IDisposable? BeginScope<TState>(TState state)
+            where TState : notnull => null;
+
+        public bool IsEnabled(LogLevel logLevel) => logLevel is >= LogLevel.Information and not LogLevel.None;
+
+        public void Log<TState>(
+            LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter)
+        {
+            if (!IsEnabled(logLevel) || process.Process.IsStopped) return;
+            var text = formatter(state, exception);
+            process.Host.Log(process.Name, logLevel switch
+            {
+                LogLevel.Information => new Info(exception, process.Name, typeof(SimulatedProgram), text),
+                LogLevel.Warning => new Warning(exception, process.Name, typeof(SimulatedProgram), text),
+                _ => new Error(exception, process.Name, typeof(SimulatedProgram), text),
+            });
+            if (exception is null) return;
+            var isHost = category.StartsWith("Microsoft.Extensions.Hosting.", StringComparison.Ordinal)
+                || category == "Akka.Hosting.AkkaHostedService";
+            if (isHost && logLevel == LogLevel.Critical) process.Fail(exception);
+            else if (isHost || s_supervisors.Any(own => category.StartsWith(own, StringComparison.Ordinal)))
+                process.OnSwallowedException(exception, isUserError: true);
+            else if (logLevel >= LogLevel.Error) process.Host.OnLoggedError(exception);
+        }
+    }
+}

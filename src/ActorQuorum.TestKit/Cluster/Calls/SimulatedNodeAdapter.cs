@@ -1,0 +1,94 @@
+using ActorQuorum.Commands;
+using ActorQuorum.Duties.Members;
+using ActorQuorum.Etcd;
+using ActorQuorum.Node;
+using ActorQuorum.Platform;
+using ActorQuorum.Platform.Turns;
+using ActorQuorum.Remoting.Messages;
+using ActorQuorum.Replicas;
+using ActorQuorum.Requests;
+using ActorQuorum.Scheduling;
+using ActorQuorum.StateMachine.Auth;
+using ActorQuorum.StateMachine.Views;
+using ActorQuorum.StateMachine.Watches;
+
+namespace ActorQuorum.TestKit.Cluster.Calls;
+
+/// <summary>
+/// Adapts one process of a <see cref="SimulatedNode"/> to the node interfaces that the production gRPC services and embedding applications
+/// use.
+/// </summary>
+/// <remarks>Administrative operations are not supported.</remarks>
+internal sealed class SimulatedNodeAdapter(SimulatedCluster cluster, SimulatedNode node) : IQuorumNode, IServedNode
+{
+    private readonly ReplicaView _view = node.Actors!.View;
+    private readonly StartupAuthGuard _auth =
+        new(cluster.Servers.HasUsers ? node.LogTerms.Select((_, offset) => node.GetEntry(node.LogBaseIndex + 1 + offset)) : []);
+
+    public ReplicaView View => _view;
+
+    public NodeStatus Status => _view.Status;
+
+    public Task Completion { get; } = node.Process!.Lifetime.Completion;
+
+    public AuthState Auth => _auth.GetState(_view.State);
+
+    public bool IsReplayingAuth => _auth.IsReplaying(_view.State);
+
+    public bool MayHaveMissedAuth => _auth.MayHaveMissedEnable(_view.State, _view.MayHaveMissedEntries);
+
+    public string? Starting => _view.Starting;
+
+    public WatchHub Watches { get; } = node.Watches;
+
+    public MemoryBudget? Memory => null;
+
+    public string DataDirectory => "";
+
+    public bool UsesPeerTls => false;
+
+    public string ClusterName => "simulated";
+
+    public int KeyCount => _view.State.View.Keys.Live;
+
+    /// <summary>
+    /// Proposes a write. Passing <c>Serializable</c> only disables the simulator's check that the response has a current revision, because
+    /// a retried write receives its original response.
+    /// </summary>
+    public Task<CommandResult> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken) =>
+        SendAsync(RequestKind.Command, Consistency.Serializable, command, cancellationToken);
+
+    public Task<CommandResult> QueryAsync(ReadOnlyMemory<byte> query, Consistency consistency, CancellationToken cancellationToken) =>
+        SendAsync(Command.IsForLeader(query) ? RequestKind.Lease : RequestKind.Query, consistency, query, cancellationToken);
+
+    public ValueTask<CommandResult> ProposeInBatchAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken) =>
+        new(ProposeAsync(command, cancellationToken));
+
+    public ValueTask<CommandResult> QueryInBatchAsync(
+        ReadOnlyMemory<byte> query, Consistency consistency, Requester? requester, CancellationToken cancellationToken) =>
+        new(QueryAsync(query, consistency, cancellationToken));
+
+    public long GetCapacityBytes() => long.MaxValue;
+
+    public Task<DebugReport> InspectAsync(CancellationToken cancellationToken) => throw new NotSupportedException();
+
+    public Task<ClusterStatusPoll> PollMembersAsync(CancellationToken cancellationToken) => throw new NotSupportedException();
+
+    public Examination Examine() => throw new NotSupportedException();
+
+    public Task<SnapshotExport> ExportAsync(CancellationToken cancellationToken) => throw new NotSupportedException();
+
+    public Task<bool> HandOverAsync(MemberId successor, TimeSpan timeout) => throw new NotSupportedException();
+
+    private async Task<CommandResult> SendAsync(
+        RequestKind kind, Consistency consistency, ReadOnlyMemory<byte> payload, CancellationToken cancellationToken)
+    {
+        cancellationToken.ThrowIfCancellationRequested();
+        if (kind == RequestKind.Lease) cluster.Invariants.Leases.RecordArrival(payload);
+        var ended = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        var request = cluster.Send(node, kind, consistency, payload);
+        request.Completed = () => ended.TrySetResult();
+        using (cancellationToken.Register(() => ended.TrySetCanceled(cancellationToken))) await ended.Task.AnyContext();
+        return request.Result ?? throw new QuorumException(request.Error!.Value, request.Message!);
+    }
+}

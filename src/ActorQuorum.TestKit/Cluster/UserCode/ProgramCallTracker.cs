@@ -1,0 +1,170 @@
+using System.Text;
+using System.Text.RegularExpressions;
+using ActorQuorum.Commands;
+using ActorQuorum.Locks;
+using ActorQuorum.Scheduling;
+using ActorQuorum.Stores;
+using ActorQuorum.TestKit.Processes;
+using ActorQuorum.TestKit.Timelines;
+
+namespace ActorQuorum.TestKit.Cluster.UserCode;
+
+/// <summary>
+/// Tracks the cluster calls and locks of one simulated program (application process). It writes them to the timeline that a failed test
+/// prints, and reports them to the fault search, if one is running, so that the search can inject faults around them.
+/// </summary>
+internal sealed partial class ProgramCallTracker(UserProcess process) : ILockObserver
+{
+    private readonly List<TimelineEntry> _open = [];
+    private readonly Dictionary<QuorumLock, TimelineEntry> _held = [];
+    private readonly HashSet<string> _lockNames = [];
+
+    /// <summary>Describes the locks that the program holds, and the locks and responses that it is waiting for.</summary>
+    public IEnumerable<string> PendingOperations =>
+        _open.CountBy(entry => entry.Kind == TimelineEntryKind.Call ? $"awaits {entry.Text}" : entry.Text)
+        .Select(same => same.Value == 1 ? same.Key : $"{same.Key} ({same.Value} times)");
+
+    private Simulation Simulation => process.Host.Cluster.Simulation;
+
+    public void Note(string text) => Simulation.Timeline.Note(Simulation.Now, TimelineEntryKind.Note, process.Name, text);
+
+    public Task<CommandResult> Track(ReadOnlyMemory<byte> command, CallKind kind, Func<Task<CommandResult>> send)
+    {
+        WriteEnvelope.Open(command, out var inner);
+        var call = CallText.Read(inner);
+        if (call.Kind is CommandKind.LeaseKeepAlive or CommandKind.LeaseTimeToLive or CommandKind.LeaseKeys || IsLockKey(call.Key))
+            return send();
+
+        var text = kind == CallKind.SerializableRead ? $"{call.Text} (serializable)" : call.Text;
+        if (call.Kind is CommandKind.LeaseGrant or CommandKind.LeaseRevoke) kind = CallKind.Lease;
+        var site = ReportCall(kind, $"{call.Kind}", Encoding.UTF8.GetString(call.Key.Span), text);
+        var isSuspended = process.Process.IsStopped || process.Process.PausedUntil > Simulation.Now;
+        return isSuspended ? SendAfterPauseAsync() : Send();
+
+        Task<CommandResult> Send()
+        {
+            var response = send();
+            var entry = Begin(TimelineEntryKind.Call, text);
+            entry.RequestHash = new Bytes(command).GetHashCode();
+            WhenCompleted(response, () =>
+            {
+                var error = response.Exception?.InnerException;
+                End(entry, response.IsCompletedSuccessfully ? call.Describe(response.Result) : Describe(error));
+                ReportEnd(site, response);
+            });
+            return response;
+        }
+
+        // A fault injected just before the call has paused or killed the process. The continuation runs when the process resumes, or never
+        // if it was killed.
+        async Task<CommandResult> SendAfterPauseAsync()
+        {
+            await Task.CompletedTask.AnyContext(ConfigureAwaitOptions.ForceYielding);
+            return await Send().AnyContext();
+        }
+    }
+
+    public IAsyncEnumerable<StoreChanges> Track(KeyInterval keys, long fromRevision, Func<IAsyncEnumerable<StoreChanges>> watch)
+    {
+        if (IsLockKey(keys.Start)) return watch();
+        var text = $"watch {CallText.Describe(keys)}";
+        var site = ReportCall(CallKind.Watch, "Watch", Encoding.UTF8.GetString(keys.Start.Span), text);
+        End(Begin(TimelineEntryKind.Call, $"{text} from {(fromRevision > 0 ? $"revision {fromRevision}" : "now")}"), null);
+        return watch().Select(changes =>
+        {
+            End(Begin(TimelineEntryKind.Call, $"sees {CallText.Describe(changes)}"), result: null);
+            ReportEnd(site, Task.CompletedTask);
+            return changes;
+        });
+    }
+
+    public Action<Task<QuorumLock?>> OnRequested(string name)
+    {
+        _lockNames.Add(name);
+        var entry = Begin(TimelineEntryKind.Lock, $"waits for the lock '{name}'");
+        var site = ReportCall(CallKind.Lock, "Lock", name, $"lock '{name}'");
+        return acquiring => WhenCompleted(acquiring, () =>
+        {
+            var held = acquiring.IsCompletedSuccessfully ? acquiring.Result : null;
+            End(entry, held is null ? "not acquired" : $"token {held.FencingToken}");
+            if (held is not null)
+            {
+                _held[held] = Begin(TimelineEntryKind.Lock, $"holds the lock '{name}'");
+                held.Lost.UnsafeRegister(_ => OnLost(held), null);
+            }
+
+            if (held is not null || acquiring.IsFaulted) ReportEnd(site, acquiring);
+        });
+    }
+
+    public void OnReleased(QuorumLock held) => End(held, "released");
+
+    public void OnEnded()
+    {
+        foreach (var entry in _open.ToList()) End(entry, "the process has ended");
+    }
+
+    private static string Describe(Exception? error) =>
+        error is QuorumException known ? $"fails with {known.Error}" : error?.GetType().Name ?? "cancelled";
+
+    private static void WhenCompleted(Task task, Action ended) =>
+        _ = task.ContinueWith(_ => ended(), default, TaskContinuationOptions.ExecuteSynchronously, TaskScheduler.Default);
+
+    [GeneratedRegex(@"^(.*)/([0-9a-f]{8,}(-[^/]*)?)?\z")]
+    private static partial Regex LockKey();
+
+    [GeneratedRegex("[A-Za-z]{1,32}")]
+    private static partial Regex FirstWord();
+
+    private bool IsLockKey(ReadOnlyMemory<byte> key) =>
+        _lockNames.Count > 0 && _lockNames.Contains(LockKey().Match(Encoding.UTF8.GetString(key.Span)).Groups[1].Value);
+
+    private TimelineEntry Begin(TimelineEntryKind kind, string text)
+    {
+        process.IsService |= process.IsCompleted;
+        _open.Add(Simulation.Timeline.Begin(Simulation.Now, kind, process.Name, text));
+        Simulation.Trace.Writer?.WriteLine(TimelineText.Format(Simulation.Now, $"{process.Name}: {text}"));
+        return _open[^1];
+    }
+
+    private void End(QuorumLock held, string result)
+    {
+        if (_held.Remove(held, out var entry)) End(entry, result);
+    }
+
+    private void End(TimelineEntry entry, string? result)
+    {
+        _open.Remove(entry);
+        Simulation.Timeline.End(Simulation.Now, entry, result);
+        if (result is null) return;
+        Simulation.Trace.Writer?.WriteLine(TimelineText.Format(Simulation.Now, $"{process.Name}: … {entry.Summary}"));
+    }
+
+    private void OnLost(QuorumLock held)
+    {
+        if (!_held.ContainsKey(held)) return;
+        End(held, "lost");
+        process.Host.Observer?.OnLockLost(process.Name);
+    }
+
+    /// <summary>Reports an upcoming call to the fault search and returns the call's site, or null if no fault can target it.</summary>
+    private CallSite? ReportCall(CallKind kind, string operation, string key, string text)
+    {
+        if (process.Host.Observer is not { } observer || process.Process.IsStopped) return null;
+        process.IsService |= process.IsCompleted;
+        process.Host.Statics?.Sample();
+
+        // A watch or a wait for a lock can last into the next period of faults.
+        if (observer.IsAfterFaults && kind is not (CallKind.Watch or CallKind.Lock)) return null;
+        var site = observer.Sites.Find(kind, operation, FirstWord().Match(key).Value, text);
+        if (site is not null) observer.OnCalling(process.Name, site);
+        return site;
+    }
+
+    private void ReportEnd(CallSite? site, Task call)
+    {
+        if (site is null || process.Process.IsStopped) return;
+        if (call.IsCompletedSuccessfully) process.Host.Observer!.OnSucceeded(process.Name, site);
+        else if (call.Exception?.InnerException is QuorumException failure) process.Host.Observer!.OnFailed(process.Name, failure.Error);
+    }
+}

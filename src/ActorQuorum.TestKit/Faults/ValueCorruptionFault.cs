@@ -1,0 +1,151 @@
+using System.Text;
+using ActorQuorum.Core;
+using ActorQuorum.Durability.Values;
+using ActorQuorum.Remoting.Messages;
+using ActorQuorum.TestKit.Cluster;
+
+namespace ActorQuorum.TestKit.Faults;
+
+/// <summary>
+/// The simulator's <see cref="FaultKind.DamageValues"/> fault: flips bits in, truncates or deletes the value files or index files of a
+/// running or stopped node. It acts only while all other members have intact copies, so that the node can repair itself from them.
+/// </summary>
+internal sealed class ValueCorruptionFault(
+    SimulatedCluster cluster, SplitMix64 random, Action<TimeSpan, Action> after, FaultActions actions, SimulatedNode node)
+{
+    private const int MaxFlips = 8;
+
+    /// <summary>
+    /// A key that no simulated client uses. The clients overwrite their own values too quickly for a write ever to have to read one from
+    /// disk.
+    /// </summary>
+    private const string Key = "fragile";
+    private const string Value = "a value that is too large to stay in memory";
+
+    private static readonly TimeSpan s_writeTime = TimeSpan.FromSeconds(1);
+
+    private bool _includesIndex;
+
+    public void Begin(TimeSpan duration)
+    {
+        if (random.Below(3) > 0)
+        {
+            CorruptFiles(duration);
+            return;
+        }
+
+        cluster.Put(node, Key, Value);
+        after(s_writeTime, () => BlockWrite(duration));
+    }
+
+    private bool TryBegin()
+    {
+        if (node.Values.Store is not { Files.IsEmpty: false } || !node.IsRunning || actions.IsDown(node)) return false;
+        if (cluster.Members.Count <= 2 || !cluster.HasHealthyMembers) return false;
+        if (cluster.Nodes.Any(other => other != node && other.Values.HasCorruption)) return false;
+        cluster.TraceFault($"value files of {node.Name} are damaged");
+        cluster.Invariants.Recorder?.FaultInjected("damage-values", node);
+        return true;
+    }
+
+    /// <summary>
+    /// Corrupts a value and then sends a compare-and-set that must read it, which keeps the node from applying its log. Usually the repair
+    /// responses are also dropped until the other members have compacted the value, so that the node needs a snapshot.
+    /// </summary>
+    private void BlockWrite(TimeSpan duration)
+    {
+        if (!TryBegin()) return;
+        if (node.Values.VersionsInFiles.FirstOrDefault(version => Encoding.UTF8.GetString(version.Key) == Key) is { } stored)
+            FlipBit(stored);
+        if (random.Below(4) > 0)
+            actions.BeginNetworkFault(() => cluster.Drop(message => message.Kind == nameof(ValueReply)), duration);
+        cluster.CompareAndSet(node, Key, Value, Value);
+    }
+
+    private void CorruptFiles(TimeSpan duration)
+    {
+        if (!TryBegin()) return;
+        var isStopped = random.Below(2) == 0;
+        var flipsBits = random.Below(2) == 0;
+        if (flipsBits) FlipBits();
+        if (node.Actors!.View.State.View.Index.Older.Files is [_, ..] indexes && random.Below(3) == 0)
+            FlipBit(indexes[(int)random.Below(indexes.Length)].File);
+        if (!isStopped)
+        {
+            if (!flipsBits) Truncate(ListFiles().SkipLast(1).Where(IsComplete));
+            return;
+        }
+
+        actions.StopForMaintenance(node);
+        if (!flipsBits && random.Below(2) == 0) Truncate(ListFiles());
+        else if (!flipsBits) Delete();
+        after(duration, () => actions.StartNode(node));
+    }
+
+    private List<(string Path, int Length)> ListFiles() =>
+        [.. node.Disk.FilesUnder(node.ValueDirectory).Where(file => _includesIndex || Path.GetExtension(file.Path) == ValueFiles.Suffix)];
+
+    private bool IsComplete((string Path, int Length) file) => !node.View.Index.HasFiles
+        || node.Values.Store!.Files.Find(ValueFiles.ParseNumber(Path.GetFileName(file.Path))!.Value) is { AppendHandle: null };
+
+    private void FlipBit(ValueFile index)
+    {
+        _includesIndex = true;
+        var (path, length) = ListFiles().Find(file => file.Path == node.Values.Store!.Files.GetPath(index.Number));
+        if (length == 0) return;
+        node.Disk.FlipBit(path, random.Below(length), (int)random.Below(8));
+        RecordCorruption(path);
+    }
+
+    /// <summary>
+    /// Flips bits in random values. Half of the faults choose only among each key's newest value, because the clients read only those.
+    /// </summary>
+    private void FlipBits()
+    {
+        var versions = (random.Below(2) == 0 ? node.Values.VersionsInFiles : node.Values.VersionsInFiles.DistinctBy(version => version.Key))
+            .ToList();
+        for (var flips = 1 + random.Below(MaxFlips); flips > 0 && versions.Count > 0; flips--)
+            FlipBit(versions[(int)random.Below(versions.Count)]);
+    }
+
+    private void FlipBit(StoredValue value)
+    {
+        var location = value.Reference!.Value.Location;
+        var path = node.Values.Store!.Files.GetPath(ValueFiles.GetNumber(location));
+        var offset = (uint)location + random.Below(value.ValueLength);
+        if (!ListFiles().Any(file => file.Path == path && offset < file.Length)) return;
+        node.Disk.FlipBit(path, offset, (int)random.Below(8));
+        RecordCorruption(path);
+    }
+
+    /// <summary>Truncates a random half of the files.</summary>
+    /// <remarks>
+    /// Do not pass a file that is being written, because a simulated file, unlike a real one, would continue at its new end.
+    /// </remarks>
+    private void Truncate(IEnumerable<(string Path, int Length)> files)
+    {
+        foreach (var (path, length) in files.Where(file => file.Length > 0 && random.Below(2) == 0))
+        {
+            node.Disk.Truncate(path, random.Below(length));
+            RecordCorruption(path);
+        }
+    }
+
+    private void Delete()
+    {
+        var deletesAll = random.Below(2) == 0;
+        foreach (var (path, _) in ListFiles().Where(_ => deletesAll || random.Below(2) == 0))
+        {
+            node.Disk.Delete(path);
+            RecordCorruption(path);
+        }
+
+        node.Disk.FlushDirectory(node.ValueDirectory);
+    }
+
+    private void RecordCorruption(string path)
+    {
+        node.Values.RecordCorruption(path);
+        cluster.Coverage.Values.CorruptedFiles++;
+    }
+}

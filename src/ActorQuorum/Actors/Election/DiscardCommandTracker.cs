@@ -1,0 +1,70 @@
+using System.Collections.Immutable;
+using ActorQuorum.Core.Raft;
+using ActorQuorum.Core.Raft.Turns;
+using ActorQuorum.Replicas;
+using ActorQuorum.StateMachine.Operations;
+using Akka.Actor;
+
+namespace ActorQuorum.Actors.Election;
+
+/// <summary>
+/// Tracks the discard commands in the Raft log for the <see cref="ElectionActor"/>, and reports them to the <see cref="StorageActor"/>
+/// ahead of log order.
+/// </summary>
+/// <remarks>
+/// When every member has lost a value, the state machine blocks at the first entry that needs the value. An operator then runs <c>aq
+/// give-up</c>, which appends a <see cref="DiscardValuesCommand"/> that discards the value and rejects the blocked entry. A blocked state
+/// machine would never reach that later command by itself.
+/// </remarks>
+internal sealed class DiscardCommandTracker(ActorHost host, Replica replica, RaftCore core)
+{
+    private readonly List<long> _proposedInTurn = [];
+    private ImmutableArray<LoggedDiscard> _logged = replica.Storage.DiscardCommands;
+    private ImmutableArray<LoggedDiscard> _reported = [];
+
+    /// <summary>
+    /// Adjusts a proposed discard command so that the leader can always carry it out. It may reject an entry only if this node has not
+    /// applied the entry and no other command rejects it. Otherwise it is rewritten to only discard its values.
+    /// </summary>
+    public Propose Admit(Propose propose)
+    {
+        if (DiscardValuesCommand.Decode(propose.Payload.Span) is not { BlockedIndex: not 0 and var blocked } command) return propose;
+        var canReject = blocked > replica.View.State.AppliedIndex && blocked <= core.Log.LastIndex && !_proposedInTurn.Contains(blocked)
+            && !IsRejected(blocked);
+        _proposedInTurn.Add(blocked);
+        return canReject ? propose : propose with { Payload = (command with { BlockedIndex = 0 }).Encode() };
+    }
+
+    /// <summary>
+    /// Reports changes to the pending commands. Call this method before newly committed entries are sent to the state machine.
+    /// </summary>
+    public void EndTurn(Effects effects)
+    {
+        _proposedInTurn.Clear();
+        var logged = _logged;
+        foreach (var entry in effects.Persist?.Entries ?? [])
+            if (LoggedDiscard.From(entry) is { } added && !Contains(logged, added))
+                logged = logged.Add(added);
+        if (logged.IsEmpty) return;
+        _logged = [.. logged.Where(IsPending).Select(each => IsNewlyCommitted(each) ? each with { IsCommitted = true } : each)];
+        if (_logged.SequenceEqual(_reported)) return;
+        _reported = _logged;
+        host.Storage.Tell(new DiscardCommandsChanged(_logged));
+    }
+
+    // These two are separate methods, because a lambda in their callers would be allocated for every command.
+    private static bool Contains(ImmutableArray<LoggedDiscard> logged, LoggedDiscard added) =>
+        logged.Any(known => (known.Index, known.Term) == (added.Index, added.Term));
+
+    private bool IsRejected(long index) => _logged.Any(other => other.Command.BlockedIndex == index);
+
+    private bool IsNewlyCommitted(LoggedDiscard logged) =>
+        !logged.IsCommitted && logged.Index > core.Log.BaseIndex && logged.Index <= core.CommitIndex;
+
+    /// <summary>
+    /// Returns whether the command is still to be applied. An entry that a snapshot has replaced is pending until that snapshot is
+    /// installed.
+    /// </summary>
+    private bool IsPending(LoggedDiscard logged) => logged.Index > replica.View.State.AppliedIndex
+        && (logged.Index <= core.Log.BaseIndex || (logged.Index <= core.Log.LastIndex && core.Log.TermAt(logged.Index) == logged.Term));
+}

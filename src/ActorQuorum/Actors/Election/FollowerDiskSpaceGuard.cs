@@ -1,0 +1,92 @@
+using ActorQuorum.Core.Raft.Turns;
+using ActorQuorum.Duties.Members;
+using ActorQuorum.Platform;
+using ActorQuorum.Remoting.Messages;
+using ActorQuorum.Replicas;
+using Akka.Actor;
+
+namespace ActorQuorum.Actors.Election;
+
+/// <summary>
+/// Protects a follower with a nearly full disk, where a failed write to the log would stop the node. The <see cref="ElectionActor"/> asks
+/// it before passing an <c>AppendEntries</c> to the Raft core.
+/// </summary>
+/// <remarks>
+/// <list type="number">
+/// <item>Entries that do not fit are dropped. The leader resends them, as after any lost message.</item>
+/// <item>If the quorum needs this node, small messages are still accepted, because they may be the deletes that free space.</item>
+/// <item>If no space becomes free, the node requests a snapshot, because replaying the log can pass through states that are larger than the
+/// leader's current one.</item>
+/// </list>
+/// </remarks>
+internal sealed class FollowerDiskSpaceGuard(ActorHost host, Replica replica)
+{
+    private const int SmallMessageBytes = 96 << 10;
+
+    /// <summary>The most disk space that is kept free for small messages.</summary>
+    private const int MaxKeptBytes = 4 << 20;
+
+    private static readonly TimeSpan s_snapshotRequestDelay = TimeSpan.FromSeconds(15);
+
+    private readonly FullDiskResync _resync = new(replica);
+
+    /// <summary>The bytes accepted in the actor's current mailbox batch, which the disk budget does not include yet.</summary>
+    private long _acceptedBytes;
+    private long _droppedIndex;
+    private TimeSpan _requestSnapshotAt;
+
+    public bool Accepts(AppendEntries append, long lastIndex, TimeSpan now)
+    {
+        if (replica.Disk is not { } disk || append.Entries is not [.., var last]) return true;
+        if (last.Index > lastIndex && _resync.ShouldDrop(append, lastIndex, now)) return false;
+        var sizeBytes = 0L;
+        foreach (var entry in append.Entries) sizeBytes += entry.SizeBytes;
+
+        // Committed entries can wait until a snapshot has trimmed a long log, and writing that snapshot needs half of the reserve.
+        var quarterBytes = replica.Options.Log.ReserveBytes / 4;
+        var isNotNeededForQuorum = replica.IsFullAndDispensable(replica.Self);
+        var canWait = isNotNeededForQuorum || (last.Index <= append.CommitIndex && replica.View.LogSizeBytes > disk.LogBytes);
+        var keepFreeBytes = canWait ? 3 * quarterBytes : Math.Min(quarterBytes, MaxKeptBytes);
+        var isSmall = !isNotNeededForQuorum && sizeBytes <= Math.Min(SmallMessageBytes, quarterBytes / 2);
+        if (disk.IsOutdated(sizeBytes))
+        {
+            host.Storage.Tell(new MeasureSpace());
+            if (!isSmall) return false;
+        }
+
+        if (isSmall || !(disk.EstimatedFreeBytes - _acceptedBytes - sizeBytes < keepFreeBytes))
+        {
+            _acceptedBytes += sizeBytes;
+            return true;
+        }
+
+        if (last.Index <= lastIndex) return false;
+        if (_droppedIndex != lastIndex + 1)
+        {
+            _droppedIndex = lastIndex + 1;
+            _requestSnapshotAt = now + s_snapshotRequestDelay;
+        }
+        if (now >= _requestSnapshotAt && append.CommitIndex > lastIndex) RequestSnapshot(append.CommitIndex, now);
+        if (replica.View.Problems.Find(ProblemKind.CannotCatchUp) is not null) return false;
+        replica.View.Problems.Set(new(
+            ProblemKind.CannotCatchUp, $"{replica.Name} is behind, because its disk has no free space for more log entries.",
+            "Free up space on its disk, enlarge the disk, or delete keys and compact. The member then catches up automatically."));
+        return false;
+    }
+
+    public void EndTurn(long lastIndex)
+    {
+        _acceptedBytes = 0;
+        if (_droppedIndex == 0 || lastIndex < _droppedIndex) return;
+        _droppedIndex = 0;
+        replica.View.Problems.Clear(ProblemKind.CannotCatchUp);
+    }
+
+    private void RequestSnapshot(long index, TimeSpan now)
+    {
+        var leader = replica.View.Core.Leader;
+        if (leader.IsNone || replica.GetSupportedLevel(leader) < FeatureLevel.ValueFiles) return;
+        _requestSnapshotAt = now + s_snapshotRequestDelay;
+        replica.Peers.Send(leader, new SnapshotWanted(index));
+    }
+}

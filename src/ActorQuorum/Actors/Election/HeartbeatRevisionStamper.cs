@@ -1,0 +1,30 @@
+using ActorQuorum.Core.Raft;
+using ActorQuorum.Core.Raft.Turns;
+using ActorQuorum.Platform;
+using ActorQuorum.Replicas;
+
+namespace ActorQuorum.Actors.Election;
+
+/// <summary>
+/// Adds the leader's applied index and store revision to its heartbeats, so that followers can detect that their state has diverged. Each
+/// follower gets them at most twice per heartbeat interval, so most of the extra heartbeats for ReadIndex go without. The
+/// <see cref="ElectionActor"/> uses it.
+/// </summary>
+internal sealed class HeartbeatRevisionStamper(Replica replica, RaftCore core)
+{
+    private readonly Dictionary<MemberId, TimeSpan> _dueAt = [];
+
+    public Heartbeat AddTo(Heartbeat heartbeat, TimeSpan now)
+    {
+        if (heartbeat.Round == Heartbeat.CommitNotice || now < _dueAt.GetValueOrDefault(heartbeat.To) || replica.IsDivergent)
+            return heartbeat;
+        if (replica.Store.Commands.SupportedLevel < FeatureLevel.Outcomes) return heartbeat;
+        _dueAt[heartbeat.To] = now + (replica.Options.Election.Heartbeat / 2);
+        var mark = replica.Revisions.Newest;
+
+        // Until a follower has acknowledged an entry, only the term tells its ForkGuard that another revision comes from another log.
+        if (heartbeat.CommitIndex == 0 && mark is not null && mark.Index >= core.Log.BaseIndex && mark.Index <= core.Log.LastIndex)
+            mark = mark with { Term = core.Log.TermAt(mark.Index) };
+        return heartbeat with { Applied = mark };
+    }
+}

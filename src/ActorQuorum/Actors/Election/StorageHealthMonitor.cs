@@ -1,0 +1,110 @@
+using ActorQuorum.Core.Raft;
+using ActorQuorum.Core.Raft.Turns;
+using ActorQuorum.DataDirectories;
+using ActorQuorum.Replicas;
+using Microsoft.Extensions.Logging;
+
+namespace ActorQuorum.Actors.Election;
+
+/// <summary>
+/// Turns the storage faults that the Raft core detects into problems and log lines for the operator. The <see cref="ElectionActor"/> calls
+/// it on each tick and heartbeat reply.
+/// </summary>
+/// <remarks>
+/// It reports this node's slow or hung disk and its outdated or copied data directory, and logs the faults that followers report. It also
+/// renews the <see cref="OriginStamp"/> (the file by which a copied directory is recognized), and triggers the replacement of a data
+/// directory that the cluster cannot use.
+/// </remarks>
+internal sealed class StorageHealthMonitor(Replica replica)
+{
+    /// <summary>How long to wait before requesting a new data directory again, because the restart that replaces it can fail.</summary>
+    private static readonly TimeSpan s_retryPause = TimeSpan.FromSeconds(10);
+
+    private readonly Dictionary<MemberId, MemberTrouble> _logged = [];
+    private TimeSpan _nextReplacement;
+    private MemberTrouble _reportedFault;
+    private TimeSpan? _nextStamp;
+    private Task _stamping = Task.CompletedTask;
+
+    public void Check(RaftCore core, TimeSpan now)
+    {
+        ReportSlowDisk(core.SlowDisk, now);
+        if (core.Trouble != _reportedFault) ReportOwnFault(core.Trouble);
+        if (replica.Origin is { } stamp) CheckOrigin(core, stamp, now);
+        if (!core.NeedsNewDirectory || now < _nextReplacement) return;
+        _nextReplacement = now + s_retryPause;
+        replica.ReplaceDirectory?.Invoke(core.KnownIncarnation);
+    }
+
+    public void OnFollowerStatus(MemberId member, MemberTrouble fault)
+    {
+        if (_logged.GetValueOrDefault(member) == fault) return;
+        if (fault == MemberTrouble.None)
+        {
+            _logged.Remove(member, out var ended);
+            if (ended == MemberTrouble.DiskHung)
+                replica.Logger.LogInformation("The disk of {Member} responds again", replica.NameOf(member));
+            return;
+        }
+
+        _logged[member] = fault;
+        replica.Logger.LogWarning("{Problem} {Remedy}", fault.Describe(replica.NameOf(member)), fault.Advise());
+    }
+
+    private void CheckOrigin(RaftCore core, OriginStamp stamp, TimeSpan now)
+    {
+        if (!core.IsCopy)
+        {
+            _nextStamp ??= stamp.IsCopy ? now : now + OriginStamp.RenewalPeriod;
+            if (now < _nextStamp || !_stamping.IsCompleted) return;
+            _nextStamp = now + OriginStamp.RenewalPeriod;
+
+            // Renew on the thread pool, because the actor must not wait for the disk.
+            _stamping = Task.Run(RenewStamp);
+        }
+        else if (!stamp.IsCopyConfirmed && core.Membership.Members.Length > 1
+            && replica.View.Problems.Find(ProblemKind.CopiedDirectory) is null)
+        {
+            var description =
+                $"The data directory of {replica.Name} is a copy, and may be missing acknowledged writes until the member has caught up.";
+            var remedy = "If no leader is elected, start all voters. If a voter is permanently lost and these files come from a backup, "
+                + "stop all members and run `aq recover` on the one with the newest data. "
+                + $"If the files were only moved, delete {stamp.Path} instead, and restart the member.";
+            replica.View.Problems.Set(new(ProblemKind.CopiedDirectory, description, remedy));
+        }
+    }
+
+    private void RenewStamp()
+    {
+        replica.Origin!.Renew();
+        replica.View.Problems.Clear(ProblemKind.CopiedDirectory);
+    }
+
+    private void ReportOwnFault(MemberTrouble fault)
+    {
+        _reportedFault = fault;
+        var description = fault == MemberTrouble.None ? null : fault.Describe(replica.Name);
+        var isHung = fault == MemberTrouble.DiskHung;
+        replica.View.Problems.SetOrClear(ProblemKind.DiskHung, isHung ? description : null, fault.Advise());
+        replica.View.Problems.SetOrClear(ProblemKind.OutdatedDirectory, isHung ? null : description, fault.Advise());
+    }
+
+    private void ReportSlowDisk(SlowWrite? asLeader, TimeSpan now)
+    {
+        string? description = null;
+        if (asLeader is { } slow && replica.View.RecentWrites.HasLateWrite(now))
+        {
+            description = FormattableString.Invariant(
+                $"The disk of {replica.Name} is slow: a write took at least {slow.Own.TotalMilliseconds:F0} ms, ")
+                + FormattableString.Invariant($"and its followers needed {slow.Quorum.TotalMilliseconds:F0} ms.");
+        }
+        else if (replica.View.RecentWrites.AreSlow(now))
+        {
+            description = $"The disk of {replica.Name} is slow: each write takes more than half a second.";
+        }
+
+        replica.View.Problems.SetOrClear(
+            ProblemKind.SlowDisk, description,
+            "Check that disk. The other members take over this member's work until its writes are fast again.");
+    }
+}

@@ -1,0 +1,54 @@
+using ActorQuorum.Actors.Snapshots;
+using ActorQuorum.Actors.Values;
+using ActorQuorum.Durability.Values;
+using ActorQuorum.Remoting;
+using ActorQuorum.Remoting.Messages;
+using ActorQuorum.Replicas;
+
+namespace ActorQuorum.Actors.Indexes;
+
+/// <summary>
+/// Runs the background maintenance of the key index, which a large store keeps on disk as an LSM tree. It owns the components that merge,
+/// scrub, repair and delete the SSTables. The <see cref="MaintenanceActor"/> passes it repair messages from peers, and calls
+/// <see cref="Continue"/> after each batch of messages so that each component can start its next step (docs/internals/storage.md, "The key
+/// index").
+/// </summary>
+internal sealed class IndexMaintenance
+{
+    private readonly ValueStore _values;
+    private readonly IndexMerger _merger;
+    private readonly IndexSpaceManager _space;
+    private readonly IndexReclaimer _reclaimer;
+    private readonly IndexRepairer _repairer;
+    private readonly IndexScrubber _scrubber;
+    private readonly IndexRepairServer _repairServer;
+
+    public IndexMaintenance(ActorHost host, Replica replica, MaintenanceDiskQueue disk, SnapshotTaker taker, ValueReclaimer valueReclaimer)
+    {
+        _values = replica.Store.Values!;
+        _merger = new(host, replica, disk, _values, taker.Blocked);
+        _space = new(host, replica, disk, taker, _merger);
+        _reclaimer = new(host, replica, disk, taker, _merger, valueReclaimer);
+        _repairer = new(host, replica, disk, _values, _merger);
+        _scrubber = new(host, replica, disk, _values, _repairer);
+        _repairServer = new(replica, disk, _values);
+    }
+
+    public IndexReclaimer Reclaimer => _reclaimer;
+
+    public void Handle(FromPeer received)
+    {
+        if (received.Message is IndexRangeRequest request) _repairServer.OnRequest(received.From, request);
+        else if (received.Message is IndexRangeReply reply) _repairer.OnReply(received.From, reply);
+    }
+
+    public void Continue(bool isReceivingSnapshot)
+    {
+        if (_values.Files.IsEmpty) return;
+        _space.Continue();
+        _reclaimer.Continue();
+        _repairer.Continue(isReceivingSnapshot);
+        _merger.Continue(isPaused: _repairer.IsActive);
+        _scrubber.Continue(isReceivingSnapshot);
+    }
+}

@@ -1,0 +1,143 @@
+using ActorQuorum.Actors.Snapshots;
+using ActorQuorum.Durability.Values;
+using ActorQuorum.Platform;
+using ActorQuorum.Replicas;
+using ActorQuorum.StateMachine.History;
+using ActorQuorum.StateMachine.Index;
+using ActorQuorum.StateMachine.Runs;
+using Akka.Actor;
+
+namespace ActorQuorum.Actors.Indexes;
+
+/// <summary>
+/// Manages the disk space of the key index's SSTables (the files of its LSM tree), as part of <see cref="IndexMaintenance"/>.
+/// </summary>
+/// <remarks>
+/// <list type="number">
+/// <item>After an MVCC compaction, it measures how much of the index has become garbage.</item>
+/// <item>It reserves disk space for the next merge (LSM compaction) steps.</item>
+/// <item>It requests snapshots, because a snapshot lists the live SSTables like a manifest, and so makes finished steps durable.</item>
+/// <item>It deletes the files that neither the index, a reader nor a snapshot uses.</item>
+/// </list>
+/// </remarks>
+internal sealed class IndexSpaceManager(ActorHost host, Replica replica, MaintenanceDiskQueue disk, SnapshotTaker taker, IndexMerger merger)
+{
+    /// <summary>Once the replaced files add up to this many full-size SSTables, a snapshot is requested immediately.</summary>
+    private const int MaxReplacedFiles = 2;
+
+    private static readonly TimeSpan s_period = TimeSpan.FromMilliseconds(250);
+
+    /// <summary>How long finished merge steps wait for a regular snapshot before one is requested.</summary>
+    private static readonly TimeSpan s_snapshotDelay = TimeSpan.FromSeconds(5);
+
+    private readonly ValueStore _values = replica.Store.Values!;
+    private long _checkedCompaction = CompactedRevision.None;
+    private bool _isBusy;
+    private bool _canMeasure = true;
+    private TimeSpan _nextCheck;
+    private TimeSpan? _unlistedSince;
+
+    private KeyIndexRoot Index => replica.View.State.View.Index;
+
+    public void Continue()
+    {
+        if (_isBusy) return;
+        var index = Index;
+        var isOutdated = index.MeasuredAt < index.Oldest || _checkedCompaction != index.Oldest;
+        if (index.HasFiles && isOutdated && _canMeasure && replica.Store.Files.IndexChanges.IsEmpty)
+        {
+            _canMeasure = false;
+            Run(() => Measure(index));
+        }
+        else if (host.Now >= _nextCheck)
+        {
+            _nextCheck = host.Now + s_period;
+            _canMeasure = true;
+            CheckFiles();
+        }
+    }
+
+    private void Measure(KeyIndexRoot index)
+    {
+        try
+        {
+            if (index.MeasuredAt < index.Oldest)
+            {
+                var history = index.MeasureHistory();
+                replica.Store.Files.IndexChanges.Add(current => current.SetMeasured(index, history));
+                host.Storage.Tell(IndexAdvanced.Instance);
+            }
+
+            if (_checkedCompaction != index.Oldest) replica.View.CompactedLargeDelete = HasLargeDelete(index) ? index.Oldest : 0;
+            _checkedCompaction = index.Oldest;
+        }
+        catch (ValueUnavailableException)
+        {
+            // The index is corrupt or has changed. The next check tries again.
+        }
+    }
+
+    /// <summary>Returns whether the oldest readable revision deleted so many keys that its tombstones take significant space.</summary>
+    private bool HasLargeDelete(KeyIndexRoot index)
+    {
+        var missingBytes = Math.Min(_values.Options.StepBytes, _values.Options.RemovalBytes);
+        foreach (var change in index.Runs.Changes(index.Oldest, KeyRange.All).TakeWhile(change => change.Revision == index.Oldest))
+        {
+            if (change.NetKeys < 0) missingBytes -= KeySizes.MeasureTombstone(change.Key);
+            if (missingBytes <= 0) return true;
+        }
+
+        return false;
+    }
+
+    private void CheckFiles()
+    {
+        // List the files before reading the index, because a file is sealed only after the state that uses it was published.
+        List<ValueFile> all = [.. _values.Files.Indexes];
+        var complete = all.FindAll(file => file.State == ValueFileState.Sealed);
+        var index = Index;
+        ReserveMergeSpace(index, all.Sum(file => file.SizeBytes));
+        List<ValueFile> unused = [.. complete.Except(index.Older.Files.Select(file => file.File))];
+        RequestSnapshotIfDue(index, unused);
+        unused.RemoveAll(file => file.HasReaders || disk.Snapshots.RefersTo(file.Number));
+        if (unused.Count > 0) Run(() => unused.ForEach(_values.Files.Delete));
+    }
+
+    /// <summary>Reserves space for the next merge step, minus what running merges have already written or not yet deleted.</summary>
+    private void ReserveMergeSpace(KeyIndexRoot index, long fileBytes)
+    {
+        if (replica.Disk is not { } gauge) return;
+        _values.IndexFileBytes = _values.Options.GetIndexFileBytes(gauge.CapacityBytes);
+        var layers = index.Older;
+        var neededBytes = replica.View.State.View.Level >= FeatureLevel.BoundedSteps ? layers.StepBytes : layers.UsedBytes;
+        var stepBytes = Math.Max(0, neededBytes - Math.Max(0, fileBytes - layers.UsedBytes));
+        var planner = merger.CreatePlanner(index);
+        gauge.MergeBytes = layers.IsEmpty ? 0 : stepBytes + index.UnwrittenBytes + planner.PendingRemovalBytes;
+        replica.View.UnmergeableDelete = planner.KeepsCompactedRemoval ? index.Oldest : 0;
+    }
+
+    private void RequestSnapshotIfDue(KeyIndexRoot index, List<ValueFile> unused)
+    {
+        var listed = disk.Snapshots.Newest?.References?.Files ?? [];
+        var replacedBytes = unused.Where(file => listed.Contains(file.Number)).Sum(file => Math.Max(1, file.SizeBytes));
+        var differs = replacedBytes > 0 || index.Older.Files.Any(file => !listed.Contains(file.File.Number));
+        _unlistedSince = differs ? _unlistedSince ?? host.Now : null;
+        if (!differs || taker.InProgressIndex is not null) return;
+
+        // A new snapshot cannot replace one with the same log index while that file is being read.
+        var newest = disk.Snapshots.Newest;
+        if (newest?.Header.Index == replica.View.State.AppliedIndex && disk.Snapshots.IsBeingRead(newest)) return;
+
+        var isUrgent = replacedBytes >= MaxReplacedFiles * _values.IndexFileBytes
+            || (replacedBytes > 0 && replica.Disk is { LacksSpaceForLogCopy: true });
+        if (!isUrgent && host.Now - _unlistedSince < s_snapshotDelay) return;
+        _unlistedSince = null;
+        host.Storage.Tell(isUrgent ? FilesReplaced.Instance : ValuesMoved.Instance);
+    }
+
+    private void Run(Action work)
+    {
+        _isBusy = true;
+        disk.Run(work, () => _isBusy = false);
+    }
+}

@@ -1,0 +1,74 @@
+using ActorQuorum.Durability.Snapshots;
+using ActorQuorum.Platform.Files;
+using ActorQuorum.Platform.Threads;
+using ActorQuorum.Replicas;
+using Akka.Actor;
+
+namespace ActorQuorum.Actors;
+
+/// <summary>
+/// The job queue through which the <see cref="MaintenanceActor"/> does its blocking file I/O. Jobs run one at a time on a dedicated thread,
+/// separate from the write-ahead log's thread, and their continuations run in the actor. The class also holds the node's snapshot files.
+/// </summary>
+/// <param name="host">The environment of the node's actors.</param>
+/// <param name="replica">The node.</param>
+/// <param name="isNewestNeeded">Whether a transfer or an export is waiting for the newest snapshot.</param>
+internal sealed class MaintenanceDiskQueue(ActorHost host, Replica replica, Func<bool> isNewestNeeded)
+{
+    /// <summary>The number of bytes that one job handles. This bounds how long other jobs have to wait.</summary>
+    public const int PieceBytes = 1 << 20;
+
+    /// <summary>The number of bytes between two flushes. This keeps each flush short, so the log's flush does not wait long.</summary>
+    public const int FlushBytes = 4 << 20;
+
+    private readonly IDiskThread _thread = host.StartDiskThread("snapshot-disk");
+    private readonly Queue<(Action Write, Action Flush, Action Then)> _waiting = new();
+    private Action? _then;
+
+    /// <summary>A node without a disk creates each snapshot on demand, in memory.</summary>
+    public SnapshotFiles Snapshots { get; } = replica.Snapshots ?? new(new MemoryFiles(), "snapshots", replica.Storage.ClusterId);
+
+    /// <summary>
+    /// Queues a job that runs <paramref name="write"/> and <paramref name="flush"/> on the disk thread, and afterwards
+    /// <paramref name="then"/> in the actor.
+    /// </summary>
+    public void Run(Action write, Action flush, Action then)
+    {
+        _waiting.Enqueue((write, flush, then));
+        StartNext();
+    }
+
+    public void Run(Action work, Action? then = null) => Run(work, static () => { }, then ?? (static () => { }));
+
+    public void OnJobCompleted()
+    {
+        var then = _then;
+        _then = null;
+        then?.Invoke();
+        StartNext();
+    }
+
+    /// <summary>
+    /// Returns whether this many bytes can be written without using the space reserved for the log. Call it only inside a job.
+    /// </summary>
+    public bool HasFreeSpace(long bytes) => LeavesFree(bytes, replica.Options.Log.ReserveBytes);
+
+    public bool LeavesFree(long bytes, long reserveBytes) => Snapshots.Files.GetFreeBytes(Snapshots.Directory) - bytes >= reserveBytes;
+
+    public string DescribeDiskFull(string path) =>
+        $"the disk has no free space for {path}, because {replica.Options.Log.ReserveBytes} bytes are reserved for the log; free some space";
+
+    /// <summary>Deletes unused older snapshots. A node without a disk also deletes the newest one.</summary>
+    public void CleanUp()
+    {
+        if (replica.Snapshots is null && !isNewestNeeded()) Snapshots.DeleteNewest();
+        Run(Snapshots.DeleteOlder);
+    }
+
+    private void StartNext()
+    {
+        if (_then is not null || !_waiting.TryDequeue(out var job)) return;
+        _then = job.Then;
+        _thread.Run(job.Write, job.Flush, () => host.Maintenance.Tell(MaintenanceJobCompleted.Instance));
+    }
+}

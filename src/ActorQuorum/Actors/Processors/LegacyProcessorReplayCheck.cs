@@ -1,0 +1,126 @@
+using ActorQuorum.Commands;
+using ActorQuorum.Core.Raft.Log;
+using ActorQuorum.Durability.Values;
+using ActorQuorum.Replicas;
+using ActorQuorum.StateMachine.Operations;
+using ActorQuorum.StateMachine.Processors;
+
+namespace ActorQuorum.Actors.Processors;
+
+/// <summary>
+/// Detects, while <see cref="EntryApplier"/> replays the log at startup, that a processor (a user's command handler) has changed since it
+/// first ran.
+/// </summary>
+/// <remarks>
+/// Before feature level 11, the log held only a processor's command and not its result, so a replay runs the handler again. A changed
+/// handler can make different writes and shift all later revisions, so that compare-and-swap transactions that once succeeded fail in the
+/// replay. Those releases recorded no revisions, but each such transaction contains the revision that its client read. This class checks
+/// that the key really had that revision. It reports the first mismatch, and stops the node at the second (docs/internals/state-machine.md,
+/// "Commands without outcomes").
+/// </remarks>
+/// <param name="replica">The node.</param>
+/// <param name="problems">Receives the reports. Null if the node has no processors.</param>
+internal sealed class LegacyProcessorReplayCheck(Replica replica, ProcessorProblems? problems)
+{
+    /// <summary>With this file in the data directory, the operator states that the handlers have not changed.</summary>
+    public const string ConfirmationFile = "same-handlers";
+
+    /// <summary>One mismatch is only reported, because a client may have sent a revision that it never read.</summary>
+    private const int ContradictionsToStop = 2;
+
+    private readonly bool _isNeeded = problems is not null && replica.Storage.LastProcessIndex > 0
+        && !replica.Snapshots!.Files.List(replica.Options.DataDirectory).Contains(ConfirmationFile);
+
+    /// <summary>The revisions that handlers have created in this replay, but may not have created originally.</summary>
+    private readonly HashSet<long> _handlerRevisions = [];
+
+    /// <summary>The revisions that transactions expected, but that their keys never had in this replay.</summary>
+    private readonly HashSet<long> _contradicted = [];
+
+    /// <summary>The number of commands that created no revision in this replay, but may have created one originally.</summary>
+    private long _missingRevisions;
+
+    private long _lastRevision = replica.Store.Revision;
+
+    /// <summary>
+    /// The revision before the first processor command, up to which the replay is certainly correct. Null before that command.
+    /// </summary>
+    private long? _certainRevision;
+
+    private string Root => replica.Options.DataDirectory;
+
+    /// <exception cref="HandlerChangedException">The replay would lose conditional writes.</exception>
+    public void OnCommandApplied(Entry entry)
+    {
+        if (!_isNeeded || entry.Index > replica.Storage.RecoveredIndex) return;
+        var revisionBefore = _lastRevision;
+        _lastRevision = replica.Store.Revision;
+        var hasWritten = _lastRevision != revisionBefore;
+        if (ProcessFields.Is(entry.Payload.Span))
+        {
+            _certainRevision ??= revisionBefore;
+            if (hasWritten) _handlerRevisions.Add(_lastRevision);
+            else _missingRevisions++;
+        }
+        else if (_certainRevision is not null && Command.TryDecode(entry.Payload, out var kind, out var request) && kind == CommandKind.Txn
+            && TxnFields.Parse(request, out var txn) is null)
+        {
+            CheckAll(txn, entry.Index, hasWritten);
+        }
+    }
+
+    private void CheckAll(TxnFields txn, long index, bool hasWritten)
+    {
+        try
+        {
+            using var reads = DiskReads.Forbid(true);
+            foreach (var compare in txn.Body.Compares)
+            {
+                if (compare.ExpectedRevision > 0) CheckRevision(compare, index);
+                else if (!hasWritten && compare.ReadsValues && compare.Interval.IsSingle) CheckValue(compare, index);
+            }
+        }
+        catch (ValueUnavailableException)
+        {
+            // A key that must be read from disk is old, so it says little about the replay.
+        }
+    }
+
+    private void CheckRevision(in CompareFields compare, long index)
+    {
+        var key = compare.Interval.Start.Span;
+        var expected = compare.ExpectedRevision;
+        if (expected <= _certainRevision || expected <= replica.Store.View.Watermark.Highest) return;
+        if (FindModRevision(key, expected) == expected) return;
+
+        // The first mismatch must be small enough for the handlers to explain it. After one lost write, any later revision can be missing.
+        var isNearby = FindModRevision(key, expected + _handlerRevisions.Count) >= expected - _missingRevisions;
+        if (!isNearby && _contradicted.Count == 0) return;
+        _contradicted.Add(expected);
+        if (_contradicted.Count >= ContradictionsToStop) throw new HandlerChangedException(index, expected, Root);
+        Report(index);
+    }
+
+    /// <summary>
+    /// Reports a failed comparison with a value that a handler wrote. It never stops the node, because such comparisons often fail anyway.
+    /// </summary>
+    private void CheckValue(in CompareFields compare, long index)
+    {
+        var revision = FindModRevision(compare.Interval.Start.Span, _lastRevision);
+        if (_handlerRevisions.Contains(revision ?? 0) && !compare.Holds(replica.Store.Index)) Report(index);
+    }
+
+    private void Report(long index)
+    {
+        _missingRevisions++;
+        problems!.OnReplayInDoubt(index);
+    }
+
+    private long? FindModRevision(ReadOnlySpan<byte> key, long revision) =>
+        replica.Store.Index.TryFind(key, Math.Clamp(revision, 1, _lastRevision), out var found) ? found.Newest.ModRevision : null;
+}
+
+internal sealed class HandlerChangedException(long index, long revision, string directory) : Exception(
+    $"replaying the log would lose conditional writes: entry {index} expects revision {revision}, "
+    + "but the replay gives its key a different revision; upgrade with the previous processor handlers, and change the handlers "
+    + $"afterwards. If the handlers have not changed, create the empty file {Path.Combine(directory, LegacyProcessorReplayCheck.ConfirmationFile)}");

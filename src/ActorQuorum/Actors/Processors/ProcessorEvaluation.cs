@@ -1,0 +1,149 @@
+using ActorQuorum.Commands;
+using ActorQuorum.Durability.Values;
+using ActorQuorum.Platform.Files;
+using ActorQuorum.Replicas;
+using ActorQuorum.StateMachine;
+using ActorQuorum.StateMachine.Auth;
+using ActorQuorum.StateMachine.Operations;
+using ActorQuorum.StateMachine.Processors;
+using ActorQuorum.StateMachine.Views;
+using Akka.Actor;
+using Google.Protobuf;
+
+namespace ActorQuorum.Actors.Processors;
+
+/// <summary>
+/// A job that runs a batch of processor commands (calls of users' command handlers) against the leader's applied state, and encodes their
+/// <i>outcomes</i> (writes and results) for replication through the log.
+/// </summary>
+/// <remarks>
+/// <see cref="ProcessorGate"/> creates the job, <see cref="HandlerThread"/> runs it, and the finished job is sent to the
+/// <see cref="ElectionActor"/> as a message. All other writes wait meanwhile, so the job stops early when it reaches a time or size limit.
+/// </remarks>
+internal sealed class ProcessorEvaluation(
+    ActorHost host, Replica replica, HandlerThread thread, PublishedState state, ReadOnlyMemory<byte>[] commands) : IHandlerJob
+{
+    public const int MaxCommands = 256;
+
+    /// <summary>No further handler starts once the outcomes have this size.</summary>
+    private const int MaxBytes = 256 << 10;
+
+    private const int MinPartBytes = 256;
+
+    /// <summary>
+    /// Followers of older releases rerun the handlers before they respond. If that would exceed this fraction of the request timeout, the
+    /// batch is flagged as slow so that they do not.
+    /// </summary>
+    private const double MaxWaitFraction = 0.8;
+
+    /// <summary>No further handler starts after this time.</summary>
+    private static readonly TimeSpan s_maxDuration = TimeSpan.FromMilliseconds(10);
+
+    /// <summary>
+    /// How long after a restart the node rejects a command during which it crashed. The ban expires, because the process may just have been
+    /// killed.
+    /// </summary>
+    private static readonly TimeSpan s_fatalCallTime = TimeSpan.FromMinutes(10);
+
+    private readonly IDisposable? _files = state.View.Index.Older.Pin();
+    private readonly OutcomeBatch _batch = new();
+    private readonly HashSet<(long Session, long Number)> _numbers = [];
+    private readonly HashSet<Bytes> _idempotencyKeys = [];
+
+    /// <summary>How many of the commands have an outcome. Zero if the first one needs data that cannot be read now.</summary>
+    public int Count => _batch.Outcomes.Count;
+
+    /// <summary>When the oldest command arrived at the <see cref="ProcessorGate"/>.</summary>
+    public TimeSpan WaitingSince { get; init; }
+
+    /// <summary>The encoded outcomes, split into parts that each fit in a log entry.</summary>
+    public List<ReadOnlyMemory<byte>> Parts { get; private set; } = [];
+
+    public bool IsUrgent => true;
+
+    public void Run()
+    {
+        var draft = new ProcessorDraft(state.View.Index, state.View.Revision, replica.Store.Handlers);
+        var startedAt = host.Now;
+        var sizeBytes = 0;
+        foreach (var command in commands)
+        {
+            if (Evaluate(draft, command) is not { } outcome) return;
+            Add(outcome);
+            sizeBytes += outcome.CalculateSize();
+            var duration = host.Now - startedAt;
+            if (sizeBytes < MaxBytes && duration < s_maxDuration) continue;
+            _batch.IsSlow = host.Now + duration - WaitingSince > replica.Options.Limits.RequestTimeout * MaxWaitFraction;
+            return;
+        }
+    }
+
+    public void End(bool hasHung)
+    {
+        if (hasHung) Add(Fail(ProcessorRejection.TimedOut(ProcessFields.Of(commands[Count]).Name, thread.TimeLimit)));
+        _files?.Dispose();
+        var limits = replica.Options.Limits;
+        Parts = OutcomeParts.Encode(_batch, Math.Max(MinPartBytes, Math.Min(limits.AppendSizeBytes, limits.RequestSizeBytes) / 2));
+        host.Election.Tell(this);
+    }
+
+    private static CommandOutcome Fail(Rejection rejection) =>
+        new() { Source = OutcomeSource.Leader, Code = rejection.Code, Error = rejection.Error };
+
+    /// <summary>
+    /// Returns a negative call ID that is the same for all retries of a command, based on its idempotency key, write number or content.
+    /// </summary>
+    private static long ComputeCallId(ReadOnlyMemory<byte> command)
+    {
+        var envelope = WriteEnvelope.Open(command, out _);
+        var id = !envelope.Key.IsEmpty ? Crc32C.Append(0, envelope.Key.Span)
+            : envelope.Number is { } write ? unchecked(write.Session + write.Number)
+            : Crc32C.Append(0, command.Span);
+        return long.MinValue + (id & (long.MaxValue >> 1));
+    }
+
+    private void Add(CommandOutcome outcome)
+    {
+        outcome.Command = UnsafeByteOperations.UnsafeWrap(commands[Count]);
+        _batch.Outcomes.Add(outcome);
+    }
+
+    private CommandOutcome? Evaluate(ProcessorDraft draft, ReadOnlyMemory<byte> command)
+    {
+        if (IsDecidedByStore(command)) return new() { Source = OutcomeSource.Store };
+        var fields = ProcessFields.Of(command);
+        var name = fields.Name;
+        var call = ComputeCallId(command);
+        if (thread.CountHungCalls(name) >= HandlerThread.MaxHungCalls) return Fail(ProcessorRejection.KeepsHanging(name, replica.Name));
+        if (thread.HangsRepeatedly(name, fields.Payload)) return Fail(ProcessorRejection.CommandHangs(name, replica.Name));
+        if (thread.CrashMarker.FatalCalls.Contains(call) && host.Now < s_fatalCallTime)
+        {
+            thread.Problems.OnCrashed(name);
+            return Fail(ProcessorRejection.Crashed(name, replica.Name));
+        }
+
+        try
+        {
+            thread.CrashMarker.Begin(call);
+            return thread.Call(name, fields.Payload, () => draft.Evaluate(fields, state.AppliedIndex + 1));
+        }
+        catch (ValueUnavailableException failure)
+        {
+            return failure.Value is { } value && replica.Store.Values!.RepairQueue.Lost.Contains(value) ? Fail(Rejection.ValueLost) : null;
+        }
+    }
+
+    /// <summary>
+    /// Returns whether the command is a duplicate or is not permitted. Its handler is then skipped, and the store decides the result when
+    /// it applies the entry.
+    /// </summary>
+    private bool IsDecidedByStore(ReadOnlyMemory<byte> command)
+    {
+        var envelope = WriteEnvelope.Open(command, out _);
+        if (envelope.Number is { } write && !_numbers.Add((write.Session, write.Number))) return true;
+        if (!envelope.Key.IsEmpty && !_idempotencyKeys.Add(envelope.Key)) return true;
+        return replica.Store.Retries.FindEarlierResult(command) is not null
+            || !Command.TryDecode(command, out var kind, out var request, out var caller)
+            || (AccessRules.CheckRoot(state.View.Auth, caller) ?? state.View.Alarms.Restrict(kind, request)) is not null;
+    }
+}

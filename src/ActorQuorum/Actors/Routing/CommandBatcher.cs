@@ -1,0 +1,144 @@
+using System.Runtime.InteropServices;
+using ActorQuorum.Platform;
+using ActorQuorum.Replicas;
+using ActorQuorum.Requests;
+using ActorQuorum.StateMachine.Operations;
+
+namespace ActorQuorum.Actors.Routing;
+
+/// <summary>
+/// Implements group commit for <see cref="RequestRouter"/>: collects commands while the previous batch is in flight, and then releases them
+/// together, in order.
+/// </summary>
+/// <remarks>
+/// On the leader, a batch is in flight until its last command is applied. On a follower, commands wait for the current write to its log, so
+/// that they are forwarded together with the acknowledgement of that write. Plain puts from this node's own callers are also combined into
+/// a single <see cref="PutBatch"/> command (docs/internals/architecture.md, "Group commit").
+/// </remarks>
+/// <param name="host">Provides the clock and the state of the current log write.</param>
+/// <param name="replica">Provides the limits and the feature level.</param>
+/// <param name="pending">Tracks the requests once they are released.</param>
+/// <param name="route">Routes a pending request.</param>
+internal sealed class CommandBatcher(ActorHost host, Replica replica, PendingRequests pending, Action<Request> route)
+{
+    /// <summary>
+    /// A batch of this size is released immediately, because its fixed cost is then small compared with that of its commands.
+    /// </summary>
+    private const int MaxBytes = 128 << 10;
+
+    /// <summary>
+    /// This many commands cost about as much as the fixed cost of a batch. Once per batch in flight, they are released early, so that the
+    /// leader and its followers work in parallel (pipelining).
+    /// </summary>
+    public const int OverlapCommands = 24;
+
+    private readonly int _maxBatchBytes = Math.Min(PutBatch.MaxBytes, replica.Options.Limits.RequestSizeBytes);
+    private readonly int _maxBatchPuts = Math.Min(PutBatch.MaxPuts, replica.Options.Limits.BatchPuts);
+    private readonly GroupCommitGate _inFlight = new();
+    private readonly List<Request> _commands = [];
+    private readonly List<Request> _puts = [];
+    private int _sizeBytes;
+    private int _putBytes;
+    private long _lastProposedId;
+
+    /// <summary>The request ID of the last command in the leader's batch in flight, or zero.</summary>
+    private long _batchEndId;
+    private bool _hasOverlapped;
+
+    public void Add(Request command)
+    {
+        command.Deadline = host.Now + command.Timeout;
+        _commands.Add(command);
+        _sizeBytes += command.Payload.Length;
+        if (_commands.Count >= replica.Options.Limits.GroupCommitCommands || _sizeBytes >= MaxBytes) Release();
+    }
+
+    public void OnProposed(long requestId) => _lastProposedId = requestId;
+
+    /// <summary>Called when a command was applied, overwritten in the log or rejected.</summary>
+    public void OnEnded(long requestId)
+    {
+        if (requestId != _batchEndId) return;
+        _batchEndId = 0;
+        _hasOverlapped = false;
+        _inFlight.End(host.Now);
+    }
+
+    public void EndTurn(MemberId leader)
+    {
+        if (_commands.Count > 0 && !MustWait(leader)) Release();
+        if (_batchEndId == 0 && _lastProposedId != 0)
+        {
+            _batchEndId = _lastProposedId;
+            _inFlight.Begin(host.Now);
+        }
+
+        _lastProposedId = 0;
+    }
+
+    public void FailAll(QuorumError error, string message)
+    {
+        foreach (var command in _commands) command.ReplyTo.Fail(error, message);
+        _commands.Clear();
+        _sizeBytes = 0;
+    }
+
+    private void Release()
+    {
+        // Do not combine puts when the node is full. A combined request stays pending until all its callers have cancelled, so it could
+        // exceed the node's limits.
+        var formsBatches = _commands.Count > 1 && !pending.IsFull && replica.View.State.View.Level >= FeatureLevel.PutBatches;
+        foreach (var command in _commands)
+        {
+            if (command.IsCancelled) continue;
+            if (formsBatches && !command.IsForwarded && PutBatch.CanContain(command.Payload))
+            {
+                AddPut(command);
+                continue;
+            }
+
+            if (!command.IsForwarded) SendPuts();
+            Send(command, command.Deadline);
+        }
+
+        SendPuts();
+        _commands.Clear();
+        _sizeBytes = 0;
+    }
+
+    private bool MustWait(MemberId leader)
+    {
+        if (leader.IsNone) return false;
+        if (leader != replica.Self) return host.LogWrite.TryAwait(host.Now);
+
+        // The ProcessorGate batches processor commands itself.
+        if (_commands[^1].Processor is not null) return false;
+        if (host.IsQuorumFar || !_inFlight.TryAwait(host.Now)) return false;
+        if (_hasOverlapped || _commands.Count < OverlapCommands) return true;
+        _hasOverlapped = true;
+        return false;
+    }
+
+    private void AddPut(Request put)
+    {
+        var sizeBytes = PutBatch.Measure(put.Payload);
+        var isFull = _puts.Count == _maxBatchPuts || _putBytes + sizeBytes > _maxBatchBytes;
+        if (isFull || (_puts.Count > 0 && put.Timeout != _puts[0].Timeout)) SendPuts();
+        _puts.Add(put);
+        _putBytes += sizeBytes;
+    }
+
+    private void SendPuts()
+    {
+        if (_puts.Count == 0) return;
+        Send(_puts is [var only] ? only : BatchReply.CreateRequest(CollectionsMarshal.AsSpan(_puts)), _puts[0].Deadline);
+        _puts.Clear();
+        _putBytes = 0;
+    }
+
+    private void Send(Request request, TimeSpan deadline)
+    {
+        pending.Add(request, deadline - request.Timeout);
+        route(request);
+    }
+}

@@ -1,0 +1,104 @@
+using ActorQuorum.Core.Raft.Turns;
+using ActorQuorum.Duties;
+using ActorQuorum.Duties.Alarms;
+using ActorQuorum.Duties.Leases;
+using ActorQuorum.Remoting.Messages;
+using ActorQuorum.Replicas;
+using ActorQuorum.Requests;
+using Akka.Actor;
+
+namespace ActorQuorum.Actors.Routing;
+
+/// <summary>
+/// Completes requests for <see cref="RequestRouter"/> once this node has applied the log entry that the response depends on. For a
+/// linearizable read, that entry is the read index. Waits for entries that are not applied yet are registered with the
+/// <see cref="StorageActor"/>.
+/// </summary>
+internal sealed class RequestResponder(ActorHost host, Replica replica, PendingRequests pending, LeaseManager leases)
+{
+    private readonly List<(long RequestId, long Index)> _waits = [];
+
+    /// <summary>Whether this node is the leader, according to the last status that the <see cref="NodeActor"/> received.</summary>
+    public bool IsLeading { get; set; }
+
+    /// <summary>Sends the waits collected in this mailbox batch to the <see cref="StorageActor"/>.</summary>
+    public void Flush()
+    {
+        if (_waits.Count > 0) host.Storage.Tell(new AwaitIndexes([.. _waits]));
+        _waits.Clear();
+    }
+
+    /// <summary>
+    /// Continues reads that a quorum has confirmed (ReadIndex). For a forwarded query, the leader returns only the index, and the follower
+    /// serves the read itself (dissertation §6.4).
+    /// </summary>
+    public void OnReadsConfirmed(ReadReady ready)
+    {
+        foreach (var id in ready.RequestIds)
+        {
+            if (pending.Find(id) is not { } request) continue;
+
+            if (request.Kind == RequestKind.Lease) RespondToLease(ready.Index, request);
+            else if (request.ReplyTo is not ReplyToPeer follower) RespondAt(ready.Index, request);
+            else if (pending.Remove(request))
+                follower.SendReadIndex(ready.Index, replica.IsDivergent ? 0 : replica.Revisions.Find(ready.Index));
+        }
+    }
+
+    /// <summary>
+    /// Responds to a lease request. If that is not possible at once, it always waits through the <see cref="StorageActor"/>, whose
+    /// notification arrives after the lease changes up to the index.
+    /// </summary>
+    private void RespondToLease(long index, Request request)
+    {
+        if (leases.TryRespondEarly(request) is not { } result) Await(index, request);
+        else if (pending.Remove(request)) request.ReplyTo.Respond(result);
+    }
+
+    public void RespondAt(long index, Request request)
+    {
+        if (replica.View.State.AppliedIndex >= index) Respond(request);
+        else Await(index, request);
+    }
+
+    public void Await(long index, Request request)
+    {
+        request.Stage = RequestStage.InStorage;
+        _waits.Add((request.Id, index));
+    }
+
+    /// <summary>Responds to a command that this node has applied as the leader.</summary>
+    public void Complete(Request request, CommandResult result, long index, bool isFromEntry)
+    {
+        if (pending.HandleSessionExpiry(request, result) || !pending.Remove(request)) return;
+        replica.Metrics.ProposalSeconds.Record((host.Now - (request.Deadline - request.Timeout)).TotalSeconds);
+        if (request.ReplyTo is ReplyToPeer follower) follower.Respond(result, index, isFromEntry);
+        else request.ReplyTo.Respond(result);
+    }
+
+    /// <summary>Responds to a request whose index is applied.</summary>
+    public void Respond(Request request)
+    {
+        if (request.Result is { } kept)
+        {
+            if (!pending.HandleSessionExpiry(request, kept) && pending.Remove(request)) request.ReplyTo.Respond(kept);
+            return;
+        }
+
+        var result = request.Kind == RequestKind.Lease ? leases.Respond(request) : null;
+        if (result is null && request.Kind == RequestKind.Lease)
+        {
+            if (IsLeading) pending.Defer(request);
+            else pending.Requeue(request);
+            return;
+        }
+
+        // Read the view before checking for divergence, because a diverged entry is detected before its state is published.
+        var view = replica.View.State.View;
+        if (result is null && StateRepair.FindRejection(replica, request) is { } rejection)
+            pending.Fail(request, rejection.Error, rejection.Reason!);
+        if (!pending.Remove(request)) return;
+        if (result is null) request.ReplyTo.RespondFrom(view);
+        else request.ReplyTo.Respond(result);
+    }
+}

@@ -1,0 +1,57 @@
+using ActorQuorum.Core.Raft.Turns;
+using ActorQuorum.Durability.Values;
+using ActorQuorum.Remoting.Messages;
+using ActorQuorum.Replicas;
+using Microsoft.Extensions.Logging;
+
+namespace ActorQuorum.Actors.Snapshots;
+
+/// <summary>
+/// Frees space on a full disk for the snapshot that <see cref="SnapshotReceiver"/> is receiving, by deleting files of the state that the
+/// snapshot will replace: first value files, and then SSTables. The log, the term and the vote are kept. If the transfer fails after all,
+/// the deleted files are treated as corrupt.
+/// </summary>
+internal sealed class TransferSpaceReclaimer(Replica replica, MaintenanceDiskQueue disk)
+{
+    /// <summary>
+    /// Whether the current state can safely be deleted. That is so if this node lacks a committed entry, because a majority then has that
+    /// entry and all earlier ones without it. It is also so if the node cannot apply its next entry, because its state is then useless.
+    /// </summary>
+    public bool MayDiscard(MemberId from, SnapshotOffer offer) =>
+        replica.View.Core is { Trouble: not (MemberTrouble.LostEntries or MemberTrouble.Superseded) } core
+        && (core.Leader, core.Term) == (from, offer.Term)
+        && (core.LastIndex < offer.Index || core.LastTerm < offer.EntryTerm
+            || (replica.Store.Values is { Blocking: not null } && replica.View.State.AppliedIndex < offer.Index));
+
+    /// <summary>
+    /// Returns whether this many bytes are free, after deleting files if that is allowed and frees enough. Runs on the disk thread.
+    /// </summary>
+    public bool TryEnsureFreeSpace(IncomingTransfer incoming, long bytes)
+    {
+        var freeBytes = disk.Snapshots.Files.GetFreeBytes(disk.Snapshots.Directory);
+        if (freeBytes >= bytes) return true;
+        if (!incoming.MayDiscard || replica.Store.Values is not { } values) return false;
+        values.Writer.Seal();
+        List<ValueFile> files =
+            [.. values.Files.All.Concat(values.Files.Indexes).Where(file => file is { State: not ValueFileState.Open, IsMissing: false })];
+        if (freeBytes + files.Sum(file => file.SizeBytes) < bytes) return false;
+
+        // Free some extra space, so that the node does not raise the NOSPACE alarm during the transfer.
+        var lackingBytes = bytes - freeBytes + replica.Options.Log.ReserveBytes + (replica.Disk?.WorkingSpaceBytes ?? 0);
+        var discardedBytes = 0L;
+        incoming.HasDiscarded = true;
+        foreach (var file in files.OrderBy(file => file.State != ValueFileState.Retired).TakeWhile(_ => discardedBytes < lackingBytes))
+        {
+            discardedBytes += file.SizeBytes;
+            values.Files.Discard(file);
+            if (file.IsIndex) file.IsCorrupt = true;
+            else values.RepairQueue.Suspect(ValueFiles.ToLocation(file.Number, 0));
+        }
+
+        replica.StorageLogger.LogWarning(
+            "{Node} deleted {Bytes} bytes of its outdated files to free space for the snapshot from {Member}. "
+            + "Until the snapshot is installed, reads of the keys in those files on this member wait or fail.",
+            replica.Name, discardedBytes, replica.NameOf(incoming.From));
+        return true;
+    }
+}

@@ -1,0 +1,117 @@
+using System.Collections.Immutable;
+using ActorQuorum.Core.Raft.Log;
+using ActorQuorum.Core.Raft.Turns;
+using ActorQuorum.Replicas;
+using ActorQuorum.StateMachine.History;
+using ActorQuorum.StateMachine.Operations;
+using ActorQuorum.StateMachine.Views;
+using Akka.Actor;
+using Microsoft.Extensions.Logging;
+
+namespace ActorQuorum.Actors.Storage;
+
+/// <summary>
+/// Executes discard commands for <see cref="EntryApplier"/>. When every member has lost a value, the entry that needs it blocks the state
+/// machine. An operator's <c>aq give-up</c> then appends a <see cref="DiscardValuesCommand"/>, which discards the value and rejects that
+/// earlier entry.
+/// </summary>
+/// <remarks>
+/// All members must reach the same state:
+/// <list type="number">
+/// <item>A member does not apply the blocked entry while an uncommitted command rejects it.</item>
+/// <item>Once the command is committed, the member rejects the entry, and takes no snapshot until it has applied the command too.</item>
+/// <item>So if a member's state lies between the two entries and this process did not reject the first, the entry was applied. That member
+/// replaces its state with the leader's snapshot (docs/internals/storage.md, "Discarding lost values").</item>
+/// </list>
+/// </remarks>
+internal sealed class DiscardCommandExecutor(ActorHost host, Replica replica, SnapshotTrigger snapshots)
+{
+    /// <summary>
+    /// The log indexes of the commands whose rejection this process has executed, but whose own entry it has not applied yet.
+    /// </summary>
+    private readonly HashSet<long> _executed = [];
+
+    public ImmutableArray<LoggedDiscard> Logged { get; set; } = [];
+
+    public bool AllowsSnapshot => _executed.Count == 0;
+
+    /// <summary>
+    /// Returns whether the next entry must wait, either for a command that rejects it to be committed or overwritten, or for the leader's
+    /// snapshot.
+    /// </summary>
+    public bool MustWait(long appliedIndex)
+    {
+        if (Logged.IsEmpty) return false;
+        if (FindMissed(appliedIndex) is not { } missed) return Find(appliedIndex + 1) is { IsCommitted: false };
+        var lost = replica.Store.Values?.RepairQueue.Lost;
+        if (!missed.IsCommitted || lost is null || lost.WantedSnapshotIndex >= missed.Index) return true;
+        lost.WantedSnapshotIndex = missed.Index;
+        replica.StorageLogger.LogWarning(
+            "{Node} has applied entry {Index}, which the cluster rejected when an operator discarded lost values. "
+            + "It is replacing its state with the leader's.",
+            replica.Name, missed.Command.BlockedIndex);
+        return true;
+    }
+
+    /// <summary>
+    /// Returns the command that rejects the given entry, or null. It avoids allocations, because it runs for every command.
+    /// </summary>
+    public LoggedDiscard? Find(long blockedIndex)
+    {
+        foreach (var logged in Logged)
+            if (logged.Command.BlockedIndex == blockedIndex)
+                return logged;
+        return null;
+    }
+
+    /// <summary>
+    /// Returns the command that rejects an entry, only once. Returns null if there is none, or if the entry has already changed keys.
+    /// </summary>
+    public DiscardValuesCommand? Take(long index)
+    {
+        if (Find(index) is not { } logged || replica.Store.Current.HasChangedKeys || !_executed.Add(logged.Index)) return null;
+        LogRejection(index);
+        return logged.Command;
+    }
+
+    /// <summary>Returns the lost value of a blocked command if <c>aq recover</c> has discarded its key, and otherwise null.</summary>
+    public (byte[] Key, long Revision)? FindDiscardedValue(KeyVersion blocking) =>
+        Logged.Any(logged => logged is { IsCommitted: true, Command.BlockedIndex: DiscardValuesCommand.WhenNeeded }
+            && logged.Command.Values.Any(value => value.Key.AsSpan().SequenceEqual(blocking.Key)))
+            ? (blocking.Key, blocking.ModRevision)
+            : null;
+
+    public void LogRejection(long index) => replica.StorageLogger.LogWarning(
+        "{Node} has rejected the write in entry {Index}, because it needs a value that an operator discarded. "
+        + "If the write had succeeded before a restart, its effect is lost.",
+        replica.Name, index);
+
+    public void OnApplied(Entry entry)
+    {
+        if (DiscardValuesCommand.Decode(entry.Payload.Span) is not { } command) return;
+        _executed.Remove(entry.Index);
+        replica.StorageLogger.LogWarning(
+            "{Node} has discarded the lost values of these keys at an operator's request: {Keys}. "
+            + "Its history now begins at revision {Revision}.",
+            replica.Name, LostKey.List([.. command.Values.Select(value => value.Key)]), Math.Max(1, replica.Store.Compacted));
+
+        // Take a snapshot, because the old one refers to the lost values, and a lagging member must get the new one instead of the rejected
+        // entry.
+        snapshots.RequireCovering(entry.Index);
+        if (command.BlockedIndex != 0) host.Election.Tell(new EntryUnusable(entry.Index));
+    }
+
+    public void OnInstalled()
+    {
+        _executed.Clear();
+        replica.Store.Values?.RepairQueue.Lost.WantedSnapshotIndex = 0;
+    }
+
+    /// <summary>
+    /// Finds a command that rejects an entry which this member has applied. A single member, as after <c>aq recover</c>, has no one to
+    /// agree with.
+    /// </summary>
+    private LoggedDiscard? FindMissed(long appliedIndex) => replica.View.Members.Count == 1 ? null : Logged.FirstOrDefault(logged =>
+        logged.Command.BlockedIndex > 0 && logged.Command.BlockedIndex <= appliedIndex && appliedIndex < logged.Index
+        && !_executed.Contains(logged.Index));
+}

@@ -1,0 +1,99 @@
+using ActorQuorum.Commands;
+using ActorQuorum.Core.Raft.Log;
+using ActorQuorum.Core.Raft.Turns;
+using ActorQuorum.Duties.Alarms;
+using ActorQuorum.Platform;
+using ActorQuorum.Replicas;
+using ActorQuorum.StateMachine.Operations;
+using ActorQuorum.StateMachine.Processors;
+using Akka.Actor;
+using Microsoft.Extensions.Logging;
+
+namespace ActorQuorum.Actors.Storage;
+
+/// <summary>
+/// Makes <see cref="EntryApplier"/> wait for the leader's snapshot when this member must not compute its state from the log.
+/// </summary>
+/// <remarks>
+/// That happens in two cases: the member's state has diverged, or a replay reaches a <i>legacy command</i>. A legacy command is a call of a
+/// processor (a user's command handler) from before feature level 11. Its result is not in the log, and running a handler that has changed
+/// since then could give a different result.
+/// </remarks>
+internal sealed class LeaderStateResync(ActorHost host, Replica replica, SnapshotTrigger snapshots)
+{
+    /// <summary>The index of the last legacy command that no snapshot has replaced yet, or zero.</summary>
+    private long _lastLegacyIndex = replica.Storage.LastProcessIndex;
+
+    private bool _isWaiting;
+
+    /// <summary>Whether the leader has a state that this node can install.</summary>
+    private bool CanCopy => replica.View.Core.Leader is var leader && leader != replica.Self
+        && !(replica.GetSupportedLevel(leader) < FeatureLevel.ValueFiles) && replica.View.Problems.Find(ProblemKind.CannotCatchUp) is null;
+
+    /// <summary>Whether applying must pause, so that the member does not advance beyond the snapshot that it has requested.</summary>
+    public bool IsWaiting => _isWaiting;
+
+    /// <summary>
+    /// Stops waiting if no snapshot can come, for example because this node has become the leader. It then runs its legacy commands itself.
+    /// </summary>
+    public void StopWaitingIfFutile()
+    {
+        if (_isWaiting && !replica.View.NeedsReplacementState && !CanCopy) WaitForSnapshot(0);
+    }
+
+    public void Repair(long appliedIndex)
+    {
+        replica.View.NeedsReplacementState = true;
+        WaitForSnapshot(appliedIndex);
+    }
+
+    /// <summary>Returns true, and requests a snapshot, if the entry is a legacy command that this follower is about to replay.</summary>
+    public bool TryRequestSnapshotInsteadOf(Entry command)
+    {
+        if (command.Index > replica.Storage.RecoveredIndex || !ProcessFields.Is(command.Payload.Span) || !CanCopy) return false;
+        replica.StorageLogger.LogInformation(
+            "{Node} is copying the leader's state, to avoid running old processor commands again with handlers that may have changed",
+            replica.Name);
+        WaitForSnapshot(Math.Max(command.Index, replica.View.Core.CommitIndex));
+        return true;
+    }
+
+    public void OnCommandApplied(Entry command)
+    {
+        if (replica.Store.Level >= FeatureLevel.Outcomes) return;
+        var isLegacy = ProcessFields.Is(command.Payload.Span);
+        if (isLegacy) _lastLegacyIndex = Math.Max(_lastLegacyIndex, command.Index);
+        if (isLegacy || (_lastLegacyIndex > 0 && IsConditionalWrite(command))) replica.View.LastConditionIndex = command.Index;
+    }
+
+    /// <summary>Removes the legacy commands from the log once no more can follow. Members that lack them then get a snapshot.</summary>
+    public void DropLegacyCommands(long index)
+    {
+        if (_lastLegacyIndex == 0 || replica.Store.Level < FeatureLevel.Outcomes || index < replica.ReplayEnd) return;
+        var last = Math.Min(_lastLegacyIndex, index);
+        _lastLegacyIndex = 0;
+        host.Election.Tell(new EntryUnusable(last));
+        if (replica.Snapshots is null) host.Election.Tell(new SnapshotTaken(index));
+        else snapshots.RequireCovering(last);
+    }
+
+    public void OnInstalled()
+    {
+        if (_isWaiting) replica.Revisions.Reset();
+        _isWaiting = false;
+        if (!replica.View.NeedsReplacementState) return;
+        replica.View.NeedsReplacementState = false;
+        host.Node.Tell(new StateRepaired());
+    }
+
+    private static bool IsConditionalWrite(Entry command) =>
+        Command.TryDecode(command.Payload, out var kind, out var request) && kind == CommandKind.Txn
+        && TxnFields.Parse(request, out var txn) is null && !txn.IsReadOnly;
+
+    private void WaitForSnapshot(long index)
+    {
+        _isWaiting = index > 0;
+        replica.Store.Values!.RepairQueue.Lost.WantedSnapshotIndex = index;
+        host.Maintenance.Tell(NodeTick.Instance);
+    }
+}

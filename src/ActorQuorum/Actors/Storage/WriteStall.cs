@@ -1,0 +1,50 @@
+using ActorQuorum.Replicas;
+using Microsoft.Extensions.Logging;
+
+namespace ActorQuorum.Actors.Storage;
+
+/// <summary>
+/// Tells <see cref="EntryApplier"/> when it must stop applying entries (a write stall) because of the key index, an LSM tree: the memtables
+/// are full, there are too many layers, or the index is corrupt.
+/// </summary>
+/// <remarks>
+/// An ordinary merge backlog causes no stall, because reads wait for entries to be applied. The leader throttles writers to the speed of a
+/// quorum instead, and the limits here only protect a member that is slower than that quorum.
+/// </remarks>
+internal sealed class WriteStall(ActorHost host, Replica replica, SnapshotTrigger snapshots)
+{
+    private const int MaxLayers = 96;
+
+    private static readonly TimeSpan s_retryPause = TimeSpan.FromMilliseconds(250);
+
+    private TimeSpan _retryAt;
+    private string? _loggedFailure;
+
+    public bool MustWait => host.Now < _retryAt || IsMemoryFull || HasTooManyLayers || AwaitsSnapshot;
+
+    private bool IsMemoryFull => snapshots.IsCapturing && replica.View.State.View.Index.WaitingBytes >= replica.MaxMemtableBytes;
+
+    /// <summary>
+    /// Whether merges must catch up first. If they are blocked by a full disk, applying continues, because only the deletes and compactions
+    /// in the log can free space.
+    /// </summary>
+    private bool HasTooManyLayers =>
+        replica.View.State.View.Index.Older.All.Length >= MaxLayers && !replica.IsIndexCorrupt
+        && replica.View.Problems.Find(ProblemKind.UpkeepBlocked) is null;
+
+    /// <summary>
+    /// Whether this follower has requested a snapshot to replace its corrupt index, and so must not apply entries beyond that snapshot.
+    /// </summary>
+    private bool AwaitsSnapshot =>
+        replica.View.NeedsFullSnapshot && replica.IsIndexCorrupt && replica.View.Core.Leader != replica.Self
+        && !replica.ReportsCorruptIndex(replica.View.Core.Leader);
+
+    public void OnSliceApplied()
+    {
+        if (replica.Store.Current.IndexFailure?.Message is not { } failure) return;
+        _retryAt = host.Now + s_retryPause;
+        if (failure == _loggedFailure) return;
+        _loggedFailure = failure;
+        replica.StorageLogger.LogWarning("{Node} cannot apply its next write, and keeps trying. {Cause}", replica.Name, failure);
+    }
+}

@@ -1,0 +1,148 @@
+using ActorQuorum.Actors.Snapshots;
+using ActorQuorum.DataDirectories.Live;
+using ActorQuorum.Durability.Snapshots;
+using ActorQuorum.Durability.Values;
+using ActorQuorum.Platform.Files;
+using ActorQuorum.Replicas;
+using Akka.Actor;
+using Microsoft.Extensions.Logging;
+
+namespace ActorQuorum.Actors.Upkeep;
+
+/// <summary>
+/// Checks once a second whether something else has deleted, truncated or replaced the files of a running node, which open handles would
+/// otherwise hide. It runs in the <see cref="MaintenanceActor"/>.
+/// </summary>
+/// <remarks>
+/// A lost snapshot is taken again, lost values and SSTables are marked for repair from other members, and <see cref="DirectoryGuard"/>
+/// checks the remaining files. The check runs on the same thread that deletes files, so it never mistakes the node's own deletions for a
+/// loss (docs/internals/storage.md, "Files that disappear").
+/// </remarks>
+internal sealed class DataFileMonitor
+{
+    /// <summary>One check opens at most this many value files. The next one continues with the others.</summary>
+    private const int ValueFilesPerCheck = 64;
+
+    /// <summary>After this many checks in a row with a file that cannot be deleted, the node warns.</summary>
+    private const int HeldChecksPerWarning = 60;
+
+    private static readonly TimeSpan s_period = TimeSpan.FromSeconds(1);
+
+    /// <summary>How long the node continues without a snapshot, if it fails to write a new one.</summary>
+    private static readonly TimeSpan s_maxWithoutSnapshot = TimeSpan.FromSeconds(5);
+
+    private readonly ActorHost _host;
+    private readonly Replica _replica;
+    private readonly MaintenanceDiskQueue _disk;
+    private readonly SnapshotTaker _taker;
+    private readonly DirectoryGuard _guard;
+    private readonly FileFingerprints _valueFiles;
+    private readonly Dictionary<string, string> _reported = [];
+    private (SnapshotFile File, FileFingerprints Fingerprints)? _snapshot;
+    private (FileLostException Loss, TimeSpan At)? _lostSnapshot;
+    private int _heldChecks;
+    private int _nextValueFile;
+    private bool _isBusy;
+    private bool _isReplaying;
+
+    public DataFileMonitor(ActorHost host, Replica replica, MaintenanceDiskQueue disk, SnapshotTaker taker, DirectoryGuard guard)
+    {
+        (_host, _replica, _disk, _taker, _guard, _valueFiles) = (host, replica, disk, taker, guard, new(disk.Snapshots.Files));
+        host.Lifetime.Explain = failure => guard.Explain(failure, isAlone: replica.View.Members.Count == 1);
+        host.MaintenanceDueAt = TimeSpan.Zero;
+
+        // A node cannot tell its first start from one after its directory was emptied while it was stopped.
+        if (replica is { Storage: { RecoveredIndex: 0, IsReset: false }, View.Members.Count: 1 })
+            replica.StorageLogger.LogInformation(
+                "{Node} found no data in {Directory}, so it starts empty.", replica.Name, replica.Options.DataDirectory);
+    }
+
+    public void Continue()
+    {
+        if (_isBusy || _replica.View.IsStopping || _host.Now < _host.MaintenanceDueAt) return;
+        if (_disk.Snapshots.Newest is not null) _lostSnapshot = null;
+        if (_lostSnapshot is var (loss, at) && _taker.InProgressIndex is null && _host.Now - at > s_maxWithoutSnapshot) throw loss;
+        (_isBusy, _host.MaintenanceDueAt) = (true, _host.Now + s_period);
+        _disk.Run(Check, () => _isBusy = false);
+    }
+
+    private void Check()
+    {
+        foreach (var path in _guard.Check())
+            _replica.StorageLogger.LogWarning("{Node} has rewritten {Path}, because the file was deleted or changed.", _replica.Name, path);
+        DeleteLeftovers();
+        CheckSnapshot();
+        if (!_isReplaying && _replica.Store.Values is { } values) CheckValueFiles(values);
+        _replica.Storage.Checks.Save(_host.Time.GetUtcNow());
+        _replica.Revisions.Save();
+    }
+
+    private void DeleteLeftovers()
+    {
+        List<string> held =
+            [.. _guard.DeleteLeftovers(), .. _disk.Snapshots.DeleteLeftovers(), .. _replica.Store.Values?.Files.Leftovers.Retry() ?? []];
+        _heldChecks = held.Count == 0 ? 0 : _heldChecks + 1;
+        if (_heldChecks == 0 || _heldChecks % HeldChecksPerWarning != 0) return;
+        _replica.StorageLogger.LogWarning(
+            "{Node} cannot free space, because another program keeps {Path} open, or the file is read-only. Close that program.",
+            _replica.Name, held[0]);
+    }
+
+    private void CheckSnapshot()
+    {
+        if (_disk.Snapshots.Newest is not { } newest) return;
+        if (!ReferenceEquals(_snapshot?.File, newest)) _snapshot = (newest, new(_disk.Snapshots.Files));
+        if (_snapshot!.Value.Fingerprints.FindChange(newest.Path, newest.SizeBytes) is not { } change) return;
+        _replica.StorageLogger.LogWarning("{Node} is taking a new snapshot, because {Path} {Change}.", _replica.Name, newest.Path, change);
+        _lostSnapshot = (new(newest.Path, change), _host.Now);
+        _disk.Snapshots.Files.CreateDirectory(_disk.Snapshots.Directory);
+        _disk.Snapshots.Discard(newest);
+        _host.Storage.Tell(new SnapshotNeeded(newest.Header.Index));
+        _host.Storage.Tell(SnapshotRequested.Instance);
+    }
+
+    /// <summary>
+    /// Checks the value files and SSTables. A changed file is reopened, so that reads notice the loss and trigger the normal repair.
+    /// </summary>
+    private void CheckValueFiles(ValueStore values)
+    {
+        var files = values.Files.All.Where(file => !file.IsMissing && file.State != ValueFileState.Retired)
+            .Concat(_replica.View.State.View.Index.Older.Files.Select(run => run.File).Where(file => !file.IsMissing))
+            .Select(file => (File: file, Path: values.Files.GetPath(file.Number))).ToList();
+        _valueFiles.KeepOnly(files.Select(file => file.Path));
+        foreach (var path in _reported.Keys.Except(files.Select(file => file.Path)).ToList()) _reported.Remove(path);
+        for (var i = 0; i < Math.Min(files.Count, ValueFilesPerCheck); i++)
+        {
+            _nextValueFile = (_nextValueFile + 1) % files.Count;
+            var (file, path) = files[_nextValueFile];
+            var change = file.AppendHandle?.FindChange() ?? _valueFiles.FindChange(path, file.SizeBytes);
+            if (change is FileChange.Missing or FileChange.Truncated && TryReplay(file, change)) return;
+            if (change is not null && file.AppendHandle is not null) values.Writer.Seal();
+            if (change == _reported.GetValueOrDefault(path)) continue;
+            values.Files.Reopen(file);
+            if (!file.IsIndex) values.RepairQueue.Suspect(ValueFiles.ToLocation(file.Number, 0));
+            else if (change is not null && file.SizeBytes > 0) file.IsCorrupt = true;
+            _reported.Remove(path);
+            if (change is null) continue;
+            _reported[path] = change;
+            if (file.IsIndex) continue;
+            _replica.StorageLogger.LogWarning(
+                "{Node} found that {Path} {Change}. It will ask the other members for the corrupt values.", _replica.Name, path, change);
+        }
+    }
+
+    /// <summary>
+    /// Restarts a single-member cluster to rebuild lost values from its log, which has the newest values only until the next snapshot.
+    /// </summary>
+    private bool TryReplay(ValueFile file, string change)
+    {
+        var hasNewValues = file.AppendHandle is not null || !_disk.Snapshots.RefersTo(file.Number);
+        if (!hasNewValues || _replica is not { Reload: { } reload, View.Members.Count: 1 }) return false;
+        _replica.StorageLogger.LogWarning(
+            "{Node} found that {Path} {Change}. It is restarting to rebuild the values since its last snapshot from its log.",
+            _replica.Name, _replica.Store.Values!.Files.GetPath(file.Number), change);
+        _isReplaying = true;
+        reload();
+        return true;
+    }
+}

@@ -1,0 +1,385 @@
+using ActorQuorum.Core.Raft.Turns;
+using ActorQuorum.Durability.Values;
+using ActorQuorum.Platform;
+using ActorQuorum.Platform.Files;
+using ActorQuorum.Remoting.Messages;
+using ActorQuorum.Replicas;
+using ActorQuorum.StateMachine.History;
+using ActorQuorum.StateMachine.Views;
+using Akka.Actor;
+using Microsoft.Extensions.Logging;
+
+namespace ActorQuorum.Actors.Values;
+
+/// <summary>
+/// Repairs corrupt values in this node's value files with copies from other members. It is part of <see cref="ValueFileMaintenance"/>.
+/// </summary>
+/// <remarks>
+/// <list type="number">
+/// <item>It requests the values from the other members round-robin, one request at a time. <see cref="ValueRepairServer"/> serves these
+/// requests.</item>
+/// <item>It accepts only bytes that match the checksum in this node's index, and writes them to a new location.</item>
+/// <item>A live value that no member supplies counts as lost, which <see cref="LostValueReporter"/> reports. Its file is checked again
+/// later, because a member that has the value may return.</item>
+/// <item>If the state machine is blocked by a value that another member has already compacted, it requests the leader's snapshot
+/// instead.</item>
+/// </list>
+/// </remarks>
+internal sealed class ValueRepairer(ActorHost host, Replica replica, MaintenanceDiskQueue disk, ValueStore values)
+{
+    private const int MaxKeyBytes = 16 << 10;
+
+    private static readonly TimeSpan s_replyTimeout = TimeSpan.FromSeconds(1);
+
+    /// <summary>How long after a failed repair the value's file is checked again. A member that has the value may have returned.</summary>
+    private static readonly TimeSpan s_retryPause = TimeSpan.FromSeconds(10);
+
+    private readonly CorruptValueLogger _log = new(host, replica, values);
+    private readonly Dictionary<StoredValue, Attempt> _attempts = new(StoredValue.Identity);
+    private readonly Dictionary<int, long> _givenUp = [];
+    private (MemberId To, List<Attempt> Attempts, TimeSpan SentAt)? _request;
+    private long _requestNumber = replica.FirstRequestId;
+    private (KeyVersion? Version, long Term) _handOver;
+    private bool _isWriting;
+    private TimeSpan _nextRetry;
+    private TimeSpan _nextUnblockAttempt;
+
+    public void Continue()
+    {
+        if (values.RepairQueue.Lost.WantedSnapshotIndex is > 0 and var wanted && MayTryUnblocking())
+            RequestSnapshot(wanted, successor: default);
+        if (_givenUp.Count > 0 && host.Now >= _nextRetry)
+        {
+            foreach (var location in _givenUp.Values) values.RepairQueue.Suspect(location);
+            _givenUp.Clear();
+        }
+
+        // Extend the timeout while a message is slowly arriving, because it may be the reply. A retry would discard it and queue a copy
+        // behind it.
+        if (_request is { } open && replica.Peers.IsReceivingSlowly) _request = open with { SentAt = host.Now };
+        if (_isWriting || values.RepairQueue.Count == 0 || host.Now - _request?.SentAt < s_replyTimeout) return;
+        _request = null;
+        var attempts = values.RepairQueue.List().ConvertAll(GetAttempt);
+        if (attempts.Exists(attempt => attempt.IsComplete)) Write(attempts.FindAll(attempt => attempt.IsComplete));
+        else RequestValues(attempts);
+    }
+
+    public void OnReply(MemberId from, ValueReply reply)
+    {
+        if (_request is not var (to, attempts, _) || (to, _requestNumber) != (from, reply.Number)) return;
+        _request = null;
+        foreach (var (attempt, piece) in attempts.Zip(reply.Pieces)) attempt.Add(from, piece);
+    }
+
+    private Attempt GetAttempt(StoredValue value)
+    {
+        if (_attempts.TryGetValue(value, out var attempt)) return attempt;
+        _attempts[value] = attempt = new((KeyVersion)value);
+        _log.Found(attempt.Version);
+
+        // Try the cache first. The scrubber bypasses it, so it may still have the correct bytes.
+        var (reference, cached) = (value.Reference!.Value, new byte[value.ValueLength]);
+        if (values.TryReadCached(reference.Location, reference.Crc, cached)) attempt.Add(replica.Self, new(cached, IsCompacted: false));
+        return attempt;
+    }
+
+    private void RequestValues(List<Attempt> attempts)
+    {
+        List<MemberId> others = [.. replica.View.Members.Select(member => member.Id).Where(id => id != replica.Self)];
+        var suppliers = others.FindAll(id => replica.GetSupportedLevel(id) >= FeatureLevel.ValueFiles);
+        if (suppliers.Count == 0 && others.Count > 0)
+        {
+            // Members of an older release cannot supply values, but one of them can take over as leader.
+            if (values.Blocking is not null && replica.View.Core.Leader == replica.Self && MayTryUnblocking())
+                host.Election.Tell(HandOver.Instance);
+            return;
+        }
+
+        foreach (var attempt in attempts.Where(attempt => suppliers.TrueForAll(attempt.RejectedBy.Contains))) GiveUp(attempt);
+        for (var i = 0; i < suppliers.Count; i++)
+        {
+            var (to, keyBytes) = (suppliers[(int)(++_requestNumber % suppliers.Count)], 0);
+            List<Attempt> batch =
+            [
+                .. attempts.Where(attempt => !attempt.RejectedBy.Contains(to)).Take(ValueMessage.MaxValues)
+                    .TakeWhile((attempt, at) => (keyBytes += attempt.Version.Key.Length) <= MaxKeyBytes || at == 0)
+                    .OrderBy(attempt => attempt.Version.ModRevision),
+            ];
+            if (batch.Count == 0 || !replica.Peers.Send(to, new ValueRequest(_requestNumber, [.. batch.Select(attempt => attempt.Wanted)])))
+                continue;
+            _request = (to, batch, host.Now);
+            return;
+        }
+    }
+
+    /// <summary>
+    /// Writes the repaired values. If the disk is full, the repairs are abandoned, and the next check finds the values again.
+    /// </summary>
+    private void Write(List<Attempt> attempts)
+    {
+        _isWriting = true;
+        var isWritten = false;
+        var batch = attempts.ConvertAll(attempt => ((StoredValue)attempt.Version, attempt.Bytes));
+        disk.Run(() => isWritten = TryWrite(batch), () =>
+        {
+            _isWriting = false;
+            foreach (var attempt in attempts) End(attempt, isWritten);
+            if (!isWritten) return;
+            _log.Healed();
+            host.Storage.Tell(ValuesMoved.Instance);
+        });
+    }
+
+    private bool TryWrite(List<(StoredValue Value, ReadOnlyMemory<byte> Bytes)> batch)
+    {
+        var (index, repaired) = (replica.View.State.View.Index, values.Files.Repaired);
+        if (repaired.Count >= RepairedValueLocations.MaxCount && index.Older.Files is [.., var oldest])
+        {
+            oldest.File.IsBeyondRepair = true;
+            return false;
+        }
+
+        var corrupt = batch.ConvertAll(item => repaired.Resolve(item.Value.Reference!.Value.Location));
+        if (!values.Writer.TryWrite(batch, caches: true)) return false;
+        for (var i = 0; index.HasFiles && i < batch.Count; i++)
+            if (values.Files.Find(ValueFiles.GetNumber(corrupt[i])) is not null)
+                repaired.Add(corrupt[i], batch[i].Value.Reference!.Value.Location);
+        return true;
+    }
+
+    private void GiveUp(Attempt attempt)
+    {
+        using var reads = DiskReads.Forbid();
+        var isBlocking = attempt.Version.IsSame(values.Blocking);
+        var isStuck = isBlocking && values.RepairQueue.Lost.BlockedIndex > 0;
+        if (attempt.CompactedBy.IsNone && LostKey.IsInUse(replica.View.State.View, attempt.Version))
+        {
+            values.RepairQueue.Lost.Add(attempt.Version);
+            _log.Lost(attempt.Version, isStuck);
+        }
+        else
+        {
+            values.RepairQueue.Lost.Remove(attempt.Version);
+        }
+
+        End(attempt, isRepaired: false);
+        if (isStuck && attempt.CompactedBy.IsNone && attempt.RejectedBy.Count > 0) HandOverOnce(attempt.Version);
+        if (!isBlocking || attempt.CompactedBy.IsNone || !MayTryUnblocking()) return;
+
+        // Another member is past the entry that needs the value, so its state can replace this one.
+        RequestSnapshot(replica.View.State.AppliedIndex + 1, attempt.CompactedBy);
+    }
+
+    /// <summary>Requests a snapshot. Only a leader sends snapshots, so a leader first transfers its leadership.</summary>
+    private void RequestSnapshot(long index, MemberId successor)
+    {
+        var leader = replica.View.Core.Leader;
+        if (leader == replica.Self) host.Election.Tell(new HandOver(successor));
+        else if (replica.GetSupportedLevel(leader) >= FeatureLevel.ValueFiles) replica.Peers.Send(leader, new SnapshotWanted(index));
+    }
+
+    /// <summary>
+    /// Transfers leadership, because the others may have applied the blocked entry before they lost the value too. It does so in only one
+    /// term per value, so that members that are all blocked do not pass the leadership around forever.
+    /// </summary>
+    private void HandOverOnce(KeyVersion blocking)
+    {
+        var core = replica.View.Core;
+        if (core.Leader != replica.Self) return;
+        if (!blocking.IsSame(_handOver.Version)) _handOver = (blocking, core.Term);
+        if (_handOver.Term == core.Term && MayTryUnblocking()) host.Election.Tell(HandOver.Instance);
+    }
+
+    /// <summary>
+    /// Rate-limits the attempts to get past a blocking value (snapshot requests and leadership transfers) to one per second.
+    /// </summary>
+    private bool MayTryUnblocking()
+    {
+        if (host.Now < _nextUnblockAttempt) return false;
+        _nextUnblockAttempt = host.Now + s_replyTimeout;
+        return true;
+    }
+
+    private void End(Attempt attempt, bool isRepaired)
+    {
+        _attempts.Remove(attempt.Version);
+        if (isRepaired) values.RepairQueue.Lost.Remove(attempt.Version);
+        values.RepairQueue.End(attempt.Version, isRepaired);
+        if (isRepaired) return;
+        if (_givenUp.Count == 0) _nextRetry = host.Now + s_retryPause;
+        var location = values.Files.Repaired.Resolve(attempt.Version.Reference!.Value.Location);
+        _givenUp[ValueFiles.GetNumber(location)] = location;
+    }
+
+    /// <summary>The progress of repairing one value. A large value arrives in pieces.</summary>
+    private sealed class Attempt(KeyVersion version)
+    {
+        private byte[] _bytes = [];
+        private int _filled;
+
+        public KeyVersion Version => version;
+
+        public HashSet<MemberId> RejectedBy { get; } = [];
+
+        public MemberId CompactedBy { get; private set; }
+
+        public bool IsComplete => _filled == version.ValueLength;
+
+        public ReadOnlyMemory<byte> Bytes => _bytes;
+
+        public WantedValue Wanted => new(version.Key, version.ModRevision, _filled);
+
+        public void Add(MemberId from, ValuePiece piece)
+        {
+            if (piece.IsCompacted) CompactedBy = from;
+            if (!piece.Bytes.IsEmpty && piece.Bytes.Length <= version.ValueLength - _filled)
+            {
+                if (_filled == 0) _bytes = new byte[version.ValueLength];
+                piece.Bytes.CopyTo(_bytes.AsMemory(_filled));
+                _filled += piece.Bytes.Length;
+                if (!IsComplete || Crc32C.Append(0, _bytes) == version.Crc) return;
+                _filled = 0;
+            }
+
+            RejectedBy.Add(from);
+        }
+    }
+}
+
+/// <summary>
+/// The server side of value repair: supplies values to members whose copies are corrupt. Each member has at most one request in progress.
+/// </summary>
+internal sealed class ValueRepairServer(ActorHost host, Replica replica, MaintenanceDiskQueue disk, ValueStore values)
+{
+    /// <summary>
+    /// The size limit of a reply. It is no larger than the window of a snapshot transfer, because heartbeats queue behind a reply.
+    /// </summary>
+    private const int MaxReplyBytes = 256 << 10;
+
+    /// <summary>A member that applies nothing for this long may never catch up: its snapshot may need the lost value.</summary>
+    private static readonly TimeSpan s_maxStall = TimeSpan.FromSeconds(10);
+
+    private readonly HashSet<MemberId> _serving = [];
+    private (long AppliedIndex, TimeSpan SeenAt) _progress = (-1, default);
+
+    public void OnRequest(MemberId from, ValueRequest request)
+    {
+        if (!_serving.Add(from)) return;
+        List<ValuePiece> pieces = [];
+        var applied = replica.View.State.AppliedIndex;
+        if (_progress.AppliedIndex != applied) _progress = (applied, host.Now);
+        var isCatchingUp = replica.View.Core.LastIndex > applied && values.Blocking is null && host.Now - _progress.SeenAt < s_maxStall;
+        disk.Run(() => Read(request, isCatchingUp, pieces), () =>
+        {
+            _serving.Remove(from);
+            if (pieces.Count > 0) replica.Peers.Send(from, new ValueReply(request.Number, [.. pieces]));
+        });
+    }
+
+    private static ValuePiece Read(KeyValueView view, WantedValue wanted)
+    {
+        try
+        {
+            if (!view.Keys.TryFind(wanted.Key.Span, wanted.Revision, out var found) || found.Newest.ModRevision != wanted.Revision)
+                return new(default, IsCompacted: view.Revision >= wanted.Revision);
+            return new(found.Newest.Read(fillsCache: false)[Math.Min(wanted.Offset, found.Newest.ValueLength)..], IsCompacted: false);
+        }
+        catch (ValueUnavailableException failure)
+        {
+            return new(default, IsCompacted: failure.Problem == ValueProblem.Deleted);
+        }
+    }
+
+    /// <summary>
+    /// Reads the requested values. A value that may still be in this member's unapplied log is left out, because a rejection could make it
+    /// count as lost.
+    /// </summary>
+    private void Read(ValueRequest request, bool isCatchingUp, List<ValuePiece> pieces)
+    {
+        var (view, remainingBytes) = (replica.View.State.View, Math.Min(MaxReplyBytes, replica.Options.Limits.FrameSizeBytes / 2));
+        foreach (var wanted in request.Values.TakeWhile(wanted => remainingBytes > 0 && !(isCatchingUp && wanted.Revision > view.Revision)))
+        {
+            var piece = Read(view, wanted);
+            pieces.Add(piece with { Bytes = piece.Bytes[..Math.Min(piece.Bytes.Length, remainingBytes)] });
+            remainingBytes -= piece.Bytes.Length;
+        }
+    }
+}
+
+/// <summary>Keeps <see cref="ProblemKind.LostValues"/> up to date. The problem names no keys, because anyone can read it.</summary>
+internal sealed class LostValueReporter(ActorHost host, Replica replica, MaintenanceDiskQueue disk, LostValues lost)
+{
+    /// <summary>The list is pruned once a second, or less often so that no more values than this are visited in a second.</summary>
+    private const double ValuesPerSecond = 20_000;
+
+    private (int Count, bool IsBlocked) _shown;
+    private TimeSpan _nextPrune;
+    private bool _isPruning;
+
+    /// <summary>The command that lists this node's lost keys.</summary>
+    public static string GetCommand(Replica replica) =>
+        $"aq give-up --endpoints {replica.Options.Server.AdminAddress ?? replica.View.Status.Self.ClientAddress}";
+
+    public void Continue()
+    {
+        if (_shown != (lost.Count, lost.BlockedIndex > 0)) Show();
+        if (_isPruning || lost.Count == 0 || host.Now < _nextPrune) return;
+        (_isPruning, _nextPrune) = (true, host.Now + TimeSpan.FromSeconds(Math.Max(1, lost.Count / ValuesPerSecond)));
+        disk.Run(() => lost.Prune(value => LostKey.IsInUse(replica.View.State.View, value)), () => _isPruning = false);
+    }
+
+    private void Show()
+    {
+        var (count, isBlocked) = _shown = (lost.Count, lost.BlockedIndex > 0);
+        if (count == 0)
+        {
+            replica.View.Problems.Clear(ProblemKind.LostValues);
+            return;
+        }
+
+        replica.View.Problems.Set(new(
+            ProblemKind.LostValues,
+            $"{replica.Name} has lost {count} {(count == 1 ? "value" : "values")} on its disk, and no member has supplied a copy. "
+            + (isBlocked
+                ? "It has stopped applying writes, because the next write needs a lost value."
+                : "Backups and reads of the affected keys fail."),
+            "Start any member that is down. Otherwise restore a backup, "
+            + $"or list the lost keys with `{GetCommand(replica)}` and discard them by adding --all."));
+    }
+}
+
+/// <summary>Logs corrupt, repaired and lost values. Each kind of line appears at most once in ten seconds.</summary>
+internal sealed class CorruptValueLogger(ActorHost host, Replica replica, ValueStore values)
+{
+    private readonly LogThrottle _throttle = new(host.Time, TimeSpan.FromSeconds(10));
+
+    public void Found(KeyVersion version)
+    {
+        if (!_throttle.Allows(nameof(Found))) return;
+        replica.StorageLogger.LogWarning(
+            "{Node} has a corrupt value in {Place}: key {Key}, revision {Revision}. "
+            + "It is requesting an intact copy from the other members. Check the disk.",
+            replica.Name, values.Files.Describe(version.Reference!.Value.Location), Describe(version), version.ModRevision);
+    }
+
+    public void Healed()
+    {
+        if (values.RepairQueue.Count > 0 || !_throttle.Allows(nameof(Healed))) return;
+        replica.StorageLogger.LogInformation(
+            "{Node} has repaired {Count} corrupt values so far.", replica.Name, values.RepairQueue.Totals.Repaired);
+    }
+
+    public void Lost(KeyVersion version, bool isBlocking)
+    {
+        var effect = isBlocking
+            ? "The next write needs this value, so the node has stopped applying writes."
+            : "Backups and reads of this value fail.";
+        if (!_throttle.Allows(effect)) return;
+        replica.StorageLogger.LogError(
+            "No member has supplied an intact copy of the corrupt value of key {Key}, revision {Revision}, to {Node}. "
+            + "{Effect} Start any member that is down. Otherwise restore a backup, or discard the value: {Command} {Name}",
+            Describe(version), version.ModRevision, replica.Name, effect, LostValueReporter.GetCommand(replica), Describe(version));
+    }
+
+    private static string Describe(KeyVersion version) => LostKey.GetName(version.Key);
+}

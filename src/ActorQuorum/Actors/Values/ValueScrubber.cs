@@ -1,0 +1,104 @@
+using ActorQuorum.Core;
+using ActorQuorum.Durability.Values;
+using ActorQuorum.Platform;
+using ActorQuorum.Replicas;
+using ActorQuorum.StateMachine.History;
+using ActorQuorum.StateMachine.Merges;
+using ActorQuorum.StateMachine.Views;
+using Akka.Actor;
+
+namespace ActorQuorum.Actors.Values;
+
+/// <summary>
+/// Scrubs the value files (which hold values too large for the key index): verifies checksums at a limited rate, to find corruption while
+/// other members still have intact copies. It is part of <see cref="ValueFileMaintenance"/>.
+/// </summary>
+/// <remarks>
+/// A full scan runs once per <c>storage.check-interval</c>, and resumes at the same key after a restart. A file in which corruption was
+/// found is scanned right away.
+/// </remarks>
+internal sealed class ValueScrubber(ActorHost host, Replica replica, MaintenanceDiskQueue disk, ValueStore values)
+{
+    /// <summary>A read counts as at least one page, because that is what it costs the disk.</summary>
+    private const int MinReadBytes = 4 << 10;
+
+    private static readonly TimeSpan s_suspectPause = TimeSpan.FromSeconds(1);
+
+    private readonly ByteRateLimiter _rate = new(replica.Options.Log.MaintenanceRateBytes);
+    private ValueScan? _fullScan;
+    private (ValueScan Scan, HashSet<int> Files)? _suspects;
+    private TimeSpan _lastCheck = host.Now - replica.Storage.Checks.GetValuesAge(host.Time.GetUtcNow());
+    private TimeSpan _nextSuspects;
+    private bool _isBusy;
+    private bool _hasFoundCorruption;
+
+    public void Continue()
+    {
+        var now = host.Now;
+        if (_suspects is null && now >= _nextSuspects && values.RepairQueue.TakeSuspects() is { } files)
+        {
+            _suspects = (new(), files);
+            _hasFoundCorruption = false;
+        }
+        if (now - _lastCheck >= replica.Options.Log.CheckInterval) _fullScan ??= new() { NextKey = replica.Storage.Checks.NextKey };
+
+        // Pause while many values await repair, to leave capacity for corruption found by reads, for which clients are waiting.
+        if (_isBusy || (_suspects?.Scan ?? _fullScan) is not { } scan || values.RepairQueue.Count > ValueRepairQueue.MaxCount / 4) return;
+        if (replica.IsIndexCorrupt || !_rate.HasCapacity(now)) return;
+        _isBusy = true;
+        var (onlyFiles, spentBytes) = (_suspects?.Files, 0L);
+        disk.Run(() => spentBytes = Advance(scan, onlyFiles), () => OnStep(scan, spentBytes));
+    }
+
+    private long Advance(ValueScan scan, HashSet<int>? onlyFiles)
+    {
+        try
+        {
+            return scan.Advance(
+                replica.View.State.View.Index, MaintenanceDiskQueue.PieceBytes, (version, value) => Check(version, value, onlyFiles));
+        }
+        catch (ValueUnavailableException)
+        {
+            // An SSTable is corrupt. The scan continues after the repair.
+            return 0;
+        }
+    }
+
+    private long Check(KeyVersion version, ValueReference value, HashSet<int>? onlyFiles)
+    {
+        if (onlyFiles?.Contains(ValueFiles.GetNumber(values.Files.Repaired.Resolve(value.Location))) == false) return 0;
+        var buffer = BufferPool.Rent(value.Length);
+        var problem = values.Files.Read(value.Location, value.Crc, buffer.AsSpan(0, value.Length));
+        if (problem is null) values.RepairQueue.Lost.Remove(version);
+
+        // Ignore a corrupt value that is no longer in use, because SSTables keep compacted versions until they are merged.
+        var view = replica.View.State.View;
+        if (problem == ValueProblem.Corrupt && (!view.Index.HasFiles || LostKey.IsInUse(view, version)))
+        {
+            _hasFoundCorruption = true;
+            _ = values.RepairQueue.Report(version);
+        }
+
+        BufferPool.Return(buffer);
+        return Math.Max(value.Length, MinReadBytes);
+    }
+
+    private void OnStep(ValueScan scan, long spentBytes)
+    {
+        _isBusy = false;
+        _rate.Spend(spentBytes);
+        if (scan == _fullScan) replica.Storage.Checks.OnValuesCheckedBelow(scan.NextKey);
+        if (!scan.IsFinished) return;
+        if (scan == _fullScan)
+        {
+            (_fullScan, _lastCheck) = (null, host.Now);
+            replica.Storage.Checks.OnValuesChecked(host.Time.GetUtcNow());
+            return;
+        }
+
+        // If no live value is corrupt, the corrupt one may be compacted and referenced only by the newest snapshot, so request a new
+        // snapshot.
+        (_suspects, _nextSuspects) = (null, host.Now + s_suspectPause);
+        if (!_hasFoundCorruption) host.Storage.Tell(ValuesMoved.Instance);
+    }
+}

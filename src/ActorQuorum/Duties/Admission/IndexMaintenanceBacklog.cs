@@ -1,0 +1,59 @@
+using ActorQuorum.Remoting.Messages;
+using ActorQuorum.Replicas;
+using ActorQuorum.StateMachine.Merges;
+
+namespace ActorQuorum.Duties.Admission;
+
+/// <summary>
+/// How far the background maintenance of one member's key index (an LSM tree) is behind, and the write rates that the member can therefore
+/// accept. <see cref="WriteAdmission"/> uses it to throttle writers, like a write stall in RocksDB.
+/// </summary>
+/// <param name="ExcessLayers">The number of LSM layers above the limit.</param>
+/// <param name="ExcessMemtables">The unflushed changes beyond one memtable, in multiples of <c>storage.index-memory</c>.</param>
+/// <param name="RateLimits">The rate limits for writes and deletes.</param>
+internal readonly record struct IndexMaintenanceBacklog(int ExcessLayers, double ExcessMemtables, WriteRateLimits RateLimits)
+{
+    /// <summary>One excess memtable weighs as much as this many excess layers.</summary>
+    private const int LayersPerMemtable = 8;
+
+    /// <summary>
+    /// Throttled deletes get <c>storage.maintenance-rate</c> divided by this, so that maintenance frees more space than their tombstones
+    /// add.
+    /// </summary>
+    private const int DeleteDivisor = 16;
+
+    private const long MinDeleteRateBytes = 64 << 10;
+
+    /// <summary>
+    /// Deletes are throttled so that they need this long to use up the remaining disk space, during which maintenance frees the deleted
+    /// keys.
+    /// </summary>
+    private const int SecondsToFillDisk = 2;
+
+    private static readonly IndexMaintenanceBacklog s_none = new(0, 0, WriteRateLimits.Unlimited);
+
+    /// <summary>The backlog as one number. Each unit halves the allowed write rate.</summary>
+    public double Size => ExcessLayers + (LayersPerMemtable * ExcessMemtables);
+
+    public static IndexMaintenanceBacklog Of(Replica node)
+    {
+        var index = node.View.State.View.Index;
+        if (!index.HasFiles || node.Store.Values is not { Options: var options }) return s_none;
+        var layers = Math.Max(0, index.Older.All.Length - MergePlanner.GetLayerLimit(index.Older, options));
+        var memtables = Math.Max(0, ((double)index.WaitingBytes / options.IndexMemoryBytes) - 1);
+        var bytesLeftForDeletes = node.Disk?.BytesAvailableForDeletes;
+        if (layers == 0 && memtables == 0 && bytesLeftForDeletes is null) return s_none;
+
+        var backlog = new IndexMaintenanceBacklog(layers, memtables, WriteRateLimits.Unlimited);
+        var rate = node.Options.Log.MaintenanceRateBytes;
+        var writeRate = backlog.Size > 0 ? Math.Max(1, (long)(rate / Math.Pow(2, backlog.Size))) : long.MaxValue;
+
+        // Tombstones use memory until they are flushed, and disk space until they are merged. A large range delete adds a whole layer.
+        var isFarBehind = memtables > 0 || layers >= MergePlanner.MaxLayers;
+        var deleteRate = isFarBehind ? Math.Max(MinDeleteRateBytes, rate / DeleteDivisor) : long.MaxValue;
+        if (bytesLeftForDeletes is { } bytesLeft) deleteRate = Math.Min(deleteRate, Math.Max(1, bytesLeft / SecondsToFillDisk));
+
+        var isStuck = index.WaitingBytes >= node.MaxMemtableBytes && node.View.Problems.Find(ProblemKind.UpkeepBlocked) is not null;
+        return backlog with { RateLimits = new(writeRate, isStuck ? 0 : deleteRate) };
+    }
+}

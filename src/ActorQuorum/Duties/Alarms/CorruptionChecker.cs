@@ -1,0 +1,226 @@
+using ActorQuorum.Etcd;
+using ActorQuorum.Platform;
+using ActorQuorum.Remoting;
+using ActorQuorum.Remoting.Messages;
+using ActorQuorum.Replicas;
+using ActorQuorum.StateMachine.Views;
+using Microsoft.Extensions.Logging;
+
+namespace ActorQuorum.Duties.Alarms;
+
+/// <summary>Asks the MaintenanceActor to hash this node's state for the leader's corruption check.</summary>
+internal sealed record HashState(KeyValueView View, DigestRequest Request, MemberId Requester);
+
+/// <summary>This node's state was hashed. The hash is null if the requested revision is not available.</summary>
+internal sealed record StateHashed(MemberId Requester, long Number, ulong? Hash) : BackgroundTaskEvent;
+
+/// <summary>Asks the ElectionActor to make a corrupt member replace its state, provided that all voters are reachable.</summary>
+internal sealed record RepairMember(MemberId Member, long CheckNumber);
+
+/// <summary>The background task that detects diverged state, like etcd's periodic corruption check.</summary>
+/// <remarks>
+/// <list type="number">
+/// <item>The leader periodically asks all voters to hash their state at the same revision.</item>
+/// <item>It compares the hashes (<see cref="CorruptionCheck"/>), and raises the CORRUPT alarm for each voter that differs from the
+/// majority, or for the whole cluster if no majority can agree.</item>
+/// <item>A voter with an alarm stops serving clients, and replaces its state with a snapshot from the leader
+/// (<see cref="StateRepair"/>).</item>
+/// <item>While an alarm is active, checks run more often, and clear the alarms of voters that agree again.</item>
+/// </list>
+/// </remarks>
+internal sealed class CorruptionChecker(BackgroundTaskContext context, StateRepair repair) : IBackgroundTask
+{
+    /// <summary>The check interval is divided by this factor while a CORRUPT alarm is active.</summary>
+    private const int AlarmSpeedupFactor = 10;
+
+    private const int ChecksPerTermBits = 20;
+
+    private readonly Replica _node = context.Node;
+    private readonly ClusterAlarm _alarm = new(context, AlarmType.Corrupt);
+    private readonly Queue<(MemberId Member, bool IsActive)> _alarmChanges = new();
+    private CorruptionCheck? _check;
+    private TimeSpan _lastCheck;
+    private bool _lastCheckFoundMismatch;
+    private long _checkCount;
+    private DigestRequest? _latestRequest;
+    private long _lastHashedCheckNumber;
+    private bool _hasOwnAlarm;
+
+    /// <summary>Whether this node's state is newer than any alarm that names it.</summary>
+    private bool _isStateNew = context.Node.Storage.RecoveredIndex == 0;
+
+    /// <summary>When this leader first checks for an alarm that it inherited from an earlier leader. Null after its first check.</summary>
+    private TimeSpan? _firstCheckAt;
+
+    private bool _hasCheckedUpgrade;
+
+    /// <summary>
+    /// Whether an extra check is due after an upgrade. Before <see cref="FeatureLevel.Outcomes"/>, every member ran processors
+    /// (user-defined command handlers) itself, so differing handlers could write different values at the same revisions.
+    /// </summary>
+    private bool IsUpgradeUnchecked => !_hasCheckedUpgrade && !_node.Store.Processors.IsEmpty && context.IsCaughtUp
+        && context.State.View.Level >= FeatureLevel.Outcomes && (_node.Storage.LastProcessIndex > 0 || _node.View.LastConditionIndex > 0);
+
+    public void Tick()
+    {
+        TrackOwnAlarm();
+        if (!context.IsLeading || _node.Options.Log.CheckInterval is not { } interval) return;
+        if (_alarm.IsReady && _alarmChanges.TryDequeue(out var change)) _alarm.Change(change.Member, change.IsActive);
+        if (_check is { } check)
+        {
+            if (!check.IsFinished(context.Now)) return;
+            _check = null;
+            Complete(check);
+        }
+
+        // Read the alarms each time instead of caching them, because a new leader may not have applied all alarm entries yet.
+        var elapsed = context.Now - _lastCheck;
+        var isRecheckDue = elapsed >= interval / AlarmSpeedupFactor || (context.Now >= _firstCheckAt && !context.State.View.Alarms.IsEmpty);
+        if (elapsed >= interval || IsUpgradeUnchecked || (isRecheckDue && (_lastCheckFoundMismatch || _alarm.Members.Any())))
+            Begin(interval);
+    }
+
+    public void Handle(object message)
+    {
+        switch (message)
+        {
+            case Elected:
+                (_check, _lastCheck, _lastCheckFoundMismatch) = (null, context.Now - GetAgeAtElection(), false);
+                _alarmChanges.Clear();
+                _firstCheckAt = context.Now + _node.Options.Election.Timeout;
+                break;
+
+            // A former leader must not interrupt this leader's check.
+            case FromPeer(var from, DigestRequest request) when !context.IsLeading: Hash(from, request); break;
+            case FromPeer(var from, DigestReply reply): OnReply(from, reply); break;
+            case FromPeer(var from, DigestMismatch(var number)) when from == context.Core.Leader && number == _lastHashedCheckNumber:
+                _lastHashedCheckNumber = 0;
+                _isStateNew = true;
+                repair.Repair();
+                break;
+            case StateHashed hashed: OnHashed(hashed); break;
+        }
+    }
+
+    /// <summary>
+    /// Notifies the repair logic when this node's alarm changes. An alarm stays active until the next check, but a member that has since
+    /// been repaired ignores it.
+    /// </summary>
+    private void TrackOwnAlarm()
+    {
+        var hasAlarm = context.State.View.Alarms.Raised.Contains(new(AlarmType.Corrupt, _node.Self.Value));
+        if (hasAlarm == _hasOwnAlarm) return;
+        _hasOwnAlarm = hasAlarm;
+        repair.SetHashMismatch(hasAlarm && !_isStateNew);
+    }
+
+    /// <summary>
+    /// Returns how long ago this node last took part in a check, so that elections do not postpone checks forever. The result is capped so
+    /// that a new leader waits one election timeout for members to connect.
+    /// </summary>
+    private TimeSpan GetAgeAtElection()
+    {
+        var age = _node.Storage.Checks.GetStateAge(context.Clock.GetUtcNow());
+        var interval = _node.Options.Log.CheckInterval ?? TimeSpan.Zero;
+        return TimeSpan.FromTicks(Math.Clamp((interval - _node.Options.Election.Timeout).Ticks, 0, age.Ticks));
+    }
+
+    private void Begin(TimeSpan interval)
+    {
+        _lastCheck = context.Now;
+        _firstCheckAt = null;
+        _hasCheckedUpgrade = context.State.View.Level >= FeatureLevel.Outcomes;
+        MemberId[] voters = [.. context.Membership.Members.Where(member => !member.IsLearner).Select(member => member.Id)];
+
+        // A single voter always agrees with itself. Check it only to clear alarms left over from when there were more voters.
+        if (voters.Length < 2 && !_alarm.Members.Any()) return;
+        var (number, state) = ((context.Core.Term << ChecksPerTermBits) + ++_checkCount, context.State);
+        var request = new DigestRequest(number, state.AppliedIndex, state.View.Revision, state.View.Compacted, state.View.Auth.Version)
+        {
+            SealIndex = state.View.Writes.CheckpointIndex, JournalsCompacted = state.View.Watermark.Journals,
+        };
+        _check = new(number, _node.Self, voters, context.Now, interval / 2);
+        Hash(_node.Self, request);
+        foreach (var voter in voters)
+            if (voter != _node.Self)
+                _node.Peers.Send(voter, request);
+    }
+
+    /// <summary>Hashes the state once it has reached the requested index, unless a newer request has arrived by then.</summary>
+    private void Hash(MemberId from, DigestRequest request)
+    {
+        _latestRequest = request;
+        context.WhenApplied(request.Index, () =>
+        {
+            if (_latestRequest != request) return;
+            _latestRequest = null;
+
+            // Below the compacted revision, members can differ in which versions they still hold.
+            var view = context.State.View;
+            if (request.Revision >= request.Compacted && view.Revision >= request.Revision && view.Compacted == request.Compacted
+                && view.Watermark.Journals == request.JournalsCompacted
+                && view.Auth.Version == request.AuthVersion && view.Writes.CheckpointIndex == request.SealIndex && _node.View.Core.CanVote)
+                context.Tell(new HashState(view, request, from));
+            else
+                OnHashed(new(from, request.Number, null));
+        });
+    }
+
+    private void OnHashed(StateHashed hashed)
+    {
+        _lastHashedCheckNumber = hashed.Number;
+        if (hashed.Hash is not null) _isStateNew = false;
+        if (hashed.Hash is not null) _node.Storage.Checks.OnStateChecked(context.Clock.GetUtcNow());
+        if (hashed.Requester == _node.Self) OnReply(_node.Self, new(hashed.Number, hashed.Hash));
+        else _node.Peers.Send(hashed.Requester, new DigestReply(hashed.Number, hashed.Hash));
+    }
+
+    private void OnReply(MemberId from, DigestReply reply)
+    {
+        if (_check is { } check && check.Number == reply.Number) check.Add(from, reply.Hash, context.Now);
+    }
+
+    private void Complete(CorruptionCheck check)
+    {
+        var verdict = check.Evaluate(context.Membership);
+        _lastCheck = context.Now;
+        _lastCheckFoundMismatch = verdict.IsUndecided || !verdict.Corrupt.IsEmpty;
+
+        // This also clears the alarms of removed members.
+        foreach (var member in _alarm.Members)
+            if (!verdict.Agreeing.IsEmpty && (verdict.Agreeing.Contains(member) || !context.Membership.IsVoter(member)))
+                _alarmChanges.Enqueue((member, false));
+        if (verdict.IsDisputed)
+        {
+            _node.StorageLogger.LogCritical(
+                "Alarm CORRUPT: the keys of the members differ, and no majority agrees. The cluster rejects reads and puts. "
+                + "Save a backup from each member, and restore the best one (docs/operate/corruption.md)");
+            Raise(MemberId.None);
+        }
+
+        foreach (var member in verdict.Corrupt)
+        {
+            _node.StorageLogger.LogError(
+                "Alarm CORRUPT: the keys of {Member} differ from those of the majority. The member will repair its state from a snapshot. "
+                + "Check its memory and disk",
+                _node.NameOf(member));
+            Raise(member);
+        }
+
+        if (verdict.Corrupt.Contains(_node.Self))
+        {
+            // A corrupt leader transfers its leadership so that it does not spread its state. It first waits for its own CORRUPT alarm to
+            // be raised, because the alarm makes the next leader repeat the check sooner.
+            if (_alarm.Members.Contains(_node.Self)) repair.SetHashMismatch(true);
+            return;
+        }
+
+        // A member without a disk, or of an older release, loses its log in a repair, so repair only when every voter has reported a hash.
+        if (verdict is { IsComplete: true, Corrupt: [var corrupt, ..] }) context.Tell(new RepairMember(corrupt, check.Number));
+    }
+
+    private void Raise(MemberId member)
+    {
+        if (!_alarm.Members.Contains(member)) _alarmChanges.Enqueue((member, true));
+    }
+}

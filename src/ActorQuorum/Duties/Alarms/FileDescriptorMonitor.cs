@@ -1,0 +1,41 @@
+using ActorQuorum.Platform.Files;
+using ActorQuorum.Replicas;
+
+namespace ActorQuorum.Duties.Alarms;
+
+/// <summary>
+/// A background task that reports a problem to the operator while less than a tenth of the process's file descriptor limit is left for
+/// client connections.
+/// </summary>
+internal sealed class FileDescriptorMonitor(BackgroundTaskContext context, FileDescriptorBudget descriptors) : IBackgroundTask
+{
+    private static readonly TimeSpan s_countPeriod = TimeSpan.FromSeconds(5);
+
+    private TimeSpan _nextCount;
+    private int? _reportedUse;
+
+    public void Tick()
+    {
+        if (!descriptors.IsLimited) return;
+        if (context.Now >= _nextCount)
+        {
+            _nextCount = context.Now + s_countPeriod;
+            descriptors.CountInBackground();
+        }
+
+        int? used = descriptors.AvailableForClients < descriptors.Limit / 10 ? descriptors.Used : null;
+        if (used == _reportedUse) return;
+        _reportedUse = used;
+        if (used is null)
+        {
+            context.Node.View.Problems.Clear(ProblemKind.DescriptorsNearlyUsed);
+            return;
+        }
+
+        context.Node.View.Problems.Set(new(
+            ProblemKind.DescriptorsNearlyUsed,
+            $"{context.Node.Name} uses {used} of its {descriptors.Limit} file descriptors, "
+            + "and will reject new client connections before the descriptors run out.",
+            "Close unused client connections, or raise the limit (ulimit -n, or LimitNOFILE for systemd) and restart the member."));
+    }
+}

@@ -1,0 +1,41 @@
+using ActorQuorum.Platform;
+using ActorQuorum.Replicas;
+
+namespace ActorQuorum.Duties.Alarms;
+
+/// <summary>
+/// Helps a follower whose disk is too full for its background maintenance to free any space. Runs on the leader, as part of
+/// <see cref="SpaceAlarms"/>.
+/// </summary>
+/// <remarks>
+/// Such a follower can recover by replacing its files with a snapshot, but it receives a snapshot only when it lags behind the log, which
+/// happens when it drops an entry. While all writes are rejected there are no new entries, so the leader periodically appends one by
+/// activating the NOSPACE alarm again. See docs/internals/storage.md, "A member that cannot free its garbage".
+/// </remarks>
+internal sealed class FullDiskFollowerRecovery(BackgroundTaskContext context, ClusterAlarm alarm)
+{
+    private static readonly TimeSpan s_minInterval = TimeSpan.FromSeconds(15);
+
+    private readonly Replica _node = context.Node;
+    private TimeSpan _nextAttemptAt;
+    private bool _hasRejectedWrite;
+
+    public void OnWriteRejected() => _hasRejectedWrite = true;
+
+    /// <summary>Appends an entry if a write has been rejected since the last one, unless the leader's own disk is nearly full.</summary>
+    /// <param name="lowSpaceMembers">The members whose disks are nearly full.</param>
+    public void TriggerIfDue(IReadOnlyCollection<MemberId> lowSpaceMembers)
+    {
+        if (context.Now < _nextAttemptAt || context.State.View.Level < FeatureLevel.BoundedSteps) return;
+        if (_hasRejectedWrite && alarm.IsReady && !lowSpaceMembers.Contains(_node.Self)) ReactivateAlarm(lowSpaceMembers);
+    }
+
+    /// <summary>Activates the alarm again, only to produce a log entry that the follower can drop.</summary>
+    private void ReactivateAlarm(IReadOnlyCollection<MemberId> lowSpaceMembers)
+    {
+        _hasRejectedWrite = false;
+        if (lowSpaceMembers.Count == 0) return;
+        _nextAttemptAt = context.Now + s_minInterval;
+        alarm.Change(lowSpaceMembers.First(), isActive: true);
+    }
+}

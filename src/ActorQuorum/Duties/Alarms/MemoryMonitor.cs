@@ -1,0 +1,103 @@
+using ActorQuorum.Platform;
+using ActorQuorum.Platform.Threads;
+using ActorQuorum.Replicas;
+
+namespace ActorQuorum.Duties.Alarms;
+
+/// <summary>
+/// A background task that reports this node's memory usage to the process-wide <see cref="HeapBudget"/>, which all nodes in the process
+/// share. It also adjusts the node's share of the default storage quota, and reports a problem to the operator while memory stays nearly
+/// full.
+/// </summary>
+internal sealed class MemoryMonitor : IBackgroundTask
+{
+    /// <summary>
+    /// How long a change of condition must last before the problem is raised or cleared, because short bursts are normal.
+    /// </summary>
+    public static readonly TimeSpan DebounceTime = TimeSpan.FromSeconds(5);
+
+    private const string MoreMemory = "give the process more memory (its container's limit, or DOTNET_GCHeapHardLimit)";
+
+    private readonly BackgroundTaskContext _context;
+    private readonly Replica _node;
+    private readonly ActorLifetime _lifetime;
+    private TimeSpan? _differsSince;
+    private bool _isRaised;
+
+    /// <summary>
+    /// When the node terminates, even by a failure, its usage is removed from the heap budget and the reservations in
+    /// <paramref name="pending"/> are released.
+    /// </summary>
+    public MemoryMonitor(BackgroundTaskContext context, ActorLifetime lifetime, MemoryBudget pending)
+    {
+        (_context, _node, _lifetime) = (context, context.Node, lifetime);
+        if (_node.Memory.Heap is not { } heap) return;
+        lifetime.Completion.ContinueWith(
+            _ =>
+            {
+                heap.Remove(this);
+                pending.ReturnAll();
+            },
+            TaskScheduler.Default);
+    }
+
+    public void Tick()
+    {
+        var values = _node.View.Values;
+        values?.Cache.FitTo(_context.State.StoreBytes);
+        if (_node.Memory.Heap is not { } heap) return;
+        var heldBytes = _context.State.MemoryBytes + (values is null ? 0 : values.Cache.UsedBytes + values.MaintenanceMemoryBytes)
+            + Math.Min(_node.View.LogSizeBytes, _node.LogMemoryBytes) + _context.State.View.Index.Older.RowCache.MaxBytes
+            + _node.Store.Index.DeferredBytes;
+        var (nodes, othersBytes) = heap.Report(this, heldBytes);
+
+        // The node can fail on another thread during this tick.
+        if (_lifetime.HasEnded) heap.Remove(this);
+        if (_node.Options.Log.QuotaBytes is null)
+            _node.Store.Limits.QuotaBytes = ShareQuota(_node.Options.Log.GetQuotaBytes(_node.Options.Storage), nodes, othersBytes);
+        Update(FindProblem(heap));
+    }
+
+    /// <summary>
+    /// Returns one node's share of the default quota, which applies to the whole process: whatever the other nodes do not use, but at least
+    /// half of an equal share.
+    /// </summary>
+    public static long ShareQuota(long quotaBytes, int nodes, long othersBytes) =>
+        Math.Max(quotaBytes - othersBytes, quotaBytes / (2 * nodes));
+
+    /// <summary>The threshold is two thirds, so that the warning comes before large reservations are rejected at three quarters.</summary>
+    private static bool IsNearlyFull(MemoryBudget budget) => budget.ReservedBytes >= budget.LimitBytes / 3 * 2;
+
+    private NodeProblem? FindProblem(HeapBudget heap)
+    {
+        if (heap.UsedBytes >= heap.LimitBytes / 10 * 9)
+            return Describe(
+                "stores and clients", heap.UsedBytes, heap.LimitBytes, $"Delete keys, lower storage.quota, or {MoreMemory}.");
+        if (IsNearlyFull(heap.Connections))
+            return Describe(
+                "connections", heap.Connections.ReservedBytes, heap.Connections.LimitBytes,
+                $"Let clients share connections, or {MoreMemory}.");
+        var clients = IsNearlyFull(heap.Clients) ? heap.Clients : _node.Memory;
+        return IsNearlyFull(clients)
+            ? Describe(
+                "requests and responses", clients.ReservedBytes, clients.LimitBytes,
+                $"Read fewer keys at a time, raise limits.client-memory, or {MoreMemory}.")
+            : null;
+    }
+
+    private NodeProblem Describe(string users, long usedBytes, long limitBytes, string remedy) => new(
+        ProblemKind.MemoryNearlyFull,
+        $"The memory of {_node.Name} is nearly full: {users} use {usedBytes >> 20} of {limitBytes >> 20} MiB.", remedy);
+
+    private void Update(NodeProblem? problem)
+    {
+        _differsSince = problem is not null == _isRaised ? null : _differsSince ?? _context.Now;
+        if (_context.Now - _differsSince >= DebounceTime)
+        {
+            (_isRaised, _differsSince) = (!_isRaised, null);
+            if (!_isRaised) _node.View.Problems.Clear(ProblemKind.MemoryNearlyFull);
+        }
+
+        if (_isRaised && problem is not null) _node.View.Problems.Set(problem);
+    }
+}

@@ -1,0 +1,44 @@
+using ActorQuorum.Configuration;
+using ActorQuorum.Platform.Files;
+using ActorQuorum.StateMachine.Writes;
+
+namespace ActorQuorum.Duties.Compaction;
+
+/// <summary>
+/// The background task that expires the records used to deduplicate retried writes: client write sessions and idempotency keys.
+/// </summary>
+/// <remarks>
+/// The state machine has no clock, so each record holds the log index of its last use. Every node samples which index it had applied at
+/// which time, and the leader proposes a command that deletes the records older than the index that corresponds to their lifetime. A new
+/// leader therefore continues where the old one stopped. A restart loses the samples, which only delays the expiry.
+/// </remarks>
+internal sealed class DeduplicationExpiry(BackgroundTaskContext context) : IBackgroundTask
+{
+    private const int SamplesPerSessionTime = 10;
+
+    private readonly LimitOptions _limits = context.Node.Options.Limits;
+    private readonly SingleFlightProposer _command = new(context);
+    private readonly List<(TimeSpan Time, long Index)> _samples = [];
+
+    public void Tick()
+    {
+        var now = context.Now;
+        if (_samples.Count > 0 && now - _samples[^1].Time < _limits.WriteSessionTime / SamplesPerSessionTime) return;
+        _samples.Add((now, context.State.AppliedIndex));
+        var (sessionSample, keySample) = (FindLastSample(now - _limits.WriteSessionTime), FindLastSample(now - _limits.IdempotencyKeyTime));
+        var (sessionsUpTo, keysUpTo) =
+            (sessionSample < 0 ? 0 : _samples[sessionSample].Index, keySample < 0 ? 0 : _samples[keySample].Index);
+        _samples.RemoveRange(0, Math.Max(0, Math.Min(sessionSample, keySample)));
+
+        // The command also fixes the checksum of these records that the corruption check compares. An idle cluster proposes nothing once
+        // everything has expired.
+        var writes = context.State.View.Writes;
+        var isDue = writes.Checksum != writes.CheckpointChecksum
+            || (writes.OldestSessionUse > 0 && writes.OldestSessionUse <= sessionsUpTo)
+            || (writes.OldestKey > 0 && writes.OldestKey <= keysUpTo);
+        if (isDue && _command.IsReady && context.Node.View.DiskSpace != DiskSpace.VeryLow)
+            _command.Send(DeduplicationTables.EncodeForget(sessionsUpTo, keysUpTo));
+    }
+
+    private int FindLastSample(TimeSpan notAfter) => _samples.FindLastIndex(sample => sample.Time <= notAfter);
+}

@@ -1,0 +1,29 @@
+using ActorQuorum.Commands;
+using ActorQuorum.Remoting.Messages;
+using ActorQuorum.Requests;
+using ActorQuorum.StateMachine.History;
+
+namespace ActorQuorum.Duties.Journals;
+
+/// <summary>
+/// The background task that keeps duplicates of already applied Akka.Persistence journal writes out of the leader's log. A duplicate would
+/// change no key, but its log entry would put the data of a purged persistence ID back on disk. The duplicate is held here, and the request
+/// router then responds with the original write's result.
+/// </summary>
+internal sealed class DuplicateJournalWriteFilter(BackgroundTaskContext context) : IBackgroundTask
+{
+    private static readonly Hold s_wait = new(QuorumError.NoLeader, Reason: null, CanWait: true);
+
+    public Hold? Admit(Request request)
+    {
+        if (request.Kind != RequestKind.Command || !context.IsLeading || !IsJournalWrite(request.Payload)) return null;
+
+        // A new leader holds all journal writes until it has caught up, because it may not have applied the original yet.
+        return context.IsCaughtUp && context.Node.Store.Retries.FindEarlierResult(request.Outgoing) is null ? null : s_wait;
+    }
+
+    /// <summary>Whether a command writes to a journal. Akka.Persistence snapshots are written in transactions.</summary>
+    private static bool IsJournalWrite(ReadOnlyMemory<byte> command) => Command.IsTxn(command)
+        ? command.Span.IndexOf(CompactionWatermark.JournalRoot) >= 0
+        : command.Span is [_, var kind, ..] && Command.IsForJournal((CommandKind)kind);
+}

@@ -1,0 +1,92 @@
+using ActorQuorum.StateMachine.Leases;
+
+namespace ActorQuorum.Duties.Leases;
+
+/// <summary>
+/// Lease checkpointing, as in etcd: decides when the leader writes the remaining TTL of idle leases to the log, and when it erases a
+/// checkpoint because the lease was renewed. A new leader restarts all lease timers, so without checkpoints a lease would never expire
+/// while leaders change more often than its TTL. Used by <see cref="LeaseManager"/>.
+/// </summary>
+internal sealed class LeaseCheckpointer
+{
+    private const int LeasesPerCommand = 1000;
+
+    /// <summary>The interval between scans for idle leases is the time since the election, divided by this number.</summary>
+    private const int ScanIntervalDivisor = 4;
+
+    private static readonly TimeSpan s_minScanInterval = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan s_maxScanInterval = TimeSpan.FromMinutes(1);
+
+    private readonly Queue<long> _idle = [];
+    private readonly SortedSet<long> _renewed = [];
+    private List<LeaseTime> _proposed = [];
+    private TimeSpan _leaderSince;
+    private TimeSpan _lastScanAt;
+
+    public void Restart(TimeSpan now)
+    {
+        _idle.Clear();
+        _renewed.Clear();
+        (_proposed, _leaderSince, _lastScanAt) = ([], now, now);
+    }
+
+    /// <summary>
+    /// Queues the erasure of a lease's checkpoint. A waiting keep-alive repeats this call, so a rejected command is retried.
+    /// </summary>
+    public void Erase(long id) => _renewed.Add(id);
+
+    /// <summary>Drops the queued erasures that applied log entries have already made.</summary>
+    public void Apply(LeaseChanges changes)
+    {
+        if (_renewed.Count == 0) return;
+        foreach (var change in changes.Changes)
+            if (change.RemainingMilliseconds == 0)
+                _renewed.Remove(change.Id);
+    }
+
+    /// <summary>
+    /// Returns the next checkpoint command, or null. Call this method only after the previous command was applied or rejected.
+    /// </summary>
+    /// <param name="clock">The deadlines of the leases.</param>
+    /// <param name="now">The monotonic time.</param>
+    /// <param name="mayRecord">Whether new checkpoints may be written. Erasures are always allowed.</param>
+    public ReadOnlyMemory<byte>? TakeCommand(LeaseClock clock, TimeSpan now, bool mayRecord)
+    {
+        if (!mayRecord) _idle.Clear();
+        else if (_idle.Count == 0) ScanForIdleLeases(clock, now);
+        if (_renewed.Count == 0 && _idle.Count == 0) return null;
+        var times = _proposed = [.. _renewed.Take(LeasesPerCommand).Select(id => new LeaseTime(id, 0))];
+
+        // One command never erases and writes the checkpoint of the same lease, because a keep-alive could be acknowledged between the two
+        // changes.
+        if (times.Count > 0) _renewed.ExceptWith(times.Select(time => time.Id));
+        else RecordIdle(clock, times, now);
+        return times.Count > 0 ? LeaseRequests.RecordTimes(times) : default(ReadOnlyMemory<byte>?);
+    }
+
+    /// <summary>Cancels the checkpoints of the last command, which was rejected, so that keep-alives do not wait for it.</summary>
+    public void OnRejected(LeaseClock clock)
+    {
+        foreach (var time in _proposed) clock.CancelRecording(time.Id);
+    }
+
+    private void RecordIdle(LeaseClock clock, List<LeaseTime> times, TimeSpan now)
+    {
+        for (var count = 0; count < LeasesPerCommand && _idle.TryDequeue(out var id); count++)
+            if (clock.BeginRecording(id, now) is { } time)
+                times.Add(time);
+    }
+
+    /// <summary>
+    /// Queues the idle leases if a scan is due. A new leader scans often and a stable leader rarely, so that even short terms make progress
+    /// and a stable cluster writes little.
+    /// </summary>
+    private void ScanForIdleLeases(LeaseClock clock, TimeSpan now)
+    {
+        var tenure = _lastScanAt - _leaderSince;
+        var interval = TimeSpan.FromTicks(Math.Clamp(tenure.Ticks / ScanIntervalDivisor, s_minScanInterval.Ticks, s_maxScanInterval.Ticks));
+        if (now - _lastScanAt < interval) return;
+        _lastScanAt = now;
+        foreach (var id in clock.FindIdle(now, interval / 2).Order()) _idle.Enqueue(id);
+    }
+}

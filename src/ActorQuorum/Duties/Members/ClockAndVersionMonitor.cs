@@ -1,0 +1,81 @@
+using ActorQuorum.Platform;
+using ActorQuorum.Remoting;
+using ActorQuorum.Remoting.Messages;
+using ActorQuorum.Replicas;
+
+namespace ActorQuorum.Duties.Members;
+
+/// <summary>
+/// A background task that reports a problem to the operator when another member's clock is skewed, or when a rolling upgrade is unfinished.
+/// Each member's version and clock time are piggybacked on its periodic <see cref="DiskLimit"/> message.
+/// </summary>
+internal sealed class ClockAndVersionMonitor(BackgroundTaskContext context) : IBackgroundTask
+{
+    public const string ClockRemedy =
+        "Synchronize the clocks, for example with NTP. Certificates and log timestamps depend on them, but the data does not.";
+
+    public static readonly TimeSpan MaxClockDifference = TimeSpan.FromSeconds(1);
+
+    /// <summary>The cluster's feature level is expected to rise within this time once all members support the higher level.</summary>
+    private static readonly TimeSpan s_levelRiseTimeout = TimeSpan.FromSeconds(10);
+
+    private static readonly TimeSpan s_period = TimeSpan.FromSeconds(1);
+
+    private readonly Replica _node = context.Node;
+    private readonly Dictionary<MemberId, (string Version, long AheadMs)> _reports = [];
+    private TimeSpan _leaderMissedAt = context.Now;
+    private TimeSpan _nextCheck;
+
+    public void Handle(object message)
+    {
+        if (message is PeerLost(var peer)) _reports.Remove(peer);
+
+        // Network delay can make the sender's clock seem behind, but never ahead. So only a clock that is ahead is reported, by the member
+        // that is behind.
+        if (message is FromPeer(var from, DiskLimit report))
+            _reports[from] = (report.Version, report.ClockMs - context.Clock.GetUtcNow().ToUnixTimeMilliseconds());
+    }
+
+    public void Tick()
+    {
+        var board = _node.View.Problems;
+        if (context.Core.Leader.IsNone || _node.View.Starting is not null) _leaderMissedAt = context.Now;
+        if (context.Now < _nextCheck && board.Find(ProblemKind.UpgradeUnfinished) is null) return;
+        _nextCheck = context.Now + s_period;
+        board.SetOrClear(ProblemKind.ClocksDiffer, CompareClocks(), ClockRemedy);
+        board.SetOrClear(
+            ProblemKind.UpgradeUnfinished, CompareReleases(),
+            "Finish the upgrade (docs/operate/upgrade.md). The feature level rises when all members run the new release.");
+    }
+
+    private string? CompareClocks()
+    {
+        foreach (var (member, (_, aheadMs)) in _reports)
+        {
+            if (aheadMs <= MaxClockDifference.TotalMilliseconds) continue;
+            return $"The clock of {_node.NameOf(member)} is at least {aheadMs / 1000} s ahead of the clock of {_node.Name}.";
+        }
+
+        return null;
+    }
+
+    private string? CompareReleases()
+    {
+        var level = context.State.View.Level;
+        var supported = _node.GetSupportedLevel(_node.Self);
+        foreach (var member in _node.View.Members)
+        {
+            var memberLevel = _node.GetSupportedLevel(member.Id);
+            if (memberLevel < level)
+                return $"{member.Name} runs a release that is too old for this cluster, which is at feature level {level}.";
+            var version = _reports.TryGetValue(member.Id, out var report) ? report.Version : ProductVersion.Text;
+            if (memberLevel < supported || version.Length == 0) version = "an earlier release";
+            if (version != ProductVersion.Text)
+                return $"The versions differ: {ProductVersion.Text} on {_node.Name}, and {PeerMessageValidator.Sanitize(version)} on {member.Name}.";
+        }
+
+        return level < supported && context.Now - _leaderMissedAt > s_levelRiseTimeout
+            ? $"The cluster is still at feature level {level}."
+            : null;
+    }
+}

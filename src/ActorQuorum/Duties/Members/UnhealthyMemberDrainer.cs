@@ -1,0 +1,94 @@
+using ActorQuorum.Core.Raft.Turns;
+using ActorQuorum.Remoting.Messages;
+using ActorQuorum.Replicas;
+using ActorQuorum.Requests;
+
+namespace ActorQuorum.Duties.Members;
+
+/// <summary>
+/// The background task that handles gray failures, so that an unhealthy member (for example one with a hung or full disk) does no more harm
+/// than a stopped one.
+/// </summary>
+/// <remarks>
+/// <list type="number">
+/// <item>An unhealthy leader transfers its leadership to a healthy voter.</item>
+/// <item>An unhealthy member is drained, which means that it sends its clients to other members, but only while the others form a healthy
+/// majority. A member whose state is stale is drained as long as any other member can serve.</item>
+/// <item>When the cause ends, the member serves clients again after a <see cref="CatchUpProbe"/> has shown that it is up to date.</item>
+/// </list>
+/// </remarks>
+internal sealed class UnhealthyMemberDrainer(BackgroundTaskContext context) : IBackgroundTask
+{
+    /// <summary>
+    /// How long a member must be unhealthy before it acts. If all members have the same fault, they have detected and reported it by then.
+    /// </summary>
+    private static readonly TimeSpan s_delay = TimeSpan.FromSeconds(1.5);
+
+    private const int MaxDoublings = 5;
+
+    private readonly Replica _node = context.Node;
+    private TimeSpan? _unhealthySince;
+    private TimeSpan? _lowOnSpaceSince;
+    private TimeSpan _nextTransferAt;
+    private int _attempts;
+    private CatchUpProbe? _probe;
+
+    public void Tick()
+    {
+        if (!context.IsLeading) _attempts = 0;
+        var problems = _node.View.Problems;
+        var cause = problems.DrainCause;
+        _unhealthySince = cause is null ? null : _unhealthySince ?? context.Now;
+        var isDue = context.Now - _unhealthySince >= s_delay;
+        if (isDue) HandOver(_node.IsHealthy);
+
+        // A leader with little free space rejects journal events and compacts the history early, whereas as a follower it does no harm.
+        _lowOnSpaceSince = _node.Disk is { IsNearReserve: true } ? _lowOnSpaceSince ?? context.Now : null;
+        if (context.Now - _lowOnSpaceSince >= s_delay) HandOver(_node.IsPeerWithFreeSpace);
+
+        var shouldDrain = isDue && (_node.HasHealthyQuorumWithout(_node.Self)
+            || (problems.All.Any(problem => problem.Kind.MakesStale()) && _node.CanOthersServe()));
+        var isCatchingUp = !shouldDrain && problems.Find(ProblemKind.Withdrawn) is not null && _node.CanOthersServe() && !HasCaughtUp();
+        if (!isCatchingUp) _probe = null;
+        if (shouldDrain || isCatchingUp) problems.Set(Describe(cause));
+        else problems.Clear(ProblemKind.Withdrawn);
+    }
+
+    /// <summary>
+    /// An application that embeds this node cannot fail over to another member, so its writes are rejected only if this node could not
+    /// complete them.
+    /// </summary>
+    public Hold? Admit(Request request)
+    {
+        if (request is not { Kind: RequestKind.Command, IsForwarded: false } || _node.ExplainWhyStuck() is not { } reason) return null;
+
+        // The caller can also be a remote client whose call was in flight, and this error makes it fail over.
+        return new(QuorumError.NoLeader, reason, CanWait: false);
+    }
+
+    private bool HasCaughtUp()
+    {
+        if (_probe is null or { HasSucceeded: false }) _probe = CatchUpProbe.Start(context);
+        return _probe.HasSucceeded == true;
+    }
+
+    private NodeProblem Describe(NodeProblem? cause)
+    {
+        var drained = $"{_node.Name} is drained: it sends its clients to the other members";
+        return cause is null
+            ? new(ProblemKind.Withdrawn, $"{drained} until it has caught up with a leader.", "Wait, and start any member that is down.")
+            : new(
+                ProblemKind.Withdrawn, $"{drained}, because it has the problem {cause.Kind.ToName()}.",
+                "Resolve that problem. The member then serves clients again automatically.");
+    }
+
+    /// <summary>Attempts a leadership transfer, with exponential backoff because the leader accepts no writes during an attempt.</summary>
+    private void HandOver(Func<MemberId, bool> isEligible)
+    {
+        if (!context.IsLeading || context.Now < _nextTransferAt) return;
+        var successors = _node.GetVoters().Where(isEligible).ToList();
+        if (successors.Count == 0) return;
+        _nextTransferAt = context.Now + ((3 << Math.Min(_attempts, MaxDoublings)) * _node.Options.Election.Timeout);
+        context.Tell(new HandOver(successors[_attempts++ % successors.Count]));
+    }
+}

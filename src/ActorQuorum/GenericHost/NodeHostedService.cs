@@ -1,0 +1,56 @@
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+
+namespace ActorQuorum.GenericHost;
+
+/// <summary>
+/// The hosted service that ties a <see cref="QuorumNode"/> to the lifetime of a .NET generic host. The node is already running when this
+/// service is created (see <see cref="LazyNodeStarter"/>). When the host stops, the node transfers its leadership, finishes its requests
+/// and stops. If the node fails, the service sets the exit code and, unless configured otherwise, stops the host.
+/// </summary>
+internal sealed class NodeHostedService(QuorumNode node, QuorumBuilder builder, IServiceProvider services)
+    : IHostedLifecycleService, INodeService
+{
+    private const int FailureExitCode = 1;
+
+    public Task StartingAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+    public Task StartAsync(CancellationToken cancellationToken)
+    {
+        _ = WatchForFailureAsync();
+        return Task.CompletedTask;
+    }
+
+    /// <summary>
+    /// Delays the host's "started" signal until the node has replayed its log. The web server is already running in this phase, so it can
+    /// respond to health probes.
+    /// </summary>
+    public async Task StartedAsync(CancellationToken cancellationToken) =>
+        await node.Replayed.WaitAsync(cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+
+    public Task StoppingAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+    public Task StoppedAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+    public async Task StopAsync(CancellationToken cancellationToken)
+    {
+        await node.DrainAsync(cancellationToken).ConfigureAwait(false);
+
+        // A hung disk prevents the node from stopping, but must not block the host's shutdown.
+        await node.StopAsync().WaitAsync(cancellationToken).ConfigureAwait(false);
+        SetExitCode();
+    }
+
+    private async Task WatchForFailureAsync()
+    {
+        await node.Completion.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        SetExitCode();
+        if (node.Completion.IsFaulted && builder.StopsHostOnFailure) services.GetService<IHostApplicationLifetime>()?.StopApplication();
+    }
+
+    /// <summary>Supervisors restart a process only if its exit code reports a failure.</summary>
+    private void SetExitCode()
+    {
+        if (node.Completion.IsFaulted && Environment.ExitCode == 0) Environment.ExitCode = FailureExitCode;
+    }
+}

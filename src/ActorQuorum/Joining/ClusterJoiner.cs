@@ -1,0 +1,149 @@
+using ActorQuorum.Client.Calls;
+using ActorQuorum.Client.Sessions;
+using ActorQuorum.Client.Transport;
+using ActorQuorum.Configuration;
+using ActorQuorum.DataDirectories;
+using ActorQuorum.DataDirectories.Live;
+using ActorQuorum.Etcd;
+using ActorQuorum.Platform;
+using ActorQuorum.Platform.LocalFiles;
+using Google.Protobuf;
+using Member = ActorQuorum.Etcd.Member;
+
+namespace ActorQuorum.Joining;
+
+/// <summary>
+/// Implements the <c>cluster.join</c> setting before a node starts: fetches the member list of an existing cluster from one of the
+/// configured addresses, and finds this node in it. A node that already has data only verifies that the addresses still lead to its own
+/// cluster.
+/// </summary>
+internal static class ClusterJoiner
+{
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10);
+
+    /// <summary>
+    /// The timeout for a node that has started before. It is short because such a node only verifies the cluster id, and starts even
+    /// if there is no response.
+    /// </summary>
+    private static readonly TimeSpan RejoinTimeout = TimeSpan.FromSeconds(2);
+
+    /// <summary>
+    /// Returns the options with the join addresses removed, and with <c>Join</c> set if this node joins for the first time.
+    /// </summary>
+    /// <param name="options">The node's settings.</param>
+    /// <param name="tls">TLS for the call, or null to use the node's own certificates.</param>
+    /// <param name="rejectsInitialMember">
+    /// Whether the data directory of an initial member is an error. If false, all members can share the setting.
+    /// </param>
+    /// <param name="cancellationToken">Cancels the call.</param>
+    /// <exception cref="IOException">
+    /// The node has no data, and no member responds, or the cluster needs a newer release or has not added this node yet. A node with data
+    /// fails only if its cluster has been replaced (see <see cref="SuccessorCheck"/>).
+    /// </exception>
+    public static async Task<NodeOptions> PrepareAsync(
+        NodeOptions options, TlsClient? tls, bool rejectsInitialMember, CancellationToken cancellationToken)
+    {
+        var prepared = options with { JoinAddresses = [] };
+        if (options.JoinAddresses.Count == 0 || options.Join is not null) return prepared;
+        var endpoints = string.Join(',', options.JoinAddresses);
+        IdentityFile? stored = null;
+        MemberListResponse response;
+        try
+        {
+            var previousJoin = NodeIdentityResolver.FindPreviousJoin(new LocalFileSystem(), options);
+            stored = rejectsInitialMember && previousJoin is null ? null : StoredIdentity.Find(options);
+            response = await ListMembersAsync(options, tls, isFirst: stored is null, cancellationToken).ConfigureAwait(false);
+            if (stored is not null && response.Header.ClusterId != stored.ClusterId && StoredIdentity.IsUnused(options))
+            {
+                // Only a response confirmed by a quorum shows that the other cluster exists and is not itself waiting to be bootstrapped.
+                response = await ListMembersAsync(options, tls, isFirst: true, cancellationToken).ConfigureAwait(false);
+                stored = null;
+            }
+        }
+        catch (CallFailedException) when (stored is not null)
+        {
+            return prepared;
+        }
+        catch (Exception e) when (e is CallFailedException or IOException or UnauthorizedAccessException or ArgumentException)
+        {
+            throw new IOException($"{options.Name} cannot join: {e.Message}", e);
+        }
+
+        if (stored is not null)
+        {
+            // Reading the stored peers loads the whole directory, so an ordinary restart skips it.
+            if (response.Header.ClusterId == stored.ClusterId) return prepared;
+            await SuccessorCheck.ThrowIfReplacedAsync(options, tls, cancellationToken).ConfigureAwait(false);
+            var warning = $"ignores cluster.join: its data directory {options.DataDirectory} belongs to cluster {stored.ClusterId:x}, "
+                + $"but a node at {endpoints} belongs to {response.Header.ClusterId:x}. If that cluster has replaced this node's cluster, "
+                + "stop this node, because both clusters could accept writes. Otherwise correct the setting.";
+            return prepared with { Warnings = [.. options.Warnings, warning] };
+        }
+
+        if (response.FeatureLevel > FeatureLevel.Current)
+        {
+            throw new IOException(
+                $"{options.Name} cannot join: the cluster at {endpoints} is at feature level {response.FeatureLevel}, "
+                + $"but this release supports only level {FeatureLevel.Current}. Install the release that the members run.");
+        }
+
+        try
+        {
+            MemberInfo[] members = [.. response.Members.Select(ToMemberInfo)];
+            return prepared with { Join = ClusterJoin.Find(options, response.Header.ClusterId, members, $" --endpoints {endpoints}") };
+        }
+        catch (InvalidOperationException e)
+        {
+            throw new IOException($"{options.Name} cannot join at {endpoints}: {e.Message}", e);
+        }
+    }
+
+    /// <summary>
+    /// Fetches the member list. A first join uses a linearizable read and retries, whereas a restart makes a single attempt.
+    /// </summary>
+    public static Task<MemberListResponse> ListMembersAsync(
+        NodeOptions options, TlsClient? tls, bool isFirst, CancellationToken cancellationToken) =>
+        ListMembersAsync(options, tls, needsQuorum: isFirst, triesOnce: !isFirst, cancellationToken);
+
+    public static async Task<MemberListResponse> ListMembersAsync(
+        NodeOptions options, TlsClient? tls, bool needsQuorum, bool triesOnce, CancellationToken cancellationToken)
+    {
+        var usesOwnCertificates = tls is null
+            && (options.Server.Tls is { AllowsPlain: false } || options.JoinAddresses.All(EndpointAddress.IsTls));
+
+        // The last attempt uses TLS only for https:// addresses, because the cluster may not have TLS yet.
+        var clients = (usesOwnCertificates ? NodeTlsClientFactory.GetAuthorities(options) : [])
+            .Select(TlsClient? (authority) => NodeTlsClientFactory.CreateClient(options, authority)).Append(tls);
+        var request = new MemberListRequest { Linearizable = needsQuorum }.ToByteString();
+        CallFailedException? firstFailure = null;
+        foreach (var client in clients)
+        {
+            using var session = new Session(
+                [.. options.JoinAddresses.Select(address => new Endpoint(address, null, client, NodeTlsClientFactory.Names))])
+            {
+                TriesOnce = triesOnce,
+            };
+            try
+            {
+                var response = await session.Runner.CallAsync(
+                    (node, call) => node.Calls.AsyncUnaryCall(EtcdMethods.Encoded("Cluster", "MemberList"), null, call, request),
+                    CallRules.Read(triesOnce ? RejoinTimeout : Timeout), cancellationToken).ConfigureAwait(false);
+                return MemberListResponse.Parser.ParseFrom(response);
+            }
+            catch (CallFailedException e) when (e.IsTlsError)
+            {
+                firstFailure ??= e;
+            }
+        }
+
+        throw firstFailure!;
+    }
+
+    private static MemberInfo ToMemberInfo(Member member) => new(
+        new MemberId(member.ID), member.Name, GetAddress(member.PeerURLs), GetAddress(member.ClientURLs)) { IsLearner = member.IsLearner };
+
+    public static string GetAddress(IEnumerable<string> urls) =>
+        urls.Select(EndpointAddress.Parse).FirstOrDefault(address => address is not null) is { } found
+            ? EndpointAddress.HostAndPort(found)
+            : "";
+}

@@ -1,0 +1,66 @@
+using ActorQuorum.Configuration;
+using ActorQuorum.DataDirectories;
+
+namespace ActorQuorum.Node.Backups;
+
+/// <summary>
+/// Determines which cluster each file in the backup directory belongs to. Clusters with the same cluster and member names share file
+/// prefixes, for example after data loss or during a restore drill (a test cluster restored next to the original), and must not prune each
+/// other's backups. It is not thread-safe, and is used only on the <see cref="BackupThread"/>.
+/// </summary>
+internal sealed class BackupOriginResolver(NodeOptions options, TimeProvider time, Action onProgress)
+{
+    private const int MaxKnown = 1024;
+
+    /// <summary>
+    /// The origin of each data directory's backups, by incarnation. They all have the same origin, so only one header is read.
+    /// </summary>
+    private readonly Dictionary<ulong, BackupOrigin> _origins = [];
+
+    public void Add(ulong incarnation, BackupOrigin origin)
+    {
+        if (_origins.Count >= MaxKnown) _origins.Clear();
+        _origins[incarnation] = origin;
+    }
+
+    /// <summary>Whether a backup is known to be from the cluster of a data directory.</summary>
+    public bool IsOfCluster(StoredBackup backup, ulong incarnation)
+    {
+        if (backup.Incarnation == incarnation) return true;
+        if (!_origins.TryGetValue(incarnation, out var ours) || FindOrigin(backup) is not { } origin) return false;
+
+        // An in-memory cluster is bootstrapped again at each start, so compare only its ID, or its backups would pile up.
+        return options.Storage == StorageKind.Disk ? origin == ours : origin.ClusterId == ours.ClusterId;
+    }
+
+    /// <summary>
+    /// Returns the newest backup of an earlier cluster if the cluster of <paramref name="ours"/> started empty, which suggests that data
+    /// was lost.
+    /// </summary>
+    public StoredBackup? FindLostData(List<StoredBackup> all, StoredBackup ours) =>
+        FindOrigin(ours) is { IsRebuilt: false } ? FindEarlier(all, ours) : null;
+
+    /// <summary>
+    /// Whether the cluster of <paramref name="ours"/> is a restore drill, which is assumed when an earlier cluster is still taking backups
+    /// alongside it.
+    /// </summary>
+    public bool IsDrill(List<StoredBackup> all, StoredBackup ours)
+    {
+        if (FindOrigin(ours) is not { } origin || FindEarlier(all, ours) is not { } earlier) return false;
+        var age = time.GetUtcNow() - earlier.Time;
+        return age >= TimeSpan.Zero && age < Incarnations.GetAge(origin.BootstrapId, time) && age < 2 * options.Backup.Period;
+    }
+
+    private StoredBackup? FindEarlier(List<StoredBackup> all, StoredBackup ours) => all
+        .Where(backup => FindOrigin(backup)?.BootstrapId < FindOrigin(ours)?.BootstrapId && !IsOfCluster(backup, ours.Incarnation))
+        .MaxBy(backup => backup.Time);
+
+    private BackupOrigin? FindOrigin(StoredBackup backup)
+    {
+        if (_origins.TryGetValue(backup.Incarnation, out var known)) return known;
+        var origin = BackupOrigin.Read(backup.Path);
+        onProgress();
+        if (origin is not null) Add(backup.Incarnation, origin);
+        return origin;
+    }
+}

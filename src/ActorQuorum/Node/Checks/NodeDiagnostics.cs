@@ -1,0 +1,50 @@
+using ActorQuorum.Etcd;
+using ActorQuorum.Platform.Certificates;
+using ActorQuorum.Platform.Files;
+using ActorQuorum.Platform.Metrics;
+using ActorQuorum.Replicas;
+
+namespace ActorQuorum.Node.Checks;
+
+/// <summary>
+/// Collects the measurements that <c>aq doctor</c> requests from a node: its clock, flush latency, memory, disk space, file descriptors,
+/// certificates, backup age and peer connections. The command evaluates them.
+/// </summary>
+internal static class NodeDiagnostics
+{
+    public static Examination Collect(Replica node, IFileSystem files, TimeSpan? backupAge, IEnumerable<CertificateExpiration> certificates)
+    {
+        var flushes = node.View.RecentFlushes.GetCounts(node.Metrics.FsyncSeconds);
+        var result = new Examination
+        {
+            ClockMs = TimeProvider.System.GetUtcNow().ToUnixTimeMilliseconds(),
+            Flushes = flushes.Sum(),
+            FlushMedianMs = 1000 * (DurationBuckets.Quantile(flushes, 0.5) ?? 0),
+            FlushP99Ms = 1000 * (DurationBuckets.Quantile(flushes, 0.99) ?? 0),
+            HeapBytes = GC.GetTotalMemory(forceFullCollection: false),
+            HeapLimitBytes = GC.GetGCMemoryInfo().TotalAvailableMemoryBytes,
+            Certificates = { certificates.Select(ToWire) },
+            Disconnected =
+            {
+                node.View.Members.Where(member => member.Id != node.Self && !node.Peers.GetConnectionStatus(member.Id).IsConnected)
+                    .Select(member => member.Name.Length > 0 ? member.Name : member.Id.ToString()),
+            },
+        };
+        if (backupAge is { } age) result.BackupAgeMs = (long)age.TotalMilliseconds;
+        try
+        {
+            if (node.Disk is not null) result.DiskFreeBytes = files.GetFreeBytes(node.Options.DataDirectory);
+            if (FileDescriptorBudget.Process is { IsLimited: true } descriptors)
+                (result.OpenFiles, result.MaxOpenFiles) = (descriptors.Count(), descriptors.Limit);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            // Leave these fields unset. `aq doctor` reports that they are missing.
+        }
+
+        return result;
+    }
+
+    private static CertificateExpiry ToWire(CertificateExpiration end) =>
+        new() { Setting = end.File.Name, ExpiresMs = end.Time.ToUnixTimeMilliseconds() };
+}

@@ -1,0 +1,53 @@
+using ActorQuorum.DataDirectories;
+using ActorQuorum.Joining;
+using ActorQuorum.Replicas;
+
+namespace ActorQuorum.Node.Instances;
+
+/// <summary>
+/// Detects split brain after disaster recovery: runs on a restored or recovered node, and reports a problem if a former member was restored
+/// or recovered separately. The two nodes are not members of one cluster and exchange no messages, so this one polls the former members'
+/// client addresses. It stops neither node, because only the operator knows which has the right data.
+/// </summary>
+internal static class DuplicateRecoveryMonitor
+{
+    private const string Remedy =
+        "The two clusters do not share data, so save a backup of each and choose one. "
+        + "Stop and reset the nodes of the cluster that you discard, and add them as members.";
+
+    private static readonly TimeSpan s_period = TimeSpan.FromSeconds(5);
+
+    /// <summary>Recoveries that are further apart than this are assumed to be deliberate.</summary>
+    private static readonly TimeSpan s_window = TimeSpan.FromDays(1);
+
+    /// <summary>Runs until all former members are members again, the window has passed, or the node stops.</summary>
+    public static async Task RunAsync(Replica node, IReadOnlyList<MemberInfo> former, Task nodeStopped)
+    {
+        while (await Task.WhenAny(nodeStopped, Task.Delay(s_period)).ConfigureAwait(false) != nodeStopped)
+        {
+            string[] addresses =
+                [.. former.ExceptBy(node.View.Members.Select(member => member.Id), old => old.Id).Select(old => old.ClientAddress)];
+            if (addresses.Length == 0 || Incarnations.GetAge(node.Storage.Incarnation, TimeProvider.System) > s_window) break;
+            var clusters = await ServingCluster.FindAsync(node.Options, addresses, tls: null, CancellationToken.None).ConfigureAwait(false);
+
+            // The term of a recovered cluster begins at the time of its recovery, in milliseconds.
+            Report(node, clusters.FirstOrDefault(cluster => cluster.IsRebuilt && cluster.Id != node.Storage.ClusterId
+                && Math.Abs(cluster.Term - node.View.Core.Term) < s_window.TotalMilliseconds));
+        }
+
+        Report(node, null);
+    }
+
+    private static void Report(Replica node, ServingCluster? other)
+    {
+        if (other is null)
+        {
+            node.View.Problems.Clear(ProblemKind.RecoveredTwice);
+        }
+        else if (node.View.Problems.Find(ProblemKind.RecoveredTwice) is null)
+        {
+            var description = $"{node.Name} and the node at {other.Address} were both restored or recovered, and are separate clusters.";
+            node.View.Problems.Set(new(ProblemKind.RecoveredTwice, description, Remedy));
+        }
+    }
+}

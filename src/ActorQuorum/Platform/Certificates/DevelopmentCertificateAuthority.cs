@@ -1,0 +1,72 @@
+using System.Net;
+using System.Security.Cryptography;
+using System.Security.Cryptography.X509Certificates;
+using ActorQuorum.Tls;
+
+namespace ActorQuorum.Platform.Certificates;
+
+/// <summary>A certificate authority for development and tests. Issued certificates expire no later than the CA certificate.</summary>
+internal sealed class DevelopmentCertificateAuthority(X509Certificate2 certificate) : IDisposable
+{
+    private const int SerialBytes = 16;
+
+    public X509Certificate2 Certificate => certificate;
+
+    public static DevelopmentCertificateAuthority Create(string name, DateTimeOffset from, DateTimeOffset until)
+    {
+        using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
+        var request = new CertificateRequest(CreateSubject(name), key, HashAlgorithmName.SHA256);
+        request.CertificateExtensions.Add(
+            new X509BasicConstraintsExtension(certificateAuthority: true, hasPathLengthConstraint: false, 0, critical: true));
+        request.CertificateExtensions.Add(
+            new X509KeyUsageExtension(X509KeyUsageFlags.KeyCertSign | X509KeyUsageFlags.CrlSign, critical: true));
+        request.CertificateExtensions.Add(new X509SubjectKeyIdentifierExtension(request.PublicKey, critical: false));
+        return new(request.CreateSelfSigned(from, until));
+    }
+
+    /// <summary>
+    /// Issues a node certificate for the given host names and IP addresses. It allows both server and client authentication,
+    /// because nodes also connect to each other.
+    /// </summary>
+    public X509Certificate2 IssueForNode(string name, IEnumerable<string> hosts, DateTimeOffset from, DateTimeOffset until)
+    {
+        var names = new SubjectAlternativeNameBuilder();
+        foreach (var host in hosts)
+        {
+            if (IPAddress.TryParse(host, out var address)) names.AddIpAddress(address);
+            else names.AddDnsName(host);
+        }
+
+        return Issue(name, [CertificateFile.ServerPurpose, CertificateFile.ClientPurpose], names.Build(), from, until);
+    }
+
+    /// <summary>Issues a user certificate. A client that presents it is authenticated as the user, but cannot act as a node.</summary>
+    public X509Certificate2 IssueForUser(string name, DateTimeOffset from, DateTimeOffset until) =>
+        Issue(name, [CertificateFile.ClientPurpose], null, from, until);
+
+    public void Dispose() => certificate.Dispose();
+
+    private static X500DistinguishedName CreateSubject(string commonName)
+    {
+        var name = new X500DistinguishedNameBuilder();
+        name.AddCommonName(commonName);
+        return name.Build();
+    }
+
+    private X509Certificate2 Issue(string name, OidCollection purposes, X509Extension? hosts, DateTimeOffset from, DateTimeOffset until)
+    {
+        using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
+        var request = new CertificateRequest(CreateSubject(name), key, HashAlgorithmName.SHA256);
+        request.CertificateExtensions.Add(
+            new X509BasicConstraintsExtension(certificateAuthority: false, hasPathLengthConstraint: false, 0, critical: true));
+        request.CertificateExtensions.Add(new X509KeyUsageExtension(X509KeyUsageFlags.DigitalSignature, critical: true));
+        request.CertificateExtensions.Add(new X509EnhancedKeyUsageExtension(purposes, critical: false));
+        request.CertificateExtensions.Add(new X509SubjectKeyIdentifierExtension(request.PublicKey, critical: false));
+        request.CertificateExtensions.Add(X509AuthorityKeyIdentifierExtension.CreateFromCertificate(
+            certificate, includeKeyIdentifier: true, includeIssuerAndSerial: false));
+        if (hosts is not null) request.CertificateExtensions.Add(hosts);
+        var end = until < certificate.NotAfter ? until : certificate.NotAfter;
+        using var signed = request.Create(certificate, from, end, RandomNumberGenerator.GetBytes(SerialBytes));
+        return signed.CopyWithPrivateKey(key);
+    }
+}

@@ -1,0 +1,50 @@
+using System.Collections.Concurrent;
+using System.Net;
+using ActorQuorum.Platform.Certificates;
+using Akka.Actor;
+
+namespace ActorQuorum.Remoting.Sockets;
+
+/// <summary>
+/// The Akka extension through which <see cref="RemotePeers"/> inspects the open connections of the <see cref="SocketTransport"/>: their
+/// send queues, progress, resolved addresses and TLS state. It is needed because Akka.Remote gives no access to its transports.
+/// </summary>
+internal sealed class PeerSocketRegistry : IExtension
+{
+    private readonly ConcurrentDictionary<(string? Host, int? Port), MembershipAnnouncement> _notices = new();
+    private volatile IEnumerable<SocketAssociation> _open = [];
+
+    /// <summary>The certificates of these sockets. Null without TLS.</summary>
+    public PortTls? Tls { get; set; }
+
+    public bool IsSlowFrameArriving => _open.Any(association => association.Progress.IsSlowFrameArriving);
+
+    public static PeerSocketRegistry Get(ActorSystem system) => system.WithExtension<PeerSocketRegistry, Provider>();
+
+    /// <summary>Registers the transport's connections.</summary>
+    /// <param name="open">A live view of the open connections, which any thread can enumerate.</param>
+    public void Observe(IEnumerable<SocketAssociation> open) => _open = open;
+
+    public PeerQueue Measure(Address peer) => Find(peer)
+        .Select(association => association.Queue)
+        .Aggregate(default(PeerQueue), (sum, queue) => new(sum.Messages + queue.Messages, sum.Bytes + queue.Bytes));
+
+    public TimeSpan? GetReceiptAge(Address peer) => Find(peer).Min(association => association.Progress.ReceiptAge);
+
+    /// <summary>Returns the address that a connected member's name resolved to, or null.</summary>
+    public IPAddress? FindResolved(Address peer) =>
+        Find(peer).Select(association => association.Resolved).OfType<IPAddress>().FirstOrDefault();
+
+    /// <inheritdoc cref="PeerConnection.Notice"/>
+    public MembershipAnnouncement? FindNotice(Address peer) => _notices.GetValueOrDefault((peer.Host, peer.Port));
+
+    public void RecordNotice(Address peer, MembershipAnnouncement notice) => _notices[(peer.Host, peer.Port)] = notice;
+
+    private IEnumerable<SocketAssociation> Find(Address peer) =>
+        _open.Where(association => association.RemoteAddress.Host == peer.Host && association.RemoteAddress.Port == peer.Port);
+
+    private sealed class Provider : ExtensionIdProvider<PeerSocketRegistry>
+    {
+        public override PeerSocketRegistry CreateExtension(ExtendedActorSystem system) => new();
+    }
+}

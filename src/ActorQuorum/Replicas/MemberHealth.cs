@@ -1,0 +1,59 @@
+using ActorQuorum.Platform.Files;
+
+namespace ActorQuorum.Replicas;
+
+/// <summary>
+/// Judges the health of members from this node's connections and the problems that the members have reported. Background tasks use it to
+/// choose a successor for the leader, and to decide whether the cluster can do without an unhealthy member. Any thread can use it.
+/// </summary>
+internal static class MemberHealth
+{
+    /// <summary>
+    /// Whether a member is this node, or is connected and has sent a message. A connection alone proves nothing, because the other side may
+    /// reject every message.
+    /// </summary>
+    public static bool Reaches(this Replica node, MemberId member) =>
+        member == node.Self || (node.Peers.GetConnectionStatus(member).IsConnected && node.GetSupportedLevel(member) is not null);
+
+    public static bool IsHealthy(this Replica node, MemberId member) =>
+        node.Reaches(member) && node.GetSupportedLevel(member) >= node.View.State.View.Level
+        && !node.View.Problems.KindsOf(member).Any(kind => kind.MakesUnhealthy() || kind.GetSeverity() == Severity.NotReady);
+
+    public static bool IsPeerWithFreeSpace(this Replica node, MemberId member) =>
+        member != node.Self && node.IsHealthy(member) && !node.View.Problems.KindsOf(member).Contains(ProblemKind.DiskNearlyFull);
+
+    public static IEnumerable<MemberId> GetVoters(this Replica node) =>
+        node.View.Members.Where(member => !member.IsLearner).Select(member => member.Id);
+
+    public static int GetQuorumSize(this Replica node) => (node.GetVoters().Count() / 2) + 1;
+
+    public static bool HasHealthyQuorumWithout(this Replica node, MemberId member) =>
+        node.GetVoters().Count(voter => voter != member && node.IsHealthy(voter)) >= node.GetQuorumSize();
+
+    /// <summary>Whether a majority is reachable, and another voter is ready and up to date, even if its disk is full or slow.</summary>
+    public static bool CanOthersServe(this Replica node) =>
+        node.GetVoters().Count(node.Reaches) >= node.GetQuorumSize()
+        && node.GetVoters().Any(voter => voter != node.Self && node.Reaches(voter)
+            && !node.View.Problems.KindsOf(voter).Any(kind => kind.MakesStale() || kind.GetSeverity() == Severity.NotReady));
+
+    /// <summary>
+    /// Returns the error text for callers if this member has no disk space for new entries and the cluster continues without it. Otherwise
+    /// null.
+    /// </summary>
+    public static string? ExplainWhyStuck(this Replica node) =>
+        node.IsFullAndDispensable(node.Self) && node.View.Problems.Find(ProblemKind.CannotCatchUp) is { } problem
+            ? $"{problem.Description} Use another member, or free some space on {node.Name}"
+            : null;
+
+    /// <summary>Whether a member's disk is full and the cluster can continue without it, in which case it counts as down.</summary>
+    public static bool IsFullAndDispensable(this Replica node, MemberId member)
+    {
+        if (member == node.Self && node.View.DiskSpace == DiskSpace.Enough) return false;
+
+        // A disk that is full of the member's own garbage is soon freed if writes pause, so that counts only once the member is drained.
+        var kinds = node.View.Problems.KindsOf(member);
+        var isFull = (member == node.Self && node.Disk is { IsShared: true })
+            || (kinds.Contains(ProblemKind.DiskFull) && kinds.Contains(ProblemKind.Withdrawn));
+        return isFull && (!node.GetVoters().Contains(member) || node.HasHealthyQuorumWithout(member));
+    }
+}

@@ -1,0 +1,59 @@
+using ActorQuorum.Commands;
+using ActorQuorum.Core.Raft.Log;
+using ActorQuorum.Platform;
+using ActorQuorum.Remoting.Messages;
+using ActorQuorum.Replicas;
+using ActorQuorum.StateMachine.Operations;
+
+namespace ActorQuorum.Requests;
+
+/// <summary>
+/// The node's own write session (dissertation §6.3). It gives each command from a local caller a sequence number, by which the state
+/// machine detects duplicates, so that the node can safely retry the command after a leader change. Each command also carries the *floor*,
+/// the lowest number that is still pending, so that older results can be discarded.
+/// </summary>
+internal sealed class NodeWriteSession(Replica node, PendingRequests pending)
+{
+    private static readonly TimeSpan s_maxReplayWait = TimeSpan.FromSeconds(1);
+
+    /// <summary>The index of the entry in the recovered log that raises the feature level to one with write sessions, or zero.</summary>
+    private readonly long _levelIndex = node.Storage.Durable.Entries.FirstOrDefault(entry =>
+        entry.Kind == EntryKind.FeatureLevel && FeatureLevel.Decode(entry.Payload.Span) >= FeatureLevel.WriteSessions)?.Index ?? 0;
+
+    /// <summary>The request ID for each sequence number from the floor upwards.</summary>
+    private readonly Dictionary<long, long> _requestIds = [];
+    private long _floor;
+    private long _nextNumber;
+
+    /// <summary>Returns the pending request with a sequence number, or null.</summary>
+    public Request? Find(long number) => _requestIds.TryGetValue(number, out var id) ? pending.Find(id) : null;
+
+    /// <summary>
+    /// Assigns a sequence number to a command, unless its client has done so or the cluster's feature level has no sessions. Returns false
+    /// if the command should wait, because this node has restarted and is about to replay the entry that enables sessions.
+    /// </summary>
+    public bool TryAssignSequenceNumber(Request request, TimeSpan now)
+    {
+        if (request is not { Kind: RequestKind.Command, IsForwarded: false, SequencedPayload.IsEmpty: true }) return true;
+        var state = node.View.State;
+
+        // Discarding lost values is idempotent, so that command can be retried without a number.
+        if (WriteEnvelope.Open(request.Payload, out _).Number is not null || DiscardValuesCommand.Is(request.Payload.Span))
+        {
+            request.SequencedPayload = request.Payload;
+        }
+        else if (state.View.Level >= FeatureLevel.WriteSessions)
+        {
+            while (_floor < _nextNumber && Find(_floor) is null) _requestIds.Remove(_floor++);
+            var number = new WriteNumber((long)node.Seed, _nextNumber, _floor, state.AppliedIndex) { IsFromNode = true };
+            request.SequencedPayload = request.OwnsHeadroom
+                ? WriteEnvelope.PrependNumber(request.Payload, number)
+                : WriteEnvelope.AddNumber(request.Payload.Span, number);
+            request.OwnsHeadroom = false;
+            _requestIds.Add(_nextNumber++, request.Id);
+        }
+
+        return !request.SequencedPayload.IsEmpty || state.AppliedIndex >= _levelIndex
+            || now >= request.Deadline - request.Timeout + s_maxReplayWait;
+    }
+}

@@ -1,0 +1,141 @@
+using System.Runtime.CompilerServices;
+using ActorQuorum.Platform;
+using ActorQuorum.StateMachine.History;
+using ActorQuorum.StateMachine.Index;
+using ActorQuorum.StateMachine.Operations;
+
+namespace ActorQuorum.StateMachine.Answers;
+
+/// <summary>
+/// Builds the responses to range requests. A plain read of the newest revision is encoded directly from the index. For historical,
+/// sorted or filtered reads, the keys are collected first.
+/// </summary>
+internal static class RangeResponseBuilder
+{
+    /// <summary>Extra buffer capacity for a sort with a limit, so that a small limit does not cause a sort after every few keys.</summary>
+    private const int SpareKeys = 256;
+
+    private const int MaxCachedKeys = 256;
+    private const int MaxCachedKeyBytes = 1 << 10;
+
+    /// <summary>Returns the response, or null if it would be too large.</summary>
+    /// <remarks>
+    /// A read-only query stops if the memory budget cannot hold the collected keys. A replicated command continues regardless, because
+    /// every member must compute the same size, and only one command runs at a time.
+    /// </remarks>
+    public static EncodedResponse? Encode(
+        IKeyReader root, in RangeFields fields, long revision, long sizeLimitBytes, MemoryBudget? memory, bool isQuery = true)
+    {
+        // Kubernetes reads each later page of a list at the revision of the first.
+        var isHistoricalPage = revision != IKeyReader.Newest && isQuery && fields.IsInKeyOrder && !fields.Interval.IsSingle;
+        var historicalCount = isHistoricalPage ? root.TryCount(fields.Interval, revision) : null;
+        if ((revision != IKeyReader.Newest && historicalCount is null) || !fields.IsInKeyOrder)
+        {
+            return CollectAndEncode(root, fields, revision, sizeLimitBytes, memory, isQuery);
+        }
+
+        if (fields.Interval.IsSingle && !fields.CountOnly)
+        {
+            var isFound = root.TryFind(fields.Interval.Start.Span, out var found);
+            return isFound ? KeyValueResponseEncoder.Range(found, fields.KeysOnly, memory) : default(EncodedResponse);
+        }
+
+        // Fast path: if the range has only a few keys, one scan both lists and counts them.
+        if (revision == IKeyReader.Newest && !fields.CountOnly && fields.Limit is <= 0 or >= FewKeys.Length)
+        {
+            var few = default(FewKeys);
+            if (root.TryListFirst(fields.Interval, few) is { } found && found < FewKeys.Length)
+                return KeyValueResponseEncoder.Range(few[..found], fields.KeysOnly, hasMore: false, found, sizeLimitBytes, memory);
+        }
+
+        var count = historicalCount ?? root.Count(fields.Interval);
+        var selected = fields.CountOnly ? 0 : fields.Limit > 0 ? (int)Math.Min(fields.Limit, count) : count;
+        return KeyValueResponseEncoder.Range(root, fields, revision, selected, count, sizeLimitBytes, memory);
+    }
+
+    private static EncodedResponse? CollectAndEncode(
+        IKeyReader root, in RangeFields fields, long revision, long sizeLimitBytes, MemoryBudget? memory, bool isQuery)
+    {
+        var (count, matches, sizeBytes, loadedBytes) = (0, 0, 0L, 0L);
+
+        // Cache the keys of a short range, because scanning the SSTables twice would cost more.
+        var isShort = revision == IKeyReader.Newest && root.Count(fields.Interval) <= MaxCachedKeys;
+        List<KeyVersion>? cached = isShort ? [] : null;
+        foreach (var slot in root.Scan(fields.Interval, revision))
+        {
+            count++;
+            if (slot.Key.Length > MaxCachedKeyBytes) cached = null;
+            cached?.Add(slot.Newest);
+            if (fields.CountOnly || IsOutOfBounds(slot.Newest, fields)) continue;
+            matches++;
+            loadedBytes += root.MeasureLoaded(slot.Newest);
+            sizeBytes += KeyValueResponseEncoder.GetSize(slot, fields.KeysOnly);
+        }
+
+        // The size of an untruncated response does not depend on its order, so skip the sort if the response will not be built.
+        var hasMore = fields.Limit > 0 && matches > fields.Limit;
+        if (!hasMore)
+        {
+            sizeBytes += WireWriter.NumberFieldSize((ulong)count);
+            if (sizeBytes > sizeLimitBytes) return null;
+            if (memory is null || !memory.TryReserveResponse(sizeBytes)) return new EncodedResponse(sizeBytes, default);
+            memory.ReturnResponse(sizeBytes);
+        }
+
+        // As in etcd, the limit is applied before sorting if the request has neither a sort order nor revision bounds.
+        var isSorted = fields.SortTarget != SortTarget.Key || fields.SortOrder == SortOrder.Descending;
+        var isLimitedFirst = !isSorted || (fields.SortOrder == SortOrder.None && !fields.HasRevisionBounds);
+        var capacity = hasMore ? (int)Math.Min(matches, isLimitedFirst ? fields.Limit + 1 : (2 * fields.Limit) + SpareKeys) : matches;
+        var workBytes = capacity * (VersionSort.GetBytesPerKey(fields.SortTarget) + (loadedBytes / Math.Max(1, matches)));
+        var budget = isQuery || (loadedBytes > 0 && !hasMore && sizeBytes > MemoryBudget.SmallBytes) ? memory : null;
+        if (budget?.TryReserveResponse(workBytes) == false) return new EncodedResponse(isQuery ? workBytes : sizeBytes, default);
+        try
+        {
+            using var scan = cached is null ? root.Scan(fields.Interval, revision) : new(cached);
+            var found = Collect(scan, fields, new KeyVersion[capacity], isLimitedFirst);
+            if (isSorted) VersionSort.Sort(found, fields.SortTarget, fields.SortOrder == SortOrder.Descending);
+            if (hasMore && found.Length > fields.Limit) found = found[..(int)fields.Limit];
+            return KeyValueResponseEncoder.Range(found, fields.KeysOnly, hasMore, count, sizeLimitBytes, memory);
+        }
+        finally
+        {
+            budget?.ReturnResponse(workBytes);
+        }
+    }
+
+    /// <summary>
+    /// Collects the keys that can be in the response. Whenever the buffer is full, it is sorted and truncated to the limit.
+    /// </summary>
+    private static Span<KeyVersion> Collect(LiveKeys scan, in RangeFields fields, KeyVersion[] found, bool isLimitedFirst)
+    {
+        var filled = 0;
+        while (found.Length > 0 && scan.MoveNext())
+        {
+            if (IsOutOfBounds(scan.Current.Newest, fields)) continue;
+            if (filled == found.Length)
+            {
+                if (isLimitedFirst || fields.Limit <= 0 || fields.Limit >= filled) break;
+                VersionSort.Sort(found, fields.SortTarget, fields.SortOrder == SortOrder.Descending);
+                filled = (int)fields.Limit;
+            }
+
+            found[filled++] = scan.Current.Newest;
+        }
+
+        return found.AsSpan(0, filled);
+    }
+
+    private static bool IsOutOfBounds(KeyVersion version, in RangeFields fields) =>
+        (fields.MaxModRevision != 0 && version.ModRevision > fields.MaxModRevision)
+        || (fields.MinModRevision != 0 && version.ModRevision < fields.MinModRevision)
+        || (fields.MaxCreateRevision != 0 && version.CreateRevision > fields.MaxCreateRevision)
+        || (fields.MinCreateRevision != 0 && version.CreateRevision < fields.MinCreateRevision);
+
+    [InlineArray(Length)]
+    private struct FewKeys
+    {
+        public const int Length = 24;
+
+        private KeyVersion _first;
+    }
+}

@@ -1,0 +1,313 @@
+using System.Buffers.Binary;
+using ActorQuorum.Commands;
+using ActorQuorum.Core;
+using ActorQuorum.StateMachine.History;
+using ActorQuorum.StateMachine.Index;
+using ActorQuorum.StateMachine.Transactions;
+
+namespace ActorQuorum.StateMachine.Appends;
+
+/// <summary>
+/// Applies an <see cref="AppendBatch"/> of Akka.Persistence events to the key index, in one revision. The response has one
+/// <see cref="AppendResult"/> for each record.
+/// </summary>
+/// <remarks>
+/// <list type="number">
+/// <item>Compare each record with the head (the highest stored sequence number) of its persistence ID. A conflict rejects only that ID's
+/// records.</item>
+/// <item>Assign offsets. They normally follow the leader's clock and contain an era marker that identifies the issuing cluster (see
+/// <see cref="IssuedOffsets"/>). If an older release has recently written with plain transactions, they are unmarked and derived from the
+/// revision (see <see cref="Epoch"/>).</item>
+/// <item>Write the all-events index, the events, the heads, the new persistence IDs and the tag indexes.</item>
+/// </list>
+/// Unless index entries are packed into a <see cref="SharedIndexEntry"/>, the keys equal those that an older release's transaction writes,
+/// so all releases can use one journal.
+/// </remarks>
+/// <param name="index">The index.</param>
+/// <param name="batch">The records.</param>
+/// <param name="revision">The new revision.</param>
+/// <param name="share">This cluster's slice assignment, or null for a journal on one cluster.</param>
+/// <param name="hasIdRecords">Whether the feature level allows a head key to hold a whole <see cref="IdRecord"/>.</param>
+internal sealed class AppendApplier(IKeyIndex index, AppendBatch batch, long revision, JournalShare? share, bool hasIdRecords)
+{
+    /// <summary>
+    /// Each record consumes at least this many offsets, which limits the number of entries that a reader must sort for one epoch.
+    /// </summary>
+    private const int MinOffsetsPerRecord = 16;
+
+    /// <summary>
+    /// For this long after a transaction has written events, appends use unmarked offsets too, because each switch between the two schemes
+    /// uses up an epoch.
+    /// </summary>
+    private const long MixedMicroseconds = 60_000_000;
+
+    private readonly PersistenceKeys _keys = batch.Keys;
+    private readonly PackedWriter _value = new();
+    private readonly byte[] _key = new byte[PersistenceKeys.MaxKeyBytes];
+    private readonly byte[] _results = new byte[batch.Records.Length];
+
+    /// <summary>The accepted records, in key order.</summary>
+    private readonly List<AppendRecord> _accepted = new(batch.Records.Length);
+
+    private readonly List<AppendRecord> _lastOfEachId = new(batch.Records.Length);
+    private readonly List<AppendRecord> _withNewIds = [];
+
+    /// <summary>
+    /// The encoded <see cref="IdRecord"/> fields that an append must preserve, by position in <see cref="_lastOfEachId"/>.
+    /// </summary>
+    private Dictionary<int, ReadOnlyMemory<byte>>? _keptFields;
+
+    /// <summary>For each record, the distance of its last event from the first offset.</summary>
+    private readonly int[] _positions = new int[batch.Records.Length];
+
+    /// <inheritdoc cref="DeleteBatch.Apply"/>
+    public WriteOutcome Apply()
+    {
+        var isRestored = share is not null && share.RaftId != batch.ClusterId;
+        if (batch.ShareId != share?.Id || isRestored) return new(JournalRoutingGuard.Misrouted);
+        CompareHeads();
+        if (_accepted.Count > 0) Store();
+        return new(null, new(_results.Length, _results), HasChanged: _accepted.Count > 0);
+    }
+
+    private static int CompareIds(AppendRecord left, AppendRecord right) => left.Id.Span.SequenceCompareTo(right.Id.Span);
+
+    private static int CompareIdsAndPositions(AppendRecord left, AppendRecord right)
+    {
+        var order = CompareIds(left, right);
+        return order != 0 ? order : left.Number - right.Number;
+    }
+
+    private void CompareHeads()
+    {
+        AppendRecord[] sorted = [.. batch.Records];
+        Array.Sort(sorted, CompareIdsAndPositions);
+        StoredHead? head = null;
+        var result = AppendResult.Stored;
+        for (var i = 0; i < sorted.Length; i++)
+        {
+            var record = sorted[i];
+            var isFirst = i == 0 || CompareIds(sorted[i - 1], record) != 0;
+            if (isFirst) head = ReadHead(record.Id);
+
+            // Once a record is rejected, so are the later records of the same persistence ID, because they build on it.
+            if (isFirst || result == AppendResult.Stored) result = CheckRecord(record, head);
+            _results[record.Number] = (byte)result;
+            if (result != AppendResult.Stored) continue;
+            Invariant.Check(record.LastSequenceNr > record.KnownHighest, "a record that was read must advance its head");
+            if (head is null || (hasIdRecords && head.Value.SequenceNr == 0)) _withNewIds.Add(record);
+            if (head is { Rest.IsEmpty: false } stored) (_keptFields ??= [])[_lastOfEachId.Count] = stored.Rest;
+            head = new(record.LastSequenceNr, record.Writer, Rest: default);
+            _accepted.Add(record);
+            if (isFirst) _lastOfEachId.Add(record);
+            else _lastOfEachId[^1] = record;
+        }
+    }
+
+    private AppendResult CheckRecord(AppendRecord record, StoredHead? stored)
+    {
+        if (share is not null)
+        {
+            var slice = Slices.Of(record.Id);
+            if (!share.Owns(slice)) return AppendResult.OtherCluster;
+            var isKnownToBeNew = batch.HasWriterFingerprints && share.IsSettled(slice);
+            if (stored is null && share.Inherits(slice) && !isKnownToBeNew)
+                return record.IsContinuation ? AppendResult.Stored : AppendResult.EarlierHead;
+        }
+
+        var (head, writer, _) = stored ?? default;
+        var leavesHole = batch.IsStrict && head < record.KnownHighest;
+        var hasOtherWriter = writer != 0 && record.KnownWriter is { } known && known != writer;
+        var isBehind = stored is not null && head > record.KnownHighest;
+        return isBehind || leavesHole || hasOtherWriter ? AppendResult.Conflict : AppendResult.Stored;
+    }
+
+    /// <summary>
+    /// Returns null for a new persistence ID. A head that is corrupt or being erased is returned as <see cref="StoredHead.Unwritable"/>,
+    /// which rejects only that ID.
+    /// </summary>
+    private StoredHead? ReadHead(KeyName id)
+    {
+        if (Find(_keys.Write(_key, 'h', id.Span)) is not { } head) return null;
+        var isRecord = hasIdRecords && head.ValueLength is >= IdRecord.WriterEnd and <= IdRecord.MaxBytes;
+        if (!isRecord && head.ValueLength != IdRecord.HeadEnd) return StoredHead.Unwritable;
+        var value = head.Value;
+        if (value.Span[0] != PackedWriter.Format) return StoredHead.Unwritable;
+        var sequenceNr = BinaryPrimitives.ReadInt64BigEndian(value.Span[1..]);
+        return isRecord
+            ? new(sequenceNr, BinaryPrimitives.ReadInt32BigEndian(value.Span[IdRecord.HeadEnd..]), value[IdRecord.WriterEnd..].ToArray())
+            : new(sequenceNr, Writer: 0, Rest: default);
+    }
+
+    /// <summary>
+    /// Writes the accepted records. All reads that can encounter corruption precede the first put, because a rejected command must change
+    /// nothing.
+    /// </summary>
+    private void Store()
+    {
+        var lastPosition = AssignPositions(out var count);
+        var eras = Find(_keys.Eras.Span)?.Value ?? default;
+        var lastWrite = Find(_keys.LastWrite.Span);
+        var epoch = ReadEpoch();
+        var issued = IssuedOffsets.Decode(_keys, eras.Span, (lastWrite?.Value ?? default).Span, lastWrite?.ModRevision ?? 0, epoch);
+        if (issued.Last < 0 || Math.Max(epoch.Number, Epoch.GetNumber(issued.Last)) > int.MaxValue - 3)
+            throw new InvalidDataException("The journal's offsets are used up or damaged: copy it to another key prefix.");
+
+        // A new era begins if another Raft cluster issued the last offsets, or if no era has a marker yet.
+        var isNewEra = issued.ClusterId != batch.ClusterId || issued.Eras is not [.., { Marker: > Epoch.Revisions }];
+        var mixedAt = issued.MixedAt ?? batch.Time;
+
+        // "Mixed" means that an older release has recently written events with plain transactions.
+        var isMixed = !isNewEra && mixedAt > 0 && Math.Abs(batch.Time - mixedAt) < MixedMicroseconds;
+        var first = isMixed ? ChooseUnmarkedOffset(epoch) : ChooseMarkedOffset(issued, isNewEra, count);
+        var packsEntries = batch.Sharing == Sharing.On || (batch.Sharing == Sharing.Auto && !issued.Eras.Any(era => era.HasUnmarked));
+        PutEntries(tag: default, _accepted, first, packsEntries);
+        PutRecords(Epoch.GetNumber(first));
+
+        // Marked offsets are the highest of their epoch, so a transaction must use the next one.
+        var nextEpoch = Epoch.GetNumber(first) + (isMixed ? 0 : 1);
+        if (nextEpoch > epoch.Number) index.PutVersion(_keys.Epoch.Span, PackedWriter.Empty.Memory, revision, nextEpoch);
+        PutTagEntries(first, packsEntries);
+        var newEras = (isNewEra ? issued.BeginEra(batch.ClusterId, first) : issued).EncodeEras();
+        if (!eras.Span.SequenceEqual(newEras)) index.Put(_keys.Eras.Span, newEras, revision);
+        Put(_keys.LastWrite.Span, _value.Reset().Number(first + lastPosition).Number(isMixed ? mixedAt : 0));
+    }
+
+    /// <summary>Returns the position of the last event. <paramref name="count"/> is the number of offsets that the batch takes.</summary>
+    private int AssignPositions(out int count)
+    {
+        count = 0;
+        var lastPosition = 0;
+        foreach (var record in batch.Records)
+        {
+            if (_results[record.Number] != 0) continue;
+            lastPosition = count + record.EventCount - 1;
+            _positions[record.Number] = lastPosition;
+            count += Math.Max(record.EventCount, MinOffsetsPerRecord);
+        }
+
+        Invariant.Check(count > 0 && count <= Epoch.PositionMask, $"the {count} offsets of a batch must fit into one epoch");
+        return lastPosition;
+    }
+
+    private Epoch ReadEpoch() =>
+        Find(_keys.Epoch.Span) is { } key ? new((int)Math.Min(key.Version, int.MaxValue), key.ModRevision) : Epoch.First;
+
+    /// <summary>Returns the first offset that a transaction would get.</summary>
+    private long ChooseUnmarkedOffset(Epoch epoch) =>
+        revision < epoch.End ? Epoch.ToOffset(epoch.Number, revision - epoch.Start, 0) : Epoch.GetOffsetBefore(epoch.Number + 1);
+
+    /// <summary>
+    /// Returns a first offset that contains the era marker. Its epoch and position follow the leader's clock but never decrease, and the
+    /// whole batch stays within one epoch.
+    /// </summary>
+    private long ChooseMarkedOffset(IssuedOffsets issued, bool isNewEra, int count)
+    {
+        var last = ((long)Epoch.GetNumber(issued.Last) << Epoch.PositionBits) | (issued.Last & Epoch.PositionMask);
+        var time = Math.Max(batch.Time, isNewEra ? GetNextEpochStart(last) : last + MinOffsetsPerRecord);
+        if ((time & Epoch.PositionMask) + count > Epoch.PositionMask) time = GetNextEpochStart(time);
+        var position = time & Epoch.PositionMask;
+        Invariant.Check(position + count <= Epoch.PositionMask, $"the {count} offsets from position {position} must stay in their epoch");
+        var marker = isNewEra ? issued.ChooseMarker(new SplitMix64((ulong)(batch.ClusterId ^ batch.Time)).Next()) : issued.Eras[^1].Marker;
+        Invariant.Check(marker > Epoch.Revisions, $"the mark {marker} must differ from those of transactions");
+        return Epoch.ToOffset((int)(time >> Epoch.PositionBits), marker, position);
+
+        static long GetNextEpochStart(long time) => (time | Epoch.PositionMask) + 1;
+    }
+
+    private void PutTagEntries(long first, bool packsEntries)
+    {
+        var tagged = _accepted.Where(record => record.Tags.Length > 0).SelectMany(record => record.Tags, (record, tag) => (record, tag));
+        foreach (var group in tagged.GroupBy(pair => new Bytes(pair.tag.Memory), pair => pair.record))
+            PutEntries(new(group.Key.Memory), [.. group], first, packsEntries);
+    }
+
+    private void PutEntries(KeyName tag, List<AppendRecord> records, long first, bool packsEntries)
+    {
+        var prefix = _keys.Index(tag);
+        var epoch = Epoch.GetNumber(first);
+        var entries = new IndexEntry[records.Count];
+        foreach (var (i, record) in records.Index())
+            entries[i] = new(record.Id, record.LastSequenceNr, first + _positions[record.Number], revision);
+
+        var size = packsEntries ? SharedIndexEntry.MaxEntries : 1;
+        List<(byte[] Key, byte[] Value)> groups = new((entries.Length + size - 1) / size);
+        for (var at = 0; at < entries.Length; at += size) groups.Add(Encode(entries.AsSpan(at, Math.Min(size, entries.Length - at))));
+        foreach (var (key, value) in groups) index.PutInSeries(key, prefix.Length, value, revision);
+
+        (byte[] Key, byte[] Value) Encode(Span<IndexEntry> group)
+        {
+            var last = group[^1];
+            if (packsEntries && records.Count > 1)
+                return (SharedIndexEntry.GetKey(prefix, epoch, revision, last.Id, last.LastSequenceNr),
+                    SharedIndexEntry.Encode(group, _value));
+
+            // Store the revision as the epoch's start, so that a reader derives the lower 32 bits of the offset from the position alone.
+            Invariant.Check(group.Length == 1, "a key that is not shared has one entry");
+            var key = _keys.WriteIndexKey(_key, tag, epoch, last.Id, last.LastSequenceNr);
+            var value = _value.Reset().Number(revision).Number((uint)last.LastOffset).Written;
+            return (key.ToArray(), value.ToArray());
+        }
+    }
+
+    /// <summary>The puts are in key order, so the history need not sort them.</summary>
+    private void PutRecords(int epoch)
+    {
+        // Allocate the arrays consecutively, so that the garbage collector moves them as one block.
+        var keys = _accepted.ConvertAll(record => _keys.Write(_key, 'e', record.Id.Span, record.LastSequenceNr).ToArray());
+        var start = _value.Reset().Number(epoch).Written;
+        var startBytes = start.Length;
+        var values = index.AllocateValues(_accepted.ConvertAll(record => startBytes + record.AfterEpoch.Length));
+        for (var i = 0; i < keys.Count; i++)
+        {
+            start.CopyTo(values[i].Span);
+            _accepted[i].AfterEpoch.CopyTo(values[i][startBytes..]);
+            index.PutInSeries(keys[i], keys[i].Length - sizeof(long), values[i], revision);
+        }
+
+        PutHeads();
+        PutNewIds();
+    }
+
+    private void PutHeads()
+    {
+        List<int> lengths = new(_lastOfEachId.Count);
+        for (var i = 0; i < _lastOfEachId.Count; i++)
+            lengths.Add(_lastOfEachId[i].Writer == 0 && GetKept(i).IsEmpty ? IdRecord.HeadEnd : IdRecord.WriterEnd + GetKept(i).Length);
+        var heads = index.AllocateValues(lengths);
+        for (var i = 0; i < heads.Length; i++)
+        {
+            var record = _lastOfEachId[i];
+            var start = _value.Reset().FixedNumber(record.LastSequenceNr).Fingerprint(record.Writer).Written;
+            start[..Math.Min(start.Length, lengths[i])].CopyTo(heads[i].Span);
+            GetKept(i).CopyTo(heads[i][^GetKept(i).Length..]);
+            index.PutAllocated(_keys.Write(_key, 'h', record.Id.Span), heads[i], revision);
+        }
+
+        ReadOnlyMemory<byte> GetKept(int position) => _keptFields?.GetValueOrDefault(position) ?? default;
+    }
+
+    private void PutNewIds()
+    {
+        foreach (var record in _withNewIds)
+        {
+            Invariant.Check(_results[record.Number] == 0, "the first record of a new id cannot be refused");
+            var reader = new PackedReader(default, record.Value.Span);
+            reader.Number();
+            var text = record.Id.IsHashed ? reader.Bytes() : record.Id.Span[1..];
+            _value.Reset().Bytes(text);
+            if (record.IsContinuation && record.KnownHighest > 0) _value.Number(record.KnownHighest);
+            Put(_keys.Write(_key, 'n', record.Id.Span), _value);
+        }
+    }
+
+    private void Put(ReadOnlySpan<byte> key, PackedWriter value) => index.Put(key, value.Written.ToArray(), revision);
+
+    private KeyVersion? Find(ReadOnlySpan<byte> key) => index.TryFind(key, out var found) ? found.Newest : null;
+
+    /// <summary>The two fields of an <see cref="IdRecord"/> that an append replaces, and the bytes of the others.</summary>
+    private readonly record struct StoredHead(long SequenceNr, int Writer, ReadOnlyMemory<byte> Rest)
+    {
+        public static StoredHead Unwritable => new(long.MaxValue, Writer: 0, Rest: default);
+    }
+}

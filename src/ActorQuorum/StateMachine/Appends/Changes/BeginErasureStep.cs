@@ -1,0 +1,33 @@
+using ActorQuorum.Commands;
+using ActorQuorum.StateMachine.Appends.Changes;
+
+namespace ActorQuorum.StateMachine.Appends;
+
+/// <summary>
+/// A journal step that begins to erase a persistence ID, which means removing it without a trace. It marks the <see cref="IdRecord"/>, so
+/// that writes and recoveries are rejected until the erasure finally removes the record.
+/// </summary>
+/// <param name="Id">The persistence ID.</param>
+/// <param name="RequiresOwnership">
+/// Whether this cluster must own the persistence ID. If false, the step only marks a record that already exists, as is needed in a former
+/// owner.
+/// </param>
+internal sealed record BeginErasureStep(KeyName Id, bool RequiresOwnership) : IJournalStep
+{
+    public const int Kind = 3;
+
+    public static BeginErasureStep Read(ref PackedReader reader, ReadOnlyMemory<byte> request) =>
+        new(reader.Name(request), reader.Number() != 0);
+
+    public void WriteTo(PackedWriter request) => request.Number(Kind).Bytes(Id.Span).Number(RequiresOwnership ? 1 : 0);
+
+    /// <summary>Overwrites the record without decoding it, so that a corrupt record can be erased too.</summary>
+    public ChangeResult Apply(JournalChangeContext scope)
+    {
+        if (RequiresOwnership && !scope.Owns(Id)) return ChangeResult.OtherCluster;
+        var exists = scope.Find(scope.Keys.Head(Id)) is not null;
+        if (exists) ProjectionRetention.CountErasure(scope);
+        if (RequiresOwnership || exists) scope.Put(Id, IdRecord.None with { IsErasing = true });
+        return ChangeResult.Done;
+    }
+}

@@ -1,0 +1,50 @@
+using ActorQuorum.Commands;
+using ActorQuorum.StateMachine.History;
+using ActorQuorum.StateMachine.Index;
+using Google.Protobuf;
+
+namespace ActorQuorum.StateMachine.Appends;
+
+/// <summary>
+/// The context in which an <see cref="IJournalStep"/> is applied: it gives the step access to one journal's keys at the new revision, and
+/// tracks whether the step wrote anything.
+/// </summary>
+internal sealed class JournalChangeContext(IKeyIndex index, PersistenceKeys keys, long revision, JournalShare? share, long raftId)
+{
+    public IKeyIndex Index => index;
+
+    public PersistenceKeys Keys => keys;
+
+    public long Revision => revision;
+
+    /// <summary>The slices (groups of persistence IDs) assigned to this cluster, or null for a journal on one cluster.</summary>
+    public JournalShare? Share => share;
+
+    public long RaftId => raftId;
+
+    public bool IsRestored => share is not null && share.RaftId != raftId;
+
+    /// <summary>Whether the feature level permits projections.</summary>
+    public bool HasProjections { get; init; }
+
+    /// <inheritdoc cref="JournalChange.AvailableBytes"/>
+    public long AvailableBytes { get; init; }
+
+    public bool HasChanged { get; set; }
+
+    public bool Owns(KeyName id) => share?.Owns(Slices.Of(id)) ?? true;
+
+    /// <exception cref="InvalidDataException">The record is corrupt.</exception>
+    public IdRecord ReadRecord(KeyName id) =>
+        Find(keys.Head(id)) is { } head ? IdRecord.Decode(head.Key, head.Value.Span, head.CreateRevision) : IdRecord.None;
+
+    public KeyVersion? Find(ByteString key) => index.TryFind(key.Span, out var found) ? found.Newest : null;
+
+    public void Put(KeyName id, IdRecord record) => Put(keys.Head(id), record.Encode());
+
+    public void Put(ByteString key, byte[] value)
+    {
+        index.Put(key.Span, value, revision);
+        HasChanged = true;
+    }
+}

@@ -1,0 +1,108 @@
+using ActorQuorum.Commands;
+using ActorQuorum.StateMachine.Appends.Slots;
+using Google.Protobuf;
+
+namespace ActorQuorum.StateMachine.Appends.Changes;
+
+/// <summary>
+/// Retains deleted journal events for the projections that have not processed them yet, according to each <see cref="ProjectionSlot"/>.
+/// <see cref="DeleteEventsStep"/> calls it.
+/// </summary>
+/// <remarks>
+/// Each such projection gets its own copy of the event record, up to the slot's size limit. The copy is written in the same revision as the
+/// delete, so a projection that reads the index first and the copies second misses nothing. Recoveries and queries never see the copies.
+/// </remarks>
+internal static class ProjectionRetention
+{
+    /// <summary>
+    /// Returns the copies and counters to write after a delete or a trim, or null if no slot retains events. It changes nothing.
+    /// </summary>
+    public static OrderedDictionary<ByteString, byte[]>? Plan(JournalChangeContext scope, DeleteBatch? batch, RecordTrim? trim)
+    {
+        if (ReadSlots(scope) is not { } slots) return null;
+        OrderedDictionary<ByteString, byte[]> writes = [];
+        foreach (var (keys, slot, before) in slots)
+        {
+            var tag = slot.Tag is null ? default : KeyName.Of(slot.Tag);
+            if ((batch ?? ToDeleteBatch(scope, trim, tag)) is not { } deleted) continue;
+            var counters = before;
+            foreach (var entry in deleted.Entries.Where(entry => entry.Tag.Span.SequenceEqual(tag.Span)))
+            {
+                if (deleted.FindOffset(scope.Index, entry) is not { } offset || !slot.Needs(deleted.Id, offset)) continue;
+                var key = keys.GetKept(offset, deleted.Id, entry.LastSequenceNr);
+
+                // Keep an existing copy, because one that was made before a trim has more events.
+                if (writes.ContainsKey(key) || scope.Find(key) is not null) continue;
+                if (scope.Find(scope.Keys.Record(deleted.Id, entry.LastSequenceNr)) is not { } record) continue;
+                var keptBytes = counters.KeptBytes + SlotCounters.KeyBytes + record.ValueLength;
+                var fits = keptBytes <= slot.MaxKeptBytes;
+                if (fits) writes[key] = record.Value.ToArray();
+                counters = fits ? counters with { KeptBytes = keptBytes } : counters with { Losses = counters.Losses + 1 };
+            }
+
+            if (counters != before) writes[keys.Counters] = counters.Encode();
+        }
+
+        return writes;
+    }
+
+    /// <summary>Returns the size of the new copies, minus the size of the records that are deleted entirely.</summary>
+    public static long MeasureGrowth(JournalChangeContext scope, OrderedDictionary<ByteString, byte[]> writes, DeleteBatch? batch)
+    {
+        var kept = scope.Keys.Key(SlotKeys.KeptLetter);
+        var added = writes.Where(write => write.Key.Span.StartsWith(kept.Span))
+            .Sum(copy => (long)SlotCounters.KeyBytes + copy.Value.Length);
+        var freed = batch?.Entries.Where(entry => entry.Tag.Span.IsEmpty)
+            .Sum(entry => (long)SlotCounters.KeyBytes + scope.Find(scope.Keys.Record(batch.Id, entry.LastSequenceNr))?.ValueLength);
+        return added - (freed ?? 0);
+    }
+
+    public static void Store(JournalChangeContext scope, OrderedDictionary<ByteString, byte[]> writes)
+    {
+        foreach (var (key, value) in writes) scope.Put(key, value);
+    }
+
+    /// <summary>
+    /// Increments the erasure counter of each slot. An erased persistence ID leaves no trace, so only this counter tells a projection that
+    /// an import may deliver the same events again.
+    /// </summary>
+    public static void CountErasure(JournalChangeContext scope)
+    {
+        foreach (var (keys, _, counters) in ReadSlots(scope) ?? [])
+            scope.Put(keys.Counters, (counters with { Erasures = counters.Erasures + 1 }).Encode());
+    }
+
+    public static SlotCounters ReadCounters(JournalChangeContext scope, SlotKeys keys) =>
+        scope.Find(keys.Counters) is { } stored ? SlotCounters.Decode(stored.Key, stored.Value.Span) : default;
+
+    private static DeleteBatch? ToDeleteBatch(JournalChangeContext scope, RecordTrim? trim, KeyName tag)
+    {
+        if (trim is null || scope.Find(scope.Keys.Record(trim.Id, trim.LastSequenceNr)) is not { } record) return null;
+        var epoch = (int)new PackedReader(record.Key, record.Value.Span).Number();
+        return new(scope.Keys, trim.Id, [new(tag, epoch, record.CreateRevision, trim.LastSequenceNr)]);
+    }
+
+    private static List<(SlotKeys Keys, ProjectionSlot Slot, SlotCounters Account)>? ReadSlots(JournalChangeContext scope)
+    {
+        if (!scope.HasProjections) return null;
+        List<(SlotKeys, ProjectionSlot, SlotCounters)>? slots = null;
+        using var scan = scope.Index.Scan(SlotKeys.GetAll(scope.Keys));
+        for (var count = 0; count < 2 * ProjectionSlot.MaxPerJournal && scan.MoveNext(); count++)
+        {
+            var stored = scan.Current.Newest;
+            if (SlotKeys.FromKey(scope.Keys, stored.Key) is not { } keys || stored.ValueLength > ProjectionSlot.MaxValueBytes) continue;
+            try
+            {
+                var reader = new PackedReader(stored.Key, stored.Value.Span);
+                var slot = ProjectionSlot.Read(ref reader);
+                if (slot.MaxKeptBytes > 0) (slots ??= []).Add((keys, slot, ReadCounters(scope, keys)));
+            }
+            catch (InvalidDataException)
+            {
+                // A corrupt slot must not prevent deletes and erasures. Its projection reports the corruption.
+            }
+        }
+
+        return slots;
+    }
+}

@@ -1,0 +1,50 @@
+using ActorQuorum.Commands;
+using ActorQuorum.StateMachine.Appends.Slots;
+
+namespace ActorQuorum.StateMachine.Appends.Changes;
+
+/// <summary>
+/// A journal step that deletes the copies of deleted events which <see cref="ProjectionRetention"/> retained for a projection, once the
+/// projection has processed them or their persistence ID is erased.
+/// </summary>
+/// <param name="Name">The name of the projection.</param>
+/// <param name="ModifiedAt">
+/// The expected modification revision of the projection's slot, or zero to skip that check during an erasure.
+/// </param>
+/// <param name="Records">The event records whose copies are deleted. Their revisions are ignored.</param>
+internal sealed record ReleaseRetainedEventsStep(KeyName Name, long ModifiedAt, List<IndexEntry> Records) : IJournalStep
+{
+    public const int Kind = 7;
+    public const int MaxRecords = 128;
+
+    public static ReleaseRetainedEventsStep Read(ref PackedReader reader, ReadOnlyMemory<byte> request)
+    {
+        var release = new ReleaseRetainedEventsStep(reader.Name(request), reader.Number(), []);
+        while (!reader.IsAtEnd && release.Records.Count < MaxRecords)
+            release.Records.Add(new(reader.Name(request), reader.Number(), reader.Number(), Revision: 0));
+        return release;
+    }
+
+    public void WriteTo(PackedWriter request)
+    {
+        request.Number(Kind).Bytes(Name.Span).Number(ModifiedAt);
+        foreach (var record in Records) request.Bytes(record.Id.Span).Number(record.LastSequenceNr).Number(record.LastOffset);
+    }
+
+    public ChangeResult Apply(JournalChangeContext scope)
+    {
+        var keys = new SlotKeys(scope.Keys, Name);
+        if (ModifiedAt != 0 && scope.Find(keys.Slot)?.ModRevision != ModifiedAt) return ChangeResult.Outdated;
+        var counters = ProjectionRetention.ReadCounters(scope, keys);
+        var freedBytes = 0L;
+        foreach (var record in Records)
+        {
+            if (scope.Find(keys.GetKept(record.LastOffset, record.Id, record.LastSequenceNr)) is not { } kept) continue;
+            freedBytes += SlotCounters.KeyBytes + kept.ValueLength;
+            scope.Index.Delete(kept, scope.Revision);
+        }
+
+        if (freedBytes > 0) scope.Put(keys.Counters, (counters with { KeptBytes = Math.Max(0, counters.KeptBytes - freedBytes) }).Encode());
+        return ChangeResult.Done;
+    }
+}

@@ -1,0 +1,53 @@
+using ActorQuorum.Commands;
+using ActorQuorum.Etcd;
+using ActorQuorum.StateMachine.Index;
+using ActorQuorum.StateMachine.Transactions;
+
+namespace ActorQuorum.StateMachine.Appends;
+
+/// <summary>
+/// The request of <see cref="CommandKind.NoteDelete"/>, which stores a marker for a delete that spans two clusters of a journal. The
+/// response is the new revision.
+/// </summary>
+/// <remarks>
+/// An actor can save a snapshot in its current cluster and then delete its events in an earlier one. Both clusters get a marker, so that a
+/// recovery can detect that a restore has lost the snapshot. A plain put is not used, because a full store would reject it.
+/// </remarks>
+/// <param name="Keys">The key layout of the journal.</param>
+/// <param name="Id">The persistence ID.</param>
+/// <param name="Cluster">The number of the cluster that owned the persistence ID at the time of the delete.</param>
+/// <param name="Revision">The revision of the marker in that cluster, or zero if this is that cluster's own marker.</param>
+internal sealed record DeleteMarker(PersistenceKeys Keys, KeyName Id, long Cluster, long Revision)
+{
+    /// <summary>Returns null if the request is malformed.</summary>
+    public static DeleteMarker? Read(ReadOnlyMemory<byte> request)
+    {
+        try
+        {
+            var reader = new PackedReader(default, request.Span);
+            var prefix = reader.Text();
+            var id = reader.Name(request);
+            var cluster = reader.Number();
+            var revision = reader.Number();
+            return reader.IsAtEnd && PersistenceKeys.IsName(prefix) ? new(new(prefix), id, cluster, revision) : null;
+        }
+        catch (InvalidDataException)
+        {
+            return null;
+        }
+    }
+
+    public static (long Cluster, long Revision) Decode(KeyValue stored)
+    {
+        var reader = new PackedReader(stored);
+        return (reader.Number(), reader.Number());
+    }
+
+    public PackedWriter Encode() => new PackedWriter().Text(Keys.Prefix).Bytes(Id.Span).Number(Cluster).Number(Revision);
+
+    public WriteOutcome Apply(IKeyIndex index, long revision)
+    {
+        index.Put(Keys.DeleteMarkerKey(Id).Span, new PackedWriter().Number(Cluster).Number(Revision).Written.ToArray(), revision);
+        return RevisionResponse.Create(revision);
+    }
+}

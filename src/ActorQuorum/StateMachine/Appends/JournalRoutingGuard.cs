@@ -1,0 +1,110 @@
+using ActorQuorum.Commands;
+using ActorQuorum.Core;
+using ActorQuorum.StateMachine.History;
+using ActorQuorum.StateMachine.Index;
+using ActorQuorum.StateMachine.Operations;
+
+namespace ActorQuorum.StateMachine.Appends;
+
+/// <summary>Rejects misrouted reads and transactions when an Akka.Persistence journal spans several clusters.</summary>
+/// <remarks>
+/// Each cluster stores its share: the groups of persistence IDs that it owns. A plugin that does not know the current
+/// <see cref="JournalMap"/> could query the wrong cluster and mistake a moved persistence ID for a new one. The rules recognize the
+/// plugins' requests by their shape and by the letter for the kind of key (see <see cref="PersistenceKeys"/>), so that tools can still copy
+/// all keys.
+/// </remarks>
+internal static class JournalRoutingGuard
+{
+    /// <summary>A plugin that knows the map reads at this revision. Like zero, it selects the newest state.</summary>
+    public const long MappedRevision = -1;
+
+    /// <summary>
+    /// A read of journal keys with this revision or a lower one carries a <see cref="JournalShare.Token"/> in its revision field.
+    /// </summary>
+    private const long HighestToken = -(1L << 62);
+
+    private const int FailedPrecondition = 9;
+
+    public static Rejection Misrouted { get; } = new(
+        FailedPrecondition,
+        "actorquorum: this journal is spread over several clusters, and the request does not fit this cluster's share; "
+        + "upgrade the program or aq to version 0.10, and check `aq journal clusters`");
+
+    public static long ToToken(params ReadOnlySpan<long> fields)
+    {
+        var hash = 0UL;
+        foreach (var field in fields) hash = new SplitMix64(hash ^ (ulong)field).Next();
+        return HighestToken - (long)(hash >> 3);
+    }
+
+    /// <summary>
+    /// Checks the reads with which a recovery or a query begins: of a head (<c>h</c>), of snapshots (<c>s</c>), or of the issued offsets
+    /// (<c>v</c>, <c>w</c>).
+    /// </summary>
+    public static Rejection? CheckRead(IKeyReader index, in RangeFields range)
+    {
+        var start = range.Interval.Start.Span;
+        if (range.Revision <= HighestToken && FindKindLetter(start) >= 0) return HasToken(index, start, range.Revision) ? null : Misrouted;
+        var letterAt = range.Revision == 0 ? FindKindLetter(start) : -1;
+        if (letterAt < 0 || (char)start[letterAt] is not ('h' or 's' or 'v' or 'w')) return null;
+        var end = range.Interval.RangeEnd.Span;
+        var isFromPlugin = range.Interval.IsSingle || (end.Length == start.Length + 1 && end[^1] == 0);
+        return isFromPlugin && index.TryFind(GetShareKey(start, letterAt), out _) ? Misrouted : null;
+    }
+
+    /// <summary>
+    /// Checks the transactions that store events or snapshots. They are recognized by the key that they compare: the last write (<c>w</c>),
+    /// a snapshot (<c>s</c>) or an upload marker (<c>u</c>).
+    /// </summary>
+    public static Rejection? CheckTxn(IKeyReader index, ReadOnlyMemory<byte> request)
+    {
+        if (request.Span.IndexOf(CompactionWatermark.JournalRoot) < 0 || TxnFields.Parse(request, out var txn) is not null) return null;
+        if (txn.MaxPuts == 0) return null;
+        foreach (var compare in txn.Body.Compares)
+            if (!IsPermitted(index, compare.Interval.Start))
+                return Misrouted;
+        return null;
+    }
+
+    private static bool HasToken(IKeyReader index, ReadOnlySpan<byte> key, long token)
+    {
+        try
+        {
+            return JournalShare.Find(index, GetShareKey(key, FindKindLetter(key)))?.Token == token;
+        }
+        catch (InvalidDataException)
+        {
+            return false;
+        }
+    }
+
+    private static bool IsPermitted(IKeyReader index, ReadOnlyMemory<byte> compared)
+    {
+        var key = compared.Span;
+        var letterAt = FindKindLetter(key);
+        var letter = letterAt < 0 ? default : (char)key[letterAt];
+        if (letter is not ('w' or 's' or 'u')) return true;
+        try
+        {
+            if (JournalShare.Find(index, GetShareKey(key, letterAt)) is not { } share) return true;
+            var rest = compared[(letterAt + 1)..];
+            var id = new KeyName(letter == 's' ? rest[..Math.Max(0, rest.Length - sizeof(long))] : rest);
+            return letter != 'w' && id.IsValid && share.Owns(Slices.Of(id));
+        }
+        catch (InvalidDataException)
+        {
+            return false;
+        }
+    }
+
+    /// <summary>Returns the position of the letter for the kind of key, or -1 if the key belongs to no journal.</summary>
+    private static int FindKindLetter(ReadOnlySpan<byte> key)
+    {
+        if (!CompactionWatermark.IsJournal(key)) return -1;
+        var prefixLength = key[CompactionWatermark.JournalRoot.Length..].IndexOf((byte)'/');
+        var letterAt = CompactionWatermark.JournalRoot.Length + prefixLength + 1;
+        return prefixLength > 0 && letterAt < key.Length ? letterAt : -1;
+    }
+
+    private static byte[] GetShareKey(ReadOnlySpan<byte> key, int letterAt) => [.. key[..letterAt], (byte)PersistenceKeys.ShareLetter];
+}

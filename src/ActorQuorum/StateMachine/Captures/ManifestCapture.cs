@@ -1,0 +1,119 @@
+using ActorQuorum.Durability.Snapshots;
+using ActorQuorum.Durability.Values;
+using ActorQuorum.Platform;
+using ActorQuorum.StateMachine.Index;
+using ActorQuorum.StateMachine.Merges;
+using ActorQuorum.StateMachine.Runs;
+
+namespace ActorQuorum.StateMachine.Captures;
+
+/// <summary>
+/// Writes the keys of a node's local snapshot when the index is an LSM tree: it flushes the frozen memtables to SSTables, oldest first, and
+/// then writes the <see cref="SSTableManifest"/>. The active memtable must be empty.
+/// </summary>
+/// <remarks>
+/// Later states can refer only to the value files in that manifest, and to those that were still being written at the capture. All other
+/// value files are therefore garbage once the snapshot is in place.
+/// </remarks>
+internal sealed class ManifestCapture(StateHeader header, KeyIndexRoot index, long agreedIndex, ValueStore? store, IndexEditQueue changes)
+    : IStateCapture
+{
+    private readonly List<IDisposable?> _pins = [index.Older.Pin()];
+    private readonly long _holdCount = store?.Files.HoldCount ?? 0;
+    private readonly List<ValueFile> _sealedValueFiles = [.. store?.Files.All.Where(file => file.State == ValueFileState.Sealed) ?? []];
+    private LayerStack _runs = index.Older;
+    private MergeStep? _step;
+    private bool? _rewritesAll;
+
+    public bool AllowsReferences => true;
+
+    public long IndexBytes { get; private set; }
+
+    public bool WriteNext(ISnapshotSink sink, long budgetBytes)
+    {
+        _rewritesAll ??= MustRewriteAll();
+        if ((_step ??= BeginStep()) is { } step)
+        {
+            Advance(step, budgetBytes);
+            return true;
+        }
+
+        CreateList(_runs).WriteTo((ReferenceWriter)sink);
+        return false;
+    }
+
+    public void OnCommitted(SnapshotReferences references)
+    {
+        // A snapshot received from the leader may have started to use some of the files.
+        if (store?.Files.HoldCount != _holdCount) return;
+
+        // If a merge has completed in the meantime, the state keeps its old SSTables, which can refer to more value files than the
+        // rewritten ones.
+        if (_rewritesAll == true) return;
+
+        foreach (var file in _sealedValueFiles.Where(file => !references.Files.Contains(file.Number))) file.State = ValueFileState.Retired;
+    }
+
+    public void Dispose()
+    {
+        _step?.Dispose();
+        foreach (var pin in _pins) pin?.Dispose();
+    }
+
+    /// <summary>
+    /// Whether to rewrite the whole index, because the memtables and the manifest do not fit on the disk and the remaining keys are
+    /// smaller.
+    /// </summary>
+    private bool MustRewriteAll()
+    {
+        if (store is null || _runs.CorruptFile is not null) return false;
+        var neededBytes = index.UnwrittenBytes + MeasureListSoFar();
+        var lacksSpace = neededBytes > store.Files.GetFreeBytes() - store.Options.ReserveBytes;
+        return lacksSpace && KeySizes.ToWrittenBytes(index.Sizes.TotalBytes, index.Live) < neededBytes;
+    }
+
+    /// <summary>Begins the next flush. Returns null once every layer can be listed in the manifest.</summary>
+    private MergeStep? BeginStep()
+    {
+        // A rewrite may use as much of the disk reserve as the manifest that it replaces.
+        if (_rewritesAll == true && _runs == index.Older)
+        {
+            var keptBytes = store!.Options.ListReserveBytes - store.Options.IndexReserveBytes;
+            return new(store, _runs, new(0, _runs.All.Length), index.Watermark) { KeptFreeBytes = keptBytes };
+        }
+
+        var oldest = _runs.All.LastOrDefault(NeedsFlush);
+        if (oldest is null) return null;
+
+        // Leave space for the manifest, because the new files are useless without it.
+        var listBytes = Math.Max(0, MeasureListSoFar() + store!.Options.ListReserveBytes - store.Options.IndexReserveBytes);
+        return new(store, _runs, new(_runs.All.IndexOf(oldest), Count: 1), index.Watermark) { KeptFreeBytes = listBytes };
+    }
+
+    private void Advance(MergeStep step, long budgetBytes)
+    {
+        IndexBytes += step.Advance(Math.Min(budgetBytes, store!.Options.StepBytes));
+        if (step.Outputs is not { } outputs) return;
+        _pins.Add(new LayerStack(outputs).Pin());
+        _runs = _runs.Replace(step.Inputs, outputs);
+        changes.Add(step);
+        _step = null;
+    }
+
+    private bool NeedsFlush(ILayer layer) => layer is Memtable || (layer is RangeTombstone && header.Level < FeatureLevel.BoundedSteps);
+
+    private SSTableManifest CreateList(LayerStack runs)
+    {
+        var keysByLease = index.Leases.All.Where(lease => lease.KeyCount > 0).ToDictionary(lease => lease.Id, lease => lease.KeyCount);
+        return new(header with { HasManifest = true }, runs, index.Sizes, index.MeasuredAt, keysByLease) { AgreedIndex = agreedIndex };
+    }
+
+    private long MeasureListSoFar()
+    {
+        var runs = new LayerStack(_runs.All.RemoveAll(NeedsFlush));
+        if (runs.Files.IsEmpty) return 0;
+        var writer = new ReferenceWriter(new CountingSink());
+        CreateList(runs).WriteTo(writer);
+        return writer.WrittenBytes;
+    }
+}

@@ -1,0 +1,69 @@
+using ActorQuorum.Platform;
+using ActorQuorum.Platform.Turns;
+using ActorQuorum.StateMachine.Answers;
+using ActorQuorum.StateMachine.Index;
+
+namespace ActorQuorum.StateMachine.Leases;
+
+/// <summary>Encodes and decodes etcd's lease responses, without the header.</summary>
+internal static class LeaseResponses
+{
+    /// <summary>
+    /// Encodes a LeaseGrant, LeaseKeepAlive or LeaseTimeToLive response. For LeaseTimeToLive, <paramref name="ttlSeconds"/> is the
+    /// remaining time and <paramref name="grantedTtlSeconds"/> is the original TTL.
+    /// </summary>
+    public static ReadOnlyMemory<byte> Encode(long id, long ttlSeconds, long grantedTtlSeconds = 0)
+    {
+        var payload = new byte[
+            WireWriter.NumberFieldSize((ulong)id)
+            + WireWriter.NumberFieldSize((ulong)ttlSeconds)
+            + WireWriter.NumberFieldSize((ulong)grantedTtlSeconds)];
+        var writer = new WireWriter(payload);
+        writer.Number(2, id);
+        writer.Number(3, ttlSeconds);
+        writer.Number(4, grantedTtlSeconds);
+        return payload;
+    }
+
+    public static (long TtlSeconds, long GrantedTtlSeconds) Read(ReadOnlyMemory<byte> payload)
+    {
+        var (ttl, granted) = (0L, 0L);
+        var reader = new WireReader(payload.Span);
+        while (reader.Next())
+        {
+            if (reader.Tag == WireReader.MakeTag(3, WireType.Varint)) ttl = reader.Number();
+            else if (reader.Tag == WireReader.MakeTag(4, WireType.Varint)) granted = reader.Number();
+            else reader.Skip();
+        }
+
+        return (ttl, granted);
+    }
+
+    public static EncodedResponse EncodeKeys(IEnumerable<byte[]> keys, MemoryBudget memory)
+    {
+        long size = 0;
+        foreach (var key in keys) size += WireWriter.LengthFieldSize(key.Length);
+        if (!KeyValueResponseEncoder.TryAllocate(size, memory, out var payload)) return new(size, default);
+        using var reservation = new KeyValueResponseEncoder.ResponseReservation(payload, memory);
+        var writer = new WireWriter(payload.Span);
+        foreach (var key in keys) writer.Bytes(5, key);
+        return new(size, payload);
+    }
+
+    public static EncodedResponse EncodeIds(LeaseTable leases, MemoryBudget memory)
+    {
+        ReadMeter.Spend(2L * leases.Count);
+        long size = 0;
+        foreach (var lease in leases.All) size += WireWriter.LengthFieldSize(WireWriter.NumberFieldSize((ulong)lease.Id));
+        if (!KeyValueResponseEncoder.TryAllocate(size, memory, out var payload)) return new(size, default);
+        using var reservation = new KeyValueResponseEncoder.ResponseReservation(payload, memory);
+        var writer = new WireWriter(payload.Span);
+        foreach (var lease in leases.All)
+        {
+            writer.Length(2, WireWriter.NumberFieldSize((ulong)lease.Id));
+            writer.Number(1, lease.Id);
+        }
+
+        return new(size, payload);
+    }
+}

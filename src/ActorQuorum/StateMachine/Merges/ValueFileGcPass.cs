@@ -1,0 +1,173 @@
+using ActorQuorum.Durability.Values;
+using ActorQuorum.StateMachine.History;
+using ActorQuorum.StateMachine.Index;
+using ActorQuorum.StateMachine.Runs;
+
+namespace ActorQuorum.StateMachine.Merges;
+
+/// <summary>
+/// One garbage collection pass over the value files, which hold the store's large values. It empties the files that have the most garbage.
+/// </summary>
+/// <remarks>
+/// <list type="number">
+/// <item>A first scan of the index measures the live bytes in each sealed (completely written) file. A sealed file gets no new values, so a
+/// file that is found unused stays unused.</item>
+/// <item>The sparsest files are chosen, within the free disk space.</item>
+/// <item>A second scan copies their live values to a new file, and the old files are retired, to be deleted after the next snapshot.</item>
+/// </list>
+/// Scanning avoids any bookkeeping when a version is dropped or the state is replaced. If the index is in SSTables, only the choice is made
+/// here, and a merge moves the values. All steps run on the thread that writes values.
+/// </remarks>
+/// <param name="values">The store.</param>
+/// <param name="mergesBelowBytes">Smaller files are emptied even if they have no garbage.</param>
+internal sealed class ValueFileGcPass(ValueStore values, long mergesBelowBytes)
+{
+    /// <summary>
+    /// A file with a larger live fraction is left alone, so that after a pass the garbage is at most a third of the live bytes.
+    /// </summary>
+    private const double MaxUsedFraction = 0.75;
+
+    private const double MaxUsedFractionIfUrgent = 15.0 / 16;
+
+    /// <summary>
+    /// The old files remain until the pass has ended, so it copies at most the store's size divided by this number, or four files if that
+    /// is more.
+    /// </summary>
+    private const int StoreDivisor = 8;
+    private const int MinFiles = 4;
+
+    private readonly Dictionary<int, long> _usedBytes = [];
+    private readonly List<(StoredValue Value, ReadOnlyMemory<byte> Bytes)> _batch = [];
+    private Dictionary<int, ValueFile>? _files;
+    private ValueScan _scan = new();
+    private bool _isMoving;
+    private long _holdCount;
+
+    /// <summary>The disk space to leave for the next snapshot, because the emptied files cannot be deleted without it.</summary>
+    public long SnapshotBytes { get; init; }
+
+    /// <summary>Whether the disk is so full that even a little garbage is worth copying a file.</summary>
+    public bool IsUrgent { get; init; }
+
+    /// <summary>The files up to this number are emptied even if they have no garbage.</summary>
+    public int EmptiesUpTo { get; init; }
+
+    public bool IsFinished { get; private set; }
+
+    public int RetiredFiles { get; private set; }
+
+    public long RetiredBytes { get; private set; }
+
+    public long MovedBytes { get; private set; }
+
+    /// <summary>Performs the next step, and returns its cost in bytes.</summary>
+    /// <param name="getIndex">
+    /// Returns the published index. It is a delegate because the index must be read after the candidate files are listed.
+    /// </param>
+    /// <param name="budgetBytes">The cost at which the step ends.</param>
+    public long Advance(Func<KeyIndexRoot> getIndex, long budgetBytes)
+    {
+        if (_files is null)
+        {
+            values.Writer.Seal();
+            _files = values.Files.All.Where(file => file.State == ValueFileState.Sealed).ToDictionary(file => file.Number);
+            _holdCount = values.Files.HoldCount;
+        }
+
+        // Abandon the pass if a received snapshot has started to use old files, because the scan may not see its state.
+        if (_holdCount != values.Files.HoldCount) _files.Clear();
+
+        // SSTables are immutable, so only a merge can move the values that they refer to.
+        var index = getIndex();
+        IsFinished = index.HasFiles;
+        if (IsFinished) return 0;
+        var spentBytes = _scan.Advance(index, budgetBytes, _isMoving ? Collect : Measure);
+        if (values.Writer.TryWrite(_batch)) MovedBytes += _batch.Sum(item => item.Bytes.Length);
+        else _files.Clear();
+        _batch.Clear();
+        if (_scan.IsFinished && _isMoving) Retire([.. _files.Values]);
+        else if (_scan.IsFinished) Choose(values.Files.GetFreeBytes());
+        IsFinished = _files.Count == 0;
+        return spentBytes;
+    }
+
+    /// <summary>
+    /// Returns the value files that are worth emptying when the index is in SSTables, which record the bytes that they use in each value
+    /// file.
+    /// </summary>
+    public IEnumerable<int> Choose(IEnumerable<ValueFile> candidates, LayerStack runs, long freeBytes)
+    {
+        foreach (var (number, use) in runs.Files.SelectMany(run => run.Summary.ValueFiles))
+            _usedBytes[number] = _usedBytes.GetValueOrDefault(number) + use.UsedBytes;
+        _files = candidates.Where(file => _usedBytes.ContainsKey(file.Number)).ToDictionary(file => file.Number);
+        Choose(freeBytes);
+        return _files.Keys;
+    }
+
+    private long Measure(KeyVersion version, ValueReference value)
+    {
+        var number = ValueFiles.GetNumber(value.Location);
+        _usedBytes[number] = _usedBytes.GetValueOrDefault(number) + value.Length;
+        return 0;
+    }
+
+    private void Choose(long freeBytes)
+    {
+        Retire([.. _files!.Values.Where(file => !_usedBytes.ContainsKey(file.Number))]);
+        var limit = Math.Max(_usedBytes.Values.Sum() / StoreDivisor, MinFiles * values.Options.FileBytes);
+        freeBytes -= values.Options.ReserveBytes + SnapshotBytes;
+        var copyBudgetBytes = Math.Min(limit, freeBytes / 2);
+
+        // A purge copies all values, and with SSTables each pass rewrites the whole index, so prefer fewer and larger passes.
+        if (EmptiesUpTo > 0) copyBudgetBytes = Math.Max(copyBudgetBytes, freeBytes / 4);
+        var isFirst = true;
+        foreach (var file in _files.Values.OrderBy(GetUsedFraction).ToList())
+        {
+            var isWanted = GetUsedFraction(file) <= (IsUrgent ? MaxUsedFractionIfUrgent : MaxUsedFraction)
+                || file.SizeBytes < mergesBelowBytes
+                || file.Number <= EmptiesUpTo;
+            var fits = _usedBytes[file.Number] <= (IsUrgent && isFirst ? freeBytes : copyBudgetBytes);
+            if (!isWanted || !fits)
+            {
+                _files.Remove(file.Number);
+                continue;
+            }
+
+            copyBudgetBytes -= _usedBytes[file.Number];
+            isFirst = false;
+        }
+
+        _scan = new();
+        _isMoving = true;
+    }
+
+    private double GetUsedFraction(ValueFile file) => (double)_usedBytes[file.Number] / Math.Max(1, file.SizeBytes);
+
+    private long Collect(KeyVersion version, ValueReference value)
+    {
+        var number = ValueFiles.GetNumber(value.Location);
+        if (!_files!.ContainsKey(number)) return 0;
+        try
+        {
+            _batch.Add((version, version.Read(fillsCache: false)));
+        }
+        catch (ValueUnavailableException)
+        {
+            // The read has already reported the corruption. Keep the file until the value is repaired.
+            _files.Remove(number);
+        }
+
+        return value.Length;
+    }
+
+    private void Retire(List<ValueFile> files)
+    {
+        foreach (var file in files)
+        {
+            file.State = ValueFileState.Retired;
+            RetiredFiles++;
+            RetiredBytes += file.SizeBytes;
+            _files!.Remove(file.Number);
+        }
+    }
+}

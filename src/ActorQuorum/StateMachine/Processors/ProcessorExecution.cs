@@ -1,0 +1,122 @@
+using ActorQuorum.Durability.Values;
+using ActorQuorum.Processors;
+using ActorQuorum.StateMachine.Index;
+using ActorQuorum.StateMachine.Operations;
+
+namespace ActorQuorum.StateMachine.Processors;
+
+/// <summary>
+/// Executes one call of a processor (a user-defined command handler) against a key index, as a transaction. All its writes share one new
+/// revision, and they are reverted if the handler throws or exceeds a limit.
+/// </summary>
+internal sealed class ProcessorExecution(IKeyIndex index, long revision, ProcessorSet processors)
+{
+    [ThreadStatic]
+    private static bool t_isRunning;
+
+    public ReadOnlyMemory<byte> Result { get; private set; }
+
+    public bool HasChanged { get; private set; }
+
+    /// <summary>
+    /// Whether the index is a scratch copy (see <see cref="ProcessorDraft"/>). Otherwise the writes go to the store, and every member must
+    /// get the same result.
+    /// </summary>
+    public bool IsDraft { get; init; }
+
+    /// <summary>Runs a command. Returns null on success, or else the rejection, in which case nothing has changed.</summary>
+    /// <exception cref="MissingProcessorException">This node does not have the processor and must stop.</exception>
+    public Rejection? Execute(in ProcessFields fields, long logIndex)
+    {
+        var name = fields.Name;
+        if (!processors.TryFind(name, out var handler)) throw new MissingProcessorException(name, logIndex);
+        var before = index.Freeze();
+        var transaction = new ProcessorTransaction(index, revision) { IsDraft = IsDraft };
+        var rejection = Call(name, handler, transaction, fields.Payload, logIndex);
+        if (transaction.HasTruncatedRange) processors.OnRangeTruncated(name, logIndex);
+        if (rejection is not null || transaction.Unavailable is not null)
+        {
+            index.Revert(before);
+            return transaction.Unavailable is { } failure ? throw failure : rejection;
+        }
+
+        try
+        {
+            HasChanged = transaction.HasRewritten ? CoalesceWrites(transaction.WrittenKeys, before) : transaction.WrittenKeys.Count > 0;
+            return null;
+        }
+        catch (ValueUnavailableException)
+        {
+            index.Revert(before);
+            throw;
+        }
+    }
+
+    /// <summary>
+    /// Prevents handlers from sending requests. A request to the handler's own node would deadlock, and a request to another node
+    /// would be sent once by every member.
+    /// </summary>
+    /// <exception cref="InvalidOperationException">A handler is running on this thread.</exception>
+    public static void ThrowIfInHandler()
+    {
+        if (t_isRunning)
+        {
+            throw new InvalidOperationException(
+                "A processor cannot send requests to a node, because that could deadlock. Use only the store that is passed to it.");
+        }
+    }
+
+    private Rejection? Call(
+        string name, ProcessorHandler handler, ProcessorTransaction transaction, ReadOnlyMemory<byte> payload, long logIndex)
+    {
+        t_isRunning = true;
+        try
+        {
+            var result = handler(transaction, new(payload));
+            if (transaction.ExceededLimit is null && result.Length > ProcessorTransaction.ResultLimitBytes)
+                return ProcessorRejection.RejectedByHandler(name, $"a result over {ProcessorTransaction.ResultLimitBytes >> 20} MiB");
+            Result = result.ToArray();
+            return transaction.ExceededLimit is { } overrun ? ProcessorRejection.RejectedByHandler(name, overrun) : null;
+        }
+        catch (Exception e) when (IsDraft || e is not (OutOfMemoryException or InsufficientExecutionStackException))
+        {
+            // Running out of memory or stack depends on the machine, so outside a draft the filter above lets those exceptions stop the
+            // node.
+            if (transaction.ExceededLimit is { } overrun) return ProcessorRejection.RejectedByHandler(name, overrun);
+            if (transaction.Unavailable is not null) return null;
+            if (e is ProcessorException) return ProcessorRejection.RejectedByHandler(name, e.Message);
+            processors.ReportFailure(name, logIndex, e);
+            return ProcessorRejection.Failed(name);
+        }
+        finally
+        {
+            t_isRunning = false;
+            transaction.Close();
+        }
+    }
+
+    /// <summary>Undoes the writes and applies only each key's final value, because a key can have just one version per revision.</summary>
+    private bool CoalesceWrites(IReadOnlyCollection<Bytes> writtenKeys, IKeyReader before)
+    {
+        var outcome = writtenKeys.Order(ByteOrder.Instance)
+            .Select(key => (key, index.TryFind(key.Span, out var found) ? found.Newest : null)).ToList();
+        index.Revert(before);
+        var hasChanged = false;
+        foreach (var (key, newest) in outcome)
+        {
+            if (newest is not null) index.Put(key.Span, newest.Value, revision + 1);
+            else if (index.TryFind(key.Span, out var old)) index.Delete(old.Newest, revision + 1);
+            else continue;
+            hasChanged = true;
+        }
+
+        return hasChanged;
+    }
+
+    private sealed class ByteOrder : IComparer<Bytes>
+    {
+        public static readonly ByteOrder Instance = new();
+
+        public int Compare(Bytes x, Bytes y) => x.Span.SequenceCompareTo(y.Span);
+    }
+}

@@ -1,0 +1,109 @@
+using System.Collections.Immutable;
+using ActorQuorum.Core;
+using ActorQuorum.Durability.Snapshots;
+using ActorQuorum.Durability.Values;
+
+namespace ActorQuorum.StateMachine.Runs;
+
+/// <summary>
+/// Serializes the layers of the LSM tree (sorted runs of SSTables, and range tombstones) for the <see cref="SSTableManifest"/> in a
+/// snapshot. Reading also opens the files.
+/// </summary>
+internal static class LayerSerializer
+{
+    private const int End = 0;
+    private const int RunKind = 1;
+    private const int RangeTombstoneKind = 2;
+
+    public static void Write(ReferenceWriter sink, LayerStack layers)
+    {
+        foreach (var layer in layers.All)
+        {
+            sink.WriteNumber(layer is RangeTombstone ? RangeTombstoneKind : RunKind);
+            if (layer is RangeTombstone rangeTombstone) rangeTombstone.WriteTo(sink);
+            else WriteRun(sink, (SortedRun)layer);
+        }
+
+        sink.WriteNumber(End);
+    }
+
+    public static LayerStack Read(ReferenceReader source)
+    {
+        List<ILayer> layers = [];
+        for (var kind = source.ReadNumber(); kind != End; kind = source.ReadNumber())
+        {
+            layers.Add(kind switch
+            {
+                RunKind => ReadRun(source),
+                RangeTombstoneKind => RangeTombstone.Read(source),
+                _ => throw source.CorruptionError($"its index has a layer of kind {kind}, which does not exist"),
+            });
+        }
+
+        for (var at = 0; at < layers.Count; at++)
+            if (layers[at] is SortedRun run && run.PendingInputs >= layers.Count - at)
+                throw source.CorruptionError("a merge in its index has inputs that do not exist");
+        return new([.. layers]);
+    }
+
+    /// <summary>Writes the older format of feature levels 7 and 8, which is a flat list of whole files.</summary>
+    public static void WriteWholeFiles(ReferenceWriter sink, LayerStack layers)
+    {
+        var areWhole = layers.All.All(layer => layer is SortedRun run && run.Slices.All(slice => slice.IsWhole));
+        Invariant.Check(areWhole, "the index has a layer that its feature level cannot list");
+        foreach (var file in layers.Files) WriteFile(sink, file, hasFormat: false);
+        sink.WriteNumber(End);
+    }
+
+    /// <summary>Reads the format of <see cref="WriteWholeFiles"/>, and groups consecutive files that are in key order into runs.</summary>
+    public static LayerStack ReadWholeFiles(ReferenceReader source)
+    {
+        List<List<SSTable>> runs = [];
+        for (var number = source.ReadCount(); number != End; number = source.ReadCount())
+        {
+            var file = ReadFile(source, number, hasFormat: false);
+            if (runs is [.., [.., var last]] && last.Summary.GetRange().EndsBefore(file.Summary.LowKey)) runs[^1].Add(file);
+            else runs.Add([file]);
+        }
+
+        return new([.. runs.Select(files => new SortedRun(files))]);
+    }
+
+    private static void WriteRun(ReferenceWriter sink, SortedRun run)
+    {
+        sink.WriteNumber(run.PendingInputs);
+        sink.WriteSizes(run.Bytes);
+        foreach (var slice in run.Slices)
+        {
+            WriteFile(sink, slice.File, hasFormat: true);
+            slice.WriteTo(sink);
+        }
+
+        sink.WriteNumber(End);
+    }
+
+    private static SortedRun ReadRun(ReferenceReader source)
+    {
+        var pendingInputs = source.ReadCount();
+        var bytes = source.ReadSizes();
+        var slices = ImmutableArray.CreateBuilder<SSTableSlice>();
+        for (var number = source.ReadCount(); number != End; number = source.ReadCount())
+            slices.Add(SSTableSlice.Read(source, ReadFile(source, number, hasFormat: true)));
+        return new(slices.ToImmutable(), bytes, pendingInputs);
+    }
+
+    private static void WriteFile(ReferenceWriter sink, SSTable file, bool hasFormat)
+    {
+        sink.WriteNumber(file.File.Number);
+        file.Summary.WriteTo(sink, hasFormat);
+        sink.References.Files.UnionWith(file.Summary.ValueFiles.Keys.Append(file.File.Number));
+    }
+
+    private static SSTable ReadFile(ReferenceReader source, int number, bool hasFormat)
+    {
+        var summary = SSTableMetadata.Read(source, hasFormat);
+        foreach (var (valueFile, use) in summary.ValueFiles) source.OpenValueFile(ValueFiles.ToLocation(valueFile, 0), (int)use.End);
+        source.References.Files.Add(number);
+        return new(source.Values!, source.Values!.Files.OpenIndex(number, summary.SizeBytes), summary);
+    }
+}

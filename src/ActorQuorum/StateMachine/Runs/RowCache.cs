@@ -1,0 +1,77 @@
+using System.Numerics;
+using ActorQuorum.Durability.Values;
+using ActorQuorum.Platform.Files;
+using ActorQuorum.StateMachine.History;
+
+namespace ActorQuorum.StateMachine.Runs;
+
+/// <summary>
+/// A row cache for point lookups in the SSTables of a store with few keys. Such a store still has SSTables if its history is long. The
+/// cache belongs to one immutable <see cref="LayerStack"/>, so entries never become stale. They are never evicted either, so the cache
+/// creates no long-lived garbage. Any thread can read.
+/// </summary>
+internal sealed class RowCache
+{
+    private const int MaxKeys = 32 << 10;
+
+    /// <summary>The maximum size of a cached key together with its inline value.</summary>
+    private const int MaxRowBytes = 256;
+
+    /// <summary>The maximum memory for one entry: its row, its version object and its slots.</summary>
+    private const int BytesPerKey = 448;
+
+    /// <summary>This cache adds at most an eighth to <c>storage.cache-size</c>.</summary>
+    private const int CacheDivisor = 8;
+
+    private const int Ways = 4;
+
+    private readonly LayerStack _runs;
+    private readonly int _keys;
+    private KeyVersion?[]? _slots;
+
+    public RowCache(LayerStack runs)
+    {
+        // Disable the cache while a memtable is waiting to be flushed, because its values can still move.
+        var cacheBytes = runs.HasMemtables || runs.Files.IsEmpty ? 0 : runs.Files[0].Store.Options.CacheBytes;
+        _runs = runs;
+        _keys = runs.NetKeys <= Math.Min(MaxKeys, cacheBytes / CacheDivisor / BytesPerKey) ? runs.NetKeys : 0;
+    }
+
+    /// <summary>The memory of a full cache. It is accounted for from the start, because any read can fill the cache.</summary>
+    public long MaxBytes => (long)_keys * BytesPerKey;
+
+    /// <summary>Gives the same result as <see cref="LayerStack.FindLive"/>.</summary>
+    public KeyVersion? Find(ReadOnlySpan<byte> key)
+    {
+        if (_keys <= 0 || DiskReads.HasMissed) return _runs.FindLive(key);
+
+        var slots = _slots ??= new KeyVersion?[BitOperations.RoundUpToPowerOf2(2 * (uint)_keys) + Ways];
+        foreach (ref var slot in slots.AsSpan((int)(Crc32C.Append(0, key) & (slots.Length - Ways - 1)), Ways))
+        {
+            if (Volatile.Read(ref slot) is not { } known) return FindAndCache(key, ref slot);
+            if (key.SequenceEqual(known.Key)) return Copy(known);
+        }
+
+        return _runs.FindLive(key);
+    }
+
+    /// <summary>Each reader gets its own copy, because repairing a value changes the location in the version object.</summary>
+    private static KeyVersion Copy(KeyVersion from)
+    {
+        var copy = from.Reference is { } reference
+            ? KeyVersion.Restored(from.Key, from.ModRevision, from.CreateRevision, from.Version, reference, from.Lease)
+            : KeyVersion.Restored(from.Key, from.ModRevision, from.CreateRevision, from.Version, from.Value, from.Lease);
+        copy.ShadowsLive = from.ShadowsLive;
+        return copy;
+    }
+
+    private KeyVersion? FindAndCache(ReadOnlySpan<byte> key, ref KeyVersion? slot)
+    {
+        // The result is safe to cache: after one uncached block, ValueStore.TryReadBlock rejects all further reads, so an older file cannot
+        // supply a stale version.
+        var found = _runs.FindLive(key);
+        if (found is not null && key.Length + (found.Reference is null ? found.ValueLength : 0) <= MaxRowBytes)
+            Interlocked.CompareExchange(ref slot, Copy(found), null);
+        return found;
+    }
+}

@@ -1,0 +1,112 @@
+using ActorQuorum.Journals;
+using ActorQuorum.Journals.Ids;
+using ActorQuorum.Journals.Projections;
+using ActorQuorum.Journals.Slicing;
+using ActorQuorum.Journals.Writing;
+using ActorQuorum.Platform;
+using ActorQuorum.StateMachine;
+using ActorQuorum.StateMachine.Appends;
+using ActorQuorum.Stores;
+using ActorQuorum.TestKit.Cluster;
+using ActorQuorum.TestKit.Hosting;
+using Akka.Hosting;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
+
+namespace ActorQuorum.AkkaHosting.Tests.Searches;
+
+/// <summary>A cluster in virtual time, with a host that runs one projection and has opted in to the status Unhealthy.</summary>
+public abstract class ProjectionFixture
+{
+    private protected const string Name = "view";
+
+    private int _starts;
+
+    private protected static PersistenceKeys Keys { get; } = new(PersistenceKeys.DefaultPrefix);
+
+    private protected List<int> Batches { get; } = [];
+
+    private protected List<string> Warnings { get; } = [];
+
+    private protected SimulatedCluster Cluster { get; private set; } = null!;
+
+    private protected SimulatedProgram Host { get; private set; } = null!;
+
+    private protected static async Task AppendAsync(ProjectionBatch batch) => batch.Transaction.Put(
+        "seen", $"{(await batch.Store.GetAsync("seen"))?.Value}{string.Concat(batch.Events.Select(found => found.SequenceNr))}");
+
+    private protected static RecordWrite Record(string id, int first, int count, long ticks = long.MaxValue, int size = 1)
+    {
+        const int Bytes = 4;
+        var write = new RecordWrite(id, first - 1, default);
+        var data = new byte[size];
+        write.Add([.. Enumerable.Range(first, count).Select(next => new StoredEvent(next, ticks, "w", "", [], new(Bytes, "", data)))], 0);
+        return write;
+    }
+
+    private protected static JournalRouter Route(ProgramContext program) =>
+        new(new(new Dictionary<string, QuorumStore> { ["first"] = program.Store }, _ => program.Store), Keys);
+
+    private protected static ProjectionAdmin Admin(ProgramContext program) => new(Route(program));
+
+    private protected void Run(Action test, int level = FeatureLevel.Current) =>
+        Run(seed => new(CommandSet.Current with { SupportedLevel = level }, nodes: 1, seed), test);
+
+    private protected void Run(Func<ulong, SimulatedCluster> start, Action test) => SimulatedCluster.Replay(
+        seed: 1, start, cluster =>
+        {
+            Cluster = cluster;
+            cluster.RunUntilConverged();
+            test();
+        });
+
+    private protected void Start(
+        Func<ProjectionBatch, Task> handle, int batchSize = 32, string? tag = null,
+        Action<QuorumProjectionOptions, QuorumStore>? set = null)
+    {
+        Host = Cluster.StartHost($"h{++_starts}", builder => builder.Services.AddAkka("a", (akka, own) => Application
+            .RecordWarnings(akka, Warnings)
+            .WithQuorum(own.GetRequiredService<QuorumStore>())
+            .WithQuorumPersistence()
+            .WithQuorumProjection(Name, tag is null ? ProjectionQuery.AllEvents : ProjectionQuery.ByTag(tag), CountAsync, options =>
+            {
+                options.BatchSize = batchSize;
+                options.MaxKeptBytes = 1000;
+                options.MaxBackoff = TimeSpan.FromSeconds(1);
+                set?.Invoke(options, own.GetRequiredService<QuorumStore>());
+            }))
+            .PostConfigure<HealthCheckServiceOptions>(options => options.Registrations.Single().FailureStatus = HealthStatus.Unhealthy)
+            .AddHealthChecks());
+        Cluster.RunFor(TimeSpan.FromSeconds(8));
+
+        Task CountAsync(ProjectionBatch batch)
+        {
+            Batches.Add(batch.Events.Count);
+            return handle(batch);
+        }
+    }
+
+    private protected void Operate(Func<ProjectionAdmin, Task> command)
+    {
+        Cluster.Run(program => command(Admin(program)));
+        Cluster.RunFor(TimeSpan.FromSeconds(6));
+    }
+
+    private protected void Write(params RecordWrite[] records) =>
+        Cluster.Run(program => Task.WhenAll(records.Select(new SlicedWriter(Route(program)).WriteAsync)));
+
+    private protected void Delete(int to) =>
+        Cluster.Run(program => new IdDeleter(Route(program), "a", null).DeleteAsync(to, null, default));
+
+    private protected string? Read(string key) => Cluster.Run(program => program.Store.GetAsync(key))?.Value.ToString();
+
+    private protected long Count(char letter) =>
+        Cluster.Run(program => program.Store.RangeAsync(StoreRange.StartingWith(Keys.Key(letter).Memory))).Count;
+
+    private protected void ShouldBe(HealthStatus status, string pattern = "")
+    {
+        var report = Host.Run(program => Application.CheckAsync(program.Services, isProjection: true));
+        report.Status.ShouldBe(status, report.Description);
+        report.Description!.ShouldMatch(pattern);
+    }
+}

@@ -1,0 +1,9 @@
+using Xunit.Abstractions;
+
+namespace ActorQuorum.Searches;
+
+public sealed class StandardTests(ITestOutputHelper output)
+{
+    [Fact]
+    public void AllPass() => SeededRun.RunAll(SeededRun.Standard, output.WriteLine).ShouldBeEmpty();
+}

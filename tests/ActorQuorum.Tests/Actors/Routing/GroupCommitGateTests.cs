@@ -1,0 +1,235 @@
+using ActorQuorum.Actors;
+using ActorQuorum.Actors.Routing;
+using ActorQuorum.Commands;
+using ActorQuorum.Core.Raft.Members;
+using ActorQuorum.Core.Raft.Turns;
+using ActorQuorum.Platform;
+using ActorQuorum.Remoting;
+using ActorQuorum.Remoting.Messages;
+using ActorQuorum.Requests;
+using ActorQuorum.StateMachine.Operations;
+using ActorQuorum.TestKit.Cluster;
+
+namespace ActorQuorum.Tests.Actors.Routing;
+
+/// <summary>Commands that arrive during a round share the next one, and puts share an entry.</summary>
+[Trait("Kind", "gate")]
+public sealed class GroupCommitGateTests
+{
+    private readonly NodeFixture _node = new();
+    private long _index = 1;
+
+    public GroupCommitGateTests()
+    {
+        _node.Pending.MemberCount = 100;
+        _node.Node.Store.RaiseLevel(1, FeatureLevel.Current);
+        _node.Apply(1);
+    }
+
+    [Fact]
+    public void A_lone_put_leaves_at_once_and_later_commands_leave_in_order_when_it_is_applied()
+    {
+        Lead();
+        Put("first");
+        var first = _node.TakeProposals().ShouldHaveSingleItem();
+        RecordedReply[] replies = [Put("a"), Put("b"), Ask(StringCommands.Delete("a")), Put("c")];
+        _node.TakeProposals().ShouldBeEmpty();
+
+        Apply(first);
+        var next = _node.TakeProposals();
+        Array.ForEach(next, Apply);
+
+        next.Select(propose => GetKind(propose.Payload)).ShouldBe([CommandKind.PutBatch, CommandKind.DeleteRange, CommandKind.Put]);
+        replies.Select(reply => reply.Result!.Revision).ShouldBe([3, 4, 5, 6]);
+        _node.Pending.CommandCount.ShouldBe(0);
+    }
+
+    [Fact]
+    public void Commands_do_not_wait_for_a_slow_round_or_for_the_round_after_it()
+    {
+        Lead();
+        Put("first");
+        var first = _node.TakeProposals().ShouldHaveSingleItem();
+        Put("a");
+        _node.Advance(GroupCommitGate.SlowTime);
+        _node.TakeProposals().ShouldHaveSingleItem();
+
+        Apply(first);
+        Put("b");
+        Put("c");
+
+        _node.TakeProposals().Length.ShouldBe(2);
+    }
+
+    [Fact]
+    public void Many_commands_overlap_a_round_but_only_once()
+    {
+        Lead();
+        Put("first");
+        var first = _node.TakeProposals().ShouldHaveSingleItem();
+
+        PutMany();
+        PutBatch.CountIn(_node.TakeProposals().ShouldHaveSingleItem().Payload).ShouldBe(CommandBatcher.OverlapCommands);
+        PutMany();
+        _node.TakeProposals().ShouldBeEmpty();
+
+        Apply(first);
+        _node.TakeProposals().ShouldHaveSingleItem();
+        PutMany();
+        _node.TakeProposals().ShouldHaveSingleItem();
+
+        void PutMany()
+        {
+            for (var i = 0; i < CommandBatcher.OverlapCommands; i++) Put("a");
+        }
+    }
+
+    [Fact]
+    public void The_puts_of_a_split_batch_stay_before_a_later_command()
+    {
+        _node.Turn(NodeFixture.Other);
+        _node.Context.LogWrite.Begin(_node.Context.Now);
+        Put("a");
+        Put("b");
+        Ask(StringCommands.Delete("a"));
+        _node.Peers.IsUp = false;
+        _node.EndLogWrite();
+        _node.Advance(TimeSpan.Zero);
+
+        _node.Peers.IsUp = true;
+        _node.Advance(TimeSpan.Zero);
+
+        _node.Peers.Sent.OfType<RequestBatch>().ShouldHaveSingleItem().Forwards.Select(forward => GetKind(forward.Payload))
+            .ShouldBe([CommandKind.Put, CommandKind.Put, CommandKind.DeleteRange]);
+    }
+
+    [Fact]
+    public void A_leader_that_slows_writers_gives_turns_to_the_puts_of_a_batch_and_not_to_the_batch()
+    {
+        _node.Peers.Level = FeatureLevel.Current;
+        _node.Follow(new Membership([new Voter(NodeFixture.Self, 1), new Voter(NodeFixture.Other, 1)]));
+        Lead();
+        _node.Tell(new FromPeer(NodeFixture.Other, new WriteRateLimits(1000, long.MaxValue)));
+        Put("first");
+        var first = _node.TakeProposals().ShouldHaveSingleItem();
+        Put("a");
+        Put("b");
+
+        Apply(first);
+
+        _node.Node.Metrics.ThrottledWrites.ShouldBe(2);
+    }
+
+    [Fact]
+    public void A_follower_forwards_one_batch_when_its_write_ends()
+    {
+        var (batch, replies) = ForwardBatch();
+
+        _node.Tell(new StateApplied(null, []) { OwnWrites = [new(0, _node.Node.Store.Apply(2, batch.Payload))] });
+
+        batch.CompletesLocally.ShouldBeTrue();
+        replies.Select(reply => reply.Result!.Revision).ShouldBe([2, 3]);
+    }
+
+    [Fact]
+    public void Below_its_level_each_put_has_an_entry()
+    {
+        var node = new NodeFixture();
+        node.Turn(NodeFixture.Other);
+        node.Context.LogWrite.Begin(node.Context.Now);
+        for (var i = 0; i < 2; i++) node.Ask(RequestKind.Command, StringCommands.Put("a", ""), null);
+
+        node.EndLogWrite();
+
+        node.Peers.Sent.OfType<RequestBatch>().ShouldHaveSingleItem().Forwards.Length.ShouldBe(2);
+    }
+
+    [Fact]
+    public void A_batch_that_may_be_applied_is_repeated_as_it_is()
+    {
+        var (batch, _) = ForwardBatch();
+
+        _node.Tell(new PeerLost(NodeFixture.Other));
+        _node.Advance(TimeSpan.Zero);
+
+        TakeForwards().ShouldHaveSingleItem().Payload.ShouldBe(batch.Payload);
+    }
+
+    [Theory]
+    [InlineData(QuorumError.NoLeader)]
+    [InlineData(QuorumError.NoSpace)]
+    public void A_batch_without_effect_goes_on_as_the_puts_that_still_have_a_caller(QuorumError error)
+    {
+        var (batch, _) = ForwardBatch();
+        _node.Tell(new RequestCancelled(((BatchReply)_node.Pending.Find(batch.RequestId)!.ReplyTo).Puts[0]));
+
+        _node.Tell(new FromPeer(NodeFixture.Other, new ForwardReply(batch.RequestId, null, error, "")));
+        _node.Advance(TimeSpan.Zero);
+
+        TakeForwards().ShouldHaveSingleItem().Payload.Span.EndsWith(StringCommands.Put("b", "").Span).ShouldBeTrue();
+        _node.Pending.CommandCount.ShouldBe(1);
+    }
+
+    [Fact]
+    public void A_batch_is_forgotten_when_all_its_callers_have_given_up()
+    {
+        var (batch, _) = ForwardBatch();
+
+        foreach (var put in ((BatchReply)_node.Pending.Find(batch.RequestId)!.ReplyTo).Puts.ToArray())
+        {
+            _node.Pending.Count.ShouldBe(1);
+            _node.Tell(new RequestCancelled(put));
+        }
+
+        _node.Pending.Count.ShouldBe(0);
+    }
+
+    [Fact]
+    public void A_lost_answer_of_a_batch_does_not_claim_that_a_put_took_effect()
+    {
+        var (batch, replies) = ForwardBatch();
+
+        _node.Tell(new FromPeer(NodeFixture.Other, new ForwardReply(batch.RequestId, Rejection.ResponseNotKept.At(3), null, null)));
+
+        replies.ShouldAllBe(reply => reply.Answers.Single() == nameof(QuorumError.OutcomeUnknown));
+    }
+
+    [Fact]
+    public void A_stop_answers_the_commands_that_wait_for_a_round()
+    {
+        Lead();
+        Put("first");
+        var waiting = Put("a");
+
+        _node.Tell(new StopNode(() => { }, ShutdownReason.Stop));
+
+        waiting.Answers.ShouldBe([nameof(QuorumError.Stopped)]);
+    }
+
+    private static CommandKind GetKind(ReadOnlyMemory<byte> command) => (CommandKind)command.Span[1];
+
+    private void Lead()
+    {
+        _node.Turn(NodeFixture.Self);
+        _node.TakeProposals();
+    }
+
+    private (Forward Batch, RecordedReply[] Replies) ForwardBatch()
+    {
+        _node.Turn(NodeFixture.Other);
+        _node.Context.LogWrite.Begin(_node.Context.Now);
+        RecordedReply[] replies = [Put("a"), Put("b")];
+        TakeForwards().ShouldBeEmpty();
+        _node.EndLogWrite();
+        return (TakeForwards().ShouldHaveSingleItem(), replies);
+    }
+
+    private Forward[] TakeForwards() => [.. _node.Peers.Take().Select(sent => sent.Message).OfType<Forward>()];
+
+    private RecordedReply Put(string key) => Ask(StringCommands.Put(key, ""));
+
+    private RecordedReply Ask(ReadOnlyMemory<byte> command) => _node.Ask(RequestKind.Command, command, null).Reply;
+
+    private void Apply(Propose propose) => _node.Tell(new StateApplied(
+        null, [new(propose.RequestId, WaitOutcome.Applied, ++_index, _node.Node.Store.Apply(_index, propose.Payload))]));
+}
