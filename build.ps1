@@ -24,15 +24,15 @@ switch ($Target) {
         dotnet test ActorQuorum.sln --filter 'Length=medium|Length=long'
         $status = $LASTEXITCODE
         foreach ($project in 'Formats', 'EndToEnd', 'Mutants', 'Browser') {
-            dotnet test "tests/ActorQuorum.${project}.Tests"
+            dotnet test (Resolve-Path "tests/*/ActorQuorum.${project}.Tests").Path
             if ($LASTEXITCODE -ne 0) { $status = 1 }
         }
         exit $status
     }
-    'prove'   { ./tests/prove.ps1 @Arguments }
+    'prove'   { ./tests/Scripts/prove.ps1 @Arguments }
     'pack'    { dotnet pack ActorQuorum.sln -c Release -o artifacts }
     'docs'    { ./docs/site/build.ps1 }
-    'release' { ./src/Package/release.ps1 }
+    'release' { ./src/Packaging/release.ps1 }
     'publish' {
         if ($Arguments.Count -gt 1) { throw 'publish takes the word native or one runtime identifier, such as linux-arm64 or win-x64.' }
         $project = 'src/ActorQuorum.Cli'

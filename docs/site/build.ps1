@@ -36,7 +36,7 @@ foreach ($page in $pages) {
 }
 
 Copy-Item docs/images "$stage/docs" -Recurse
-Copy-Item src/Package/icon.png $stage
+Copy-Item src/Packaging/icon.png $stage
 
 # The navigation follows the tables of the manual's first page.
 $contents = switch -Regex -File docs/README.md {

@@ -31,6 +31,6 @@ tar -czf "$files/aq-$version-$runtime.tar.gz" LICENSE -C $program.DirectoryName 
 $sums = Get-ChildItem $files | ForEach-Object { "$((Get-FileHash $_).Hash.ToLowerInvariant())  $($_.Name)" }
 Set-Content "$files/SHA256SUMS" $sums
 
-./tests/try-release.ps1 $files $version
+./tests/Scripts/try-release.ps1 $files $version
 Move-Item $files artifacts/release
 Write-Output "Version $version is in artifacts/release."

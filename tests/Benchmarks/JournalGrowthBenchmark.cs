@@ -3,7 +3,7 @@ using ActorQuorum.AkkaHosting;
 using ActorQuorum.Benchmarks.Harness;
 using ActorQuorum.Client;
 using ActorQuorum.Journals.Writing;
-using ActorQuorum.StateMachine.Appends;
+using ActorQuorum.StateMachine.Journal;
 using ActorQuorum.Stores;
 using Akka.Actor;
 using Akka.Configuration;

@@ -3,7 +3,7 @@ using ActorQuorum.Benchmarks.Harness;
 using ActorQuorum.Benchmarks.Workloads;
 
 const string Usage = """
-    usage: dotnet run -c Release --project tests/ActorQuorum.Benchmarks -- BENCHMARK
+    usage: dotnet run -c Release --project tests/Benchmarks -- BENCHMARK
       simulator            virtual seconds simulated per second on one core
       inprocess [ROUNDS [stock]]
                            puts on ActorQuorum and DotNext's Raft, three nodes each in one process, with fsync (default 9 rounds);

@@ -1,4 +1,4 @@
-# Functions for the proofs power, windows and arm. tests/prove.ps1 includes this file.
+# Functions for the proofs power, windows and arm. tests/Scripts/prove.ps1 includes this file.
 
 # Returns why this machine cannot run a proof, or nothing.
 function Find-Obstacle([string] $Name) {
@@ -29,11 +29,11 @@ function Get-PlatformBuild([string] $Name, [string] $Folder) {
     if ($Name -eq 'arm') { , ($publish + '-r', 'linux-arm64', '-o', "$Folder/arm64") }
     if ($Name -ne 'windows') { return }
     , ($publish + '-r', 'win-x64', '-o', "$Folder/wine/aq")
-    , ('build', 'tests/WineRunner', "-p:DotnetRoot=$PWD/$Folder/wine/runtime", '-o', "$Folder/wine/runner")
+    , ('build', 'tests/EndToEnd/WineRunner', "-p:DotnetRoot=$PWD/$Folder/wine/runtime", '-o', "$Folder/wine/runner")
 }
 
 # Returns the assemblies of `dotnet test ActorQuorum.sln`.
 function Get-DefaultSuite {
-    Get-ChildItem tests -Directory -Filter '*.Tests' | Where-Object Name -NotMatch 'Formats|EndToEnd|Mutants|Browser' |
-        ForEach-Object { "tests/$($_.Name)/bin/Debug/net10.0/$($_.Name).dll" }
+    Get-Item tests/*/*.Tests | Where-Object Name -NotMatch 'Formats|EndToEnd|Mutants|Browser' |
+        ForEach-Object { "tests/$($_.Parent.Name)/$($_.Name)/bin/Debug/net10.0/$($_.Name).dll" }
 }

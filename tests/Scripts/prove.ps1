@@ -1,11 +1,11 @@
 # Runs the proofs of docs/internals/proof.md, and prints a table of their figures. `./build.ps1 prove` calls this script.
 $ErrorActionPreference = 'Stop'
-Set-Location "$PSScriptRoot/.."
+Set-Location "$PSScriptRoot/../.."
 
 . "$PSScriptRoot/prove-platforms.ps1"
 
 $aq = 'src/ActorQuorum.Cli/bin/Debug/net10.0/aq.dll'
-$searches = 'tests/ActorQuorum.Searches/bin/Debug/net10.0/ActorQuorum.Searches.dll'
+$searches = 'tests/Randomized/ActorQuorum.PropertyTests/bin/Debug/net10.0/ActorQuorum.PropertyTests.dll'
 $now = [DateTimeOffset]::UtcNow.ToUnixTimeSeconds()
 $runs = "artifacts/proofs/$now"
 $chaos = "$runs/driver/ActorQuorum.Chaos.dll"
@@ -30,43 +30,43 @@ $pressed = $options['aq'] ?? "$runs/native/aq"
 
 # Each proof is the arguments of dotnet, and a pattern for the figures in its output.
 $proofs = [ordered]@{
-    bugs     = ('test', 'tests/ActorQuorum.Mutants.Tests', '--no-build'), '(Failed|Passed): +\d+'
-    raftbugs = ('test', 'tests/ActorQuorum.Mutants.Tests', '--no-build', '--filter', $raftBugs), '(Failed|Passed): +\d+'
-    somebugs = ('test', 'tests/ActorQuorum.Mutants.Tests', '--no-build', '--environment', "ACTORQUORUM_BUG_PART=$firstSeed"),
+    bugs     = ('test', 'tests/Randomized/ActorQuorum.Mutants.Tests', '--no-build'), '(Failed|Passed): +\d+'
+    raftbugs = ('test', 'tests/Randomized/ActorQuorum.Mutants.Tests', '--no-build', '--filter', $raftBugs), '(Failed|Passed): +\d+'
+    somebugs = ('test', 'tests/Randomized/ActorQuorum.Mutants.Tests', '--no-build', '--environment', "ACTORQUORUM_BUG_PART=$firstSeed"),
         '(Failed|Passed): +\d+'
     coverage = ($searches, 'coverage'), '^\w+: [\d.]+ %'
     mutations = ($searches, 'mutations', $firstSeed), '^found: .*'
     storm    = ($searches, 'storm', $firstSeed, ($options['seeds'] ?? 100)), '^\d+ of \d+ seeds.*'
     sweeps   = ('test', 'ActorQuorum.sln', '--no-build', '--filter', 'Length=long'), '(Failed|Passed): +\d+'
-    systems  = ('test', 'tests/ActorQuorum.EndToEnd.Tests', '--no-build', '--filter', 'Length=long|Length=medium'),
+    systems  = ('test', 'tests/EndToEnd/ActorQuorum.EndToEnd.Tests', '--no-build', '--filter', 'Length=long|Length=medium'),
         '(Failed|Passed|Skipped): +\d+'
-    native   = ('test', 'tests/ActorQuorum.EndToEnd.Tests', '--no-build', '--filter', 'Length!=long',
+    native   = ('test', 'tests/EndToEnd/ActorQuorum.EndToEnd.Tests', '--no-build', '--filter', 'Length!=long',
         '--environment', "NATIVE_AQ=$PWD/$runs/native/aq"), '(Failed|Passed|Skipped): +\d+'
     aot      = ('publish', 'samples/Shop', '-c', 'Release', '--use-current-runtime', '-p:Native=true', '-p:TrimmerSingleWarn=false',
         '-o', "$runs/shop"), 'IL\d{4}'
-    moves    = ('test', 'tests/ActorQuorum.EndToEnd.Tests', '--no-build', '--filter', 'SeededMoveTests',
+    moves    = ('test', 'tests/EndToEnd/ActorQuorum.EndToEnd.Tests', '--no-build', '--filter', 'SeededMoveTests',
         '--environment', "MOVE_SEEDS=$moveSeeds"), '(Failed|Passed|Skipped): +\d+'
-    copies   = ('test', 'tests/ActorQuorum.AkkaHosting.Tests', '--no-build', '--filter', 'Any_rows_return_unchanged',
+    copies   = ('test', 'tests/Unit/ActorQuorum.AkkaHosting.Tests', '--no-build', '--filter', 'Any_rows_return_unchanged',
         '--environment', "MOVE_SEEDS=$moveSeeds"), '(Failed|Passed|Skipped): +\d+'
-    hosts    = ('test', 'tests/ActorQuorum.AkkaHosting.Tests', '--no-build', '--filter', 'Whatever_is_healthy',
+    hosts    = ('test', 'tests/Unit/ActorQuorum.AkkaHosting.Tests', '--no-build', '--filter', 'Whatever_is_healthy',
         '--environment', "ACTORQUORUM_SEEDS=$moveSeeds"), '(Failed|Passed|Skipped): +\d+'
-    etcd     = ('test', 'tests/ActorQuorum.EndToEnd.Tests', '--no-build', '--filter', 'IndexFileCallsTests',
+    etcd     = ('test', 'tests/EndToEnd/ActorQuorum.EndToEnd.Tests', '--no-build', '--filter', 'IndexFileCallsTests',
         '--environment', "MOVE_SEEDS=$moveSeeds"), '(Failed|Passed|Skipped): +\d+'
     fresh    = ($searches, 'new', ($options['seed'] ?? $now)), '^\d+ of \d+ seeds.*'
     raft     = ($aq, 'simulate', '--seeds', (Get-Seeds 500)), $seeds
     journal  = ($aq, 'simulate', '--runs', 'journal', '--seeds', (Get-Seeds 300)), '\d+ of \d+ seeds \(\S+\)|\d+ (moves|erasures|restores)'
     sick     = ($aq, 'simulate', '--runs', 'sick', '--seeds', (Get-Seeds 300)), '\d+ of \d+ seeds \(\S+\)|\d+ x \w+'
-    client   = ('run', '--no-build', '--project', 'tests/ActorQuorum.ClientSimulation', '--', $firstSeed, $lastClientSeed), '^\d+ of \d+ seeds.*'
-    proxies  = ('test', 'tests/ActorQuorum.EndToEnd.Tests', '--no-build', '--filter', 'ProxyTests'), '(Failed|Passed|Skipped): +\d+'
+    client   = ('run', '--no-build', '--project', 'tests/Randomized/ActorQuorum.ClientSimulation', '--', $firstSeed, $lastClientSeed), '^\d+ of \d+ seeds.*'
+    proxies  = ('test', 'tests/EndToEnd/ActorQuorum.EndToEnd.Tests', '--no-build', '--filter', 'ProxyTests'), '(Failed|Passed|Skipped): +\d+'
     constant = ($aq, 'simulate', '--protocol', 'constant', '--seeds', (Get-Seeds 1500), '--duration', 20), $seeds
-    fuzz     = ('run', '--no-build', '--project', 'tests/ActorQuorum.Fuzz.Tests', '--', 200000), '(?<=^\| )[^|]+ \| \d+(?= \|)'
+    fuzz     = ('run', '--no-build', '--project', 'tests/Randomized/ActorQuorum.Fuzz.Tests', '--', 200000), '(?<=^\| )[^|]+ \| \d+(?= \|)'
     akka     = ($chaos, 'long', "$runs/akka", 1, 2, 8), '^(faults|members downed and ended|violations): .*'
     bank     = ($chaos, 'bank', "$runs/bank", 1, 8, 'samples/Bank/bin/Debug/net10.0/Bank.dll'), '^(faults|transfers \w+|money .*): .*'
     growth   = ($chaos, 'bank', "$runs/growth", $firstSeed, 6, 'samples/Bank/bin/Debug/net10.0/Bank.dll', $aq),
         '^(faults|transfers \w+|money .*|journal): .*'
     pressure = ($chaos, 'pressure', "$runs/pressure", $firstSeed, $seedCount, $minutes, $pressed), '^(seeds|failed|gets|deletes): .*'
     power    = ($chaos, 'power', "$runs/power", $firstSeed, ($options['cuts'] ?? 200), $pressed), '^(cuts|failed|skipped): .*'
-    windows  = (($chaos, 'windows', "$runs/windows", "$runs/wine", 'tests/WineRunner/failures.txt') + (Get-DefaultSuite)),
+    windows  = (($chaos, 'windows', "$runs/windows", "$runs/wine", 'tests/EndToEnd/WineRunner/failures.txt') + (Get-DefaultSuite)),
         '^(cluster|tests|failed|skipped): .*'
     arm      = ($chaos, 'arm', "$runs/arm", "$runs/arm64/aq", $pressed), '^(cluster|failed|skipped): .*'
 }
@@ -97,7 +97,7 @@ if ($args -notcontains 'no-build' -and $names.Count -gt $pressing.Count) {
 
 # Twenty members share the machine, so they are precompiled.
 if ($names -contains 'akka' -or $names -contains 'bank' -or $names -contains 'growth' -or $names -contains 'windows' -or $pressing) {
-    dotnet publish tests/ActorQuorum.Chaos -c Release --use-current-runtime --no-self-contained -p:PublishReadyToRun=true -o "$runs/driver"
+    dotnet publish tests/EndToEnd/ActorQuorum.Chaos -c Release --use-current-runtime --no-self-contained -p:PublishReadyToRun=true -o "$runs/driver"
     if ($LASTEXITCODE -ne 0) { exit 1 }
 }
 

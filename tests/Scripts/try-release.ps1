@@ -3,7 +3,7 @@ param([Parameter(Mandatory)] [string] $Files, [Parameter(Mandatory)] [string] $V
 
 $ErrorActionPreference = 'Stop'
 $PSNativeCommandUseErrorActionPreference = $true
-$root = Resolve-Path "$PSScriptRoot/.."
+$root = Resolve-Path "$PSScriptRoot/../.."
 $Files = Resolve-Path $Files
 $nodes = [Collections.Generic.List[Diagnostics.Process]]::new()
 

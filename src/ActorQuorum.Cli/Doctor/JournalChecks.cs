@@ -3,8 +3,8 @@ using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Cli.Journals;
 using ActorQuorum.Etcd;
 using ActorQuorum.Journals;
-using ActorQuorum.Journals.Growth;
-using ActorQuorum.StateMachine.Appends;
+using ActorQuorum.Journals.ScaleOut;
+using ActorQuorum.StateMachine.Journal;
 
 namespace ActorQuorum.Cli.Doctor;
 

@@ -1,6 +1,6 @@
+using ActorQuorum.BackgroundTasks.Alarms;
+using ActorQuorum.BackgroundTasks.Members;
 using ActorQuorum.Cli.Output;
-using ActorQuorum.Duties.Alarms;
-using ActorQuorum.Duties.Members;
 using ActorQuorum.Etcd;
 using ActorQuorum.Replicas;
 using ActorQuorum.Tls;

@@ -1,6 +1,6 @@
 using ActorQuorum.Cli.Invocation;
-using ActorQuorum.Journals.Growth;
 using ActorQuorum.Journals.Projections;
+using ActorQuorum.Journals.ScaleOut;
 using ActorQuorum.Journals.Slicing;
 
 namespace ActorQuorum.Cli.Doctor;

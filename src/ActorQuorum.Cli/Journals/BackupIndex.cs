@@ -2,7 +2,7 @@ using System.Text.Json;
 using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Cli.Output;
 using ActorQuorum.Platform.LocalFiles;
-using ActorQuorum.StateMachine.Appends;
+using ActorQuorum.StateMachine.Journal;
 
 namespace ActorQuorum.Cli.Journals;
 

@@ -1,7 +1,7 @@
 using System.CommandLine;
 using ActorQuorum.Cli.Client;
 using ActorQuorum.Cli.Invocation;
-using ActorQuorum.StateMachine.Appends;
+using ActorQuorum.StateMachine.Journal;
 
 namespace ActorQuorum.Cli.Journals;
 

@@ -1,7 +1,7 @@
 using System.Diagnostics;
 using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Etcd;
-using ActorQuorum.StateMachine.History;
+using ActorQuorum.StateMachine.Mvcc;
 
 namespace ActorQuorum.Cli.Mirrors;
 

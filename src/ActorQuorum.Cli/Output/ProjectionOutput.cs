@@ -1,7 +1,7 @@
 using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Journals;
-using ActorQuorum.Journals.Growth;
 using ActorQuorum.Journals.Projections;
+using ActorQuorum.Journals.ScaleOut;
 using ActorQuorum.Journals.Slicing;
 using Spectre.Console;
 

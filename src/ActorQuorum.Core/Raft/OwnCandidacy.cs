@@ -1,5 +1,5 @@
 using System.Collections.Immutable;
-using ActorQuorum.Core.Raft.Turns;
+using ActorQuorum.Core.Raft.Messages;
 
 namespace ActorQuorum.Core.Raft;
 

@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
 using ActorQuorum.Core.Raft.Log;
-using ActorQuorum.Core.Raft.Turns;
+using ActorQuorum.Core.Raft.Messages;
 
 namespace ActorQuorum.Core.Raft;
 

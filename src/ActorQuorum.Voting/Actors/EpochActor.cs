@@ -1,4 +1,5 @@
 using ActorQuorum.Actors;
+using ActorQuorum.Actors.Shared;
 using ActorQuorum.Core.Voting;
 using ActorQuorum.Platform.Threads;
 using ActorQuorum.Voting.Epochs;

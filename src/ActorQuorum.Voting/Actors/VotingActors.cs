@@ -1,4 +1,5 @@
 using ActorQuorum.Actors;
+using ActorQuorum.Actors.Shared;
 using ActorQuorum.Core.Voting;
 using ActorQuorum.Core.Voting.Members;
 using ActorQuorum.Remoting;

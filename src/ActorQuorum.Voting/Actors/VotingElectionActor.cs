@@ -1,5 +1,6 @@
 using ActorQuorum.Actors;
-using ActorQuorum.Core.Raft.Turns;
+using ActorQuorum.Actors.Shared;
+using ActorQuorum.Core.Raft.Messages;
 using ActorQuorum.Core.Voting;
 using ActorQuorum.Core.Voting.Members;
 using ActorQuorum.Platform;

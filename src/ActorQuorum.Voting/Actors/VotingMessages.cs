@@ -1,3 +1,4 @@
+using ActorQuorum.Actors.Shared;
 using ActorQuorum.Core.Voting;
 using ActorQuorum.Core.Voting.Members;
 
@@ -5,7 +6,7 @@ namespace ActorQuorum.Voting.Actors;
 
 /// <summary>
 /// The base type of the local messages for the <see cref="VotingNodeActor"/>, which runs discovery for the broadcast election. That actor
-/// also handles <see cref="ActorQuorum.Actors.NodeTick"/>.
+/// also handles <see cref="ActorQuorum.Actors.Shared.NodeTick"/>.
 /// </summary>
 internal abstract record VotingNodeMessage;
 

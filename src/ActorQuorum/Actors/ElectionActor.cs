@@ -1,15 +1,17 @@
+using ActorQuorum.Actors.Election;
 using ActorQuorum.Actors.Processors;
+using ActorQuorum.Actors.Shared;
+using ActorQuorum.BackgroundTasks;
+using ActorQuorum.BackgroundTasks.Alarms;
 using ActorQuorum.Core.Raft;
-using ActorQuorum.Core.Raft.Turns;
-using ActorQuorum.Duties;
-using ActorQuorum.Duties.Alarms;
+using ActorQuorum.Core.Raft.Messages;
 using ActorQuorum.Remoting;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Replicas;
 using ActorQuorum.Requests;
 using Akka.Actor;
 
-namespace ActorQuorum.Actors.Election;
+namespace ActorQuorum.Actors;
 
 /// <summary>
 /// The actor that drives the <see cref="RaftCore"/>, a state machine without I/O that implements both leader election and log replication.

@@ -1,12 +1,14 @@
 using ActorQuorum.Actors.Indexes;
+using ActorQuorum.Actors.Maintenance;
+using ActorQuorum.Actors.Shared;
 using ActorQuorum.Actors.Snapshots;
 using ActorQuorum.Actors.Values;
-using ActorQuorum.Duties.Alarms;
+using ActorQuorum.BackgroundTasks.Alarms;
 using ActorQuorum.Remoting;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Replicas;
 
-namespace ActorQuorum.Actors.Upkeep;
+namespace ActorQuorum.Actors;
 
 /// <summary>
 /// The actor for a node's background maintenance. It takes, sends, receives and exports snapshots, hashes the state, and maintains the

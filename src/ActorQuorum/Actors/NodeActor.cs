@@ -1,12 +1,14 @@
-using ActorQuorum.Core.Raft.Turns;
-using ActorQuorum.Duties;
-using ActorQuorum.Duties.Admission;
-using ActorQuorum.Duties.Alarms;
-using ActorQuorum.Duties.Compaction;
-using ActorQuorum.Duties.Journals;
-using ActorQuorum.Duties.Leases;
-using ActorQuorum.Duties.Members;
-using ActorQuorum.Duties.Upgrades;
+using ActorQuorum.Actors.Routing;
+using ActorQuorum.Actors.Shared;
+using ActorQuorum.BackgroundTasks;
+using ActorQuorum.BackgroundTasks.Admission;
+using ActorQuorum.BackgroundTasks.Alarms;
+using ActorQuorum.BackgroundTasks.Compaction;
+using ActorQuorum.BackgroundTasks.Journals;
+using ActorQuorum.BackgroundTasks.Leases;
+using ActorQuorum.BackgroundTasks.Members;
+using ActorQuorum.BackgroundTasks.Upgrades;
+using ActorQuorum.Core.Raft.Messages;
 using ActorQuorum.Platform.Threads;
 using ActorQuorum.Remoting;
 using ActorQuorum.Remoting.Messages;
@@ -14,7 +16,7 @@ using ActorQuorum.Replicas;
 using ActorQuorum.Requests;
 using Akka.Actor;
 
-namespace ActorQuorum.Actors.Routing;
+namespace ActorQuorum.Actors;
 
 /// <summary>
 /// The front-end actor of a node. It passes client requests, including those forwarded by followers, to the <see cref="RequestRouter"/>. It

@@ -1,12 +1,14 @@
 using ActorQuorum.Actors.Processors;
-using ActorQuorum.Duties;
-using ActorQuorum.Duties.Members;
+using ActorQuorum.Actors.Shared;
+using ActorQuorum.Actors.Storage;
+using ActorQuorum.BackgroundTasks;
+using ActorQuorum.BackgroundTasks.Members;
 using ActorQuorum.Platform.Files;
 using ActorQuorum.Replicas;
 using ActorQuorum.Requests;
 using Akka.Actor;
 
-namespace ActorQuorum.Actors.Storage;
+namespace ActorQuorum.Actors;
 
 /// <summary>
 /// The actor that owns a node's write-ahead log and state machine. It receives the Raft core's output from the <see cref="ElectionActor"/>,

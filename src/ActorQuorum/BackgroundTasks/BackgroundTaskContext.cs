@@ -1,11 +1,11 @@
 using System.Collections.Immutable;
 using ActorQuorum.Core.Raft.Log;
 using ActorQuorum.Core.Raft.Members;
-using ActorQuorum.Core.Raft.Turns;
+using ActorQuorum.Core.Raft.Messages;
 using ActorQuorum.Replicas;
 using ActorQuorum.StateMachine.Views;
 
-namespace ActorQuorum.Duties;
+namespace ActorQuorum.BackgroundTasks;
 
 /// <summary>Asks the StorageActor to report when it has applied each index.</summary>
 internal sealed record AwaitIndexes(ImmutableArray<(long RequestId, long Index)> Waits);

@@ -1,6 +1,6 @@
 using ActorQuorum.Requests;
 
-namespace ActorQuorum.Duties;
+namespace ActorQuorum.BackgroundTasks;
 
 /// <summary>
 /// Work that a node does on its own initiative, mostly as the leader, such as expiring leases, compacting history or raising alarms. A

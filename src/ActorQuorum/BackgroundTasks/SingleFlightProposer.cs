@@ -1,4 +1,4 @@
-namespace ActorQuorum.Duties;
+namespace ActorQuorum.BackgroundTasks;
 
 /// <summary>
 /// Lets a background task on the leader keep at most one command in flight. The task checks <see cref="IsReady"/> before it proposes, so

@@ -1,7 +1,7 @@
 using System.Globalization;
-using ActorQuorum.Durability.Log;
 using ActorQuorum.Durability.Snapshots;
 using ActorQuorum.Durability.Values;
+using ActorQuorum.Durability.Wal;
 using ActorQuorum.Platform.Files;
 
 namespace ActorQuorum.DataDirectories;

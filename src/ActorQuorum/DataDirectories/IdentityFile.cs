@@ -1,6 +1,6 @@
 using System.Globalization;
 using System.Text;
-using ActorQuorum.Durability.Log;
+using ActorQuorum.Durability.Wal;
 using ActorQuorum.Platform.Files;
 
 namespace ActorQuorum.DataDirectories;

@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Text;
 using ActorQuorum.Configuration;
-using ActorQuorum.Durability.Log;
+using ActorQuorum.Durability.Wal;
 using ActorQuorum.Platform.Files;
 
 namespace ActorQuorum.DataDirectories;

@@ -1,7 +1,7 @@
-using ActorQuorum.Durability.Log;
 using ActorQuorum.Durability.Snapshots;
+using ActorQuorum.Durability.Wal;
 using ActorQuorum.Platform.Files;
-using ActorQuorum.StateMachine.Captures;
+using ActorQuorum.StateMachine.Snapshots;
 
 namespace ActorQuorum.DataDirectories;
 

@@ -1,6 +1,6 @@
 using System.Globalization;
 using System.Text;
-using ActorQuorum.Core.Raft.Turns;
+using ActorQuorum.Core.Raft.Messages;
 using ActorQuorum.Platform.Files;
 
 namespace ActorQuorum.DataDirectories;

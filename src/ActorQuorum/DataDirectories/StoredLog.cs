@@ -3,7 +3,7 @@ using ActorQuorum.Commands;
 using ActorQuorum.Configuration;
 using ActorQuorum.Core;
 using ActorQuorum.Core.Raft.Log;
-using ActorQuorum.Durability.Log;
+using ActorQuorum.Durability.Wal;
 using ActorQuorum.Platform.Files;
 using ActorQuorum.StateMachine.Processors;
 

@@ -1,9 +1,9 @@
+using ActorQuorum.BackgroundTasks.Members;
 using ActorQuorum.Commands;
-using ActorQuorum.Duties.Members;
 using ActorQuorum.Etcd;
 using ActorQuorum.Node.Checks;
 using ActorQuorum.Platform;
-using ActorQuorum.Platform.Turns;
+using ActorQuorum.Platform.ReadScheduling;
 using ActorQuorum.Replicas;
 using ActorQuorum.Requests;
 using ActorQuorum.StateMachine.Auth;

@@ -1,6 +1,6 @@
 using ActorQuorum.Durability.Values;
 using ActorQuorum.Replicas;
-using ActorQuorum.StateMachine.History;
+using ActorQuorum.StateMachine.Mvcc;
 using ActorQuorum.StateMachine.Operations;
 using ActorQuorum.StateMachine.Views;
 

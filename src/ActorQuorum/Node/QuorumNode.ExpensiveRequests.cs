@@ -1,6 +1,6 @@
 using ActorQuorum.Durability.Values;
 using ActorQuorum.Node.Instances;
-using ActorQuorum.Platform.Turns;
+using ActorQuorum.Platform.ReadScheduling;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Scheduling;
 using ActorQuorum.StateMachine.Views;

@@ -2,7 +2,7 @@ using ActorQuorum.Commands;
 using ActorQuorum.Durability.Values;
 using ActorQuorum.Node;
 using ActorQuorum.Node.Instances;
-using ActorQuorum.Platform.Turns;
+using ActorQuorum.Platform.ReadScheduling;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.StateMachine.Operations;
 using ActorQuorum.StateMachine.Views;

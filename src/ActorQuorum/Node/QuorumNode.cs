@@ -1,9 +1,9 @@
 using System.Buffers.Binary;
 using System.Security.Cryptography;
+using ActorQuorum.BackgroundTasks.Members;
 using ActorQuorum.Commands;
 using ActorQuorum.Configuration;
 using ActorQuorum.DataDirectories.Live;
-using ActorQuorum.Duties.Members;
 using ActorQuorum.GenericHost;
 using ActorQuorum.Hosting;
 using ActorQuorum.Joining;

@@ -1,5 +1,5 @@
 using ActorQuorum.Core.Raft.Members;
-using ActorQuorum.Core.Raft.Turns;
+using ActorQuorum.Core.Raft.Messages;
 using ActorQuorum.Platform.Certificates;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Remoting.Sockets;

@@ -1,6 +1,6 @@
 using System.Collections.Concurrent;
 using ActorQuorum.Core.Raft.Members;
-using ActorQuorum.Core.Raft.Turns;
+using ActorQuorum.Core.Raft.Messages;
 using ActorQuorum.Platform;
 using ActorQuorum.Platform.Certificates;
 using ActorQuorum.Remoting.Encodings;

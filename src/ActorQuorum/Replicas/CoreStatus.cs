@@ -1,5 +1,5 @@
 using ActorQuorum.Core.Raft;
-using ActorQuorum.Core.Raft.Turns;
+using ActorQuorum.Core.Raft.Messages;
 
 namespace ActorQuorum.Replicas;
 

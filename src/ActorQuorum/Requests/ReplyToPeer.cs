@@ -1,5 +1,5 @@
 using System.Diagnostics;
-using ActorQuorum.Core.Raft.Turns;
+using ActorQuorum.Core.Raft.Messages;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.StateMachine.Views;
 

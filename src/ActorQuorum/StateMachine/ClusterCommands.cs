@@ -1,5 +1,5 @@
 using ActorQuorum.StateMachine.Auth.Stored;
-using ActorQuorum.StateMachine.History;
+using ActorQuorum.StateMachine.Mvcc;
 using ActorQuorum.StateMachine.Operations;
 using Google.Protobuf;
 

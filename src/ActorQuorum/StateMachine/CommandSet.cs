@@ -1,8 +1,8 @@
 using System.Collections.Frozen;
 using ActorQuorum.Commands;
 using ActorQuorum.Platform;
-using ActorQuorum.StateMachine.Appends;
 using ActorQuorum.StateMachine.Auth.Stored;
+using ActorQuorum.StateMachine.Journal;
 using ActorQuorum.StateMachine.Operations;
 using ActorQuorum.StateMachine.Processors;
 using Google.Protobuf;

@@ -1,5 +1,5 @@
-using ActorQuorum.StateMachine.Appends;
-using ActorQuorum.StateMachine.Index;
+using ActorQuorum.StateMachine.Journal;
+using ActorQuorum.StateMachine.Lsm;
 using ActorQuorum.StateMachine.Operations;
 using ActorQuorum.StateMachine.Views;
 

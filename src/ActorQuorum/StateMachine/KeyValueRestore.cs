@@ -1,10 +1,10 @@
 using ActorQuorum.Durability.Snapshots;
 using ActorQuorum.StateMachine.Auth;
-using ActorQuorum.StateMachine.Captures;
-using ActorQuorum.StateMachine.History;
-using ActorQuorum.StateMachine.Index;
+using ActorQuorum.StateMachine.Deduplication;
+using ActorQuorum.StateMachine.Lsm;
+using ActorQuorum.StateMachine.Mvcc;
+using ActorQuorum.StateMachine.Snapshots;
 using ActorQuorum.StateMachine.Views;
-using ActorQuorum.StateMachine.Writes;
 
 namespace ActorQuorum.StateMachine;
 

@@ -3,16 +3,16 @@ using System.Diagnostics;
 using ActorQuorum.Commands;
 using ActorQuorum.Durability.Values;
 using ActorQuorum.Platform;
-using ActorQuorum.StateMachine.Answers;
-using ActorQuorum.StateMachine.Appends;
 using ActorQuorum.StateMachine.Auth;
-using ActorQuorum.StateMachine.History;
-using ActorQuorum.StateMachine.Index;
+using ActorQuorum.StateMachine.Deduplication;
+using ActorQuorum.StateMachine.Journal;
+using ActorQuorum.StateMachine.Lsm;
+using ActorQuorum.StateMachine.Mvcc;
 using ActorQuorum.StateMachine.Operations;
 using ActorQuorum.StateMachine.Processors;
+using ActorQuorum.StateMachine.Responses;
 using ActorQuorum.StateMachine.Views;
 using ActorQuorum.StateMachine.Watches;
-using ActorQuorum.StateMachine.Writes;
 
 namespace ActorQuorum.StateMachine;
 

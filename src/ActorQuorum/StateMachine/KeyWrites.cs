@@ -1,12 +1,12 @@
 using ActorQuorum.Commands;
 using ActorQuorum.Durability.Values;
 using ActorQuorum.Platform;
-using ActorQuorum.StateMachine.Answers;
-using ActorQuorum.StateMachine.Appends;
-using ActorQuorum.StateMachine.History;
-using ActorQuorum.StateMachine.Index;
+using ActorQuorum.StateMachine.Journal;
+using ActorQuorum.StateMachine.Lsm;
+using ActorQuorum.StateMachine.Mvcc;
 using ActorQuorum.StateMachine.Operations;
 using ActorQuorum.StateMachine.Processors;
+using ActorQuorum.StateMachine.Responses;
 using ActorQuorum.StateMachine.Transactions;
 
 namespace ActorQuorum.StateMachine;

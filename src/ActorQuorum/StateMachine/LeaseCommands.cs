@@ -1,7 +1,7 @@
 using ActorQuorum.Durability.Values;
-using ActorQuorum.StateMachine.History;
-using ActorQuorum.StateMachine.Index;
 using ActorQuorum.StateMachine.Leases;
+using ActorQuorum.StateMachine.Lsm;
+using ActorQuorum.StateMachine.Mvcc;
 using ActorQuorum.StateMachine.Operations;
 
 namespace ActorQuorum.StateMachine;

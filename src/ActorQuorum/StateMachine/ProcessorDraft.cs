@@ -1,4 +1,4 @@
-using ActorQuorum.StateMachine.Index;
+using ActorQuorum.StateMachine.Lsm;
 using ActorQuorum.StateMachine.Processors;
 using Google.Protobuf;
 

@@ -1,8 +1,8 @@
 using ActorQuorum.Durability.Snapshots;
 using ActorQuorum.Platform;
-using ActorQuorum.StateMachine.Captures;
-using ActorQuorum.StateMachine.Index;
-using ActorQuorum.StateMachine.Merges;
+using ActorQuorum.StateMachine.Lsm;
+using ActorQuorum.StateMachine.Lsm.Merges;
+using ActorQuorum.StateMachine.Snapshots;
 
 namespace ActorQuorum.StateMachine;
 

@@ -1,7 +1,7 @@
 using ActorQuorum.Etcd;
 using ActorQuorum.Platform;
-using ActorQuorum.StateMachine.Index;
-using ActorQuorum.StateMachine.Runs;
+using ActorQuorum.StateMachine.Lsm;
+using ActorQuorum.StateMachine.Lsm.SortedRuns;
 using ActorQuorum.StateMachine.Views;
 
 namespace ActorQuorum.StateMachine;

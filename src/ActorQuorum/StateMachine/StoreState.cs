@@ -1,13 +1,13 @@
 using ActorQuorum.Durability.Values;
 using ActorQuorum.Platform;
 using ActorQuorum.StateMachine.Auth;
-using ActorQuorum.StateMachine.Captures;
-using ActorQuorum.StateMachine.History;
-using ActorQuorum.StateMachine.Index;
+using ActorQuorum.StateMachine.Deduplication;
+using ActorQuorum.StateMachine.Lsm;
+using ActorQuorum.StateMachine.Mvcc;
 using ActorQuorum.StateMachine.Operations;
+using ActorQuorum.StateMachine.Snapshots;
 using ActorQuorum.StateMachine.Views;
 using ActorQuorum.StateMachine.Watches;
-using ActorQuorum.StateMachine.Writes;
 
 namespace ActorQuorum.StateMachine;
 

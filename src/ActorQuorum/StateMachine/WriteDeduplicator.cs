@@ -1,8 +1,8 @@
 using ActorQuorum.Commands;
 using ActorQuorum.Platform;
 using ActorQuorum.StateMachine.Auth;
+using ActorQuorum.StateMachine.Deduplication;
 using ActorQuorum.StateMachine.Operations;
-using ActorQuorum.StateMachine.Writes;
 
 namespace ActorQuorum.StateMachine;
 

@@ -2,8 +2,8 @@ using System.Text;
 using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
 using ActorQuorum.Scheduling;
-using ActorQuorum.StateMachine.Appends;
-using ActorQuorum.StateMachine.History;
+using ActorQuorum.StateMachine.Journal;
+using ActorQuorum.StateMachine.Mvcc;
 using Google.Protobuf;
 
 namespace ActorQuorum.Journals;

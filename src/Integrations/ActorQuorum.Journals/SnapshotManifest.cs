@@ -1,5 +1,5 @@
 using ActorQuorum.Etcd;
-using ActorQuorum.StateMachine.Appends;
+using ActorQuorum.StateMachine.Journal;
 using Google.Protobuf;
 
 namespace ActorQuorum.Journals;

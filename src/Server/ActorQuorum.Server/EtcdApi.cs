@@ -1,12 +1,12 @@
 using ActorQuorum.Configuration;
 using ActorQuorum.Node;
 using ActorQuorum.Platform;
+using ActorQuorum.Server.Audit;
 using ActorQuorum.Server.Dashboard;
 using ActorQuorum.Server.Gateway;
 using ActorQuorum.Server.Grpc;
 using ActorQuorum.Server.Http;
 using ActorQuorum.Server.Metrics;
-using ActorQuorum.Server.Records;
 using ActorQuorum.Server.Streamed;
 using Grpc.Core;
 using Microsoft.AspNetCore.Http;

@@ -8,9 +8,7 @@ namespace ActorQuorum.Api.Tests;
 public sealed class PublicApiTests
 {
     private const string ListName = "PublicAPI.Shipped.txt";
-    private const string NodeList = $"src/ActorQuorum/{ListName}";
-    private const string FormerLockList = $"src/ActorQuorum.DistributedLock/{ListName}";
-    private const string LockList = $"src/ActorQuorum.DistributedLock.Slim/{ListName}";
+    private const string Node = "ActorQuorum";
 
     private static readonly string s_source = Path.Combine(Repository.Root, "src");
 
@@ -40,7 +38,7 @@ public sealed class PublicApiTests
     public async Task Every_type_that_moved_resolves_through_its_former_assembly()
     {
         Skip.IfNot(Path.Exists(Path.Combine(Repository.Root, ".git")), "The sources are not in a git repository.");
-        var released = (await ReadCommittedLinesAsync())[NodeList].ToHashSet();
+        var released = (await ReadCommittedLinesAsync())[Node].ToHashSet();
 
         var moved = s_newHomes.SelectMany(home => Assembly.Load(home).ExportedTypes)
             .Where(type => released.Contains(type.FullName!)).ToList();
@@ -64,7 +62,7 @@ public sealed class PublicApiTests
     [MemberData(nameof(Libraries))]
     public void The_public_types_are_the_listed_ones(string library)
     {
-        var listed = ReadList($"src/{library}/{ListName}")
+        var listed = ReadList(library)
             .Where(line => line is not ("" or ['#', ..]) && !line.Contains("->", StringComparison.Ordinal))
             .Select(line => line.Split('<')[0]);
         var types = Assembly.Load(library).ExportedTypes.Select(type => type.FullName!.Split('`')[0].Replace('+', '.'));
@@ -85,16 +83,21 @@ public sealed class PublicApiTests
             ? line["virtual ".Length..]
             : line;
 
-    private static string[] ReadListWithForwarded(string path) =>
-        [.. ReadList(path), .. path == NodeList ? s_newHomes.SelectMany(home => ReadList($"src/{home}/{ListName}")) : []];
+    private static string[] ReadListWithForwarded(string library) =>
+        [.. ReadList(library), .. library == Node ? s_newHomes.SelectMany(ReadList) : []];
 
-    private static string[] ReadList(string path)
+    private static string[] ReadList(string library)
     {
-        var file = Path.Combine(Repository.Root, path == FormerLockList ? LockList : path);
+        // The package ActorQuorum.DistributedLock gets its types from the project ActorQuorum.DistributedLock.Slim.
+        var project = library == "ActorQuorum.DistributedLock" ? $"{library}.Slim" : library;
+        var file = Path.Combine(Repository.SourceProjects.GetValueOrDefault(project, s_source), ListName);
         return File.Exists(file) ? File.ReadAllLines(file) : [];
     }
 
-    /// <summary>Returns the lines that any commit has added, by file.</summary>
+    private static string GetLibrary(string list) =>
+        Path.GetFileName(Path.GetDirectoryName(list)) is var folder && folder == "Scenarios" ? "ActorQuorum.Proofs" : folder!;
+
+    /// <summary>Returns the lines that any commit has added, by library.</summary>
     private static async Task<ILookup<string, string>> ReadCommittedLinesAsync()
     {
         const string FileMark = "+++ ";
@@ -112,6 +115,6 @@ public sealed class PublicApiTests
             else if (line.StartsWith('+')) added.Add((file, line[1..]));
         }
 
-        return added.ToLookup(entry => entry.File, entry => entry.Line);
+        return added.ToLookup(entry => GetLibrary(entry.File), entry => entry.Line);
     }
 }

@@ -5,7 +5,7 @@ internal static class ReleasedItems
 {
     public const string FilePattern = "*.released.txt";
 
-    private const string Folder = "tests/ActorQuorum.Compatibility.Tests/Released";
+    private const string Folder = "tests/Contracts/ActorQuorum.Compatibility.Tests/Released";
 
     public static IReadOnlySet<string> All { get; } = Directory.EnumerateFiles(Path.Combine(Repository.Root, Folder), FilePattern)
         .SelectMany(File.ReadLines).Where(IsItem).ToHashSet();

@@ -12,7 +12,7 @@ internal static partial class FolderGraph
 {
     public static IReadOnlyList<FolderUse> Read(string project)
     {
-        var folders = FindFolders(Path.Combine(Repository.Root, "src", project));
+        var folders = FindFolders(Repository.SourceProjects[project]);
         var assembly = project == "ActorQuorum.Cli" ? "aq" : project.Replace(".Slim", "");
         using var module = ModuleDefinition.ReadModule(Path.Combine(AppContext.BaseDirectory, $"{assembly}.dll"));
         return

@@ -8,8 +8,7 @@ public sealed partial class LayerTests
     /// <summary>A simulated node calls its invariants, and they inspect it. So each simulator counts as one folder.</summary>
     private static readonly string[] s_simulators = ["Cluster", "Voting"];
 
-    public static TheoryData<string> Projects =>
-        [.. Directory.GetDirectories(Path.Combine(Repository.Root, "src"), "ActorQuorum*").Select(folder => Path.GetFileName(folder))];
+    public static TheoryData<string> Projects => [.. Repository.SourceProjects.Keys.Except(["ActorQuorum.OldCommand"])];
 
     [Theory]
     [MemberData(nameof(Projects))]
@@ -38,8 +37,8 @@ public sealed partial class LayerTests
     public void Requests_know_the_key_index_only_through_its_interface()
     {
         string[] contract = ["IKeyReader", "IKeyIndex", "IndexSlot", "LiveKeys", "KeySizes", "StoredBytes", "Lease", "LeaseTable"];
-        string[] index = ["StateMachine/Index", "StateMachine/Runs", "StateMachine/Merges"];
-        string[] owners = ["StateMachine", "StateMachine/Captures", "StateMachine/Views", "StateMachine/Watches", .. index];
+        string[] index = ["StateMachine/Lsm", "StateMachine/Lsm/SortedRuns", "StateMachine/Lsm/Merges"];
+        string[] owners = ["StateMachine", "StateMachine/Snapshots", "StateMachine/Views", "StateMachine/Watches", .. index];
 
         FolderGraph.Read("ActorQuorum")
             .Where(use => index.Contains(use.To) && !contract.Contains(use.Used.Split('.')[^1]) && !owners.Contains(use.From))
@@ -51,7 +50,7 @@ public sealed partial class LayerTests
     public void Only_code_that_handles_files_asks_whether_the_index_has_any()
     {
         string[] folders =
-            ["Actors/Indexes", "Actors/Snapshots", "Actors/Upkeep", "Actors/Values", "StateMachine/Index", "StateMachine/Merges"];
+            ["Actors/Indexes", "Actors/Snapshots", "Actors/Maintenance", "Actors/Values", "StateMachine/Lsm", "StateMachine/Lsm/Merges"];
         string[] snapshots = ["StoreFiles", "SnapshotTrigger", "SnapshotImport", "ValueImport"];
         string[] room = ["StoreSpace", "PublishedState", "Compactions", "SpaceAlarms", "Backlog"];
         var root = Path.Combine(Repository.Root, "src", "ActorQuorum");

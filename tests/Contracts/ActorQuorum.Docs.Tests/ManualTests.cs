@@ -40,7 +40,7 @@ public sealed partial class ManualTests
     [Fact]
     public void Each_setup_script_belongs_to_a_page()
     {
-        var folder = Path.Combine(Repository.Root, "tests", "ActorQuorum.EndToEnd.Tests", "Docs", "pages");
+        var folder = Path.Combine(Repository.Root, "tests", "EndToEnd", "ActorQuorum.EndToEnd.Tests", "Docs", "pages");
         var expected = Page.All.SelectMany(page => page.Blocks)
             .Select(block => block.Run.Replace("docs/", "").Replace(".md", "").Replace('#', '.') + ".sh");
 

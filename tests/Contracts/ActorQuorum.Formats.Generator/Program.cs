@@ -2,7 +2,7 @@ using ActorQuorum.Formats.Generator.Builds;
 using ActorQuorum.Formats.Generator.Scenarios;
 
 const string Usage = """
-    usage: dotnet run --project tests/ActorQuorum.Formats.Generator -- PROGRAM NAME [SCENARIO...]
+    usage: dotnet run --project tests/Contracts/ActorQuorum.Formats.Generator -- PROGRAM NAME [SCENARIO...]
       Runs PROGRAM, a build of aq (the executable or its .dll), and stores the files that it writes in tests/FormatExamples/NAME.
       The scenarios are single, cluster, restore, lease, retry, batch, import, value, index, layer, transfer, journal, journal-clusters,
       projection, give-up and vote. By default, all these run.

@@ -3,13 +3,13 @@ using ActorQuorum.Commands;
 using ActorQuorum.Core.Raft.Log;
 using ActorQuorum.Core.Raft.Members;
 using ActorQuorum.DataDirectories;
-using ActorQuorum.Durability.Log;
 using ActorQuorum.Durability.Snapshots;
 using ActorQuorum.Durability.Values;
+using ActorQuorum.Durability.Wal;
 using ActorQuorum.Formats.Tests.Harness;
 using ActorQuorum.Platform.LocalFiles;
-using ActorQuorum.StateMachine.Captures;
-using ActorQuorum.StateMachine.Runs;
+using ActorQuorum.StateMachine.Lsm.SortedRuns;
+using ActorQuorum.StateMachine.Snapshots;
 using ActorQuorum.Voting.Epochs;
 
 namespace ActorQuorum.Formats.Tests;

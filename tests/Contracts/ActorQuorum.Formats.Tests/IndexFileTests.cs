@@ -3,8 +3,8 @@ using ActorQuorum.Durability.Values;
 using ActorQuorum.Formats.Tests.Harness;
 using ActorQuorum.Platform;
 using ActorQuorum.Platform.LocalFiles;
-using ActorQuorum.StateMachine.Captures;
-using ActorQuorum.StateMachine.Runs;
+using ActorQuorum.StateMachine.Lsm.SortedRuns;
+using ActorQuorum.StateMachine.Snapshots;
 
 namespace ActorQuorum.Formats.Tests;
 

@@ -1,7 +1,7 @@
 namespace ActorQuorum.Browser.Tests;
 
 /// <summary>
-/// Screenshots for the documentation. <c>PICTURES=1 dotnet test tests/ActorQuorum.Browser.Tests --filter Pictures</c> updates the
+/// Screenshots for the documentation. <c>PICTURES=1 dotnet test tests/EndToEnd/ActorQuorum.Browser.Tests --filter Pictures</c> updates the
 /// files in <c>docs/images</c>. Otherwise, only the size of each screenshot is checked.
 /// </summary>
 internal static class Pictures

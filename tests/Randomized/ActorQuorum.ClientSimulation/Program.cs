@@ -13,7 +13,7 @@ for (var seed = first; seed <= last; seed++)
     Console.WriteLine(report);
     if (violated is null) continue;
     failures++;
-    Console.WriteLine($"to replay it: dotnet run -c Release --project tests/ActorQuorum.ClientSimulation -- {seed}");
+    Console.WriteLine($"to replay it: dotnet run -c Release --project tests/Randomized/ActorQuorum.ClientSimulation -- {seed}");
 }
 
 Console.WriteLine($"{failures} of {last - first + 1} seeds violate a guarantee");

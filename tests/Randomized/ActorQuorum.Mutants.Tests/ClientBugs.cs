@@ -7,9 +7,9 @@ namespace ActorQuorum.Mutants.Tests;
 /// <summary>Bugs that only the run with the real client and the real services can find.</summary>
 public sealed class ClientBugs(ITestOutputHelper output) : KnownBugs(output)
 {
-    private const string Client = "src/ActorQuorum.Client/";
-    private const string Locks = "src/ActorQuorum.Abstractions/Locks/";
-    private const string Leadership = "src/ActorQuorum.Hosting/GenericHost/LockLeadership.cs";
+    private const string Client = "src/Client/ActorQuorum.Client/";
+    private const string Locks = "src/Client/ActorQuorum.Abstractions/Locks/";
+    private const string Leadership = "src/Integrations/ActorQuorum.Hosting/GenericHost/LockLeadership.cs";
     private const int MaxSeeds = 200;
 
     private static readonly (string Guarantee, Mutant Bug)[] Cases =
@@ -45,7 +45,7 @@ public sealed class ClientBugs(ITestOutputHelper output) : KnownBugs(output)
             new(Locks + "RenewedLease.cs",
                 "_lost = new(Timeout.InfiniteTimeSpan, _deadlineTime);", "_lost = new(Timeout.InfiniteTimeSpan, time);")),
         Bug("copy trusts its watch after a blocked pool", "CurrentCopiesAreFresh", 8,
-            new("src/ActorQuorum.Abstractions/Copies/LocalCopy.cs", "> s_maxTickGap", "> 100 * s_maxTickGap")),
+            new("src/Client/ActorQuorum.Abstractions/Copies/LocalCopy.cs", "> s_maxTickGap", "> 100 * s_maxTickGap")),
         Bug("leader service ignores the loss of its lock", "LeadersNeverOverlap", 2,
             new(Leadership, "CreateLinkedTokenSource(held.Lost, stop)", "CreateLinkedTokenSource(stop)")),
         Bug("host's stop waits for the quorum", "HostsStopInTime", 17,
@@ -56,7 +56,8 @@ public sealed class ClientBugs(ITestOutputHelper output) : KnownBugs(output)
         Bug("client follows any cluster during an outage", "ClientsStayWithTheirCluster", 6,
             new(Client + "Calls/HomeCluster.cs", "other.HasMostOf(addresses.Length) && home.IsLostMemberOf(other)", "own is null")),
         Bug("node accepts the calls for its twin", "ClientsStayWithTheirCluster", 11,
-            new("src/ActorQuorum.Services/Calls/ClusterRequirement.cs", "wanted.BootstrapId != core.Founding", "wanted.BootstrapId == 0")),
+            new("src/Server/ActorQuorum.Services/Calls/ClusterRequirement.cs", "wanted.BootstrapId != core.Founding",
+                "wanted.BootstrapId == 0")),
     ];
 
     private static readonly ImmutableArray<Mutant> All = [.. Cases.Select(known => known.Bug)];

@@ -6,12 +6,13 @@ namespace ActorQuorum.Mutants.Tests;
 /// <summary>Bugs that let a write with an idempotency key happen twice, or take another write for it.</summary>
 public sealed class IdempotencyBugs(ITestOutputHelper output) : KnownBugs(output)
 {
-    private const string Writes = "src/ActorQuorum/StateMachine/Writes/";
+    private const string Writes = "src/ActorQuorum/StateMachine/Deduplication/";
 
     private static readonly ImmutableArray<Mutant> All =
     [
         Bug("idempotency key expires with the sessions",
-            new Edit("src/ActorQuorum/Duties/Compaction/DeduplicationExpiry.cs", "_limits.IdempotencyKeyTime", "_limits.WriteSessionTime")),
+            new Edit("src/ActorQuorum/BackgroundTasks/Compaction/DeduplicationExpiry.cs", "_limits.IdempotencyKeyTime",
+                "_limits.WriteSessionTime")),
         Bug("idempotency key accepted for another request", new Edit(Writes + "IdempotencyKeys.cs", "stored.Write == write", "true")),
     ];
 

@@ -6,7 +6,7 @@ namespace ActorQuorum.Mutants.Tests;
 /// <summary>Bugs that lose events of Akka.Persistence, or hide them from a projection.</summary>
 public sealed class JournalBugs(ITestOutputHelper output) : KnownBugs(output)
 {
-    private const string Append = "src/ActorQuorum/StateMachine/Appends/AppendApplier.cs";
+    private const string Append = "src/ActorQuorum/StateMachine/Journal/AppendApplier.cs";
 
     private static readonly ImmutableArray<Mutant> All =
     [

@@ -8,7 +8,7 @@ public sealed class JournalClusterBugs(ITestOutputHelper output) : KnownBugs(out
 {
     private const string Node = "src/ActorQuorum/";
     private const string Appends = Node + "StateMachine/Appends/";
-    private const string Slicing = "src/ActorQuorum.Journals/Slicing/";
+    private const string Slicing = "src/Integrations/ActorQuorum.Journals/Slicing/";
 
     private static readonly ImmutableArray<Mutant> All =
     [
@@ -21,7 +21,7 @@ public sealed class JournalClusterBugs(ITestOutputHelper output) : KnownBugs(out
         Bug("reader keeps an old map",
             new Edit(Slicing + "ConfirmedReads.cs", "if (isCheckedByCluster) request.Revision", "if (request.Limit < 0) request.Revision"),
             new Edit(Slicing + "ConfirmedReads.cs", "current?.Token == share.Token ?", "current is not null ?")),
-        Bug("query overtakes a seal", new Edit("src/ActorQuorum.Journals/Querying/IndexMerge.cs",
+        Bug("query overtakes a seal", new Edit("src/Integrations/ActorQuorum.Journals/Querying/IndexMerge.cs",
                 "_caughtUp.Contains(move.From)", "move.From >= 0")),
         Bug("recovery passes over lost events",
             new Edit(Slicing + "ChainReader.cs", "is { } problem && !ToleratesHoles", "is { } problem && to < 0")),

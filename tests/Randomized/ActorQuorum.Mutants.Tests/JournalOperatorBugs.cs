@@ -6,8 +6,8 @@ namespace ActorQuorum.Mutants.Tests;
 /// <summary>Bugs that give an actor a wrong state, or a projection too few events, after what an operator has done.</summary>
 public sealed class JournalOperatorBugs(ITestOutputHelper output) : KnownBugs(output)
 {
-    private const string Appends = "src/ActorQuorum/StateMachine/Appends/";
-    private const string Journals = "src/ActorQuorum.Journals/";
+    private const string Appends = "src/ActorQuorum/StateMachine/Journal/";
+    private const string Journals = "src/Integrations/ActorQuorum.Journals/";
 
     private static readonly ImmutableArray<Mutant> All =
     [

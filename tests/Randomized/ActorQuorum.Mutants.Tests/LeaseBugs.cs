@@ -5,7 +5,7 @@ namespace ActorQuorum.Mutants.Tests;
 
 public sealed class LeaseBugs(ITestOutputHelper output) : KnownBugs(output)
 {
-    private const string Node = "src/ActorQuorum/Duties/Leases/LeaseManager.cs";
+    private const string Node = "src/ActorQuorum/BackgroundTasks/Leases/LeaseManager.cs";
     private const string Requests = "src/ActorQuorum/Actors/Routing/RequestRouter.cs";
     private const string Clock = "src/ActorQuorum/StateMachine/Leases/LeaseClock.cs";
     private const string Store = "src/ActorQuorum/StateMachine/LeaseCommands.cs";

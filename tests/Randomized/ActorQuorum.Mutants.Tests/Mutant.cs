@@ -79,7 +79,7 @@ internal sealed record Mutant(string Name, params ImmutableArray<Edit> Edits)
     /// <summary>A low rate lets write sessions become idle. If null, the simulation's default applies.</summary>
     public int? OperationsPerSecond { get; init; }
 
-    public string Project => string.Join('/', Edits[0].File.Split('/').Take(2));
+    public string Project => Repository.FindProjectOf(Edits[0].File);
 
     public override string ToString() => Name;
 }

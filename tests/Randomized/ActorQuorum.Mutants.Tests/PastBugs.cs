@@ -15,15 +15,15 @@ public sealed class PastBugs(ITestOutputHelper output) : KnownBugs(output)
     private static readonly ImmutableArray<Mutant> All =
     [
         new("truncation into a deleted segment rejected",
-            new Edit("src/ActorQuorum/Durability/Log/GroupLogState.cs", "if (!_isBaseProvisional)", "if (fromIndex > 0)"))
+            new Edit("src/ActorQuorum/Storage/Wal/GroupLogState.cs", "if (!_isBaseProvisional)", "if (fromIndex > 0)"))
         {
             FirstSeed = 6, Nodes = 3, Snapshots = true, Faults = ["Crash", "Partition"],
         },
 
         // Needs a seed with a low snapshot rate, because that rate also limits hashing.
         new("state check ends before a small state is hashed",
-            new Edit("src/ActorQuorum/Actors/Upkeep/StateHasher.cs", "Spend(sizeBytes)", "Spend(MaintenanceDiskQueue.PieceBytes)"),
-            new Edit("src/ActorQuorum/Duties/Alarms/CorruptionCheck.cs", "now >= _deadline", "now >= startedAt + timeout"))
+            new Edit("src/ActorQuorum/Actors/Maintenance/StateHasher.cs", "Spend(sizeBytes)", "Spend(MaintenanceDiskQueue.PieceBytes)"),
+            new Edit("src/ActorQuorum/BackgroundTasks/Alarms/CorruptionCheck.cs", "now >= _deadline", "now >= startedAt + timeout"))
         {
             FirstSeed = 30, Nodes = 3, Seconds = 15, Snapshots = true, Faults = ["FlipBit"],
         },

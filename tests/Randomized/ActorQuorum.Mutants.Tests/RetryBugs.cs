@@ -7,7 +7,7 @@ namespace ActorQuorum.Mutants.Tests;
 public sealed class RetryBugs(ITestOutputHelper output) : KnownBugs(output)
 {
     private const string Pending = "src/ActorQuorum/Requests/PendingRequests.cs";
-    private const string Sessions = "src/ActorQuorum/StateMachine/Writes/WriteSessions.cs";
+    private const string Sessions = "src/ActorQuorum/StateMachine/Deduplication/WriteSessions.cs";
     private const string Restore = "src/ActorQuorum/StateMachine/KeyValueRestore.cs";
 
     private static readonly ImmutableArray<Mutant> All =

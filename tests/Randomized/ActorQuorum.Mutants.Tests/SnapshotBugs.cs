@@ -7,7 +7,7 @@ public sealed class SnapshotBugs(ITestOutputHelper output) : KnownBugs(output)
 {
     private const string Storage = "src/ActorQuorum/Actors/Storage/SnapshotTrigger.cs";
     private const string Applier = "src/ActorQuorum/Actors/Storage/EntryApplier.cs";
-    private const string Reader = "src/ActorQuorum/Durability/Snapshots/SnapshotReader.cs";
+    private const string Reader = "src/ActorQuorum/Storage/Snapshots/SnapshotReader.cs";
 
     private static readonly ImmutableArray<Mutant> All =
     [

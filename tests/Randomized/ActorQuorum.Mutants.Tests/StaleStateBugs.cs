@@ -6,7 +6,7 @@ namespace ActorQuorum.Mutants.Tests;
 /// <summary>Bugs that trust something outdated. Each must be found by the invariant for its rule, and not by a rare consequence.</summary>
 public sealed class StaleStateBugs(ITestOutputHelper output) : KnownBugs(output)
 {
-    private const string Duties = "src/ActorQuorum/Duties/BackgroundTaskContext.cs";
+    private const string Duties = "src/ActorQuorum/BackgroundTasks/BackgroundTaskContext.cs";
     private const string Core = "src/ActorQuorum.Core/Raft/";
     private const string Snapshots = Core + "RaftCore.Snapshots.cs";
     private const string Elections = Core + "RaftCore.Elections.cs";
@@ -48,7 +48,7 @@ public sealed class StaleStateBugs(ITestOutputHelper output) : KnownBugs(output)
         Bug("restore takes revisions back", "NumbersNeverGoBack", ["Restore"],
             new Edit("src/ActorQuorum/StateMachine/ClusterCommands.cs", "skip.ApplyTo(state.Revision)", "state.Revision + 2")),
         Bug("second reader opens a snapshot for writing", "NoUnexpectedStop", ["Restore"],
-            new Edit("src/ActorQuorum/Durability/Snapshots/SnapshotFiles.cs",
+            new Edit("src/ActorQuorum/Storage/Snapshots/SnapshotFiles.cs",
                 "Files.OpenRead(snapshot.Path)", "Files.Open(snapshot.Path, false)")),
     ];
 

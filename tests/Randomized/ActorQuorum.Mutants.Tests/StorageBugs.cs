@@ -6,10 +6,10 @@ namespace ActorQuorum.Mutants.Tests;
 public sealed class StorageBugs(ITestOutputHelper output) : KnownBugs(output)
 {
     private const string Actor = "src/ActorQuorum/Actors/Storage/LogWriter.cs";
-    private const string Record = "src/ActorQuorum/Durability/Log/Record.cs";
-    private const string Recovery = "src/ActorQuorum/Durability/Log/LogRecovery.cs";
-    private const string Segment = "src/ActorQuorum/Durability/Log/SegmentFile.cs";
-    private const string Log = "src/ActorQuorum/Durability/Log/WriteAheadLog.Segments.cs";
+    private const string Record = "src/ActorQuorum/Storage/Wal/Record.cs";
+    private const string Recovery = "src/ActorQuorum/Storage/Wal/LogRecovery.cs";
+    private const string Segment = "src/ActorQuorum/Storage/Wal/SegmentFile.cs";
+    private const string Log = "src/ActorQuorum/Storage/Wal/WriteAheadLog.Segments.cs";
 
     private static readonly ImmutableArray<Mutant> All =
     [
@@ -29,16 +29,16 @@ public sealed class StorageBugs(ITestOutputHelper output) : KnownBugs(output)
             Nodes = 3, Faults = ["DamageLog", "Partition"],
         },
         new("state recovered without its vote",
-            new Edit("src/ActorQuorum/Durability/Log/GroupReplay.cs",
+            new Edit("src/ActorQuorum/Storage/Wal/GroupReplay.cs",
                 "Tail.Apply(state) :", "Tail.Apply(state with { Vote = MemberId.None }) :")),
         new("truncation lost during recovery",
-            new Edit("src/ActorQuorum/Durability/Log/GroupReplay.cs",
+            new Edit("src/ActorQuorum/Storage/Wal/GroupReplay.cs",
                 "CollectionsMarshal.SetCount(_entries, (int)(from - 1 - Tail.Base.Index));",
                 "")),
         new("new segment started before the previous segment is flushed",
             new Edit(Log, "AppendBuffer(); TrimAndFlush(); long closedBytes", "AppendBuffer(); long closedBytes")),
         new("batch written to a deleted segment",
-            new Edit("src/ActorQuorum/Durability/Log/WriteAheadLog.cs", "CheckSegment(); BeginBatch();", "BeginBatch();"))
+            new Edit("src/ActorQuorum/Storage/Wal/WriteAheadLog.cs", "CheckSegment(); BeginBatch();", "BeginBatch();"))
         {
             Nodes = 3, Seconds = 10, Faults = ["LoseFiles"],
         },

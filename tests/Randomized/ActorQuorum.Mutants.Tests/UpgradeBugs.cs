@@ -5,7 +5,7 @@ namespace ActorQuorum.Mutants.Tests;
 
 public sealed class UpgradeBugs(ITestOutputHelper output) : KnownBugs(output)
 {
-    private const string Rollout = "src/ActorQuorum/Duties/Upgrades/FeatureLevelRollout.cs";
+    private const string Rollout = "src/ActorQuorum/BackgroundTasks/Upgrades/FeatureLevelRollout.cs";
 
     private static readonly ImmutableArray<Mutant> All =
     [

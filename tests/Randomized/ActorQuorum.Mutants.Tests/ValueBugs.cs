@@ -20,15 +20,15 @@ public sealed class ValueBugs(ITestOutputHelper output) : KnownBugs(output)
             with { Options = ["LargeSnapshots"] },
         Bug("damaged value sent unchecked", ["DamageValues"],
             new Edit(
-                "src/ActorQuorum/Durability/Snapshots/ExpandedSnapshot.cs", "values.Read(location, crc, buffer.AsSpan(0, length));",
+                "src/ActorQuorum/Storage/Snapshots/ExpandedSnapshot.cs", "values.Read(location, crc, buffer.AsSpan(0, length));",
                 "values.Files.Read(location, crc, buffer.AsSpan(0, length));")),
         Bug("checksum of a value not verified", ["DamageValues"],
-            new Edit("src/ActorQuorum/Durability/Values/ValueFiles.cs", "&& (crc is null || Crc32C.Append(0, into) == crc) ?", "?")),
+            new Edit("src/ActorQuorum/Storage/Values/ValueFiles.cs", "&& (crc is null || Crc32C.Append(0, into) == crc) ?", "?")),
         Bug("old versions skipped when space is reclaimed", ["Crash"],
             new Edit(State + "Merges/ValueScan.cs", "index.Versions(NextKey)", "index.Versions(NextKey).DistinctBy(next => next.Key)")),
         Bug("imported values reclaimed before their snapshot is installed", ["StalledActor", "Partition", "SlowDisk"],
             new Edit(
-                "src/ActorQuorum/Durability/Values/ValueCopier.cs", "_file = null;",
+                "src/ActorQuorum/Storage/Values/ValueCopier.cs", "_file = null;",
                 "_file?.State = ValueFileState.Sealed; _file = null;")),
         Bug("entry from the disk used after a truncation", ["Partition", "Delay", "Loss", "OneWayCut", "HandOver"],
             new Edit("src/ActorQuorum.Core/Raft/Log/LogCursor.cs", "if (log.TermAt(entry.Index) != entry.Term) break;", ""))

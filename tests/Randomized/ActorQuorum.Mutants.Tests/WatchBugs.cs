@@ -6,7 +6,7 @@ namespace ActorQuorum.Mutants.Tests;
 public sealed class WatchBugs(ITestOutputHelper output) : KnownBugs(output)
 {
     private const string Store = "src/ActorQuorum/StateMachine/StoreState.cs";
-    private const string Restore = "src/ActorQuorum/StateMachine/Index/KeyIndexBuilder.cs";
+    private const string Restore = "src/ActorQuorum/StateMachine/Lsm/KeyIndexBuilder.cs";
     private const string Hub = "src/ActorQuorum/StateMachine/Watches/WatchHub.cs";
     private const string Watch = "src/ActorQuorum/StateMachine/Watches/Watch.cs";
 

@@ -2,7 +2,7 @@ using System.Diagnostics.CodeAnalysis;
 using System.Runtime.CompilerServices;
 using Xunit.Sdk;
 
-namespace ActorQuorum.Searches;
+namespace ActorQuorum.PropertyTests;
 
 /// <summary>Assertions whose failures say which expression was wrong, what was expected and what was found.</summary>
 /// <remarks>

@@ -2,7 +2,7 @@ using System.Diagnostics;
 using System.Globalization;
 using System.Text.Json.Nodes;
 
-namespace ActorQuorum.Searches;
+namespace ActorQuorum.PropertyTests;
 
 /// <summary>
 /// Runs the standard tests under coverlet, and fails if the branch coverage of an area is more than two points below its baseline in
@@ -41,7 +41,7 @@ internal static class CoverageGate
     public static bool Report(string path)
     {
         var branches = Read(path).ToList();
-        var baselines = File.ReadLines(Path.Combine(Repository.Root, "tests", "ActorQuorum.Searches", "coverage.txt"))
+        var baselines = File.ReadLines(Path.Combine(Repository.Root, "tests", "Randomized", "ActorQuorum.PropertyTests", "coverage.txt"))
             .Where(line => line is not ['#', ..]).Select(line => line.Split(' '))
             .ToDictionary(line => line[0], line => double.Parse(line[1], CultureInfo.InvariantCulture));
         var hasPassed = true;

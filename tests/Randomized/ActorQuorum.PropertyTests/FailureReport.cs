@@ -3,7 +3,7 @@ using Microsoft.CodeAnalysis;
 using Microsoft.CodeAnalysis.CSharp;
 using Microsoft.CodeAnalysis.CSharp.Syntax;
 
-namespace ActorQuorum.Searches;
+namespace ActorQuorum.PropertyTests;
 
 /// <summary>Describes a failed run: its seed, the violated property, the failed assertion with its values, and how to replay it.</summary>
 internal static class FailureReport
@@ -14,7 +14,7 @@ internal static class FailureReport
         return $"""
             FAILED {search.Name}
             property: {search.Property.Replace('_', ' ')}
-            replay:   dotnet run --project tests/ActorQuorum.Searches -- {search.ReplayArguments}
+            replay:   dotnet run --project tests/Randomized/ActorQuorum.PropertyTests -- {search.ReplayArguments}
             at:       {QuoteFailedStatement(cause) ?? "(no test source in the stack trace)"}
             {error}
 

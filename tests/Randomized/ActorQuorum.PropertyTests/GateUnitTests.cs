@@ -1,7 +1,7 @@
 using System.Reflection;
 using Xunit.Sdk;
 
-namespace ActorQuorum.Searches;
+namespace ActorQuorum.PropertyTests;
 
 /// <summary>The xunit tests of other projects that the coverage gate and the mutation run execute too.</summary>
 /// <remarks>

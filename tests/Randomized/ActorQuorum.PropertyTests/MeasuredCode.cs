@@ -2,7 +2,7 @@ using Microsoft.CodeAnalysis;
 using Microsoft.CodeAnalysis.CSharp;
 using Microsoft.CodeAnalysis.CSharp.Syntax;
 
-namespace ActorQuorum.Searches;
+namespace ActorQuorum.PropertyTests;
 
 /// <summary>The code that keeps the product's promises.</summary>
 internal static class MeasuredCode
@@ -10,16 +10,16 @@ internal static class MeasuredCode
     private static readonly (string Area, string Folder)[] s_folders =
     [
         ("core", "src/ActorQuorum.Core/Raft"),
-        ("log", "src/ActorQuorum/Durability/Log"),
-        ("leases", "src/ActorQuorum/Duties/Leases"),
+        ("log", "src/ActorQuorum/Storage/Wal"),
+        ("leases", "src/ActorQuorum/BackgroundTasks/Leases"),
         ("leases", "src/ActorQuorum/StateMachine/Leases"),
-        ("journal", "src/ActorQuorum/StateMachine/Appends"),
-        ("journal", "src/ActorQuorum.Journals"),
+        ("journal", "src/ActorQuorum/StateMachine/Journal"),
+        ("journal", "src/Integrations/ActorQuorum.Journals"),
         ("state", "src/ActorQuorum/StateMachine"),
         ("requests", "src/ActorQuorum/Requests"),
         ("requests", "src/ActorQuorum/Actors/Routing"),
-        ("session", "src/ActorQuorum.Client/Sessions"),
-        ("locks", "src/ActorQuorum.Abstractions/Locks"),
+        ("session", "src/Client/ActorQuorum.Client/Sessions"),
+        ("locks", "src/Client/ActorQuorum.Abstractions/Locks"),
     ];
 
     /// <summary>The paths in the repository, with their areas. The first matching folder counts.</summary>

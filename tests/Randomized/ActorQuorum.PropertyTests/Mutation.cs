@@ -3,7 +3,7 @@ using Microsoft.CodeAnalysis;
 using Microsoft.CodeAnalysis.CSharp;
 using Microsoft.CodeAnalysis.CSharp.Syntax;
 
-namespace ActorQuorum.Searches;
+namespace ActorQuorum.PropertyTests;
 
 /// <summary>A flipped comparison, a dropped condition or a skipped call. One build has all of a sample, behind switches.</summary>
 /// <param name="Node">An expression, or a statement.</param>

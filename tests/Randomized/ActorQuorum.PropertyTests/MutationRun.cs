@@ -1,6 +1,6 @@
 using System.Collections.Concurrent;
 
-namespace ActorQuorum.Searches;
+namespace ActorQuorum.PropertyTests;
 
 /// <summary>Mutation testing: counts how many of a random sample of mutations the standard tests detect.</summary>
 /// <remarks>

@@ -1,5 +1,5 @@
 using System.Globalization;
-using ActorQuorum.Searches;
+using ActorQuorum.PropertyTests;
 
 const string Mutations = "60";
 

@@ -1,4 +1,4 @@
-namespace ActorQuorum.Searches;
+namespace ActorQuorum.PropertyTests;
 
 internal static class ProgramCopy
 {

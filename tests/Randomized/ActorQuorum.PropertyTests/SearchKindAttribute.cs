@@ -1,4 +1,4 @@
-namespace ActorQuorum.Searches;
+namespace ActorQuorum.PropertyTests;
 
 /// <summary>Marks a static method of this project that takes a seed, and throws if a check fails.</summary>
 /// <remarks>Name the method with a sentence that states the property, because a failure prints that name.</remarks>

@@ -2,7 +2,7 @@ using System.Collections.Concurrent;
 using System.Diagnostics;
 using System.Reflection;
 using System.Text.RegularExpressions;
-using ActorQuorum.AkkaHosting.Tests.Searches;
+using ActorQuorum.AkkaHosting.Tests.Randomized;
 using ActorQuorum.ClientSimulation;
 using ActorQuorum.Proofs;
 using ActorQuorum.Proofs.JournalClusters;
@@ -13,9 +13,9 @@ using ActorQuorum.TestKit;
 using ActorQuorum.TestKit.Faults;
 using ActorQuorum.TestKit.Searches;
 using ActorQuorum.TestKit.Voting;
-using ActorQuorum.Tests.Searches;
+using ActorQuorum.Tests.Models;
 
-namespace ActorQuorum.Searches;
+namespace ActorQuorum.PropertyTests;
 
 /// <summary>A randomized test: its name on the command line, its number of seeds in CI, and the property that it checks.</summary>
 internal sealed record TestKind(string Kind, int Seeds, string Property, Action<ulong> Run);

@@ -1,6 +1,6 @@
 using Xunit.Abstractions;
 
-namespace ActorQuorum.Searches;
+namespace ActorQuorum.PropertyTests;
 
 public sealed class StandardTests(ITestOutputHelper output)
 {

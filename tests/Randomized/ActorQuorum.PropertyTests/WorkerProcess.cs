@@ -1,7 +1,7 @@
 using System.Diagnostics;
 using System.Globalization;
 
-namespace ActorQuorum.Searches;
+namespace ActorQuorum.PropertyTests;
 
 /// <param name="Failure">The start of the error, or null if the search has passed.</param>
 /// <param name="Touched">The mutations that would have made a difference.</param>

@@ -9,7 +9,7 @@ internal sealed partial record Page(string Name)
     public static IReadOnlyList<Page> All { get; } =
     [
         .. Directory.EnumerateFiles(Repository.Root, "*.md")
-            .Concat(((string[])["docs", ".github", "src/Package", "tests/ActorQuorum.Core.Tests/traces"]).SelectMany(FilesIn))
+            .Concat(((string[])["docs", ".github", "src/Packaging", "tests/Unit/ActorQuorum.Core.Tests/traces"]).SelectMany(FilesIn))
             .Select(file => new Page(Path.GetRelativePath(Repository.Root, file).Replace('\\', '/')))
             .OrderBy(page => page.Name, StringComparer.Ordinal),
     ];

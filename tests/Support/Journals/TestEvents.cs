@@ -2,7 +2,7 @@ using System.Text;
 using ActorQuorum.Commands;
 using ActorQuorum.Journals;
 using ActorQuorum.Journals.Writing;
-using ActorQuorum.StateMachine.Appends;
+using ActorQuorum.StateMachine.Journal;
 using ActorQuorum.Stores;
 
 namespace ActorQuorum.Tests.Support;

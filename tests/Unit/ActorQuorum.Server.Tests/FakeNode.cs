@@ -1,9 +1,9 @@
+using ActorQuorum.BackgroundTasks.Members;
 using ActorQuorum.Commands;
-using ActorQuorum.Core.Raft.Turns;
-using ActorQuorum.Duties.Members;
+using ActorQuorum.Core.Raft.Messages;
 using ActorQuorum.Node;
 using ActorQuorum.Platform;
-using ActorQuorum.Platform.Turns;
+using ActorQuorum.Platform.ReadScheduling;
 using ActorQuorum.Replicas;
 using ActorQuorum.Requests;
 using ActorQuorum.Server.Tests.Etcd;

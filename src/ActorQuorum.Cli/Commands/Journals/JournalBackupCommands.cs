@@ -6,7 +6,7 @@ using ActorQuorum.Cli.Output;
 using ActorQuorum.Configuration;
 using ActorQuorum.Journals.Slicing;
 using ActorQuorum.Platform.LocalFiles;
-using ActorQuorum.StateMachine.Appends;
+using ActorQuorum.StateMachine.Journal;
 
 namespace ActorQuorum.Cli.Commands.Journals;
 

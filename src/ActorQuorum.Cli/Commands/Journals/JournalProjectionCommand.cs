@@ -3,9 +3,9 @@ using System.Globalization;
 using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Cli.Output;
 using ActorQuorum.Journals;
-using ActorQuorum.Journals.Growth;
 using ActorQuorum.Journals.Projections;
-using ActorQuorum.StateMachine.Appends;
+using ActorQuorum.Journals.ScaleOut;
+using ActorQuorum.StateMachine.Journal;
 
 namespace ActorQuorum.Cli.Commands.Journals;
 

@@ -3,7 +3,7 @@ using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Cli.Journals;
 using ActorQuorum.Cli.Output;
 using ActorQuorum.Journals.Exports;
-using ActorQuorum.Journals.Ids;
+using ActorQuorum.Journals.PersistenceIds;
 
 namespace ActorQuorum.Cli.Commands.Journals;
 

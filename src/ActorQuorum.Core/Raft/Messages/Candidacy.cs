@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
 
-namespace ActorQuorum.Core.Raft.Turns;
+namespace ActorQuorum.Core.Raft.Messages;
 
 /// <summary>
 /// A follower's report on its own suitability as the next leader. It travels in heartbeat replies, and the leader uses it to choose the

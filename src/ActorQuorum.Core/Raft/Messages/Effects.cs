@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 using ActorQuorum.Core.Raft.Log;
 using ActorQuorum.Core.Raft.Members;
 
-namespace ActorQuorum.Core.Raft.Turns;
+namespace ActorQuorum.Core.Raft.Messages;
 
 /// <summary>A proposal was appended to this leader's log. It is not committed yet.</summary>
 /// <param name="RequestId">The caller's id for the request.</param>

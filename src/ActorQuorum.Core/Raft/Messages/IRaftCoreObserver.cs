@@ -1,4 +1,4 @@
-namespace ActorQuorum.Core.Raft.Turns;
+namespace ActorQuorum.Core.Raft.Messages;
 
 /// <summary>
 /// Observes each input and output of a <see cref="RaftCore"/>, so that the simulator can check invariants. Not used in production.

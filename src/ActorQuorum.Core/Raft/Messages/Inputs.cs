@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 using ActorQuorum.Core.Raft.Log;
 using ActorQuorum.Core.Raft.Members;
 
-namespace ActorQuorum.Core.Raft.Turns;
+namespace ActorQuorum.Core.Raft.Messages;
 
 /// <summary>
 /// An input to <see cref="RaftCore.Step"/>: a timer tick, a peer's message, a client's request, or the completion of I/O that the core has

@@ -1,4 +1,4 @@
-namespace ActorQuorum.Core.Raft.Turns;
+namespace ActorQuorum.Core.Raft.Messages;
 
 /// <summary>
 /// The storage fault that a follower reports to the leader in its heartbeat replies. The numeric values are part of the wire format.

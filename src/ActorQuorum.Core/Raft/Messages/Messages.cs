@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 using ActorQuorum.Core.Raft.Log;
 using ActorQuorum.Core.Raft.Members;
 
-namespace ActorQuorum.Core.Raft.Turns;
+namespace ActorQuorum.Core.Raft.Messages;
 
 /// <summary>A message between members. All message types are declared in this file.</summary>
 /// <param name="Group">The Raft group. One process can host many.</param>

@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using ActorQuorum.Core.Raft.Log;
 
-namespace ActorQuorum.Core.Raft.Turns;
+namespace ActorQuorum.Core.Raft.Messages;
 
 /// <summary>A batch of changes to the persistent state, and the messages that must wait until those changes are durable.</summary>
 /// <param name="Group">The Raft group.</param>

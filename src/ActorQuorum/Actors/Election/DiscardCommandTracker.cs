@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
+using ActorQuorum.Actors.Shared;
 using ActorQuorum.Core.Raft;
-using ActorQuorum.Core.Raft.Turns;
+using ActorQuorum.Core.Raft.Messages;
 using ActorQuorum.Replicas;
 using ActorQuorum.StateMachine.Operations;
 using Akka.Actor;

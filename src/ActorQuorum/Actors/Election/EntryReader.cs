@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
+using ActorQuorum.Actors.Shared;
 using ActorQuorum.Core.Raft.Log;
-using ActorQuorum.Core.Raft.Turns;
+using ActorQuorum.Core.Raft.Messages;
 using ActorQuorum.Platform.Threads;
 using ActorQuorum.Replicas;
 using Akka.Actor;

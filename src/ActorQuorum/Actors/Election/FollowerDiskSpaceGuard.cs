@@ -1,5 +1,6 @@
-using ActorQuorum.Core.Raft.Turns;
-using ActorQuorum.Duties.Members;
+using ActorQuorum.Actors.Shared;
+using ActorQuorum.BackgroundTasks.Members;
+using ActorQuorum.Core.Raft.Messages;
 using ActorQuorum.Platform;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Replicas;

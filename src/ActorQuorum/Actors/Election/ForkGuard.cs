@@ -1,6 +1,7 @@
+using ActorQuorum.Actors.Shared;
 using ActorQuorum.Core.Raft;
 using ActorQuorum.Core.Raft.Log;
-using ActorQuorum.Core.Raft.Turns;
+using ActorQuorum.Core.Raft.Messages;
 using ActorQuorum.DataDirectories.Live;
 using ActorQuorum.Replicas;
 using Microsoft.Extensions.Logging;

@@ -1,5 +1,6 @@
+using ActorQuorum.Actors.Shared;
 using ActorQuorum.Core.Raft;
-using ActorQuorum.Core.Raft.Turns;
+using ActorQuorum.Core.Raft.Messages;
 using ActorQuorum.Platform;
 using ActorQuorum.Replicas;
 

@@ -1,3 +1,4 @@
+using ActorQuorum.Actors.Shared;
 using ActorQuorum.Platform.Metrics;
 
 namespace ActorQuorum.Actors.Election;

@@ -1,6 +1,7 @@
+using ActorQuorum.Actors.Shared;
 using ActorQuorum.Configuration;
 using ActorQuorum.Core.Raft;
-using ActorQuorum.Core.Raft.Turns;
+using ActorQuorum.Core.Raft.Messages;
 using ActorQuorum.Platform.Files;
 using ActorQuorum.Replicas;
 using Microsoft.Extensions.Logging;

@@ -1,4 +1,5 @@
-using ActorQuorum.Core.Raft.Turns;
+using ActorQuorum.Actors.Shared;
+using ActorQuorum.Core.Raft.Messages;
 using Microsoft.Extensions.Logging;
 
 namespace ActorQuorum.Actors.Election;

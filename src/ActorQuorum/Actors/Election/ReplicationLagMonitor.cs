@@ -1,3 +1,4 @@
+using ActorQuorum.Actors.Shared;
 using ActorQuorum.Core.Raft;
 using ActorQuorum.Replicas;
 

@@ -1,3 +1,4 @@
+using ActorQuorum.Actors.Shared;
 using ActorQuorum.Actors.Snapshots;
 using ActorQuorum.Actors.Values;
 using ActorQuorum.Durability.Values;

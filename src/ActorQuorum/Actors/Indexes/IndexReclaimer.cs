@@ -1,10 +1,11 @@
+using ActorQuorum.Actors.Shared;
 using ActorQuorum.Actors.Snapshots;
 using ActorQuorum.Actors.Values;
 using ActorQuorum.Durability.Values;
 using ActorQuorum.Replicas;
-using ActorQuorum.StateMachine.History;
-using ActorQuorum.StateMachine.Index;
-using ActorQuorum.StateMachine.Merges;
+using ActorQuorum.StateMachine.Lsm;
+using ActorQuorum.StateMachine.Lsm.Merges;
+using ActorQuorum.StateMachine.Mvcc;
 using Akka.Actor;
 using Microsoft.Extensions.Logging;
 

@@ -1,9 +1,10 @@
 using System.Collections.Immutable;
+using ActorQuorum.Actors.Shared;
 using ActorQuorum.Durability.Values;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Replicas;
-using ActorQuorum.StateMachine.History;
-using ActorQuorum.StateMachine.Runs;
+using ActorQuorum.StateMachine.Lsm.SortedRuns;
+using ActorQuorum.StateMachine.Mvcc;
 using ActorQuorum.StateMachine.Views;
 
 namespace ActorQuorum.Actors.Indexes;

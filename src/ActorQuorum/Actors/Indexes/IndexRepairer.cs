@@ -1,13 +1,14 @@
 using System.Collections.Immutable;
+using ActorQuorum.Actors.Shared;
 using ActorQuorum.Durability.Values;
 using ActorQuorum.Platform;
 using ActorQuorum.Platform.Files;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Replicas;
-using ActorQuorum.StateMachine.History;
-using ActorQuorum.StateMachine.Index;
-using ActorQuorum.StateMachine.Merges;
-using ActorQuorum.StateMachine.Runs;
+using ActorQuorum.StateMachine.Lsm;
+using ActorQuorum.StateMachine.Lsm.Merges;
+using ActorQuorum.StateMachine.Lsm.SortedRuns;
+using ActorQuorum.StateMachine.Mvcc;
 using Akka.Actor;
 using Microsoft.Extensions.Logging;
 

@@ -1,9 +1,10 @@
+using ActorQuorum.Actors.Shared;
 using ActorQuorum.Core;
-using ActorQuorum.Core.Raft.Turns;
+using ActorQuorum.Core.Raft.Messages;
 using ActorQuorum.Durability.Values;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Replicas;
-using ActorQuorum.StateMachine.Runs;
+using ActorQuorum.StateMachine.Lsm.SortedRuns;
 using Akka.Actor;
 using Microsoft.Extensions.Logging;
 

@@ -1,10 +1,11 @@
+using ActorQuorum.Actors.Shared;
 using ActorQuorum.Actors.Snapshots;
 using ActorQuorum.Durability.Values;
 using ActorQuorum.Platform;
 using ActorQuorum.Replicas;
-using ActorQuorum.StateMachine.History;
-using ActorQuorum.StateMachine.Index;
-using ActorQuorum.StateMachine.Runs;
+using ActorQuorum.StateMachine.Lsm;
+using ActorQuorum.StateMachine.Lsm.SortedRuns;
+using ActorQuorum.StateMachine.Mvcc;
 using Akka.Actor;
 
 namespace ActorQuorum.Actors.Indexes;

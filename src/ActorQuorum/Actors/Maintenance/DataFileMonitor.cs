@@ -1,3 +1,4 @@
+using ActorQuorum.Actors.Shared;
 using ActorQuorum.Actors.Snapshots;
 using ActorQuorum.DataDirectories.Live;
 using ActorQuorum.Durability.Snapshots;
@@ -7,7 +8,7 @@ using ActorQuorum.Replicas;
 using Akka.Actor;
 using Microsoft.Extensions.Logging;
 
-namespace ActorQuorum.Actors.Upkeep;
+namespace ActorQuorum.Actors.Maintenance;
 
 /// <summary>
 /// Checks once a second whether something else has deleted, truncated or replaced the files of a running node, which open handles would

@@ -1,10 +1,11 @@
+using ActorQuorum.Actors.Shared;
 using ActorQuorum.Platform.Files;
 using ActorQuorum.Replicas;
 using ActorQuorum.Requests;
 using Akka.Actor;
 using Microsoft.Extensions.Logging;
 
-namespace ActorQuorum.Actors.Upkeep;
+namespace ActorQuorum.Actors.Maintenance;
 
 /// <summary>
 /// Saves a backup of this member's state to <c>replaced.snap</c> before the state is replaced with the leader's, which happens when its

@@ -1,13 +1,14 @@
 using ActorQuorum.Actors.Indexes;
+using ActorQuorum.Actors.Shared;
 using ActorQuorum.Actors.Values;
-using ActorQuorum.Core.Raft.Turns;
-using ActorQuorum.Durability.Log;
+using ActorQuorum.Core.Raft.Messages;
 using ActorQuorum.Durability.Snapshots;
+using ActorQuorum.Durability.Wal;
 using ActorQuorum.Replicas;
 using Akka.Actor;
 using Microsoft.Extensions.Logging;
 
-namespace ActorQuorum.Actors.Upkeep;
+namespace ActorQuorum.Actors.Maintenance;
 
 /// <summary>
 /// Physically erases deleted Akka.Persistence events from all files of this member, when a client requests a purge. It runs in the

@@ -1,10 +1,11 @@
+using ActorQuorum.Actors.Shared;
+using ActorQuorum.BackgroundTasks.Alarms;
 using ActorQuorum.Core;
-using ActorQuorum.Duties.Alarms;
 using ActorQuorum.Replicas;
 using ActorQuorum.StateMachine.Views;
 using Akka.Actor;
 
-namespace ActorQuorum.Actors.Upkeep;
+namespace ActorQuorum.Actors.Maintenance;
 
 /// <summary>
 /// Hashes the store at a given revision, like etcd's <c>HashKV</c>, so that members can detect diverged state. It runs in the

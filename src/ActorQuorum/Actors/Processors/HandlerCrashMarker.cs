@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using ActorQuorum.Actors.Shared;
 using ActorQuorum.Platform.Files;
 
 namespace ActorQuorum.Actors.Processors;

@@ -1,3 +1,4 @@
+using ActorQuorum.Actors.Shared;
 using Akka.Actor;
 
 namespace ActorQuorum.Actors.Processors;

@@ -1,7 +1,8 @@
+using ActorQuorum.Actors.Shared;
+using ActorQuorum.BackgroundTasks;
+using ActorQuorum.BackgroundTasks.Leases;
 using ActorQuorum.Core.Raft.Members;
-using ActorQuorum.Core.Raft.Turns;
-using ActorQuorum.Duties;
-using ActorQuorum.Duties.Leases;
+using ActorQuorum.Core.Raft.Messages;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Replicas;
 using ActorQuorum.Requests;

@@ -2,7 +2,7 @@ using ActorQuorum.Platform.Threads;
 using ActorQuorum.Requests;
 using Akka.Actor;
 
-namespace ActorQuorum.Actors;
+namespace ActorQuorum.Actors.Shared;
 
 /// <summary>
 /// The environment that the five actors of a node share: their actor system, clock and disk threads, references to each other, and a few

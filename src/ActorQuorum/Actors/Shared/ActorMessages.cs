@@ -1,12 +1,12 @@
 using System.Collections.Immutable;
 using ActorQuorum.Core.Raft.Log;
-using ActorQuorum.Core.Raft.Turns;
+using ActorQuorum.Core.Raft.Messages;
 using ActorQuorum.Durability.Snapshots;
 using ActorQuorum.Replicas;
 using ActorQuorum.Requests;
 using ActorQuorum.StateMachine.Operations;
 
-namespace ActorQuorum.Actors;
+namespace ActorQuorum.Actors.Shared;
 
 // The messages that the actors of one node exchange, grouped by receiver. They are never serialized. The NodeActor routes requests, the
 // ElectionActor runs the Raft core, the StorageActor writes the log and applies entries, and the MaintenanceActor does background work on

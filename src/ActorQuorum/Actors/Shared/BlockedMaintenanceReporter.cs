@@ -1,6 +1,6 @@
 using ActorQuorum.Replicas;
 
-namespace ActorQuorum.Actors;
+namespace ActorQuorum.Actors.Shared;
 
 /// <summary>The kinds of background maintenance that a full disk can block.</summary>
 internal enum MaintenanceWork

@@ -3,7 +3,7 @@ using ActorQuorum.Replicas;
 using ActorQuorum.Requests;
 using Akka.Actor;
 
-namespace ActorQuorum.Actors;
+namespace ActorQuorum.Actors.Shared;
 
 /// <summary>
 /// Forwards timer events to the <see cref="ClockActor"/>, and saves CPU on an idle node by skipping the events before the Raft core's next

@@ -3,7 +3,7 @@ using ActorQuorum.Replicas;
 using ActorQuorum.Requests;
 using Akka.Actor;
 
-namespace ActorQuorum.Actors;
+namespace ActorQuorum.Actors.Shared;
 
 /// <summary>
 /// Builds a node's <see cref="DebugReport"/>. This object is sent as a message to the <see cref="NodeActor"/>, the

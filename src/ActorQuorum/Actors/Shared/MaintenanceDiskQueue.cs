@@ -4,7 +4,7 @@ using ActorQuorum.Platform.Threads;
 using ActorQuorum.Replicas;
 using Akka.Actor;
 
-namespace ActorQuorum.Actors;
+namespace ActorQuorum.Actors.Shared;
 
 /// <summary>
 /// The job queue through which the <see cref="MaintenanceActor"/> does its blocking file I/O. Jobs run one at a time on a dedicated thread,

@@ -1,7 +1,7 @@
 using ActorQuorum.Remoting.Messages;
 using Akka.Actor;
 
-namespace ActorQuorum.Actors;
+namespace ActorQuorum.Actors.Shared;
 
 /// <summary>
 /// The base class of a node's actors, which process their mailboxes in batches called <i>turns</i>. In a turn, the actor handles the queued

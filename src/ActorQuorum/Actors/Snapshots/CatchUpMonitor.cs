@@ -1,3 +1,4 @@
+using ActorQuorum.Actors.Shared;
 using ActorQuorum.Replicas;
 
 namespace ActorQuorum.Actors.Snapshots;

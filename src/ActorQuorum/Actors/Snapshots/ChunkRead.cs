@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using ActorQuorum.Actors.Shared;
 using ActorQuorum.Durability.Snapshots;
 using ActorQuorum.Durability.Values;
 using ActorQuorum.Platform.Files;

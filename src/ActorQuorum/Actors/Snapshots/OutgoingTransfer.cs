@@ -1,3 +1,4 @@
+using ActorQuorum.Actors.Shared;
 using ActorQuorum.Durability.Snapshots;
 using ActorQuorum.Platform.Files;
 

@@ -1,9 +1,10 @@
+using ActorQuorum.Actors.Shared;
 using ActorQuorum.Durability.Snapshots;
 using ActorQuorum.Durability.Values;
 using ActorQuorum.Platform.Files;
 using ActorQuorum.Replicas;
 using ActorQuorum.StateMachine;
-using ActorQuorum.StateMachine.Captures;
+using ActorQuorum.StateMachine.Snapshots;
 using ActorQuorum.StateMachine.Views;
 
 namespace ActorQuorum.Actors.Snapshots;

@@ -1,3 +1,4 @@
+using ActorQuorum.Actors.Shared;
 using ActorQuorum.Platform;
 
 namespace ActorQuorum.Actors.Snapshots;

@@ -1,11 +1,12 @@
+using ActorQuorum.Actors.Shared;
 using ActorQuorum.Core;
-using ActorQuorum.Core.Raft.Turns;
+using ActorQuorum.Core.Raft.Messages;
 using ActorQuorum.Durability.Snapshots;
 using ActorQuorum.Platform.Files;
 using ActorQuorum.Remoting;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Replicas;
-using ActorQuorum.StateMachine.Captures;
+using ActorQuorum.StateMachine.Snapshots;
 using Akka.Actor;
 using Microsoft.Extensions.Logging;
 

@@ -1,4 +1,5 @@
-using ActorQuorum.Core.Raft.Turns;
+using ActorQuorum.Actors.Shared;
+using ActorQuorum.Core.Raft.Messages;
 using ActorQuorum.Durability.Values;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Replicas;

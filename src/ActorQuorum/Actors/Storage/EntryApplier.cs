@@ -1,16 +1,17 @@
 using System.Collections.Immutable;
 using ActorQuorum.Actors.Processors;
+using ActorQuorum.Actors.Shared;
 using ActorQuorum.Commands;
 using ActorQuorum.Core;
 using ActorQuorum.Core.Raft.Log;
-using ActorQuorum.Core.Raft.Turns;
+using ActorQuorum.Core.Raft.Messages;
 using ActorQuorum.Durability.Values;
 using ActorQuorum.Platform;
 using ActorQuorum.Platform.Threads;
 using ActorQuorum.Replicas;
 using ActorQuorum.Requests;
 using ActorQuorum.StateMachine;
-using ActorQuorum.StateMachine.History;
+using ActorQuorum.StateMachine.Mvcc;
 using ActorQuorum.StateMachine.Operations;
 using Akka.Actor;
 

@@ -1,8 +1,9 @@
+using ActorQuorum.Actors.Shared;
 using ActorQuorum.Commands;
 using ActorQuorum.Core.Raft.Log;
 using ActorQuorum.Durability.Values;
 using ActorQuorum.Replicas;
-using ActorQuorum.StateMachine.Index;
+using ActorQuorum.StateMachine.Lsm;
 using ActorQuorum.StateMachine.Operations;
 
 namespace ActorQuorum.Actors.Storage;

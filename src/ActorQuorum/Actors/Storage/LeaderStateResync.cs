@@ -1,7 +1,8 @@
+using ActorQuorum.Actors.Shared;
+using ActorQuorum.BackgroundTasks.Alarms;
 using ActorQuorum.Commands;
 using ActorQuorum.Core.Raft.Log;
-using ActorQuorum.Core.Raft.Turns;
-using ActorQuorum.Duties.Alarms;
+using ActorQuorum.Core.Raft.Messages;
 using ActorQuorum.Platform;
 using ActorQuorum.Replicas;
 using ActorQuorum.StateMachine.Operations;

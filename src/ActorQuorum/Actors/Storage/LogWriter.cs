@@ -1,4 +1,5 @@
-using ActorQuorum.Core.Raft.Turns;
+using ActorQuorum.Actors.Shared;
+using ActorQuorum.Core.Raft.Messages;
 using ActorQuorum.Platform.Threads;
 using ActorQuorum.Replicas;
 using Akka.Actor;

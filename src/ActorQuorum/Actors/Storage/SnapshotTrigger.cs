@@ -1,10 +1,11 @@
+using ActorQuorum.Actors.Shared;
 using ActorQuorum.Core.Raft.Log;
-using ActorQuorum.Core.Raft.Turns;
+using ActorQuorum.Core.Raft.Messages;
 using ActorQuorum.Platform;
 using ActorQuorum.Platform.Files;
 using ActorQuorum.Replicas;
 using ActorQuorum.StateMachine.Auth;
-using ActorQuorum.StateMachine.Merges;
+using ActorQuorum.StateMachine.Lsm.Merges;
 using ActorQuorum.StateMachine.Operations;
 using Akka.Actor;
 using Microsoft.Extensions.Logging;

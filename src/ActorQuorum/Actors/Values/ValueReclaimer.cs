@@ -1,10 +1,11 @@
+using ActorQuorum.Actors.Shared;
 using ActorQuorum.Actors.Snapshots;
 using ActorQuorum.Core;
 using ActorQuorum.Durability.Values;
 using ActorQuorum.Platform.Files;
 using ActorQuorum.Replicas;
-using ActorQuorum.StateMachine.Index;
-using ActorQuorum.StateMachine.Merges;
+using ActorQuorum.StateMachine.Lsm;
+using ActorQuorum.StateMachine.Lsm.Merges;
 using Akka.Actor;
 using Microsoft.Extensions.Logging;
 

@@ -1,10 +1,11 @@
-using ActorQuorum.Core.Raft.Turns;
+using ActorQuorum.Actors.Shared;
+using ActorQuorum.Core.Raft.Messages;
 using ActorQuorum.Durability.Values;
 using ActorQuorum.Platform;
 using ActorQuorum.Platform.Files;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Replicas;
-using ActorQuorum.StateMachine.History;
+using ActorQuorum.StateMachine.Mvcc;
 using ActorQuorum.StateMachine.Views;
 using Akka.Actor;
 using Microsoft.Extensions.Logging;

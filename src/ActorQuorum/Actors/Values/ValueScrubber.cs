@@ -1,9 +1,10 @@
+using ActorQuorum.Actors.Shared;
 using ActorQuorum.Core;
 using ActorQuorum.Durability.Values;
 using ActorQuorum.Platform;
 using ActorQuorum.Replicas;
-using ActorQuorum.StateMachine.History;
-using ActorQuorum.StateMachine.Merges;
+using ActorQuorum.StateMachine.Lsm.Merges;
+using ActorQuorum.StateMachine.Mvcc;
 using ActorQuorum.StateMachine.Views;
 using Akka.Actor;
 

@@ -1,8 +1,8 @@
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Replicas;
-using ActorQuorum.StateMachine.Merges;
+using ActorQuorum.StateMachine.Lsm.Merges;
 
-namespace ActorQuorum.Duties.Admission;
+namespace ActorQuorum.BackgroundTasks.Admission;
 
 /// <summary>
 /// How far the background maintenance of one member's key index (an LSM tree) is behind, and the write rates that the member can therefore

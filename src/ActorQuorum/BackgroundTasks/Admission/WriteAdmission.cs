@@ -7,7 +7,7 @@ using ActorQuorum.Requests;
 using ActorQuorum.StateMachine;
 using ActorQuorum.StateMachine.Views;
 
-namespace ActorQuorum.Duties.Admission;
+namespace ActorQuorum.BackgroundTasks.Admission;
 
 /// <summary>
 /// Backpressure for writes: the leader throttles commands before they enter the log while the maintenance of the key index (flushes and

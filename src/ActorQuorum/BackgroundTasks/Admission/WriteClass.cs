@@ -1,11 +1,11 @@
 using ActorQuorum.Commands;
 using ActorQuorum.Durability.Values;
-using ActorQuorum.StateMachine.Index;
 using ActorQuorum.StateMachine.Leases;
+using ActorQuorum.StateMachine.Lsm;
+using ActorQuorum.StateMachine.Lsm.SortedRuns;
 using ActorQuorum.StateMachine.Operations;
-using ActorQuorum.StateMachine.Runs;
 
-namespace ActorQuorum.Duties.Admission;
+namespace ActorQuorum.BackgroundTasks.Admission;
 
 /// <summary>The classes of commands that <see cref="WriteAdmission"/> throttles separately when index maintenance falls behind.</summary>
 internal enum WriteClass

@@ -1,6 +1,6 @@
 using ActorQuorum.Requests;
 
-namespace ActorQuorum.Duties.Admission;
+namespace ActorQuorum.BackgroundTasks.Admission;
 
 /// <summary>
 /// A leaky-bucket rate limiter for one class of write requests, used by <see cref="WriteAdmission"/>. It assigns each request an admission

@@ -1,7 +1,7 @@
 using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
 
-namespace ActorQuorum.Duties.Alarms;
+namespace ActorQuorum.BackgroundTasks.Alarms;
 
 /// <summary>
 /// Lets a background task on the leader read, activate and deactivate the replicated alarms of one type (NOSPACE or CORRUPT, as in etcd).

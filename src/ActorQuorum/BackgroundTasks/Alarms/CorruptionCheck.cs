@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using ActorQuorum.Core.Raft.Members;
 
-namespace ActorQuorum.Duties.Alarms;
+namespace ActorQuorum.BackgroundTasks.Alarms;
 
 /// <summary>
 /// One corruption check on the leader: collects the voters' hashes of their state at the same revision, and determines which voters differ

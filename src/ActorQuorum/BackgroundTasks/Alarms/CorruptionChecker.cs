@@ -6,7 +6,7 @@ using ActorQuorum.Replicas;
 using ActorQuorum.StateMachine.Views;
 using Microsoft.Extensions.Logging;
 
-namespace ActorQuorum.Duties.Alarms;
+namespace ActorQuorum.BackgroundTasks.Alarms;
 
 /// <summary>Asks the MaintenanceActor to hash this node's state for the leader's corruption check.</summary>
 internal sealed record HashState(KeyValueView View, DigestRequest Request, MemberId Requester);

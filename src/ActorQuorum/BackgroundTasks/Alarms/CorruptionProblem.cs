@@ -1,7 +1,7 @@
 using ActorQuorum.Etcd;
 using ActorQuorum.Replicas;
 
-namespace ActorQuorum.Duties.Alarms;
+namespace ActorQuorum.BackgroundTasks.Alarms;
 
 /// <summary>
 /// A background task that reports a problem to the operator while a CORRUPT alarm makes the whole cluster reject requests, either because

@@ -1,4 +1,4 @@
-using ActorQuorum.Duties.Members;
+using ActorQuorum.BackgroundTasks.Members;
 using ActorQuorum.Platform;
 using ActorQuorum.Platform.Files;
 using ActorQuorum.Remoting.Messages;
@@ -6,7 +6,7 @@ using ActorQuorum.Replicas;
 using ActorQuorum.Requests;
 using ActorQuorum.StateMachine.Operations;
 
-namespace ActorQuorum.Duties.Alarms;
+namespace ActorQuorum.BackgroundTasks.Alarms;
 
 /// <summary>
 /// Computes the size to which the store may grow so that it fits on the disks of all members. <see cref="SpaceAlarms"/> rejects puts above

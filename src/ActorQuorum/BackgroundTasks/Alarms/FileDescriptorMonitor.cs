@@ -1,7 +1,7 @@
 using ActorQuorum.Platform.Files;
 using ActorQuorum.Replicas;
 
-namespace ActorQuorum.Duties.Alarms;
+namespace ActorQuorum.BackgroundTasks.Alarms;
 
 /// <summary>
 /// A background task that reports a problem to the operator while less than a tenth of the process's file descriptor limit is left for

@@ -1,7 +1,7 @@
 using ActorQuorum.Platform;
 using ActorQuorum.Replicas;
 
-namespace ActorQuorum.Duties.Alarms;
+namespace ActorQuorum.BackgroundTasks.Alarms;
 
 /// <summary>
 /// Helps a follower whose disk is too full for its background maintenance to free any space. Runs on the leader, as part of

@@ -2,7 +2,7 @@ using ActorQuorum.Platform.Files;
 using ActorQuorum.Platform.Metrics;
 using ActorQuorum.Replicas;
 
-namespace ActorQuorum.Duties.Alarms;
+namespace ActorQuorum.BackgroundTasks.Alarms;
 
 /// <summary>
 /// A background task that warns the operator when the machine is unsuitable for production although the node still works: slow disk

@@ -1,6 +1,6 @@
 using ActorQuorum.Remoting.Messages;
 
-namespace ActorQuorum.Duties.Alarms;
+namespace ActorQuorum.BackgroundTasks.Alarms;
 
 /// <summary>A limit on the size of the store, and the member that has it.</summary>
 internal readonly record struct MemberLimit(MemberId Member, long Bytes);

@@ -2,7 +2,7 @@ using ActorQuorum.Platform;
 using ActorQuorum.Platform.Threads;
 using ActorQuorum.Replicas;
 
-namespace ActorQuorum.Duties.Alarms;
+namespace ActorQuorum.BackgroundTasks.Alarms;
 
 /// <summary>
 /// A background task that reports this node's memory usage to the process-wide <see cref="HeapBudget"/>, which all nodes in the process

@@ -2,12 +2,12 @@ using ActorQuorum.Commands;
 using ActorQuorum.Durability.Values;
 using ActorQuorum.Replicas;
 using ActorQuorum.Requests;
-using ActorQuorum.StateMachine.Appends;
-using ActorQuorum.StateMachine.History;
-using ActorQuorum.StateMachine.Index;
+using ActorQuorum.StateMachine.Journal;
+using ActorQuorum.StateMachine.Lsm;
+using ActorQuorum.StateMachine.Mvcc;
 using ActorQuorum.StateMachine.Operations;
 
-namespace ActorQuorum.Duties.Alarms;
+namespace ActorQuorum.BackgroundTasks.Alarms;
 
 /// <summary>
 /// Admission control for Akka.Persistence on the leader. It rejects new events and snapshots before the store is full, so that a growing

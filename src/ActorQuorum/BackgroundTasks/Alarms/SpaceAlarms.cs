@@ -11,7 +11,7 @@ using ActorQuorum.Requests;
 using ActorQuorum.StateMachine.Operations;
 using Microsoft.Extensions.Logging;
 
-namespace ActorQuorum.Duties.Alarms;
+namespace ActorQuorum.BackgroundTasks.Alarms;
 
 /// <summary>
 /// The background task that raises and clears the NOSPACE alarm (as in etcd), and rejects commands that consume space while a disk or a

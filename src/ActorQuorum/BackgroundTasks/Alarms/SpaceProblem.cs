@@ -3,7 +3,7 @@ using ActorQuorum.Platform.Files;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Replicas;
 
-namespace ActorQuorum.Duties.Alarms;
+namespace ActorQuorum.BackgroundTasks.Alarms;
 
 /// <summary>
 /// Maintains the <see cref="ProblemKind.NoSpace"/> problem, which tells the operator why the cluster rejects puts. Each member reports its

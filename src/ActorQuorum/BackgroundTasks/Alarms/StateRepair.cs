@@ -1,12 +1,12 @@
 using ActorQuorum.Commands;
-using ActorQuorum.Core.Raft.Turns;
+using ActorQuorum.Core.Raft.Messages;
 using ActorQuorum.Remoting;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Replicas;
 using ActorQuorum.Requests;
 using Microsoft.Extensions.Logging;
 
-namespace ActorQuorum.Duties.Alarms;
+namespace ActorQuorum.BackgroundTasks.Alarms;
 
 /// <summary>
 /// Asks the MaintenanceActor to save a copy of this node's diverged state, and then to replace the state with the leader's.

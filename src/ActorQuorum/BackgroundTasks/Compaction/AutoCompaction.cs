@@ -4,10 +4,10 @@ using ActorQuorum.Etcd;
 using ActorQuorum.Platform;
 using ActorQuorum.Replicas;
 using ActorQuorum.Requests;
-using ActorQuorum.StateMachine.History;
+using ActorQuorum.StateMachine.Mvcc;
 using ActorQuorum.StateMachine.Views;
 
-namespace ActorQuorum.Duties.Compaction;
+namespace ActorQuorum.BackgroundTasks.Compaction;
 
 /// <summary>
 /// The background task that compacts the MVCC history when it is old, like etcd's auto-compaction, or when the store nears its quota.

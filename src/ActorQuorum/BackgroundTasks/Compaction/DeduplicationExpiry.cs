@@ -1,8 +1,8 @@
 using ActorQuorum.Configuration;
 using ActorQuorum.Platform.Files;
-using ActorQuorum.StateMachine.Writes;
+using ActorQuorum.StateMachine.Deduplication;
 
-namespace ActorQuorum.Duties.Compaction;
+namespace ActorQuorum.BackgroundTasks.Compaction;
 
 /// <summary>
 /// The background task that expires the records used to deduplicate retried writes: client write sessions and idempotency keys.

@@ -1,9 +1,9 @@
 using ActorQuorum.Commands;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Requests;
-using ActorQuorum.StateMachine.History;
+using ActorQuorum.StateMachine.Mvcc;
 
-namespace ActorQuorum.Duties.Journals;
+namespace ActorQuorum.BackgroundTasks.Journals;
 
 /// <summary>
 /// The background task that keeps duplicates of already applied Akka.Persistence journal writes out of the leader's log. A duplicate would

@@ -1,12 +1,12 @@
+using ActorQuorum.BackgroundTasks.Alarms;
 using ActorQuorum.Commands;
-using ActorQuorum.Duties.Alarms;
 using ActorQuorum.Remoting;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Requests;
-using ActorQuorum.StateMachine.Appends;
 using ActorQuorum.StateMachine.Auth;
+using ActorQuorum.StateMachine.Journal;
 
-namespace ActorQuorum.Duties.Journals;
+namespace ActorQuorum.BackgroundTasks.Journals;
 
 /// <summary>
 /// The background task that completes Akka.Persistence journal commands on the leader before they enter the log, with data that the

@@ -1,6 +1,6 @@
 using ActorQuorum.StateMachine.Leases;
 
-namespace ActorQuorum.Duties.Leases;
+namespace ActorQuorum.BackgroundTasks.Leases;
 
 /// <summary>
 /// Lease checkpointing, as in etcd: decides when the leader writes the remaining TTL of idle leases to the log, and when it erases a

@@ -1,13 +1,13 @@
 using System.Collections.Immutable;
+using ActorQuorum.BackgroundTasks.Admission;
 using ActorQuorum.Commands;
-using ActorQuorum.Duties.Admission;
 using ActorQuorum.Platform;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Requests;
 using ActorQuorum.StateMachine.Leases;
 using ActorQuorum.StateMachine.Operations;
 
-namespace ActorQuorum.Duties.Leases;
+namespace ActorQuorum.BackgroundTasks.Leases;
 
 /// <summary>
 /// The background task that expires leases and serves keep-alive and time-to-live requests on the leader, like etcd's lessor.

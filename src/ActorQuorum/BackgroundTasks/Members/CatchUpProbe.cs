@@ -2,7 +2,7 @@ using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Requests;
 using ActorQuorum.StateMachine.Views;
 
-namespace ActorQuorum.Duties.Members;
+namespace ActorQuorum.BackgroundTasks.Members;
 
 /// <summary>
 /// Tests whether this member has caught up, by issuing a linearizable read (ReadIndex) that succeeds only if the member applies the

@@ -3,7 +3,7 @@ using ActorQuorum.Remoting;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Replicas;
 
-namespace ActorQuorum.Duties.Members;
+namespace ActorQuorum.BackgroundTasks.Members;
 
 /// <summary>
 /// A background task that reports a problem to the operator when another member's clock is skewed, or when a rolling upgrade is unfinished.

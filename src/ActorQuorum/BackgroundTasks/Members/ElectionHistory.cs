@@ -1,8 +1,8 @@
 using System.Collections.Immutable;
-using ActorQuorum.Core.Raft.Turns;
+using ActorQuorum.Core.Raft.Messages;
 using ActorQuorum.Remoting.Messages;
 
-namespace ActorQuorum.Duties.Members;
+namespace ActorQuorum.BackgroundTasks.Members;
 
 /// <summary>
 /// Remembers the latest elections that this node took part in or observed, for the status that it reports to operators. The cause is known

@@ -1,11 +1,11 @@
 using ActorQuorum.Configuration;
 using ActorQuorum.Core.Raft.Members;
-using ActorQuorum.Core.Raft.Turns;
+using ActorQuorum.Core.Raft.Messages;
 using ActorQuorum.Platform;
 using ActorQuorum.Replicas;
 using Microsoft.Extensions.Logging;
 
-namespace ActorQuorum.Duties.Members;
+namespace ActorQuorum.BackgroundTasks.Members;
 
 /// <summary>
 /// Logs where the node's configuration file differs from the membership stored in the Raft log, and which addresses are advertised in place

@@ -1,9 +1,9 @@
-using ActorQuorum.Core.Raft.Turns;
+using ActorQuorum.Core.Raft.Messages;
 using ActorQuorum.Remoting;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Replicas;
 
-namespace ActorQuorum.Duties.Members;
+namespace ActorQuorum.BackgroundTasks.Members;
 
 /// <summary>
 /// The background task that opens and closes this node's peer connections as members are added to or removed from the Raft configuration.

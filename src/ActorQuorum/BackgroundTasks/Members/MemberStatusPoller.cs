@@ -1,11 +1,11 @@
 using System.Collections.Immutable;
-using ActorQuorum.Core.Raft.Turns;
+using ActorQuorum.Core.Raft.Messages;
 using ActorQuorum.Platform;
 using ActorQuorum.Remoting;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Replicas;
 
-namespace ActorQuorum.Duties.Members;
+namespace ActorQuorum.BackgroundTasks.Members;
 
 /// <summary>
 /// Asks the NodeActor to poll all members for their status. It calls <paramref name="OnCompleted"/> with the result, unless the node stops

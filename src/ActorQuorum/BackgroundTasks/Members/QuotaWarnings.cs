@@ -1,6 +1,6 @@
 using ActorQuorum.Replicas;
 
-namespace ActorQuorum.Duties.Members;
+namespace ActorQuorum.BackgroundTasks.Members;
 
 /// <summary>
 /// Reports a problem to the operator while the store uses more than 90 % of its memory quota or disk quota.

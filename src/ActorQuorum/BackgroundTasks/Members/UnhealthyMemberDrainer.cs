@@ -1,9 +1,9 @@
-using ActorQuorum.Core.Raft.Turns;
+using ActorQuorum.Core.Raft.Messages;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Replicas;
 using ActorQuorum.Requests;
 
-namespace ActorQuorum.Duties.Members;
+namespace ActorQuorum.BackgroundTasks.Members;
 
 /// <summary>
 /// The background task that handles gray failures, so that an unhealthy member (for example one with a hung or full disk) does no more harm

@@ -8,7 +8,7 @@ using ActorQuorum.StateMachine;
 using ActorQuorum.StateMachine.Operations;
 using Microsoft.Extensions.Logging;
 
-namespace ActorQuorum.Duties.Upgrades;
+namespace ActorQuorum.BackgroundTasks.Upgrades;
 
 /// <summary>
 /// The background task that raises the cluster's feature level after a rolling upgrade. The feature level, like etcd's cluster version, is

@@ -4,12 +4,12 @@ using ActorQuorum.Etcd;
 using ActorQuorum.Remoting;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Replicas;
+using ActorQuorum.StateMachine.Lsm.SortedRuns;
 using ActorQuorum.StateMachine.Operations;
-using ActorQuorum.StateMachine.Runs;
 using ActorQuorum.StateMachine.Views;
 using Google.Protobuf;
 
-namespace ActorQuorum.Duties.Upgrades;
+namespace ActorQuorum.BackgroundTasks.Upgrades;
 
 /// <summary>
 /// A background task that detects a follower diverging from an older leader during a rolling upgrade, because a processor (a user-defined

@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 using ActorQuorum.StateMachine.Processors;
 using Microsoft.Extensions.Logging;
 
-namespace ActorQuorum.Duties.Upgrades;
+namespace ActorQuorum.BackgroundTasks.Upgrades;
 
 /// <summary>
 /// Tracks, on the leader, which processors (user-defined command handlers) the other members have registered.

@@ -5,7 +5,7 @@ using ActorQuorum.Replicas;
 using ActorQuorum.Requests;
 using ActorQuorum.StateMachine.Processors;
 
-namespace ActorQuorum.Duties.Upgrades;
+namespace ActorQuorum.BackgroundTasks.Upgrades;
 
 /// <summary>
 /// The background task that makes deploying processors (user-defined command handlers) safe. The leader admits a processor's command only

@@ -1,5 +1,5 @@
 using ActorQuorum.Configuration.Hocon;
-using ActorQuorum.Core.Raft.Turns;
+using ActorQuorum.Core.Raft.Messages;
 
 namespace ActorQuorum.Configuration.Reading;
 

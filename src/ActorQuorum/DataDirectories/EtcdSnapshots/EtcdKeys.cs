@@ -1,8 +1,8 @@
 using System.Buffers.Binary;
 using ActorQuorum.Etcd;
-using ActorQuorum.StateMachine.History;
-using ActorQuorum.StateMachine.Index;
-using ActorQuorum.StateMachine.Runs;
+using ActorQuorum.StateMachine.Lsm;
+using ActorQuorum.StateMachine.Lsm.SortedRuns;
+using ActorQuorum.StateMachine.Mvcc;
 
 namespace ActorQuorum.DataDirectories.EtcdSnapshots;
 

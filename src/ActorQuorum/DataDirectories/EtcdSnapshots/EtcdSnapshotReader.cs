@@ -6,8 +6,8 @@ using ActorQuorum.Etcd;
 using ActorQuorum.Platform;
 using ActorQuorum.Platform.Files;
 using ActorQuorum.StateMachine;
-using ActorQuorum.StateMachine.History;
-using ActorQuorum.StateMachine.Index;
+using ActorQuorum.StateMachine.Lsm;
+using ActorQuorum.StateMachine.Mvcc;
 using ActorQuorum.StateMachine.Views;
 using Google.Protobuf;
 

@@ -3,7 +3,7 @@ using System.Text;
 using ActorQuorum.Etcd;
 using ActorQuorum.Etcd.Auth;
 using ActorQuorum.StateMachine.Auth;
-using ActorQuorum.StateMachine.History;
+using ActorQuorum.StateMachine.Mvcc;
 using ActorQuorum.StateMachine.Views;
 using Google.Protobuf;
 

@@ -1,5 +1,5 @@
 using System.Text;
-using ActorQuorum.Durability.Log;
+using ActorQuorum.Durability.Wal;
 using ActorQuorum.Platform.Files;
 
 namespace ActorQuorum.DataDirectories.Live;

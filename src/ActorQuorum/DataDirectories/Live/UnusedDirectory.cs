@@ -1,7 +1,7 @@
 using ActorQuorum.Configuration;
 using ActorQuorum.DataDirectories.Offline;
-using ActorQuorum.Durability.Log;
 using ActorQuorum.Durability.Snapshots;
+using ActorQuorum.Durability.Wal;
 using ActorQuorum.Platform.Files;
 
 namespace ActorQuorum.DataDirectories.Live;

@@ -3,8 +3,8 @@ using ActorQuorum.Durability.Values;
 using ActorQuorum.Platform;
 using ActorQuorum.Platform.Files;
 using ActorQuorum.StateMachine;
-using ActorQuorum.StateMachine.Captures;
-using ActorQuorum.StateMachine.History;
+using ActorQuorum.StateMachine.Mvcc;
+using ActorQuorum.StateMachine.Snapshots;
 
 namespace ActorQuorum.DataDirectories.Offline;
 

@@ -6,7 +6,7 @@ using ActorQuorum.Durability.Values;
 using ActorQuorum.Platform;
 using ActorQuorum.Platform.Files;
 using ActorQuorum.StateMachine;
-using ActorQuorum.StateMachine.Merges;
+using ActorQuorum.StateMachine.Lsm.Merges;
 using ActorQuorum.StateMachine.Operations;
 using ActorQuorum.StateMachine.Views;
 

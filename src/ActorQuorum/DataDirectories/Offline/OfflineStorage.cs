@@ -1,8 +1,8 @@
 using ActorQuorum.Configuration;
 using ActorQuorum.Core.Raft.Log;
-using ActorQuorum.Durability.Log;
 using ActorQuorum.Durability.Snapshots;
 using ActorQuorum.Durability.Values;
+using ActorQuorum.Durability.Wal;
 using ActorQuorum.Platform.Files;
 using ActorQuorum.StateMachine;
 

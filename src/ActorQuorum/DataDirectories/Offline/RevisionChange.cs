@@ -1,6 +1,6 @@
 using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
-using ActorQuorum.StateMachine.History;
+using ActorQuorum.StateMachine.Mvcc;
 using ActorQuorum.StateMachine.Operations;
 
 namespace ActorQuorum.DataDirectories.Offline;

@@ -1,8 +1,8 @@
 using ActorQuorum.Durability.Snapshots;
 using ActorQuorum.Durability.Values;
-using ActorQuorum.StateMachine.Captures;
-using ActorQuorum.StateMachine.History;
-using ActorQuorum.StateMachine.Runs;
+using ActorQuorum.StateMachine.Lsm.SortedRuns;
+using ActorQuorum.StateMachine.Mvcc;
+using ActorQuorum.StateMachine.Snapshots;
 
 namespace ActorQuorum.DataDirectories.Offline;
 

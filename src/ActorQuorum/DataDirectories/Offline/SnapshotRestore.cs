@@ -11,8 +11,8 @@ using ActorQuorum.Durability.Values;
 using ActorQuorum.Platform;
 using ActorQuorum.Platform.Files;
 using ActorQuorum.StateMachine;
-using ActorQuorum.StateMachine.Appends;
-using ActorQuorum.StateMachine.History;
+using ActorQuorum.StateMachine.Journal;
+using ActorQuorum.StateMachine.Mvcc;
 using ActorQuorum.StateMachine.Views;
 using Google.Protobuf;
 

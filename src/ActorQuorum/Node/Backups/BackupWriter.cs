@@ -4,7 +4,7 @@ using ActorQuorum.Durability.Snapshots;
 using ActorQuorum.Platform.Files;
 using ActorQuorum.Platform.LocalFiles;
 using ActorQuorum.Replicas;
-using ActorQuorum.StateMachine.Captures;
+using ActorQuorum.StateMachine.Snapshots;
 
 namespace ActorQuorum.Node.Backups;
 

@@ -1,11 +1,12 @@
 using System.Collections.Concurrent;
 using ActorQuorum.Actors;
 using ActorQuorum.Actors.Processors;
+using ActorQuorum.Actors.Shared;
 using ActorQuorum.Compatibility.Frames;
 using ActorQuorum.Configuration;
 using ActorQuorum.Core.Raft.Members;
 using ActorQuorum.DataDirectories.Live;
-using ActorQuorum.Durability.Log;
+using ActorQuorum.Durability.Wal;
 using ActorQuorum.Hosting;
 using ActorQuorum.Platform;
 using ActorQuorum.Platform.Threads;

@@ -1,12 +1,13 @@
 using ActorQuorum.Actors;
 using ActorQuorum.Actors.Election;
+using ActorQuorum.Actors.Maintenance;
 using ActorQuorum.Actors.Processors;
 using ActorQuorum.Actors.Routing;
+using ActorQuorum.Actors.Shared;
 using ActorQuorum.Actors.Storage;
-using ActorQuorum.Actors.Upkeep;
+using ActorQuorum.BackgroundTasks.Members;
 using ActorQuorum.Core.Raft;
-using ActorQuorum.Core.Raft.Turns;
-using ActorQuorum.Duties.Members;
+using ActorQuorum.Core.Raft.Messages;
 using ActorQuorum.Replicas;
 using ActorQuorum.Requests;
 using Akka.Actor;

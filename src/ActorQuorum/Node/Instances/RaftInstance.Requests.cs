@@ -1,6 +1,6 @@
+using ActorQuorum.BackgroundTasks.Members;
 using ActorQuorum.Commands;
-using ActorQuorum.Core.Raft.Turns;
-using ActorQuorum.Duties.Members;
+using ActorQuorum.Core.Raft.Messages;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Replicas;
 using ActorQuorum.Requests;

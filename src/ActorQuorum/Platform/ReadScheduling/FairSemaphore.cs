@@ -1,4 +1,4 @@
-namespace ActorQuorum.Platform.Turns;
+namespace ActorQuorum.Platform.ReadScheduling;
 
 /// <summary>
 /// An asynchronous semaphore that serves its clients round-robin (fair queuing), so that however many requests one client has queued,

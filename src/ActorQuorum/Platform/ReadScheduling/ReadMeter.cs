@@ -1,4 +1,4 @@
-namespace ActorQuorum.Platform.Turns;
+namespace ActorQuorum.Platform.ReadScheduling;
 
 /// <summary>Aborts a read that has exceeded its cost limit. <see cref="ReadScheduler"/> restarts it with a higher limit.</summary>
 #pragma warning disable CA1032, CA1064 // It never leaves the node.

@@ -1,6 +1,6 @@
 using ActorQuorum.Platform.Threads;
 
-namespace ActorQuorum.Platform.Turns;
+namespace ActorQuorum.Platform.ReadScheduling;
 
 /// <summary>How <see cref="ReadScheduler"/> schedules one read.</summary>
 /// <param name="Requester">The client. Null for the application that embeds the node.</param>

@@ -1,4 +1,4 @@
-namespace ActorQuorum.Platform.Turns;
+namespace ActorQuorum.Platform.ReadScheduling;
 
 /// <summary>
 /// The client on whose behalf a read runs. <see cref="ReadScheduler"/> uses it to share the reader threads fairly among connections, and

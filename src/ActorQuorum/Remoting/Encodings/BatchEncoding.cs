@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using System.Runtime.InteropServices;
 using ActorQuorum.Core.Raft.Log;
-using ActorQuorum.Core.Raft.Turns;
+using ActorQuorum.Core.Raft.Messages;
 using ActorQuorum.Platform;
 using ActorQuorum.Remoting.Messages;
 using static ActorQuorum.Platform.WireWriter;

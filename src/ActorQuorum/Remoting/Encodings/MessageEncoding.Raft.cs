@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using System.Text;
 using ActorQuorum.Core.Raft.Members;
-using ActorQuorum.Core.Raft.Turns;
+using ActorQuorum.Core.Raft.Messages;
 using ActorQuorum.Remoting.Messages;
 using Google.Protobuf;
 

@@ -1,9 +1,9 @@
 using System.Runtime.CompilerServices;
 using System.Text;
-using ActorQuorum.Core.Raft.Turns;
+using ActorQuorum.Core.Raft.Messages;
 using ActorQuorum.Platform;
 using ActorQuorum.Remoting.Messages;
-using ActorQuorum.StateMachine.History;
+using ActorQuorum.StateMachine.Mvcc;
 using ActorQuorum.StateMachine.Views;
 using Google.Protobuf;
 

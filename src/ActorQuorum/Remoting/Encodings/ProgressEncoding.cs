@@ -1,4 +1,4 @@
-using ActorQuorum.Core.Raft.Turns;
+using ActorQuorum.Core.Raft.Messages;
 using ActorQuorum.Platform;
 using ActorQuorum.Remoting.Messages;
 using static ActorQuorum.Platform.WireWriter;

@@ -1,7 +1,7 @@
 using ActorQuorum.Commands;
-using ActorQuorum.StateMachine.Appends;
-using ActorQuorum.StateMachine.Index;
+using ActorQuorum.StateMachine.Journal;
 using ActorQuorum.StateMachine.Leases;
+using ActorQuorum.StateMachine.Lsm;
 using ActorQuorum.StateMachine.Operations;
 
 namespace ActorQuorum.StateMachine.Auth;

@@ -4,7 +4,7 @@ using ActorQuorum.Durability.Snapshots;
 using ActorQuorum.Etcd;
 using ActorQuorum.StateMachine.Operations;
 
-namespace ActorQuorum.StateMachine.Writes;
+namespace ActorQuorum.StateMachine.Deduplication;
 
 /// <summary>Identifies a write for deduplication: by its sequence number in a client session, by an idempotency key, or by both.</summary>
 internal readonly record struct WriteAttempt(string Owner, WriteNumber? Number, KeyedWrite? Keyed)

@@ -7,7 +7,7 @@ using ActorQuorum.Platform.Files;
 using ActorQuorum.StateMachine.Leases;
 using ActorQuorum.StateMachine.Operations;
 
-namespace ActorQuorum.StateMachine.Writes;
+namespace ActorQuorum.StateMachine.Deduplication;
 
 /// <summary>A write with an idempotency key.</summary>
 /// <param name="Key">A hash of the owner and the key.</param>

@@ -1,4 +1,4 @@
-namespace ActorQuorum.StateMachine.Writes;
+namespace ActorQuorum.StateMachine.Deduplication;
 
 /// <summary>
 /// Hashes one record of a deduplication table (<see cref="WriteSessions"/> or <see cref="IdempotencyKeys"/>). A table's checksum is the sum

@@ -2,7 +2,7 @@ using System.Text;
 using ActorQuorum.Durability.Snapshots;
 using ActorQuorum.StateMachine.Operations;
 
-namespace ActorQuorum.StateMachine.Writes;
+namespace ActorQuorum.StateMachine.Deduplication;
 
 /// <summary>
 /// A memory budget for the write results that are remembered in order to respond to retries. It replaces a result that is too large with a

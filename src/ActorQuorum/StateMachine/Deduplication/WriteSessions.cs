@@ -3,7 +3,7 @@ using System.Text;
 using ActorQuorum.Commands;
 using ActorQuorum.Durability.Snapshots;
 
-namespace ActorQuorum.StateMachine.Writes;
+namespace ActorQuorum.StateMachine.Deduplication;
 
 /// <summary>
 /// Raft client sessions (dissertation §6.3): the replicated table that remembers the result of each write by session and sequence number

@@ -1,11 +1,11 @@
 using System.Buffers.Binary;
 using ActorQuorum.Commands;
 using ActorQuorum.Core;
-using ActorQuorum.StateMachine.History;
-using ActorQuorum.StateMachine.Index;
+using ActorQuorum.StateMachine.Lsm;
+using ActorQuorum.StateMachine.Mvcc;
 using ActorQuorum.StateMachine.Transactions;
 
-namespace ActorQuorum.StateMachine.Appends;
+namespace ActorQuorum.StateMachine.Journal;
 
 /// <summary>
 /// Applies an <see cref="AppendBatch"/> of Akka.Persistence events to the key index, in one revision. The response has one

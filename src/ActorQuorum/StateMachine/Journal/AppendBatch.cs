@@ -2,7 +2,7 @@ using System.Buffers.Binary;
 using ActorQuorum.Commands;
 using ActorQuorum.Platform;
 
-namespace ActorQuorum.StateMachine.Appends;
+namespace ActorQuorum.StateMachine.Journal;
 
 /// <summary>
 /// The events that one atomic write adds to one persistence ID, as part of an <see cref="AppendBatch"/>. They are stored together under one

@@ -1,11 +1,11 @@
 using System.Runtime.InteropServices;
 using ActorQuorum.Commands;
-using ActorQuorum.StateMachine.History;
-using ActorQuorum.StateMachine.Index;
+using ActorQuorum.StateMachine.Lsm;
+using ActorQuorum.StateMachine.Mvcc;
 using ActorQuorum.StateMachine.Transactions;
 using Google.Protobuf;
 
-namespace ActorQuorum.StateMachine.Appends;
+namespace ActorQuorum.StateMachine.Journal;
 
 /// <summary>
 /// Identifies an entry to delete from one of the journal's indexes. An entry without a tag is in the all-events index, and deleting it

@@ -1,7 +1,7 @@
 using ActorQuorum.Etcd;
 using Google.Protobuf;
 
-namespace ActorQuorum.StateMachine.Appends;
+namespace ActorQuorum.StateMachine.Journal;
 
 /// <summary>
 /// A group of consecutive writes to the Akka.Persistence journal. Epochs give events a global order, and thus offsets, without a counter on

@@ -1,7 +1,7 @@
 using ActorQuorum.Etcd;
 using Google.Protobuf;
 
-namespace ActorQuorum.StateMachine.Appends;
+namespace ActorQuorum.StateMachine.Journal;
 
 /// <summary>
 /// Encodes and decodes the head of a persistence ID in the Akka.Persistence journal, which is its highest sequence number. The head is the

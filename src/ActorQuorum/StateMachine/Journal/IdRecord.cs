@@ -1,6 +1,6 @@
 using ActorQuorum.Etcd;
 
-namespace ActorQuorum.StateMachine.Appends;
+namespace ActorQuorum.StateMachine.Journal;
 
 /// <summary>
 /// Locates the events that a persistence ID has in a cluster that owned it earlier, and remembers that cluster's <see cref="IdRecord"/> at

@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using ActorQuorum.Core;
 
-namespace ActorQuorum.StateMachine.Appends;
+namespace ActorQuorum.StateMachine.Journal;
 
 /// <summary>An era: the range of journal offsets that one Raft cluster has issued.</summary>
 /// <param name="Marker">

@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using ActorQuorum.Commands;
 
-namespace ActorQuorum.StateMachine.Appends;
+namespace ActorQuorum.StateMachine.Journal;
 
 /// <summary>One of the clusters of a journal.</summary>
 /// <param name="Id">A random number. A restored cluster keeps it.</param>

@@ -1,8 +1,8 @@
 using ActorQuorum.Commands;
-using ActorQuorum.StateMachine.Index;
+using ActorQuorum.StateMachine.Lsm;
 using ActorQuorum.StateMachine.Transactions;
 
-namespace ActorQuorum.StateMachine.Appends;
+namespace ActorQuorum.StateMachine.Journal;
 
 /// <summary>
 /// The request of <see cref="CommandKind.PurgeJournal"/>, which makes every member physically remove deleted journal events from its files.

@@ -1,10 +1,10 @@
 using ActorQuorum.Commands;
 using ActorQuorum.Core;
-using ActorQuorum.StateMachine.History;
-using ActorQuorum.StateMachine.Index;
+using ActorQuorum.StateMachine.Lsm;
+using ActorQuorum.StateMachine.Mvcc;
 using ActorQuorum.StateMachine.Operations;
 
-namespace ActorQuorum.StateMachine.Appends;
+namespace ActorQuorum.StateMachine.Journal;
 
 /// <summary>Rejects misrouted reads and transactions when an Akka.Persistence journal spans several clusters.</summary>
 /// <remarks>

@@ -1,8 +1,8 @@
 using System.Numerics;
 using ActorQuorum.Commands;
-using ActorQuorum.StateMachine.Index;
+using ActorQuorum.StateMachine.Lsm;
 
-namespace ActorQuorum.StateMachine.Appends;
+namespace ActorQuorum.StateMachine.Journal;
 
 /// <summary>
 /// A cluster's share of a journal that spans several clusters: the slices (groups of persistence IDs) that the <see cref="JournalMap"/>

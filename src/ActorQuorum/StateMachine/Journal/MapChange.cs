@@ -1,8 +1,8 @@
 using ActorQuorum.Commands;
-using ActorQuorum.StateMachine.Index;
+using ActorQuorum.StateMachine.Lsm;
 using ActorQuorum.StateMachine.Transactions;
 
-namespace ActorQuorum.StateMachine.Appends;
+namespace ActorQuorum.StateMachine.Journal;
 
 /// <summary>The operation of a <see cref="MapChange"/>. The numbers are stored in the log.</summary>
 internal enum MapStep

@@ -3,7 +3,7 @@ using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
 using ActorQuorum.Platform;
 
-namespace ActorQuorum.StateMachine.Appends;
+namespace ActorQuorum.StateMachine.Journal;
 
 /// <summary>
 /// Reads the journal's compact binary format, which <see cref="PackedWriter"/> writes. Every method throws

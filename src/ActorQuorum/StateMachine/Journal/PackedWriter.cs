@@ -5,7 +5,7 @@ using ActorQuorum.Commands;
 using ActorQuorum.Platform;
 using Google.Protobuf;
 
-namespace ActorQuorum.StateMachine.Appends;
+namespace ActorQuorum.StateMachine.Journal;
 
 /// <summary>
 /// Writes the compact binary format of the Akka.Persistence journal's values and commands: a format byte, followed by untagged fields such

@@ -1,10 +1,10 @@
 using System.Buffers.Binary;
 using System.Text;
 using ActorQuorum.Commands;
-using ActorQuorum.StateMachine.History;
+using ActorQuorum.StateMachine.Mvcc;
 using Google.Protobuf;
 
-namespace ActorQuorum.StateMachine.Appends;
+namespace ActorQuorum.StateMachine.Journal;
 
 /// <summary>The key layout of one Akka.Persistence journal and its snapshot store, shared by the plugins and the state machine.</summary>
 /// <remarks>

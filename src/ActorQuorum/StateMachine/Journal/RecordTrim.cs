@@ -1,8 +1,8 @@
 using ActorQuorum.Commands;
-using ActorQuorum.StateMachine.Index;
+using ActorQuorum.StateMachine.Lsm;
 using ActorQuorum.StateMachine.Transactions;
 
-namespace ActorQuorum.StateMachine.Appends;
+namespace ActorQuorum.StateMachine.Journal;
 
 /// <summary>
 /// The request of <see cref="CommandKind.TrimEvents"/>, which deletes the first events of a journal record (the events of one atomic write,

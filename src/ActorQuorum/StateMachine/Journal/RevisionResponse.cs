@@ -1,6 +1,6 @@
 using ActorQuorum.StateMachine.Transactions;
 
-namespace ActorQuorum.StateMachine.Appends;
+namespace ActorQuorum.StateMachine.Journal;
 
 /// <summary>
 /// Encodes and decodes the response of a journal command that returns its revision. The revision is in the payload because clients get no

@@ -4,7 +4,7 @@ using ActorQuorum.Core;
 using ActorQuorum.Etcd;
 using Google.Protobuf;
 
-namespace ActorQuorum.StateMachine.Appends;
+namespace ActorQuorum.StateMachine.Journal;
 
 /// <summary>
 /// An entry in the journal's all-events or tag index. It identifies an event record, and has the offset of the record's last event.

@@ -1,5 +1,5 @@
 using System.Collections.Immutable;
-using ActorQuorum.StateMachine.Index;
+using ActorQuorum.StateMachine.Lsm;
 
 namespace ActorQuorum.StateMachine.Leases;
 

@@ -1,7 +1,7 @@
 using ActorQuorum.Platform;
-using ActorQuorum.Platform.Turns;
-using ActorQuorum.StateMachine.Answers;
-using ActorQuorum.StateMachine.Index;
+using ActorQuorum.Platform.ReadScheduling;
+using ActorQuorum.StateMachine.Lsm;
+using ActorQuorum.StateMachine.Responses;
 
 namespace ActorQuorum.StateMachine.Leases;
 

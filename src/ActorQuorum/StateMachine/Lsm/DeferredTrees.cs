@@ -1,7 +1,7 @@
-using ActorQuorum.StateMachine.History;
-using ActorQuorum.StateMachine.Runs;
+using ActorQuorum.StateMachine.Lsm.SortedRuns;
+using ActorQuorum.StateMachine.Mvcc;
 
-namespace ActorQuorum.StateMachine.Index;
+namespace ActorQuorum.StateMachine.Lsm;
 
 /// <summary>An optimization of the <see cref="KeyIndex"/> that builds read snapshots of its copy-on-write B+tree lazily.</summary>
 /// <remarks>

@@ -1,6 +1,6 @@
-using ActorQuorum.StateMachine.Runs;
+using ActorQuorum.StateMachine.Lsm.SortedRuns;
 
-namespace ActorQuorum.StateMachine.Index;
+namespace ActorQuorum.StateMachine.Lsm;
 
 /// <summary>
 /// Estimates how many bytes of the SSTables are history and how many are garbage, to decide whether a compaction or a merge is worthwhile.

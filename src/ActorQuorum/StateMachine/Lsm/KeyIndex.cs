@@ -2,10 +2,10 @@ using System.Collections.Immutable;
 using ActorQuorum.Commands;
 using ActorQuorum.Core;
 using ActorQuorum.Durability.Values;
-using ActorQuorum.StateMachine.History;
-using ActorQuorum.StateMachine.Runs;
+using ActorQuorum.StateMachine.Lsm.SortedRuns;
+using ActorQuorum.StateMachine.Mvcc;
 
-namespace ActorQuorum.StateMachine.Index;
+namespace ActorQuorum.StateMachine.Lsm;
 
 /// <summary>
 /// The store's MVCC key index, organized as an LSM tree. Recent changes are in the memtable, a copy-on-write B+tree (called "the tree"

@@ -1,7 +1,7 @@
-using ActorQuorum.StateMachine.History;
-using ActorQuorum.StateMachine.Runs;
+using ActorQuorum.StateMachine.Lsm.SortedRuns;
+using ActorQuorum.StateMachine.Mvcc;
 
-namespace ActorQuorum.StateMachine.Index;
+namespace ActorQuorum.StateMachine.Lsm;
 
 /// <summary>
 /// Bulk-loads an in-memory <see cref="KeyIndex"/> from the sorted keys of a snapshot: it fills the B+tree's leaves, then builds the

@@ -1,8 +1,8 @@
 using System.Runtime.CompilerServices;
 using ActorQuorum.Platform.Files;
-using ActorQuorum.StateMachine.History;
+using ActorQuorum.StateMachine.Mvcc;
 
-namespace ActorQuorum.StateMachine.Index;
+namespace ActorQuorum.StateMachine.Lsm;
 
 /// <summary>
 /// A node of the key index's copy-on-write B+tree. <see cref="KeyIndex.Freeze"/> normally starts a new generation. Nodes of earlier

@@ -1,10 +1,10 @@
 using System.Diagnostics.CodeAnalysis;
 using ActorQuorum.Commands;
-using ActorQuorum.Platform.Turns;
-using ActorQuorum.StateMachine.History;
-using ActorQuorum.StateMachine.Runs;
+using ActorQuorum.Platform.ReadScheduling;
+using ActorQuorum.StateMachine.Lsm.SortedRuns;
+using ActorQuorum.StateMachine.Mvcc;
 
-namespace ActorQuorum.StateMachine.Index;
+namespace ActorQuorum.StateMachine.Lsm;
 
 /// <summary>
 /// A point-in-time view of the <see cref="KeyIndex"/>, used to find, count and scan keys. It combines the root of the in-memory B+tree (the

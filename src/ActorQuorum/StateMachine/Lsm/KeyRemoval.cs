@@ -1,6 +1,6 @@
-using ActorQuorum.StateMachine.History;
+using ActorQuorum.StateMachine.Mvcc;
 
-namespace ActorQuorum.StateMachine.Index;
+namespace ActorQuorum.StateMachine.Lsm;
 
 /// <summary>
 /// Removes a deleted key from the index's copy-on-write B+tree once its tombstone has been compacted. Empty nodes are removed and nearly

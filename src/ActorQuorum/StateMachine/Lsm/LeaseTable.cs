@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 using ActorQuorum.Core;
 using KeysByLease = System.Collections.Immutable.ImmutableSortedDictionary<long, System.Collections.Immutable.ImmutableSortedSet<byte[]>>;
 
-namespace ActorQuorum.StateMachine.Index;
+namespace ActorQuorum.StateMachine.Lsm;
 
 /// <summary>A lease. Its keys are deleted when it expires or is revoked. The id is never zero, but can be negative.</summary>
 internal sealed record Lease(long Id, long TtlSeconds, int KeyCount)

@@ -1,9 +1,9 @@
 using System.Runtime.CompilerServices;
 using ActorQuorum.Commands;
-using ActorQuorum.Platform.Turns;
-using ActorQuorum.StateMachine.History;
+using ActorQuorum.Platform.ReadScheduling;
+using ActorQuorum.StateMachine.Mvcc;
 
-namespace ActorQuorum.StateMachine.Index;
+namespace ActorQuorum.StateMachine.Lsm;
 
 /// <summary>
 /// An enumerator over the keys of a range that were live at a revision, which <see cref="IKeyReader.Scan"/> returns. It either walks the

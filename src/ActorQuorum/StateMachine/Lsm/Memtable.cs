@@ -1,7 +1,7 @@
-using ActorQuorum.StateMachine.History;
-using ActorQuorum.StateMachine.Runs;
+using ActorQuorum.StateMachine.Lsm.SortedRuns;
+using ActorQuorum.StateMachine.Mvcc;
 
-namespace ActorQuorum.StateMachine.Index;
+namespace ActorQuorum.StateMachine.Lsm;
 
 /// <summary>
 /// Presents a memtable (the in-memory B+tree of a <see cref="KeyIndexRoot"/>) as a layer of the LSM tree, so that reads and merges can

@@ -1,4 +1,4 @@
-namespace ActorQuorum.StateMachine.Index;
+namespace ActorQuorum.StateMachine.Lsm;
 
 /// <summary>
 /// Decides how much MVCC history fits within a memory or disk quota, which drives automatic compaction. Above 75% of the limit, a

@@ -1,9 +1,9 @@
 using System.Runtime.InteropServices;
 using ActorQuorum.Durability.Values;
-using ActorQuorum.StateMachine.History;
-using ActorQuorum.StateMachine.Runs;
+using ActorQuorum.StateMachine.Lsm.SortedRuns;
+using ActorQuorum.StateMachine.Mvcc;
 
-namespace ActorQuorum.StateMachine.Index;
+namespace ActorQuorum.StateMachine.Lsm;
 
 /// <summary>
 /// Builds a range tombstone (<see cref="RangeTombstone"/>) for a large delete in the <see cref="KeyIndex"/>. It reads the deleted keys

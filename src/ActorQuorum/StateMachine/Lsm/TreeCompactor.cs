@@ -1,6 +1,6 @@
-using ActorQuorum.StateMachine.History;
+using ActorQuorum.StateMachine.Mvcc;
 
-namespace ActorQuorum.StateMachine.Index;
+namespace ActorQuorum.StateMachine.Lsm;
 
 /// <summary>
 /// Incrementally frees the versions that MVCC compaction has made obsolete, in a <see cref="KeyIndex"/> that is entirely in memory.

@@ -1,8 +1,8 @@
 using ActorQuorum.Core;
-using ActorQuorum.StateMachine.History;
-using ActorQuorum.StateMachine.Runs;
+using ActorQuorum.StateMachine.Lsm.SortedRuns;
+using ActorQuorum.StateMachine.Mvcc;
 
-namespace ActorQuorum.StateMachine.Index;
+namespace ActorQuorum.StateMachine.Lsm;
 
 /// <summary>
 /// One insertion of a key version into the <see cref="KeyIndex"/>'s memtable, a copy-on-write B+tree. Nodes of the current generation are

@@ -1,7 +1,7 @@
-using ActorQuorum.StateMachine.History;
-using ActorQuorum.StateMachine.Runs;
+using ActorQuorum.StateMachine.Lsm.SortedRuns;
+using ActorQuorum.StateMachine.Mvcc;
 
-namespace ActorQuorum.StateMachine.Index;
+namespace ActorQuorum.StateMachine.Lsm;
 
 /// <summary>Lookup, counting and enumeration for the in-memory B+tree (the memtable) of the <see cref="KeyIndex"/>.</summary>
 internal static class TreeReads

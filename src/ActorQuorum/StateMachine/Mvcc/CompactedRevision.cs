@@ -1,4 +1,4 @@
-namespace ActorQuorum.StateMachine.History;
+namespace ActorQuorum.StateMachine.Mvcc;
 
 /// <summary>
 /// The oldest readable revision, shared by the store and its views. The store can drop older versions while another thread is reading

@@ -1,6 +1,6 @@
 using ActorQuorum.Commands;
 
-namespace ActorQuorum.StateMachine.History;
+namespace ActorQuorum.StateMachine.Mvcc;
 
 /// <summary>
 /// The low watermark of MVCC compaction: the oldest readable revision, which depends on the key. Journal events need no version history, so

@@ -1,4 +1,4 @@
-namespace ActorQuorum.StateMachine.History;
+namespace ActorQuorum.StateMachine.Mvcc;
 
 /// <summary>
 /// A fixed-size block of key versions in revision order. <see cref="KeyHistory"/>, the store's change log, is a linked list of these

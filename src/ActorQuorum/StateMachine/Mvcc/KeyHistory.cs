@@ -1,4 +1,4 @@
-namespace ActorQuorum.StateMachine.History;
+namespace ActorQuorum.StateMachine.Mvcc;
 
 /// <summary>
 /// The change log of the in-memory part of the index: the versions of all keys, ordered by revision and then by key. A key has at most one

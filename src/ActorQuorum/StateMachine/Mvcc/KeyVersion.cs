@@ -1,7 +1,7 @@
 using ActorQuorum.Durability.Values;
 using ActorQuorum.Platform.Files;
 
-namespace ActorQuorum.StateMachine.History;
+namespace ActorQuorum.StateMachine.Mvcc;
 
 /// <summary>
 /// One MVCC version of a key: its value and etcd metadata after a change. Each version points to its predecessor, so a key's history is a

@@ -1,4 +1,4 @@
-namespace ActorQuorum.StateMachine.History;
+namespace ActorQuorum.StateMachine.Mvcc;
 
 /// <summary>
 /// A forward jump of the store's revision or the Raft term after a restore, past all numbers that the original cluster may have used. It

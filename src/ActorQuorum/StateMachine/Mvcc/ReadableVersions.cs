@@ -1,4 +1,4 @@
-namespace ActorQuorum.StateMachine.History;
+namespace ActorQuorum.StateMachine.Mvcc;
 
 /// <summary>
 /// Filters out the versions that no read can see, because they are compacted or too new. It is used when versions are copied or hashed, and

@@ -1,4 +1,4 @@
-namespace ActorQuorum.StateMachine.History;
+namespace ActorQuorum.StateMachine.Mvcc;
 
 /// <summary>
 /// A compact description of the live version that a <see cref="KeyVersion"/> replaced: its value length and whether it had a lease. It lets

@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using ActorQuorum.Durability.Snapshots;
 
-namespace ActorQuorum.StateMachine.History;
+namespace ActorQuorum.StateMachine.Mvcc;
 
 /// <summary>Revisions that were skipped after a restore, because they may have been used for writes that the backup lacks.</summary>
 /// <param name="Before">The last revision before the gap.</param>

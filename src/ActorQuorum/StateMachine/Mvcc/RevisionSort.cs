@@ -1,7 +1,7 @@
 using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 
-namespace ActorQuorum.StateMachine.History;
+namespace ActorQuorum.StateMachine.Mvcc;
 
 /// <summary>
 /// Sorts the key versions from a snapshot by revision, so that <see cref="KeyIndexBuilder"/> can rebuild the <see cref="KeyHistory"/>. A

@@ -1,7 +1,7 @@
 using ActorQuorum.Commands;
 using ActorQuorum.Platform;
-using ActorQuorum.StateMachine.History;
-using ActorQuorum.StateMachine.Index;
+using ActorQuorum.StateMachine.Lsm;
+using ActorQuorum.StateMachine.Mvcc;
 
 namespace ActorQuorum.StateMachine.Operations;
 

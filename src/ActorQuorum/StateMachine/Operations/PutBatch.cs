@@ -1,6 +1,6 @@
 using System.Buffers.Binary;
 using ActorQuorum.Commands;
-using ActorQuorum.StateMachine.History;
+using ActorQuorum.StateMachine.Mvcc;
 
 namespace ActorQuorum.StateMachine.Operations;
 

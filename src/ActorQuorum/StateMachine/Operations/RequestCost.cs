@@ -1,7 +1,7 @@
 using ActorQuorum.Commands;
 using ActorQuorum.Configuration;
 using ActorQuorum.Durability.Values;
-using ActorQuorum.StateMachine.Index;
+using ActorQuorum.StateMachine.Lsm;
 
 namespace ActorQuorum.StateMachine.Operations;
 

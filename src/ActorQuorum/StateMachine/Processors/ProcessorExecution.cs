@@ -1,6 +1,6 @@
 using ActorQuorum.Durability.Values;
 using ActorQuorum.Processors;
-using ActorQuorum.StateMachine.Index;
+using ActorQuorum.StateMachine.Lsm;
 using ActorQuorum.StateMachine.Operations;
 
 namespace ActorQuorum.StateMachine.Processors;

@@ -1,7 +1,7 @@
 using System.Collections;
 using ActorQuorum.Durability.Values;
-using ActorQuorum.StateMachine.History;
-using ActorQuorum.StateMachine.Index;
+using ActorQuorum.StateMachine.Lsm;
+using ActorQuorum.StateMachine.Mvcc;
 using ActorQuorum.StateMachine.Processors;
 using ActorQuorum.Stores;
 

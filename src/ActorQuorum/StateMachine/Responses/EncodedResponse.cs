@@ -1,4 +1,4 @@
-namespace ActorQuorum.StateMachine.Answers;
+namespace ActorQuorum.StateMachine.Responses;
 
 /// <summary>
 /// An encoded response, or part of one. Every node computes the size, because a command is rejected if its response is too large. The bytes

@@ -2,12 +2,12 @@ using System.Diagnostics.CodeAnalysis;
 using System.Runtime.InteropServices;
 using ActorQuorum.Durability.Values;
 using ActorQuorum.Platform;
-using ActorQuorum.Platform.Turns;
-using ActorQuorum.StateMachine.History;
-using ActorQuorum.StateMachine.Index;
+using ActorQuorum.Platform.ReadScheduling;
+using ActorQuorum.StateMachine.Lsm;
+using ActorQuorum.StateMachine.Mvcc;
 using ActorQuorum.StateMachine.Operations;
 
-namespace ActorQuorum.StateMachine.Answers;
+namespace ActorQuorum.StateMachine.Responses;
 
 /// <summary>
 /// Encodes the responses to put, delete and range requests in etcd's protobuf format, without the header. Each method computes the size

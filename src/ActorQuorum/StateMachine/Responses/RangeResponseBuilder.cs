@@ -1,10 +1,10 @@
 using System.Runtime.CompilerServices;
 using ActorQuorum.Platform;
-using ActorQuorum.StateMachine.History;
-using ActorQuorum.StateMachine.Index;
+using ActorQuorum.StateMachine.Lsm;
+using ActorQuorum.StateMachine.Mvcc;
 using ActorQuorum.StateMachine.Operations;
 
-namespace ActorQuorum.StateMachine.Answers;
+namespace ActorQuorum.StateMachine.Responses;
 
 /// <summary>
 /// Builds the responses to range requests. A plain read of the newest revision is encoded directly from the index. For historical,

@@ -1,7 +1,7 @@
 using ActorQuorum.Platform;
 using ActorQuorum.StateMachine.Operations;
 
-namespace ActorQuorum.StateMachine.Answers;
+namespace ActorQuorum.StateMachine.Responses;
 
 /// <summary>
 /// Builds a TxnResponse without its header. As in etcd, the response to each operation has its own header, which contains the store's

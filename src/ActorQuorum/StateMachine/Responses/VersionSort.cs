@@ -1,9 +1,9 @@
 using System.Buffers.Binary;
 using ActorQuorum.Platform;
-using ActorQuorum.StateMachine.History;
+using ActorQuorum.StateMachine.Mvcc;
 using ActorQuorum.StateMachine.Operations;
 
-namespace ActorQuorum.StateMachine.Answers;
+namespace ActorQuorum.StateMachine.Responses;
 
 /// <summary>Sorts the keys of a range response. Ties are broken by ascending key, so that every node returns the same order.</summary>
 internal static class VersionSort

@@ -1,8 +1,8 @@
 using ActorQuorum.Platform;
-using ActorQuorum.StateMachine.History;
-using ActorQuorum.StateMachine.Index;
+using ActorQuorum.StateMachine.Lsm;
+using ActorQuorum.StateMachine.Mvcc;
 
-namespace ActorQuorum.StateMachine.Answers;
+namespace ActorQuorum.StateMachine.Responses;
 
 /// <summary>
 /// Encodes key changes as the protobuf <c>Event</c> messages of etcd's watch responses, directly from the stored versions.

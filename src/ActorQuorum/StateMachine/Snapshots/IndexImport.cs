@@ -1,9 +1,9 @@
 using ActorQuorum.Durability.Values;
-using ActorQuorum.StateMachine.History;
-using ActorQuorum.StateMachine.Index;
-using ActorQuorum.StateMachine.Runs;
+using ActorQuorum.StateMachine.Lsm;
+using ActorQuorum.StateMachine.Lsm.SortedRuns;
+using ActorQuorum.StateMachine.Mvcc;
 
-namespace ActorQuorum.StateMachine.Captures;
+namespace ActorQuorum.StateMachine.Snapshots;
 
 /// <summary>
 /// Streams the key versions of a backup or a snapshot transfer into one sorted run of SSTables, using little memory. The versions must

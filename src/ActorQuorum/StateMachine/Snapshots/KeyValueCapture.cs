@@ -1,10 +1,10 @@
 using ActorQuorum.Durability.Snapshots;
 using ActorQuorum.Platform;
-using ActorQuorum.StateMachine.History;
-using ActorQuorum.StateMachine.Index;
+using ActorQuorum.StateMachine.Lsm;
+using ActorQuorum.StateMachine.Mvcc;
 using ActorQuorum.StateMachine.Views;
 
-namespace ActorQuorum.StateMachine.Captures;
+namespace ActorQuorum.StateMachine.Snapshots;
 
 /// <summary>
 /// Serializes the <see cref="KeyValueStore"/> into a snapshot in bounded steps, while the store continues to apply commands. It writes the

@@ -1,11 +1,11 @@
 using ActorQuorum.Durability.Snapshots;
 using ActorQuorum.Durability.Values;
 using ActorQuorum.Platform;
-using ActorQuorum.StateMachine.Index;
-using ActorQuorum.StateMachine.Merges;
-using ActorQuorum.StateMachine.Runs;
+using ActorQuorum.StateMachine.Lsm;
+using ActorQuorum.StateMachine.Lsm.Merges;
+using ActorQuorum.StateMachine.Lsm.SortedRuns;
 
-namespace ActorQuorum.StateMachine.Captures;
+namespace ActorQuorum.StateMachine.Snapshots;
 
 /// <summary>
 /// Writes the keys of a node's local snapshot when the index is an LSM tree: it flushes the frozen memtables to SSTables, oldest first, and

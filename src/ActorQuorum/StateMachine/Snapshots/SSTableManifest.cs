@@ -1,9 +1,9 @@
 using ActorQuorum.Durability.Snapshots;
 using ActorQuorum.Durability.Values;
-using ActorQuorum.StateMachine.Index;
-using ActorQuorum.StateMachine.Runs;
+using ActorQuorum.StateMachine.Lsm;
+using ActorQuorum.StateMachine.Lsm.SortedRuns;
 
-namespace ActorQuorum.StateMachine.Captures;
+namespace ActorQuorum.StateMachine.Snapshots;
 
 /// <summary>
 /// The manifest of the LSM tree: the list of SSTables that a node's local snapshot stores instead of the keys themselves.

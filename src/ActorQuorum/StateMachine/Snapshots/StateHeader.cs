@@ -1,8 +1,8 @@
 using ActorQuorum.Durability.Snapshots;
 using ActorQuorum.Platform;
-using ActorQuorum.StateMachine.History;
+using ActorQuorum.StateMachine.Mvcc;
 
-namespace ActorQuorum.StateMachine.Captures;
+namespace ActorQuorum.StateMachine.Snapshots;
 
 /// <summary>
 /// The header of the key-value store's state in a snapshot: its format, the cluster's feature level, the revision, the compaction revision

@@ -1,9 +1,9 @@
 using ActorQuorum.Durability.Values;
 using ActorQuorum.Platform.Files;
-using ActorQuorum.StateMachine.History;
-using ActorQuorum.StateMachine.Index;
+using ActorQuorum.StateMachine.Lsm;
+using ActorQuorum.StateMachine.Mvcc;
 
-namespace ActorQuorum.StateMachine.Captures;
+namespace ActorQuorum.StateMachine.Snapshots;
 
 /// <summary>
 /// Limits the memory and disk space that <see cref="KeyValueRestore"/> needs. It moves large values from the snapshot to value files as

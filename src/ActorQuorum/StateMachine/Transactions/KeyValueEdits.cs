@@ -1,9 +1,9 @@
 using ActorQuorum.Commands;
 using ActorQuorum.Platform;
-using ActorQuorum.StateMachine.Answers;
-using ActorQuorum.StateMachine.History;
-using ActorQuorum.StateMachine.Index;
+using ActorQuorum.StateMachine.Lsm;
+using ActorQuorum.StateMachine.Mvcc;
 using ActorQuorum.StateMachine.Operations;
+using ActorQuorum.StateMachine.Responses;
 
 namespace ActorQuorum.StateMachine.Transactions;
 

@@ -1,7 +1,7 @@
 using ActorQuorum.Platform;
-using ActorQuorum.StateMachine.Answers;
-using ActorQuorum.StateMachine.Index;
+using ActorQuorum.StateMachine.Lsm;
 using ActorQuorum.StateMachine.Operations;
+using ActorQuorum.StateMachine.Responses;
 
 namespace ActorQuorum.StateMachine.Transactions;
 

@@ -3,7 +3,7 @@ using System.Text;
 using System.Text.Unicode;
 using ActorQuorum.Durability.Values;
 using ActorQuorum.Platform.Files;
-using ActorQuorum.StateMachine.History;
+using ActorQuorum.StateMachine.Mvcc;
 
 namespace ActorQuorum.StateMachine.Views;
 

@@ -1,6 +1,6 @@
-using ActorQuorum.StateMachine.History;
-using ActorQuorum.StateMachine.Index;
-using ActorQuorum.StateMachine.Runs;
+using ActorQuorum.StateMachine.Lsm;
+using ActorQuorum.StateMachine.Lsm.SortedRuns;
+using ActorQuorum.StateMachine.Mvcc;
 
 namespace ActorQuorum.StateMachine.Watches;
 

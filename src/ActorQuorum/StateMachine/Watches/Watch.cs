@@ -1,6 +1,6 @@
 using ActorQuorum.Durability.Values;
-using ActorQuorum.Platform.Turns;
-using ActorQuorum.StateMachine.History;
+using ActorQuorum.Platform.ReadScheduling;
+using ActorQuorum.StateMachine.Mvcc;
 
 namespace ActorQuorum.StateMachine.Watches;
 

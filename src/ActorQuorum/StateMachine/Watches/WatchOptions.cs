@@ -1,5 +1,5 @@
 using ActorQuorum.Commands;
-using ActorQuorum.StateMachine.History;
+using ActorQuorum.StateMachine.Mvcc;
 
 namespace ActorQuorum.StateMachine.Watches;
 

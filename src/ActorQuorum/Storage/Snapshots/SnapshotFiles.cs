@@ -1,6 +1,6 @@
 using System.Globalization;
-using ActorQuorum.Durability.Log;
 using ActorQuorum.Durability.Values;
+using ActorQuorum.Durability.Wal;
 using ActorQuorum.Platform.Files;
 
 namespace ActorQuorum.Durability.Snapshots;

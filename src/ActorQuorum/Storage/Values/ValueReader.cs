@@ -1,6 +1,6 @@
 using ActorQuorum.Etcd;
+using ActorQuorum.Platform.ReadScheduling;
 using ActorQuorum.Platform.Threads;
-using ActorQuorum.Platform.Turns;
 
 namespace ActorQuorum.Durability.Values;
 

@@ -1,6 +1,6 @@
 using System.Runtime.InteropServices;
 
-namespace ActorQuorum.Durability.Log;
+namespace ActorQuorum.Durability.Wal;
 
 /// <summary>
 /// An in-memory index from a Raft log index to the segment and file offset of the entry's record in the write-ahead log, so that

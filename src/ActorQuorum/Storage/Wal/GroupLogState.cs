@@ -1,6 +1,6 @@
 using ActorQuorum.Core.Raft.Log;
 
-namespace ActorQuorum.Durability.Log;
+namespace ActorQuorum.Durability.Wal;
 
 /// <summary>
 /// Tracks the bounds, terms and hard state of one Raft group's log, without its entries, and validates each change.

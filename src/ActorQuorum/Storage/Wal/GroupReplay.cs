@@ -1,7 +1,7 @@
 using System.Runtime.InteropServices;
 using ActorQuorum.Core.Raft.Log;
 
-namespace ActorQuorum.Durability.Log;
+namespace ActorQuorum.Durability.Wal;
 
 /// <summary>
 /// Rebuilds the entries and hard state of one Raft group from its write-ahead log records, which <see cref="LogRecovery"/> passes to it in

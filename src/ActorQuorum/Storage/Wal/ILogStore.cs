@@ -1,8 +1,8 @@
 using System.Collections.Immutable;
 using ActorQuorum.Core.Raft.Log;
-using ActorQuorum.Core.Raft.Turns;
+using ActorQuorum.Core.Raft.Messages;
 
-namespace ActorQuorum.Durability.Log;
+namespace ActorQuorum.Durability.Wal;
 
 /// <summary>
 /// The persistent store of a node's Raft log and hard state, implemented by <see cref="WriteAheadLog"/> and, for nodes without a disk, by

@@ -1,4 +1,4 @@
-namespace ActorQuorum.Durability.Log;
+namespace ActorQuorum.Durability.Wal;
 
 /// <summary>The index and term of an entry in a Raft log. Index 0 is the position before the first entry.</summary>
 internal readonly record struct LogPosition(long Index, long Term);

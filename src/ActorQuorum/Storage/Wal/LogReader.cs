@@ -4,7 +4,7 @@ using ActorQuorum.Core.Raft.Log;
 using ActorQuorum.Platform;
 using ActorQuorum.Platform.Files;
 
-namespace ActorQuorum.Durability.Log;
+namespace ActorQuorum.Durability.Wal;
 
 /// <summary>
 /// Reads entries back from the segments of a <see cref="WriteAheadLog"/>, for example for a lagging follower. Any thread can use it while

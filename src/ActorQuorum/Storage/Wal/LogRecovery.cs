@@ -1,6 +1,6 @@
 using ActorQuorum.Platform.Files;
 
-namespace ActorQuorum.Durability.Log;
+namespace ActorQuorum.Durability.Wal;
 
 /// <summary>
 /// Crash recovery for the <see cref="WriteAheadLog"/>: reads its segments at startup, and distinguishes a harmless torn write from the

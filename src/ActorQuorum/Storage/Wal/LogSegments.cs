@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
 
-namespace ActorQuorum.Durability.Log;
+namespace ActorQuorum.Durability.Wal;
 
 /// <summary>
 /// Tracks the segment files of a <see cref="WriteAheadLog"/>, and finds those that can be deleted. The segments before a given segment can

@@ -1,9 +1,9 @@
 using System.Collections.Immutable;
 using System.Runtime.InteropServices;
 using ActorQuorum.Core.Raft.Log;
-using ActorQuorum.Core.Raft.Turns;
+using ActorQuorum.Core.Raft.Messages;
 
-namespace ActorQuorum.Durability.Log;
+namespace ActorQuorum.Durability.Wal;
 
 /// <summary>
 /// The log store of a node without a disk (<c>storage = memory</c>). It only counts the bytes of the entries, because the Raft core of such

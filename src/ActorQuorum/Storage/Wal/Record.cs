@@ -1,7 +1,7 @@
 using System.Buffers.Binary;
 using ActorQuorum.Platform.Files;
 
-namespace ActorQuorum.Durability.Log;
+namespace ActorQuorum.Durability.Wal;
 
 /// <summary>The kind of a record in the write-ahead log. The numbers are part of the file format.</summary>
 internal enum RecordKind

@@ -3,7 +3,7 @@ using ActorQuorum.Core.Raft.Log;
 using ActorQuorum.Core.Raft.Members;
 using ActorQuorum.Platform.Files;
 
-namespace ActorQuorum.Durability.Log;
+namespace ActorQuorum.Durability.Wal;
 
 /// <summary>
 /// Encodes the records of a <see cref="WriteAheadLog"/> batch into a reusable buffer, so that they can be appended with one write.

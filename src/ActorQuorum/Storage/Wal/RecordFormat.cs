@@ -3,7 +3,7 @@ using ActorQuorum.Core.Raft.Members;
 using ActorQuorum.Platform;
 using ActorQuorum.Platform.Files;
 
-namespace ActorQuorum.Durability.Log;
+namespace ActorQuorum.Durability.Wal;
 
 /// <summary>
 /// Detects write-ahead log records that only a newer release understands, so that a downgraded node fails to start instead of skipping them

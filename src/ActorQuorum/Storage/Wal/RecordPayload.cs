@@ -2,7 +2,7 @@ using System.Buffers.Binary;
 using ActorQuorum.Core.Raft.Log;
 using ActorQuorum.Core.Raft.Members;
 
-namespace ActorQuorum.Durability.Log;
+namespace ActorQuorum.Durability.Wal;
 
 /// <summary>
 /// Decodes the payloads of the write-ahead log records that <see cref="RecordBuffer"/> encodes. Each method returns null for a malformed

@@ -1,6 +1,6 @@
 using ActorQuorum.Core.Raft.Log;
 
-namespace ActorQuorum.Durability.Log;
+namespace ActorQuorum.Durability.Wal;
 
 /// <summary>The content that <see cref="LogRecovery"/> found in the write-ahead log at startup. All of it is durable.</summary>
 /// <param name="Groups">Every Raft group that has records.</param>

@@ -1,6 +1,6 @@
 using ActorQuorum.Platform.Files;
 
-namespace ActorQuorum.Durability.Log;
+namespace ActorQuorum.Durability.Wal;
 
 /// <summary>
 /// Crash-safe file operations for log segments and the small files of a data directory. A file is created atomically by writing a temporary

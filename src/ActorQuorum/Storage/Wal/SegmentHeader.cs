@@ -2,7 +2,7 @@ using System.Buffers.Binary;
 using System.Globalization;
 using ActorQuorum.Platform.Files;
 
-namespace ActorQuorum.Durability.Log;
+namespace ActorQuorum.Durability.Wal;
 
 /// <summary>
 /// The first 64 bytes of a segment file of the <see cref="WriteAheadLog"/>. They let recovery detect a segment that is misplaced, truncated

@@ -1,7 +1,7 @@
 using System.Buffers.Binary;
 using ActorQuorum.Platform.Files;
 
-namespace ActorQuorum.Durability.Log;
+namespace ActorQuorum.Durability.Wal;
 
 /// <summary>
 /// A sliding-window buffer over a segment file of the write-ahead log, so that recovery can scan the segment without loading all of it into

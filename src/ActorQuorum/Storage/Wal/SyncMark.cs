@@ -1,6 +1,6 @@
 using System.Buffers.Binary;
 
-namespace ActorQuorum.Durability.Log;
+namespace ActorQuorum.Durability.Wal;
 
 /// <summary>
 /// A marker in the write-ahead log that records how much of its segment had been flushed when it was written. Every batch header and

@@ -1,7 +1,7 @@
 using ActorQuorum.Core.Raft.Log;
 using ActorQuorum.Platform.Files;
 
-namespace ActorQuorum.Durability.Log;
+namespace ActorQuorum.Durability.Wal;
 
 // The part of the write-ahead log that writes buffered records to the current segment file, and rolls over to a new segment when the
 // current one is full. Each new segment begins with the Raft state and log position, so that earlier segments can be deleted.

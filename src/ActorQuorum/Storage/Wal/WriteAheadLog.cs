@@ -1,9 +1,9 @@
 using System.Collections.Immutable;
 using ActorQuorum.Core.Raft.Log;
-using ActorQuorum.Core.Raft.Turns;
+using ActorQuorum.Core.Raft.Messages;
 using ActorQuorum.Platform.Files;
 
-namespace ActorQuorum.Durability.Log;
+namespace ActorQuorum.Durability.Wal;
 
 /// <summary>
 /// The write-ahead log (WAL) in which a node persists its Raft entries and hard state. It is a sequence of append-only segment files of

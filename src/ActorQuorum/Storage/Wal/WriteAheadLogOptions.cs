@@ -1,4 +1,4 @@
-namespace ActorQuorum.Durability.Log;
+namespace ActorQuorum.Durability.Wal;
 
 /// <summary>The options of a <see cref="WriteAheadLog"/>: its size limits, and the identity of the node that owns it.</summary>
 internal sealed record WriteAheadLogOptions

@@ -1,7 +1,7 @@
 using ActorQuorum.AkkaHosting.Persistence.Access;
 using ActorQuorum.Client;
-using ActorQuorum.Journals.Growth;
-using ActorQuorum.Journals.Ids;
+using ActorQuorum.Journals.PersistenceIds;
+using ActorQuorum.Journals.ScaleOut;
 using ActorQuorum.Journals.Slicing;
 using ActorQuorum.Scheduling;
 using Akka.Actor;

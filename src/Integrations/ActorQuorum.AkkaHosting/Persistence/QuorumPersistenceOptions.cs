@@ -1,5 +1,5 @@
 using ActorQuorum.AkkaHosting.Persistence.Access;
-using ActorQuorum.StateMachine.Appends;
+using ActorQuorum.StateMachine.Journal;
 using Akka.Configuration;
 using Akka.Persistence.Hosting;
 

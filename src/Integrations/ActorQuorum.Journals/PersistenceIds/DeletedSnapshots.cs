@@ -1,4 +1,4 @@
-namespace ActorQuorum.Journals.Ids;
+namespace ActorQuorum.Journals.PersistenceIds;
 
 /// <summary>
 /// Remembers the snapshots that this process has deleted for callers other than their actors, so that a running actor does not mistake its

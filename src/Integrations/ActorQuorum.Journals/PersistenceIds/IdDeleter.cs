@@ -1,11 +1,11 @@
 using ActorQuorum.Commands;
-using ActorQuorum.Journals.Growth;
+using ActorQuorum.Journals.ScaleOut;
 using ActorQuorum.Journals.Slicing;
 using ActorQuorum.Journals.Writing;
 using ActorQuorum.Scheduling;
-using ActorQuorum.StateMachine.Appends;
+using ActorQuorum.StateMachine.Journal;
 
-namespace ActorQuorum.Journals.Ids;
+namespace ActorQuorum.Journals.PersistenceIds;
 
 /// <summary>
 /// Implements Akka's <c>DeleteMessages</c>: deletes the events of a persistence ID up to a sequence number, in every cluster that holds

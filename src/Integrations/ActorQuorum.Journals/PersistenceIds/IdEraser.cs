@@ -1,13 +1,13 @@
 using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
-using ActorQuorum.Journals.Growth;
 using ActorQuorum.Journals.Projections;
+using ActorQuorum.Journals.ScaleOut;
 using ActorQuorum.Journals.Slicing;
 using ActorQuorum.Journals.Writing;
 using ActorQuorum.Scheduling;
-using ActorQuorum.StateMachine.Appends;
+using ActorQuorum.StateMachine.Journal;
 
-namespace ActorQuorum.Journals.Ids;
+namespace ActorQuorum.Journals.PersistenceIds;
 
 /// <summary>Implements <c>aq journal erase</c>: removes every trace of a persistence ID from all clusters of a journal.</summary>
 /// <remarks>

@@ -1,10 +1,10 @@
 using System.Runtime.CompilerServices;
 using ActorQuorum.Commands;
-using ActorQuorum.Journals.Growth;
+using ActorQuorum.Journals.ScaleOut;
 using ActorQuorum.Journals.Slicing;
 using ActorQuorum.Scheduling;
 
-namespace ActorQuorum.Journals.Ids;
+namespace ActorQuorum.Journals.PersistenceIds;
 
 /// <summary>
 /// Replays a persistent actor's events after its snapshot, and verifies that together they form a state that the persistence ID really had.

@@ -2,9 +2,9 @@ using ActorQuorum.Commands;
 using ActorQuorum.Journals.Slicing;
 using ActorQuorum.Journals.Writing;
 using ActorQuorum.Scheduling;
-using ActorQuorum.StateMachine.Appends;
+using ActorQuorum.StateMachine.Journal;
 
-namespace ActorQuorum.Journals.Ids;
+namespace ActorQuorum.Journals.PersistenceIds;
 
 /// <summary>
 /// Tracks which events and snapshot one running persistent actor has built its state from, between its recovery and its stop. The journal

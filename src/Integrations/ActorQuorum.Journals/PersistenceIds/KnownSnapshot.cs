@@ -3,7 +3,7 @@ using ActorQuorum.Etcd;
 using ActorQuorum.Journals.Slicing;
 using ActorQuorum.Scheduling;
 
-namespace ActorQuorum.Journals.Ids;
+namespace ActorQuorum.Journals.PersistenceIds;
 
 /// <summary>
 /// The snapshot that a running actor last loaded or saved. Before the actor deletes the events that this snapshot replaces, the journal

@@ -3,9 +3,9 @@ using ActorQuorum.Etcd;
 using ActorQuorum.Journals.Slicing;
 using ActorQuorum.Journals.Writing;
 using ActorQuorum.Scheduling;
-using ActorQuorum.StateMachine.Appends;
+using ActorQuorum.StateMachine.Journal;
 
-namespace ActorQuorum.Journals.Ids;
+namespace ActorQuorum.Journals.PersistenceIds;
 
 /// <summary>
 /// Scans all journal indexes of a cluster during an erasure, and deletes the erased persistence ID's orphaned entries, which no event

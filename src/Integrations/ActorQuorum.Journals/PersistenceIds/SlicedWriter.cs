@@ -1,11 +1,11 @@
 using System.Collections.Concurrent;
-using ActorQuorum.Journals.Growth;
+using ActorQuorum.Journals.ScaleOut;
 using ActorQuorum.Journals.Slicing;
 using ActorQuorum.Journals.Writing;
 using ActorQuorum.Scheduling;
-using ActorQuorum.StateMachine.Appends;
+using ActorQuorum.StateMachine.Journal;
 
-namespace ActorQuorum.Journals.Ids;
+namespace ActorQuorum.Journals.PersistenceIds;
 
 /// <summary>
 /// Routes each journal write to the cluster that owns its slice (the hash partition of its persistence ID), and follows redirects when

@@ -2,9 +2,9 @@ using System.Buffers.Binary;
 using System.Security.Cryptography;
 using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
-using ActorQuorum.Journals.Growth;
+using ActorQuorum.Journals.ScaleOut;
 using ActorQuorum.Scheduling;
-using ActorQuorum.StateMachine.Appends;
+using ActorQuorum.StateMachine.Journal;
 
 namespace ActorQuorum.Journals.Projections;
 

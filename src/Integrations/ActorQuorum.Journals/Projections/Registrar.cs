@@ -1,4 +1,4 @@
-using ActorQuorum.Journals.Growth;
+using ActorQuorum.Journals.ScaleOut;
 using ActorQuorum.Scheduling;
 
 namespace ActorQuorum.Journals.Projections;

@@ -1,5 +1,5 @@
 using System.Collections.Concurrent;
-using ActorQuorum.Journals.Growth;
+using ActorQuorum.Journals.ScaleOut;
 using ActorQuorum.Scheduling;
 using ActorQuorum.Stores;
 

@@ -3,9 +3,9 @@ using ActorQuorum.Commands;
 using ActorQuorum.Journals.Slicing;
 using ActorQuorum.Journals.Writing;
 using ActorQuorum.Scheduling;
-using ActorQuorum.StateMachine.Appends;
+using ActorQuorum.StateMachine.Journal;
 
-namespace ActorQuorum.Journals.Growth;
+namespace ActorQuorum.Journals.ScaleOut;
 
 /// <summary>Detects data loss when a restore from backup undoes half of a delete that spans two clusters.</summary>
 /// <remarks>

@@ -1,8 +1,8 @@
 using ActorQuorum.Journals.Slicing;
 using ActorQuorum.Scheduling;
-using ActorQuorum.StateMachine.Appends;
+using ActorQuorum.StateMachine.Journal;
 
-namespace ActorQuorum.Journals.Growth;
+namespace ActorQuorum.Journals.ScaleOut;
 
 /// <summary>Reconfigures a multi-cluster journal: adds a cluster, or accepts a restored cluster back.</summary>
 /// <remarks>

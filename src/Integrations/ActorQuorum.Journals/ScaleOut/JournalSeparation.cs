@@ -3,10 +3,10 @@ using System.Security.Cryptography;
 using System.Text;
 using ActorQuorum.Journals.Slicing;
 using ActorQuorum.Scheduling;
-using ActorQuorum.StateMachine.Appends;
+using ActorQuorum.StateMachine.Journal;
 using ActorQuorum.Stores;
 
-namespace ActorQuorum.Journals.Growth;
+namespace ActorQuorum.Journals.ScaleOut;
 
 /// <summary>
 /// Turns the restored backups of a multi-cluster journal into an independent journal, for <c>aq journal restore</c>, by giving each cluster

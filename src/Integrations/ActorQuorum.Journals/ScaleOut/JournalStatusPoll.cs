@@ -2,7 +2,7 @@ using ActorQuorum.Commands;
 using ActorQuorum.Journals.Slicing;
 using ActorQuorum.Scheduling;
 
-namespace ActorQuorum.Journals.Growth;
+namespace ActorQuorum.Journals.ScaleOut;
 
 /// <summary>
 /// Polls all clusters of a journal, and reports for each one how many slices (hash partitions of the persistence IDs) it owns and whether

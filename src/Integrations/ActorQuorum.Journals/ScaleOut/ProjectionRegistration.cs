@@ -2,11 +2,11 @@ using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
 using ActorQuorum.Journals.Slicing;
 using ActorQuorum.Scheduling;
-using ActorQuorum.StateMachine.Appends;
-using ActorQuorum.StateMachine.Appends.Changes;
-using ActorQuorum.StateMachine.Appends.Slots;
+using ActorQuorum.StateMachine.Journal;
+using ActorQuorum.StateMachine.Journal.Changes;
+using ActorQuorum.StateMachine.Journal.Slots;
 
-namespace ActorQuorum.Journals.Growth;
+namespace ActorQuorum.Journals.ScaleOut;
 
 /// <summary>Why a projection is stopped. The numeric values are stored, and must not change.</summary>
 internal enum Halt

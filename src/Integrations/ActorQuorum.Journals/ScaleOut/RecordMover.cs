@@ -2,9 +2,9 @@ using System.Runtime.CompilerServices;
 using ActorQuorum.Commands;
 using ActorQuorum.Journals.Slicing;
 using ActorQuorum.Scheduling;
-using ActorQuorum.StateMachine.Appends;
+using ActorQuorum.StateMachine.Journal;
 
-namespace ActorQuorum.Journals.Growth;
+namespace ActorQuorum.Journals.ScaleOut;
 
 /// <summary>
 /// Completes the move of slices (hash partitions of the persistence IDs) to another cluster, by copying each ID's <see cref="IdRecord"/> to

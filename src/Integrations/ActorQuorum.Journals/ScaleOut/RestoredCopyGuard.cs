@@ -2,7 +2,7 @@ using ActorQuorum.Etcd;
 using ActorQuorum.Journals.Slicing;
 using ActorQuorum.Scheduling;
 
-namespace ActorQuorum.Journals.Growth;
+namespace ActorQuorum.Journals.ScaleOut;
 
 /// <summary>
 /// Prevents an operator from accepting a restored cluster into a multi-cluster journal when it is only a copy whose original still runs. A

@@ -1,9 +1,9 @@
 using ActorQuorum.Commands;
-using ActorQuorum.Journals.Growth;
-using ActorQuorum.Journals.Ids;
+using ActorQuorum.Journals.PersistenceIds;
+using ActorQuorum.Journals.ScaleOut;
 using ActorQuorum.Journals.Slicing;
 using ActorQuorum.Scheduling;
-using ActorQuorum.StateMachine.Appends;
+using ActorQuorum.StateMachine.Journal;
 
 namespace ActorQuorum.Journals.Snapshots;
 

@@ -1,4 +1,4 @@
-using ActorQuorum.Duties.Members;
+using ActorQuorum.BackgroundTasks.Members;
 using ActorQuorum.Platform.Metrics;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Server.Dashboard.Wire;

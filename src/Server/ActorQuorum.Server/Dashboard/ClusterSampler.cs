@@ -1,5 +1,5 @@
 using System.Collections.Immutable;
-using ActorQuorum.Duties.Members;
+using ActorQuorum.BackgroundTasks.Members;
 using ActorQuorum.Platform.Metrics;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Server.Dashboard.Wire;

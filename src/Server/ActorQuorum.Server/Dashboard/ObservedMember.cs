@@ -1,4 +1,4 @@
-using ActorQuorum.Duties.Members;
+using ActorQuorum.BackgroundTasks.Members;
 using ActorQuorum.Remoting.Messages;
 
 namespace ActorQuorum.Server.Dashboard;

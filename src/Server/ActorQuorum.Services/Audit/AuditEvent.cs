@@ -2,10 +2,10 @@ using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
 using ActorQuorum.Etcd.Auth;
 using ActorQuorum.Server.Solo.Wire;
-using ActorQuorum.StateMachine.Appends;
+using ActorQuorum.StateMachine.Journal;
 using Google.Protobuf;
 
-namespace ActorQuorum.Server.Records;
+namespace ActorQuorum.Server.Audit;
 
 /// <summary>Describes an administrative request that the <see cref="AuditLog"/> always records, whether it succeeds or fails.</summary>
 /// <param name="Action">The documented name of the action, such as <c>user-add</c>.</param>

@@ -4,7 +4,7 @@ using ActorQuorum.Server.Calls;
 using Grpc.Core;
 using Microsoft.Extensions.Logging;
 
-namespace ActorQuorum.Server.Records;
+namespace ActorQuorum.Server.Audit;
 
 /// <summary>
 /// Writes the audit log: who changed users, roles or members, took a backup or erased data, and who was denied access

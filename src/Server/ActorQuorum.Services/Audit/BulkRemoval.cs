@@ -1,7 +1,7 @@
 using ActorQuorum.Commands;
 using ActorQuorum.StateMachine.Operations;
 
-namespace ActorQuorum.Server.Records;
+namespace ActorQuorum.Server.Audit;
 
 /// <summary>Recognizes the requests that can remove many keys or versions at once, for the audit log.</summary>
 internal static class BulkRemoval

@@ -1,6 +1,6 @@
 using System.Runtime.InteropServices;
 
-namespace ActorQuorum.Server.Records;
+namespace ActorQuorum.Server.Audit;
 
 /// <summary>
 /// Rate-limits the audit log and the slow-request log. In each minute, the first ten distinct subjects of each kind of event are logged

@@ -6,10 +6,10 @@ using ActorQuorum.Commands;
 using ActorQuorum.Platform;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Server.Calls;
-using ActorQuorum.StateMachine.Appends;
+using ActorQuorum.StateMachine.Journal;
 using ActorQuorum.StateMachine.Operations;
 
-namespace ActorQuorum.Server.Records;
+namespace ActorQuorum.Server.Audit;
 
 /// <summary>
 /// Formats client-supplied names, keys and addresses for the audit and slow-request logs. Text is escaped and truncated, so that a client

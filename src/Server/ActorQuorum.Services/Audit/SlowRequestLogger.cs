@@ -5,7 +5,7 @@ using ActorQuorum.Server.Calls;
 using Grpc.Core;
 using Microsoft.Extensions.Logging;
 
-namespace ActorQuorum.Server.Records;
+namespace ActorQuorum.Server.Audit;
 
 /// <summary>
 /// Logs slow and very large unary requests, with their caller, their keys and the time spent in each stage (docs/reference/logging.md,

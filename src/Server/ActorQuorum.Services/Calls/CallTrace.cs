@@ -1,6 +1,6 @@
 using System.Diagnostics;
 using System.Net;
-using ActorQuorum.Platform.Turns;
+using ActorQuorum.Platform.ReadScheduling;
 
 namespace ActorQuorum.Server.Calls;
 

@@ -1,11 +1,11 @@
 using System.Net;
 using ActorQuorum.Commands;
 using ActorQuorum.Node;
-using ActorQuorum.Platform.Turns;
+using ActorQuorum.Platform.ReadScheduling;
+using ActorQuorum.Server.Audit;
 using ActorQuorum.Server.Auth;
 using ActorQuorum.Server.Calls;
 using ActorQuorum.Server.Errors;
-using ActorQuorum.Server.Records;
 using ActorQuorum.StateMachine.Operations;
 using Grpc.Core;
 

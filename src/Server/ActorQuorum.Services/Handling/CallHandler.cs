@@ -1,7 +1,7 @@
+using ActorQuorum.Server.Audit;
 using ActorQuorum.Server.Auth;
 using ActorQuorum.Server.Calls;
 using ActorQuorum.Server.Errors;
-using ActorQuorum.Server.Records;
 using Google.Protobuf;
 using Grpc.Core;
 

@@ -1,10 +1,10 @@
 using System.Runtime.InteropServices;
 using ActorQuorum.Durability.Values;
 using ActorQuorum.Etcd;
-using ActorQuorum.Platform.Turns;
+using ActorQuorum.Platform.ReadScheduling;
 using ActorQuorum.Server.Calls;
-using ActorQuorum.StateMachine.Answers;
-using ActorQuorum.StateMachine.History;
+using ActorQuorum.StateMachine.Mvcc;
+using ActorQuorum.StateMachine.Responses;
 using ActorQuorum.StateMachine.Watches;
 
 namespace ActorQuorum.Server.Watches;

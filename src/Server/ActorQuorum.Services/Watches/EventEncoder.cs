@@ -1,7 +1,7 @@
 using System.Runtime.CompilerServices;
 using ActorQuorum.Durability.Values;
-using ActorQuorum.StateMachine.Answers;
-using ActorQuorum.StateMachine.History;
+using ActorQuorum.StateMachine.Mvcc;
+using ActorQuorum.StateMachine.Responses;
 
 namespace ActorQuorum.Server.Watches;
 

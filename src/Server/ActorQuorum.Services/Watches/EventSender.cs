@@ -1,10 +1,10 @@
 using ActorQuorum.Durability.Values;
 using ActorQuorum.Etcd;
 using ActorQuorum.Platform;
-using ActorQuorum.Platform.Turns;
+using ActorQuorum.Platform.ReadScheduling;
 using ActorQuorum.Server.Calls;
 using ActorQuorum.Server.Errors;
-using ActorQuorum.StateMachine.History;
+using ActorQuorum.StateMachine.Mvcc;
 using ActorQuorum.StateMachine.Operations;
 using Grpc.Core;
 

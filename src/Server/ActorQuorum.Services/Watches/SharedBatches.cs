@@ -1,5 +1,5 @@
 using ActorQuorum.Durability.Values;
-using ActorQuorum.Platform.Turns;
+using ActorQuorum.Platform.ReadScheduling;
 using ActorQuorum.Scheduling;
 using ActorQuorum.StateMachine.Watches;
 

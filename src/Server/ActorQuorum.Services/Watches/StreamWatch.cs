@@ -1,5 +1,5 @@
-using ActorQuorum.Platform.Turns;
-using ActorQuorum.StateMachine.History;
+using ActorQuorum.Platform.ReadScheduling;
+using ActorQuorum.StateMachine.Mvcc;
 using ActorQuorum.StateMachine.Watches;
 
 namespace ActorQuorum.Server.Watches;

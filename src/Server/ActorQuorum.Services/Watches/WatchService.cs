@@ -2,10 +2,10 @@ using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
 using ActorQuorum.Node;
 using ActorQuorum.Scheduling;
+using ActorQuorum.Server.Audit;
 using ActorQuorum.Server.Auth;
 using ActorQuorum.Server.Calls;
 using ActorQuorum.Server.Errors;
-using ActorQuorum.Server.Records;
 using ActorQuorum.StateMachine.Auth;
 using Grpc.Core;
 

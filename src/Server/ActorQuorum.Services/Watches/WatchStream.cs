@@ -1,7 +1,7 @@
 using System.Threading.Channels;
 using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
-using ActorQuorum.Platform.Turns;
+using ActorQuorum.Platform.ReadScheduling;
 using ActorQuorum.Server.Calls;
 using ActorQuorum.Server.Errors;
 using ActorQuorum.StateMachine.Operations;

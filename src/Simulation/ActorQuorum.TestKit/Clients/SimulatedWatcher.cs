@@ -2,7 +2,7 @@ using System.Text;
 using ActorQuorum.Core;
 using ActorQuorum.Durability.Values;
 using ActorQuorum.Node.Instances;
-using ActorQuorum.StateMachine.History;
+using ActorQuorum.StateMachine.Mvcc;
 using ActorQuorum.StateMachine.Watches;
 using ActorQuorum.TestKit.Cluster;
 using ActorQuorum.TestKit.Cluster.Invariants.Clients;

@@ -1,7 +1,7 @@
 using System.Text;
 using ActorQuorum.StateMachine;
-using ActorQuorum.StateMachine.History;
-using ActorQuorum.StateMachine.Index;
+using ActorQuorum.StateMachine.Lsm;
+using ActorQuorum.StateMachine.Mvcc;
 
 namespace ActorQuorum.TestKit.Cluster;
 

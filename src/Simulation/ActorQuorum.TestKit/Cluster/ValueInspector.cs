@@ -1,11 +1,12 @@
+using ActorQuorum.Actors.Shared;
 using ActorQuorum.Actors.Values;
 using ActorQuorum.Durability.Snapshots;
 using ActorQuorum.Durability.Values;
 using ActorQuorum.Platform.Files;
-using ActorQuorum.StateMachine.Captures;
-using ActorQuorum.StateMachine.History;
-using ActorQuorum.StateMachine.Merges;
-using ActorQuorum.StateMachine.Runs;
+using ActorQuorum.StateMachine.Lsm.Merges;
+using ActorQuorum.StateMachine.Lsm.SortedRuns;
+using ActorQuorum.StateMachine.Mvcc;
+using ActorQuorum.StateMachine.Snapshots;
 
 namespace ActorQuorum.TestKit.Cluster;
 

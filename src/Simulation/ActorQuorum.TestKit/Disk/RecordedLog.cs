@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using ActorQuorum.Core.Raft.Log;
-using ActorQuorum.Core.Raft.Turns;
-using ActorQuorum.Durability.Log;
+using ActorQuorum.Core.Raft.Messages;
+using ActorQuorum.Durability.Wal;
 
 namespace ActorQuorum.TestKit.Disk;
 

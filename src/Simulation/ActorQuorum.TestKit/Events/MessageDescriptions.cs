@@ -1,4 +1,4 @@
-using Raft = ActorQuorum.Core.Raft.Turns;
+using Raft = ActorQuorum.Core.Raft.Messages;
 using Wire = ActorQuorum.Remoting.Messages;
 
 namespace ActorQuorum.TestKit.Events;

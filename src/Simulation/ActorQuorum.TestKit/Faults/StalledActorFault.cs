@@ -1,5 +1,5 @@
 using ActorQuorum.Core;
-using ActorQuorum.Core.Raft.Turns;
+using ActorQuorum.Core.Raft.Messages;
 using ActorQuorum.TestKit.Cluster;
 using Akka.Actor;
 

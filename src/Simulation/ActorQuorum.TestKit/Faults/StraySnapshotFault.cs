@@ -1,6 +1,7 @@
 using ActorQuorum.Actors;
+using ActorQuorum.Actors.Shared;
 using ActorQuorum.Core;
-using ActorQuorum.Core.Raft.Turns;
+using ActorQuorum.Core.Raft.Messages;
 using ActorQuorum.TestKit.Cluster;
 using Akka.Actor;
 

@@ -1,5 +1,6 @@
 using System.Runtime.Loader;
 using ActorQuorum.Actors;
+using ActorQuorum.Actors.Shared;
 using ActorQuorum.Platform.Threads;
 using Akka.Actor;
 using Akka.Actor.Setup;

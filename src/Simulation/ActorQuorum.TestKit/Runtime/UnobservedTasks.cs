@@ -1,4 +1,5 @@
 using System.Runtime.ExceptionServices;
+using ActorQuorum.Actors.Shared;
 
 namespace ActorQuorum.TestKit.Runtime;
 

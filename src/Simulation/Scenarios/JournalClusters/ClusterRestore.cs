@@ -1,6 +1,6 @@
 using ActorQuorum.Commands;
-using ActorQuorum.Journals.Growth;
-using ActorQuorum.Journals.Ids;
+using ActorQuorum.Journals.PersistenceIds;
+using ActorQuorum.Journals.ScaleOut;
 using ActorQuorum.Journals.Slicing;
 using ActorQuorum.Requests;
 using static ActorQuorum.Proofs.JournalClusters.ClusterSet;

@@ -3,7 +3,7 @@ using ActorQuorum.Configuration;
 using ActorQuorum.Core;
 using ActorQuorum.Journals.Slicing;
 using ActorQuorum.StateMachine;
-using ActorQuorum.StateMachine.Appends;
+using ActorQuorum.StateMachine.Journal;
 using ActorQuorum.Stores;
 using ActorQuorum.TestKit;
 using ActorQuorum.TestKit.Cluster;

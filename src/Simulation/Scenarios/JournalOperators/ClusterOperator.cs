@@ -1,5 +1,5 @@
-using ActorQuorum.Journals.Growth;
-using ActorQuorum.StateMachine.Appends;
+using ActorQuorum.Journals.ScaleOut;
+using ActorQuorum.StateMachine.Journal;
 
 namespace ActorQuorum.Proofs.JournalOperators;
 

@@ -3,7 +3,7 @@ using ActorQuorum.Etcd;
 using ActorQuorum.Journals;
 using ActorQuorum.Platform;
 using ActorQuorum.StateMachine;
-using ActorQuorum.StateMachine.Appends;
+using ActorQuorum.StateMachine.Journal;
 using ActorQuorum.StateMachine.Operations;
 using ActorQuorum.Stores;
 using Google.Protobuf;

@@ -3,7 +3,7 @@ using ActorQuorum.Commands;
 using ActorQuorum.Core;
 using ActorQuorum.Journals.Slicing;
 using ActorQuorum.Scheduling;
-using ActorQuorum.StateMachine.Appends;
+using ActorQuorum.StateMachine.Journal;
 using ActorQuorum.Stores;
 using static ActorQuorum.Proofs.JournalClusters.EventLedger;
 

@@ -2,7 +2,7 @@ using ActorQuorum.Core;
 using ActorQuorum.Journals.Exports;
 using ActorQuorum.Scheduling;
 using ActorQuorum.StateMachine;
-using ActorQuorum.StateMachine.Appends;
+using ActorQuorum.StateMachine.Journal;
 using ActorQuorum.TestKit;
 using ActorQuorum.TestKit.Cluster;
 using ActorQuorum.TestKit.Programs;

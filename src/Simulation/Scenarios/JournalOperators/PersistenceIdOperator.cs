@@ -1,6 +1,6 @@
 using ActorQuorum.Journals.Exports;
 using ActorQuorum.Scheduling;
-using ActorQuorum.StateMachine.Appends;
+using ActorQuorum.StateMachine.Journal;
 
 namespace ActorQuorum.Proofs.JournalOperators;
 

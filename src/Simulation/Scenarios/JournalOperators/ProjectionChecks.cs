@@ -1,8 +1,8 @@
 using System.Globalization;
 using ActorQuorum.Journals;
-using ActorQuorum.Journals.Growth;
 using ActorQuorum.Journals.Projections;
 using ActorQuorum.Journals.Querying;
+using ActorQuorum.Journals.ScaleOut;
 using ActorQuorum.Scheduling;
 using ActorQuorum.Stores;
 using static ActorQuorum.Proofs.JournalClusters.EventLedger;

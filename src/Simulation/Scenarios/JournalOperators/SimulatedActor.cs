@@ -1,6 +1,6 @@
 using System.Runtime.InteropServices;
 using ActorQuorum.Journals;
-using ActorQuorum.Journals.Ids;
+using ActorQuorum.Journals.PersistenceIds;
 using ActorQuorum.Journals.Snapshots;
 using ActorQuorum.Journals.Writing;
 using ActorQuorum.Scheduling;

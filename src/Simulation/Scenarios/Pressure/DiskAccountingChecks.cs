@@ -1,4 +1,4 @@
-using ActorQuorum.StateMachine.Runs;
+using ActorQuorum.StateMachine.Lsm.SortedRuns;
 using ActorQuorum.TestKit.Cluster;
 
 namespace ActorQuorum.Proofs.Pressure;

@@ -1,7 +1,7 @@
 using ActorQuorum.Commands;
 using ActorQuorum.Durability.Values;
 using ActorQuorum.Etcd;
-using ActorQuorum.Platform.Turns;
+using ActorQuorum.Platform.ReadScheduling;
 using ActorQuorum.Proofs.Loads;
 using ActorQuorum.TestKit.Cluster;
 using Google.Protobuf;

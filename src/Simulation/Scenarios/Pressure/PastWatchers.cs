@@ -1,7 +1,7 @@
 using System.Text;
 using ActorQuorum.Durability.Values;
 using ActorQuorum.Proofs.Loads;
-using ActorQuorum.StateMachine.History;
+using ActorQuorum.StateMachine.Mvcc;
 using ActorQuorum.StateMachine.Watches;
 using ActorQuorum.TestKit.Cluster;
 

@@ -1,5 +1,5 @@
 using System.Buffers.Binary;
-using ActorQuorum.StateMachine.Runs;
+using ActorQuorum.StateMachine.Lsm.SortedRuns;
 
 namespace ActorQuorum.Formats.Tests.Harness;
 

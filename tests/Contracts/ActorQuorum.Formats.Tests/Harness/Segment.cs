@@ -1,5 +1,5 @@
-using ActorQuorum.Durability.Log;
-using Record = ActorQuorum.Durability.Log.Record;
+using ActorQuorum.Durability.Wal;
+using Record = ActorQuorum.Durability.Wal.Record;
 
 namespace ActorQuorum.Formats.Tests.Harness;
 

@@ -3,8 +3,8 @@ using System.Security.Cryptography;
 using System.Text;
 using ActorQuorum.Core.Raft.Log;
 using ActorQuorum.Core.Raft.Members;
-using ActorQuorum.Durability.Log;
 using ActorQuorum.Durability.Snapshots;
+using ActorQuorum.Durability.Wal;
 using ActorQuorum.Platform.Files;
 
 namespace ActorQuorum.Formats.Tests.Harness;

@@ -1,7 +1,7 @@
 using ActorQuorum.Commands;
 using ActorQuorum.Journals;
 using ActorQuorum.Journals.Writing;
-using ActorQuorum.StateMachine.Appends;
+using ActorQuorum.StateMachine.Journal;
 using ActorQuorum.Stores;
 
 namespace ActorQuorum.Chaos.Platforms;

@@ -3,7 +3,7 @@ using ActorQuorum.Chaos.Pressure;
 
 namespace ActorQuorum.Chaos.Platforms;
 
-/// <summary>The proofs <c>power</c>, <c>windows</c> and <c>arm</c>. <c>tests/prove.ps1</c> builds their programs.</summary>
+/// <summary>The proofs <c>power</c>, <c>windows</c> and <c>arm</c>. <c>tests/Scripts/prove.ps1</c> builds their programs.</summary>
 internal static class PlatformProofs
 {
     /// <summary>The exit code if this machine cannot run a proof.</summary>

@@ -6,7 +6,7 @@ namespace ActorQuorum.Chaos.Platforms;
 
 /// <summary>Runs the default suite under Wine, and accepts only the failures that are listed as Wine's own.</summary>
 /// <param name="directory">Gets the results.</param>
-/// <param name="runner">The folder of the built <c>tests/WineRunner</c>.</param>
+/// <param name="runner">The folder of the built <c>tests/EndToEnd/WineRunner</c>.</param>
 /// <param name="causesFile">Each line is a cause, a tab, and a pattern for the test's name and its error.</param>
 internal sealed class WineSuite(string directory, string runner, string causesFile)
 {

@@ -3,7 +3,7 @@ using ActorQuorum.Commands;
 using ActorQuorum.Journals;
 using ActorQuorum.Journals.Writing;
 using ActorQuorum.Proofs.Loads;
-using ActorQuorum.StateMachine.Appends;
+using ActorQuorum.StateMachine.Journal;
 
 namespace ActorQuorum.Chaos.Pressure;
 

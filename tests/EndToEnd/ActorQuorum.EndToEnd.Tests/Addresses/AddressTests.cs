@@ -20,7 +20,7 @@ public sealed class AddressTests
         var probe = await CliProcess.RunAsync(CliProcess.StartProgram("unshare", [.. s_isolation, "true"]));
         Skip.If(probe.ExitCode != 0, $"The test needs Linux namespaces: {probe.Errors}");
         using var folder = new ScratchFolder();
-        var script = Path.Combine(Repository.Root, "tests", "ActorQuorum.EndToEnd.Tests", "Addresses", "networks.sh");
+        var script = Path.Combine(Repository.Root, "tests", "EndToEnd", "ActorQuorum.EndToEnd.Tests", "Addresses", "networks.sh");
 
         var run = await CliProcess.RunAsync(
             CliProcess.StartProgram("unshare", [.. s_isolation, "bash", script, scenario, folder.Path, AppContext.BaseDirectory]));

@@ -2,7 +2,7 @@ using ActorQuorum.EndToEnd.Tests.Harness;
 
 namespace ActorQuorum.EndToEnd.Tests.AkkaClusters;
 
-/// <summary>Runs tests/ActorQuorum.Chaos.</summary>
+/// <summary>Runs tests/EndToEnd/ActorQuorum.Chaos.</summary>
 internal static class ChaosDriver
 {
     // The driver limits each of its waits, and then says what it was waiting for.
@@ -26,7 +26,7 @@ internal static class ChaosDriver
 
         var folder = new ScratchFolder();
         await using var run =
-            CliProcess.StartLibrary(GetProgram("tests", "ActorQuorum.Chaos"), folder.Path, [command, folder.Path, .. arguments]);
+            CliProcess.StartLibrary(GetProgram("tests/EndToEnd", "ActorQuorum.Chaos"), folder.Path, [command, folder.Path, .. arguments]);
         (await run.WaitForExitAsync(s_timeout)).ShouldBe(0, $"The logs are in {folder.Path}. {run}");
         return (folder, run.Output);
     }

@@ -1,7 +1,7 @@
 using System.Security.Cryptography.X509Certificates;
 using ActorQuorum.Client;
 using ActorQuorum.EndToEnd.Tests.Harness;
-using ActorQuorum.EndToEnd.Tests.Problems.Rig;
+using ActorQuorum.EndToEnd.Tests.Problems.Fixtures;
 using ActorQuorum.Platform;
 using dotnet_etcd;
 using Grpc.Core;

@@ -34,7 +34,7 @@ internal sealed class ContainerNetwork : IAsyncDisposable
     {
         var number = _containers.Count + 2;
         var (root, address) = (GetFolder($"root-{number}"), $"10.88.0.{number}");
-        var script = Path.Combine(Repository.Root, "tests", "ActorQuorum.EndToEnd.Tests", "Deployment", "container.sh");
+        var script = Path.Combine(Repository.Root, "tests", "EndToEnd", "ActorQuorum.EndToEnd.Tests", "Deployment", "container.sh");
         var dotnet = Path.GetFullPath(Path.Combine(RuntimeEnvironment.GetRuntimeDirectory(), "../../.."));
         var mounts = spec.Mounts.Append(new("ro", _hosts, "/etc/hosts"))
             .SelectMany(mount => new[] { mount.Kind, mount.Source, mount.Target });

@@ -31,7 +31,7 @@ public abstract class PageRunTests(ITestOutputHelper output)
         Skip.If(probe.ExitCode != 0, $"The test needs Linux namespaces: {probe.Errors}");
         using var folder = new ScratchFolder();
         PageSteps.Write(name, folder);
-        var script = Path.Combine(Repository.Root, "tests", "ActorQuorum.EndToEnd.Tests", "Docs", "run-page.sh");
+        var script = Path.Combine(Repository.Root, "tests", "EndToEnd", "ActorQuorum.EndToEnd.Tests", "Docs", "run-page.sh");
 
         await using var run =
             CliProcess.StartProgram("unshare", [.. s_isolation, "bash", script, name, folder.Path, AppContext.BaseDirectory]);

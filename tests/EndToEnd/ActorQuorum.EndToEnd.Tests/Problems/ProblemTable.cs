@@ -1,4 +1,4 @@
-using ActorQuorum.EndToEnd.Tests.Problems.Rig;
+using ActorQuorum.EndToEnd.Tests.Problems.Fixtures;
 using ActorQuorum.EndToEnd.Tests.Problems.Scenarios;
 using static ActorQuorum.Replicas.ProblemKind;
 

@@ -7,7 +7,7 @@ using ActorQuorum.EndToEnd.Tests.Harness;
 using ActorQuorum.Journals;
 using ActorQuorum.Locks;
 using ActorQuorum.Platform;
-using ActorQuorum.StateMachine.Appends;
+using ActorQuorum.StateMachine.Journal;
 using ActorQuorum.Stores;
 using Xunit.Abstractions;
 

@@ -2,14 +2,14 @@ using System.Buffers.Binary;
 using System.Text;
 using ActorQuorum.Configuration;
 using ActorQuorum.Configuration.Hocon;
-using ActorQuorum.Durability.Log;
 using ActorQuorum.Durability.Snapshots;
+using ActorQuorum.Durability.Wal;
 using ActorQuorum.Fuzz.Tests.Running;
 using ActorQuorum.Platform.Files;
 using ActorQuorum.StateMachine;
 using ActorQuorum.TestKit.Cluster;
 using ActorQuorum.TestKit.Disk;
-using Record = ActorQuorum.Durability.Log.Record;
+using Record = ActorQuorum.Durability.Wal.Record;
 
 namespace ActorQuorum.Fuzz.Tests.Targets;
 

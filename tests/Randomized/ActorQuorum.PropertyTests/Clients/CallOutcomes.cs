@@ -8,10 +8,10 @@ using ActorQuorum.StateMachine.Leases;
 using ActorQuorum.Stores;
 using ActorQuorum.TestKit.Cluster;
 using ActorQuorum.TestKit.Cluster.Calls;
-using ActorQuorum.Tests.Searches;
+using ActorQuorum.Tests.Models;
 using Google.Protobuf;
 
-namespace ActorQuorum.Searches.Clients;
+namespace ActorQuorum.PropertyTests.Clients;
 
 /// <summary>
 /// Injects one fault at a time, at a random moment, between a real client and a simulated cluster. Each call must end with the documented

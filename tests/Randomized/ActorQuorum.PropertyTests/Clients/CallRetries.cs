@@ -2,11 +2,11 @@ using ActorQuorum.Client.Sessions;
 using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
 using ActorQuorum.Tests.Clients;
-using ActorQuorum.Tests.Searches;
+using ActorQuorum.Tests.Models;
 using Google.Protobuf;
 using Grpc.Core;
 
-namespace ActorQuorum.Searches.Clients;
+namespace ActorQuorum.PropertyTests.Clients;
 
 /// <summary>
 /// Each attempt of a call gets a random response. The client must retry while that is safe and can help, and must report an unknown outcome

@@ -2,11 +2,11 @@ using ActorQuorum.Client.Calls;
 using ActorQuorum.Client.Sessions;
 using ActorQuorum.Etcd;
 using ActorQuorum.Tests.Clients;
-using ActorQuorum.Tests.Searches;
+using ActorQuorum.Tests.Models;
 using Grpc.Core;
-using static ActorQuorum.Searches.Readers.VirtualTime;
+using static ActorQuorum.PropertyTests.JournalReaders.VirtualTime;
 
-namespace ActorQuorum.Searches.Clients;
+namespace ActorQuorum.PropertyTests.Clients;
 
 /// <summary>Endpoints change, or lead to other clusters. A client must stay with its own, even if servers check no cluster ID.</summary>
 internal sealed class ClusterAffinity(Random random)

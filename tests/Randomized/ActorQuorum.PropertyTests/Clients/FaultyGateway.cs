@@ -1,7 +1,7 @@
 using ActorQuorum.Commands;
 using ActorQuorum.Stores;
 
-namespace ActorQuorum.Searches.Clients;
+namespace ActorQuorum.PropertyTests.Clients;
 
 internal enum RequestFault
 {

@@ -3,11 +3,11 @@ using ActorQuorum.Locks;
 using ActorQuorum.Stores;
 using ActorQuorum.TestKit.Cluster;
 using ActorQuorum.Tests.Locks;
-using ActorQuorum.Tests.Searches;
+using ActorQuorum.Tests.Models;
 using Google.Protobuf;
-using static ActorQuorum.Searches.Readers.VirtualTime;
+using static ActorQuorum.PropertyTests.JournalReaders.VirtualTime;
 
-namespace ActorQuorum.Searches.Clients;
+namespace ActorQuorum.PropertyTests.Clients;
 
 /// <summary>
 /// A caller waits for a lock, a read lock, a semaphore or an election. Each watch that it starts is overtaken by a compaction or fails,

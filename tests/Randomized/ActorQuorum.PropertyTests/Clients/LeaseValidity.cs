@@ -3,11 +3,11 @@ using ActorQuorum.Locks;
 using ActorQuorum.Scheduling;
 using ActorQuorum.Stores;
 using ActorQuorum.Tests.Locks;
-using ActorQuorum.Tests.Searches;
+using ActorQuorum.Tests.Models;
 using Google.Protobuf;
-using static ActorQuorum.Searches.Readers.VirtualTime;
+using static ActorQuorum.PropertyTests.JournalReaders.VirtualTime;
 
-namespace ActorQuorum.Searches.Clients;
+namespace ActorQuorum.PropertyTests.Clients;
 
 /// <summary>
 /// Renewals are slow or fail, and the holder's process is paused. The holder may rely on its lease for nine tenths of the TTL after it sent

@@ -3,11 +3,11 @@ using ActorQuorum.Locks;
 using ActorQuorum.StateMachine.Leases;
 using ActorQuorum.Stores;
 using ActorQuorum.Tests.Locks;
-using ActorQuorum.Tests.Searches;
+using ActorQuorum.Tests.Models;
 using Google.Protobuf;
-using static ActorQuorum.Searches.Readers.VirtualTime;
+using static ActorQuorum.PropertyTests.JournalReaders.VirtualTime;
 
-namespace ActorQuorum.Searches.Clients;
+namespace ActorQuorum.PropertyTests.Clients;
 
 /// <summary>
 /// Rivals from other libraries and releases join and leave between any two requests of one caller, among data keys that resemble lock keys.

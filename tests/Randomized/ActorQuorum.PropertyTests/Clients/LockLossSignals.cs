@@ -2,9 +2,9 @@ using ActorQuorum.Locks;
 using ActorQuorum.Stores;
 using ActorQuorum.TestKit.Cluster;
 using ActorQuorum.TestKit.Cluster.Calls;
-using ActorQuorum.Tests.Searches;
+using ActorQuorum.Tests.Models;
 
-namespace ActorQuorum.Searches.Clients;
+namespace ActorQuorum.PropertyTests.Clients;
 
 /// <summary>
 /// A holder of locks and of a leased key meets outages, pauses and a blocked thread pool. Its cancellation tokens must report each loss in

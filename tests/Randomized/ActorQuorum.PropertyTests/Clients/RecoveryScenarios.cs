@@ -2,11 +2,11 @@ using ActorQuorum.Client.Sessions;
 using ActorQuorum.Etcd;
 using ActorQuorum.Scheduling;
 using ActorQuorum.Tests.Clients;
-using ActorQuorum.Tests.Searches;
+using ActorQuorum.Tests.Models;
 using Google.Protobuf;
-using static ActorQuorum.Searches.Readers.VirtualTime;
+using static ActorQuorum.PropertyTests.JournalReaders.VirtualTime;
 
-namespace ActorQuorum.Searches.Clients;
+namespace ActorQuorum.PropertyTests.Clients;
 
 /// <summary>
 /// Part of <see cref="ClusterAffinity"/>: a second cluster responds beside members of the first. A client must follow a recovery

@@ -4,10 +4,10 @@ using ActorQuorum.Scheduling;
 using ActorQuorum.Stores;
 using ActorQuorum.TestKit.Cluster;
 using ActorQuorum.Tests.Locks;
-using ActorQuorum.Tests.Searches;
+using ActorQuorum.Tests.Models;
 using Google.Protobuf;
 
-namespace ActorQuorum.Searches.Clients;
+namespace ActorQuorum.PropertyTests.Clients;
 
 /// <summary>
 /// Lease renewals fail several times in a row. They must be retried quickly, and may bypass the thread pool only while it is blocked, and

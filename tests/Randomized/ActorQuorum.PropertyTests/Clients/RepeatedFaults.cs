@@ -4,10 +4,10 @@ using ActorQuorum.Locks;
 using ActorQuorum.Stores;
 using ActorQuorum.TestKit.Cluster;
 using ActorQuorum.TestKit.Cluster.Calls;
-using ActorQuorum.Tests.Searches;
+using ActorQuorum.Tests.Models;
 using static ActorQuorum.Tests.Delays;
 
-namespace ActorQuorum.Searches.Clients;
+namespace ActorQuorum.PropertyTests.Clients;
 
 /// <summary>
 /// Breaks a client's connections, and breaks them again while the client recovers: as it reconnects, as its watches resume, or just after

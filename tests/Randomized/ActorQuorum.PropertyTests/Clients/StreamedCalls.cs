@@ -4,12 +4,12 @@ using ActorQuorum.Client.Transport;
 using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
 using ActorQuorum.Tests.Clients;
-using ActorQuorum.Tests.Searches;
+using ActorQuorum.Tests.Models;
 using Google.Protobuf;
 using Grpc.Core;
-using static ActorQuorum.Searches.Readers.VirtualTime;
+using static ActorQuorum.PropertyTests.JournalReaders.VirtualTime;
 
-namespace ActorQuorum.Searches.Clients;
+namespace ActorQuorum.PropertyTests.Clients;
 
 /// <summary>
 /// Small calls share one gRPC stream. Each must keep the guarantees of a unary call: its write number, its idempotency key and its cluster.

@@ -3,12 +3,12 @@ using ActorQuorum.Etcd;
 using ActorQuorum.Stores;
 using ActorQuorum.TestKit.Cluster;
 using ActorQuorum.TestKit.Cluster.Calls;
-using ActorQuorum.Tests.Searches;
+using ActorQuorum.Tests.Models;
 using Google.Protobuf;
 using Grpc.Core;
 using static ActorQuorum.Tests.Delays;
 
-namespace ActorQuorum.Searches.Clients;
+namespace ActorQuorum.PropertyTests.Clients;
 
 /// <summary>
 /// Speaks etcd's watch protocol to the real server, and asks for progress while watches catch up and writes arrive. Clients resume after

@@ -1,18 +1,18 @@
 using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
-using ActorQuorum.Searches.Releases;
+using ActorQuorum.PropertyTests.Releases;
 using ActorQuorum.StateMachine;
 using ActorQuorum.StateMachine.Auth;
 using ActorQuorum.StateMachine.Auth.Stored;
 using ActorQuorum.StateMachine.Operations;
 using ActorQuorum.StateMachine.Processors;
 using ActorQuorum.TestKit.Cluster;
-using ActorQuorum.Tests.Searches;
+using ActorQuorum.Tests.Models;
 using ActorQuorum.Tests.StateMachine.Transactions;
 using Google.Protobuf;
 using Microsoft.Extensions.Time.Testing;
 
-namespace ActorQuorum.Searches.Commands;
+namespace ActorQuorum.PropertyTests.Commands;
 
 /// <summary>The checks that a node makes before it proposes a command must agree with the effect that the command then has.</summary>
 internal sealed class CommandAdmission(Random random)

@@ -4,17 +4,17 @@ using ActorQuorum.Core.Raft.Log;
 using ActorQuorum.Platform;
 using ActorQuorum.StateMachine;
 using ActorQuorum.StateMachine.Auth;
+using ActorQuorum.StateMachine.Deduplication;
 using ActorQuorum.StateMachine.Leases;
 using ActorQuorum.StateMachine.Operations;
 using ActorQuorum.StateMachine.Views;
-using ActorQuorum.StateMachine.Writes;
 using ActorQuorum.TestKit.Cluster;
-using ActorQuorum.Tests.Searches;
+using ActorQuorum.Tests.Models;
 using ActorQuorum.Tests.StateMachine.Auth;
 using ActorQuorum.Tests.StateMachine.Transactions;
 using Google.Protobuf;
 
-namespace ActorQuorum.Searches.Commands;
+namespace ActorQuorum.PropertyTests.Commands;
 
 /// <summary>
 /// Tries inputs on both sides of the checks that few commands meet: feature levels, passwords, authentication during a replay, alarms and

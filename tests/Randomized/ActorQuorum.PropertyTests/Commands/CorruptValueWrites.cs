@@ -3,16 +3,16 @@ using ActorQuorum.Durability.Values;
 using ActorQuorum.Etcd;
 using ActorQuorum.Processors;
 using ActorQuorum.StateMachine;
-using ActorQuorum.StateMachine.History;
 using ActorQuorum.StateMachine.Leases;
+using ActorQuorum.StateMachine.Mvcc;
 using ActorQuorum.StateMachine.Operations;
 using ActorQuorum.StateMachine.Views;
-using ActorQuorum.Tests.IndexFiles;
-using ActorQuorum.Tests.Searches;
+using ActorQuorum.Tests.Lsm;
+using ActorQuorum.Tests.Models;
 using ActorQuorum.Tests.StateMachine.Transactions;
 using ActorQuorum.Tests.Values;
 
-namespace ActorQuorum.Searches.Commands;
+namespace ActorQuorum.PropertyTests.Commands;
 
 /// <summary>
 /// A write meets a corrupt value on one of two members. The value is then repaired, omitted from the response or discarded, or a snapshot

@@ -1,7 +1,7 @@
 using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
 using ActorQuorum.Platform;
-using ActorQuorum.Platform.Turns;
+using ActorQuorum.Platform.ReadScheduling;
 using ActorQuorum.Processors;
 using ActorQuorum.StateMachine;
 using ActorQuorum.StateMachine.Operations;
@@ -10,7 +10,7 @@ using ActorQuorum.Tests.StateMachine.Auth;
 using ActorQuorum.Tests.StateMachine.Transactions;
 using Google.Protobuf;
 
-namespace ActorQuorum.Searches.Commands;
+namespace ActorQuorum.PropertyTests.Commands;
 
 /// <summary>Builds commands, and gives them to a store.</summary>
 internal static class Drive

@@ -4,12 +4,12 @@ using ActorQuorum.StateMachine;
 using ActorQuorum.StateMachine.Processors;
 using ActorQuorum.StateMachine.Views;
 using ActorQuorum.Stores;
-using ActorQuorum.Tests.IndexFiles;
-using ActorQuorum.Tests.Searches;
+using ActorQuorum.Tests.Lsm;
+using ActorQuorum.Tests.Models;
 using ActorQuorum.Tests.Values;
 using Google.Protobuf;
 
-namespace ActorQuorum.Searches.Commands;
+namespace ActorQuorum.PropertyTests.Commands;
 
 /// <summary>
 /// Handlers run on the leader's draft, and their outcomes reach a store in parts, while commands are retried, denied or cut off. Each

@@ -5,10 +5,10 @@ using ActorQuorum.StateMachine;
 using ActorQuorum.StateMachine.Processors;
 using ActorQuorum.Stores;
 using ActorQuorum.TestKit.Cluster;
-using ActorQuorum.Tests.Searches;
+using ActorQuorum.Tests.Models;
 using ActorQuorum.Tests.Values;
 
-namespace ActorQuorum.Searches.Commands;
+namespace ActorQuorum.PropertyTests.Commands;
 
 /// <summary>
 /// A processor's handler runs the same operations on its transaction and on a dictionary, and ends at a limit, just past it, or with an

@@ -1,13 +1,13 @@
 using System.Text;
-using ActorQuorum.StateMachine.History;
+using ActorQuorum.StateMachine.Mvcc;
 using ActorQuorum.StateMachine.Watches;
 using ActorQuorum.Stores;
 using ActorQuorum.TestKit.Cluster;
-using ActorQuorum.Tests.IndexFiles;
-using ActorQuorum.Tests.Searches;
+using ActorQuorum.Tests.Lsm;
+using ActorQuorum.Tests.Models;
 using ActorQuorum.Tests.StateMachine.Transactions;
 
-namespace ActorQuorum.Searches.Commands;
+namespace ActorQuorum.PropertyTests.Commands;
 
 /// <summary>
 /// Changes of other keys must cost a watch little, closed watches must cost nothing, and no turn of the dispatcher may be long.

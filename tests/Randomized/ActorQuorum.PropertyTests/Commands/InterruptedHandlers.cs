@@ -2,10 +2,10 @@ using ActorQuorum.Etcd;
 using ActorQuorum.Processors;
 using ActorQuorum.TestKit.Cluster;
 using ActorQuorum.TestKit.Processes;
-using ActorQuorum.Tests.Searches;
+using ActorQuorum.Tests.Models;
 using ActorQuorum.Tests.StateMachine.Transactions;
 
-namespace ActorQuorum.Searches.Commands;
+namespace ActorQuorum.PropertyTests.Commands;
 
 /// <summary>
 /// While a processor's handler runs on the leader, the lease of the key that it has read expires or is revoked, the key is overwritten,

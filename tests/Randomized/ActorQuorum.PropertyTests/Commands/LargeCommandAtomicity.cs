@@ -4,10 +4,10 @@ using ActorQuorum.StateMachine;
 using ActorQuorum.StateMachine.Leases;
 using ActorQuorum.StateMachine.Views;
 using ActorQuorum.TestKit.Cluster;
-using ActorQuorum.Tests.Searches;
+using ActorQuorum.Tests.Models;
 using ActorQuorum.Tests.StateMachine.Transactions;
 
-namespace ActorQuorum.Searches.Commands;
+namespace ActorQuorum.PropertyTests.Commands;
 
 /// <summary>
 /// Large expiries and deletes are applied in steps, while others read. Views, hashes and the leader's list of leases must show all of a

@@ -6,12 +6,12 @@ using ActorQuorum.StateMachine.Operations;
 using ActorQuorum.StateMachine.Views;
 using ActorQuorum.Stores;
 using ActorQuorum.TestKit.Cluster;
-using ActorQuorum.Tests.IndexFiles;
-using ActorQuorum.Tests.Searches;
+using ActorQuorum.Tests.Lsm;
+using ActorQuorum.Tests.Models;
 using ActorQuorum.Tests.StateMachine.Transactions;
 using ActorQuorum.Tests.Values;
 
-namespace ActorQuorum.Searches.Commands;
+namespace ActorQuorum.PropertyTests.Commands;
 
 /// <summary>
 /// Overwrites a few keys under one kind of quota, and compacts as a leader does. The store must stay within the quota even with a stalled

@@ -3,11 +3,11 @@ using ActorQuorum.Platform;
 using ActorQuorum.StateMachine;
 using ActorQuorum.StateMachine.Operations;
 using ActorQuorum.TestKit.Cluster;
-using ActorQuorum.Tests.Searches;
+using ActorQuorum.Tests.Models;
 using ActorQuorum.Tests.StateMachine.Transactions;
 using ActorQuorum.Tests.Values;
 
-namespace ActorQuorum.Searches.Commands;
+namespace ActorQuorum.PropertyTests.Commands;
 
 /// <summary>
 /// Sends a request to a store without limits, and then to stores whose limits are near the size of the response. Only the cluster-wide

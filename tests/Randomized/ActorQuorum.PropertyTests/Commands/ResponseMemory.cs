@@ -1,18 +1,18 @@
 using ActorQuorum.Etcd;
 using ActorQuorum.Platform;
-using ActorQuorum.Platform.Turns;
-using ActorQuorum.StateMachine.Answers;
-using ActorQuorum.StateMachine.Index;
+using ActorQuorum.Platform.ReadScheduling;
+using ActorQuorum.StateMachine.Lsm;
+using ActorQuorum.StateMachine.Lsm.SortedRuns;
 using ActorQuorum.StateMachine.Operations;
-using ActorQuorum.StateMachine.Runs;
+using ActorQuorum.StateMachine.Responses;
 using ActorQuorum.TestKit.Cluster;
-using ActorQuorum.Tests.IndexFiles;
-using ActorQuorum.Tests.Searches;
+using ActorQuorum.Tests.Lsm;
+using ActorQuorum.Tests.Models;
 using ActorQuorum.Tests.StateMachine.Transactions;
 using ActorQuorum.Tests.Values;
 using Google.Protobuf;
 
-namespace ActorQuorum.Searches.Commands;
+namespace ActorQuorum.PropertyTests.Commands;
 
 /// <summary>While a response is built, its parts and its collected keys must either be small, or be charged to the memory budget.</summary>
 internal sealed class ResponseMemory(Random random)

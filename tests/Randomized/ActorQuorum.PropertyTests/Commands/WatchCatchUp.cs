@@ -1,20 +1,20 @@
 using System.Text;
 using ActorQuorum.Durability.Values;
 using ActorQuorum.Etcd;
-using ActorQuorum.Platform.Turns;
+using ActorQuorum.Platform.ReadScheduling;
 using ActorQuorum.StateMachine;
-using ActorQuorum.StateMachine.Answers;
-using ActorQuorum.StateMachine.History;
+using ActorQuorum.StateMachine.Mvcc;
+using ActorQuorum.StateMachine.Responses;
 using ActorQuorum.StateMachine.Watches;
 using ActorQuorum.Stores;
 using ActorQuorum.TestKit.Cluster;
-using ActorQuorum.Tests.IndexFiles;
-using ActorQuorum.Tests.Searches;
+using ActorQuorum.Tests.Lsm;
+using ActorQuorum.Tests.Models;
 using ActorQuorum.Tests.StateMachine.Transactions;
 using ActorQuorum.Tests.Values;
 using Microsoft.Extensions.Time.Testing;
 
-namespace ActorQuorum.Searches.Commands;
+namespace ActorQuorum.PropertyTests.Commands;
 
 /// <summary>
 /// Watches read long histories from memory and from files, while reads restart, lose their file or meet a compaction. Each event must

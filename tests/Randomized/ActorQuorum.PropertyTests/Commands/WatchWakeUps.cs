@@ -1,18 +1,18 @@
 using System.Text;
 using ActorQuorum.Durability.Values;
 using ActorQuorum.StateMachine;
-using ActorQuorum.StateMachine.History;
+using ActorQuorum.StateMachine.Mvcc;
 using ActorQuorum.StateMachine.Operations;
 using ActorQuorum.StateMachine.Watches;
 using ActorQuorum.Stores;
 using ActorQuorum.TestKit.Cluster;
-using ActorQuorum.Tests.IndexFiles;
-using ActorQuorum.Tests.Searches;
+using ActorQuorum.Tests.Lsm;
+using ActorQuorum.Tests.Models;
 using ActorQuorum.Tests.StateMachine.Transactions;
 using ActorQuorum.Tests.Values;
 using Microsoft.Extensions.Time.Testing;
 
-namespace ActorQuorum.Searches.Commands;
+namespace ActorQuorum.PropertyTests.Commands;
 
 /// <summary>
 /// Watches open, read, wait and close between writes, compactions and late turns of the dispatcher. Each must get exactly its changes,

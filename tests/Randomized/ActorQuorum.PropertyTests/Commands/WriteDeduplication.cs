@@ -4,14 +4,14 @@ using ActorQuorum.Etcd;
 using ActorQuorum.Platform;
 using ActorQuorum.StateMachine;
 using ActorQuorum.StateMachine.Auth;
+using ActorQuorum.StateMachine.Deduplication;
 using ActorQuorum.StateMachine.Leases;
 using ActorQuorum.StateMachine.Operations;
 using ActorQuorum.StateMachine.Views;
-using ActorQuorum.StateMachine.Writes;
 using ActorQuorum.TestKit.Cluster;
-using ActorQuorum.Tests.Searches;
+using ActorQuorum.Tests.Models;
 
-namespace ActorQuorum.Searches.Commands;
+namespace ActorQuorum.PropertyTests.Commands;
 
 /// <summary>
 /// Late retries of writes with numbers and idempotency keys arrive while the store expires old results, and then one table is filled past

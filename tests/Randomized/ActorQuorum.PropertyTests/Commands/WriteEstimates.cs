@@ -6,12 +6,12 @@ using ActorQuorum.StateMachine.Leases;
 using ActorQuorum.StateMachine.Operations;
 using ActorQuorum.StateMachine.Views;
 using ActorQuorum.TestKit.Cluster;
-using ActorQuorum.Tests.IndexFiles;
-using ActorQuorum.Tests.Searches;
+using ActorQuorum.Tests.Lsm;
+using ActorQuorum.Tests.Models;
 using ActorQuorum.Tests.StateMachine.Transactions;
 using ActorQuorum.Tests.Values;
 
-namespace ActorQuorum.Searches.Commands;
+namespace ActorQuorum.PropertyTests.Commands;
 
 /// <summary>Estimates of a write's memory and time must cover it, must spare harmless writes, and must be cheap themselves.</summary>
 internal sealed class WriteEstimates(Random random)

@@ -1,12 +1,12 @@
 using System.Collections.Immutable;
 using ActorQuorum.Core.Raft;
 using ActorQuorum.Core.Raft.Members;
-using ActorQuorum.Core.Raft.Turns;
+using ActorQuorum.Core.Raft.Messages;
 using ActorQuorum.Core.Tests.Harness;
-using ActorQuorum.Tests.Searches;
-using static ActorQuorum.Searches.Consensus.LoneCore;
+using ActorQuorum.Tests.Models;
+using static ActorQuorum.PropertyTests.Consensus.LoneCore;
 
-namespace ActorQuorum.Searches.Consensus;
+namespace ActorQuorum.PropertyTests.Consensus;
 
 /// <summary>A leader answers each membership change once, and refuses it only for a true reason.</summary>
 internal sealed class ChangeRules(LeaderTerm term, TenureRules tenure, Random random, Func<RaftInput, Effects> turn)

@@ -1,8 +1,8 @@
 using ActorQuorum.Core.Raft;
-using ActorQuorum.Core.Raft.Turns;
-using static ActorQuorum.Searches.Consensus.LoneCore;
+using ActorQuorum.Core.Raft.Messages;
+using static ActorQuorum.PropertyTests.Consensus.LoneCore;
 
-namespace ActorQuorum.Searches.Consensus;
+namespace ActorQuorum.PropertyTests.Consensus;
 
 /// <summary>A leader leaves nothing for a later turn that its limits allow now, and sends nothing that cannot help.</summary>
 internal sealed class DutyRules(LeaderTerm term, SnapshotRules snapshots, FlowRules flow)

@@ -1,7 +1,7 @@
 using ActorQuorum.Core.Raft.Members;
-using ActorQuorum.Core.Raft.Turns;
+using ActorQuorum.Core.Raft.Messages;
 
-namespace ActorQuorum.Searches.Consensus;
+namespace ActorQuorum.PropertyTests.Consensus;
 
 /// <summary>A follower whose log is a prefix of its leader's, and what it has told that leader.</summary>
 internal sealed class FakeFollower(ClusterMember member, long now)

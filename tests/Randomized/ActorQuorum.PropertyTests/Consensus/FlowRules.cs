@@ -1,8 +1,8 @@
 using ActorQuorum.Core.Raft;
-using ActorQuorum.Core.Raft.Turns;
-using ActorQuorum.Tests.Searches;
+using ActorQuorum.Core.Raft.Messages;
+using ActorQuorum.Tests.Models;
 
-namespace ActorQuorum.Searches.Consensus;
+namespace ActorQuorum.PropertyTests.Consensus;
 
 /// <summary>The limits on a leader's proposals, messages and memory.</summary>
 internal sealed class FlowRules(LeaderTerm term, SnapshotRules snapshots, Random random, Func<RaftInput, Effects> turn)

@@ -1,8 +1,8 @@
 using ActorQuorum.Core.Raft;
-using ActorQuorum.Core.Raft.Turns;
-using static ActorQuorum.Searches.Consensus.LoneCore;
+using ActorQuorum.Core.Raft.Messages;
+using static ActorQuorum.PropertyTests.Consensus.LoneCore;
 
-namespace ActorQuorum.Searches.Consensus;
+namespace ActorQuorum.PropertyTests.Consensus;
 
 /// <summary>A leader hands over on request, to its best successor, within one election timeout.</summary>
 internal sealed class HandOverRules(LeaderTerm term, TenureRules tenure, Func<RaftInput, Effects> turn)

@@ -1,6 +1,6 @@
 using ActorQuorum.Platform.Files;
 
-namespace ActorQuorum.Searches.Consensus;
+namespace ActorQuorum.PropertyTests.Consensus;
 
 /// <summary>A disk on which another program keeps one file from being deleted, or acts between the calls of a log.</summary>
 internal sealed class HeldDisk(IFileSystem inner) : IFileSystem

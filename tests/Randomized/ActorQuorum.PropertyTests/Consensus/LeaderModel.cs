@@ -1,8 +1,8 @@
 using ActorQuorum.Core.Raft;
-using ActorQuorum.Core.Raft.Turns;
-using ActorQuorum.Tests.Searches;
+using ActorQuorum.Core.Raft.Messages;
+using ActorQuorum.Tests.Models;
 
-namespace ActorQuorum.Searches.Consensus;
+namespace ActorQuorum.PropertyTests.Consensus;
 
 /// <summary>
 /// Runs one term of a leader whose followers fall silent, stall and lose their disks at random. The rule classes know every message that

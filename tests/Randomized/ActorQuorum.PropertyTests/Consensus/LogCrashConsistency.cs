@@ -1,12 +1,12 @@
 using System.Collections.Immutable;
 using ActorQuorum.Core.Raft.Log;
-using ActorQuorum.Core.Raft.Turns;
-using ActorQuorum.Durability.Log;
+using ActorQuorum.Core.Raft.Messages;
+using ActorQuorum.Durability.Wal;
 using ActorQuorum.Platform.Files;
 using ActorQuorum.TestKit.Disk;
-using ActorQuorum.Tests.Searches;
+using ActorQuorum.Tests.Models;
 
-namespace ActorQuorum.Searches.Consensus;
+namespace ActorQuorum.PropertyTests.Consensus;
 
 /// <summary>
 /// The write-ahead log must recover on a disk that reorders deletions, fails a flush, or loses power while a segment is replaced.

@@ -1,12 +1,12 @@
 using ActorQuorum.Core.Raft.Log;
-using ActorQuorum.Core.Raft.Turns;
-using ActorQuorum.Durability.Log;
+using ActorQuorum.Core.Raft.Messages;
+using ActorQuorum.Durability.Wal;
 using ActorQuorum.Platform;
 using ActorQuorum.Platform.Files;
 using ActorQuorum.TestKit.Disk;
-using ActorQuorum.Tests.Searches;
+using ActorQuorum.Tests.Models;
 
-namespace ActorQuorum.Searches.Consensus;
+namespace ActorQuorum.PropertyTests.Consensus;
 
 /// <summary>
 /// The files of the write-ahead log meet power failures, corruption and other programs. The log must keep each flushed entry, or refuse to

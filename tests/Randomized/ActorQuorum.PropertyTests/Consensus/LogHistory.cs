@@ -1,11 +1,11 @@
 using ActorQuorum.Core.Raft.Log;
-using ActorQuorum.Core.Raft.Turns;
+using ActorQuorum.Core.Raft.Messages;
 using ActorQuorum.Core.Tests.Harness;
-using ActorQuorum.Durability.Log;
+using ActorQuorum.Durability.Wal;
 using ActorQuorum.TestKit.Disk;
-using ActorQuorum.Tests.Searches;
+using ActorQuorum.Tests.Models;
 
-namespace ActorQuorum.Searches.Consensus;
+namespace ActorQuorum.PropertyTests.Consensus;
 
 /// <summary>Writes, trims and reopens a log, and compares it with a list.</summary>
 internal sealed class LogHistory(Random random) : IDisposable

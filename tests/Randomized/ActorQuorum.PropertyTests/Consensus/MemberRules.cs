@@ -1,10 +1,10 @@
 using ActorQuorum.Core.Raft;
 using ActorQuorum.Core.Raft.Members;
-using ActorQuorum.Core.Raft.Turns;
-using ActorQuorum.Tests.Searches;
-using static ActorQuorum.Searches.Consensus.LoneCore;
+using ActorQuorum.Core.Raft.Messages;
+using ActorQuorum.Tests.Models;
+using static ActorQuorum.PropertyTests.Consensus.LoneCore;
 
-namespace ActorQuorum.Searches.Consensus;
+namespace ActorQuorum.PropertyTests.Consensus;
 
 /// <summary>When a leader binds, promotes and forgets a member.</summary>
 internal sealed class MemberRules(LeaderTerm term, Random random, Func<RaftInput, Effects> turn)

@@ -2,10 +2,10 @@ using System.Collections.Immutable;
 using ActorQuorum.Core.Raft.Log;
 using ActorQuorum.Core.Raft.Members;
 using ActorQuorum.Core.Tests.Harness;
-using ActorQuorum.Tests.Searches;
+using ActorQuorum.Tests.Models;
 using static ActorQuorum.Core.Tests.Harness.Changes;
 
-namespace ActorQuorum.Searches.Consensus;
+namespace ActorQuorum.PropertyTests.Consensus;
 
 /// <summary>
 /// A log, a snapshot or a message must return the members and initial members that it was given, and malformed ones must be rejected.

@@ -1,9 +1,9 @@
 using ActorQuorum.Core.Raft;
 using ActorQuorum.Core.Raft.Members;
-using ActorQuorum.Core.Raft.Turns;
-using ActorQuorum.Tests.Searches;
+using ActorQuorum.Core.Raft.Messages;
+using ActorQuorum.Tests.Models;
 
-namespace ActorQuorum.Searches.Consensus;
+namespace ActorQuorum.PropertyTests.Consensus;
 
 /// <summary>A leader answers each read once, after a majority has confirmed its term.</summary>
 internal sealed class ReadRules(LeaderTerm term, Random random, Func<RaftInput, Effects> turn)

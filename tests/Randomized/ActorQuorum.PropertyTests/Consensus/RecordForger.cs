@@ -1,10 +1,10 @@
-using ActorQuorum.Durability.Log;
+using ActorQuorum.Durability.Wal;
 using ActorQuorum.Platform;
 using ActorQuorum.Platform.Files;
 using ActorQuorum.TestKit.Disk;
-using ActorQuorum.Tests.Searches;
+using ActorQuorum.Tests.Models;
 
-namespace ActorQuorum.Searches.Consensus;
+namespace ActorQuorum.PropertyTests.Consensus;
 
 /// <summary>Appends records with valid checksums that recovery must refuse. Their bytes follow docs/internals/formats.md.</summary>
 internal sealed class RecordForger(LogHistory history, Random random)

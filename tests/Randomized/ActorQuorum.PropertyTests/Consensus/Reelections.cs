@@ -1,12 +1,12 @@
 using ActorQuorum.Core.Raft;
 using ActorQuorum.Core.Raft.Members;
-using ActorQuorum.Core.Raft.Turns;
+using ActorQuorum.Core.Raft.Messages;
 using ActorQuorum.Core.Tests.Harness;
-using ActorQuorum.Tests.Searches;
+using ActorQuorum.Tests.Models;
 using static ActorQuorum.Core.Tests.Harness.Changes;
-using static ActorQuorum.Searches.Consensus.LoneCore;
+using static ActorQuorum.PropertyTests.Consensus.LoneCore;
 
-namespace ActorQuorum.Searches.Consensus;
+namespace ActorQuorum.PropertyTests.Consensus;
 
 /// <summary>
 /// One member wins and loses several terms. It must decide nothing before its first commit, and no read or timer may outlive its term.

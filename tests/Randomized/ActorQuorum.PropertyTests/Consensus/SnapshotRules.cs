@@ -1,10 +1,10 @@
 using ActorQuorum.Core.Raft;
 using ActorQuorum.Core.Raft.Log;
-using ActorQuorum.Core.Raft.Turns;
-using ActorQuorum.Tests.Searches;
-using static ActorQuorum.Searches.Consensus.LoneCore;
+using ActorQuorum.Core.Raft.Messages;
+using ActorQuorum.Tests.Models;
+using static ActorQuorum.PropertyTests.Consensus.LoneCore;
 
-namespace ActorQuorum.Searches.Consensus;
+namespace ActorQuorum.PropertyTests.Consensus;
 
 /// <summary>Which entries a leader retains after a snapshot, and when it sends one.</summary>
 internal sealed class SnapshotRules(LeaderTerm term, Random random, Func<RaftInput, Effects> turn, Action<int> pass)

@@ -1,13 +1,13 @@
 using ActorQuorum.Core.Raft;
 using ActorQuorum.Core.Raft.Log;
 using ActorQuorum.Core.Raft.Members;
-using ActorQuorum.Core.Raft.Turns;
+using ActorQuorum.Core.Raft.Messages;
 using ActorQuorum.Core.Tests.Harness;
-using ActorQuorum.Tests.Searches;
+using ActorQuorum.Tests.Models;
 using static ActorQuorum.Core.Tests.Harness.Changes;
-using static ActorQuorum.Searches.Consensus.LoneCore;
+using static ActorQuorum.PropertyTests.Consensus.LoneCore;
 
-namespace ActorQuorum.Searches.Consensus;
+namespace ActorQuorum.PropertyTests.Consensus;
 
 /// <summary>A member must not act on information that a later snapshot, pre-vote round, term or pause has made stale.</summary>
 internal static class StaleInputs

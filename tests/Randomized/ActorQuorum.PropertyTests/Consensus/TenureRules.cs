@@ -1,6 +1,6 @@
-using static ActorQuorum.Searches.Consensus.LoneCore;
+using static ActorQuorum.PropertyTests.Consensus.LoneCore;
 
-namespace ActorQuorum.Searches.Consensus;
+namespace ActorQuorum.PropertyTests.Consensus;
 
 /// <summary>A leader stays exactly while it has a majority, and knows the health of its voters.</summary>
 internal sealed class TenureRules(LeaderTerm term)

@@ -1,12 +1,12 @@
 using System.Collections.Immutable;
 using ActorQuorum.Core.Raft.Log;
 using ActorQuorum.Core.Raft.Members;
-using ActorQuorum.Core.Raft.Turns;
+using ActorQuorum.Core.Raft.Messages;
 using ActorQuorum.Core.Tests.Harness;
-using ActorQuorum.Tests.Searches;
+using ActorQuorum.Tests.Models;
 using static ActorQuorum.Core.Tests.Harness.Changes;
 
-namespace ActorQuorum.Searches.Consensus;
+namespace ActorQuorum.PropertyTests.Consensus;
 
 /// <summary>
 /// A member may vote only once the bootstrap or a committed configuration has confirmed its data directory, and must introduce itself until

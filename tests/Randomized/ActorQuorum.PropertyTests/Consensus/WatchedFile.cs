@@ -1,6 +1,6 @@
 using ActorQuorum.Platform.Files;
 
-namespace ActorQuorum.Searches.Consensus;
+namespace ActorQuorum.PropertyTests.Consensus;
 
 /// <summary>A file that measures how it is written, and can claim a wrong length.</summary>
 internal sealed class WatchedFile(IFile inner, long extraBytes) : IFile

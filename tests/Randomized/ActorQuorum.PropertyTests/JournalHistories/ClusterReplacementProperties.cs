@@ -1,14 +1,14 @@
-using ActorQuorum.Journals.Growth;
+using ActorQuorum.Journals.ScaleOut;
 using ActorQuorum.Journals.Slicing;
 using ActorQuorum.Journals.Snapshots;
 using ActorQuorum.Platform;
 using ActorQuorum.Proofs.JournalOperators;
-using ActorQuorum.Searches.Readers;
-using ActorQuorum.StateMachine.Appends;
+using ActorQuorum.PropertyTests.JournalReaders;
+using ActorQuorum.StateMachine.Journal;
 using ActorQuorum.Tests.Journals.Fakes;
-using ActorQuorum.Tests.Searches;
+using ActorQuorum.Tests.Models;
 
-namespace ActorQuorum.Searches.Histories;
+namespace ActorQuorum.PropertyTests.JournalHistories;
 
 /// <summary>
 /// An operator accepts a restored cluster, which must work exactly when the original cannot be serving too. Applications must then find the

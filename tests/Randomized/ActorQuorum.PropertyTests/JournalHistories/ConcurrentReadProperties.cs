@@ -5,9 +5,9 @@ using ActorQuorum.Platform;
 using ActorQuorum.Proofs.JournalOperators;
 using ActorQuorum.Scheduling;
 using ActorQuorum.Tests.Journals.Fakes;
-using ActorQuorum.Tests.Searches;
+using ActorQuorum.Tests.Models;
 
-namespace ActorQuorum.Searches.Histories;
+namespace ActorQuorum.PropertyTests.JournalHistories;
 
 /// <summary>
 /// Starts identical readers, pauses each at a different request, and then changes the persistence ID, so that one history covers all

@@ -1,13 +1,13 @@
-using ActorQuorum.Journals.Growth;
+using ActorQuorum.Journals.ScaleOut;
 using ActorQuorum.Journals.Slicing;
 using ActorQuorum.Journals.Writing;
 using ActorQuorum.Proofs.JournalOperators;
-using ActorQuorum.Searches.Readers;
-using ActorQuorum.StateMachine.Appends;
+using ActorQuorum.PropertyTests.JournalReaders;
+using ActorQuorum.StateMachine.Journal;
 using ActorQuorum.Tests.Journals.Fakes;
-using ActorQuorum.Tests.Searches;
+using ActorQuorum.Tests.Models;
 
-namespace ActorQuorum.Searches.Histories;
+namespace ActorQuorum.PropertyTests.JournalHistories;
 
 /// <summary>
 /// A writer continues a persistence ID whose record is still in a former cluster, which must work exactly when the writer knows that

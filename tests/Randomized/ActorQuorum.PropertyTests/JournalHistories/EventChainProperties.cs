@@ -1,11 +1,11 @@
 using ActorQuorum.Journals;
-using ActorQuorum.Journals.Ids;
+using ActorQuorum.Journals.PersistenceIds;
 using ActorQuorum.Journals.Slicing;
-using ActorQuorum.StateMachine.Appends;
+using ActorQuorum.StateMachine.Journal;
 using ActorQuorum.Tests.Journals.Fakes;
-using ActorQuorum.Tests.Searches;
+using ActorQuorum.Tests.Models;
 
-namespace ActorQuorum.Searches.Histories;
+namespace ActorQuorum.PropertyTests.JournalHistories;
 
 /// <summary>
 /// A persistence ID has three events in each cluster that has owned it. One former cluster may have lost some of them, or may have a delete

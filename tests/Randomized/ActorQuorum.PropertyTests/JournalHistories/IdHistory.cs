@@ -1,8 +1,8 @@
 using ActorQuorum.Journals.Exports;
 using ActorQuorum.Tests.Journals.Fakes;
-using ActorQuorum.Tests.Searches;
+using ActorQuorum.Tests.Models;
 
-namespace ActorQuorum.Searches.Histories;
+namespace ActorQuorum.PropertyTests.JournalHistories;
 
 /// <summary>The usual steps in the incarnation of one ID, and all states that it has had. Only a snapshot's events are deleted.</summary>
 internal sealed class IdHistory(Random random, int level)

@@ -2,13 +2,13 @@ using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
 using ActorQuorum.Journals.Slicing;
 using ActorQuorum.Platform;
-using ActorQuorum.StateMachine.Appends;
-using ActorQuorum.StateMachine.Appends.Changes;
-using ActorQuorum.StateMachine.Appends.Slots;
+using ActorQuorum.StateMachine.Journal;
+using ActorQuorum.StateMachine.Journal.Changes;
+using ActorQuorum.StateMachine.Journal.Slots;
 using ActorQuorum.Tests.Journals.Fakes;
-using ActorQuorum.Tests.Searches;
+using ActorQuorum.Tests.Models;
 
-namespace ActorQuorum.Searches.Histories;
+namespace ActorQuorum.PropertyTests.JournalHistories;
 
 /// <summary>
 /// After a random history, sends journal commands that have one outdated or malformed field. None of them may change a key.

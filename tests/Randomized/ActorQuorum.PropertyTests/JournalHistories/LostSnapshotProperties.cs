@@ -2,9 +2,9 @@ using ActorQuorum.Commands;
 using ActorQuorum.Journals.Snapshots;
 using ActorQuorum.Platform;
 using ActorQuorum.Tests.Journals.Fakes;
-using ActorQuorum.Tests.Searches;
+using ActorQuorum.Tests.Models;
 
-namespace ActorQuorum.Searches.Histories;
+namespace ActorQuorum.PropertyTests.JournalHistories;
 
 /// <summary>
 /// The snapshot that an actor relies on vanishes from any of its clusters. Until the actor saves another snapshot, its deletes must be

@@ -3,11 +3,11 @@ using ActorQuorum.Etcd;
 using ActorQuorum.Journals;
 using ActorQuorum.Journals.Querying;
 using ActorQuorum.Platform;
-using ActorQuorum.StateMachine.Appends;
+using ActorQuorum.StateMachine.Journal;
 using ActorQuorum.Tests.Journals.Fakes;
-using ActorQuorum.Tests.Searches;
+using ActorQuorum.Tests.Models;
 
-namespace ActorQuorum.Searches.Lives;
+namespace ActorQuorum.PropertyTests.JournalLifecycle;
 
 /// <summary>
 /// Sends appends of each format that are close to their limits, or meet a corrupt record. A malformed append changes nothing, a corrupt

@@ -2,9 +2,9 @@ using ActorQuorum.Journals;
 using ActorQuorum.Journals.Exports;
 using ActorQuorum.Platform;
 using ActorQuorum.Tests.Journals.Fakes;
-using ActorQuorum.Tests.Searches;
+using ActorQuorum.Tests.Models;
 
-namespace ActorQuorum.Searches.Lives;
+namespace ActorQuorum.PropertyTests.JournalLifecycle;
 
 /// <summary>
 /// Imports exports of different ages, also after edits and while the file or the persistence ID changes. An import must store exactly what

@@ -1,11 +1,11 @@
 using ActorQuorum.Journals.Slicing;
+using ActorQuorum.PropertyTests.JournalReaders;
 using ActorQuorum.Scheduling;
-using ActorQuorum.Searches.Readers;
 using ActorQuorum.Stores;
 using ActorQuorum.Tests.Journals.Fakes;
-using ActorQuorum.Tests.Searches;
+using ActorQuorum.Tests.Models;
 
-namespace ActorQuorum.Searches.Lives;
+namespace ActorQuorum.PropertyTests.JournalLifecycle;
 
 /// <summary>
 /// An application starts with clusters in any state. It must adopt the newest cluster map without waiting long for a silent cluster, and

@@ -1,12 +1,12 @@
 using System.Runtime.CompilerServices;
 using ActorQuorum.Commands;
 using ActorQuorum.Journals.Slicing;
-using ActorQuorum.Searches.Readers;
+using ActorQuorum.PropertyTests.JournalReaders;
 using ActorQuorum.Stores;
 using ActorQuorum.Tests.Journals.Fakes;
-using ActorQuorum.Tests.Searches;
+using ActorQuorum.Tests.Models;
 
-namespace ActorQuorum.Searches.Lives;
+namespace ActorQuorum.PropertyTests.JournalLifecycle;
 
 /// <summary>
 /// Live queries start and stop at random. They must share one watch for each cluster, learn each new cluster map, and leave no work behind.

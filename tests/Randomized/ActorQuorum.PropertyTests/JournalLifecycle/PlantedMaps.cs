@@ -1,6 +1,6 @@
-using ActorQuorum.StateMachine.Appends;
+using ActorQuorum.StateMachine.Journal;
 
-namespace ActorQuorum.Searches.Lives;
+namespace ActorQuorum.PropertyTests.JournalLifecycle;
 
 /// <summary>Gives clusters any version of a map directly.</summary>
 internal static class PlantedMaps

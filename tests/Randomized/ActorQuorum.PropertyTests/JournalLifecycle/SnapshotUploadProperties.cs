@@ -1,7 +1,7 @@
 using ActorQuorum.Tests.Journals.Fakes;
-using ActorQuorum.Tests.Searches;
+using ActorQuorum.Tests.Models;
 
-namespace ActorQuorum.Searches.Lives;
+namespace ActorQuorum.PropertyTests.JournalLifecycle;
 
 /// <summary>
 /// Saves, loads and garbage collections of a chunked snapshot run concurrently or stop half-way. A load must return a whole snapshot, an

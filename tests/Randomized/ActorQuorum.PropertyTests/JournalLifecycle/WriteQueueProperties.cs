@@ -2,9 +2,9 @@ using ActorQuorum.Journals.Writing;
 using ActorQuorum.Platform;
 using ActorQuorum.Scheduling;
 using ActorQuorum.Tests.Journals.Fakes;
-using ActorQuorum.Tests.Searches;
+using ActorQuorum.Tests.Models;
 
-namespace ActorQuorum.Searches.Lives;
+namespace ActorQuorum.PropertyTests.JournalLifecycle;
 
 /// <summary>
 /// Bursts of writes queue up for a slow cluster of any release. Each write must get its own result whatever it is batched with, exactly the

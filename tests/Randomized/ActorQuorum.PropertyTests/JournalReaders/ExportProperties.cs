@@ -2,11 +2,11 @@ using ActorQuorum.Commands;
 using ActorQuorum.Journals.Exports;
 using ActorQuorum.Journals.Snapshots;
 using ActorQuorum.Platform;
-using ActorQuorum.StateMachine.Appends;
+using ActorQuorum.StateMachine.Journal;
 using ActorQuorum.Tests.Journals.Fakes;
-using ActorQuorum.Tests.Searches;
+using ActorQuorum.Tests.Models;
 
-namespace ActorQuorum.Searches.Readers;
+namespace ActorQuorum.PropertyTests.JournalReaders;
 
 /// <summary>
 /// An export meets busy actors, erasures, restores and missing keys. Its file must give a state that the persistence ID has had, and it may

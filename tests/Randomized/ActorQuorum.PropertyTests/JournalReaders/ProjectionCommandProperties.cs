@@ -1,10 +1,10 @@
 using ActorQuorum.Journals;
 using ActorQuorum.Journals.Projections;
 using ActorQuorum.Stores;
-using ActorQuorum.Tests.Searches;
-using static ActorQuorum.Searches.Readers.VirtualTime;
+using ActorQuorum.Tests.Models;
+using static ActorQuorum.PropertyTests.JournalReaders.VirtualTime;
 
-namespace ActorQuorum.Searches.Readers;
+namespace ActorQuorum.PropertyTests.JournalReaders;
 
 /// <summary>
 /// A projection whose read model may be wrong must wait for an operator, and must then do exactly what the operator's command says.

@@ -4,10 +4,10 @@ using ActorQuorum.Journals.Slicing;
 using ActorQuorum.Platform;
 using ActorQuorum.Scheduling;
 using ActorQuorum.Stores;
-using ActorQuorum.Tests.Searches;
-using static ActorQuorum.Searches.Readers.VirtualTime;
+using ActorQuorum.Tests.Models;
+using static ActorQuorum.PropertyTests.JournalReaders.VirtualTime;
 
-namespace ActorQuorum.Searches.Readers;
+namespace ActorQuorum.PropertyTests.JournalReaders;
 
 internal sealed record FleetMember(ProjectionProcess Process, int Workers, CancellationTokenSource Stop, Task Running)
 {

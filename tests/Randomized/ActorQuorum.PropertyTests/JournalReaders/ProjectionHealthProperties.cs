@@ -1,9 +1,9 @@
 using ActorQuorum.Platform;
 using ActorQuorum.Stores;
-using ActorQuorum.Tests.Searches;
-using static ActorQuorum.Searches.Readers.VirtualTime;
+using ActorQuorum.Tests.Models;
+using static ActorQuorum.PropertyTests.JournalReaders.VirtualTime;
 
-namespace ActorQuorum.Searches.Readers;
+namespace ActorQuorum.PropertyTests.JournalReaders;
 
 /// <summary>
 /// Injects faults into a projection in random order. Every replica must report each fault while it lasts, and the read model must get each

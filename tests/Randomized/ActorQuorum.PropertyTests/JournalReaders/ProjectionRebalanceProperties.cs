@@ -2,10 +2,10 @@ using ActorQuorum.Commands;
 using ActorQuorum.Journals.Projections;
 using ActorQuorum.Scheduling;
 using ActorQuorum.Stores;
-using ActorQuorum.Tests.Searches;
-using static ActorQuorum.Searches.Readers.VirtualTime;
+using ActorQuorum.Tests.Models;
+using static ActorQuorum.PropertyTests.JournalReaders.VirtualTime;
 
-namespace ActorQuorum.Searches.Readers;
+namespace ActorQuorum.PropertyTests.JournalReaders;
 
 /// <summary>
 /// Replicas of a projection start and stop despite outages and lost responses. Their slices must be reassigned at once, and the last

@@ -1,14 +1,14 @@
 using ActorQuorum.Journals;
-using ActorQuorum.Journals.Growth;
 using ActorQuorum.Journals.Projections;
+using ActorQuorum.Journals.ScaleOut;
 using ActorQuorum.Scheduling;
-using ActorQuorum.StateMachine.Appends;
+using ActorQuorum.StateMachine.Journal;
 using ActorQuorum.Stores;
 using ActorQuorum.Tests.Journals.Fakes;
-using ActorQuorum.Tests.Searches;
-using static ActorQuorum.Searches.Readers.VirtualTime;
+using ActorQuorum.Tests.Models;
+using static ActorQuorum.PropertyTests.JournalReaders.VirtualTime;
 
-namespace ActorQuorum.Searches.Readers;
+namespace ActorQuorum.PropertyTests.JournalReaders;
 
 /// <summary>
 /// Runs a projection worker without the process that would normally stop it. The worker itself must hold back the events of a halted

@@ -3,10 +3,10 @@ using ActorQuorum.Journals;
 using ActorQuorum.Journals.Querying;
 using ActorQuorum.Journals.Slicing;
 using ActorQuorum.Tests.Journals.Fakes;
-using ActorQuorum.Tests.Searches;
-using static ActorQuorum.Searches.Readers.VirtualTime;
+using ActorQuorum.Tests.Models;
+using static ActorQuorum.PropertyTests.JournalReaders.VirtualTime;
 
-namespace ActorQuorum.Searches.Readers;
+namespace ActorQuorum.PropertyTests.JournalReaders;
 
 /// <summary>
 /// A query merges the events of clusters that respond in any order. Each cluster must wait for the former owners of its slices, but not

@@ -1,16 +1,16 @@
 using ActorQuorum.Commands;
 using ActorQuorum.Journals;
-using ActorQuorum.Journals.Ids;
+using ActorQuorum.Journals.PersistenceIds;
 using ActorQuorum.Journals.Querying;
 using ActorQuorum.Journals.Writing;
 using ActorQuorum.Platform;
 using ActorQuorum.Proofs.JournalOperators;
-using ActorQuorum.StateMachine.Appends;
-using ActorQuorum.StateMachine.History;
+using ActorQuorum.StateMachine.Journal;
+using ActorQuorum.StateMachine.Mvcc;
 using ActorQuorum.Tests.Journals.Fakes;
-using ActorQuorum.Tests.Searches;
+using ActorQuorum.Tests.Models;
 
-namespace ActorQuorum.Searches.Readers;
+namespace ActorQuorum.PropertyTests.JournalReaders;
 
 /// <summary>
 /// Writers of all releases fill many epochs, while deletes run concurrently. Each query is the first request of a new or idle application,

@@ -1,12 +1,12 @@
 using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
 using ActorQuorum.Journals;
-using ActorQuorum.Searches.Indexes;
-using ActorQuorum.StateMachine.Appends;
+using ActorQuorum.PropertyTests.Lsm;
+using ActorQuorum.StateMachine.Journal;
 using ActorQuorum.Tests.Journals;
-using ActorQuorum.Tests.Searches;
+using ActorQuorum.Tests.Models;
 
-namespace ActorQuorum.Searches.Readers;
+namespace ActorQuorum.PropertyTests.JournalReaders;
 
 /// <summary>
 /// Reads the journal's index of all events up to random revisions. Each entry must arrive once, in order, and not before its revision.

@@ -3,10 +3,10 @@ using ActorQuorum.Platform;
 using ActorQuorum.Scheduling;
 using ActorQuorum.Tests.Journals;
 using ActorQuorum.Tests.Journals.Fakes;
-using ActorQuorum.Tests.Searches;
-using static ActorQuorum.Searches.Readers.VirtualTime;
+using ActorQuorum.Tests.Models;
+using static ActorQuorum.PropertyTests.JournalReaders.VirtualTime;
 
-namespace ActorQuorum.Searches.Readers;
+namespace ActorQuorum.PropertyTests.JournalReaders;
 
 /// <summary>Restores or writes a cluster between the reads of a query, which must fail exactly when it has returned a lost event.</summary>
 internal sealed class QueryRaceProperties(Random random)

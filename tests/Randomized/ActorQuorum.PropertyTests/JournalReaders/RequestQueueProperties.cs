@@ -1,10 +1,10 @@
 using ActorQuorum.Journals;
 using ActorQuorum.StateMachine.Operations;
 using ActorQuorum.Tests.Journals.Fakes;
-using ActorQuorum.Tests.Searches;
-using static ActorQuorum.Searches.Readers.VirtualTime;
+using ActorQuorum.Tests.Models;
+using static ActorQuorum.PropertyTests.JournalReaders.VirtualTime;
 
-namespace ActorQuorum.Searches.Readers;
+namespace ActorQuorum.PropertyTests.JournalReaders;
 
 /// <summary>
 /// Sends bursts of requests to a node that responds in any order. The journal's request queue must keep its limits, and must not hold back

@@ -1,14 +1,14 @@
 using ActorQuorum.Commands;
 using ActorQuorum.Journals;
-using ActorQuorum.Journals.Growth;
 using ActorQuorum.Journals.Projections;
+using ActorQuorum.Journals.ScaleOut;
 using ActorQuorum.Journals.Slicing;
-using ActorQuorum.StateMachine.Appends;
-using ActorQuorum.StateMachine.Appends.Slots;
-using ActorQuorum.Tests.Searches;
-using static ActorQuorum.Searches.Readers.VirtualTime;
+using ActorQuorum.StateMachine.Journal;
+using ActorQuorum.StateMachine.Journal.Slots;
+using ActorQuorum.Tests.Models;
+using static ActorQuorum.PropertyTests.JournalReaders.VirtualTime;
 
-namespace ActorQuorum.Searches.Readers;
+namespace ActorQuorum.PropertyTests.JournalReaders;
 
 /// <summary>
 /// A cluster must retain each deleted event that a projection still needs, or count a loss, and must retain nothing else.

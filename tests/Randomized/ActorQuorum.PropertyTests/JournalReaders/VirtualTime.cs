@@ -1,7 +1,7 @@
 using ActorQuorum.Scheduling;
 using ActorQuorum.TestKit.Cluster;
 
-namespace ActorQuorum.Searches.Readers;
+namespace ActorQuorum.PropertyTests.JournalReaders;
 
 /// <summary>Runs a test as a program beside one simulated node.</summary>
 internal static class VirtualTime

@@ -1,11 +1,11 @@
 using System.Runtime.CompilerServices;
 using ActorQuorum.Commands;
-using ActorQuorum.StateMachine.Appends;
+using ActorQuorum.StateMachine.Journal;
 using ActorQuorum.Stores;
 using ActorQuorum.Tests.Journals;
-using static ActorQuorum.Searches.Readers.VirtualTime;
+using static ActorQuorum.PropertyTests.JournalReaders.VirtualTime;
 
-namespace ActorQuorum.Searches.Readers;
+namespace ActorQuorum.PropertyTests.JournalReaders;
 
 /// <summary>A state machine with delays and watches. Its faults hit only the readers, so that writers can go on meanwhile.</summary>
 internal sealed class WatchedCluster(Random random, PersistenceKeys journal, ulong id)

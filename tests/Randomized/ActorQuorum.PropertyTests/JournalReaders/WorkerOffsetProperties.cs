@@ -2,9 +2,9 @@ using ActorQuorum.Journals;
 using ActorQuorum.Journals.Projections;
 using ActorQuorum.Stores;
 using ActorQuorum.Tests.Journals.Fakes;
-using ActorQuorum.Tests.Searches;
+using ActorQuorum.Tests.Models;
 
-namespace ActorQuorum.Searches.Readers;
+namespace ActorQuorum.PropertyTests.JournalReaders;
 
 /// <summary>
 /// Projection workers claim random slices concurrently. Each slice must keep exactly its committed offsets, and a worker that has lost a

@@ -1,8 +1,8 @@
 using ActorQuorum.Tests.Journals;
-using ActorQuorum.Tests.Searches;
-using static ActorQuorum.Searches.Readers.VirtualTime;
+using ActorQuorum.Tests.Models;
+using static ActorQuorum.PropertyTests.JournalReaders.VirtualTime;
 
-namespace ActorQuorum.Searches.Readers;
+namespace ActorQuorum.PropertyTests.JournalReaders;
 
 /// <summary>
 /// Points an endpoint at the wrong cluster, or at none. Running and new applications must return the true events, or an error.

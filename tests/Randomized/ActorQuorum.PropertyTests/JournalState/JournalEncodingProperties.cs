@@ -1,10 +1,10 @@
 using ActorQuorum.Commands;
 using ActorQuorum.Platform;
-using ActorQuorum.StateMachine.Appends;
-using ActorQuorum.Tests.Searches;
+using ActorQuorum.StateMachine.Journal;
+using ActorQuorum.Tests.Models;
 using Google.Protobuf;
 
-namespace ActorQuorum.Searches.Appends;
+namespace ActorQuorum.PropertyTests.JournalState;
 
 /// <summary>
 /// The values that a journal stores survive encoding, malformed values are rejected, and a growing cluster map stays balanced.

@@ -1,13 +1,13 @@
 using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
-using ActorQuorum.Searches.Commands;
-using ActorQuorum.StateMachine.Appends;
+using ActorQuorum.PropertyTests.Commands;
+using ActorQuorum.StateMachine.Journal;
 using ActorQuorum.StateMachine.Operations;
-using ActorQuorum.Tests.Searches;
+using ActorQuorum.Tests.Models;
 using ActorQuorum.Tests.StateMachine.Transactions;
 using Google.Protobuf;
 
-namespace ActorQuorum.Searches.Appends;
+namespace ActorQuorum.PropertyTests.JournalState;
 
 /// <summary>
 /// Generates a short log of journal commands in any order, mixed with restores, clock jumps, the requests of old plugins, and puts that

@@ -1,11 +1,11 @@
 using ActorQuorum.Platform;
-using ActorQuorum.Searches.Commands;
+using ActorQuorum.PropertyTests.Commands;
 using ActorQuorum.StateMachine;
 using ActorQuorum.StateMachine.Views;
-using ActorQuorum.Tests.IndexFiles;
-using ActorQuorum.Tests.Searches;
+using ActorQuorum.Tests.Lsm;
+using ActorQuorum.Tests.Models;
 
-namespace ActorQuorum.Searches.Appends;
+namespace ActorQuorum.PropertyTests.JournalState;
 
 /// <summary>
 /// A member whose keys are in index files must apply journal commands exactly like a member whose keys are in memory, although it

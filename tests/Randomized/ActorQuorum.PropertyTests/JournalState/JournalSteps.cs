@@ -1,9 +1,9 @@
 using ActorQuorum.Commands;
 using ActorQuorum.Platform;
-using ActorQuorum.StateMachine.Appends;
-using ActorQuorum.Tests.Searches;
+using ActorQuorum.StateMachine.Journal;
+using ActorQuorum.Tests.Models;
 
-namespace ActorQuorum.Searches.Appends;
+namespace ActorQuorum.PropertyTests.JournalState;
 
 /// <summary>Generates the requests of a journal. Each field either fits the stored state, or is a near miss.</summary>
 internal sealed class JournalSteps(Random random, BareJournal journal)

@@ -1,13 +1,13 @@
 using ActorQuorum.Commands;
 using ActorQuorum.Platform;
-using ActorQuorum.StateMachine.Appends;
-using ActorQuorum.StateMachine.Appends.Changes;
-using ActorQuorum.StateMachine.Appends.Slots;
+using ActorQuorum.StateMachine.Journal;
+using ActorQuorum.StateMachine.Journal.Changes;
+using ActorQuorum.StateMachine.Journal.Slots;
 using ActorQuorum.StateMachine.Operations;
-using ActorQuorum.Tests.Searches;
+using ActorQuorum.Tests.Models;
 using Google.Protobuf;
 
-namespace ActorQuorum.Searches.Appends;
+namespace ActorQuorum.PropertyTests.JournalState;
 
 /// <summary>
 /// Changes the slots of projections while events are deleted, trimmed and erased, and compares each result with a model. A slot records a

@@ -3,12 +3,12 @@ using ActorQuorum.Durability.Values;
 using ActorQuorum.Platform;
 using ActorQuorum.Platform.Files;
 using ActorQuorum.StateMachine;
-using ActorQuorum.StateMachine.Captures;
-using ActorQuorum.StateMachine.Runs;
-using ActorQuorum.Tests.Searches;
+using ActorQuorum.StateMachine.Lsm.SortedRuns;
+using ActorQuorum.StateMachine.Snapshots;
+using ActorQuorum.Tests.Models;
 using ActorQuorum.Tests.Values;
 
-namespace ActorQuorum.Searches.Indexes;
+namespace ActorQuorum.PropertyTests.Lsm;
 
 /// <summary>
 /// A snapshot's list of index files can be invalid despite a correct checksum, or can name missing files. A starting node must notice both.

@@ -1,10 +1,10 @@
 using ActorQuorum.Durability.Snapshots;
 using ActorQuorum.Platform;
-using ActorQuorum.StateMachine.Captures;
-using ActorQuorum.Tests.IndexFiles;
-using ActorQuorum.Tests.Searches;
+using ActorQuorum.StateMachine.Snapshots;
+using ActorQuorum.Tests.Lsm;
+using ActorQuorum.Tests.Models;
 
-namespace ActorQuorum.Searches.Indexes;
+namespace ActorQuorum.PropertyTests.Lsm;
 
 /// <summary>A follower that gets only the newer versions, whenever the leader allows that, must end with the leader's state.</summary>
 internal static class IncrementalTransferProperties

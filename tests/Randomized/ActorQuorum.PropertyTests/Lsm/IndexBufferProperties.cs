@@ -1,17 +1,17 @@
 using ActorQuorum.Etcd;
-using ActorQuorum.Searches.Commands;
-using ActorQuorum.StateMachine.History;
-using ActorQuorum.StateMachine.Index;
-using ActorQuorum.StateMachine.Merges;
-using ActorQuorum.StateMachine.Runs;
+using ActorQuorum.PropertyTests.Commands;
+using ActorQuorum.StateMachine.Lsm;
+using ActorQuorum.StateMachine.Lsm.Merges;
+using ActorQuorum.StateMachine.Lsm.SortedRuns;
+using ActorQuorum.StateMachine.Mvcc;
 using ActorQuorum.StateMachine.Views;
 using ActorQuorum.Stores;
-using ActorQuorum.Tests.IndexFiles;
-using ActorQuorum.Tests.Searches;
+using ActorQuorum.Tests.Lsm;
+using ActorQuorum.Tests.Models;
 using ActorQuorum.Tests.StateMachine.Transactions;
 using ActorQuorum.Tests.Values;
 
-namespace ActorQuorum.Searches.Indexes;
+namespace ActorQuorum.PropertyTests.Lsm;
 
 /// <summary>Readers and writers of index files must hold bounded memory, report it, and release it even when they end early.</summary>
 internal sealed class IndexBufferProperties(Random random)

@@ -2,14 +2,14 @@ using ActorQuorum.Commands;
 using ActorQuorum.Durability.Values;
 using ActorQuorum.Platform;
 using ActorQuorum.StateMachine;
-using ActorQuorum.StateMachine.History;
-using ActorQuorum.StateMachine.Index;
-using ActorQuorum.StateMachine.Merges;
-using ActorQuorum.Tests.IndexFiles;
-using ActorQuorum.Tests.Searches;
+using ActorQuorum.StateMachine.Lsm;
+using ActorQuorum.StateMachine.Lsm.Merges;
+using ActorQuorum.StateMachine.Mvcc;
+using ActorQuorum.Tests.Lsm;
+using ActorQuorum.Tests.Models;
 using ActorQuorum.Tests.StateMachine.Transactions;
 
-namespace ActorQuorum.Searches.Indexes;
+namespace ActorQuorum.PropertyTests.Lsm;
 
 /// <summary>
 /// Flushes, merges and restarts of the LSM tree must change no result of a read, must report true sizes, and must eventually free all

@@ -1,12 +1,12 @@
 using ActorQuorum.Durability.Values;
 using ActorQuorum.Platform;
 using ActorQuorum.Platform.Files;
-using ActorQuorum.StateMachine.Merges;
-using ActorQuorum.StateMachine.Runs;
-using ActorQuorum.Tests.IndexFiles;
-using ActorQuorum.Tests.Searches;
+using ActorQuorum.StateMachine.Lsm.Merges;
+using ActorQuorum.StateMachine.Lsm.SortedRuns;
+using ActorQuorum.Tests.Lsm;
+using ActorQuorum.Tests.Models;
 
-namespace ActorQuorum.Searches.Indexes;
+namespace ActorQuorum.PropertyTests.Lsm;
 
 /// <summary>
 /// Corrupts several index files, and injects a second fault during their repair. No read may return a wrong result, and the repairs must

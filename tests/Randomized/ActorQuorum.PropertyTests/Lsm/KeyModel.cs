@@ -1,8 +1,8 @@
 using System.Text;
 using ActorQuorum.Commands;
-using ActorQuorum.StateMachine.History;
+using ActorQuorum.StateMachine.Mvcc;
 
-namespace ActorQuorum.Searches.Indexes;
+namespace ActorQuorum.PropertyTests.Lsm;
 
 /// <summary>A version of a key. Each character stands for one byte.</summary>
 internal sealed record ModelVersion(string Key, long Revision, long Created = 0, long Count = 0, long Lease = 0, string Value = "")

@@ -1,8 +1,8 @@
 using System.Runtime.InteropServices;
-using ActorQuorum.StateMachine.Index;
-using ActorQuorum.Tests.Searches;
+using ActorQuorum.StateMachine.Lsm;
+using ActorQuorum.Tests.Models;
 
-namespace ActorQuorum.Searches.Indexes;
+namespace ActorQuorum.PropertyTests.Lsm;
 
 /// <summary>
 /// A frozen root of the memtable must keep its content while keys are added, revisions are undone, drafts are edited and trees are sealed.

@@ -1,7 +1,7 @@
 using System.Diagnostics.Tracing;
 using ActorQuorum.Platform;
 
-namespace ActorQuorum.Searches.Indexes;
+namespace ActorQuorum.PropertyTests.Lsm;
 
 /// <summary>Counts the pooled bytes that one thread holds. An open cursor has a buffer for each of its blocks.</summary>
 internal sealed class PoolMeter : EventListener

@@ -1,16 +1,16 @@
 using ActorQuorum.Durability.Values;
-using ActorQuorum.Searches.Commands;
-using ActorQuorum.StateMachine.History;
-using ActorQuorum.StateMachine.Index;
+using ActorQuorum.PropertyTests.Commands;
 using ActorQuorum.StateMachine.Leases;
-using ActorQuorum.StateMachine.Runs;
+using ActorQuorum.StateMachine.Lsm;
+using ActorQuorum.StateMachine.Lsm.SortedRuns;
+using ActorQuorum.StateMachine.Mvcc;
 using ActorQuorum.StateMachine.Transactions;
 using ActorQuorum.TestKit.Cluster;
-using ActorQuorum.Tests.IndexFiles;
-using ActorQuorum.Tests.Searches;
+using ActorQuorum.Tests.Lsm;
+using ActorQuorum.Tests.Models;
 using ActorQuorum.Tests.Values;
 
-namespace ActorQuorum.Searches.Indexes;
+namespace ActorQuorum.PropertyTests.Lsm;
 
 /// <summary>A delete of many or long keys must hold few of them in memory, and must add little to each snapshot.</summary>
 internal sealed class RangeDeleteProperties(Random random, int keyBytes)

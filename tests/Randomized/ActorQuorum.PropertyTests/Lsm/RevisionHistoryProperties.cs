@@ -1,12 +1,12 @@
 using ActorQuorum.Platform;
 using ActorQuorum.Platform.Files;
-using ActorQuorum.StateMachine.Captures;
-using ActorQuorum.StateMachine.History;
-using ActorQuorum.StateMachine.Index;
-using ActorQuorum.StateMachine.Runs;
-using ActorQuorum.Tests.Searches;
+using ActorQuorum.StateMachine.Lsm;
+using ActorQuorum.StateMachine.Lsm.SortedRuns;
+using ActorQuorum.StateMachine.Mvcc;
+using ActorQuorum.StateMachine.Snapshots;
+using ActorQuorum.Tests.Models;
 
-namespace ActorQuorum.Searches.Indexes;
+namespace ActorQuorum.PropertyTests.Lsm;
 
 /// <summary>
 /// Compares the retention of MVCC history and the skipped revisions with a model, and checks that a snapshot's header records both.

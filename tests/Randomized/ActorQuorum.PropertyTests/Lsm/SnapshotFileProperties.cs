@@ -1,13 +1,13 @@
 using ActorQuorum.Durability.Snapshots;
 using ActorQuorum.Durability.Values;
 using ActorQuorum.Platform;
-using ActorQuorum.StateMachine.Captures;
-using ActorQuorum.StateMachine.Runs;
-using ActorQuorum.Tests.IndexFiles;
-using ActorQuorum.Tests.Searches;
+using ActorQuorum.StateMachine.Lsm.SortedRuns;
+using ActorQuorum.StateMachine.Snapshots;
+using ActorQuorum.Tests.Lsm;
+using ActorQuorum.Tests.Models;
 using ActorQuorum.Tests.StateMachine;
 
-namespace ActorQuorum.Searches.Indexes;
+namespace ActorQuorum.PropertyTests.Lsm;
 
 /// <summary>
 /// A node's own snapshot meets a full disk, merges, corruption and transfers. It must free no file that is in use, and must leak no file if

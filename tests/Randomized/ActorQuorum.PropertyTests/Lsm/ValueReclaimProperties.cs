@@ -1,10 +1,10 @@
 using ActorQuorum.Durability.Values;
 using ActorQuorum.Platform;
-using ActorQuorum.StateMachine.Merges;
-using ActorQuorum.Tests.Searches;
+using ActorQuorum.StateMachine.Lsm.Merges;
+using ActorQuorum.Tests.Models;
 using ActorQuorum.Tests.Values;
 
-namespace ActorQuorum.Searches.Indexes;
+namespace ActorQuorum.PropertyTests.Lsm;
 
 /// <summary>
 /// While the keys are in memory, compactions and garbage collection of the value files must free all garbage, and nothing else.

@@ -1,14 +1,14 @@
 using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
 using ActorQuorum.Platform;
-using ActorQuorum.StateMachine.History;
 using ActorQuorum.StateMachine.Leases;
-using ActorQuorum.Tests.IndexFiles;
-using ActorQuorum.Tests.Searches;
+using ActorQuorum.StateMachine.Mvcc;
+using ActorQuorum.Tests.Lsm;
+using ActorQuorum.Tests.Models;
 using ActorQuorum.Tests.StateMachine.Transactions;
 using ActorQuorum.Tests.Values;
 
-namespace ActorQuorum.Searches.Indexes;
+namespace ActorQuorum.PropertyTests.Lsm;
 
 /// <summary>Applies random commands to a store and to the model. Most of them change long stretches of keys.</summary>
 internal sealed class Workload

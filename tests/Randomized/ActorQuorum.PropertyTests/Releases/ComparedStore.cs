@@ -5,7 +5,7 @@ using ActorQuorum.Platform.Files;
 using ActorQuorum.StateMachine;
 using ActorQuorum.StateMachine.Views;
 
-namespace ActorQuorum.Searches.Releases;
+namespace ActorQuorum.PropertyTests.Releases;
 
 /// <summary>A member's state machine behind types of .NET. This file is also compiled with the libraries of the last release.</summary>
 internal sealed class ComparedStore : ISnapshotSink, ISnapshotSource

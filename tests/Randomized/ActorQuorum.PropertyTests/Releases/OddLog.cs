@@ -1,20 +1,20 @@
 using System.Text;
 using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
-using ActorQuorum.Searches.Commands;
+using ActorQuorum.PropertyTests.Commands;
 using ActorQuorum.StateMachine;
-using ActorQuorum.StateMachine.Appends;
 using ActorQuorum.StateMachine.Auth.Stored;
+using ActorQuorum.StateMachine.Deduplication;
+using ActorQuorum.StateMachine.Journal;
 using ActorQuorum.StateMachine.Leases;
 using ActorQuorum.StateMachine.Operations;
 using ActorQuorum.StateMachine.Processors;
-using ActorQuorum.StateMachine.Writes;
-using ActorQuorum.Tests.Searches;
+using ActorQuorum.Tests.Models;
 using ActorQuorum.Tests.StateMachine.Auth;
 using ActorQuorum.Tests.StateMachine.Transactions;
 using Google.Protobuf;
 
-namespace ActorQuorum.Searches.Releases;
+namespace ActorQuorum.PropertyTests.Releases;
 
 /// <summary>
 /// Generates all kinds of commands on a few keys, with any caller and envelope, and with fields that no careful client sends. So the rare

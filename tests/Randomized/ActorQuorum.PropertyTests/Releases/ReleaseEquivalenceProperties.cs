@@ -1,10 +1,10 @@
 using ActorQuorum.Commands;
 using ActorQuorum.Platform;
-using ActorQuorum.Searches.Appends;
+using ActorQuorum.PropertyTests.JournalState;
 using ActorQuorum.StateMachine;
-using ActorQuorum.Tests.Searches;
+using ActorQuorum.Tests.Models;
 
-namespace ActorQuorum.Searches.Releases;
+namespace ActorQuorum.PropertyTests.Releases;
 
 /// <summary>
 /// Applies the same log to the last release's state machine and today's, at a feature level that both support. Their results, hashes and

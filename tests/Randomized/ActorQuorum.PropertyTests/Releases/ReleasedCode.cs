@@ -3,12 +3,12 @@ using System.Runtime.Loader;
 using Microsoft.CodeAnalysis;
 using Microsoft.CodeAnalysis.CSharp;
 
-namespace ActorQuorum.Searches.Releases;
+namespace ActorQuorum.PropertyTests.Releases;
 
 /// <summary>Loads the libraries of the last release beside today's.</summary>
 internal sealed class ReleasedCode(string folder) : AssemblyLoadContext
 {
-    private const string Source = "tests/ActorQuorum.Searches/Releases/ComparedStore.cs";
+    private const string Source = "tests/Randomized/ActorQuorum.PropertyTests/Releases/ComparedStore.cs";
 
     /// <summary>The release shows its internal types to an assembly with this name.</summary>
     private const string Friend = "ActorQuorum.Tests";

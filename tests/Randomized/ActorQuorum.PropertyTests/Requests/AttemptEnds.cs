@@ -3,9 +3,9 @@ using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Requests;
 using ActorQuorum.StateMachine.Operations;
 using ActorQuorum.Tests.Actors.Routing;
-using ActorQuorum.Tests.Searches;
+using ActorQuorum.Tests.Models;
 
-namespace ActorQuorum.Searches.Requests;
+namespace ActorQuorum.PropertyTests.Requests;
 
 /// <summary>Ends attempts in each way that a leader can, and tells their calls what to expect.</summary>
 internal sealed class AttemptEnds(Random random, RouterFixture fixture)

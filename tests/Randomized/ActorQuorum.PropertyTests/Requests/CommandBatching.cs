@@ -1,8 +1,9 @@
 using ActorQuorum.Actors;
 using ActorQuorum.Actors.Routing;
+using ActorQuorum.Actors.Shared;
 using ActorQuorum.Commands;
 using ActorQuorum.Configuration;
-using ActorQuorum.Core.Raft.Turns;
+using ActorQuorum.Core.Raft.Messages;
 using ActorQuorum.Platform;
 using ActorQuorum.Platform.Threads;
 using ActorQuorum.Remoting.Messages;
@@ -11,10 +12,10 @@ using ActorQuorum.StateMachine.Operations;
 using ActorQuorum.TestKit.Cluster;
 using ActorQuorum.Tests.Actors;
 using ActorQuorum.Tests.Actors.Routing;
+using ActorQuorum.Tests.Models;
 using ActorQuorum.Tests.Replicas;
-using ActorQuorum.Tests.Searches;
 
-namespace ActorQuorum.Searches.Requests;
+namespace ActorQuorum.PropertyTests.Requests;
 
 /// <summary>
 /// Bursts of commands must leave a NodeActor once, in order and in valid batches (group commit). A node that stops must first respond to

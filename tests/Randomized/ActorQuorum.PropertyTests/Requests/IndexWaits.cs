@@ -1,8 +1,8 @@
 using ActorQuorum.Core.Raft.Log;
 using ActorQuorum.Requests;
-using ActorQuorum.Tests.Searches;
+using ActorQuorum.Tests.Models;
 
-namespace ActorQuorum.Searches.Requests;
+namespace ActorQuorum.PropertyTests.Requests;
 
 /// <summary>
 /// A wait for a log index must end exactly once, when that index is applied, and never with the result of another command.

@@ -3,9 +3,9 @@ using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Requests;
 using ActorQuorum.Tests.Actors;
 using ActorQuorum.Tests.Actors.Routing;
-using ActorQuorum.Tests.Searches;
+using ActorQuorum.Tests.Models;
 
-namespace ActorQuorum.Searches.Requests;
+namespace ActorQuorum.PropertyTests.Requests;
 
 /// <summary>
 /// Each reply of a leader must reach its follower once, or be replaced by an error. No message, tick or queue may exceed its size limit.

@@ -1,5 +1,5 @@
 using ActorQuorum.Commands;
-using ActorQuorum.Core.Raft.Turns;
+using ActorQuorum.Core.Raft.Messages;
 using ActorQuorum.Platform;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Requests;
@@ -9,10 +9,10 @@ using ActorQuorum.StateMachine.Leases;
 using ActorQuorum.StateMachine.Operations;
 using ActorQuorum.TestKit.Cluster;
 using ActorQuorum.Tests.Actors.Routing;
+using ActorQuorum.Tests.Models;
 using ActorQuorum.Tests.Replicas;
-using ActorQuorum.Tests.Searches;
 
-namespace ActorQuorum.Searches.Requests;
+namespace ActorQuorum.PropertyTests.Requests;
 
 /// <summary>
 /// Pending requests must stay within the limits on count, size and quota (backpressure), and none may be delayed or rejected while it fits.

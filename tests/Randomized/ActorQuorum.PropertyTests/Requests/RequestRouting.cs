@@ -1,15 +1,15 @@
 using ActorQuorum.Commands;
 using ActorQuorum.Core.Raft.Members;
-using ActorQuorum.Core.Raft.Turns;
+using ActorQuorum.Core.Raft.Messages;
 using ActorQuorum.Platform;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Requests;
 using ActorQuorum.StateMachine.Processors;
 using ActorQuorum.TestKit.Cluster;
 using ActorQuorum.Tests.Actors.Routing;
-using ActorQuorum.Tests.Searches;
+using ActorQuorum.Tests.Models;
 
-namespace ActorQuorum.Searches.Requests;
+namespace ActorQuorum.PropertyTests.Requests;
 
 /// <summary>
 /// Leaders change, replies are lost or late, and callers cancel. Each request must get one true response as soon as its outcome is known,

@@ -3,7 +3,7 @@ using ActorQuorum.Etcd;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Tests.Actors.Routing;
 
-namespace ActorQuorum.Searches.Requests;
+namespace ActorQuorum.PropertyTests.Requests;
 
 /// <summary>One sending of a request, or of several combined requests, to a leader.</summary>
 internal sealed record Attempt(long Id, MemberId To, List<RoutedCall> Calls, WriteNumber? Number, bool AnswersItself);

@@ -2,11 +2,11 @@ using ActorQuorum.Copies;
 using ActorQuorum.Journals;
 using ActorQuorum.Journals.Projections;
 using ActorQuorum.Journals.Slicing;
-using ActorQuorum.StateMachine.Appends;
+using ActorQuorum.StateMachine.Journal;
 using ActorQuorum.Stores;
 using ActorQuorum.TestKit.Cluster;
 
-namespace ActorQuorum.Searches.Rollbacks;
+namespace ActorQuorum.PropertyTests.Rollbacks;
 
 /// <summary>Applications that keep running during a rollback. Each has its own client, so it must detect the rollback by itself.</summary>
 internal sealed class Observers

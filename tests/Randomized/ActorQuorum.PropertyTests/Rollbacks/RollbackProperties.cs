@@ -1,12 +1,12 @@
 using ActorQuorum.Commands;
 using ActorQuorum.Journals;
-using ActorQuorum.Journals.Ids;
+using ActorQuorum.Journals.PersistenceIds;
 using ActorQuorum.Journals.Projections;
 using ActorQuorum.Journals.Writing;
 using ActorQuorum.Locks;
 using ActorQuorum.TestKit.Cluster;
 
-namespace ActorQuorum.Searches.Rollbacks;
+namespace ActorQuorum.PropertyTests.Rollbacks;
 
 /// <summary>
 /// Restores some or all data directories from different moments while applications keep running, and often crashes the first leader too.

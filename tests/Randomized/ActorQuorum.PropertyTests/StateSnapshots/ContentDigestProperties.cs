@@ -3,12 +3,12 @@ using ActorQuorum.Etcd;
 using ActorQuorum.Platform;
 using ActorQuorum.StateMachine.Auth;
 using ActorQuorum.StateMachine.Auth.Stored;
-using ActorQuorum.StateMachine.History;
-using ActorQuorum.StateMachine.Index;
+using ActorQuorum.StateMachine.Lsm;
+using ActorQuorum.StateMachine.Mvcc;
 using ActorQuorum.StateMachine.Views;
-using ActorQuorum.Tests.Searches;
+using ActorQuorum.Tests.Models;
 
-namespace ActorQuorum.Searches.States;
+namespace ActorQuorum.PropertyTests.StateSnapshots;
 
 /// <summary>
 /// Two states that differ in a single field must have different digests, and a lost key must have a name that an operator can type.

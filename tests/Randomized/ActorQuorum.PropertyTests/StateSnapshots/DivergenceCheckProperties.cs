@@ -1,15 +1,15 @@
 using ActorQuorum.Commands;
-using ActorQuorum.Searches.Commands;
+using ActorQuorum.PropertyTests.Commands;
 using ActorQuorum.StateMachine;
+using ActorQuorum.StateMachine.Deduplication;
 using ActorQuorum.StateMachine.Leases;
 using ActorQuorum.StateMachine.Views;
-using ActorQuorum.StateMachine.Writes;
 using ActorQuorum.TestKit.Cluster;
-using ActorQuorum.Tests.IndexFiles;
-using ActorQuorum.Tests.Searches;
+using ActorQuorum.Tests.Lsm;
+using ActorQuorum.Tests.Models;
 using ActorQuorum.Tests.Values;
 
-namespace ActorQuorum.Searches.States;
+namespace ActorQuorum.PropertyTests.StateSnapshots;
 
 /// <summary>Members compare hashes to find a divergent member. Every difference must show, and nothing else may raise an alarm.</summary>
 internal sealed class DivergenceCheckProperties(Random random)

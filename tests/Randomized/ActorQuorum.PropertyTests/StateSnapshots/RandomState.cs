@@ -2,12 +2,12 @@ using ActorQuorum.Durability.Snapshots;
 using ActorQuorum.Platform;
 using ActorQuorum.StateMachine.Auth;
 using ActorQuorum.StateMachine.Auth.Stored;
-using ActorQuorum.StateMachine.Captures;
-using ActorQuorum.StateMachine.Runs;
-using ActorQuorum.Tests.Searches;
+using ActorQuorum.StateMachine.Lsm.SortedRuns;
+using ActorQuorum.StateMachine.Snapshots;
+using ActorQuorum.Tests.Models;
 using Google.Protobuf;
 
-namespace ActorQuorum.Searches.States;
+namespace ActorQuorum.PropertyTests.StateSnapshots;
 
 /// <summary>Writes a random state of any format, as docs/internals/formats.md describes it. At most one part breaks a rule.</summary>
 internal sealed class RandomState(Random random)

@@ -1,13 +1,13 @@
 using ActorQuorum.Platform;
 using ActorQuorum.Platform.Files;
-using ActorQuorum.StateMachine.Captures;
-using ActorQuorum.StateMachine.Runs;
+using ActorQuorum.StateMachine.Lsm.SortedRuns;
+using ActorQuorum.StateMachine.Snapshots;
 using ActorQuorum.TestKit.Cluster;
-using ActorQuorum.Tests.IndexFiles;
-using ActorQuorum.Tests.Searches;
+using ActorQuorum.Tests.Lsm;
+using ActorQuorum.Tests.Models;
 using ActorQuorum.Tests.StateMachine;
 
-namespace ActorQuorum.Searches.States;
+namespace ActorQuorum.PropertyTests.StateSnapshots;
 
 /// <summary>
 /// A store must load each state that follows the documented formats, and must reject any other state even if its checksum is correct.

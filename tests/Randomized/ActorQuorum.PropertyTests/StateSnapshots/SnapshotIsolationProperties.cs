@@ -1,18 +1,18 @@
 using ActorQuorum.Commands;
 using ActorQuorum.Durability.Snapshots;
 using ActorQuorum.Durability.Values;
-using ActorQuorum.Searches.Commands;
+using ActorQuorum.PropertyTests.Commands;
 using ActorQuorum.StateMachine;
-using ActorQuorum.StateMachine.History;
 using ActorQuorum.StateMachine.Leases;
+using ActorQuorum.StateMachine.Mvcc;
 using ActorQuorum.StateMachine.Views;
 using ActorQuorum.TestKit.Cluster;
-using ActorQuorum.Tests.IndexFiles;
-using ActorQuorum.Tests.Searches;
+using ActorQuorum.Tests.Lsm;
+using ActorQuorum.Tests.Models;
 using ActorQuorum.Tests.StateMachine;
 using ActorQuorum.Tests.Values;
 
-namespace ActorQuorum.Searches.States;
+namespace ActorQuorum.PropertyTests.StateSnapshots;
 
 /// <summary>
 /// Writes snapshots while commands continue. Each snapshot must have the state of its start, and must keep all files that it needs.

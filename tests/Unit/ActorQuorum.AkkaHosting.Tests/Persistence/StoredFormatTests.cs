@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 using System.Text;
 using ActorQuorum.Commands;
 using ActorQuorum.Journals;
-using ActorQuorum.StateMachine.Appends;
+using ActorQuorum.StateMachine.Journal;
 using ActorQuorum.Stores;
 using Akka.Persistence;
 using Akka.Persistence.Journal;

@@ -2,7 +2,7 @@ using Akka.Actor;
 using Akka.Persistence;
 using Akka.Persistence.Journal;
 
-namespace ActorQuorum.AkkaHosting.Tests.Searches;
+namespace ActorQuorum.AkkaHosting.Tests.Randomized;
 
 /// <summary>Its state is all its events in a row. The meter has the same state, but only in its snapshots.</summary>
 internal sealed class Account : ReceivePersistentActor

@@ -3,7 +3,7 @@ using ActorQuorum.TestKit.Cluster;
 using ActorQuorum.TestKit.Cluster.Calls;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 
-namespace ActorQuorum.AkkaHosting.Tests.Searches;
+namespace ActorQuorum.AkkaHosting.Tests.Randomized;
 
 /// <summary>The things that happen to a service. Each ends with a comparison of its health and the truth.</summary>
 internal sealed class Episodes(SimulatedCluster cluster, Application shop)

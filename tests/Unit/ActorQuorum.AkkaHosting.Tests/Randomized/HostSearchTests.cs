@@ -1,7 +1,7 @@
 using ActorQuorum.TestKit.Cluster;
 using ActorQuorum.TestKit.Searches;
 
-namespace ActorQuorum.AkkaHosting.Tests.Searches;
+namespace ActorQuorum.AkkaHosting.Tests.Randomized;
 
 /// <summary>Real hosts run under faults and operators. Whatever reports Healthy is true, and ordinary events trip no guard.</summary>
 public sealed class HostSearchTests

@@ -8,7 +8,7 @@ using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 
-namespace ActorQuorum.AkkaHosting.Tests.Searches;
+namespace ActorQuorum.AkkaHosting.Tests.Randomized;
 
 /// <summary>Events for the replicas of a service that has live settings, a leader service and an injected lock.</summary>
 internal sealed class LockAndSettingEpisodes(SimulatedCluster cluster)

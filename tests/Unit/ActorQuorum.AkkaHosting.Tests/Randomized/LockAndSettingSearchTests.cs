@@ -1,7 +1,7 @@
 using ActorQuorum.TestKit.Cluster;
 using ActorQuorum.TestKit.Searches;
 
-namespace ActorQuorum.AkkaHosting.Tests.Searches;
+namespace ActorQuorum.AkkaHosting.Tests.Randomized;
 
 /// <summary>Ordinary events cost no replica its readiness or its locks, and each real loss of a lock is logged with its cause.</summary>
 public sealed class LockAndSettingSearchTests

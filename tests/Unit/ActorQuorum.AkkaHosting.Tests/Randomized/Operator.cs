@@ -1,16 +1,16 @@
 using ActorQuorum.Journals;
 using ActorQuorum.Journals.Exports;
-using ActorQuorum.Journals.Ids;
+using ActorQuorum.Journals.PersistenceIds;
 using ActorQuorum.Journals.Projections;
 using ActorQuorum.Journals.Slicing;
 using ActorQuorum.Journals.Snapshots;
-using ActorQuorum.StateMachine.Appends;
+using ActorQuorum.StateMachine.Journal;
 using ActorQuorum.Stores;
 using ActorQuorum.TestKit.Cluster;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 
-namespace ActorQuorum.AkkaHosting.Tests.Searches;
+namespace ActorQuorum.AkkaHosting.Tests.Randomized;
 
 /// <summary>Compares an application's view with its actors, and uses the tools for its journal.</summary>
 internal sealed class Operator(SimulatedCluster cluster, Application application)

@@ -1,6 +1,6 @@
 using ActorQuorum.TestKit.Cluster;
 
-namespace ActorQuorum.AkkaHosting.Tests.Searches;
+namespace ActorQuorum.AkkaHosting.Tests.Randomized;
 
 /// <summary>A table in another database. Like a usual handler, it passes over repeated events by their sequence numbers.</summary>
 internal sealed class OutsideView

@@ -1,11 +1,11 @@
 using ActorQuorum.Journals;
 using ActorQuorum.Journals.Exports;
-using ActorQuorum.Journals.Ids;
+using ActorQuorum.Journals.PersistenceIds;
 using ActorQuorum.Platform;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 
-namespace ActorQuorum.AkkaHosting.Tests.Searches;
+namespace ActorQuorum.AkkaHosting.Tests.Randomized;
 
 /// <summary>A projection and its operator, in virtual time.</summary>
 public sealed class ProjectionControlTests : ProjectionFixture

@@ -5,7 +5,7 @@ using ActorQuorum.TestKit.Cluster;
 using Akka.Actor;
 using Microsoft.Extensions.DependencyInjection;
 
-namespace ActorQuorum.AkkaHosting.Tests.Searches;
+namespace ActorQuorum.AkkaHosting.Tests.Randomized;
 
 /// <summary>Ordinary events, during which every replica stays ready and each projection progresses unless an operator stops it.</summary>
 internal sealed class ProjectionEpisodes(SimulatedCluster cluster, Application shop)

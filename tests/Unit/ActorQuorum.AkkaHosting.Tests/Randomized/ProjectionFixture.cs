@@ -1,11 +1,11 @@
 using ActorQuorum.Journals;
-using ActorQuorum.Journals.Ids;
+using ActorQuorum.Journals.PersistenceIds;
 using ActorQuorum.Journals.Projections;
 using ActorQuorum.Journals.Slicing;
 using ActorQuorum.Journals.Writing;
 using ActorQuorum.Platform;
 using ActorQuorum.StateMachine;
-using ActorQuorum.StateMachine.Appends;
+using ActorQuorum.StateMachine.Journal;
 using ActorQuorum.Stores;
 using ActorQuorum.TestKit.Cluster;
 using ActorQuorum.TestKit.Hosting;
@@ -13,7 +13,7 @@ using Akka.Hosting;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 
-namespace ActorQuorum.AkkaHosting.Tests.Searches;
+namespace ActorQuorum.AkkaHosting.Tests.Randomized;
 
 /// <summary>A cluster in virtual time, with a host that runs one projection and has opted in to the status Unhealthy.</summary>
 public abstract class ProjectionFixture

@@ -1,6 +1,6 @@
 using ActorQuorum.AkkaHosting.Persistence.Access;
 using ActorQuorum.Journals.Exports;
-using ActorQuorum.Journals.Ids;
+using ActorQuorum.Journals.PersistenceIds;
 using ActorQuorum.Journals.Projections;
 using ActorQuorum.Stores;
 using ActorQuorum.TestKit.Cluster.Calls;
@@ -10,7 +10,7 @@ using Akka.Hosting;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 
-namespace ActorQuorum.AkkaHosting.Tests.Searches;
+namespace ActorQuorum.AkkaHosting.Tests.Randomized;
 
 /// <summary>The limits of a projection's guards, and the ordinary situations that must not trip them.</summary>
 public sealed class ProjectionGuardTests : ProjectionFixture

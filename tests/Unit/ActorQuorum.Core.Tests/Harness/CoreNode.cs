@@ -1,8 +1,8 @@
 using ActorQuorum.Core.Raft;
 using ActorQuorum.Core.Raft.Log;
 using ActorQuorum.Core.Raft.Members;
-using ActorQuorum.Core.Raft.Turns;
-using TimePassed = ActorQuorum.Core.Raft.Turns.Tick;
+using ActorQuorum.Core.Raft.Messages;
+using TimePassed = ActorQuorum.Core.Raft.Messages.Tick;
 
 namespace ActorQuorum.Core.Tests.Harness;
 

@@ -3,7 +3,7 @@ using ActorQuorum.Commands;
 using ActorQuorum.Platform;
 using ActorQuorum.Processors;
 using ActorQuorum.Server.Tests.Http;
-using ActorQuorum.StateMachine.Writes;
+using ActorQuorum.StateMachine.Deduplication;
 
 namespace ActorQuorum.Server.Tests.Clients;
 

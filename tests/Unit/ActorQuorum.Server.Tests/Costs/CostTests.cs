@@ -6,7 +6,7 @@ namespace ActorQuorum.Server.Tests.Costs;
 /// <summary>Compares the counts of <see cref="CostProgram"/> with <c>budgets.txt</c>.</summary>
 public sealed class CostTests(ITestOutputHelper output)
 {
-    private const string BudgetFile = "tests/ActorQuorum.Server.Tests/Costs/budgets.txt";
+    private const string BudgetFile = "tests/Unit/ActorQuorum.Server.Tests/Costs/budgets.txt";
 
     [Fact]
     [Trait("Length", "medium")]

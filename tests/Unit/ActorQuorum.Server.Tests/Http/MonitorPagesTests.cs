@@ -1,5 +1,5 @@
 using ActorQuorum.Commands;
-using ActorQuorum.Core.Raft.Turns;
+using ActorQuorum.Core.Raft.Messages;
 using ActorQuorum.Etcd;
 
 namespace ActorQuorum.Server.Tests.Http;

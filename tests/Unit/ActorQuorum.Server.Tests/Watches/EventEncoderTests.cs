@@ -1,6 +1,6 @@
 using ActorQuorum.Durability.Values;
 using ActorQuorum.Server.Watches;
-using ActorQuorum.StateMachine.History;
+using ActorQuorum.StateMachine.Mvcc;
 
 namespace ActorQuorum.Server.Tests.Watches;
 

@@ -1,7 +1,7 @@
 using System.Runtime.ExceptionServices;
 using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
-using ActorQuorum.Platform.Turns;
+using ActorQuorum.Platform.ReadScheduling;
 using ActorQuorum.Server.Errors;
 using ActorQuorum.Server.Watches;
 using ActorQuorum.StateMachine.Watches;

@@ -7,7 +7,8 @@ public sealed class LessonTests
 {
     private const string RewriteVariable = "ACTORQUORUM_REWRITE_LESSONS";
     private const int MaxBytes = 60_000;
-    private static readonly string s_pages = Path.Combine(Repository.Root, "src", "ActorQuorum.Server", "Dashboard", "Pages", "replay");
+    private static readonly string s_pages = Path.Combine(
+        Repository.Root, "src", "Server", "ActorQuorum.Server", "Dashboard", "Pages", "replay");
 
     private static readonly Dictionary<string, Func<RunRecording>> s_lessons = new()
     {

@@ -1,6 +1,6 @@
+using ActorQuorum.BackgroundTasks;
+using ActorQuorum.BackgroundTasks.Upgrades;
 using ActorQuorum.Configuration;
-using ActorQuorum.Duties;
-using ActorQuorum.Duties.Upgrades;
 using ActorQuorum.Processors;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.TestKit.Cluster;

@@ -1,4 +1,4 @@
-using ActorQuorum.Durability.Log;
+using ActorQuorum.Durability.Wal;
 using ActorQuorum.Platform.Files;
 using ActorQuorum.TestKit.Cluster;
 using ActorQuorum.TestKit.Disk;

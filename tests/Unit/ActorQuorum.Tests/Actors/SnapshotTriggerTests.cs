@@ -1,4 +1,5 @@
 using ActorQuorum.Actors;
+using ActorQuorum.Actors.Shared;
 using ActorQuorum.Actors.Storage;
 using ActorQuorum.Commands;
 using ActorQuorum.Core.Raft.Log;

@@ -1,11 +1,12 @@
 using System.Collections.Immutable;
 using ActorQuorum.Actors;
+using ActorQuorum.Actors.Shared;
 using ActorQuorum.Actors.Storage;
+using ActorQuorum.BackgroundTasks;
 using ActorQuorum.Commands;
 using ActorQuorum.Core.Raft.Log;
-using ActorQuorum.Core.Raft.Turns;
+using ActorQuorum.Core.Raft.Messages;
 using ActorQuorum.Durability.Snapshots;
-using ActorQuorum.Duties;
 using ActorQuorum.Etcd;
 using ActorQuorum.Replicas;
 using ActorQuorum.Requests;

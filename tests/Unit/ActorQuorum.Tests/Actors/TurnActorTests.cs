@@ -1,4 +1,5 @@
 using ActorQuorum.Actors;
+using ActorQuorum.Actors.Shared;
 using ActorQuorum.Remoting;
 using ActorQuorum.Remoting.Messages;
 using Akka.Actor;

@@ -1,6 +1,6 @@
-using ActorQuorum.Duties.Compaction;
+using ActorQuorum.BackgroundTasks.Compaction;
 
-namespace ActorQuorum.Tests.Duties;
+namespace ActorQuorum.Tests.BackgroundTasks;
 
 public sealed class CompactionScheduleTests
 {

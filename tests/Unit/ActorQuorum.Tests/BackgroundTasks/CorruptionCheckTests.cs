@@ -1,7 +1,7 @@
+using ActorQuorum.BackgroundTasks.Alarms;
 using ActorQuorum.Core.Raft.Members;
-using ActorQuorum.Duties.Alarms;
 
-namespace ActorQuorum.Tests.Duties;
+namespace ActorQuorum.Tests.BackgroundTasks;
 
 public sealed class CorruptionCheckTests
 {

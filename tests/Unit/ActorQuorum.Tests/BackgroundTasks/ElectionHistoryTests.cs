@@ -1,9 +1,9 @@
 using System.Collections.Immutable;
-using ActorQuorum.Core.Raft.Turns;
-using ActorQuorum.Duties.Members;
+using ActorQuorum.BackgroundTasks.Members;
+using ActorQuorum.Core.Raft.Messages;
 using ActorQuorum.Remoting.Messages;
 
-namespace ActorQuorum.Tests.Duties;
+namespace ActorQuorum.Tests.BackgroundTasks;
 
 public sealed class ElectionHistoryTests
 {

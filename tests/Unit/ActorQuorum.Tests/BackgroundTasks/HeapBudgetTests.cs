@@ -1,6 +1,6 @@
+using ActorQuorum.BackgroundTasks;
+using ActorQuorum.BackgroundTasks.Alarms;
 using ActorQuorum.Configuration;
-using ActorQuorum.Duties;
-using ActorQuorum.Duties.Alarms;
 using ActorQuorum.Platform;
 using ActorQuorum.Platform.Threads;
 using ActorQuorum.Remoting.Messages;
@@ -11,7 +11,7 @@ using ActorQuorum.Tests.Actors;
 using ActorQuorum.Tests.Actors.Routing;
 using ActorQuorum.Tests.Replicas;
 
-namespace ActorQuorum.Tests.Duties;
+namespace ActorQuorum.Tests.BackgroundTasks;
 
 /// <summary>All nodes of a process share one heap.</summary>
 public sealed class HeapBudgetTests

@@ -4,7 +4,7 @@ using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Replicas;
 using ActorQuorum.Tests.Actors.Routing;
 
-namespace ActorQuorum.Tests.Duties;
+namespace ActorQuorum.Tests.BackgroundTasks;
 
 public sealed class ProblemReportTests
 {

@@ -1,7 +1,7 @@
-using ActorQuorum.Duties.Upgrades;
+using ActorQuorum.BackgroundTasks.Upgrades;
 using ActorQuorum.Tests.ActorSystems;
 
-namespace ActorQuorum.Tests.Duties;
+namespace ActorQuorum.Tests.BackgroundTasks;
 
 [Trait("Row", "CO-2")]
 public sealed class ProcessorAvailabilityTests

@@ -2,7 +2,7 @@ using ActorQuorum.Core.Raft.Members;
 using ActorQuorum.Replicas;
 using ActorQuorum.TestKit.Cluster;
 
-namespace ActorQuorum.Tests.Duties;
+namespace ActorQuorum.Tests.BackgroundTasks;
 
 /// <summary>Tests a member's reports about its cluster, and its withdrawal.</summary>
 public sealed class QuorumProblemTests

@@ -1,10 +1,10 @@
-using ActorQuorum.Duties.Members;
+using ActorQuorum.BackgroundTasks.Members;
 using ActorQuorum.Platform;
 using ActorQuorum.Remoting;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Tests.Actors.Routing;
 
-namespace ActorQuorum.Tests.Duties;
+namespace ActorQuorum.Tests.BackgroundTasks;
 
 /// <summary>A node can collect the status of the other members even without a leader.</summary>
 public sealed class SurveyTests

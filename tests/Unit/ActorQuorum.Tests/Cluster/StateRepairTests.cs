@@ -1,4 +1,5 @@
-using ActorQuorum.Actors.Upkeep;
+using ActorQuorum.Actors.Maintenance;
+using ActorQuorum.Actors.Shared;
 using ActorQuorum.DataDirectories;
 using ActorQuorum.Replicas;
 using ActorQuorum.TestKit.Cluster;

@@ -1,6 +1,6 @@
 using System.Text;
 using ActorQuorum.DataDirectories;
-using ActorQuorum.Durability.Log;
+using ActorQuorum.Durability.Wal;
 using ActorQuorum.Platform.Files;
 using ActorQuorum.TestKit.Disk;
 using ActorQuorum.Tests.Durability;

@@ -3,11 +3,11 @@ using ActorQuorum.DataDirectories.EtcdSnapshots;
 using ActorQuorum.Etcd;
 using ActorQuorum.Platform.LocalFiles;
 using ActorQuorum.StateMachine;
-using ActorQuorum.StateMachine.History;
 using ActorQuorum.StateMachine.Leases;
+using ActorQuorum.StateMachine.Mvcc;
 using ActorQuorum.StateMachine.Views;
-using ActorQuorum.Tests.IndexFiles;
 using ActorQuorum.Tests.Journals;
+using ActorQuorum.Tests.Lsm;
 using Google.Protobuf;
 
 namespace ActorQuorum.Tests.DataDirectories;

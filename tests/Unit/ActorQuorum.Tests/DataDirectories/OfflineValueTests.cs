@@ -1,6 +1,6 @@
 using ActorQuorum.Configuration;
 using ActorQuorum.Core.Raft.Log;
-using ActorQuorum.Core.Raft.Turns;
+using ActorQuorum.Core.Raft.Messages;
 using ActorQuorum.DataDirectories.Live;
 using ActorQuorum.DataDirectories.Offline;
 using ActorQuorum.Durability.Snapshots;

@@ -2,8 +2,8 @@ using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
 using ActorQuorum.Journals.Writing;
 using ActorQuorum.Platform;
-using ActorQuorum.StateMachine.Appends;
-using ActorQuorum.Tests.IndexFiles;
+using ActorQuorum.StateMachine.Journal;
+using ActorQuorum.Tests.Lsm;
 
 namespace ActorQuorum.Tests.Journals;
 

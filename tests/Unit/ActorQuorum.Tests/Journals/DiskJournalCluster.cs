@@ -1,6 +1,6 @@
 using ActorQuorum.Platform;
 using ActorQuorum.StateMachine;
-using ActorQuorum.Tests.IndexFiles;
+using ActorQuorum.Tests.Lsm;
 using ActorQuorum.Tests.Values;
 
 namespace ActorQuorum.Tests.Journals;

@@ -1,11 +1,11 @@
 using ActorQuorum.Commands;
 using ActorQuorum.Journals;
-using ActorQuorum.Journals.Ids;
+using ActorQuorum.Journals.PersistenceIds;
 using ActorQuorum.Journals.Slicing;
 using ActorQuorum.Platform;
-using ActorQuorum.StateMachine.Appends;
+using ActorQuorum.StateMachine.Journal;
 using ActorQuorum.Stores;
-using ActorQuorum.Tests.IndexFiles;
+using ActorQuorum.Tests.Lsm;
 
 namespace ActorQuorum.Tests.Journals;
 

@@ -2,7 +2,7 @@ using ActorQuorum.Commands;
 using ActorQuorum.Journals;
 using ActorQuorum.Journals.Querying;
 using ActorQuorum.Journals.Writing;
-using ActorQuorum.StateMachine.Appends;
+using ActorQuorum.StateMachine.Journal;
 using ActorQuorum.Tests.Journals.Fakes;
 
 namespace ActorQuorum.Tests.Journals;

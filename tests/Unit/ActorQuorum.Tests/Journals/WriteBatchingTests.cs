@@ -1,8 +1,8 @@
 using ActorQuorum.Commands;
 using ActorQuorum.Journals.Writing;
 using ActorQuorum.Platform;
-using ActorQuorum.StateMachine.Appends;
-using ActorQuorum.StateMachine.Appends.Changes;
+using ActorQuorum.StateMachine.Journal;
+using ActorQuorum.StateMachine.Journal.Changes;
 using ActorQuorum.StateMachine.Operations;
 using ActorQuorum.Stores;
 using ActorQuorum.Tests.Journals.Fakes;

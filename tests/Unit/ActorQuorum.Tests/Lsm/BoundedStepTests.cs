@@ -1,15 +1,15 @@
 using System.Runtime.CompilerServices;
 using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
-using ActorQuorum.StateMachine.History;
 using ActorQuorum.StateMachine.Leases;
-using ActorQuorum.StateMachine.Merges;
-using ActorQuorum.StateMachine.Runs;
+using ActorQuorum.StateMachine.Lsm.Merges;
+using ActorQuorum.StateMachine.Lsm.SortedRuns;
+using ActorQuorum.StateMachine.Mvcc;
 using ActorQuorum.TestKit.Cluster;
 using ActorQuorum.Tests.StateMachine.Transactions;
 using ActorQuorum.Tests.Values;
 
-namespace ActorQuorum.Tests.IndexFiles;
+namespace ActorQuorum.Tests.Lsm;
 
 /// <summary>The room that merges and large deletes need does not grow with the store.</summary>
 public sealed class BoundedStepTests

@@ -3,12 +3,12 @@ using System.Text;
 using ActorQuorum.Configuration;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Replicas;
-using ActorQuorum.StateMachine.Runs;
+using ActorQuorum.StateMachine.Lsm.SortedRuns;
 using ActorQuorum.StateMachine.Views;
 using ActorQuorum.TestKit.Cluster;
 using ActorQuorum.Tests.ActorSystems;
 
-namespace ActorQuorum.Tests.IndexFiles;
+namespace ActorQuorum.Tests.Lsm;
 
 /// <summary>A simulated cluster whose index has several layers, with overwritten, deleted and leased keys. A test damages it.</summary>
 internal sealed class DamagedCluster

@@ -2,9 +2,9 @@ using System.Text;
 using ActorQuorum.Commands;
 using ActorQuorum.Durability.Values;
 using ActorQuorum.Etcd;
-using ActorQuorum.StateMachine.History;
-using ActorQuorum.StateMachine.Index;
 using ActorQuorum.StateMachine.Leases;
+using ActorQuorum.StateMachine.Lsm;
+using ActorQuorum.StateMachine.Mvcc;
 using ActorQuorum.StateMachine.Operations;
 using ActorQuorum.StateMachine.Views;
 using ActorQuorum.TestKit.Cluster;
@@ -12,7 +12,7 @@ using ActorQuorum.Tests.StateMachine.Auth;
 using ActorQuorum.Tests.StateMachine.Transactions;
 using ActorQuorum.Tests.Values;
 
-namespace ActorQuorum.Tests.IndexFiles;
+namespace ActorQuorum.Tests.Lsm;
 
 /// <summary>The reads and the memory of requests on index files. Nothing is cached.</summary>
 [Trait("Kind", "gate")]

@@ -1,13 +1,13 @@
 using ActorQuorum.Durability.Snapshots;
 using ActorQuorum.Durability.Values;
-using ActorQuorum.StateMachine.Captures;
-using ActorQuorum.StateMachine.Index;
-using ActorQuorum.StateMachine.Merges;
+using ActorQuorum.StateMachine.Lsm;
+using ActorQuorum.StateMachine.Lsm.Merges;
+using ActorQuorum.StateMachine.Lsm.SortedRuns;
 using ActorQuorum.StateMachine.Processors;
-using ActorQuorum.StateMachine.Runs;
+using ActorQuorum.StateMachine.Snapshots;
 using ActorQuorum.Tests.Values;
 
-namespace ActorQuorum.Tests.IndexFiles;
+namespace ActorQuorum.Tests.Lsm;
 
 /// <summary>Does the background work on the index files of a <see cref="ValueFixture"/>.</summary>
 internal static class IndexFixture

@@ -3,7 +3,7 @@ using ActorQuorum.Replicas;
 using ActorQuorum.Stores;
 using ActorQuorum.Tests.Values;
 
-namespace ActorQuorum.Tests.IndexFiles;
+namespace ActorQuorum.Tests.Lsm;
 
 /// <summary>A real node reads its index files on real threads.</summary>
 public sealed class IndexOnDiskTests : IAsyncLifetime

@@ -1,10 +1,10 @@
 using System.Text;
 using ActorQuorum.Remoting.Messages;
-using ActorQuorum.StateMachine.Runs;
+using ActorQuorum.StateMachine.Lsm.SortedRuns;
 using ActorQuorum.TestKit.Cluster;
-using static ActorQuorum.Tests.IndexFiles.DamagedCluster;
+using static ActorQuorum.Tests.Lsm.DamagedCluster;
 
-namespace ActorQuorum.Tests.IndexFiles;
+namespace ActorQuorum.Tests.Lsm;
 
 /// <summary>Simulated members repair damaged index files with ranges of keys from each other.</summary>
 public sealed class IndexRepairTests

@@ -3,13 +3,13 @@ using ActorQuorum.Configuration;
 using ActorQuorum.DataDirectories;
 using ActorQuorum.DataDirectories.Offline;
 using ActorQuorum.Platform.LocalFiles;
-using ActorQuorum.StateMachine.History;
-using ActorQuorum.StateMachine.Runs;
+using ActorQuorum.StateMachine.Lsm.SortedRuns;
+using ActorQuorum.StateMachine.Mvcc;
 using ActorQuorum.Stores;
 using ActorQuorum.Tests.Values;
-using static ActorQuorum.Tests.IndexFiles.DamagedCluster;
+using static ActorQuorum.Tests.Lsm.DamagedCluster;
 
-namespace ActorQuorum.Tests.IndexFiles;
+namespace ActorQuorum.Tests.Lsm;
 
 /// <summary>A recovery keeps the readable keys of a damaged index.</summary>
 public sealed class IndexSalvageTests

@@ -1,12 +1,12 @@
 using ActorQuorum.Etcd;
 using ActorQuorum.Platform;
 using ActorQuorum.StateMachine.Auth;
-using ActorQuorum.StateMachine.Index;
-using ActorQuorum.StateMachine.Runs;
+using ActorQuorum.StateMachine.Lsm;
+using ActorQuorum.StateMachine.Lsm.SortedRuns;
 using ActorQuorum.StateMachine.Views;
 using ActorQuorum.Tests.Values;
 
-namespace ActorQuorum.Tests.IndexFiles;
+namespace ActorQuorum.Tests.Lsm;
 
 /// <summary>A store estimates the history and the garbage in its index files, and compacts when that frees a nearly full disk.</summary>
 [Trait("Kind", "gate")]

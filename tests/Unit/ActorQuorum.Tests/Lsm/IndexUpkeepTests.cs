@@ -2,12 +2,12 @@ using ActorQuorum.Commands;
 using ActorQuorum.Configuration;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Replicas;
-using ActorQuorum.StateMachine.Merges;
-using ActorQuorum.StateMachine.Runs;
+using ActorQuorum.StateMachine.Lsm.Merges;
+using ActorQuorum.StateMachine.Lsm.SortedRuns;
 using ActorQuorum.TestKit.Cluster;
 using ActorQuorum.Tests.StateMachine.Transactions;
 
-namespace ActorQuorum.Tests.IndexFiles;
+namespace ActorQuorum.Tests.Lsm;
 
 /// <summary>Simulated nodes merge, transfer, repair and free their index files.</summary>
 public sealed class IndexUpkeepTests

@@ -1,3 +1,4 @@
+using ActorQuorum.Actors.Shared;
 using ActorQuorum.Actors.Storage;
 using ActorQuorum.Commands;
 using ActorQuorum.Core.Raft.Log;
@@ -5,7 +6,7 @@ using ActorQuorum.Tests.Actors;
 using ActorQuorum.Tests.Replicas;
 using ActorQuorum.Tests.StateMachine.Transactions;
 
-namespace ActorQuorum.Tests.IndexFiles;
+namespace ActorQuorum.Tests.Lsm;
 
 public sealed class KeyPrefetchTests
 {

@@ -1,10 +1,10 @@
 using System.Text;
 using ActorQuorum.StateMachine.Leases;
-using ActorQuorum.StateMachine.Runs;
+using ActorQuorum.StateMachine.Lsm.SortedRuns;
 using ActorQuorum.TestKit.Cluster;
 using ActorQuorum.Tests.Values;
 
-namespace ActorQuorum.Tests.IndexFiles;
+namespace ActorQuorum.Tests.Lsm;
 
 /// <summary>All later requests wait while a lease ends, so its keys must be cheap to find.</summary>
 [Trait("Kind", "gate")]

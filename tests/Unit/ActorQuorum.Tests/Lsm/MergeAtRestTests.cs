@@ -1,8 +1,8 @@
 using ActorQuorum.Configuration;
-using ActorQuorum.StateMachine.Merges;
+using ActorQuorum.StateMachine.Lsm.Merges;
 using ActorQuorum.TestKit.Cluster;
 
-namespace ActorQuorum.Tests.IndexFiles;
+namespace ActorQuorum.Tests.Lsm;
 
 /// <summary>When the writes pause, a node merges its smaller runs, so that reads ask fewer layers.</summary>
 public sealed class MergeAtRestTests

@@ -1,10 +1,10 @@
 using ActorQuorum.Durability.Values;
-using ActorQuorum.StateMachine.Index;
-using ActorQuorum.StateMachine.Merges;
-using ActorQuorum.StateMachine.Runs;
+using ActorQuorum.StateMachine.Lsm;
+using ActorQuorum.StateMachine.Lsm.Merges;
+using ActorQuorum.StateMachine.Lsm.SortedRuns;
 using ActorQuorum.TestKit.Disk;
 
-namespace ActorQuorum.Tests.IndexFiles;
+namespace ActorQuorum.Tests.Lsm;
 
 /// <summary>The rules of "Merging" in docs/internals/storage.md. The planner reads no file, so the layers are only summaries.</summary>
 [Trait("Kind", "gate")]

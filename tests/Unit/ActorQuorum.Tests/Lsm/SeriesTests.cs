@@ -1,10 +1,10 @@
 using System.Runtime.InteropServices;
 using ActorQuorum.Platform.Files;
-using ActorQuorum.StateMachine.History;
-using ActorQuorum.StateMachine.Index;
+using ActorQuorum.StateMachine.Lsm;
+using ActorQuorum.StateMachine.Mvcc;
 using ActorQuorum.StateMachine.Processors;
 
-namespace ActorQuorum.Tests.IndexFiles;
+namespace ActorQuorum.Tests.Lsm;
 
 /// <summary>An index with older runs defers frozen trees and shares arrays for the keys of a journal.</summary>
 [Trait("Kind", "gate")]

@@ -1,10 +1,10 @@
 using System.IO.Compression;
 using ActorQuorum.Durability.Snapshots;
 using ActorQuorum.Platform.LocalFiles;
-using ActorQuorum.StateMachine.Captures;
+using ActorQuorum.StateMachine.Snapshots;
 using ActorQuorum.Tests.Values;
 
-namespace ActorQuorum.Tests.IndexFiles;
+namespace ActorQuorum.Tests.Lsm;
 
 /// <summary>During an upgrade, a follower gets the missing revisions from a leader of an earlier release.</summary>
 public sealed class StoredTransferTests : IDisposable

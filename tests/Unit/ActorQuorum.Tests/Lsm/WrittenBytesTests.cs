@@ -1,7 +1,7 @@
 using ActorQuorum.Configuration;
 using ActorQuorum.TestKit.Cluster;
 
-namespace ActorQuorum.Tests.IndexFiles;
+namespace ActorQuorum.Tests.Lsm;
 
 /// <summary>The bytes that a node writes for a steady load do not grow with the keys that the load leaves alone.</summary>
 public sealed class WrittenBytesTests

@@ -8,7 +8,7 @@ using ActorQuorum.Tests.StateMachine.Auth;
 using ActorQuorum.Tests.StateMachine.Transactions;
 using Google.Protobuf;
 
-namespace ActorQuorum.Tests.Searches;
+namespace ActorQuorum.Tests.Models;
 
 /// <summary>Changes users and roles at random. Each request and each token must be accepted exactly when a model permits it.</summary>
 public sealed class AccessControlTests

@@ -1,15 +1,15 @@
 using ActorQuorum.Core.Raft.Log;
-using ActorQuorum.Durability.Log;
 using ActorQuorum.Durability.Snapshots;
 using ActorQuorum.Durability.Values;
+using ActorQuorum.Durability.Wal;
 using ActorQuorum.Platform.Files;
 using ActorQuorum.StateMachine;
 using ActorQuorum.TestKit.Disk;
 using ActorQuorum.Tests.Durability;
-using ActorQuorum.Tests.IndexFiles;
+using ActorQuorum.Tests.Lsm;
 using ActorQuorum.Tests.Values;
 
-namespace ActorQuorum.Tests.Searches;
+namespace ActorQuorum.Tests.Models;
 
 /// <summary>Corrupts random files. Each reader must then report the corruption, or return exactly what was written.</summary>
 public sealed class CorruptionTests

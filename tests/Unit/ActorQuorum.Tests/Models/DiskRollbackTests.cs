@@ -1,10 +1,11 @@
 using System.Text;
-using ActorQuorum.Actors.Upkeep;
+using ActorQuorum.Actors.Maintenance;
+using ActorQuorum.Actors.Shared;
 using ActorQuorum.Configuration;
 using ActorQuorum.TestKit.Cluster;
 using ActorQuorum.TestKit.Disk;
 
-namespace ActorQuorum.Tests.Searches;
+namespace ActorQuorum.Tests.Models;
 
 /// <summary>
 /// Rolls whole disks back to different moments, under a supervisor that restarts every stopped process. A crash, a pause or a full disk

@@ -1,6 +1,6 @@
 using ActorQuorum.Journals;
 
-namespace ActorQuorum.Tests.Searches;
+namespace ActorQuorum.Tests.Models;
 
 /// <summary>The events and snapshots that an ID must have. A state is the text of all its events.</summary>
 internal sealed class IdModel(string name)

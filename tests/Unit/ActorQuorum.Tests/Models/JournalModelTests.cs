@@ -1,18 +1,18 @@
 using System.Text;
 using ActorQuorum.Journals;
 using ActorQuorum.Journals.Exports;
-using ActorQuorum.Journals.Growth;
-using ActorQuorum.Journals.Ids;
+using ActorQuorum.Journals.PersistenceIds;
 using ActorQuorum.Journals.Projections;
+using ActorQuorum.Journals.ScaleOut;
 using ActorQuorum.Journals.Snapshots;
 using ActorQuorum.Journals.Writing;
 using ActorQuorum.Platform;
 using ActorQuorum.Proofs.JournalOperators;
-using ActorQuorum.Tests.IndexFiles;
 using ActorQuorum.Tests.Journals;
 using ActorQuorum.Tests.Journals.Slicing;
+using ActorQuorum.Tests.Lsm;
 
-namespace ActorQuorum.Tests.Searches;
+namespace ActorQuorum.Tests.Models;
 
 /// <summary>
 /// Actors and tools take turns on a journal that grows and is upgraded. There are no faults, so that a model knows each result exactly.

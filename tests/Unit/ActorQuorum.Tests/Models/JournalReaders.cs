@@ -1,13 +1,13 @@
 using ActorQuorum.Commands;
 using ActorQuorum.Journals;
-using ActorQuorum.Journals.Growth;
-using ActorQuorum.Journals.Ids;
+using ActorQuorum.Journals.PersistenceIds;
 using ActorQuorum.Journals.Querying;
+using ActorQuorum.Journals.ScaleOut;
 using ActorQuorum.Journals.Snapshots;
 using ActorQuorum.Proofs.JournalOperators;
-using ActorQuorum.StateMachine.Appends;
+using ActorQuorum.StateMachine.Journal;
 
-namespace ActorQuorum.Tests.Searches;
+namespace ActorQuorum.Tests.Models;
 
 /// <summary>Compares the journal's queries, and what its tools report, with the model. Each event has its own timestamp.</summary>
 internal sealed class JournalReaders(Random random, PluginProcess program, IdModel[] ids)

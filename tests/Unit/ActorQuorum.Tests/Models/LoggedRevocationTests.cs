@@ -5,7 +5,7 @@ using ActorQuorum.StateMachine.Auth;
 using ActorQuorum.StateMachine.Views;
 using ActorQuorum.Tests.StateMachine.Auth;
 
-namespace ActorQuorum.Tests.Searches;
+namespace ActorQuorum.Tests.Models;
 
 /// <summary>Compares a restarted node's users with the states that its log leads to, because any of them may be the current one.</summary>
 public sealed class LoggedRevocationTests

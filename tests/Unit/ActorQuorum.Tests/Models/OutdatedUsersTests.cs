@@ -8,7 +8,7 @@ using ActorQuorum.Tests.StateMachine.Auth;
 using Google.Protobuf;
 using Grpc.Core;
 
-namespace ActorQuorum.Tests.Searches;
+namespace ActorQuorum.Tests.Models;
 
 /// <summary>Changes the users of a simulated cluster, takes one member's leader away, and calls that member's services.</summary>
 public sealed class OutdatedUsersTests

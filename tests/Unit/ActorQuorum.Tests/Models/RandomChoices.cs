@@ -1,4 +1,4 @@
-namespace ActorQuorum.Tests.Searches;
+namespace ActorQuorum.Tests.Models;
 
 internal static class RandomChoices
 {

@@ -2,15 +2,15 @@ using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
 using ActorQuorum.Platform;
 using ActorQuorum.StateMachine;
+using ActorQuorum.StateMachine.Lsm.SortedRuns;
 using ActorQuorum.StateMachine.Operations;
-using ActorQuorum.StateMachine.Runs;
 using ActorQuorum.StateMachine.Views;
-using ActorQuorum.Tests.IndexFiles;
+using ActorQuorum.Tests.Lsm;
 using ActorQuorum.Tests.StateMachine;
 using ActorQuorum.Tests.StateMachine.Transactions;
 using ActorQuorum.Tests.Values;
 
-namespace ActorQuorum.Tests.Searches;
+namespace ActorQuorum.Tests.Models;
 
 /// <summary>Two members with the same log. One has its keys in memory. The other has them in files, and restarts at random.</summary>
 internal sealed class StorePair

@@ -1,5 +1,5 @@
 using ActorQuorum.Configuration;
-using ActorQuorum.Core.Raft.Turns;
+using ActorQuorum.Core.Raft.Messages;
 using ActorQuorum.DataDirectories;
 using ActorQuorum.DataDirectories.Offline;
 using ActorQuorum.Platform.LocalFiles;

@@ -1,4 +1,5 @@
 using ActorQuorum.Actors.Processors;
+using ActorQuorum.Actors.Shared;
 using ActorQuorum.Platform.LocalFiles;
 
 namespace ActorQuorum.Tests.Node;

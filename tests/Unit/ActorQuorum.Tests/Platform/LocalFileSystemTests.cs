@@ -1,7 +1,7 @@
 using System.Diagnostics;
-using ActorQuorum.Core.Raft.Turns;
+using ActorQuorum.Core.Raft.Messages;
 using ActorQuorum.DataDirectories;
-using ActorQuorum.Durability.Log;
+using ActorQuorum.Durability.Wal;
 using ActorQuorum.Platform.Files;
 using ActorQuorum.Platform.LocalFiles;
 using ActorQuorum.Tests.Durability;

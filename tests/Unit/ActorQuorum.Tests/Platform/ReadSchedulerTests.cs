@@ -1,4 +1,4 @@
-using ActorQuorum.Platform.Turns;
+using ActorQuorum.Platform.ReadScheduling;
 
 namespace ActorQuorum.Tests.Platform;
 

@@ -1,6 +1,6 @@
 using ActorQuorum.Commands;
 using ActorQuorum.Core.Raft.Log;
-using ActorQuorum.Core.Raft.Turns;
+using ActorQuorum.Core.Raft.Messages;
 using ActorQuorum.Core.Voting;
 using ActorQuorum.Core.Voting.Members;
 using ActorQuorum.Platform;

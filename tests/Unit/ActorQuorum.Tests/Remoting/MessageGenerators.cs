@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 using ActorQuorum.Commands;
 using ActorQuorum.Core.Raft.Log;
 using ActorQuorum.Core.Raft.Members;
-using ActorQuorum.Core.Raft.Turns;
+using ActorQuorum.Core.Raft.Messages;
 using ActorQuorum.Platform.Metrics;
 using ActorQuorum.Remoting.Encodings;
 using ActorQuorum.Remoting.Messages;

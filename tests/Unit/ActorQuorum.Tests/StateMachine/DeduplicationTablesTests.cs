@@ -4,9 +4,9 @@ using ActorQuorum.Etcd;
 using ActorQuorum.Platform;
 using ActorQuorum.Platform.Files;
 using ActorQuorum.StateMachine;
+using ActorQuorum.StateMachine.Deduplication;
 using ActorQuorum.StateMachine.Operations;
 using ActorQuorum.StateMachine.Views;
-using ActorQuorum.StateMachine.Writes;
 using Google.Protobuf;
 using static ActorQuorum.Tests.StateMachine.StoreHelpers;
 

@@ -1,8 +1,8 @@
 using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
 using ActorQuorum.StateMachine;
-using ActorQuorum.StateMachine.Index;
 using ActorQuorum.StateMachine.Leases;
+using ActorQuorum.StateMachine.Lsm;
 using ActorQuorum.StateMachine.Views;
 using ActorQuorum.Tests.StateMachine.Transactions;
 using FsCheck;

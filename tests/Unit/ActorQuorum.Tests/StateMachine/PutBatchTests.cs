@@ -6,7 +6,7 @@ using ActorQuorum.StateMachine.Auth;
 using ActorQuorum.StateMachine.Operations;
 using ActorQuorum.StateMachine.Views;
 using ActorQuorum.TestKit.Cluster;
-using ActorQuorum.Tests.IndexFiles;
+using ActorQuorum.Tests.Lsm;
 using ActorQuorum.Tests.StateMachine.Auth;
 using ActorQuorum.Tests.Values;
 using Google.Protobuf;

@@ -1,12 +1,12 @@
+using ActorQuorum.BackgroundTasks.Compaction;
 using ActorQuorum.Commands;
-using ActorQuorum.Duties.Compaction;
 using ActorQuorum.Etcd;
 using ActorQuorum.Node;
 using ActorQuorum.Platform.Files;
 using ActorQuorum.StateMachine;
-using ActorQuorum.StateMachine.Captures;
-using ActorQuorum.StateMachine.History;
+using ActorQuorum.StateMachine.Mvcc;
 using ActorQuorum.StateMachine.Operations;
+using ActorQuorum.StateMachine.Snapshots;
 using ActorQuorum.StateMachine.Watches;
 using ActorQuorum.Tests.Durability;
 using Google.Protobuf;

@@ -1,4 +1,4 @@
-using ActorQuorum.StateMachine.History;
+using ActorQuorum.StateMachine.Mvcc;
 
 namespace ActorQuorum.Tests.StateMachine;
 

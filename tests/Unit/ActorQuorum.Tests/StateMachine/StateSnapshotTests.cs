@@ -2,7 +2,7 @@ using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
 using ActorQuorum.Platform.Files;
 using ActorQuorum.StateMachine;
-using ActorQuorum.StateMachine.Captures;
+using ActorQuorum.StateMachine.Snapshots;
 using ActorQuorum.StateMachine.Views;
 using ActorQuorum.Tests.StateMachine.Transactions;
 using FsCheck;

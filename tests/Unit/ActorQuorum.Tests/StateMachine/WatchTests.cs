@@ -3,7 +3,7 @@ using System.Text;
 using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
 using ActorQuorum.StateMachine;
-using ActorQuorum.StateMachine.History;
+using ActorQuorum.StateMachine.Mvcc;
 using ActorQuorum.StateMachine.Watches;
 using static ActorQuorum.Tests.StateMachine.Transactions.Txns;
 

@@ -1,5 +1,5 @@
-using ActorQuorum.Core.Raft.Turns;
-using ActorQuorum.Durability.Log;
+using ActorQuorum.Core.Raft.Messages;
+using ActorQuorum.Durability.Wal;
 using ActorQuorum.TestKit.Disk;
 
 namespace ActorQuorum.Tests.Durability;

@@ -1,6 +1,6 @@
 using ActorQuorum.Core.Raft.Log;
-using ActorQuorum.Core.Raft.Turns;
-using ActorQuorum.Durability.Log;
+using ActorQuorum.Core.Raft.Messages;
+using ActorQuorum.Durability.Wal;
 using ActorQuorum.Platform.Files;
 using ActorQuorum.TestKit.Disk;
 
@@ -186,7 +186,7 @@ public sealed class LogCompactionTests
         var tail = new GroupReplay(isPrefixDeleted: false, long.MaxValue);
         var buffer = new RecordBuffer();
         buffer.Add(1, PositionKind.SegmentBegins, new LogPosition(5, 1));
-        ActorQuorum.Durability.Log.Record.TryRead(buffer.Bytes, 0, 0, out ActorQuorum.Durability.Log.Record record).ShouldBeNull();
+        ActorQuorum.Durability.Wal.Record.TryRead(buffer.Bytes, 0, 0, out ActorQuorum.Durability.Wal.Record record).ShouldBeNull();
         tail.Apply(record, 1, 0).ShouldNotBeNull().ShouldContain("according to the segment, the log ended at entry 5");
     }
 

@@ -2,8 +2,8 @@ using System.Globalization;
 using System.Text;
 using ActorQuorum.Core.Raft.Log;
 using ActorQuorum.Core.Raft.Members;
-using ActorQuorum.Core.Raft.Turns;
-using ActorQuorum.Durability.Log;
+using ActorQuorum.Core.Raft.Messages;
+using ActorQuorum.Durability.Wal;
 
 namespace ActorQuorum.Tests.Durability;
 

@@ -1,15 +1,16 @@
 using ActorQuorum.Actors;
-using ActorQuorum.Actors.Upkeep;
+using ActorQuorum.Actors.Maintenance;
+using ActorQuorum.Actors.Shared;
 using ActorQuorum.Configuration;
-using ActorQuorum.Core.Raft.Turns;
+using ActorQuorum.Core.Raft.Messages;
 using ActorQuorum.DataDirectories.Live;
 using ActorQuorum.Platform;
 using ActorQuorum.Remoting;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Remoting.Sockets;
 using ActorQuorum.Replicas;
-using ActorQuorum.Tests.ActorSystems;
 using ActorQuorum.Tests.Actors;
+using ActorQuorum.Tests.ActorSystems;
 using ActorQuorum.Tests.Durability;
 using ActorQuorum.Tests.Replicas;
 

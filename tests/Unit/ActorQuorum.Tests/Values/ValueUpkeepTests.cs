@@ -1,5 +1,6 @@
 using System.Text;
 using ActorQuorum.Actors;
+using ActorQuorum.Actors.Shared;
 using ActorQuorum.DataDirectories.Live;
 using ActorQuorum.Durability.Values;
 using ActorQuorum.Platform.Files;

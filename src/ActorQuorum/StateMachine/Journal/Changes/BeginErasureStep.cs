@@ -1,7 +1,7 @@
 using ActorQuorum.Commands;
-using ActorQuorum.StateMachine.Appends.Changes;
+using ActorQuorum.StateMachine.Journal.Changes;
 
-namespace ActorQuorum.StateMachine.Appends;
+namespace ActorQuorum.StateMachine.Journal;
 
 /// <summary>
 /// A journal step that begins to erase a persistence ID, which means removing it without a trace. It marks the <see cref="IdRecord"/>, so

@@ -1,7 +1,7 @@
 using ActorQuorum.Commands;
-using ActorQuorum.StateMachine.Appends.Changes;
+using ActorQuorum.StateMachine.Journal.Changes;
 
-namespace ActorQuorum.StateMachine.Appends;
+namespace ActorQuorum.StateMachine.Journal;
 
 /// <summary>
 /// A journal step that records up to which sequence number a persistence ID is deleted, and deletes some of those events in the same

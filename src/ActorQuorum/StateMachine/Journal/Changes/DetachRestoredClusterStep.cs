@@ -1,4 +1,4 @@
-namespace ActorQuorum.StateMachine.Appends;
+namespace ActorQuorum.StateMachine.Journal;
 
 /// <summary>
 /// A journal step that makes a cluster restored from a backup part of a new, independent journal, by giving it a new ID and a new

@@ -1,11 +1,11 @@
 using System.Buffers.Binary;
 using ActorQuorum.Commands;
-using ActorQuorum.StateMachine.Appends.Changes;
-using ActorQuorum.StateMachine.Index;
+using ActorQuorum.StateMachine.Journal.Changes;
+using ActorQuorum.StateMachine.Lsm;
 using ActorQuorum.StateMachine.Operations;
 using ActorQuorum.StateMachine.Transactions;
 
-namespace ActorQuorum.StateMachine.Appends;
+namespace ActorQuorum.StateMachine.Journal;
 
 /// <summary>The result of a <see cref="JournalChange"/>. Nothing has changed unless it is <see cref="Done"/>.</summary>
 internal enum ChangeResult : byte

@@ -1,9 +1,9 @@
 using ActorQuorum.Commands;
-using ActorQuorum.StateMachine.History;
-using ActorQuorum.StateMachine.Index;
+using ActorQuorum.StateMachine.Lsm;
+using ActorQuorum.StateMachine.Mvcc;
 using Google.Protobuf;
 
-namespace ActorQuorum.StateMachine.Appends;
+namespace ActorQuorum.StateMachine.Journal;
 
 /// <summary>
 /// The context in which an <see cref="IJournalStep"/> is applied: it gives the step access to one journal's keys at the new revision, and

@@ -2,11 +2,11 @@ using ActorQuorum.Commands;
 using ActorQuorum.Core;
 using ActorQuorum.Durability.Values;
 using ActorQuorum.Platform;
-using ActorQuorum.StateMachine.Index;
+using ActorQuorum.StateMachine.Lsm;
 using ActorQuorum.StateMachine.Operations;
 using ActorQuorum.StateMachine.Transactions;
 
-namespace ActorQuorum.StateMachine.Appends;
+namespace ActorQuorum.StateMachine.Journal;
 
 /// <summary>
 /// Decodes and dispatches the state machine commands of the Akka.Persistence journal, such as appending and deleting events.

@@ -1,8 +1,8 @@
 using ActorQuorum.Commands;
-using ActorQuorum.StateMachine.Appends.Slots;
+using ActorQuorum.StateMachine.Journal.Slots;
 using Google.Protobuf;
 
-namespace ActorQuorum.StateMachine.Appends.Changes;
+namespace ActorQuorum.StateMachine.Journal.Changes;
 
 /// <summary>
 /// Retains deleted journal events for the projections that have not processed them yet, according to each <see cref="ProjectionSlot"/>.

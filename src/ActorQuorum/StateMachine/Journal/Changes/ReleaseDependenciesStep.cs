@@ -1,6 +1,6 @@
 using ActorQuorum.Commands;
 
-namespace ActorQuorum.StateMachine.Appends;
+namespace ActorQuorum.StateMachine.Journal;
 
 /// <summary>
 /// A journal step that clears dependencies from a persistence ID's <see cref="IdRecord"/>, so that recoveries no longer require a deleted

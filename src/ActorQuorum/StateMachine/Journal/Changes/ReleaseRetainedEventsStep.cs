@@ -1,7 +1,7 @@
 using ActorQuorum.Commands;
-using ActorQuorum.StateMachine.Appends.Slots;
+using ActorQuorum.StateMachine.Journal.Slots;
 
-namespace ActorQuorum.StateMachine.Appends.Changes;
+namespace ActorQuorum.StateMachine.Journal.Changes;
 
 /// <summary>
 /// A journal step that deletes the copies of deleted events which <see cref="ProjectionRetention"/> retained for a projection, once the

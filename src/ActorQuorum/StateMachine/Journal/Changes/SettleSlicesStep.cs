@@ -1,4 +1,4 @@
-namespace ActorQuorum.StateMachine.Appends;
+namespace ActorQuorum.StateMachine.Journal;
 
 /// <summary>
 /// A journal step that marks a cluster's slices (groups of persistence IDs) as settled, which means that every <see cref="IdRecord"/> has

@@ -1,6 +1,6 @@
 using ActorQuorum.Commands;
 
-namespace ActorQuorum.StateMachine.Appends;
+namespace ActorQuorum.StateMachine.Journal;
 
 /// <summary>
 /// A journal step that stores the metadata of a persistence ID (its <see cref="IdRecord"/>) in the cluster that owns the ID. The record is

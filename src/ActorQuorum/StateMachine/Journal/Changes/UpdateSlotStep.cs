@@ -1,7 +1,7 @@
 using ActorQuorum.Commands;
-using ActorQuorum.StateMachine.Appends.Slots;
+using ActorQuorum.StateMachine.Journal.Slots;
 
-namespace ActorQuorum.StateMachine.Appends.Changes;
+namespace ActorQuorum.StateMachine.Journal.Changes;
 
 /// <summary>
 /// A journal step that creates or updates a <see cref="ProjectionSlot"/> (the stored position of a projection) with a compare-and-swap. It

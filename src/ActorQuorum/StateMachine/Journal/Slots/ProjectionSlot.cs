@@ -1,6 +1,6 @@
 using ActorQuorum.Commands;
 
-namespace ActorQuorum.StateMachine.Appends.Slots;
+namespace ActorQuorum.StateMachine.Journal.Slots;
 
 /// <summary>
 /// The last offset in this cluster that a projection has processed for a range of slices (groups of persistence IDs). The range begins

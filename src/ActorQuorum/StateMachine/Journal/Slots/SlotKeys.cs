@@ -2,7 +2,7 @@ using System.Buffers.Binary;
 using ActorQuorum.Commands;
 using Google.Protobuf;
 
-namespace ActorQuorum.StateMachine.Appends.Slots;
+namespace ActorQuorum.StateMachine.Journal.Slots;
 
 /// <summary>
 /// Builds the journal keys of one projection: its slot (its stored position), its counters, and the copies of deleted events that are

@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
-using ActorQuorum.StateMachine.Index;
+using ActorQuorum.StateMachine.Lsm;
 
-namespace ActorQuorum.StateMachine.Merges;
+namespace ActorQuorum.StateMachine.Lsm.Merges;
 
 /// <summary>
 /// A queue that passes the results of background flushes, merges and repairs to the thread that edits the <see cref="KeyIndex"/>. None of

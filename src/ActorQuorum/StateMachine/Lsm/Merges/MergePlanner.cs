@@ -1,8 +1,8 @@
 using ActorQuorum.Durability.Values;
-using ActorQuorum.StateMachine.Index;
-using ActorQuorum.StateMachine.Runs;
+using ActorQuorum.StateMachine.Lsm;
+using ActorQuorum.StateMachine.Lsm.SortedRuns;
 
-namespace ActorQuorum.StateMachine.Merges;
+namespace ActorQuorum.StateMachine.Lsm.Merges;
 
 /// <summary>
 /// Chooses which adjacent layers of the LSM tree to merge next (size-tiered LSM compaction). It uses only metadata and reads no file.

@@ -2,11 +2,11 @@ using System.Collections.Immutable;
 using ActorQuorum.Core;
 using ActorQuorum.Durability.Values;
 using ActorQuorum.Platform.Files;
-using ActorQuorum.StateMachine.History;
-using ActorQuorum.StateMachine.Index;
-using ActorQuorum.StateMachine.Runs;
+using ActorQuorum.StateMachine.Lsm;
+using ActorQuorum.StateMachine.Lsm.SortedRuns;
+using ActorQuorum.StateMachine.Mvcc;
 
-namespace ActorQuorum.StateMachine.Merges;
+namespace ActorQuorum.StateMachine.Lsm.Merges;
 
 /// <summary>A range of adjacent LSM layers to merge.</summary>
 /// <param name="First">The position of the newest layer.</param>

@@ -1,8 +1,8 @@
 using ActorQuorum.Durability.Values;
 using ActorQuorum.Platform;
-using ActorQuorum.StateMachine.History;
+using ActorQuorum.StateMachine.Mvcc;
 
-namespace ActorQuorum.StateMachine.Merges;
+namespace ActorQuorum.StateMachine.Lsm.Merges;
 
 /// <summary>
 /// Garbage-collects value files during a merge (LSM compaction): it copies live values out of sparse files while a <see cref="MergeStep"/>

@@ -1,8 +1,8 @@
 using ActorQuorum.Durability.Values;
-using ActorQuorum.StateMachine.History;
-using ActorQuorum.StateMachine.Index;
+using ActorQuorum.StateMachine.Lsm;
+using ActorQuorum.StateMachine.Mvcc;
 
-namespace ActorQuorum.StateMachine.Merges;
+namespace ActorQuorum.StateMachine.Lsm.Merges;
 
 /// <summary>
 /// A resumable scan over the key versions whose values are in value files, in key order, for background tasks such as garbage collection.

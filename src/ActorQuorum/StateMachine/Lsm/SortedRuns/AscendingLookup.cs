@@ -1,6 +1,6 @@
-using ActorQuorum.StateMachine.History;
+using ActorQuorum.StateMachine.Mvcc;
 
-namespace ActorQuorum.StateMachine.Runs;
+namespace ActorQuorum.StateMachine.Lsm.SortedRuns;
 
 /// <summary>
 /// Looks up many keys in ascending order in the layers of the LSM tree, such as the keys of a lease. A point lookup descends the B-tree of

@@ -1,7 +1,7 @@
 using ActorQuorum.Commands;
 using ActorQuorum.Platform.Files;
 
-namespace ActorQuorum.StateMachine.Runs;
+namespace ActorQuorum.StateMachine.Lsm.SortedRuns;
 
 /// <summary>
 /// A direct-mapped cache of key ranges in which the older layers of the LSM tree (a <see cref="LayerStack"/>) have no live key. The keys of

@@ -1,6 +1,6 @@
-using ActorQuorum.StateMachine.History;
+using ActorQuorum.StateMachine.Mvcc;
 
-namespace ActorQuorum.StateMachine.Runs;
+namespace ActorQuorum.StateMachine.Lsm.SortedRuns;
 
 /// <summary>
 /// An immutable layer of the key index's LSM tree: either an <see cref="IVersionLayer"/>, which stores versions, or a

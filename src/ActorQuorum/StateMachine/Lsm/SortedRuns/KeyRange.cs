@@ -1,6 +1,6 @@
 using ActorQuorum.Commands;
 
-namespace ActorQuorum.StateMachine.Runs;
+namespace ActorQuorum.StateMachine.Lsm.SortedRuns;
 
 /// <summary>
 /// A half-open range of keys, used inside the LSM tree. Unlike etcd's <see cref="KeyInterval"/>, it has no special encodings for a single

@@ -1,8 +1,8 @@
 using System.Collections.Immutable;
-using ActorQuorum.Platform.Turns;
-using ActorQuorum.StateMachine.History;
+using ActorQuorum.Platform.ReadScheduling;
+using ActorQuorum.StateMachine.Mvcc;
 
-namespace ActorQuorum.StateMachine.Runs;
+namespace ActorQuorum.StateMachine.Lsm.SortedRuns;
 
 /// <summary>
 /// Range scans across all layers of the LSM tree (<see cref="LayerStack"/>). A scan merges the layers in key order, and the newest layer

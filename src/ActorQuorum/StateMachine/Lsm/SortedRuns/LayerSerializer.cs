@@ -3,7 +3,7 @@ using ActorQuorum.Core;
 using ActorQuorum.Durability.Snapshots;
 using ActorQuorum.Durability.Values;
 
-namespace ActorQuorum.StateMachine.Runs;
+namespace ActorQuorum.StateMachine.Lsm.SortedRuns;
 
 /// <summary>
 /// Serializes the layers of the LSM tree (sorted runs of SSTables, and range tombstones) for the <see cref="SSTableManifest"/> in a

@@ -1,9 +1,9 @@
 using System.Collections.Immutable;
 using ActorQuorum.Core;
 using ActorQuorum.Durability.Values;
-using ActorQuorum.StateMachine.History;
+using ActorQuorum.StateMachine.Mvcc;
 
-namespace ActorQuorum.StateMachine.Runs;
+namespace ActorQuorum.StateMachine.Lsm.SortedRuns;
 
 /// <summary>
 /// An immutable stack of LSM tree layers, newest first, which can be read as a whole. A layer is a frozen memtable, a sorted run of

@@ -1,9 +1,9 @@
 using System.Collections.Immutable;
 using ActorQuorum.Core;
 using ActorQuorum.Durability.Snapshots;
-using ActorQuorum.StateMachine.History;
+using ActorQuorum.StateMachine.Mvcc;
 
-namespace ActorQuorum.StateMachine.Runs;
+namespace ActorQuorum.StateMachine.Lsm.SortedRuns;
 
 /// <summary>
 /// One key range of a <see cref="RangeTombstone"/>, with precomputed totals. Spans are short, so that splitting one or counting within one

@@ -1,9 +1,9 @@
 using System.Numerics;
 using ActorQuorum.Durability.Values;
 using ActorQuorum.Platform.Files;
-using ActorQuorum.StateMachine.History;
+using ActorQuorum.StateMachine.Mvcc;
 
-namespace ActorQuorum.StateMachine.Runs;
+namespace ActorQuorum.StateMachine.Lsm.SortedRuns;
 
 /// <summary>
 /// A row cache for point lookups in the SSTables of a store with few keys. Such a store still has SSTables if its history is long. The

@@ -3,7 +3,7 @@ using ActorQuorum.Core;
 using ActorQuorum.Durability.Tables;
 using ActorQuorum.Durability.Values;
 
-namespace ActorQuorum.StateMachine.Runs;
+namespace ActorQuorum.StateMachine.Lsm.SortedRuns;
 
 /// <summary>
 /// Re-sorts rows for <see cref="SSTableWriter"/>: it collects them in key order, and returns them ordered by a number (a revision or a

@@ -3,9 +3,9 @@ using ActorQuorum.Durability.Tables;
 using ActorQuorum.Durability.Values;
 using ActorQuorum.Platform;
 using ActorQuorum.Platform.Files;
-using ActorQuorum.StateMachine.History;
+using ActorQuorum.StateMachine.Mvcc;
 
-namespace ActorQuorum.StateMachine.Runs;
+namespace ActorQuorum.StateMachine.Lsm.SortedRuns;
 
 /// <summary>
 /// Reads one SSTable (called an index file in messages and documents): an immutable file of key versions in the LSM tree.

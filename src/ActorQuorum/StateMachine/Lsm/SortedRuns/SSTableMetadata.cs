@@ -1,7 +1,7 @@
 using ActorQuorum.Durability.Snapshots;
 using ActorQuorum.Durability.Tables;
 
-namespace ActorQuorum.StateMachine.Runs;
+namespace ActorQuorum.StateMachine.Lsm.SortedRuns;
 
 /// <summary>
 /// The metadata of an SSTable (<see cref="SSTable"/>): its key and revision ranges, its sizes, and the roots of its tables. It is stored in

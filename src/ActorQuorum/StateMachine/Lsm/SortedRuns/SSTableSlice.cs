@@ -1,7 +1,7 @@
 using ActorQuorum.Durability.Snapshots;
-using ActorQuorum.StateMachine.History;
+using ActorQuorum.StateMachine.Mvcc;
 
-namespace ActorQuorum.StateMachine.Runs;
+namespace ActorQuorum.StateMachine.Lsm.SortedRuns;
 
 /// <summary>
 /// The key range of an SSTable that a <see cref="SortedRun"/> uses, which is usually the whole file. Files are immutable, so a merge (LSM

@@ -6,9 +6,9 @@ using ActorQuorum.Durability.Snapshots;
 using ActorQuorum.Durability.Tables;
 using ActorQuorum.Durability.Values;
 using ActorQuorum.Platform.Files;
-using ActorQuorum.StateMachine.History;
+using ActorQuorum.StateMachine.Mvcc;
 
-namespace ActorQuorum.StateMachine.Runs;
+namespace ActorQuorum.StateMachine.Lsm.SortedRuns;
 
 /// <summary>A key version together with the location of its value.</summary>
 /// <param name="Version">The version.</param>

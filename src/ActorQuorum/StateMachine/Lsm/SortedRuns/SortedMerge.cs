@@ -1,6 +1,6 @@
-using ActorQuorum.StateMachine.History;
+using ActorQuorum.StateMachine.Mvcc;
 
-namespace ActorQuorum.StateMachine.Runs;
+namespace ActorQuorum.StateMachine.Lsm.SortedRuns;
 
 /// <summary>
 /// A stable k-way merge of a few sorted sequences, used to read the layers of the LSM tree as one. Equal items are returned in the order of

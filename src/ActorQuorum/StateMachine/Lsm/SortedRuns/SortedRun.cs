@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
-using ActorQuorum.StateMachine.History;
+using ActorQuorum.StateMachine.Mvcc;
 
-namespace ActorQuorum.StateMachine.Runs;
+namespace ActorQuorum.StateMachine.Lsm.SortedRuns;
 
 /// <summary>
 /// A sorted run: one on-disk layer of the LSM tree. It is a sequence of SSTables, or parts of them (<see cref="SSTableSlice"/>), in key

@@ -1,9 +1,9 @@
 using System.Runtime.InteropServices;
 using ActorQuorum.Core;
 using ActorQuorum.Durability.Values;
-using ActorQuorum.StateMachine.History;
+using ActorQuorum.StateMachine.Mvcc;
 
-namespace ActorQuorum.StateMachine.Runs;
+namespace ActorQuorum.StateMachine.Lsm.SortedRuns;
 
 /// <summary>
 /// Writes a sorted run of the LSM tree for a flush, a merge, an import or a repair. It splits the versions into SSTables of limited size

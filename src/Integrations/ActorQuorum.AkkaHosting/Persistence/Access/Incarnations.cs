@@ -1,5 +1,5 @@
 using System.Runtime.CompilerServices;
-using ActorQuorum.Journals.Ids;
+using ActorQuorum.Journals.PersistenceIds;
 using Akka.Actor;
 using Akka.Persistence;
 

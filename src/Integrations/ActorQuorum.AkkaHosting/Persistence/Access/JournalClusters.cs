@@ -1,5 +1,5 @@
 using ActorQuorum.Client;
-using ActorQuorum.StateMachine.Appends;
+using ActorQuorum.StateMachine.Journal;
 using ActorQuorum.Stores;
 using Akka.Actor.Setup;
 

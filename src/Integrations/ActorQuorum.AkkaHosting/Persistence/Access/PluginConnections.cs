@@ -1,9 +1,9 @@
 using System.Runtime.CompilerServices;
 using ActorQuorum.Client;
-using ActorQuorum.Journals.Growth;
+using ActorQuorum.Journals.ScaleOut;
 using ActorQuorum.Journals.Slicing;
 using ActorQuorum.Scheduling;
-using ActorQuorum.StateMachine.Appends;
+using ActorQuorum.StateMachine.Journal;
 using ActorQuorum.Stores;
 using Akka.Actor;
 

@@ -1,4 +1,4 @@
-using ActorQuorum.StateMachine.Appends;
+using ActorQuorum.StateMachine.Journal;
 using Akka.Configuration;
 
 namespace ActorQuorum.AkkaHosting.Persistence.Access;

@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 using ActorQuorum.AkkaHosting.Persistence.Access;
 using ActorQuorum.AkkaHosting.Persistence.Journal;
 using ActorQuorum.Commands;
-using ActorQuorum.Journals.Ids;
+using ActorQuorum.Journals.PersistenceIds;
 using ActorQuorum.Journals.Querying;
 using ActorQuorum.Journals.Writing;
 using Akka.Actor;

@@ -4,7 +4,7 @@ using ActorQuorum.AkkaHosting.Persistence.Access;
 using ActorQuorum.Commands;
 using ActorQuorum.Journals;
 using ActorQuorum.Scheduling;
-using ActorQuorum.StateMachine.Appends;
+using ActorQuorum.StateMachine.Journal;
 using Akka.Actor;
 using Akka.Persistence;
 using Akka.Persistence.Journal;

@@ -1,6 +1,6 @@
 using ActorQuorum.AkkaHosting.Persistence.Access;
 using ActorQuorum.Journals.Projections;
-using ActorQuorum.StateMachine.Appends.Slots;
+using ActorQuorum.StateMachine.Journal.Slots;
 using ActorQuorum.Stores;
 
 namespace ActorQuorum.AkkaHosting;

@@ -1,5 +1,5 @@
 using ActorQuorum.Core.Raft.Log;
-using ActorQuorum.Core.Raft.Turns;
+using ActorQuorum.Core.Raft.Messages;
 using ActorQuorum.TestKit.Disk;
 using ActorQuorum.TestKit.Invariants;
 

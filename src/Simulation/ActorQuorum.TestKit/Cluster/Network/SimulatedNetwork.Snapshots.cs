@@ -1,3 +1,4 @@
+using ActorQuorum.Actors.Shared;
 using ActorQuorum.Actors.Snapshots;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.TestKit.Processes;

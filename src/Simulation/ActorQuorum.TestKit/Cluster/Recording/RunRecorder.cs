@@ -1,5 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
-using ActorQuorum.Core.Raft.Turns;
+using ActorQuorum.Core.Raft.Messages;
 using ActorQuorum.Remoting.Messages;
 
 namespace ActorQuorum.TestKit.Cluster.Recording;

@@ -2,7 +2,7 @@ using ActorQuorum.Client;
 using ActorQuorum.Commands;
 using ActorQuorum.EndToEnd.Tests.Harness;
 using ActorQuorum.Journals.Writing;
-using ActorQuorum.StateMachine.Appends;
+using ActorQuorum.StateMachine.Journal;
 
 namespace ActorQuorum.EndToEnd.Tests.Commands.Data;
 

@@ -1,7 +1,7 @@
 using System.Text.RegularExpressions;
 using ActorQuorum.EndToEnd.Tests.Deployment;
 
-namespace ActorQuorum.EndToEnd.Tests.Problems.Rig;
+namespace ActorQuorum.EndToEnd.Tests.Problems.Fixtures;
 
 internal static partial class AlertRules
 {

@@ -1,7 +1,7 @@
 using ActorQuorum.Platform.Files;
 using ActorQuorum.Platform.LocalFiles;
 
-namespace ActorQuorum.EndToEnd.Tests.Problems.Rig;
+namespace ActorQuorum.EndToEnd.Tests.Problems.Fixtures;
 
 /// <summary>Real files on a disk that a test can make full, slow or hung. Only the files below the root take its space.</summary>
 internal sealed class FaultyDisk(string root) : IFileSystem

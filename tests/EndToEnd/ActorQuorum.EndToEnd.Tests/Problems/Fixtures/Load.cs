@@ -1,6 +1,6 @@
 using ActorQuorum.EndToEnd.Tests.Harness;
 
-namespace ActorQuorum.EndToEnd.Tests.Problems.Rig;
+namespace ActorQuorum.EndToEnd.Tests.Problems.Fixtures;
 
 internal static class Load
 {

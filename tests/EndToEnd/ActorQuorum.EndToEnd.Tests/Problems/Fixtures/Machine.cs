@@ -4,7 +4,7 @@ using ActorQuorum.Processors;
 using ActorQuorum.Server;
 using ActorQuorum.Stores;
 
-namespace ActorQuorum.EndToEnd.Tests.Problems.Rig;
+namespace ActorQuorum.EndToEnd.Tests.Problems.Fixtures;
 
 /// <summary>
 /// The machine of one member. Its node and server run in the test's process, on real sockets, with a disk and a clock that can fail. It can

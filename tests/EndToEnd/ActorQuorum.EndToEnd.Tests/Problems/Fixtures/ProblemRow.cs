@@ -1,6 +1,6 @@
 using ActorQuorum.Replicas;
 
-namespace ActorQuorum.EndToEnd.Tests.Problems.Rig;
+namespace ActorQuorum.EndToEnd.Tests.Problems.Fixtures;
 
 /// <param name="Kind">The problem.</param>
 /// <param name="Scenario">Causes the problem, calls <see cref="Trial.SeeAsync"/>, and follows the remedy.</param>

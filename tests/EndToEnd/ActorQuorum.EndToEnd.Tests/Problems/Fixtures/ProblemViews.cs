@@ -4,7 +4,7 @@ using ActorQuorum.EndToEnd.Tests.Deployment;
 using ActorQuorum.EndToEnd.Tests.Harness;
 using ActorQuorum.Replicas;
 
-namespace ActorQuorum.EndToEnd.Tests.Problems.Rig;
+namespace ActorQuorum.EndToEnd.Tests.Problems.Fixtures;
 
 /// <summary>Looks for the problem of one row in all places where one member shows it.</summary>
 internal sealed partial class ProblemViews(Machine machine, ProblemRow row)

@@ -2,7 +2,7 @@ using ActorQuorum.EndToEnd.Tests.Harness;
 using ActorQuorum.Platform;
 using ActorQuorum.Replicas;
 
-namespace ActorQuorum.EndToEnd.Tests.Problems.Rig;
+namespace ActorQuorum.EndToEnd.Tests.Problems.Fixtures;
 
 /// <summary>The run of one row, on its own cluster.</summary>
 internal sealed class Trial(ProblemRow row) : IAsyncDisposable

@@ -1,6 +1,6 @@
 using ActorQuorum.Platform.Threads;
 
-namespace ActorQuorum.EndToEnd.Tests.Problems.Rig;
+namespace ActorQuorum.EndToEnd.Tests.Problems.Fixtures;
 
 /// <summary>Real time, with a time of day that can be wrong.</summary>
 internal sealed class WallClock : TimeProvider

@@ -1,5 +1,5 @@
 using ActorQuorum.EndToEnd.Tests.Harness;
-using ActorQuorum.EndToEnd.Tests.Problems.Rig;
+using ActorQuorum.EndToEnd.Tests.Problems.Fixtures;
 using ActorQuorum.TestKit.Cluster;
 
 namespace ActorQuorum.EndToEnd.Tests.Problems.Scenarios;

@@ -1,4 +1,4 @@
-using ActorQuorum.EndToEnd.Tests.Problems.Rig;
+using ActorQuorum.EndToEnd.Tests.Problems.Fixtures;
 using ActorQuorum.Platform.Files;
 
 namespace ActorQuorum.EndToEnd.Tests.Problems.Scenarios;

@@ -1,6 +1,6 @@
 using ActorQuorum.Chaos.Member;
 using ActorQuorum.EndToEnd.Tests.Harness;
-using ActorQuorum.EndToEnd.Tests.Problems.Rig;
+using ActorQuorum.EndToEnd.Tests.Problems.Fixtures;
 using ActorQuorum.EndToEnd.Tests.Releases;
 using ActorQuorum.Processors;
 

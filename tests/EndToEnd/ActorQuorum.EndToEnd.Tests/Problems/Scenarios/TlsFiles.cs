@@ -1,6 +1,6 @@
 using System.Security.Cryptography.X509Certificates;
 using ActorQuorum.EndToEnd.Tests.Harness;
-using ActorQuorum.EndToEnd.Tests.Problems.Rig;
+using ActorQuorum.EndToEnd.Tests.Problems.Fixtures;
 using ActorQuorum.Platform.Certificates;
 
 namespace ActorQuorum.EndToEnd.Tests.Problems.Scenarios;

@@ -1,7 +1,7 @@
 using ActorQuorum.Core.Raft;
 using ActorQuorum.Core.Raft.Log;
 using ActorQuorum.Core.Raft.Members;
-using ActorQuorum.Core.Raft.Turns;
+using ActorQuorum.Core.Raft.Messages;
 using ActorQuorum.Core.Tests.Harness;
 using static ActorQuorum.Core.Tests.Harness.Changes;
 

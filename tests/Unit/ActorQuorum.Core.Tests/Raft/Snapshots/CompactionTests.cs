@@ -1,5 +1,5 @@
 using ActorQuorum.Core.Raft;
-using ActorQuorum.Core.Raft.Turns;
+using ActorQuorum.Core.Raft.Messages;
 using ActorQuorum.Core.Tests.Harness;
 using static ActorQuorum.Core.Tests.Harness.SlowFollowers;
 

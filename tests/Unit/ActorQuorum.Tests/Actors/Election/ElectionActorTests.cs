@@ -1,10 +1,11 @@
 using System.Collections.Immutable;
 using ActorQuorum.Actors;
 using ActorQuorum.Actors.Election;
+using ActorQuorum.Actors.Shared;
 using ActorQuorum.Core.Raft;
 using ActorQuorum.Core.Raft.Log;
 using ActorQuorum.Core.Raft.Members;
-using ActorQuorum.Core.Raft.Turns;
+using ActorQuorum.Core.Raft.Messages;
 using ActorQuorum.Core.Voting;
 using ActorQuorum.Platform.Threads;
 using ActorQuorum.Remoting;

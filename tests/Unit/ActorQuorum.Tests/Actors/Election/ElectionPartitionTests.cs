@@ -1,8 +1,9 @@
 using ActorQuorum.Actors;
 using ActorQuorum.Actors.Election;
+using ActorQuorum.Actors.Shared;
 using ActorQuorum.Core.Raft;
 using ActorQuorum.Core.Raft.Members;
-using ActorQuorum.Core.Raft.Turns;
+using ActorQuorum.Core.Raft.Messages;
 using ActorQuorum.Platform.Threads;
 using ActorQuorum.Replicas;
 using ActorQuorum.Tests.Replicas;

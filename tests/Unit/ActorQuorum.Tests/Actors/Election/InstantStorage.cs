@@ -1,5 +1,6 @@
 using ActorQuorum.Actors;
-using ActorQuorum.Core.Raft.Turns;
+using ActorQuorum.Actors.Shared;
+using ActorQuorum.Core.Raft.Messages;
 using ActorQuorum.Remoting;
 using Akka.Actor;
 

@@ -1,4 +1,5 @@
 using ActorQuorum.Actors.Election;
+using ActorQuorum.Actors.Shared;
 using ActorQuorum.Tests.Replicas;
 
 namespace ActorQuorum.Tests.Actors.Election;

@@ -1,5 +1,6 @@
 using ActorQuorum.Actors.Election;
-using ActorQuorum.Core.Raft.Turns;
+using ActorQuorum.Actors.Shared;
+using ActorQuorum.Core.Raft.Messages;
 using ActorQuorum.Platform.Metrics;
 using ActorQuorum.Tests.ActorSystems;
 

@@ -1,4 +1,5 @@
 using ActorQuorum.Actors.Election;
+using ActorQuorum.Actors.Shared;
 using ActorQuorum.Core.Raft;
 using ActorQuorum.Replicas;
 using ActorQuorum.Tests.Replicas;

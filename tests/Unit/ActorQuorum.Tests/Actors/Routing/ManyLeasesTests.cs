@@ -1,11 +1,11 @@
+using ActorQuorum.BackgroundTasks.Leases;
 using ActorQuorum.Commands;
-using ActorQuorum.Core.Raft.Turns;
-using ActorQuorum.Duties.Leases;
+using ActorQuorum.Core.Raft.Messages;
 using ActorQuorum.Etcd;
 using ActorQuorum.Platform;
 using ActorQuorum.Requests;
-using ActorQuorum.StateMachine.Answers;
 using ActorQuorum.StateMachine.Leases;
+using ActorQuorum.StateMachine.Responses;
 using ActorQuorum.TestKit.Cluster;
 using Google.Protobuf;
 

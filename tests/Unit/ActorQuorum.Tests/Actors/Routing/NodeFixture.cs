@@ -1,10 +1,11 @@
 using System.Collections.Immutable;
 using ActorQuorum.Actors;
 using ActorQuorum.Actors.Routing;
+using ActorQuorum.Actors.Shared;
+using ActorQuorum.BackgroundTasks;
 using ActorQuorum.Commands;
 using ActorQuorum.Core.Raft.Members;
-using ActorQuorum.Core.Raft.Turns;
-using ActorQuorum.Duties;
+using ActorQuorum.Core.Raft.Messages;
 using ActorQuorum.Platform;
 using ActorQuorum.Processors;
 using ActorQuorum.Remoting.Messages;

@@ -1,4 +1,4 @@
-using ActorQuorum.Duties;
+using ActorQuorum.BackgroundTasks;
 using ActorQuorum.Remoting;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.StateMachine.Processors;

@@ -1,6 +1,6 @@
 using ActorQuorum.Commands;
 using ActorQuorum.Core.Raft.Members;
-using ActorQuorum.Core.Raft.Turns;
+using ActorQuorum.Core.Raft.Messages;
 using ActorQuorum.Etcd;
 using ActorQuorum.Platform;
 using ActorQuorum.Platform.Files;

@@ -1,11 +1,12 @@
 using ActorQuorum.Actors;
 using ActorQuorum.Actors.Routing;
+using ActorQuorum.Actors.Shared;
+using ActorQuorum.BackgroundTasks;
+using ActorQuorum.BackgroundTasks.Admission;
+using ActorQuorum.BackgroundTasks.Leases;
 using ActorQuorum.Configuration;
 using ActorQuorum.Core.Raft.Members;
-using ActorQuorum.Core.Raft.Turns;
-using ActorQuorum.Duties;
-using ActorQuorum.Duties.Admission;
-using ActorQuorum.Duties.Leases;
+using ActorQuorum.Core.Raft.Messages;
 using ActorQuorum.Platform;
 using ActorQuorum.Remoting;
 using ActorQuorum.Remoting.Messages;

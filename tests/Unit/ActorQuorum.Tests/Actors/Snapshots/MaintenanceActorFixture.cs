@@ -1,6 +1,7 @@
 using ActorQuorum.Actors;
+using ActorQuorum.Actors.Maintenance;
+using ActorQuorum.Actors.Shared;
 using ActorQuorum.Actors.Snapshots;
-using ActorQuorum.Actors.Upkeep;
 using ActorQuorum.Durability.Snapshots;
 using ActorQuorum.Platform.Files;
 using ActorQuorum.Platform.Threads;

@@ -1,3 +1,4 @@
+using ActorQuorum.Actors.Shared;
 using ActorQuorum.Actors.Snapshots;
 
 namespace ActorQuorum.Tests.Actors.Snapshots;

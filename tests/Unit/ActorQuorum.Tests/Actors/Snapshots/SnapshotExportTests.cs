@@ -1,4 +1,5 @@
 using ActorQuorum.Actors;
+using ActorQuorum.Actors.Shared;
 using ActorQuorum.Requests;
 
 namespace ActorQuorum.Tests.Actors.Snapshots;

@@ -1,11 +1,11 @@
 using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
-using ActorQuorum.Journals.Growth;
+using ActorQuorum.Journals.ScaleOut;
 using ActorQuorum.Platform;
 using ActorQuorum.Proofs.JournalOperators;
-using ActorQuorum.StateMachine.Appends;
+using ActorQuorum.StateMachine.Journal;
 using ActorQuorum.TestKit.Cluster;
-using ActorQuorum.Tests.Searches;
+using ActorQuorum.Tests.Models;
 
 namespace ActorQuorum.Tests.Journals.Fakes;
 

@@ -2,10 +2,10 @@ using System.Runtime.CompilerServices;
 using ActorQuorum.Etcd;
 using ActorQuorum.Journals;
 using ActorQuorum.Journals.Exports;
-using ActorQuorum.Journals.Growth;
 using ActorQuorum.Journals.Querying;
+using ActorQuorum.Journals.ScaleOut;
 using ActorQuorum.Proofs.JournalOperators;
-using ActorQuorum.StateMachine.Appends;
+using ActorQuorum.StateMachine.Journal;
 
 namespace ActorQuorum.Tests.Journals.Fakes;
 

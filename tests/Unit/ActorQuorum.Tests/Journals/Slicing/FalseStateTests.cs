@@ -1,14 +1,14 @@
 using ActorQuorum.Commands;
 using ActorQuorum.Journals;
 using ActorQuorum.Journals.Exports;
-using ActorQuorum.Journals.Growth;
-using ActorQuorum.Journals.Ids;
+using ActorQuorum.Journals.PersistenceIds;
+using ActorQuorum.Journals.ScaleOut;
 using ActorQuorum.Journals.Slicing;
 using ActorQuorum.Journals.Snapshots;
 using ActorQuorum.Journals.Writing;
 using ActorQuorum.Platform;
 using ActorQuorum.Proofs.JournalOperators;
-using ActorQuorum.StateMachine.Appends;
+using ActorQuorum.StateMachine.Journal;
 
 namespace ActorQuorum.Tests.Journals.Slicing;
 

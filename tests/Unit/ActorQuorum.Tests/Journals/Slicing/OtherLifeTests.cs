@@ -1,5 +1,5 @@
 using ActorQuorum.Journals.Exports;
-using ActorQuorum.Journals.Ids;
+using ActorQuorum.Journals.PersistenceIds;
 using ActorQuorum.Journals.Snapshots;
 
 namespace ActorQuorum.Tests.Journals.Slicing;

@@ -1,4 +1,4 @@
-using ActorQuorum.Journals.Growth;
+using ActorQuorum.Journals.ScaleOut;
 using ActorQuorum.Journals.Slicing;
 using ActorQuorum.Stores;
 using ActorQuorum.TestKit.Cluster;

@@ -1,6 +1,6 @@
 using ActorQuorum.Commands;
 using ActorQuorum.Journals;
-using ActorQuorum.StateMachine.Appends;
+using ActorQuorum.StateMachine.Journal;
 using Xunit.Abstractions;
 
 namespace ActorQuorum.Tests.Journals.Slicing;

@@ -3,7 +3,7 @@ using ActorQuorum.Etcd;
 using ActorQuorum.Journals;
 using ActorQuorum.Journals.Slicing;
 using ActorQuorum.Journals.Writing;
-using ActorQuorum.StateMachine.Appends;
+using ActorQuorum.StateMachine.Journal;
 using ActorQuorum.Stores;
 using Google.Protobuf;
 

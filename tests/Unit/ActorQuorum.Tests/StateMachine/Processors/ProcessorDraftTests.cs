@@ -1,6 +1,6 @@
 using ActorQuorum.Processors;
 using ActorQuorum.StateMachine;
-using ActorQuorum.StateMachine.Index;
+using ActorQuorum.StateMachine.Lsm;
 using ActorQuorum.StateMachine.Processors;
 
 namespace ActorQuorum.Tests.StateMachine.Processors;

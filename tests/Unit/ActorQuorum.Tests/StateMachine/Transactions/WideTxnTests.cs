@@ -3,7 +3,7 @@ using ActorQuorum.Etcd;
 using ActorQuorum.Platform;
 using ActorQuorum.StateMachine;
 using ActorQuorum.StateMachine.Operations;
-using ActorQuorum.Tests.IndexFiles;
+using ActorQuorum.Tests.Lsm;
 using Google.Protobuf;
 
 namespace ActorQuorum.Tests.StateMachine.Transactions;

@@ -1,4 +1,4 @@
-using ActorQuorum.Core.Raft.Turns;
+using ActorQuorum.Core.Raft.Messages;
 using ActorQuorum.TestKit.Invariants;
 
 namespace ActorQuorum.TestKit.Cluster.Invariants.Disk;

@@ -1,4 +1,4 @@
-using ActorQuorum.Durability.Log;
+using ActorQuorum.Durability.Wal;
 using ActorQuorum.TestKit.Disk;
 
 namespace ActorQuorum.TestKit.Cluster.Invariants.Disk;

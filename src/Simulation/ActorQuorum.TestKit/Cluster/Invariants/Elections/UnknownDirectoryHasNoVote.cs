@@ -1,4 +1,4 @@
-using ActorQuorum.Core.Raft.Turns;
+using ActorQuorum.Core.Raft.Messages;
 
 namespace ActorQuorum.TestKit.Cluster.Invariants.Elections;
 

@@ -1,6 +1,6 @@
 # shellcheck shell=bash
 # shellcheck source=/dev/null
-source "$(repository)/tests/ActorQuorum.EndToEnd.Tests/Docs/journal-setup.sh"
+source "$(repository)/tests/EndToEnd/ActorQuorum.EndToEnd.Tests/Docs/journal-setup.sh"
 one_node
 import_deposits Bank
 sed 's/second-copy/second/g; s/7401/7201/; s/2691/2491/' hocon-2 >second.conf

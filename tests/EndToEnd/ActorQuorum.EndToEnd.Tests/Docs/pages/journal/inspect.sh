@@ -1,6 +1,6 @@
 # shellcheck shell=bash
 # shellcheck source=/dev/null
-source "$(repository)/tests/ActorQuorum.EndToEnd.Tests/Docs/journal-setup.sh"
+source "$(repository)/tests/EndToEnd/ActorQuorum.EndToEnd.Tests/Docs/journal-setup.sh"
 one_node
 import_deposits Bank
 start --follow follow 'bob #1'

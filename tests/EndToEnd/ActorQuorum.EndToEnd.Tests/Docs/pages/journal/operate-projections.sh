@@ -1,6 +1,6 @@
 # shellcheck shell=bash
 # shellcheck source=/dev/null
-source "$(repository)/tests/ActorQuorum.EndToEnd.Tests/Docs/journal-setup.sh"
+source "$(repository)/tests/EndToEnd/ActorQuorum.EndToEnd.Tests/Docs/journal-setup.sh"
 total_is() { aq get deposits/total | grep -w "$1"; }
 status_has() { aq journal projections -o simple | grep -- "$1"; }
 doctor_says() { { aq doctor || true; } | grep -- "$1"; }
