@@ -104,7 +104,10 @@ internal static class CommandLine
 
     public static async Task<int> RunAsync(string[] args)
     {
+        // Switch to the legacy behavior if the tool was started under its former name.
         OldCommand.ApplyIfRunning();
+
+        // Apply the heap limits from environment variables and validate the raw arguments. Each returns an error message or null.
         if ((HeapVariables.Apply() ?? InvalidArguments.Find(args)) is { } invalid)
         {
             ErrorLine.Write(invalid);

@@ -44,6 +44,7 @@ internal sealed class FrameBuffer
     /// <summary>Writes a frame header. Returns the space for the payload.</summary>
     public Span<byte> WriteFrame(FrameKind kind, byte flags, int stream, int payloadBytes)
     {
+        // The header is a 3-byte length, the type, the flags and a 4-byte stream ID (RFC 9113 §4.1).
         var frame = Reserve(HeaderBytes + payloadBytes);
         BinaryPrimitives.WriteInt32BigEndian(frame, payloadBytes << 8);
         frame[3] = (byte)kind;

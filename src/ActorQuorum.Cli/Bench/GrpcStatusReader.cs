@@ -9,6 +9,8 @@ namespace ActorQuorum.Cli.Bench;
 internal static class GrpcStatusReader
 {
     private const int NoStatus = -1;
+
+    /// <summary>The gRPC status INTERNAL, which is returned for a block that cannot be decoded.</summary>
     private const int Malformed = 13;
 
     // "grpc-status" as text, and in Huffman code (RFC 7541 appendix B).
@@ -54,6 +56,7 @@ internal static class GrpcStatusReader
     /// <summary>Parses a status code. Huffman coding saves nothing on one or two digits, so servers normally send plain text.</summary>
     private static int ParseCode(ReadOnlySpan<byte> value, bool isHuffmanCoded)
     {
+        // 0x07 is "0" in Huffman code.
         if (isHuffmanCoded) return value is [0x07] ? 0 : Malformed;
         var code = 0;
         foreach (var digit in value) code = (code * 10) + digit - '0';
@@ -70,6 +73,7 @@ internal static class GrpcStatusReader
         return true;
     }
 
+    /// <summary>Reads an HPACK integer whose prefix is the low <paramref name="bits"/> of the first byte (RFC 7541 §5.1).</summary>
     private static bool TryReadNumber(scoped ref ReadOnlySpan<byte> block, int bits, out int number)
     {
         number = 0;

@@ -40,7 +40,7 @@ internal sealed class LatencyHistogram
         var count = Count;
         if (count == 0) return 0;
 
-        // HdrHistogram rounds the rank to the nearest one, which would hide the slowest of a few samples.
+        // Round the rank up. HdrHistogram would round it to the nearest integer, which can hide the slowest of a few samples.
         var rank = Math.Ceiling(fraction * count);
         return Math.Min(_counts.GetValueAtPercentile(100 * rank / count), MaxMicroseconds);
     }

@@ -15,6 +15,7 @@ internal sealed partial class LoadConnection
         var input = _input.AsSpan(0, _inputLength);
         while (input.Length >= FrameBuffer.HeaderBytes)
         {
+            // The header is a 3-byte length, the type, the flags and a 31-bit stream ID (RFC 9113 §4.1).
             var length = BinaryPrimitives.ReadInt32BigEndian(input) >>> 8;
             if (length > FrameLimitBytes) throw new IOException($"a frame of {length} bytes exceeds the limit of {FrameLimitBytes}");
             if (input.Length < FrameBuffer.HeaderBytes + length) break;
@@ -38,6 +39,8 @@ internal sealed partial class LoadConnection
                 _receivedBytes += payload.Length;
                 if (!_callerByStream.TryGetValue(stream, out var callerIndex)) break;
                 _callers[callerIndex].Received += payload.Length;
+
+                // A stream that ends without trailers has no gRPC status (-1), and counts as failed.
                 if ((flags & EndStream) != 0) CompleteRequest(stream, -1, null, load, measureFrom);
                 break;
             case FrameKind.Headers:

@@ -141,7 +141,8 @@ internal sealed partial class LoadConnection
         _output.Clear();
         _output.WriteRaw("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"u8);
 
-        // Disable the dynamic table and server push, and make the stream window larger than any response (RFC 9113 §6.5.2).
+        // Three settings of six bytes each: disable the dynamic table (1) and server push (2), and make the stream window (4) larger than
+        // any response (RFC 9113 §6.5.2).
         var settings = _output.WriteFrame(FrameKind.Settings, 0, 0, 18);
         WriteSetting(settings, 1, 0);
         WriteSetting(settings[6..], 2, 0);
@@ -160,6 +161,8 @@ internal sealed partial class LoadConnection
     private void StartNext(int index, Workload load)
     {
         if (!load.TryNext(_random, out var kind, out var key)) return;
+
+        // A client's stream IDs are odd: 1, 3, 5 and so on.
         _lastStreamId += 2;
         var template = _target.Template(kind);
         _callers[index] = new()
@@ -180,6 +183,8 @@ internal sealed partial class LoadConnection
         {
             var left = template.MessageBytes - caller.Sent;
             var piece = (int)Math.Min(Math.Min(left, FrameLimitBytes), Math.Min(_connectionWindow, caller.Window));
+
+            // Wait for a larger window rather than split the start of the message, which contains the key.
             if (piece < left && piece < template.HeadBytes) return false;
             var flags = piece == left ? EndStream : (byte)0;
             template.CopyTo(_output.WriteFrame(FrameKind.Data, flags, caller.Stream, piece), caller.Sent, caller.Key);
@@ -231,6 +236,8 @@ internal sealed partial class LoadConnection
             Counts.RecordFailure(
                 $"{_target.Address}: {message ?? string.Create(CultureInfo.InvariantCulture, $"gRPC status {status}")}", 1);
         }
+
+        // A response that is shorter than a value means that the key was not found.
         else if (caller.Kind == LoadKind.Get && caller.Received < _target.ValueBytes)
         {
             Counts.NotFound++;

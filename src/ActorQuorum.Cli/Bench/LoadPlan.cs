@@ -6,12 +6,14 @@ namespace ActorQuorum.Cli.Bench;
 /// <summary>The parameters of one <c>aq bench</c> run, taken from the command line and executed by <see cref="LoadRun"/>.</summary>
 internal sealed record LoadPlan
 {
+    /// <summary>The workload's name: put, get or mixed.</summary>
     public required string Kind { get; init; }
 
     public required string[] Endpoints { get; init; }
 
     public TlsClient? Tls { get; init; }
 
+    /// <summary>The authentication token, or null without a login.</summary>
     public string? Token { get; init; }
 
     public required Keyspace Keyspace { get; init; }

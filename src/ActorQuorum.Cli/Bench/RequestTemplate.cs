@@ -76,8 +76,9 @@ internal sealed class RequestTemplate
 
     private static byte[] EncodeHeaderBlock(string path, string authority, string? token, bool isTls)
     {
-        // Static table indexes (RFC 7541 appendix A): 3 is ":method POST", 6 is ":scheme http", 7 is ":scheme https", 4 is ":path", 1
-        // is ":authority" and 31 is "content-type".
+        // Static table indexes (RFC 7541 appendix A): 3 is ":method POST", 6 is ":scheme http", 7 is ":scheme https", 4 is ":path", 1 is
+        // ":authority" and 31 is "content-type". The bit 0x80 selects a whole field from the table, and 0x00 starts a field with a literal
+        // name. An index above 14 is written as 0x0f followed by the remainder.
         var block = new List<byte> { 0x83, (byte)(isTls ? 0x87 : 0x86), 0x04 };
         AddText(block, path);
         block.Add(0x01);

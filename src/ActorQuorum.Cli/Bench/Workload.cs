@@ -30,7 +30,7 @@ internal abstract class Workload
     }
 }
 
-/// <summary>An endless workload on random keys. <c>readShare</c> is the fraction of gets, from 0 to 1.</summary>
+/// <summary>An endless workload on random keys, with the given fraction of gets (from 0 to 1).</summary>
 internal sealed class RandomLoad(int keys, double readShare) : Workload
 {
     public override bool TryNext(Random random, out LoadKind kind, out int key)

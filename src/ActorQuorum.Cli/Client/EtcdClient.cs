@@ -19,7 +19,7 @@ namespace ActorQuorum.Cli.Client;
 /// <param name="timeout">The total time allowed for all calls, measured from construction.</param>
 /// <param name="login">The user for all calls, or null.</param>
 /// <param name="tls">TLS for all endpoints, or null.</param>
-/// <param name="home">Shared by the clients of one command, so that they all stay with the same cluster ID; or null.</param>
+/// <param name="home">Remembers the cluster ID, so that all clients of one command reject endpoints of any other cluster; or null.</param>
 internal sealed partial class EtcdClient(
     IReadOnlyList<string> addresses, TimeSpan timeout, Login? login = null, TlsClient? tls = null, HomeCluster? home = null) : IDisposable
 {

@@ -15,7 +15,8 @@ internal sealed class MergedLog
 
     public void Relay(string node, string line)
     {
-        // Other output, such as a stack trace, gets the node's name in the usual column.
+        // A line that is not a log line, such as part of a stack trace, gets blank time and level columns, so that the node's name stays
+        // aligned.
         Write(LogLine.TryParse(line, node, out var parsed) ? parsed : new LogLine(new string(' ', 12), "   ", node, line));
     }
 

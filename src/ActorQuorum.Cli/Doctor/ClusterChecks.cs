@@ -16,6 +16,8 @@ namespace ActorQuorum.Cli.Doctor;
 internal sealed class ClusterChecks(IReadOnlyList<ExaminedMember> members, DateTimeOffset now, ExpirySchedule? clientCertificateExpiry)
 {
     private readonly ExaminedMember[] _responding = [.. members.Where(member => member.Status is not null)];
+
+    /// <summary>The reported problems that have not been assigned to a check yet.</summary>
     private readonly List<StatusProblem> _unclaimedProblems =
         [.. ProblemOutput.Merge(members.Select(each => each.Status).OfType<StatusResponse>())];
 
@@ -23,6 +25,8 @@ internal sealed class ClusterChecks(IReadOnlyList<ExaminedMember> members, DateT
     {
         if (_responding.Length == 0) return [CheckMembers()];
         var reported = _unclaimedProblems.Select(problem => problem.Kind).ToHashSet();
+
+        // Members of older releases do not diagnose themselves, so derive their problems here.
         foreach (var (kind, description, remedy) in LegacyMemberDiagnostics.FindProblems(_responding, now))
             if (!reported.Contains(kind.ToName()))
                 _unclaimedProblems.Add(new() { Kind = kind.ToName(), Description = description, Remedy = remedy });
@@ -143,6 +147,9 @@ internal sealed class ClusterChecks(IReadOnlyList<ExaminedMember> members, DateT
         return check;
     }
 
+    /// <summary>
+    /// Creates a check with the measurements of each responding member, and with the reported problems of the given kinds.
+    /// </summary>
     private Check CheckEach(string name, Action<Check, ExaminedMember, Examination> addFacts, params ProblemKind[] kinds)
     {
         var check = new Check(name);

@@ -74,6 +74,8 @@ internal sealed class JournalChecks(
             var lacksLogin = EtcdErrors.Mentions(cluster.Problem?.Message, ErrorCode.NoUser);
             if (cluster.Problem is { } problem && isReachable && !lacksLogin)
                 check.Fail($"{problem.Message.TrimEnd('.')}.", $"Until then, only this cluster's slices of '{prefix}' are unavailable.");
+
+            // A slice is a hash bucket of persistence IDs. Planned slices have yet to move to this cluster.
             if (cluster.PlannedSlices > 0)
                 check.Fail($"Adding cluster '{cluster.Name}' has not finished.", "Run the same `aq journal grow` again.");
             if (!isReachable) check.Unchecked.Add($"{cluster.Name} (no endpoints are recorded)");

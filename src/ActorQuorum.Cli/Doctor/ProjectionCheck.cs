@@ -17,6 +17,8 @@ internal static class ProjectionCheck
         var view = await router.GetViewAsync(default);
         var registrations = await Task.WhenAll(view.Parts.Select(part => ProjectionRegistration.ListAsync(part, default)));
         var check = new Check("projections");
+
+        // A projection has one registration (its stored offset and state) in each cluster of the journal.
         foreach (var clusters in registrations.SelectMany(own => own).GroupBy(stored => stored.Name))
         {
             var subject = $"The projection '{clusters.Key}' of journal '{router.Keys.Prefix}'";
@@ -26,6 +28,8 @@ internal static class ProjectionCheck
             if (!isRunning && clusters.Sum(stored => stored.Account.KeptBytes) is > 0 and var keptBytes)
                 check.Fail($"{subject} holds {Show.Size(keptBytes)}.", remedies.Abandoned);
             if (remedies.FindDefects([.. clusters]) is { } defects) check.Fail($"{subject} may have a wrong read model.", defects);
+
+            // A halt is a stop that waits for an operator. Starting and catching up are not problems.
             var problem = clusters.Select(stored => remedies.FindHalt(stored) ?? stored.Problem)
                 .FirstOrDefault(text => text is not ("" or ProjectionStatus.Starting or ProjectionStatus.CatchingUp));
             if (problem is not null) check.Fail($"{subject} does not keep up.", problem);

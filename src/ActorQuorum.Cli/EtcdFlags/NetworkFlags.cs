@@ -46,6 +46,8 @@ internal sealed class NetworkFlags(FlagTranslation translation)
     private EtcdUrl TranslateClients()
     {
         EtcdUrl[] listen = [.. Urls("listen-client-urls", EtcdDefaults.ClientUrl), .. EtcdUrl.ReadAll(_flags["listen-client-http-urls"])];
+
+        // Line 0 means that the value is from a flag or an environment variable, not from the YAML file.
         if (_flags["listen-client-urls"] is { Origin.Line: 0 } given && _flags["advertise-client-urls"] is null)
             throw given.Error("needs --advertise-client-urls, the URL that clients use.");
         var advertised = Urls("advertise-client-urls", EtcdDefaults.ClientUrl);
@@ -159,7 +161,10 @@ internal sealed class NetworkFlags(FlagTranslation translation)
         translation.Copy($"{side}-cert-allowed-hostname", $"{section}.allowed-hostnames");
     }
 
-    /// <summary>Chooses the first URL that other machines can reach.</summary>
+    /// <summary>
+    /// Chooses the first URL that other machines can reach, or else the first URL. The others are reported as ignored, with
+    /// <paramref name="why"/> as the reason.
+    /// </summary>
     private EtcdUrl Choose(EtcdUrl[] urls, string why)
     {
         var chosen = urls.FirstOrDefault(url => !url.IsLoopback) ?? urls[0];

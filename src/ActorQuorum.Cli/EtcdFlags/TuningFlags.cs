@@ -15,11 +15,12 @@ internal sealed class TuningFlags(FlagTranslation translation)
 
     public void Translate()
     {
+        // The fallbacks are etcd's defaults, in milliseconds.
         translation.Set("election.heartbeat", _flags["heartbeat-interval"]?.Number ?? 100, _flags["heartbeat-interval"]);
         translation.Set("election.timeout", _flags["election-timeout"]?.Number ?? 1000, _flags["election-timeout"]);
         if (_flags["corrupt-check-time"] is { Text: not ("0" or "0s") } check)
         {
-            // In the file, a duration without a unit is in nanoseconds.
+            // In etcd's YAML file, a duration without a unit is in nanoseconds.
             translation.Set("storage.check-interval", check.Text.All(char.IsAsciiDigit) ? $"{check.Text}ns" : check.Text, check);
         }
 
@@ -33,6 +34,7 @@ internal sealed class TuningFlags(FlagTranslation translation)
 
     private void TranslateLimits()
     {
+        // A zero or negative quota sets no quota here.
         if (_flags["quota-backend-bytes"] is { Text: not ['0' or '-', ..] } quota)
         {
             if (quota.Number <= MaxDiskQuotaBytes) translation.Set("storage.disk-quota", quota.Number, quota);

@@ -18,6 +18,8 @@ internal static class MisspelledOptions
         // A command with its own flags, such as aq etcd, validates them itself.
         if (parsed.CommandResult.Command is DocumentedCommand { HasOwnFlags: true }) return null;
         var arguments = parsed.CommandResult.Children.OfType<ArgumentResult>().SelectMany(argument => argument.Tokens).ToArray();
+
+        // Arguments after -- may begin with a dash, so they are skipped.
         var afterDashes = parsed.Tokens.Reverse().TakeWhile(token => token.Type != TokenType.DoubleDash).Count();
         var allowed = parsed.Tokens.Any(token => token.Type == TokenType.DoubleDash) ? afterDashes : 0;
         var found = arguments.SkipLast(allowed).FirstOrDefault(argument => argument.Value.Length > 1 && argument.Value[0] == '-');

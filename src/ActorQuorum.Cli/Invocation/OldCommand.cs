@@ -20,6 +20,7 @@ internal static class OldCommand
     /// <summary>How many columns <c>status -o simple</c> prints. The first release ended with the size.</summary>
     public static int StatusColumns => IsRunning ? 7 : int.MaxValue;
 
+    /// <summary>Keeps the first release's metric label values, if the program runs under its former name.</summary>
     public static void ApplyIfRunning()
     {
         if (IsRunning) AppContext.SetSwitch(OldLabelValues.Switch, true);

@@ -19,6 +19,8 @@ internal static class TerminalText
         for (var rest = bytes.Span; rest.Length > 0 && text.Length <= maxLength;)
         {
             var isRune = Rune.DecodeFromUtf8(rest, out var rune, out var length) == System.Buffers.OperationStatus.Done;
+
+            // Unicode's bidirectional controls could reorder the text that the user sees.
             var changesDirection = rune.Value is (>= 0x202A and <= 0x202E) or (>= 0x2066 and <= 0x2069);
             if (isRune && !Rune.IsControl(rune) && !changesDirection) text.Append(rune);
             else foreach (var part in rest[..length]) text.Append(CultureInfo.InvariantCulture, $"\\x{part:x2}");

@@ -91,6 +91,10 @@ internal static class EventFile
     private static long ParseChecksum(string text) =>
         long.TryParse(text, NumberStyles.HexNumber, CultureInfo.InvariantCulture, out var number) ? number : throw new FormatException();
 
+    /// <summary>
+    /// Reads the fingerprint that identifies an event: its sequence number in the property <paramref name="name"/>, and the number that
+    /// identifies its writer.
+    /// </summary>
     private static EventFingerprint GetMark(JsonElement json, string name) =>
         new(GetCount(json, name), Get(json, "last_writer", "a whole number", value => value.GetInt32()));
 

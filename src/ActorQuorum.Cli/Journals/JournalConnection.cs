@@ -72,6 +72,9 @@ internal sealed class JournalConnection : IDisposable
         return name == EntryName ? _entry : Connect(recorded);
     }
 
+    /// <summary>
+    /// Connects with the login to those endpoints that are trusted. If none is, connects to all of them without the login.
+    /// </summary>
     private EtcdClient Connect(IReadOnlyList<string> endpoints)
     {
         var allowed = _entry.Endpoints.Select(endpoint => endpoint.Address).Concat(_given.Endpoints.Values.SelectMany(list => list));
@@ -83,6 +86,10 @@ internal sealed class JournalConnection : IDisposable
 
     public void Dispose() => _others.ForEach(client => client.Dispose());
 
+    /// <summary>
+    /// Returns a cluster's name in the journal, its cluster map (null for an unsharded journal), and whether it was restored, which shows
+    /// as a cluster ID that differs from the recorded one.
+    /// </summary>
     private static async Task<(string Name, JournalMap? Map, bool IsRestored)> IdentifyAsync(QuorumStore store, PersistenceKeys keys)
     {
         // One range read returns two adjacent keys: this cluster's own record (its share of the journal), and the cluster map.

@@ -32,6 +32,7 @@ internal static class OtherPrefixes
     {
         foreach (var other in (await ListAsync(store, journal)).Where(other => other.Prefix != given?.Prefix))
         {
+            // Snapshots are stored under the key segment 's', and each one names its journal.
             var first = StoreReader.Request(PersistenceKeys.WithPrefix(other.Key('s')), limit: 1);
             try
             {

@@ -7,7 +7,10 @@ internal static class KeyRange
 {
     private static readonly ByteString Everything = ByteString.CopyFrom(0);
 
-    /// <summary>Returns the first key after all keys that begin with <paramref name="prefix"/>.</summary>
+    /// <summary>
+    /// Returns the first key after all keys that begin with <paramref name="prefix"/>. If there is none, returns a zero byte, which means
+    /// "no upper bound" to etcd.
+    /// </summary>
     public static ByteString EndOfPrefix(ByteString prefix)
     {
         var end = prefix.ToByteArray();

@@ -20,6 +20,7 @@ internal static partial class Descendants
     // Limits one call, because a command can create orphans as fast as they are reaped.
     private const int MaxReaped = 10_000;
 
+    /// <summary>Whether this process has any children, running or exited.</summary>
     public static bool Exist => FindZombie() >= 0;
 
     /// <summary>Makes this process the parent of each descendant whose own parent exits, so that none can leave the tree.</summary>
@@ -33,10 +34,12 @@ internal static partial class Descendants
         for (var i = 0; i < MaxReaped && FindZombie() is > 0 and var id && id != kept; i++) _ = WaitForChild(id, 0, NoHang);
     }
 
-    /// <summary>Creates the tree of all descendants. <paramref name="isWork"/> selects the processes that must end with the lock.</summary>
+    /// <summary>Creates the tree of all descendants.</summary>
     /// <remarks>
     /// A zombie counts as a descendant until it is reaped, so a scan cannot miss a process that forks and exits during the scan.
     /// </remarks>
+    /// <param name="isWork">Selects the processes that must end with the lock.</param>
+    /// <param name="command">The child whose exit code .NET reads, so that it is not reaped here, or null.</param>
     public static ProcessTree CreateTree(Func<ProcessEntry, bool> isWork, Process? command = null) =>
         new(process => process.Parent == Environment.ProcessId, isWork) { BeforeScan = () => Reap(command) };
 

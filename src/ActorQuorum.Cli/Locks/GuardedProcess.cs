@@ -20,6 +20,7 @@ internal static class GuardedProcess
     /// <exception cref="CommandFailedException">The command could not be started, or the lock was lost.</exception>
     public static async Task<int> RunAsync(string[] command, LeaseSession session, Dictionary<string, string> environment)
     {
+        // A lease is "at risk" when it was not renewed in time and is about to expire. Forget any such episode from the wait for the lock.
         session.Lease.ResetRisk();
         using var signals = new SignalForwarder(Terminal.IsForeground());
         var exitCode = ProcessEntry.IsSupported
@@ -43,6 +44,8 @@ internal static class GuardedProcess
         using var deadlines = new DeadlineWriter(lease);
         using var supervisor = start(ThisProgram.StartInfo([Supervisor.Argument, deadlines.ReaderHandle, .. command]));
         deadlines.CloseReader();
+
+        // Resume the supervisor if it was suspended, so that it can kill the command.
         await using var wakeOnLoss = lease.Lost.Register(() => SignalForwarder.Send(supervisor, SigCont));
         await supervisor.WaitForExitAsync();
 

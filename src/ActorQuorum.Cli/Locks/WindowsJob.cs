@@ -28,6 +28,8 @@ internal sealed partial class WindowsJob
     public WindowsJob()
     {
         var limits = new Limits { Flags = KillOnClose | MayBreakAway };
+
+        // The native size of JOBOBJECT_EXTENDED_LIMIT_INFORMATION.
         var size = Environment.Is64BitProcess ? 144 : 112;
         using var self = Process.GetCurrentProcess();
         if (_handle == 0 || SetInformation(_handle, ExtendedLimits, limits, size) == 0 || Assign(_handle, self.Handle) == 0)

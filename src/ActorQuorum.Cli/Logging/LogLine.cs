@@ -2,8 +2,8 @@ using System.Globalization;
 
 namespace ActorQuorum.Cli.Logging;
 
-/// <summary>One line of a node's log: <c>HH:mm:ss.fff MRK name text</c>.</summary>
-/// <remarks><c>Mark</c> is a three-letter level, or <see cref="RoleMark"/>.</remarks>
+/// <summary>One line of a node's log, such as <c>12:00:00.000 INF n1 stopped</c>.</summary>
+/// <remarks><c>Mark</c> is the second column: a three-letter level, or <see cref="RoleMark"/>.</remarks>
 internal readonly record struct LogLine(string Time, string Mark, string Node, string Text)
 {
     /// <summary>Replaces the log level on lines that report a role change, so that they stand out.</summary>

@@ -24,6 +24,8 @@ internal sealed class LeaseRecordFile : IDisposable
     private const int MinRewrittenRecords = 10_000;
 
     private readonly string _path;
+
+    /// <summary>The lease for each key hash. <c>Round</c> is the number of the last full scan that saw the key.</summary>
     private readonly Dictionary<UInt128, (RecordedLease Lease, int Round)> _byKey = [];
     private readonly MemoryStream _unwritten = new();
 

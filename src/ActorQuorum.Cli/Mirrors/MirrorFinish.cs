@@ -48,6 +48,7 @@ internal sealed class MirrorFinish(MirrorSide target, MirrorState state, LeaseRe
         var keys = copier.Keys;
         if (await history.CheckAsync() != revision)
         {
+            // These are the source's changes since the copied revision.
             var later = copier.CompareAsync(source.ReadAsync(), source.ReadAsync(revision), static (now, then) => now.Equals(then));
             _expiredKeys = await target.WriteAsync(later.Select(change => IsExpiry(change) ? change : throw NotVerified(change, "source")));
             foreach (var id in liveLeases.Except(await source.ListLeasesAsync())) _ttlSeconds[id] = 0;

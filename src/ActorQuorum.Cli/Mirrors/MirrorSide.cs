@@ -35,6 +35,7 @@ internal sealed class MirrorSide(string option, Session endpoints, Session pages
     /// <summary>The page size grows slowly, because the server does the work even for a page that is then rejected as too large.</summary>
     private static readonly Pager s_pager = new(MaxKeys: 1024, PageBytes: 2 << 20, MaxGrowth: 2);
 
+    /// <summary>A zero byte. As both the key and the range end, it selects all keys.</summary>
     private static readonly ByteString s_zero = ByteString.CopyFrom(0);
 
     /// <summary>
@@ -200,6 +201,8 @@ internal sealed class MirrorSide(string option, Session endpoints, Session pages
         try
         {
             var response = await CallAsync((node, options) => node.KV.TxnAsync(batch, options));
+
+            // A transaction creates a revision unless it only deletes keys that do not exist.
             if (response.Responses.Any(next => next.ResponseDeleteRange is not { Deleted: 0 })) _expected.Revision++;
         }
         catch (CommandFailedException e) when (e.InnerException is CallFailedException { Failure: CallFailure.Rejected })

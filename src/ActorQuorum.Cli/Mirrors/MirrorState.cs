@@ -139,6 +139,8 @@ internal sealed class MirrorState : IDisposable
     {
         IsSourceReplaced = words is [.., ReplacedWord];
         if (IsSourceReplaced) words = words[..^1];
+
+        // The optional words are a fingerprint (3), a key count (2), or both.
         if (words is not ["mirror", var source, var target, var reached, var ended, .. { Length: 0 or 2 or 3 or 5 } rest]) return false;
         try
         {

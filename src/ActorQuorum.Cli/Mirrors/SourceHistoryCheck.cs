@@ -78,6 +78,8 @@ internal sealed class SourceHistoryCheck
         if (header.Revision < _highestRevision)
             throw StopPermanently($"has gone back from revision {_highestRevision} to {header.Revision}, so it has lost data");
         var seenRevision = Math.Max(_highestRevision, _state.Revision);
+
+        // A restored ActorQuorum cluster jumps far ahead in revisions, so after such a jump ask whether it still has the history.
         var mayHaveSkipped = seenRevision > 0 && header.Revision - seenRevision >= RollbackDetector.MinSkippedRevisions;
         if (mayHaveSkipped && await _source.HasLostAsync(seenRevision)) throw OtherHistoryAt(seenRevision);
         _highestRevision = header.Revision;

@@ -13,6 +13,10 @@ namespace ActorQuorum.Cli.Nodes;
 /// </summary>
 internal static class ClusterJoinCheck
 {
+    /// <summary>
+    /// Returns the options, completed for joining if the node has join addresses. <paramref name="rejectsInitialMember"/> makes it an error
+    /// if the node is one of the cluster's initial members.
+    /// </summary>
     /// <exception cref="CommandFailedException">The node cannot join.</exception>
     public static async Task<NodeOptions> PrepareAsync(NodeOptions options, bool rejectsInitialMember)
     {

@@ -17,6 +17,8 @@ internal sealed class IdleMemory : IDisposable
 
     // The large object heap counts for only a quarter, because large arrays such as cache blocks take little time to collect.
     private const int LargeArrayDiscount = 4;
+
+    /// <summary>The index of the large object heap among the GC's generations.</summary>
     private const int LargeObjectHeap = 3;
 
     // A heap of up to this size may be mostly garbage, so a background collection checks whether it is small enough to compact.

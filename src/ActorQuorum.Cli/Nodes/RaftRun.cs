@@ -13,6 +13,7 @@ namespace ActorQuorum.Cli.Nodes;
 /// </summary>
 internal static class RaftRun
 {
+    /// <summary>Runs the node. <paramref name="belongsToCluster"/> is whether <c>aq cluster</c> started this process.</summary>
     /// <returns>The exit code of the process.</returns>
     public static async Task<int> RunAsync(NodeOptions options, bool debug, bool belongsToCluster)
     {

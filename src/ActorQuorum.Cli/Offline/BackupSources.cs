@@ -28,6 +28,7 @@ internal sealed class BackupSources(Session session, TimeSpan timeout, Cancellat
     public Task<T> DownloadFromBestAsync<T>(Func<Endpoint, Task<T>> download) =>
         DownloadFromBestAsync(download, acceptsStale: session.Endpoints.Count == 1);
 
+    /// <summary>Creates a failure that makes the session move on to the next endpoint.</summary>
     private static CallFailedException TryAnother(Endpoint endpoint, string reason, Exception? cause = null) =>
         new(CallFailure.ResponseLost, reason, cause) { Address = endpoint.Address, IsPermanent = true };
 
@@ -35,6 +36,7 @@ internal sealed class BackupSources(Session session, TimeSpan timeout, Cancellat
     {
         try
         {
+            // This class verifies each endpoint itself (AdmitAsync), so the session must not do that first.
             var rules = CallRules.Read(timeout) with { SkipsProbes = true, AdmitsItself = true };
             return await session.Runner.StreamAsync(
                 attempt => TryEndpointAsync(attempt.Endpoint, download, acceptsStale), rules, TimeProvider.System, cancellationToken);
@@ -86,8 +88,8 @@ internal sealed class BackupSources(Session session, TimeSpan timeout, Cancellat
     }
 
     /// <summary>
-    /// Lets the session verify and admit an endpoint. Each endpoint gets the whole timeout, so that a hung one does not use up the time of
-    /// the others.
+    /// Lets the session check that an endpoint belongs to the expected cluster. Each endpoint gets the whole timeout, so that a hung one
+    /// does not use up the time of the others.
     /// </summary>
     private async Task AdmitAsync(Endpoint endpoint)
     {

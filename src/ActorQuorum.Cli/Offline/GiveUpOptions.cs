@@ -36,6 +36,8 @@ internal sealed class GiveUpOptions
     public List<LostKey> Choose(ParseResult parsed, OfflineNodeStore.StoredState state, string nodeName)
     {
         var (lost, names) = (state.FindLostKeys(), (parsed.GetValue(_keys) ?? []).ToHashSet(StringComparer.Ordinal));
+
+        // Salvage is set if the key index itself is corrupt, and describes what could still be read.
         if (state.Salvage is not null) Describe(state, state.Salvage);
         foreach (var key in lost) Console.WriteLine($"corrupt   {key}");
         if (names.FirstOrDefault(name => !lost.Exists(key => key.IsAmong(new HashSet<string> { name }))) is { } intact)

@@ -18,6 +18,7 @@ internal sealed class OfflineNode
     /// <summary>Returns a number that identifies a new or reset data directory, and is greater than all earlier such numbers.</summary>
     public static ulong NewIncarnation() => new Incarnations(TimeProvider.System).Next();
 
+    /// <summary>Warns if the wall clock, from which a recovered cluster's new term and revision are derived, looks wrong.</summary>
     public static void WarnAboutClock(FreshNumbers numbers)
     {
         if (numbers.ClockWarning is { } warning) Console.Error.WriteLine($"WARNING. {warning}");

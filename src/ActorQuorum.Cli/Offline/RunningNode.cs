@@ -14,7 +14,8 @@ using ActorQuorum.Server.Solo.Wire;
 namespace ActorQuorum.Cli.Offline;
 
 /// <summary>
-/// Performs <c>aq solo</c> and <c>aq reset</c> by calling the running node, whose data directory is locked and cannot be changed directly.
+/// Performs <c>aq solo</c> (continue as a single-node cluster) and <c>aq reset</c> (delete the node's data) by calling the running node,
+/// whose data directory is locked and cannot be changed directly.
 /// </summary>
 internal sealed class RunningNode : IDisposable
 {

@@ -29,6 +29,7 @@ internal sealed class EventOutput(Stream output, OutputFormat format, bool hasOf
         if (!Utf8.IsValid(payload)) return null;
         try
         {
+            // Skip a UTF-8 byte order mark.
             using var document = JsonDocument.Parse(payload.AsMemory(payload is [0xef, 0xbb, 0xbf, ..] ? 3 : 0));
             return Render(document.WriteTo);
         }
@@ -66,6 +67,8 @@ internal sealed class EventOutput(Stream output, OutputFormat format, bool hasOf
             case ExportedSnapshot(_, var sequenceNr, var snapshot):
                 json.WriteNumber("sequence_nr", sequenceNr);
                 json.WriteString("timestamp", snapshot.Timestamp.ToString("O", CultureInfo.InvariantCulture));
+
+                // The basis identifies the last event that the snapshot includes.
                 if (snapshot.Basis is { } basis) json.WriteNumber("last_event", basis.SequenceNr);
                 if (snapshot.Basis is { } mark) json.WriteNumber("last_writer", mark.Writer);
                 json.WriteNumber("serializer_id", snapshot.Payload.SerializerId);

@@ -58,6 +58,8 @@ internal static class ProjectionOutput
 
     private static Row Summarize(ProjectionReport report)
     {
+        // A projection has one stored registration in each cluster of the journal. A halt is a stop that waits for an operator, an order is
+        // a pending instruction to resume at another offset, and Next is the first unhandled event.
         var all = report.Clusters;
         var first = all.First(stored => stored.Exists);
         var remedies = new Remedies(first.Name, first.Part.Keys.Prefix);

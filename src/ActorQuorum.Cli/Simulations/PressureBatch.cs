@@ -16,6 +16,7 @@ internal sealed class PressureBatch(TextWriter? trace, SeedRange seeds) : SeedSw
     public static string GetReplayCommand(ulong seed) =>
         string.Create(CultureInfo.InvariantCulture, $"aq simulate --seed {seed} --runs pressure");
 
+    /// <summary>Prints the totals, and the failed seed if there is one.</summary>
     /// <returns>The exit code.</returns>
     public int Report()
     {

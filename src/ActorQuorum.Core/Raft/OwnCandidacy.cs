@@ -25,6 +25,8 @@ internal sealed class OwnCandidacy(RaftOptions options)
 
     private readonly SortedDictionary<MemberId, TimeSpan> _lastResponseAt = [];
     private TimeSpan _nextProbe;
+
+    /// <summary>The election deadlines since this member last heard a leader, modulo <see cref="DeadlinesPerAttempt"/>.</summary>
     private int _deadlines;
 
     public void LeaderHeard() => _deadlines = 0;
@@ -43,7 +45,13 @@ internal sealed class OwnCandidacy(RaftOptions options)
 
     public void RecordResponse(MemberId member, TimeSpan now) => _lastResponseAt[member] = now;
 
-    /// <summary>Returns the candidacy for the reply to a heartbeat, or null if the leader can assume the default one.</summary>
+    /// <summary>
+    /// Returns what to report in the reply to a heartbeat, or null if both members have the default priority and the disk is not slow.
+    /// </summary>
+    /// <param name="heartbeat">The leader's heartbeat.</param>
+    /// <param name="isFit">Whether this member is healthy enough to lead.</param>
+    /// <param name="isSlow">Whether this member's disk is slow.</param>
+    /// <param name="now">The current time.</param>
     public Candidacy? Describe(Heartbeat heartbeat, bool isFit, bool isSlow, TimeSpan now) =>
         !isSlow && options.Priority == Candidacy.DefaultPriority && heartbeat.Priority == Candidacy.DefaultPriority
             ? null

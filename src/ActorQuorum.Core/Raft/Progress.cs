@@ -9,16 +9,25 @@ namespace ActorQuorum.Core.Raft;
 /// </summary>
 internal sealed class Progress(MemberId id, long session, long nextIndex, TimeSpan now)
 {
+    /// <summary>The last index of each unacknowledged AppendEntries.</summary>
     private readonly Queue<long> _inFlight = new();
+
+    /// <summary>The index that completes the current catch-up round (see <see cref="HasCaughtUp"/>).</summary>
     private long _roundEnd;
     private TimeSpan _roundBegan = now;
+
+    /// <summary>How long the previous catch-up round took.</summary>
     private TimeSpan _lastRound = TimeSpan.MaxValue;
 
     public MemberId Id { get; } = id;
 
+    /// <summary>Supplies the entries to send, from memory or from the disk.</summary>
     public LogCursor Cursor { get; } = new(id);
 
-    /// <summary>The follower's session (<see cref="ClusterMember.Session"/>). A new session gets a new instance.</summary>
+    /// <summary>
+    /// The index of the log entry that added the follower to the cluster. A member that is removed and added again has a new session, and
+    /// gets a new instance of this class.
+    /// </summary>
     public long Session { get; } = session;
 
     /// <summary>The follower's addresses, which are still needed after it was removed from the configuration.</summary>
@@ -82,6 +91,7 @@ internal sealed class Progress(MemberId id, long session, long nextIndex, TimeSp
     /// <summary>The number of consecutive failures to send a snapshot.</summary>
     public int SnapshotFailures { get; private set; }
 
+    /// <summary>The latest heartbeat round that the follower has acknowledged, for ReadIndex. It is unrelated to catch-up rounds.</summary>
     public long ConfirmedRound { get; private set; }
 
     /// <summary>Whether the follower was part of the quorum that confirmed the last round of reads.</summary>

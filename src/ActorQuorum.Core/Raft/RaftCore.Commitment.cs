@@ -34,7 +34,9 @@ internal sealed partial class RaftCore
     /// </summary>
     private Func<MemberId, long> GetMatchIndex => field ??= FindMatchIndex;
 
-    /// <summary>Returns a member's match index. For the leader itself, only durable entries count.</summary>
+    /// <summary>
+    /// Returns a member's match index, or zero if it does not count for quorums yet. For the leader itself, only durable entries count.
+    /// </summary>
     private long FindMatchIndex(MemberId id)
     {
         if (id == Self) return _log.DurableIndex;

@@ -38,6 +38,9 @@ internal sealed partial class RaftCore
     private void Campaign(RoleCause cause, bool isTransfer)
     {
         var supporters = Supporters();
+
+        // After a restore from a backup or a copied disk, later terms may already have been used. The fence then supplies a term beyond
+        // them.
         var fence = isTransfer ? null : FindRollbackFence();
         ChangeState(_state with { Term = fence?.GetNextTerm(Term) ?? Term + 1, Vote = Self });
         ChangeRole(Role.Candidate, cause, _lastLeader, supporters);
@@ -55,6 +58,7 @@ internal sealed partial class RaftCore
 
     private void OnRequestVote(RequestVote request)
     {
+        // The request can prove that this member's copied data directory is complete.
         ConfirmMove(request);
         if (HasActiveLeader && !request.IsTransfer)
         {
@@ -143,6 +147,7 @@ internal sealed partial class RaftCore
 
     private void CountVotes()
     {
+        // A majority is not enough if it relies on a copied data directory, which may lack acknowledged entries.
         if (HasWon() && !DependsOnCopy())
         {
             if (Role == Role.PreCandidate) Campaign(RoleCause.PreVotesWon, isTransfer: false);
@@ -203,6 +208,10 @@ internal sealed partial class RaftCore
         StartLeadership();
     }
 
+    /// <summary>
+    /// Sets the role and reports the change. <paramref name="other"/> is the member that caused it, if any, and <paramref name="votes"/>
+    /// are this node's supporters.
+    /// </summary>
     private void ChangeRole(Role role, RoleCause cause, MemberId other, ImmutableArray<MemberId> votes = default)
     {
         if (role is Role.Candidate or Role.PreCandidate) Leader = MemberId.None;

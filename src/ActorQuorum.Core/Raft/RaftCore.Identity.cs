@@ -38,6 +38,7 @@ internal sealed partial class RaftCore
         CanVote && FoundingView.Contains(new(Self, _options.Incarnation)) && Membership.Members.Length == FoundingView.Length
         && FoundingView.All(founder => IsMember(founder.Id));
 
+    /// <summary>The stored list of the initial members and their incarnations. Empty until this node has heard from all of them.</summary>
     private ImmutableArray<Voter> FoundingView => _state.Founding;
 
     /// <summary>
@@ -78,6 +79,9 @@ internal sealed partial class RaftCore
         return new(_options.Group, Self, other, Term, _options.Incarnation, phase, FoundingView) { Contact = _options.Contact };
     }
 
+    /// <summary>
+    /// A member that can vote replies and, as the leader, binds the sender. A member that cannot vote yet continues the bootstrap.
+    /// </summary>
     private void OnIntroduction(Introduction introduction)
     {
         if (CanVote)
@@ -113,11 +117,12 @@ internal sealed partial class RaftCore
     /// </summary>
     private bool HasOtherFounders(ulong founding) => CanVote && founding != 0 && Fingerprint != 0 && founding != Fingerprint;
 
-    /// <summary>
-    /// Whether a message proves that a different cluster uses the same cluster ID. A heartbeat carries the hash of its initial members, but
-    /// a RequestVote does not. Its unknown sender must be foreign if its log is ahead of the leader's, which a removed member's never is,
-    /// or ahead of the empty log of a sole initial member.
-    /// </summary>
+    /// <summary>Whether a message proves that a different cluster uses the same cluster ID.</summary>
+    /// <remarks>
+    /// A heartbeat carries the hash of its cluster's initial members, which can be compared. A RequestVote does not, so it counts only if
+    /// its sender is unknown and has a longer log than this node, in two cases: this node is the leader (a removed member's log is never
+    /// ahead of the leader's), or it is a sole initial member with an empty log.
+    /// </remarks>
     public bool IsFromOtherCluster(RaftMessage message) => message switch
     {
         Heartbeat heartbeat => HasOtherFounders(heartbeat.Founding),
@@ -204,6 +209,7 @@ internal sealed partial class RaftCore
         FoundCluster(view);
     }
 
+    /// <summary>Returns the member's incarnation in the stored list of initial members, or zero.</summary>
     private ulong PreparedIncarnation(MemberId id)
     {
         foreach (var member in FoundingView)
@@ -212,6 +218,7 @@ internal sealed partial class RaftCore
         return 0;
     }
 
+    /// <summary>Completes the bootstrap with these initial members, so that this member can vote.</summary>
     private void FoundCluster(ImmutableArray<Voter> view)
     {
         ChangeState(_state with { Founding = view, Proven = true });

@@ -8,6 +8,8 @@ namespace ActorQuorum.Core.Raft;
 internal sealed partial class RaftCore
 {
     private Progress[] _followers = [];
+
+    /// <summary>The number of the latest heartbeat round. Replies echo it, which confirms leadership for reads.</summary>
     private long _round;
 
     /// <summary>Whether this node is the leader, and is not transferring leadership.</summary>
@@ -27,8 +29,9 @@ internal sealed partial class RaftCore
         _heartbeatDeadline = _now + _options.Heartbeat;
         _quorumDeadline = _now + _options.ElectionTimeout;
 
-        // Raft §8: append a no-op in the new term to commit earlier entries. The first leader appends the configuration instead. After a
-        // restore, the command that skips revisions replaces the no-op, so that no linearizable read is served before the skip.
+        // Raft §8: append a no-op in the new term to commit earlier entries. The cluster's first leader appends the configuration instead.
+        // After a restore from a backup, a "rollback fence" supplies a command that skips the revisions which the lost history may have
+        // used. That command replaces the no-op, so that no linearizable read is served before the skip.
         var fence = FindRollbackFence();
         if (_memberships.LatestIndex == 0) AppendConfiguration(_memberships.Latest);
         else if (fence is null) AppendOwn(EntryKind.Noop, ReadOnlyMemory<byte>.Empty);
@@ -44,6 +47,10 @@ internal sealed partial class RaftCore
         _transferTo = MemberId.None;
     }
 
+    /// <summary>
+    /// Appends an entry in this leader's term. Each entry also raises the rate limit for lagging followers, so that they can outpace the
+    /// log.
+    /// </summary>
     private Entry AppendOwn(EntryKind kind, ReadOnlyMemory<byte> payload)
     {
         var entry = new Entry(_log.LastIndex + 1, Term, kind, payload);
@@ -192,8 +199,8 @@ internal sealed partial class RaftCore
         && follower.HasCaughtUp(_log.LastIndex, now, _options.ElectionTimeout));
 
     /// <summary>
-    /// A follower's replies count for a quorum only if a log entry records its current data directory and the follower knows that this
-    /// entry is committed. A follower therefore never helps commit the entry that gives it a vote.
+    /// Whether a follower's replies count for a quorum. They do only if a log entry records its current data directory and the follower
+    /// knows that this entry is committed. A follower therefore never helps commit the entry that gives it a vote.
     /// </summary>
     public bool CountsForQuorum(Progress follower) =>
         follower.CanVote && follower.Incarnation == _memberships.Latest.GetIncarnation(follower.Id);

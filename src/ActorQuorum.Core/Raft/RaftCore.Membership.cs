@@ -13,7 +13,11 @@ internal sealed partial class RaftCore
     private const int RemovalNoticeTimeouts = 10;
 
     private TimeSpan _leaderSince;
+
+    /// <summary>The request ID of the change in progress, or null if no caller waits for one.</summary>
     private long? _changeRequest;
+
+    /// <summary>A request to remove this leader, which waits while leadership is being transferred.</summary>
     private ChangeMembers? _deferredChange;
     private ConfigurationInUse? _reportedConfiguration;
 
@@ -109,6 +113,7 @@ internal sealed partial class RaftCore
         UpdateFollowers();
     }
 
+    /// <summary>Returns a member's name and addresses from the node's configuration file.</summary>
     private MemberContact ContactFromFile(MemberId id)
     {
         foreach (var contact in _options.Contacts)
@@ -245,6 +250,9 @@ internal sealed partial class RaftCore
                 yield return member.Id;
     }
 
+    /// <summary>
+    /// Adds the configuration to the effects if it, its commit state or the number of removed members still being notified has changed.
+    /// </summary>
     private void ReportConfiguration()
     {
         var (latest, isCommitted) = (_memberships.Latest, _memberships.LatestIndex <= CommitIndex);

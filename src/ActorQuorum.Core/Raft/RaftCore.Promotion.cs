@@ -13,6 +13,9 @@ internal sealed partial class RaftCore
     /// </summary>
     private static readonly TimeSpan s_groupPromotionTimeout = TimeSpan.FromMinutes(10);
 
+    /// <summary>
+    /// When this leader began waiting for each group of members. The key is their session: the index of the entry that added them.
+    /// </summary>
     private readonly SortedDictionary<long, TimeSpan> _waitingSince = [];
 
     /// <summary>
@@ -32,6 +35,9 @@ internal sealed partial class RaftCore
         }
     }
 
+    /// <summary>
+    /// Starts promoting a member, together with those added with it unless <paramref name="isAlone"/>. Returns false if they are not ready.
+    /// </summary>
     private bool TryPromote(ClusterMember pending, bool isAlone)
     {
         var latest = _memberships.Latest;
@@ -57,6 +63,7 @@ internal sealed partial class RaftCore
         FindProgress(id) is { } follower && CountsForQuorum(follower) && IsReachable(follower)
         && follower.HasCaughtUp(_log.LastIndex, _now, _options.ElectionTimeout);
 
+    /// <summary>Returns a rejection for the first learner that has not caught up, or null if all have.</summary>
     private MembershipPlan? RejectIfLagging(ImmutableArray<MemberId> learners)
     {
         foreach (var id in learners)

@@ -9,11 +9,15 @@ namespace ActorQuorum.Core.Raft;
 internal sealed partial class RaftCore
 {
     private readonly List<long> _waitingReads = [];
+
+    /// <summary>The request IDs of the reads that the round in progress will confirm. Empty if no round is in progress.</summary>
     private ImmutableArray<long> _roundReads = [];
     private long _readRound;
     private long _readIndex;
     private TimeSpan _readRoundAt;
     private TimeSpan _nextFullReadRound;
+
+    /// <summary>Whether a waiting read needs its own round, instead of waiting for the next regular heartbeat.</summary>
     private bool _isReadUrgent;
 
     /// <summary>
@@ -39,8 +43,9 @@ internal sealed partial class RaftCore
     }
 
     /// <summary>
-    /// Dissertation §6.4 needs a quorum that was still in this term after the read began. The follower that forwards a read proves this
-    /// for itself, just as its reply to a heartbeat would. With three voters, the read therefore needs no round.
+    /// Whether the leader and the follower that forwarded a read form a quorum. Dissertation §6.4 needs a quorum that was still in this
+    /// term after the read began, and the forwarded read carries the follower's term, just as a heartbeat reply would. With three voters,
+    /// such a read therefore needs no round.
     /// </summary>
     private bool IsQuorumWith(ReadWitness witness) =>
         witness.Term == Term && FindProgress(witness.Member) is { } follower && follower.Incarnation == witness.Incarnation
@@ -85,6 +90,7 @@ internal sealed partial class RaftCore
     private bool ConfirmsReads(MemberId id) =>
         id == Self || (FindProgress(id) is { HasConfirmedLastReads: true } follower && CountsForQuorum(follower));
 
+    /// <summary>Sends a round to all followers if the round in progress relied on a follower whose connection was lost.</summary>
     private void AskOthersToConfirmReads(Progress lost)
     {
         if (lost.HasConfirmedLastReads && !_roundReads.IsEmpty) BroadcastHeartbeat();

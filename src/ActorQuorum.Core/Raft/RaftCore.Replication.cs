@@ -8,11 +8,16 @@ namespace ActorQuorum.Core.Raft;
 // As in etcd, the leader probes a follower one message at a time until their logs match, and then streams entries to it.
 internal sealed partial class RaftCore
 {
+    /// <summary>A probe with more bytes of entries than this is retried without them.</summary>
     private const int MaxRepeatedProbeBytes = 1 << 10;
 
     private long _verifiedIndex;
+
+    /// <summary>The leader to which this follower owes an acknowledgement at the end of the batch of inputs, or none.</summary>
     private MemberId _acknowledgeTo;
     private long _acknowledgeTerm;
+
+    /// <summary>The leader's number for this follower's membership (the index of the entry that added it), which replies echo.</summary>
     private long _session;
 
     /// <summary>The last index at which this follower knows that its log matches the current leader's.</summary>

@@ -17,7 +17,13 @@ internal sealed partial class RaftCore
     private const int MaxBackoffDoublings = 4;
 
     private long _snapshotIndex;
+
+    /// <summary>
+    /// Entries up to this index must not be sent, for example because one is corrupt on disk. Followers get a snapshot instead.
+    /// </summary>
     private long _unusableIndex;
+
+    /// <summary>The leader's snapshot that this node is installing, or null.</summary>
     private SnapshotMetadata? _installing;
 
     /// <summary>Reconciles the log with the snapshot. The node may have crashed between storing a snapshot and updating the log.</summary>

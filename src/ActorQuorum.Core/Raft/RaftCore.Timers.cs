@@ -6,8 +6,14 @@ internal sealed partial class RaftCore
     private TimeSpan _electionDeadline;
     private TimeSpan _heartbeatDeadline;
     private TimeSpan _quorumDeadline;
+
+    /// <summary>When a member that cannot vote yet next announces its data directory to the others.</summary>
     private TimeSpan _introductionDeadline;
+
+    /// <summary>The end of the grace period after the last process pause.</summary>
     private TimeSpan _graceEnd;
+
+    /// <summary>The earliest time at which another pause gets a grace period.</summary>
     private TimeSpan _nextGrace;
     private bool _wasLastTickLate;
 
@@ -72,6 +78,8 @@ internal sealed partial class RaftCore
         _graceEnd = _now + _options.ElectionTimeout;
         if (_electionDeadline < _graceEnd) _electionDeadline = _graceEnd;
         if (_quorumDeadline < _graceEnd) _quorumDeadline = _graceEnd;
+
+        // Do not count the pause toward the timeout for a hung disk.
         if (_diskLastHeard <= _lastTick) _diskLastHeard += _now - _lastTick;
     }
 

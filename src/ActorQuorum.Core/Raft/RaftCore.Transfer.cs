@@ -25,7 +25,8 @@ internal sealed partial class RaftCore
     }
 
     /// <summary>
-    /// Chooses among the voters that are reachable and count for quorums. The highest priority wins, and then the longest matching log.
+    /// Chooses among the voters that are reachable and count for quorums, or returns null. The highest priority wins, and then the longest
+    /// matching log. If <paramref name="only"/> is given, no other member is considered.
     /// </summary>
     private Progress? BestSuccessor(Membership membership, MemberId only = default)
     {

@@ -25,6 +25,8 @@ internal sealed partial class RaftCore
 
     private bool _hasLostEntries;
     private TimeSpan? _outdatedSince;
+
+    /// <summary>The last term in which a heartbeat was compared with the data directory.</summary>
     private long _checkedTerm;
 
     /// <summary>
@@ -63,14 +65,15 @@ internal sealed partial class RaftCore
     /// </summary>
     private bool IsFreshlyRestored => _options.IsSeededFromBackup && _log.LastIndex <= _seedIndex + 1;
 
+    /// <summary>Whether the leader knows a newer data directory of this member, and so ignores this one.</summary>
     private bool IsIgnoredByLeader => KnownIncarnation > _options.Incarnation && Role == Role.Follower && HasActiveLeader;
 
     private bool IsDiskHung => _persistSequence > _durableSequence && _now - _diskLastHeard >= _options.ElectionTimeout * HungDiskTimeouts;
 
     /// <summary>
-    /// Whether the election must not succeed yet, because its majority includes an unconfirmed copy. An absent voter may then be the only
-    /// one with an acknowledged entry. The exceptions are a unanimous vote, and a majority of copies while the operator is moving the whole
-    /// cluster.
+    /// Whether the election must not succeed yet, because its majority needs the vote of a copy that no operator has confirmed. That copy
+    /// may have forgotten an acknowledged entry that only an absent voter still has. The election succeeds anyway if all voters agree, or
+    /// if the operator is moving the whole cluster and copies alone form a majority.
     /// </summary>
     private bool DependsOnCopy()
     {
@@ -82,10 +85,13 @@ internal sealed partial class RaftCore
     }
 
     /// <summary>
-    /// Returns the <see cref="IRollbackFence"/> if this candidate may lack committed entries, and otherwise null. Leader completeness (Raft
-    /// §5.4.3) holds only if every quorum includes a supporter that remembers what it has acknowledged, and neither a copy nor a freshly
-    /// restored member does.
+    /// Returns the <see cref="IRollbackFence"/>, which makes a new leader skip the terms and revisions that lost entries may have used, if
+    /// this candidate may lack committed entries. Otherwise returns null.
     /// </summary>
+    /// <remarks>
+    /// Leader completeness (Raft §5.4.3) relies on every quorum containing a supporter that remembers what it has acknowledged. That fails
+    /// after a restore from a backup, or if copies and non-supporters together form a quorum.
+    /// </remarks>
     private IRollbackFence? FindRollbackFence()
     {
         var mayLackEntries = IsFreshlyRestored || _memberships.Latest.IsQuorum(id => !HasGranted(id) || RunsOnCopy(id));

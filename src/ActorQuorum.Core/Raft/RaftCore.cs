@@ -29,10 +29,20 @@ internal sealed partial class RaftCore
     private TimeSpan _now;
     private TimeSpan _lastTick;
     private bool _isStateChanged;
+
+    /// <summary>The sequence number of the last storage request that was issued.</summary>
     private long _persistSequence;
+
+    /// <summary>The sequence number of the last storage request that changed the hard state.</summary>
     private long _stateSequence;
+
+    /// <summary>The sequence number of the last storage request that has completed.</summary>
     private long _durableSequence;
+
+    /// <summary>When the disk last completed a request, or was given one while idle. It serves to detect a hung disk.</summary>
     private TimeSpan _diskLastHeard;
+
+    /// <summary>The last index that was passed to the state machine, which may not have applied it yet.</summary>
     private long _applyingIndex;
 
     /// <summary>Starts as a follower (Raft §5.2) with the state on disk.</summary>
@@ -68,10 +78,16 @@ internal sealed partial class RaftCore
 
     public long AppliedIndex { get; private set; }
 
-    /// <summary>Whether this member can vote and counts for quorums.</summary>
+    /// <summary>
+    /// Whether this member can vote and counts for quorums. It can once the cluster has recorded its data directory, so that a member that
+    /// lost its disk cannot vote twice (see RaftCore.Identity.cs).
+    /// </summary>
     public bool CanVote => _state.Proven;
 
-    /// <summary>The hash of the cluster's initial members, or zero until this member can vote, because the list can still change.</summary>
+    /// <summary>
+    /// The hash of the cluster's initial members, which identifies the cluster's bootstrap. It is zero until this member can vote, because
+    /// the list can still change until then.
+    /// </summary>
     public ulong ProvenFounding => CanVote ? Fingerprint : 0;
 
     public RaftLog Log => _log;
@@ -91,6 +107,7 @@ internal sealed partial class RaftCore
     /// </summary>
     public bool IsNodeFit { get; set; } = true;
 
+    /// <summary>Lets the simulator check invariants. Null in production.</summary>
     public IRaftCoreObserver? Watcher { get; set; }
 
     public IReadOnlyList<Progress> Followers => _followers;

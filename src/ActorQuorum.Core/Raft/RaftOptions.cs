@@ -10,6 +10,7 @@ namespace ActorQuorum.Core.Raft;
 /// </summary>
 internal sealed record RaftOptions
 {
+    /// <summary>The ID of the Raft group. Messages for other groups are ignored.</summary>
     public int Group { get; init; }
 
     public required MemberId Self { get; init; }
@@ -32,14 +33,15 @@ internal sealed record RaftOptions
     public bool IsCopy { get; init; }
 
     /// <summary>
-    /// Whether the operator allows the vote of this copied directory to complete a majority. The elected leader still skips terms and
-    /// revisions.
+    /// Whether the operator allows the vote of this copied directory to complete a majority. The elected leader still uses the
+    /// <see cref="RollbackFence"/>.
     /// </summary>
     public bool IsCopyConfirmed { get; init; }
 
     /// <summary>
-    /// Identifies this restart: the XOR of the random IDs of the process that closed the data directory and of this process. A peer that
-    /// saw the same restart proves that a copy is complete. Null unless the directory was closed cleanly.
+    /// Identifies this restart: the XOR of the random IDs of the process that closed the data directory and of this process. If a peer
+    /// computes the same value, no other process of this member ran in between, so a copied directory is complete. Null unless the
+    /// directory was closed cleanly.
     /// </summary>
     public ulong? RestartId { get; init; }
 
@@ -51,7 +53,10 @@ internal sealed record RaftOptions
     /// <summary>Whether the members bootstrap their cluster from a backup, whose original cluster may have continued.</summary>
     public bool IsSeededFromBackup { get; init; }
 
-    /// <summary>Supplies the terms and revisions to skip to after a restore. Null if the cluster never skips them.</summary>
+    /// <summary>
+    /// Supplies the terms and revisions to skip to after a restore, so that numbers from the lost history are not used again. Null if the
+    /// cluster never skips them.
+    /// </summary>
     public IRollbackFence? RollbackFence { get; init; }
 
     /// <summary>This member's name and addresses, which it sends to the leader.</summary>

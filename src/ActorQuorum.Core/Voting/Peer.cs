@@ -37,6 +37,7 @@ internal sealed class Peer(VotingMember member, TimeSpan discoveredAt)
     /// <summary>The send time of the peer's latest message, by the peer's clock. The next beat to the peer echoes it.</summary>
     public TimeSpan EchoStamp { get; set; }
 
+    /// <summary>The sequence number of the last message accepted from the peer.</summary>
     public long LastSequence { get; set; }
 
     /// <summary>The peer's most recent beat, or null before the first.</summary>
@@ -45,12 +46,15 @@ internal sealed class Peer(VotingMember member, TimeSpan discoveredAt)
     /// <summary>Whether messages were getting through in both directions at the last check.</summary>
     public bool IsLive { get; set; }
 
+    /// <summary>Whether the peer has ever been live.</summary>
     public bool WasLive { get; set; }
 
+    /// <summary>When this node last sent the peer a beat.</summary>
     public TimeSpan SentAt { get; set; } = Never;
 
     public TimeSpan RosterSentAt { get; set; } = Never;
 
+    /// <summary>The version of the roster that was last sent to the peer.</summary>
     public RosterStamp RosterSent { get; set; }
 
     public VotingEpoch RosterSentEpoch { get; set; }
@@ -60,6 +64,7 @@ internal sealed class Peer(VotingMember member, TimeSpan discoveredAt)
     /// <summary>How long to wait before gossiping the list of known nodes to this peer again.</summary>
     public TimeSpan ContactsPause { get; set; }
 
+    /// <summary>When this node last sent the peer a rejection, for rate limiting.</summary>
     public TimeSpan RejectedAt { get; set; } = Never;
 
     public FormationId Formation => Last?.Epoch.Formation ?? FormationId.None;

@@ -69,9 +69,15 @@ internal sealed partial class VotingCore
         if (hasChanged && (_isUrgent || _now - _lastBeats >= MinPause)) SendBeats(TimeSpan.Zero);
         if (_now < _nextBeat) return;
         _nextBeat = _nextBeat + _options.Heartbeat > _now ? _nextBeat + _options.Heartbeat : _now + _options.Heartbeat;
+
+        // Skip the peers that have had a beat recently. The margin of a quarter interval allows for timer jitter.
         SendBeats(_options.Heartbeat * 0.75);
     }
 
+    /// <summary>
+    /// Sends a beat to each peer that has not had one for <paramref name="minPause"/>. Zero announces a change to all peers that are not
+    /// silent.
+    /// </summary>
     private void SendBeats(TimeSpan minPause)
     {
         (_announced, _lastBeats, _isUrgent) = (CurrentAnnouncement, _now, false);
@@ -79,6 +85,8 @@ internal sealed partial class VotingCore
         {
             var isSilent = !peer.IsLive && _now - peer.ExpectedAt > SilenceThresholdHeartbeats * _options.Heartbeat
                 && _now - peer.HeardAt > SilenceThresholdHeartbeats * _options.Heartbeat;
+
+            // The master gets a reply to each of its beats, so it needs a regular beat only if those beats stop.
             var getsImmediateReplies = peer.Id == _epochOwner && minPause > TimeSpan.Zero;
             var pause = isSilent ? SilentPeerIntervalHeartbeats * _options.Heartbeat : getsImmediateReplies
                 ? _options.Heartbeat * 1.5

@@ -11,6 +11,8 @@ namespace ActorQuorum.Core.Voting;
 internal sealed partial class VotingCore
 {
     private TimeSpan _claimedAt;
+
+    /// <summary>The epoch counter that this node last claimed. It stays the same when the node, as master, raises its epoch.</summary>
     private long _tenureStart;
 
     private void Claim()
@@ -43,6 +45,7 @@ internal sealed partial class VotingCore
         return new(new(counter, 1), entries.ToImmutable(), []);
     }
 
+    /// <summary>Becomes master if a majority has accepted the claim, or abandons the claim if it is outdated.</summary>
     private void PursueClaim()
     {
         if (!_isEpochDurable) return;
@@ -93,6 +96,7 @@ internal sealed partial class VotingCore
             return;
         }
 
+        // _epochOwner is the node whose epoch this node has accepted, and IsBound means that the promise to follow it still holds.
         if (peer.Id == _epochOwner && update.Epoch == _epoch) OnOwnMasterRoster(update);
         else if (IsRemovedBy(update) && (!IsBound || peer.Id == _epochOwner)) LeaveFormation();
         else if (update.Epoch == _epoch && update.ClaimState == ClaimState.Acting && !IsBound) FollowWinner(peer, update);
@@ -133,6 +137,8 @@ internal sealed partial class VotingCore
         var isOurs = update.Epoch.Formation == _epoch.Formation;
         var entry = update.Roster.Find(Self.Id);
         if (entry is null) return;
+
+        // Within this formation, reject a claimant with an older roster. Another formation's epoch must pass the rules for switching.
         if (isOurs ? !isActing && update.Roster.Stamp.CompareTo(_roster.Stamp) < 0 : !CanSwitchFormation(update, entry, isActing)) return;
         var from = _epoch.Formation;
         if (!isOurs) _roster = Roster.Empty;

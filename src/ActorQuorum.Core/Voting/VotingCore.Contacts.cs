@@ -13,6 +13,10 @@ internal sealed partial class VotingCore
     private static readonly TimeSpan s_minRelease = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan s_evictAfter = TimeSpan.FromSeconds(3);
     private static readonly TimeSpan s_rejectionInterval = TimeSpan.FromSeconds(1);
+
+    /// <summary>
+    /// The sum of the live peers' IDs. Adding this node's own ID gives a value that is equal on all nodes that see the same set.
+    /// </summary>
     private ulong _contactsHash;
     private TimeSpan _fullReportedAt = Peer.Never;
 
@@ -36,6 +40,7 @@ internal sealed partial class VotingCore
         _isDirty = true;
     }
 
+    /// <summary>Reports, at a limited rate, that a node cannot be added because the member limit is reached.</summary>
     private void ReportFull(VotingMember member)
     {
         if (_now - _fullReportedAt < s_rejectionInterval) return;

@@ -67,8 +67,8 @@ internal sealed partial class VotingCore
     }
 
     /// <summary>
-    /// Whether the departing member was following this master. If so, no other master's lease depends on the member, and it is excluded
-    /// from majorities immediately. Without this rule, a master could lose its majority when one of its slaves leaves.
+    /// Whether this node is the master and the departing member was following it. If so, no other master's lease depends on the member, and
+    /// it is excluded from majorities immediately. Without this rule, a master could lose its majority when one of its followers leaves.
     /// </summary>
     private bool WasFollowingThisMaster(Goodbye goodbye) =>
         IsActingNow && goodbye.Epoch.Formation == _epoch.Formation
@@ -84,6 +84,7 @@ internal sealed partial class VotingCore
         if (_departedOrder.Count > MaxRemembered) _departed.Remove(_departedOrder.Dequeue());
     }
 
+    /// <summary>Marks earlier incarnations of a restarted node as returned. Returns whether any of them had said goodbye.</summary>
     private bool ForgetDispatched(VotingMember member)
     {
         var isBack = false;
@@ -114,6 +115,7 @@ internal sealed partial class VotingCore
 
         public TimeSpan Until { get; } = until;
 
+        /// <summary>Whether the node had no promise to follow a master when it began to leave.</summary>
         public bool IsFree { get; } = isFree;
 
         public SortedSet<MemberId> PendingPeers { get; } = pendingPeers;

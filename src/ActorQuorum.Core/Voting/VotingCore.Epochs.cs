@@ -14,13 +14,23 @@ internal sealed partial class VotingCore
     /// <summary>The node that claimed the accepted epoch: its master or would-be master, which may be this node.</summary>
     private MemberId _epochOwner;
     private ClaimState _claimState;
+
+    /// <summary>What to announce while the new epoch is not durable yet.</summary>
     private EpochClaim _previousClaim;
     private VotingEpoch _actingEpoch;
+
+    /// <summary>The highest epoch counter that this node has accepted.</summary>
     private long _counter;
+
+    /// <summary>The highest epoch counter that this node has accepted or seen in a message.</summary>
     private long _seenCounter;
+
+    /// <summary>The sequence number of the latest request to store an epoch.</summary>
     private long _epochSequence;
     private bool _isEpochDurable = true;
     private TimeSpan _epochOwnerHeardAt = Peer.Never;
+
+    /// <summary>Whether the epoch's owner has resigned or left, which ends this node's promise early.</summary>
     private bool _isReleased;
 
     /// <summary>
@@ -113,6 +123,8 @@ internal sealed partial class VotingCore
         _claimState = ClaimState.None;
         _previousClaim = default;
         _roster = Roster.Empty;
+
+        // Treat the next message as a new join request, which invalidates this node's old roster entries.
         _openSince = _sequence + 1;
         _isDirty = true;
     }

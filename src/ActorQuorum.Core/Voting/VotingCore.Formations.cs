@@ -7,7 +7,10 @@ namespace ActorQuorum.Core.Voting;
 // formation. A node without a formation joins any formation that has a master.
 internal sealed partial class VotingCore
 {
+    /// <summary>The formation that this node is asking to join, or none.</summary>
     private FormationId _joining;
+
+    /// <summary>The message sequence number at which this node's latest join request began.</summary>
     private long _openSince;
 
     /// <summary>Whether this node could help bootstrap a new formation, because it has none or its own cannot elect a master.</summary>
@@ -44,11 +47,12 @@ internal sealed partial class VotingCore
         return oldest;
     }
 
-    /// <summary>
-    /// Whether this node can switch to the sender's formation. Switching discards the current epoch and roster, so
-    /// <paramref name="entry"/> must reflect this node's latest join request. Only an acting master can readmit a former member, because
-    /// a node that is still claiming mastership may not know which epochs and rosters that member had accepted.
-    /// </summary>
+    /// <summary>Whether this node can switch to the sender's formation, which discards its current epoch and roster.</summary>
+    /// <remarks>
+    /// <paramref name="entry"/> is this node's entry in the sender's roster (member list), and must be based on this node's latest join
+    /// request. If this node once belonged to that formation, the sender must be its acting master, because a mere claimant may not know
+    /// which epochs and rosters this node had accepted.
+    /// </remarks>
     private bool CanSwitchFormation(RosterUpdate update, RosterEntry entry, bool isActing)
     {
         if (entry.Since < _openSince) return false;

@@ -6,6 +6,7 @@ namespace ActorQuorum.Core.Voting;
 // waits.
 internal sealed partial class VotingCore
 {
+    /// <summary>The end of the last process pause, or the start of the node. Silence before that time is not counted.</summary>
     private TimeSpan _silenceFloor;
     private Participation _participation;
     private bool _isMajorityAwaited;
@@ -141,7 +142,8 @@ internal sealed partial class VotingCore
         return !peer.WasLive && _now - since < (_options.Discovery > _options.LostAfter ? _options.Discovery : _options.LostAfter);
     }
 
-    // Leave if live <= lost. This rule runs before any votes are counted.
+    // Handles being in the minority (no more live members than lost ones), before any votes are counted. Returns true if the node has begun
+    // to leave.
     private bool QuitInMinority()
     {
         var counts = CountMembers();
@@ -180,6 +182,7 @@ internal sealed partial class VotingCore
         _participation = isOpen ? Participation.Waiting : Participation.Ordinary;
     }
 
+    /// <summary>Whether a member counts toward the majority, and is live or still within its grace period.</summary>
     private bool MayStillRespond(MemberId id) =>
         id == Self.Id || (_peers.TryGetValue(id, out var peer) && IsCounted(peer) && (peer.IsLive || IsExpected(peer)));
 }

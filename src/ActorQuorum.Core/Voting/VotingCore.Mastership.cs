@@ -21,8 +21,8 @@ internal sealed partial class VotingCore
     }
 
     /// <summary>
-    /// During a roster change, a majority of the old members is enough to renew the lease, because any claimant would need the support
-    /// of at least one member of that majority. Completing the change also requires a majority of the new members.
+    /// Recomputes when the lease expires. While the roster (the member list) is changing, a majority of the old members is enough, because
+    /// any rival would need the support of at least one of them. Completing the change also requires a majority of the new members.
     /// </summary>
     private void RenewLease() =>
         _actingUntil = (_roster.IsChanging ? GetLeaseStart(_roster.Before) : GetLeaseStart(_roster.Members.Select(entry => entry.Id)))
@@ -73,13 +73,19 @@ internal sealed partial class VotingCore
             Resign($"a majority votes for {peer.Member}");
     }
 
-    /// <summary>Moves this master to a higher epoch. A node rejects any epoch that does not exceed the last one it accepted.</summary>
+    /// <summary>
+    /// Moves this master to a higher epoch (its term number), so that a node that has already accepted an equal or higher epoch can follow
+    /// it.
+    /// </summary>
     private void RaiseEpoch()
     {
         if (!_isEpochDurable || _actingEpoch != _epoch || NextCounter >= MaxCounter) return;
         Accept(new(_epoch.Formation, NextCounter), Self.Id, ClaimState.Acting);
     }
 
+    /// <summary>
+    /// Reports a change of role, master or epoch, if there is one. An empty <paramref name="cause"/> selects a default text.
+    /// </summary>
     private void UpdateRole(string cause)
     {
         var (role, master, epoch) = IsActingNow ? (VotingRole.Master, Self, _actingEpoch)
@@ -95,8 +101,10 @@ internal sealed partial class VotingCore
         if (master is not null && isNewMaster) Report(new MasterSet(master, epoch));
     }
 
+    /// <summary>The epoch of the last reported role change.</summary>
     private VotingEpoch _roleEpoch;
 
+    /// <summary>Returns the acting master that this node has promised to follow, or null.</summary>
     private VotingMember? FollowedMaster() =>
         _epochOwner != Self.Id && IsBound && AnnouncedClaim.Master == _epochOwner && _peers.TryGetValue(_epochOwner, out var peer)
         && peer.ClaimsToAct && peer.Formation == AnnouncedClaim.Epoch.Formation ? peer.Member : null;

@@ -45,6 +45,9 @@ internal sealed partial class VotingCore
         return null;
     }
 
+    /// <summary>
+    /// Whether the name's holder was still sending well after the newcomer appeared, which proves that they are two processes.
+    /// </summary>
     private bool HasBeenHeardSince(VotingMember holder, Peer newcomer) =>
         holder.Id == Self.Id || _peers[holder.Id].HeardAt >= newcomer.DiscoveredAt + (_options.LostAfter / 2);
 

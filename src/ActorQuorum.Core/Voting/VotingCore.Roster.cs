@@ -40,6 +40,7 @@ internal sealed partial class VotingCore
         return false;
     }
 
+    /// <summary>Starts or completes a change, once a majority has the current roster.</summary>
     private void ChangeRoster()
     {
         if (_roster.IsChanging && DropDeadNewcomers()) return;
@@ -61,13 +62,16 @@ internal sealed partial class VotingCore
         return true;
     }
 
+    /// <summary>Whether a roster member was already a member before the change in progress, if there is one.</summary>
     private bool HasJoined(MemberId id) => !_roster.IsChanging || _roster.Before.BinarySearch(id) >= 0;
 
     private RosterStamp NextStamp => new(_epoch.Counter, _roster.Stamp.Counter == _epoch.Counter ? _roster.Stamp.Version + 1 : 1);
 
+    /// <summary>Whether a member follows this master and has the current version of the roster.</summary>
     private bool HoldsRoster(MemberId id) =>
         id == Self.Id || (_peers.TryGetValue(id, out var peer) && peer.Last is { } last && IsFollower(last) && last.Stamp == _roster.Stamp);
 
+    /// <summary>Starts a change that removes departed members and adds those that ask to join. Does nothing if there are none.</summary>
     private void BeginChange()
     {
         var members = _roster.Members.ToList();

@@ -13,6 +13,10 @@ internal sealed partial class VotingCore
     /// <summary>How long votes must disagree to count as split. They can disagree briefly until all nodes have detected a loss.</summary>
     private TimeSpan SplitTimeout => _options.LostAfter + _options.Settle;
 
+    /// <summary>
+    /// Withdraws this node if it is on the losing side of a split. <paramref name="undecided"/> counts the nodes that abstain or have yet
+    /// to connect.
+    /// </summary>
     private void ResolveSplit(int undecided)
     {
         if (undecided > 0 || _votesByCandidate.Count < 2 || _now - _settledSince < SplitTimeout) return;

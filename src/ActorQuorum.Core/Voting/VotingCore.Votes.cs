@@ -14,6 +14,7 @@ internal sealed partial class VotingCore
     private ulong _votesHash;
     private TimeSpan _settledSince;
 
+    /// <summary>Whether no vote has changed for the settling period.</summary>
     private bool IsSettled => _now - _settledSince >= _options.Settle;
 
     /// <summary>Whether this node votes within its formation. Otherwise it votes to bootstrap a new one.</summary>
@@ -63,6 +64,7 @@ internal sealed partial class VotingCore
         return best.Id;
     }
 
+    /// <summary>Whether the peer's vote counts: it has a valid roster entry, or both nodes are free to bootstrap a new formation.</summary>
     private bool IsElector(Peer peer)
     {
         if (_departed.ContainsKey(peer.Id)) return false;
@@ -106,6 +108,8 @@ internal sealed partial class VotingCore
         foreach (var (candidate, votes) in _votesByCandidate)
             if (HasMajority(candidate, votes, electors)) winner = candidate;
 
+        // A master or a claimant continues in its role. A node that has promised to follow a master (IsBound), is storing an epoch or is
+        // joining a formation does nothing.
         if (IsActingNow) ResignInFavourOf(winner);
         else if (_claimState == ClaimState.Claiming) PursueClaim();
         else if (IsBound || !_isEpochDurable || !_joining.IsNone) return;
@@ -124,6 +128,9 @@ internal sealed partial class VotingCore
         id == Self.Id ? _vote : _peers.TryGetValue(id, out var peer) && peer.IsLive && IsElector(peer) ? peer.Last!.Vote : MemberId.None;
 
     /// <summary>Counts the votes per candidate. A hash of all votes detects any change, which restarts the settling period.</summary>
+    /// <param name="electors">The nodes whose votes count, both live and lost, including this node.</param>
+    /// <param name="silent">Those that have not connected yet, but are still expected to.</param>
+    /// <param name="abstaining">Those that are live, but vote for no one.</param>
     private void Tally(out int electors, out int silent, out int abstaining)
     {
         _votesByCandidate.Clear();

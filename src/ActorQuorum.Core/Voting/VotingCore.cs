@@ -36,6 +36,8 @@ internal sealed partial class VotingCore
     private readonly SortedDictionary<MemberId, Peer> _peers = [];
     private readonly TimeSpan _startedAt;
     private TimeSpan _now;
+
+    /// <summary>Whether anything has changed that requires <see cref="Decide"/> to run at the end of the turn.</summary>
     private bool _isDirty = true;
     private bool _isStopped;
 

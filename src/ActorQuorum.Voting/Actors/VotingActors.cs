@@ -108,6 +108,7 @@ internal sealed record VotingSetup
 /// </summary>
 internal sealed class VotingScripts
 {
+    /// <summary>The fencing token with which the current master was elected.</summary>
     private Fence _tenureStart;
 
     /// <summary>Returns the node's role after a change. A master that only raises its epoch is not reported as newly elected.</summary>

@@ -58,8 +58,8 @@ internal sealed class VotingElectionActor(
 
     private static VotingMember ToMember(UnknownPeerConnected unknown)
     {
-        var (host, port) = HostAndPort.Parse(unknown.Address.Address);
-        return new(unknown.Peer, unknown.Address.Name, host, port, unknown.BirthMs);
+        var (hostName, port) = HostAndPort.Parse(unknown.Address.Address);
+        return new(unknown.Peer, unknown.Address.Name, hostName, port, unknown.BirthMs);
     }
 
     private void Step(VotingInput input) => core.Step(_context.Now, input);

@@ -81,6 +81,7 @@ internal sealed class VotingLogger(ILogger logger, string self, LogThrottle thro
         if (stop.Reason == VotingStopReason.Dispatched)
             logger.LogInformation("{Node} has left the cluster", self);
         else
+            // Some reasons begin with "It", which the node's name replaces.
             logger.LogError(
                 "{Node} {Reason}",
                 self, stop.Text.StartsWith("It ", StringComparison.Ordinal) ? stop.Text[3..] : $"is stopping: {stop.Text}");

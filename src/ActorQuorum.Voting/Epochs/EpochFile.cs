@@ -96,6 +96,7 @@ internal sealed class EpochFile : IEpochStore
 
     private VotingEpoch Parse(string text, string path)
     {
+        // The file has six lines (see ToText), each ending in a line feed, so splitting yields seven parts.
         var checksumAt = text.LastIndexOf("checksum ", StringComparison.Ordinal);
         var lines = text.Split('\n');
         if (checksumAt < 0 || text[checksumAt..] != ChecksumLine(text[..checksumAt])

@@ -27,6 +27,8 @@ internal static class ConfiguredAkkaLoggers
         .. section.GetStringList(Key, [])
             .Where(name => !s_libraries.Any(library => IsClassOf(library, "Logger", name) && WritesTo(applicationLoggers, library)))
             .Select(Load)
+            // AkkaLog is the node's own bridge to these loggers. Console loggers collapse into one DefaultLogger, which is needed only if
+            // the application has no logging of its own.
             .Where(type => type != typeof(AkkaLog))
             .Select(type => type.IsAssignableTo(typeof(MinimalLogger)) ? typeof(DefaultLogger) : type)
             .Where(type => type != typeof(DefaultLogger) || applicationLoggers is NullLoggerFactory)

@@ -117,7 +117,10 @@ internal sealed record NodeSystemOptions
     /// <summary>Whether to allow listening on a non-loopback address without TLS.</summary>
     public bool IsInsecure { get; init; }
 
-    /// <summary>Whether messages between members may use the direct path (the "lane") of an open connection.</summary>
+    /// <summary>
+    /// Whether messages between members may use a "lane": a fast path that writes to an open connection directly, bypassing Akka.Remote's
+    /// actors.
+    /// </summary>
     public bool HasLanes { get; init; } = true;
 
     /// <summary>The clock used to detect slow or stalled connections. Null means the system clock.</summary>

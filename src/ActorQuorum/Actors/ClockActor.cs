@@ -47,6 +47,7 @@ internal sealed class ClockActor(ActorHost host) : TurnActor(host, int.MaxValue)
         {
             case ClockMessage.TimerFired: OnTimer(); break;
             case ClockMessage.TimerFiredAfterIdle:
+                // Make this event also tick the NodeActor, whose tick may have been among the skipped ones.
                 _timerEvents = TicksPerNodeTick - 1;
                 OnTimer();
                 break;

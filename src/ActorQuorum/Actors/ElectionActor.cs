@@ -47,17 +47,25 @@ internal sealed class ElectionActor(ActorHost host, Replica replica, RaftCore co
         replica.Metrics.LoopDelaySeconds, replica.Metrics.CollectorPauseSeconds);
 
     private readonly HashSet<MemberId> _sendingSnapshotsTo = [];
+
+    /// <summary>Whether the core was offered a received snapshot in this turn, so that the receiver awaits its decision.</summary>
     private bool _hasSnapshotArrived;
     private bool _hasHadLeader;
     private long _lastSentToApply;
 
-    /// <summary>The current time minus the skipped ticks, so that an idle node's sleep does not count as a pause.</summary>
+    /// <summary>
+    /// The current time, minus the time for which the timer deliberately skipped ticks on an idle node, so that this sleep does not count
+    /// as a process pause.
+    /// </summary>
     private TimeSpan TickedTime => _host.Now - _host.SkippedTime;
 
     /// <summary>Tests whether the network latency to a member is low or unknown.</summary>
     private Func<MemberId, bool> IsNear =>
         field ??= member => !(replica.Metrics.FindPeer(member)?.MinRoundTrip >= GroupCommitGate.DistantRoundTrip);
 
+    /// <summary>
+    /// Holds proposals back while processors (the user's command handlers) run on the leader. Null if the node has no handler thread.
+    /// </summary>
     private ProcessorGate? Gate => handlers is null ? null : field ??= new(_host, replica, core, handlers, Append);
 
     protected override void Handle(object message)
@@ -79,6 +87,7 @@ internal sealed class ElectionActor(ActorHost host, Replica replica, RaftCore co
                 break;
             case Tick tick: OnTick(tick); break;
             case HandOver handOver:
+                // A healthy leader was asked to transfer leadership, so keep election priorities from handing it straight back.
                 if (core.Role == Role.Leader && replica.View.Problems.DrainCause is null) _eligibility.Resign(_host.Now);
                 Step(handOver);
                 break;
@@ -160,6 +169,8 @@ internal sealed class ElectionActor(ActorHost host, Replica replica, RaftCore co
             if (core.Role == Role.Leader && !replica.Store.Processors.IsEmpty) _host.Node.Tell(new MemberResponded(reply.From));
             _health.OnFollowerStatus(reply.From, reply.Trouble);
         }
+
+        // A commit notice is an extra heartbeat that only announces a new commit index.
         else if (input.Message is Heartbeat { Round: not Heartbeat.CommitNotice } heartbeat && heartbeat.Term >= core.Term)
         {
             core.IsNodeFit = _eligibility.Check(core.CommitIndex, core.AppliedIndex, _host.Now);
@@ -167,6 +178,8 @@ internal sealed class ElectionActor(ActorHost host, Replica replica, RaftCore co
         }
 
         Step(input);
+
+        // Detect divergence: at the same log index, this node must have the same store revision as the leader.
         if (input.Message is Heartbeat { Applied: { } mark, From: var from } && from == core.Leader)
             replica.Revisions.Compare(from, mark.Index, mark.Revision, isLeader: true);
     }

@@ -97,6 +97,8 @@ internal sealed class MaintenanceActor : TurnActor
     protected override void EndTurn()
     {
         _files?.Continue();
+
+        // There are no data files to maintain after the receiver has deleted them to free space for a snapshot.
         if (!_receiver.HasDiscarded)
         {
             _values?.Continue();

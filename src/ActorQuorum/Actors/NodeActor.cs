@@ -44,7 +44,8 @@ internal sealed class NodeActor : TurnActor
         var admission = new WriteAdmission(taskContext);
         var leases = new LeaseManager(taskContext, () => space.HasSpace, admission);
 
-        // The lease task comes after all other tasks that can hold back a request, because admitting a request changes its state.
+        // A task can delay a request, and tasks are asked in this order. The lease manager comes after all others that can do so, because
+        // it updates its own state when it admits a request, which must then not be delayed.
         _backgroundTasks =
         [
             new MemberConnectionManager(taskContext),
@@ -122,6 +123,7 @@ internal sealed class NodeActor : TurnActor
 
     protected override int CountItems(object message) => message is RequestInbox inbox ? Math.Max(1, inbox.Count) : 1;
 
+    /// <summary>Sends the message after the event loop's current pass, in which every other ready actor runs once.</summary>
     private static void TellAfterPass(IActorRef receiver, object message)
     {
         if (EventLoop.Current is { } loop) loop.AfterPass(() => receiver.Tell(message));
@@ -139,11 +141,13 @@ internal sealed class NodeActor : TurnActor
             if (!TryExtendTurn()) break;
         }
 
+        // If requests remain, schedule another batch.
         if (inbox.EndTaking()) TellAfterPass(Self, inbox);
     }
 
     private void OnReply(MemberId from, ForwardReply reply)
     {
+        // The first request ID is reserved for requests that background tasks send directly to a peer.
         if (reply.RequestId == _taskContext.Node.FirstRequestId) NotifyBackgroundTasks(new FromPeer(from, reply));
         else _router.OnReply(from, reply);
     }
@@ -189,6 +193,7 @@ internal sealed class NodeActor : TurnActor
         NotifyBackgroundTasks(applied);
         foreach (var wait in applied.Waits)
         {
+            // Negative IDs belong to background tasks, and the others to client requests.
             if (wait.RequestId < 0) _taskContext.Continue(wait.RequestId, isRejected: false);
             else _router.OnWaitEnded(wait);
         }

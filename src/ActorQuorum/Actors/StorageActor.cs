@@ -85,6 +85,8 @@ internal sealed class StorageActor : TurnActor
         if (_isStopping) return;
         _writer.Start();
         if (!_replica.Store.Files.IndexChanges.IsEmpty) _applier.FreeMemory();
+
+        // Update the disk budget, and notify the NodeActor when the free space crosses a threshold.
         _replica.Disk?.SnapshotBytes = _replica.Snapshots?.Newest is { References: not null } newest ? newest.SizeBytes : 0;
         var (view, space) = (_replica.View, _replica.Disk?.Measure() ?? DiskSpace.Enough);
         _replica.Store.Limits.FreeDiskBytes = _replica.Disk?.WritableBytes;
@@ -95,6 +97,8 @@ internal sealed class StorageActor : TurnActor
         }
 
         if (_applier.AllowsSnapshot) _snapshots.TakeIfDue();
+
+        // The ClockActor sends this actor ticks only while it has work that no message would trigger.
         _host.IsStorageBusy = _unmarkedSince is not null || _replica.Disk is { IsNearReserve: true } || view.State.IsFreeing
             || _snapshots.IsWanted || _snapshots.HasUnsavedUsers || _applier.IsBlocked;
     }

@@ -27,6 +27,7 @@ internal sealed class BackgroundTaskContext(Replica node, Func<TimeSpan> now, Ac
     private long _lastId;
     private bool _isCaughtUp;
 
+    /// <summary>This node's shared state: its settings, store, peers and published status.</summary>
     public Replica Node => node;
 
     public TimeSpan Now => now();

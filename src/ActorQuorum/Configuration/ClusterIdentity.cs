@@ -38,6 +38,9 @@ internal sealed record ClusterIdentity(ulong ClusterId, MemberInfo Self, IReadOn
     public static MemberId ComputeMemberId(string clusterName, string name, string peer) =>
         new(name.Length > 0 ? Hash([clusterName, "member", name]) : Hash([clusterName, "peer", peer]));
 
+    /// <summary>
+    /// Whether a member's ID was derived from this cluster name, together with either the member's name or its peer address.
+    /// </summary>
     public static bool BelongsToCluster(string clusterName, MemberInfo member) =>
         (member.Name.Length > 0 && member.Id == ComputeMemberId(clusterName, member.Name, ""))
         || member.Id == ComputeMemberId(clusterName, "", member.PeerAddress);
@@ -57,6 +60,8 @@ internal sealed record ClusterIdentity(ulong ClusterId, MemberInfo Self, IReadOn
     private static ulong Hash(IEnumerable<string> parts)
     {
         var hash = SHA256.HashData(Encoding.UTF8.GetBytes(string.Join('\0', parts)));
+
+        // Zero is reserved for "no ID".
         return Math.Max(1, BinaryPrimitives.ReadUInt64BigEndian(hash));
     }
 }

@@ -4,7 +4,7 @@ namespace ActorQuorum.Configuration;
 public sealed record LimitOptions
 {
     /// <summary>The maximum size of a command (<c>limits.request-size</c>). The default, 1.5 MiB, matches etcd's.</summary>
-    public int RequestSizeBytes { get; init; } = 3 << 19;
+    public int RequestSizeBytes { get; init; } = 1536 << 10;
 
     /// <summary>The maximum size of a message between members (<c>limits.frame-size</c>).</summary>
     public int FrameSizeBytes { get; init; } = 8 << 20;

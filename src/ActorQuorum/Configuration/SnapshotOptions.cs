@@ -33,7 +33,7 @@ public sealed record SnapshotOptions
     public int ChunkSizeBytes { get; init; } = 64 << 10;
 
     /// <summary>
-    /// For tests: takes no snapshot after changes to users, so that they stay only in the log, as after a crash right after them.
+    /// For tests: skips the snapshot that normally follows a change to users, to simulate a crash before that snapshot was written.
     /// </summary>
     internal bool IgnoresUsers { get; init; }
 

@@ -82,6 +82,7 @@ public sealed record StorageOptions
     /// <summary>The memory limit for the current state and a received snapshot together. Only tests change it.</summary>
     internal long? InstallBytes { get; init; }
 
+    /// <summary>Returns the memory limit that applies while a received snapshot is installed.</summary>
     internal long GetInstallBytes() => InstallBytes ?? AvailableBytes / 2;
 
     /// <summary>

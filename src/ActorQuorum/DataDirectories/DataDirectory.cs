@@ -33,7 +33,8 @@ internal sealed class DataDirectory : IDisposable
     public DeferredFileDeleter? Leftovers { get; private set; }
 
     /// <summary>
-    /// A nonzero number that identifies the directory's content. It changes only when the content is replaced, as by a reset.
+    /// The unique, nonzero ID of the directory's content, by which the cluster notices that a member has lost its data. It changes only
+    /// when the content is replaced, as by a reset.
     /// </summary>
     public ulong Incarnation => Identity.Incarnation;
 

@@ -20,8 +20,8 @@ internal sealed record IdentityFile(ulong ClusterId, MemberId Member, string Mem
     public const int NewestFormat = ResetFormat;
 
     /// <summary>
-    /// How many times <c>reset</c>, <c>solo</c> or <c>recover</c> has replaced the directory's content. Each era has its own log and
-    /// snapshot directories.
+    /// The generation of the directory's content: how many times <c>aq reset</c>, <c>aq solo</c> or <c>aq recover</c> has replaced it. Each
+    /// era has its own log and snapshot directories.
     /// </summary>
     public int Era { get; init; }
 
@@ -37,7 +37,10 @@ internal sealed record IdentityFile(ulong ClusterId, MemberId Member, string Mem
     /// </summary>
     public bool IsReset { get; init; }
 
-    /// <summary>Whether a restore, <c>recover</c> or <c>solo</c> of this node has created its cluster.</summary>
+    /// <summary>
+    /// Whether this node's cluster was created by a restore, <c>aq recover</c> or <c>aq solo</c> (which forces a new single-member
+    /// cluster), instead of being bootstrapped from the configuration.
+    /// </summary>
     public bool IsRebuilt => ClusterId != ConfiguredClusterId;
 
     private const int MaxFileBytes = 4096;
@@ -83,6 +86,9 @@ internal sealed record IdentityFile(ulong ClusterId, MemberId Member, string Mem
         if (checksumAt < 0 || text[checksumAt..] != ChecksumLine(text[..checksumAt]))
             throw CorruptionError(path);
         int? format = FormatVersions.ReadFromText(text, Title, NewestFormat, "the identity", path);
+
+        // The lines are: title and format, cluster, member, name, incarnation, then era and configured (from format 2), reset (format 3),
+        // and the checksum. The counts below include the empty string after the final newline.
         if (lines.Length >= 7 && lines[3].StartsWith("name ", StringComparison.Ordinal)
             && ParseHex(lines[1], "cluster ") is { } cluster && ParseHex(lines[2], "member ") is { } member
             && ParseHex(lines[4], "incarnation ") is { } incarnation && incarnation != 0)

@@ -12,6 +12,7 @@ namespace ActorQuorum.DataDirectories;
 /// </summary>
 internal static class NewerFormatCheck
 {
+    /// <summary>Checks the log and snapshots of an era (a generation of the directory's data).</summary>
     /// <exception cref="NewerFormatException">A newer version wrote one of the files.</exception>
     public static void Run(IFileSystem files, string root, int era)
     {
@@ -42,6 +43,8 @@ internal static class NewerFormatCheck
         try
         {
             _ = SegmentHeader.Read(segment.Read(0, SegmentHeader.SizeBytes), path, out uint crc);
+
+            // TryReadRecord returns null after it has read a valid record.
             for (int at = SegmentHeader.SizeBytes; segment.TryReadRecord(at, crc, out Record record) is null; at += record.SizeBytes)
                 RecordFormat.ThrowIfNewer(record, path, at);
         }

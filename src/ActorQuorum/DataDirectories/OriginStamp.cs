@@ -30,6 +30,10 @@ internal sealed class OriginStamp
     private bool _isClosed;
 
     /// <summary>Checks whether the directory is a copy, and renews the stamp if it is not.</summary>
+    /// <remarks>
+    /// The stamp's first line has the directory's incarnation (unique ID) and the file's creation time. After a clean stop, a second line
+    /// has the ID of the process.
+    /// </remarks>
     public OriginStamp(string root, ulong incarnation)
     {
         Path = System.IO.Path.Combine(root, "origin");
@@ -47,6 +51,7 @@ internal sealed class OriginStamp
 
     public string Path { get; }
 
+    /// <summary>Whether the directory was detected as a copy, and <see cref="Renew"/> has not been called since.</summary>
     public bool IsCopy { get; private set; }
 
     /// <summary>Whether an earlier start has detected the copy, and an operator has deleted the stamp since.</summary>

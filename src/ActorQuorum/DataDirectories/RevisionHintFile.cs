@@ -20,10 +20,13 @@ internal sealed class RevisionHintFile(IFileSystem files, string root, ulong inc
     private readonly string _path = Path.Combine(root, FileName);
     private RevisionMark[] _saved = [];
 
+    /// <summary>Returns the saved pairs of log index and revision.</summary>
     public RevisionMark[] Read()
     {
         var text = HintFile.Read(files, _path) ?? "";
         RevisionMark[] marks = [.. text.Split('\n').Select(Parse).OfType<RevisionMark>()];
+
+        // Formatting the parsed pairs again verifies both the checksum and the directory's incarnation (unique ID).
         _saved = text == Format(marks) ? marks : [];
         return _saved;
     }

@@ -15,6 +15,7 @@ namespace ActorQuorum.DataDirectories;
 /// </summary>
 internal static class StoredLog
 {
+    /// <summary>The log format allows several Raft groups, but a node has only one.</summary>
     private const int Group = 0;
     private const int ReadBytes = 1 << 20;
 
@@ -29,6 +30,8 @@ internal static class StoredLog
             Incarnation = identity.Incarnation,
             SegmentSizeBytes = options.SegmentSizeBytes,
             MemoryBytes = options.LogMemoryBytes,
+            // Notable entries are those that startup must inspect: changes to users, processor calls and discards of lost values. A
+            // command's second byte is its kind.
             IsNotable = static command =>
                 command is [_, (byte)CommandKind.Auth or (byte)CommandKind.Process or (byte)CommandKind.GiveUpValues, ..],
         }, out var recovered);

@@ -18,8 +18,8 @@ internal sealed record ServingCluster(string Address, MemberListResponse Respons
     public long Term => (long)Response.Header.RaftTerm;
 
     /// <summary>
-    /// Whether a restore, <c>aq recover</c> or <c>aq solo</c> created the cluster. These start at a term so high that elections never reach
-    /// it.
+    /// Whether a restore, <c>aq recover</c> or <c>aq solo</c> (which forces a new single-member cluster) created the cluster. These start
+    /// at a term so high that elections never reach it.
     /// </summary>
     public bool IsRebuilt => Term >= FreshNumbers.WithoutClock.Term.Fallback;
 

@@ -47,8 +47,8 @@ internal static class StoredIdentity
         // With another cluster name, the ids of the configured members are wrong too.
         var members = configured.Self.Id == stored.Member ? configured.Members : [];
 
-        // A restored directory may not have bootstrapped its cluster yet. Startup then fails with an error that says to use the names given
-        // to the restore.
+        // Era > 0 means that the data was replaced, as by a restore. Such a directory may not have bootstrapped its cluster yet, so keep
+        // the options, and let startup fail with an error that says to use the names given to the restore.
         if (members.Count == 0 && stored.Era > 0) return options;
         return stored.MemberName != options.Name || stored.ConfiguredClusterId == configured.ClusterId
             ? options

@@ -70,7 +70,9 @@ internal static class SuccessorCheck
             + "and both clusters could accept writes. To join the new cluster, move the data directory away, run `aq member add` there, "
             + $"and start this node. To keep the old cluster instead, stop the new one and delete {marker.Path}."));
 
-        // Another name or cluster.id changes the member IDs. At a stored address that is still a restore, and elsewhere it is a drill.
+        // A successor was rebuilt by a restore or a recovery, and not split off from a cluster that still had a quorum. A restore under
+        // other names has other member IDs, so it is recognized only at a stored address. Anywhere else it counts as a drill (a test
+        // restore).
         bool IsSuccessor(ServingCluster cluster) =>
             cluster.IsRebuilt && !cluster.IsSplitOff && cluster.Term > state.LastTerm
             && (addresses.Contains(cluster.Address)

@@ -28,6 +28,7 @@ internal static class ClientAddressPublisher
             if (stored == address || (string.IsNullOrEmpty(stored) && status.Members.Count == 1)) return;
             try
             {
+                // The empty strings keep the member's name and peer address.
                 await node.UpdateAsync(status.Self.Id, new("", "", address)).ConfigureAwait(false);
                 return;
             }

@@ -1,6 +1,9 @@
 namespace ActorQuorum;
 
-/// <summary>A node that can leave its cluster or delete its data while it runs (docs/reference/recovery.md).</summary>
+/// <summary>
+/// A running node that can turn itself into a new single-member cluster ("solo", like etcd's <c>--force-new-cluster</c>) or delete its data
+/// (docs/reference/recovery.md).
+/// </summary>
 /// <remarks>Both operations restart the node in-process. Clients, role subscriptions and scripts survive the restart.</remarks>
 public interface ISoloNode
 {

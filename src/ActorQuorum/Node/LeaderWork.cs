@@ -58,6 +58,7 @@ internal sealed class LeaderWork(Func<NodeRole, CancellationToken, Task> work, F
         await run.EndAsync().AnyContext();
     }
 
+    /// <summary>One execution of the work, for one term.</summary>
 #pragma warning disable CA1001 // The source holds only memory, and another thread may still cancel it.
     private sealed class Run
 #pragma warning restore CA1001

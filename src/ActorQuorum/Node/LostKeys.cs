@@ -39,6 +39,8 @@ internal sealed class LostKeys(QuorumNode node, Replica replica, TimeProvider ti
     {
         var chosen = List().FindAll(key => names is null || key.IsAmong(names));
         if (chosen.Count == 0) return new([], 0, false);
+
+        // If a log entry cannot be applied because it needs a lost value, that value's key must be discarded first.
         var (blockedIndex, blocking) = (Values!.RepairQueue.Lost.BlockedIndex, (Values.Blocking as KeyVersion)?.Key);
         if (blockedIndex > 0 && blocking is not null)
         {
@@ -51,6 +53,8 @@ internal sealed class LostKeys(QuorumNode node, Replica replica, TimeProvider ti
         await CheckMembersAsync(blockedIndex, ignoresAbsent, cancellationToken).ConfigureAwait(false);
         var count = CreateFirstCommand(blockedIndex, chosen).Values.Length;
         var keys = await FilterStillLostAsync(chosen[..count], cancellationToken).ConfigureAwait(false);
+
+        // The blocking key or all keys were repaired in the meantime, so let the caller start again.
         if (keys.Count == 0 || (blockedIndex > 0 && keys[0] != chosen[0])) return new([], 0, HasMore: true);
         var result = await node.ProposeAsync(CreateFirstCommand(blockedIndex, keys).Encode(), cancellationToken).ConfigureAwait(false);
         if (result.Error is { } error) throw new QuorumException(QuorumError.Refused, error);

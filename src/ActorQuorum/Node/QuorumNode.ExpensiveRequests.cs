@@ -23,7 +23,9 @@ public sealed partial class QuorumNode
     /// <summary>Runs a hash of the store, or a query that exceeded the work allowed inline, on another thread.</summary>
     /// <param name="view">The state to read.</param>
     /// <param name="call">The query.</param>
-    /// <param name="steps">A lower bound on the query's cost in steps. Null for a hash.</param>
+    /// <param name="steps">
+    /// The units of work that the inline attempt had already spent, as a lower bound on the query's cost. Null for a hash.
+    /// </param>
     private async Task<CommandResult> QueryOnThreadAsync(KeyValueView view, LocalCall call, long? steps)
     {
         var (reader, query, cancellationToken) = (call.Reader!, call.Payload, call.CancellationToken);

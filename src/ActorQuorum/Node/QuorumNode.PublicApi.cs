@@ -162,6 +162,7 @@ public sealed partial class QuorumNode
     async Task IEmbeddedNode.WhileLeadingAsync(
         Func<LeaderTerm, CancellationToken, Task> work, TimeSpan maxStall, CancellationToken cancellationToken)
     {
+        // If the thread pool is starved, transfer the leadership. The default ID lets the node choose the successor.
         using var stalls = new ThreadPoolStallMonitor(maxStall, () => IsLeader, () => _instance.Actors.HandOver(default), _services.Logger);
         await WhileLeadingAsync((role, leading) => work(new(role.Term), leading), cancellationToken).ConfigureAwait(false);
     }

@@ -105,6 +105,9 @@ public sealed partial class QuorumNode : IUrgentQueryHandler
             : await instance.AskAsync(call).ConfigureAwait(false);
     }
 
+    /// <summary>
+    /// Runs a query inline if it is cheap and its data is cached. Otherwise, and for every hash, continues on another thread.
+    /// </summary>
     private ValueTask<CommandResult> ReadAsync(KeyValueView view, LocalCall call)
     {
         long? steps = null;

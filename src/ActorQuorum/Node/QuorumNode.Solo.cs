@@ -58,7 +58,8 @@ public sealed partial class QuorumNode : ISoloNode
         var isSplitOff = false;
         return RestartAsync(ShutdownReason.Solo, ValidateSolo, store => MakeSolo(store, isSplitOff), cancellationToken, PrepareAsync);
 
-        // A node that is already the only member leaves no one behind, so it keeps its existing split-off flag.
+        // A cluster is "split off" if the old cluster still has a quorum. That is encoded in the new cluster ID, so that the old members do
+        // not mistake it for a recovery. A node that is already the only member keeps its existing flag.
         async Task PrepareAsync() =>
             isSplitOff = Members.Count == 1 ? SoloClusterId.Matches(Status.ClusterId) : await HasQuorumAsync().ConfigureAwait(false);
     }

@@ -214,6 +214,7 @@ public sealed partial class QuorumNode : IQuorumNode, IEmbeddedNode, IAsyncDispo
 
     private void ThrowIfTooLarge(ReadOnlyMemory<byte> payload)
     {
+        // The limit applies to the request without the header that deduplicates its retries.
         WriteEnvelope.Open(payload, out var request);
         if (request.Length > _options.Limits.RequestSizeBytes)
             throw CreateRejection(
@@ -243,7 +244,7 @@ public sealed partial class QuorumNode : IQuorumNode, IEmbeddedNode, IAsyncDispo
         instance.MarkAsLast();
         _instruments?.Dispose();
 
-        // Fault Completion if the log could not be closed. WatchAsync may already have done so.
+        // Fault Completion if the log could not be closed. The task that monitors the instance may already have done so.
         if (instance.Completion.Exception?.InnerException is { } cause) _completion.TrySetException(cause);
         else _completion.TrySetResult();
         await scripts.ConfigureAwait(false);

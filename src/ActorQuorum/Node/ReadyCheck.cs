@@ -34,6 +34,8 @@ internal sealed class ReadyCheck(QuorumNode quorumNode) : IHealthCheck
             if (status.GetProblem() is { } problem) return new(failureStatus, problem);
             var role = node.IsLeader ? "This node is the leader." : $"{HostLeaderCheck.FollowerPrefix}{node.Leader?.Name}.";
             var problems = string.Join(' ', status.Problems);
+
+            // Problems that are only advice do not degrade the result.
             return status.GetOwnProblems().Any(each => !each.GetKind().IsAdvice())
                 ? HealthCheckResult.Degraded(problems)
                 : HealthCheckResult.Healthy($"{role} {problems}".TrimEnd());

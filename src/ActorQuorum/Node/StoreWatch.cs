@@ -46,6 +46,7 @@ internal static class StoreWatch
                 while (end < changes.Count && changes[end].ModRevision == changes[first].ModRevision) end++;
                 if (await TryLoadAsync(hub, changes[first..end], watch, cancellationToken).AnyContext() is not { } loaded)
                 {
+                    // Rewind the watch, so that the next read reports the compaction.
                     (watch.NextRevision, state) = (changes[first].ModRevision, WatchState.Behind);
                     break;
                 }
@@ -96,6 +97,10 @@ internal static class StoreWatch
         }
     }
 
+    /// <summary>
+    /// Converts one revision's changes. It stops early when a value is not cached, and the reader then repeats the call on a thread that
+    /// may read the disk.
+    /// </summary>
     private static StoreChanges Load((List<KeyVersion> Changes, Watch Watch) revision) =>
         new(
             revision.Changes[0].ModRevision,

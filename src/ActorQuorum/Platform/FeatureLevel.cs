@@ -15,13 +15,13 @@ internal static class FeatureLevel
     /// <summary>The first level at which leaders checkpoint the remaining TTL of leases.</summary>
     public const int LeaseTimes = 3;
 
-    /// <summary>The first level with write sessions and idempotency keys.</summary>
+    /// <summary>The first level that deduplicates retried writes, with client sessions and idempotency keys.</summary>
     public const int WriteSessions = 4;
 
     /// <summary>The first level at which a node's own snapshot may refer to value files instead of containing large values.</summary>
     public const int ValueFiles = 5;
 
-    /// <summary>The first level at which an operator can discard lost values.</summary>
+    /// <summary>The first level at which an operator can discard lost values, which are corrupt on all members.</summary>
     public const int LostValues = 6;
 
     /// <summary>The first level at which a write session remembers a result that came from an idempotency key.</summary>
@@ -62,13 +62,18 @@ internal static class FeatureLevel
     /// </summary>
     public const int IdRecords = 10;
 
-    /// <summary>The first level at which the log holds the outcomes of processors, so that no member executes their commands.</summary>
+    /// <summary>
+    /// The first level at which the log holds the outcomes of processors (user-defined command handlers), so that only the leader executes
+    /// them.
+    /// </summary>
     public const int Outcomes = 11;
 
     /// <summary>A member that supports this level says in its messages whether it takes automatic backups.</summary>
     public const int BackupNotices = 11;
 
-    /// <summary>The first level at which a journal registers projections, and keeps deleted events for them.</summary>
+    /// <summary>
+    /// The first level at which a journal registers projections (event readers), and keeps deleted events until they have read them.
+    /// </summary>
     public const int Projections = 11;
 
     /// <summary>The highest level that this release supports.</summary>

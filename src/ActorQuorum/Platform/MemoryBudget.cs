@@ -22,6 +22,7 @@ internal sealed class MemoryBudget(long limitBytes, MemoryBudget? parent = null)
     /// <summary>The overhead of an open stream.</summary>
     public const int StreamBytes = 16 << 10;
 
+    /// <summary>The parts of the limit, in eighths, that small reservations, large requests and large responses may fill.</summary>
     private const int AllEighths = 8;
     private const int RequestEighths = 7;
     private const int ResponseEighths = 6;
@@ -89,8 +90,8 @@ internal sealed class MemoryBudget(long limitBytes, MemoryBudget? parent = null)
     public bool TryReserve(long sizeBytes) => TryReserve(sizeBytes, sizeBytes > SmallBytes ? ResponseEighths : AllEighths, reclaims: true);
 
     /// <summary>
-    /// Reserves memory for a request, which a slow reader cannot hold up. It is available even if unread responses have used their whole
-    /// share.
+    /// Reserves memory for a request. Requests may fill more of the limit than responses, so this can succeed even when responses that slow
+    /// clients have not read have used up their part.
     /// </summary>
     public bool TryReserveRequest(long sizeBytes) =>
         TryReserve(sizeBytes, sizeBytes > SmallBytes ? RequestEighths : AllEighths, reclaims: true);
@@ -107,6 +108,9 @@ internal sealed class MemoryBudget(long limitBytes, MemoryBudget? parent = null)
     /// <summary>Releases everything that was reserved from this budget. Its users must have terminated.</summary>
     public void ReturnAll() => Return(ReservedBytes);
 
+    /// <summary>
+    /// Reserves memory for a response, unless it is small enough to be exempt. Release it with <see cref="ReturnResponse"/>.
+    /// </summary>
     public bool TryReserveResponse(long sizeBytes) => sizeBytes <= SmallBytes || TryReserve(IsForParts ? 2 * sizeBytes : sizeBytes);
 
     /// <summary>Allocates the array for a response that is already charged to the budget.</summary>
@@ -129,6 +133,8 @@ internal sealed class MemoryBudget(long limitBytes, MemoryBudget? parent = null)
     public void RecordArrays(int sizeBytes, int count)
     {
         if (sizeBytes < LargeObjectBytes) return;
+
+        // Count at the node's budget (which has a Heap) or at the root, not at a child.
         if (parent is not null && Heap is null)
         {
             parent.RecordArrays(sizeBytes, count);

@@ -33,6 +33,7 @@ internal sealed class PooledResponseBuffer : MemoryManager<byte>
     /// <exception cref="OutOfMemoryException">The process has no memory left.</exception>
     public static Memory<byte> Rent(int sizeBytes, MemoryBudget budget)
     {
+        // Allocate a little more, so that the array also fits slightly larger responses later.
         var array = TryTake(sizeBytes) ?? budget.AllocateResponse(sizeBytes + (sizeBytes / SlackDivisor / 2));
 #pragma warning disable CA2000 // The result refers to the buffer.
         return new PooledResponseBuffer(array).CreateMemory(sizeBytes);

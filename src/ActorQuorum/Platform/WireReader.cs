@@ -17,7 +17,9 @@ internal ref struct WireReader(ReadOnlySpan<byte> bytes)
 
     public readonly int Position => _position;
 
-    /// <summary>The number and wire type of the current field.</summary>
+    /// <summary>
+    /// The tag of the current field: the field number shifted left by three bits, and the wire type in the low three bits.
+    /// </summary>
     public uint Tag { get; private set; }
 
     /// <summary>Whether the bytes are not a valid protobuf message.</summary>

@@ -22,13 +22,18 @@ internal interface IPeers
     /// <summary>The TLS state of the peer port. Null without TLS.</summary>
     PortTls? Tls => null;
 
-    /// <summary>This node's <see cref="MessageHeader.Process"/>.</summary>
+    /// <summary>
+    /// The random ID that this process has chosen at its start (<see cref="MessageHeader.Process"/>), by which other members detect a
+    /// restart.
+    /// </summary>
     ulong Process => 0;
 
     /// <summary>
-    /// Returns an ID for a member's latest restart: the XOR of the last two process IDs that this node has seen in its messages. Returns
-    /// zero if enough members may have been running between those processes to form a quorum without this node.
+    /// Returns an ID for a member's latest restart: the XOR of the last two process IDs that this node has seen in its messages. A member
+    /// that starts on a copied data directory compares it with its own value, to learn that none of its processes ran in between and the
+    /// copy is complete.
     /// </summary>
+    /// <returns>Zero if enough members may have been running between those two processes to form a quorum without this node.</returns>
     ulong GetRestartId(MemberId member, Membership members) => 0;
 
     /// <summary>Sends a Raft message to the ElectionActor of its receiver.</summary>

@@ -66,8 +66,12 @@ internal sealed class PeerMessageReceiver(ExtendedActorSystem system) : IExtensi
                 {
                     var traffic = peers.GetTraffic(header.From);
                     traffic?.RecordReceived(bytes.Length);
+
+                    // Only the fast path passes the transport's own buffer.
                     traffic?.RecordPath(isOnLane: isBorrowed);
                     var message = isBorrowed ? MessageEncoding.DecodeCopy(kind, header, body) : MessageEncoding.Decode(kind, header, body);
+
+                    // A Greeting only opens the connection.
                     return message is Greeting ? IgnoredMessage.Instance : PeerRouting.ToActorMessage(header.From, message, bytes.Length);
                 }
 

@@ -47,12 +47,14 @@ internal sealed record PeerOptions
 
     public bool TakesBackups { get; init; }
 
-    /// <summary>Returns this node's <see cref="MessageHeader.UsersEntry"/>.</summary>
+    /// <summary>
+    /// Returns the log position of this node's latest change to users and roles, for <see cref="MessageHeader.UsersEntry"/>.
+    /// </summary>
     public Func<LogPosition> FindUsersEntry { get; init; } = static () => default;
 
     /// <summary>
-    /// Called for each accepted message, before the actors receive it, with its <see cref="MessageHeader.UsersEntry"/> and whether a leader
-    /// sent it.
+    /// Called for each accepted message, before the actors receive it, with the log position of the sender's latest change to users and
+    /// roles, and with whether the sender is a leader.
     /// </summary>
     public Action<LogPosition, bool>? OnHeaderAccepted { get; init; }
 

@@ -31,8 +31,8 @@ internal static class PeerRouting
 
     /// <summary>
     /// Whether a message must contain its sender's name and address, because the receiver may not know the sender. This is true for the
-    /// messages of the broadcast election, and for those that leaders, candidates and new members send repeatedly. Other messages omit both
-    /// to save space.
+    /// messages of the broadcast election (<c>Ballot</c>), and for those that leaders, candidates and new members send repeatedly. Other
+    /// messages, including heartbeats that only announce a commit, omit both to save space.
     /// </summary>
     public static bool IncludesContact(PeerMessage message) =>
         message is Ballot or Greeting

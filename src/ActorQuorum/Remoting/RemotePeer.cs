@@ -102,6 +102,7 @@ internal sealed class RemotePeer
 
     public PeerTraffic Traffic { get; } = new();
 
+    /// <summary>The fast path that writes messages directly to the connection once Akka.Remote has opened it.</summary>
     public OutboundLane Lane { get; }
 
     public void Tell(PeerMessage message)

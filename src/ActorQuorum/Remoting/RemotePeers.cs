@@ -115,6 +115,7 @@ internal sealed partial class RemotePeers : IPeers
 
     public void Connect(MemberId member, PeerAddress address)
     {
+        // A Greeting makes the listener connect to all disconnected members.
         if (Add(member, address)) _listener.Tell(Greeting.Instance, ActorRefs.NoSender);
     }
 
@@ -141,6 +142,9 @@ internal sealed partial class RemotePeers : IPeers
         lock (_gate)
         {
             if (!_peers.TryGetValue(member, out var peer)) return 0;
+
+            // Assume that every other member was running, unless it was already down when the member's previous process was last heard
+            // from.
             var mayHaveHadQuorum = members.IsQuorum(id => id == member || (id != _options.Self && !IsDownSince(id, peer.PreviousHeardAt)));
             return mayHaveHadQuorum ? 0 : peer.HeardProcesses.Previous ^ peer.HeardProcesses.Latest;
         }

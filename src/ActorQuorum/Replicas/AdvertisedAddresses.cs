@@ -68,6 +68,10 @@ internal sealed class AdvertisedAddresses(MemberInfo self, IReadOnlyList<MemberI
         _ => "",
     };
 
+    /// <summary>
+    /// Chooses a host for this node's wildcard peer address: loopback if all members are local, otherwise the host of its client address,
+    /// or else that of a network interface.
+    /// </summary>
     private string GuessOwnPeerAddress(HostAndPort wildcard)
     {
         if (configured.Count > 1 && configured.All(IsLocal)) return wildcard.OrLoopback().ToString();

@@ -11,6 +11,7 @@ internal sealed record CoreStatus(Role Role, long Term, MemberId Leader, long La
 {
     public static CoreStatus Initial { get; } = new(Role.Follower, 0, MemberId.None, 0, 0, CanVote: false);
 
+    /// <summary>This member's storage fault, such as a hung disk, if it has one.</summary>
     public MemberTrouble Trouble { get; init; }
 
     /// <summary>Whether this follower's forwarded reads can count as its confirmation of the leader for ReadIndex.</summary>
@@ -19,6 +20,7 @@ internal sealed record CoreStatus(Role Role, long Term, MemberId Leader, long La
     public long LastTerm { get; init; }
 
     /// <inheritdoc cref="RaftCore.ProvenFounding"/>
+    /// <summary>A hash of the cluster's initial members, which identifies its bootstrap. Zero until this member can vote.</summary>
     public ulong Founding { get; init; }
 
     /// <summary>

@@ -15,6 +15,9 @@ internal static class MemberHealth
     public static bool Reaches(this Replica node, MemberId member) =>
         member == node.Self || (node.Peers.GetConnectionStatus(member).IsConnected && node.GetSupportedLevel(member) is not null);
 
+    /// <summary>
+    /// Whether a member is reachable, supports the cluster's feature level, and reports no problem that makes it unhealthy or not ready.
+    /// </summary>
     public static bool IsHealthy(this Replica node, MemberId member) =>
         node.Reaches(member) && node.GetSupportedLevel(member) >= node.View.State.View.Level
         && !node.View.Problems.KindsOf(member).Any(kind => kind.MakesUnhealthy() || kind.GetSeverity() == Severity.NotReady);
@@ -50,7 +53,8 @@ internal static class MemberHealth
     {
         if (member == node.Self && node.View.DiskSpace == DiskSpace.Enough) return false;
 
-        // A disk that is full of the member's own garbage is soon freed if writes pause, so that counts only once the member is drained.
+        // A disk counts as full at once if other applications' files have filled it. One that is full of the member's own garbage is soon
+        // freed if writes pause, so it counts only once the member is drained (the problem Withdrawn).
         var kinds = node.View.Problems.KindsOf(member);
         var isFull = (member == node.Self && node.Disk is { IsShared: true })
             || (kinds.Contains(ProblemKind.DiskFull) && kinds.Contains(ProblemKind.Withdrawn));

@@ -8,6 +8,7 @@ namespace ActorQuorum.Replicas;
 /// </summary>
 internal sealed class PeerMetrics(MemberId id, string name)
 {
+    /// <summary>The most by which one sample can raise <see cref="MinRoundTrip"/>.</summary>
     private static readonly TimeSpan s_maxRise = TimeSpan.FromMicroseconds(20);
 
     private long _sent;
@@ -35,6 +36,9 @@ internal sealed class PeerMetrics(MemberId id, string name)
     /// <summary>Counts a message. Several threads send messages, so this is atomic.</summary>
     public void RecordSend(bool wasSent) => Interlocked.Increment(ref wasSent ? ref _sent : ref _dropped);
 
+    /// <summary>
+    /// Records when a heartbeat was sent. <paramref name="round"/> is the number that its reply echoes, or zero if it gets no reply.
+    /// </summary>
     public void HeartbeatSent(long round, TimeSpan now)
     {
         if (round != 0) (_round, _sentAt) = (round, now);

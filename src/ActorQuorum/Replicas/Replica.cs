@@ -44,6 +44,7 @@ internal sealed class Replica(
             IsReportedRemoved = FindRemovalMarker(options, storage) is { Exists: true },
         };
 
+    /// <summary>Compares this node's revisions with those of other members, to detect a diverged state.</summary>
     public RevisionCheck Revisions { get; } = new(
         storage.Snapshots is { Files: var files } ? new(files, options.DataDirectory, storage.Incarnation) : null,
         storage.Durable.Snapshot.Index, store.Revision, storage.RecoveredIndex);
@@ -169,10 +170,13 @@ internal sealed class Replica(
         IsJoining = identity.IsJoining || storage.IsReset,
         IsCopy = IsCopy,
         IsCopyConfirmed = Origin is { IsCopyConfirmed: true },
+        // A peer that computes the same XOR proves that no other process ran since the directory was closed.
         RestartId = Origin?.ClosedByProcess ^ peers.Process,
+        // Setting peers.dial signals that the operator is moving the whole cluster to copied directories.
         IsMoving = options.PeerDialAddresses.Count > 0,
 
-        // A snapshot imported from etcd has a low term, so it does not count as a backup and keeps its revision.
+        // A seed is the snapshot from which a restored cluster bootstraps. One imported from etcd has a low term, so it does not count as a
+        // backup and keeps its revision.
         IsSeededFromBackup = storage.Durable.Snapshot.IsSeed && storage.Durable.Snapshot.Term >= RollbackFence.MinRestoredTerm,
         RollbackFence = new RollbackFence(time, ElectionLogger),
         Contact = ToContact(identity.Self),
@@ -187,6 +191,7 @@ internal sealed class Replica(
         CatchUpRateBytes = options.Limits.CatchUpRateBytes,
         ApplyWindow = options.Limits.ApplyWindow,
         LogMemoryBytes = LogMemoryBytes,
+        // The lower limit for entries that are applied and that no follower lacks.
         SettledLogMemoryBytes = LogMemoryBytes / 64,
         TrailingEntries = SnapshotOptions.TrailingEntries,
         TrailingSizeBytes = SnapshotOptions.TrailingSizeBytes,

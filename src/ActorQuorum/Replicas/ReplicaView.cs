@@ -23,6 +23,8 @@ internal sealed class ReplicaView(
     private readonly bool _hasWildcard = HostAndPort.IsWildcard(self.PeerAddress) || HostAndPort.IsWildcard(self.ClientAddress);
     private volatile IReadOnlyList<MemberInfo>? _members;
     private volatile bool _isDetached;
+
+    /// <summary>Whether the latest configuration in the log, committed or not, omits this node.</summary>
     private volatile bool _isUnlisted;
     private volatile bool _hasHadLeader;
     private volatile bool _isStopping;
@@ -106,6 +108,7 @@ internal sealed class ReplicaView(
     /// <summary>How many more voters may fail, as the NodeActor last counted them.</summary>
     public int SpareVoters { get; set; }
 
+    /// <summary>Tracks whether recent writes to the log were slow.</summary>
     public SlowWriteDetector RecentWrites { get; } = new();
 
     /// <summary>Whether the node has not caught up since it started. Its state can then lack writes that are in its own log.</summary>
@@ -275,6 +278,7 @@ internal sealed class ReplicaView(
         return _hasWildcard ? FirstMembers.First(member => member.Id == self.Id) : self;
     }
 
+    /// <summary>Converts a role change to the form that the operator's role scripts receive.</summary>
     public ScriptRole RoleAt(RoleChange change) =>
         new(change.To == Role.Leader, change.Leader.IsNone ? "" : NameOf(change.Leader), Fence.FromTerm(change.Term));
 

@@ -24,6 +24,7 @@ internal sealed class RollbackFence(TimeProvider time, ILogger logger) : IRollba
     /// </summary>
     private const long RevisionsAheadOfClock = 1_000_000_000;
 
+    /// <summary>Keeps a copied cluster's clock-based term below <see cref="MinRestoredTerm"/>.</summary>
     private const long MaxSeconds = 900_000_000;
 
     private static readonly DateTimeOffset s_epoch = new(2020, 1, 1, 0, 0, 0, TimeSpan.Zero);
@@ -41,11 +42,18 @@ internal sealed class RollbackFence(TimeProvider time, ILogger logger) : IRollba
         return currentTerm - clockTerm < TermsWithoutClock ? Math.Max(clockTerm, currentTerm + 1) : currentTerm + TermsWithoutClock;
     }
 
+    /// <summary>
+    /// Creates the command that makes the revision jump ahead. <paramref name="mayBeMove"/> records that the directories may only have been
+    /// moved, without losing writes.
+    /// </summary>
     public ReadOnlyMemory<byte> CreateSkipCommand(bool mayBeMove)
     {
         logger.LogInformation(
             "The cluster skips revisions so that fencing tokens keep rising, because its data directories were copied or restored");
         var skip = new FreshNumbers(time.GetUtcNow()).Revision;
+
+        // The target comes from the clock, and is zero if the clock is implausible. The fallback is added if the revision is already beyond
+        // the target.
         if (skip.Target > 0) skip = skip with { Fallback = RevisionsAheadOfClock };
         return SkipRevisionsCommand.Encode(mayBeMove ? skip.MarkAsMove() : skip);
     }

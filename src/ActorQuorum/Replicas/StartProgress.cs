@@ -64,6 +64,8 @@ internal sealed class StartProgress(Replica node, bool isLongReplay)
         if (applied != _appliedIndex) (_appliedIndex, _advancedAt) = (applied, now);
         if (hasLeader) _leaderSeenAt = now;
         else _leaderMissedAt = now;
+
+        // Blocking is an unreadable value that keeps the next entry from being applied.
         if (view.Values?.Blocking is null && view.Problems.Find(ProblemKind.CannotCatchUp) is null) _unblockedAt = now;
 
         // A blocked node reports another problem with its own remedy, and must accept the operator's commands.

@@ -16,6 +16,10 @@ internal sealed class BatchReply(Request[] puts) : IReplyTo
 
     public ReadOnlySpan<Request> Puts => puts;
 
+    /// <summary>
+    /// Combines puts into one request. Spare bytes (headroom) in front of the command let its sequence number be added later without a
+    /// copy.
+    /// </summary>
     public static Request CreateRequest(ReadOnlySpan<Request> puts)
     {
         var buffer = PutBatch.Encode(puts, static put => put.Payload, headroomBytes: WriteEnvelope.NumberBytes);

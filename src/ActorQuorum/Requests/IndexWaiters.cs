@@ -11,7 +11,10 @@ internal enum WaitOutcome
     /// <summary>The index is applied. For a command, the applied entry was that command's.</summary>
     Applied,
 
-    /// <summary>The attempt can never take effect: another entry has its index (Raft §5.3), or its outcome was dropped.</summary>
+    /// <summary>
+    /// The attempt can never take effect: another entry has its index (Raft §5.3), or the writes of its processor (a user's command
+    /// handler) were dropped.
+    /// </summary>
     Replaced,
 
     /// <summary>A snapshot covers the command's index, so this node cannot tell whether the command took effect.</summary>
@@ -55,6 +58,8 @@ internal sealed class IndexWaiters
     private const int MaxReads = 1 << 20;
 
     private readonly PriorityQueue<Accepted, long> _commands = new();
+
+    /// <summary>For each waiting processor command, its position among the commands that share its log entry.</summary>
     private readonly Dictionary<Accepted, int> _outcomePositions = [];
     private readonly PriorityQueue<long, long> _reads = new();
     private readonly ImmutableArray<CompletedWait>.Builder _completed = ImmutableArray.CreateBuilder<CompletedWait>();

@@ -53,6 +53,7 @@ internal sealed class NodeWriteSession(Replica node, PendingRequests pending)
             _requestIds.Add(_nextNumber++, request.Id);
         }
 
+        // Proceed if the command has a number, if the replay will not enable sessions, or if the command has waited long enough.
         return !request.SequencedPayload.IsEmpty || state.AppliedIndex >= _levelIndex
             || now >= request.Deadline - request.Timeout + s_maxReplayWait;
     }

@@ -38,6 +38,7 @@ internal sealed class PendingGrowth(ReplicaView view, long overshootBytes)
             (_reservedBytes, _term) = (0, term);
         }
 
+        // PinnedBytes belong to deleted keys that only a further write allows to be compacted, so they count as free.
         var freeBytes = state.QuotaBytes - (state.SizeBytes - state.PinnedBytes);
 
         // Users and roles can be added beyond the quota, so that an operator can act, but not without limit.
@@ -47,8 +48,9 @@ internal sealed class PendingGrowth(ReplicaView view, long overshootBytes)
         // The unapplied entries of an earlier leader may need all of the free memory.
         if (state.AppliedTerm != term) freeBytes = Math.Min(freeBytes, 0);
 
-        // Below the quota, one command of any size may run alongside others. If it had to run alone, a steady flow of small writes would
-        // starve it.
+        // Admit the command if nothing is reserved, or if the other reservations fit into the free memory plus the overshoot that this
+        // command leaves unused. A command's size beyond the overshoot is ignored, because a steady flow of small writes would otherwise
+        // starve a large one.
         return _reservedBytes == 0 || _reservedBytes + Math.Min(growthBytes - overshootBytes, 0) <= freeBytes ? null : s_wait;
     }
 

@@ -23,7 +23,9 @@ internal sealed class PendingRequests(Replica node)
     private readonly Dictionary<long, Request> _byId = [];
     private readonly SortedDictionary<long, Request> _waiting = [];
 
-    /// <summary>For each processor command, the first leader that was lost while it had the command.</summary>
+    /// <summary>
+    /// For each command of a processor (a user-defined command handler), the first leader that was lost while it had the command.
+    /// </summary>
     private readonly Dictionary<long, MemberId> _lostLeaders = [];
 
     private long _lastId = node.FirstRequestId;
@@ -144,6 +146,7 @@ internal sealed class PendingRequests(Replica node)
             return true;
         }
 
+        // This node can renumber only a command whose sequence number it has assigned itself.
         if (request.IsForwarded || request.Outgoing.Equals(request.Payload)) return false;
         (request.SequencedPayload, request.Result) = (default, null);
         Defer(request);

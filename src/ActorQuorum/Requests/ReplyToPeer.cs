@@ -17,7 +17,10 @@ internal sealed class ReplyToPeer(RequestOutbox outbox, MemberId follower, Forwa
 
     public void Respond(CommandResult result) => Respond(result, index: 0, isFromEntry: false);
 
-    /// <summary>Sends a command's result. The follower passes it to its client once it has applied <paramref name="index"/> too.</summary>
+    /// <summary>
+    /// Sends a command's result. The follower passes it to its client once it has applied <paramref name="index"/> too.
+    /// <paramref name="isFromEntry"/> says whether the result comes from applying the command's own log entry.
+    /// </summary>
     public void Respond(CommandResult result, long index, bool isFromEntry)
     {
         // Omit the reply if the follower derives it from its own log. Only an empty result is certain to be the same there, because the

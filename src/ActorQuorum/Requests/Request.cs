@@ -73,8 +73,8 @@ internal sealed class Request(RequestKind kind, Consistency consistency, ReadOnl
     public bool MayBeApplied { get; set; }
 
     /// <summary>
-    /// Whether this follower will derive the result when it applies the command's entry (<see cref="OwnWrite"/>), so that it needs no
-    /// reply. A retry relies on the leader's reply.
+    /// Whether this is the first attempt at a put that this node has numbered. The follower then derives the result when it applies the
+    /// entry (<see cref="OwnWrite"/>), and needs no reply from the leader. The payload's second byte is the command's kind.
     /// </summary>
     public bool CompletesLocally =>
         SequencedPayload.Length > Payload.Length && !MayBeApplied
@@ -122,8 +122,9 @@ internal sealed class Request(RequestKind kind, Consistency consistency, ReadOnl
     public MemberId SentTo { get; set; }
 
     /// <summary>
-    /// Creates the message that forwards this request to the leader. A read can also confirm the leader's term, which is safe only if
-    /// <paramref name="core"/> was read after the request arrived, because the core publishes a term before it votes in that term.
+    /// Creates the message that forwards this request to the leader. A read also carries this follower's term, which counts toward the
+    /// leader's ReadIndex quorum. That is safe only if <paramref name="core"/> was read after the request arrived, because the core
+    /// publishes a new term before it votes in that term.
     /// </summary>
     public Forward ToForward(TimeSpan now, CoreStatus core, ulong incarnation)
     {

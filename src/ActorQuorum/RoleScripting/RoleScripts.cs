@@ -128,6 +128,9 @@ internal sealed class RoleScripts
         if (!leadership.IsCancellationRequested) await _run(script, role, leadership).ConfigureAwait(false);
     }
 
+    /// <summary>
+    /// Returns the role for which scripts must run next, or null if none must. A cancelled on-leader script counts as not run.
+    /// </summary>
     private ScriptRole? Next()
     {
         int skippedChanges;

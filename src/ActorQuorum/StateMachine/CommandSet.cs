@@ -10,8 +10,8 @@ using Google.Protobuf;
 namespace ActorQuorum.StateMachine;
 
 /// <summary>
-/// The commands that a release can apply, and the feature level that each of them needs. The simulator uses other sets to run
-/// different releases side by side.
+/// The commands that a release can apply, and the feature level (like etcd's cluster version) that each of them needs. The simulator uses
+/// other sets to run different releases side by side.
 /// </summary>
 /// <param name="SupportedLevel">The highest level that the release supports.</param>
 /// <param name="Levels">The level that introduced each kind of command.</param>
@@ -47,7 +47,10 @@ internal sealed record CommandSet(int SupportedLevel, FrozenDictionary<CommandKi
         [CommandKind.Outcomes] = FeatureLevel.Outcomes,
     }.ToFrozenDictionary());
 
-    /// <summary>Returns the level that a command needs, or <see cref="FeatureLevel.Unknown"/>.</summary>
+    /// <summary>
+    /// Returns the level that a command needs, or <see cref="FeatureLevel.Unknown"/>. A command with a header for deduplicating retries
+    /// (its envelope) needs at least the level of write sessions.
+    /// </summary>
     public int GetLevel(ReadOnlyMemory<byte> command) => !Command.TryDecode(command, out var kind, out var request)
         ? FeatureLevel.Unknown
         : Math.Max(GetLevel(kind, request), WriteEnvelope.Open(command, out _).IsEmpty ? 0 : FeatureLevel.WriteSessions);

@@ -34,6 +34,10 @@ internal sealed class Compactions(StoreState state, StoreSpace space, CurrentCom
     public (long Revision, long Index) LastPurge { get; private set; }
 
     /// <inheritdoc cref="PublishedState.IsFreeing"/>
+    /// <summary>
+    /// Whether compacted versions are still being freed. With SSTables, that lasts until a background scan has measured the history at the
+    /// new compaction revision.
+    /// </summary>
     public bool IsFreeing => _hasVersionsToDrop || (Index.HasFiles && Index.MeasuredAt < Index.History.Oldest);
 
     private KeyIndex Index => state.Index;
@@ -45,6 +49,8 @@ internal sealed class Compactions(StoreState state, StoreSpace space, CurrentCom
         if (CompactionFields.Read(request, out var fields) is { } rejection) return state.Reject(rejection);
         if (fields.Revision > state.Revision) return state.Reject(Rejection.FutureRevision);
         if (fields.Revision <= Compacted) return state.Reject(Rejection.Compacted);
+
+        // Gaps are the revision ranges that a restore has skipped. A revision inside a gap is rounded up to its end.
         CompactTo(state.Gaps.RoundUp(fields.Revision));
         return state.Succeed();
     }
@@ -91,6 +97,7 @@ internal sealed class Compactions(StoreState state, StoreSpace space, CurrentCom
     }
 
     /// <inheritdoc cref="PublishedState.RevisionToCompact"/>
+    /// <summary>Returns the revision up to which the history must be compacted because the store is near its quota, or zero.</summary>
     public long FindRevisionToCompact()
     {
         // Do not start another compaction while the previous one is still freeing memory.
@@ -124,6 +131,8 @@ internal sealed class Compactions(StoreState state, StoreSpace space, CurrentCom
         var revision = Math.Clamp(wanted, Index.Journals.Compacted, state.Revision);
         state.Compacted.RaiseJournals(revision);
         Index.CompactJournals(revision);
+
+        // The compaction revision stays the same. This call only starts freeing the journals' versions.
         CompactTo(Compacted);
     }
 

@@ -21,6 +21,7 @@ internal sealed class CurrentCommand(StoreState state, StoreLimits limits)
     /// <summary>Limits one step to about two milliseconds, because other actors share the thread.</summary>
     private const int ChangesPerStep = 2000;
 
+    /// <summary>The gRPC status code.</summary>
     private const int Unavailable = 14;
 
     private static readonly Rejection s_responseCorrupt =
@@ -56,6 +57,7 @@ internal sealed class CurrentCommand(StoreState state, StoreLimits limits)
     /// <summary>Whether the index has edits that readers cannot see yet, in which case the command can no longer be rejected.</summary>
     public bool HasChangedKeys => _continuation is { HasChangedKeys: true };
 
+    /// <summary>The revision, compaction watermark and response limits against which a write is applied.</summary>
     public WriteContext Prepared => new(state.Revision, state.Compacted.Watermark, state.Gaps, limits.MaxResponseBytes, UsableMemory);
 
     private MemoryBudget? UsableMemory => IsResponseOmitted ? null : ResponseMemory;
@@ -121,7 +123,10 @@ internal sealed class CurrentCommand(StoreState state, StoreLimits limits)
         return null;
     }
 
-    /// <summary>Closes the revision of a small write, and returns its result.</summary>
+    /// <summary>
+    /// Completes a write whose edits are already in the index: advances the store's revision if a key changed, and returns the write's
+    /// result.
+    /// </summary>
     public CommandResult Complete(in WriteOutcome outcome)
     {
         if (outcome.HasChanged) state.AdvanceRevision();
@@ -142,6 +147,7 @@ internal sealed class CurrentCommand(StoreState state, StoreLimits limits)
         return isLost ? s_responseCorrupt.At(result.Revision) : result;
     }
 
+    /// <summary>Makes the edits of a fork the store's revision in progress, and starts to close that revision.</summary>
     private CommandResult? Adopt(KeyIndex fork, WriteOutcome outcome)
     {
         if (!outcome.HasChanged) return Complete(outcome);
@@ -150,6 +156,9 @@ internal sealed class CurrentCommand(StoreState state, StoreLimits limits)
         return CloseInSteps(outcome);
     }
 
+    /// <summary>
+    /// Moves the next <see cref="ChangesPerStep"/> changes into the history that watches read. Returns null while changes remain.
+    /// </summary>
     private CommandResult? CloseInSteps(WriteOutcome outcome)
     {
         if (state.Index.History.Close(ChangesPerStep)) return Complete(outcome);

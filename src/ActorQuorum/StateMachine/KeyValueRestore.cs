@@ -27,6 +27,8 @@ internal sealed class KeyValueRestore(KeyValueStore store, ValueImport values) :
     private AlarmSet _alarms = AlarmSet.None;
     private DeduplicationTables _writes = new();
     private StateHeader _header;
+
+    /// <summary>See <see cref="SSTableManifest.AgreedIndex"/>. Only a snapshot that lists SSTables contains it.</summary>
     private long _agreedIndex;
 
     private bool HasLeases => _header.Format >= FormatWithLeases;
@@ -40,6 +42,8 @@ internal sealed class KeyValueRestore(KeyValueStore store, ValueImport values) :
     public void Read(ISnapshotSource source, StateHeader header, IndexImport? import)
     {
         _header = header;
+
+        // An incremental snapshot contains only the changes after revision Since, so the earlier ones must already be here.
         if (header.Since > 0 && import?.HasUpTo(header.Since.Value) != true)
             throw source.CorruptionError($"it has only the changes after revision {header.Since}");
         var index = header.HasManifest ? ToIndex(source, SSTableManifest.Read(source, header))
@@ -51,6 +55,7 @@ internal sealed class KeyValueRestore(KeyValueStore store, ValueImport values) :
             _alarms = AlarmSet.ReadFrom(source);
         }
 
+        // Newer formats have a flag for the deduplication tables. In older ones, the format number itself says whether they follow.
         var hasWrites = header.Format < StateHeader.FormatWithBcrypt
             ? header.Format == StateHeader.FormatWithWrites
             : source.ReadNumber() != 0;
@@ -73,6 +78,10 @@ internal sealed class KeyValueRestore(KeyValueStore store, ValueImport values) :
                 AgreedIndex = _agreedIndex });
     }
 
+    /// <summary>
+    /// Reads each key, which is preceded by its length plus one so that zero can end the list. The caller must read a key's versions before
+    /// it requests the next key.
+    /// </summary>
     private static IEnumerable<byte[]> ReadKeys(ISnapshotSource source)
     {
         for (byte[]? previous = null; source.ReadNumber() is > 0 and var lengthPlusOne;)
@@ -139,6 +148,10 @@ internal sealed class KeyValueRestore(KeyValueStore store, ValueImport values) :
             : throw source.CorruptionError("a key has a lease that does not exist");
     }
 
+    /// <summary>
+    /// Reads the versions of one key, which are stored newest first and end with revision zero, and returns the newest.
+    /// <paramref name="known"/> is the key's version in the store's current state, which is reused to save memory if the key is unchanged.
+    /// </summary>
     private KeyVersion ReadVersions(ISnapshotSource source, byte[] key, KeyVersion? known, IndexImport? import)
     {
         KeyVersion? newest = null, newer = null;

@@ -33,6 +33,8 @@ internal sealed class KeyValueStore
     private readonly KeyWrites _keys;
     private readonly ClusterCommands _cluster;
     private readonly LostValueCommands _losses;
+
+    /// <summary>True while <see cref="RejectAndDiscardLostValues"/> runs a command only to produce its rejection.</summary>
     private bool _isRejectingWrite;
 
     /// <param name="responseLimitBytes">The maximum response size. It must be the same on all nodes, so only tests change it.</param>
@@ -56,12 +58,18 @@ internal sealed class KeyValueStore
         _losses = new(_state, Current, Compactions);
     }
 
+    /// <summary>
+    /// The command kinds that this release knows, and the feature level (the cluster-wide protocol version) that each requires.
+    /// </summary>
     public CommandSet Commands { get; init; } = CommandSet.Current;
 
+    /// <summary>The processors, which are user-defined command handlers.</summary>
     public ProcessorSet Handlers { get; }
 
+    /// <summary>The names of the processors.</summary>
     public ImmutableArray<string> Processors => Handlers.Names;
 
+    /// <summary>Applies the writes and results that processors produced on the leader.</summary>
     public OutcomeCommands Outcomes { get; }
 
     public StoreLimits Limits { get; }
@@ -98,6 +106,7 @@ internal sealed class KeyValueStore
     /// <summary>The oldest revision that can be read, or -1 before the first compaction.</summary>
     public long Compacted => _state.Compacted.Value;
 
+    /// <summary>The revision numbers that the store has skipped, for example after a restore.</summary>
     public RevisionGaps Gaps => _state.Gaps;
 
     /// <summary>The cluster's feature level after the last applied entry. Any thread can read it.</summary>
@@ -125,9 +134,14 @@ internal sealed class KeyValueStore
     public CommandResult? Begin(long index, ReadOnlyMemory<byte> command, bool isAwaited = true)
     {
         Files.ApplyIndexChanges();
+
+        // If no snapshot supplied AgreedIndex (from which on all members' snapshots are ancestors of this state), start it just before this
+        // entry.
         if (_state.AgreedIndex == 0) _state.AgreedIndex = Math.Max(1, index - 1);
         Current.ResponseMemory = isAwaited ? Limits.Memory : null;
         Leases.OnCommandBegins();
+
+        // The envelope holds the session number or idempotency key by which a retry is recognized.
         var envelope = WriteEnvelope.Open(command, out _);
         if (!Command.TryDecode(command, out var kind, out var request, out var caller)
             || Commands.GetLevel(kind, AppendBatch.AtLevel(Level, kind, request)) > Level
@@ -192,6 +206,7 @@ internal sealed class KeyValueStore
         _state.SetLevel(Math.Max(Level, level));
     }
 
+    /// <summary>Returns the immutable state that readers should see once the log is applied up to the given entry.</summary>
     public PublishedState Publish(long appliedIndex, long appliedTerm)
     {
         Files.ApplyIndexChanges();

@@ -19,6 +19,7 @@ namespace ActorQuorum.StateMachine;
 /// </remarks>
 internal sealed class KeyWrites(StoreState state, CurrentCommand current, ProcessorSet processors)
 {
+    /// <summary>The most keys that a delete may remove directly on the store's thread.</summary>
     private const int MaxDirectDeletes = 16;
     private const int MaxDirectKeyBytes = 4 << 10;
 
@@ -45,6 +46,9 @@ internal sealed class KeyWrites(StoreState state, CurrentCommand current, Proces
         return few;
     }
 
+    /// <summary>
+    /// Applies the command at log index <paramref name="index"/>. For a batch of puts, call <see cref="PutAll(long, PutBatch)"/> instead.
+    /// </summary>
     public CommandResult? Write(long index, CommandKind kind, ReadOnlyMemory<byte> request)
     {
         try
@@ -131,12 +135,13 @@ internal sealed class KeyWrites(StoreState state, CurrentCommand current, Proces
         if (ProcessFields.Read(request, out var fields) is { } malformed) return state.Reject(malformed);
         return current.WriteOnFork((prepared, fork) =>
         {
-            var run = new ProcessorExecution(fork, prepared.Revision, processors);
-            var rejection = run.Execute(fields, index);
-            return rejection is null ? new(null, new(run.Result.Length, run.Result), run.HasChanged) : new(rejection);
+            var execution = new ProcessorExecution(fork, prepared.Revision, processors);
+            var rejection = execution.Execute(fields, index);
+            return rejection is null ? new(null, new(execution.Result.Length, execution.Result), execution.HasChanged) : new(rejection);
         });
     }
 
+    /// <summary>Rejects a transaction of the Akka.Persistence plugin that was sent to the wrong cluster of a sharded journal.</summary>
     private Rejection? CheckJournalRouting(IKeyReader keys, ReadOnlyMemory<byte> txn) =>
         state.Level >= FeatureLevel.JournalClusters ? JournalRoutingGuard.CheckTxn(keys, txn) : null;
 

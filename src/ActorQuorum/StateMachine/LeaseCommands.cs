@@ -123,10 +123,15 @@ internal sealed class LeaseCommands(StoreState state, CurrentCommand current, Ke
     private static LeaseTable Remove(LeaseTable table, List<Lease> leases) =>
         leases.Aggregate(table, (rest, lease) => rest.Without(lease.Id));
 
-    /// <summary>Removes leases, and deletes their keys in a single revision.</summary>
+    /// <summary>
+    /// Removes leases, and deletes their keys in a single revision. Returns null if the command continues on another thread.
+    /// </summary>
     private CommandResult? Delete(List<Lease> leases)
     {
         var count = leases.Sum(lease => lease.KeyCount);
+
+        // A few cached keys are deleted on this thread. Otherwise fewKeys is null, and another thread deletes them in a fork (a
+        // copy-on-write copy) of the index.
         var fewKeys = count == 0
             ? []
             : DiskReads.TryReadFromCache(ListKeys(state.Index, leases), all => KeyWrites.TryListSmallDelete(all, count)!);
@@ -138,6 +143,7 @@ internal sealed class LeaseCommands(StoreState state, CurrentCommand current, Ke
 
         return current.WriteOnFork((prepared, fork) =>
         {
+            // A lease with many keys gets one range tombstone. The keys of the other leases are deleted one by one.
             foreach (var lease in leases.Where(lease => !fork.TryDeleteRange(lease, prepared.Revision + 1)))
                 foreach (var key in ListKeys(fork, [lease]))
                     fork.Delete(key, prepared.Revision + 1);

@@ -15,12 +15,18 @@ namespace ActorQuorum.StateMachine;
 /// </remarks>
 internal sealed class LostValueCommands(StoreState state, CurrentCommand current, Compactions compactions)
 {
+    /// <summary>
+    /// Applies a <see cref="DiscardValuesCommand"/>. The lookups run on another thread, so the result arrives through
+    /// <see cref="CurrentCommand.Continue"/>.
+    /// </summary>
     public CommandResult? Discard(long index, ReadOnlyMemory<byte> request)
     {
         if (DiscardValuesCommand.Read(request.Span) is not { } command) return state.Reject(Rejection.MalformedMessage);
         return Find(command.Values, losses =>
         {
             Remove(losses);
+
+            // A member's snapshot from before this entry may contain a write that the cluster rejected because it needed a lost value.
             state.AgreedIndex = index;
             return state.Succeed();
         });
@@ -43,8 +49,11 @@ internal sealed class LostValueCommands(StoreState state, CurrentCommand current
         List<KeyVersion> newest = [];
         foreach (var (key, revision) in values)
         {
+            // Skip a version that compaction has already made unreadable.
             if (!index.TryFind(key, Math.Max(revision, before.Compacted.For(key)), out var lost) || lost.Newest.ModRevision != revision)
                 continue;
+
+            // The successor is the version that replaced the lost one. If there is none, the delete in the next revision will replace it.
             var successor = index.Versions(key).TakeWhile(version => version.ModRevision > revision).LastOrDefault();
             if (successor is null) newest.Add(lost.Newest);
             oldestKept = Math.Max(oldestKept, successor?.ModRevision ?? before.Revision + 1);

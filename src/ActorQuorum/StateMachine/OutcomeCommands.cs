@@ -21,6 +21,7 @@ internal sealed class OutcomeCommands(StoreState state, CurrentCommand current, 
 {
     private (long Index, OutcomeBatch? Batch)? _cachedBatch;
 
+    /// <summary>Reassembles a batch that was too large for one log entry.</summary>
     public OutcomeParts Parts { get; } = new();
 
     /// <summary>
@@ -94,6 +95,10 @@ internal sealed class OutcomeCommands(StoreState state, CurrentCommand current, 
         return earlierResult ?? (AccessRules.CheckRoot(state.Auth, caller) ?? state.Alarms.Restrict(kind, request))?.At(state.Revision);
     }
 
+    /// <summary>
+    /// Applies the logged writes in one revision. Returns null if no handler ran, because the leader expected the store to respond by
+    /// itself, for example to a duplicate.
+    /// </summary>
     private CommandResult? ApplyOutcome(CommandOutcome outcome, Queue<KeyVersion?> replaced)
     {
         if (outcome.Source == OutcomeSource.Store) return null;

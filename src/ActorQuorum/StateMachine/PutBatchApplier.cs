@@ -18,9 +18,11 @@ namespace ActorQuorum.StateMachine;
 /// </remarks>
 internal struct PutBatchApplier(KeyIndex keys, AuthState auth, AlarmSet alarms, DeduplicationTables writes, long revision)
 {
+    /// <summary>The results of the puts that failed or were duplicates, by position in the batch.</summary>
     private List<(int Position, CommandResult Result)>? _explicitResults;
     private int _position;
 
+    /// <summary>The store's revision after the puts that have been applied so far.</summary>
     public long Revision { get; private set; } = revision;
 
     /// <summary>
@@ -66,6 +68,7 @@ internal struct PutBatchApplier(KeyIndex keys, AuthState auth, AlarmSet alarms, 
     /// </summary>
     private CommandResult? PutOnce(long index, in BatchedPut put, KeyVersion? replaced)
     {
+        // A put without a session sequence number cannot be deduplicated.
         if (put.Number is null) return Put(put, replaced);
         var attempt = new WriteAttempt(put.Caller.User ?? "", put.Number, Keyed: null);
         if (writes.Find(attempt, isAuthenticated: false) is { } earlier) return earlier;

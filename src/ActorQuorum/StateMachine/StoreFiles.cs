@@ -17,11 +17,13 @@ internal sealed class StoreFiles(StoreState state, CurrentCommand current, Compa
     /// </summary>
     public const int SmallIndexDivisor = 4;
 
+    /// <summary>The results of background flushes and merges that are waiting to be installed in the index.</summary>
     public IndexEditQueue IndexChanges { get; } = new();
 
     /// <summary>The size of the memtable as a fraction of its limit, or zero if this store cannot use SSTables.</summary>
     /// <remarks>
-    /// The versions of a long key share the key's bytes in memory but not in a file, so their size on disk is considered too.
+    /// The memtable also counts as full when its flushed size would be twice the limit. That happens with long keys, because the versions
+    /// of a key share its bytes in memory but not in a file.
     /// </remarks>
     public double MemtableFullness => state.Values is not { } values || state.Level < FeatureLevel.IndexFiles
         ? 0
@@ -32,10 +34,13 @@ internal sealed class StoreFiles(StoreState state, CurrentCommand current, Compa
 
     private KeyIndex Index => state.Index;
 
-    /// <summary>Captures the current state for a snapshot without copying it. Commands can still be applied in the meantime.</summary>
+    /// <summary>Captures the current state with all its keys, without copying it. Commands can still be applied in the meantime.</summary>
     public IStateCapture Capture() => Capture(head => new KeyCapture(head, state.View.Keys.Versions()));
 
-    /// <summary>Captures the state for the node's own snapshot. If the index has files, call <see cref="SealIndex"/> first.</summary>
+    /// <summary>
+    /// Captures the state for a snapshot that stays on this node, and that can therefore list local SSTables instead of containing the
+    /// keys. If the index has SSTables, call <see cref="SealIndex"/> first.
+    /// </summary>
     public IStateCapture CaptureOwn() => Index.HasFiles
         ? Capture(head => new ManifestCapture(head, state.View.Index, state.AgreedIndex, state.Values, IndexChanges))
         : Capture();

@@ -16,6 +16,7 @@ namespace ActorQuorum.StateMachine;
 /// </remarks>
 internal sealed class StoreSpace(StoreState state, StoreLimits limits)
 {
+    /// <summary>The estimated memory of one lease.</summary>
     public const int LeaseBytes = 250;
 
     /// <summary>The size that counts toward <see cref="StoreLimits.QuotaBytes"/>.</summary>
@@ -38,6 +39,9 @@ internal sealed class StoreSpace(StoreState state, StoreLimits limits)
 
     private KeySizes Sizes => Index.Sizes;
 
+    /// <summary>
+    /// The memory quota. It reports no usage if keys in SSTables do not count, because compaction would then free no memory.
+    /// </summary>
     private Quota MemoryQuota =>
         CountsAllKeys ? new(limits.QuotaBytes, SizeBytes, Sizes.TotalBytes, Sizes.LatestBytes) : new(limits.QuotaBytes, 0, 0, 0);
 
@@ -52,6 +56,8 @@ internal sealed class StoreSpace(StoreState state, StoreLimits limits)
             var sizes = Sizes;
             var sizeBytes = SizeBytes + UncountedBytes + sizes.DiskBytes;
             var freeBytes = !Index.HasFiles && sizes.History.Values >= MinDiskGainBytes ? limits.FreeDiskBytes : null;
+
+            // Use the configured quota, or the current size plus the free disk space if that is lower.
             var limit = freeBytes < limits.DiskQuotaBytes - sizeBytes ? sizeBytes + freeBytes.Value : limits.DiskQuotaBytes;
             if (state.Level < FeatureLevel.ValueFiles) limit = Math.Min(limit, limits.LegacyQuotaBytes);
             return new(limit, sizeBytes, sizes.TotalBytes + sizes.DiskBytes, sizes.LatestBytes + sizes.LatestDiskBytes);
@@ -72,12 +78,15 @@ internal sealed class StoreSpace(StoreState state, StoreLimits limits)
             if (!state.Alarms.IsEmpty && state.Alarms.Raised.Any(static alarm => alarm.Type == AlarmType.Nospace)) freeBytes = 0;
             var index = Index.Current;
             var sizeBytes = index.StoredKeyBytes + index.Sizes.DiskBytes;
+
+            // A disk that is less than half full gives no reason to compact.
             if (freeBytes > sizeBytes) return null;
             var use = IndexDiskUsage.Of(index);
             var historyBytes = Math.Max(use.HistoryBytes, index.Sizes.History.Keys) + index.Sizes.History.Values;
             var keptBytes = sizeBytes - use.GarbageBytes;
 
-            // Garbage counts as free space only while the disk is not full. On a full disk, the next merge must free history too.
+            // Garbage is the compacted data that a merge of SSTables would free. It counts as free space only while the disk is not full,
+            // because on a full disk the next merge must free history too.
             var limitBytes = freeBytes > 0 ? sizeBytes + freeBytes : keptBytes;
             return historyBytes < MinDiskGainBytes ? null : new(limitBytes, keptBytes, keptBytes, keptBytes - historyBytes);
         }

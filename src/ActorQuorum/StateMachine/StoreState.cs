@@ -34,16 +34,20 @@ internal sealed class StoreState
 
     public long Revision { get; private set; } = 1;
 
+    /// <summary>The oldest readable revision. Views share this object, so that they see later compactions.</summary>
     public CompactedRevision Compacted { get; private set; } = new();
 
+    /// <summary>The revision numbers that the store has skipped, for example after a restore.</summary>
     public RevisionGaps Gaps => Watches.Source.History.Gaps;
 
+    /// <summary>The cluster's feature level, which determines the commands that members may use.</summary>
     public int Level => _level;
 
     public AuthState Auth => _auth;
 
     public AlarmSet Alarms => _alarms;
 
+    /// <summary>The remembered results of writes, by which retries are recognized.</summary>
     public DeduplicationTables Writes => _writes;
 
     /// <inheritdoc cref="SSTableManifest.AgreedIndex"/>
@@ -103,7 +107,9 @@ internal sealed class StoreState
         MarkChanged();
     }
 
-    /// <summary>Existing views stay valid, because they keep the old index and the old compacted revision.</summary>
+    /// <summary>
+    /// Installs the state from a snapshot. Existing views stay valid, because they keep the old index and the old compacted revision.
+    /// </summary>
     public void Replace(RestoredState restored)
     {
         Index = restored.Index;

@@ -41,6 +41,8 @@ internal sealed class WriteDeduplicator(StoreState state, CurrentCommand current
         var authError = AccessRules.CheckUser(state.Auth, caller);
         if (writes.Find(attempt, isAuthenticated: authError is null) is { } earlier)
         {
+            // If the duplicate was recognized by its idempotency key, remember the result in its session too, because the key may expire
+            // first.
             if (state.Level >= FeatureLevel.KeyedRepeats && writes.AddDuplicate(attempt, index, earlier)) state.MarkChanged();
             return earlier;
         }
@@ -63,6 +65,7 @@ internal sealed class WriteDeduplicator(StoreState state, CurrentCommand current
 
     public void Abandon() => _firstAttempt = null;
 
+    /// <summary>Applies the command that expires old sessions and idempotency keys.</summary>
     public CommandResult ForgetWrites(long index, ReadOnlyMemory<byte> request)
     {
         state.MarkChanged();

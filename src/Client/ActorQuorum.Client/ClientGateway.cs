@@ -19,6 +19,7 @@ namespace ActorQuorum.Client;
 /// </summary>
 internal sealed class ClientGateway : IStoreGateway
 {
+    /// <summary>The largest write that may be hedged, which means sent again while its first attempt is still pending.</summary>
     private const int MaxCopiedBytes = 64 << 10;
 
     private static readonly Method<ByteString, ByteString> s_put = EtcdMethods.Encoded("KV", "Put");
@@ -31,7 +32,8 @@ internal sealed class ClientGateway : IStoreGateway
     private static readonly Method<ByteString, ByteString> s_timeToLive = EtcdMethods.Encoded("Lease", "LeaseTimeToLive");
     private static readonly Method<ByteString, ByteString> s_leases = EtcdMethods.Encoded("Lease", "LeaseLeases");
 
-    // Encodes RangeRequest.serializable = true. It can be appended to a request, because in protobuf the last value of a field wins.
+    // Encodes RangeRequest.serializable = true (field 7). It can be appended to a request, because in protobuf the last value of a field
+    // wins.
     private static readonly byte[] s_serializable = [7 << 3, 1];
 
     // Every response has its header in field 1, and this message has no other fields.
@@ -60,6 +62,7 @@ internal sealed class ClientGateway : IStoreGateway
 
     public long Term => Volatile.Read(ref _term);
 
+    /// <summary>The current period in which the client follows one history of one cluster. A restore or rollback ends it.</summary>
     public ClusterEpoch Epoch => _session.Home.Stay;
 
     public QuorumException? Outage => _session.Outage is { } failure
@@ -73,6 +76,7 @@ internal sealed class ClientGateway : IStoreGateway
     public TimeSpan LeaveTimeout =>
         TimeSpan.FromSeconds(_session.State == QuorumClientState.CutOff ? 0.2 : Math.Clamp(_timeout.TotalSeconds / 5, 2, 10));
 
+    /// <summary>Sends a lease query without using the thread pool, so that it works while the pool is starved.</summary>
     public void QueryWithoutPool(UrgentQuery query) => _urgent.Ask(query);
 
     public Task<CommandResult> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken) =>
@@ -144,12 +148,16 @@ internal sealed class ClientGateway : IStoreGateway
         return CompleteCallAsync(writing, read, command, isWrite: true, floor);
     }
 
+    /// <summary>Despite its name, the field <c>Refused</c> holds the result of any journal command.</summary>
     private static CommandResult ParseJournalResponse(ByteString response) =>
         new(0, null, 0, JournalResponse.Parser.ParseFrom(response).Refused.Memory);
 
     private static CommandResult ParseProcessResponse(ByteString response) =>
         new(0, null, 0, ProcessResponse.Parser.ParseFrom(response).Result.Memory);
 
+    /// <summary>
+    /// Reads the current revision by counting the first of <paramref name="keys"/>, which a user who may watch them is allowed to read.
+    /// </summary>
     private async Task<long> ReadRevisionAsync(KeyInterval keys)
     {
         var first = new RangeRequest { Key = UnsafeByteOperations.UnsafeWrap(keys.Start), CountOnly = true };
@@ -247,10 +255,12 @@ internal sealed class ClientGateway : IStoreGateway
         return CompleteCallAsync(call, read, query, isWrite: false, floor);
     }
 
-    /// <summary>
-    /// Awaits a call, and translates its response or failure. Only a linearizable read passes <paramref name="checkLimits"/>, and then
-    /// waits for the rollback check, so that its caller never mistakes data from after a rollback for a continuation of the lost history.
-    /// </summary>
+    /// <summary>Awaits a call, and translates its response or failure.</summary>
+    /// <remarks>
+    /// <paramref name="floor"/> is the highest revision seen before the call, so a lower revision suggests that the cluster was rolled back
+    /// to older data. Only a linearizable read passes <paramref name="checkLimits"/>, and then waits for the rollback check, so that its
+    /// caller never mistakes data from after a rollback for a continuation of the lost history.
+    /// </remarks>
     private async Task<CommandResult> CompleteCallAsync<T>(
         Task<T> call, Func<T, CommandResult> read, ReadOnlyMemory<byte> command, bool isWrite, RevisionFloor floor,
         (Deadline Deadline, CancellationToken Token)? checkLimits = null)

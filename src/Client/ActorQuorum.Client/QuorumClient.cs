@@ -40,6 +40,8 @@ public sealed class QuorumClient : IDisposable
     internal QuorumClient(QuorumClientOptions options, ChannelFactory? channels, Func<IStoreGateway, IStoreGateway>? decorate = null)
     {
         ArgumentNullException.ThrowIfNull(options);
+
+        // Inside the TestKit's simulation, connect to the simulated cluster instead of the network.
         if (channels is null && options.Endpoints.Count > 0 && SchedulingContext.Ambient is IClientNetwork network)
         {
             options = network.Redirect(options);

@@ -17,7 +17,8 @@ internal readonly record struct EventFingerprint(long SequenceNr, int Writer)
 {
     /// <summary>
     /// Returns whether the history that <paramref name="record"/> describes includes this event, or null if the caller must read the stored
-    /// event to decide.
+    /// event to decide. A record knows only the writers of its last event (<c>Head</c>), its last deleted event (<c>DeletedTo</c>), and its
+    /// last event in an earlier cluster (<c>Earlier</c>). An event that can no longer be checked counts as included.
     /// </summary>
     public bool? IsIn(IdRecord record)
     {

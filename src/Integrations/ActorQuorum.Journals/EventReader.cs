@@ -28,6 +28,8 @@ internal sealed class EventReader(StoreReader reader, PersistenceKeys keys)
         var (found, _) = await reader.RangeAsync(StoreReader.Request(keys.Records(id, sequenceNr), 1), default).AnyContext();
         if (found.Kvs is not [var stored] || EventRecord.TryDecode(stored, out _) is not { } record) return null;
         var (entry, _) = await reader.GetAsync(keys.IndexKey(null, record.Epoch, id, record.LastSequenceNr), default).AnyContext();
+
+        // If the record has no index key of its own, its entry is in a key that it shares with other records.
         var search = SharedIndexEntry.GetSearchRange(keys.AllIndex, record.Epoch, stored.CreateRevision, id, record.LastSequenceNr);
         entry ??= (await reader.RangeAsync(StoreReader.Request(search, 1), default).AnyContext()).Response.Kvs.FirstOrDefault();
         if (entry is null) return null;
@@ -45,6 +47,8 @@ internal sealed class EventReader(StoreReader reader, PersistenceKeys keys)
         if (EventRecord.TryDecode(stored, out var corruption) is not { } record)
         {
             var (name, _) = await reader.GetAsync(keys.Id(entry.Id), cancellationToken).AnyContext();
+
+            // A key contains only the hash of a long persistence ID, whose text is in the list of IDs.
             var id = entry.Id.Text ?? (name is null ? "" : new PackedReader(name).Text());
             return [new(entry.LastOffset, id, StoredEvent.CreateCorrupt(entry.LastSequenceNr, corruption!))];
         }

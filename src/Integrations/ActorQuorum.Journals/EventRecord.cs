@@ -45,6 +45,8 @@ internal sealed record EventRecord(int Epoch, string LongId, IReadOnlyList<Store
         {
             sequenceNr += reader.Number();
             timestamp += reader.Number();
+
+            // The flag that new metadata follows.
             if (reader.Number() != 0)
             {
                 (writerGuid, manifest) = (reader.Text(), reader.Text());

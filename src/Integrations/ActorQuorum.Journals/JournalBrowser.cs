@@ -40,6 +40,7 @@ internal sealed class JournalBrowser(StoreReader reader, PersistenceKeys keys)
         var (remaining, start) = (GetKeys('s'), keys.Key('s').Length);
         while (await reader.FindFirstAsync(remaining, default).AnyContext() is { } key)
         {
+            // A snapshot's key ends with the ID and an eight-byte sequence number.
             var id = KeyName.FromKey(key.Span[start..^sizeof(long)]);
             remaining.Start = GetKeys('s', id).RangeEnd;
             yield return id;

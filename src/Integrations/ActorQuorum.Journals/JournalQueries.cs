@@ -42,7 +42,7 @@ internal sealed class JournalQueries(QuorumStore store, PersistenceKeys keys, bo
     public CoalescedRead? SharedMetadataRead { get; init; }
 
     /// <summary>
-    /// Validates each response for the <see cref="GetMetadataRange"/> range, which includes the cluster's share (its slice assignment). It
+    /// Validates each response for the <see cref="GetMetadataRange"/> range, which includes the slices that are assigned to the cluster. It
     /// throws if the query must not continue.
     /// </summary>
     public Func<RangeResponse, CancellationToken, Task>? CheckShare { get; init; }
@@ -102,6 +102,8 @@ internal sealed class JournalQueries(QuorumStore store, PersistenceKeys keys, bo
             }
 
             if (highest > 0) createdAt ??= record.CreatedAt;
+
+            // A record that was created again, or that ends before a known event, shows that the ID was erased.
             if ((createdAt ?? record.CreatedAt) != record.CreatedAt || (highest > 0 && highest < KnownHighest))
                 throw CreateErasedError(persistenceId, from - 1);
             await foreach (var page in events.ReadAsync(id, from, Math.Min(to, highest), cancellationToken).AnyContext())
@@ -162,6 +164,7 @@ internal sealed class JournalQueries(QuorumStore store, PersistenceKeys keys, bo
             await _reader.WaitForChangeAsync(PersistenceKeys.WithPrefix(index), revision, cancellationToken).AnyContext();
         }
 
+        // Adds the retained deleted events up to the offset "last", drops unwanted events, and advances the query's offset.
         async ValueTask<List<FoundEvent>> CompletePageAsync(List<FoundEvent> events, long last)
         {
             // A rollback happened during the read, so the events may be from before or after it. Check the offset and read them again.
@@ -300,11 +303,17 @@ internal sealed class JournalQueries(QuorumStore store, PersistenceKeys keys, bo
         return (found, revision);
     }
 
+    /// <summary>
+    /// Reads which offsets the cluster has issued. An offset is derived from its write's revision and epoch (a numbered section of the
+    /// index).
+    /// </summary>
     public async Task<(IssuedOffsets Issued, long Revision)> ReadOffsetsAsync(CancellationToken cancellationToken)
     {
         var (found, revision) = await ReadMetadataAsync(cancellationToken).AnyContext();
         var eras = found.Kvs.FirstOrDefault(entry => entry.Key == keys.Eras) ?? new();
         var last = found.Kvs.FirstOrDefault(entry => entry.Key == keys.LastWrite) ?? new();
+
+        // If the key of the last write has no content, the current epoch must be read from its own key.
         var epoch = last.Value == PackedWriter.Empty
             ? Epoch.Read((await _reader.RangeAsync(new() { Key = keys.Epoch }, cancellationToken).AnyContext()).Response)
             : Epoch.First;

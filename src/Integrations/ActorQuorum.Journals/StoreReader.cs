@@ -106,6 +106,7 @@ internal sealed class StoreReader(QuorumStore store, bool waitsForQuorum = false
         }
     }
 
+    /// <summary>Returns null if the page may be too large for the node, so that the pager retries with fewer keys.</summary>
     private async Task<RangeResponse?> TryReadAsync(RangeRequest request, CancellationToken cancellationToken)
     {
         try

@@ -36,6 +36,10 @@ internal static class Txn
     public static Compare HasHeadAtMost(ByteString key, long head) =>
         new() { Key = key, Target = CompareTarget.Value, Result = CompareResult.Less, Value = Head.Encode(head + 1) };
 
+    /// <summary>
+    /// Tests that the highest sequence number is at least <paramref name="head"/>. etcd has no "greater or equal", so it compares with the
+    /// previous number followed by 0xFF bytes, which exceeds every record with that number.
+    /// </summary>
     public static Compare HasHeadAtLeast(ByteString key, long head) => new()
     {
         Key = key, Target = CompareTarget.Value, Result = CompareResult.Greater,

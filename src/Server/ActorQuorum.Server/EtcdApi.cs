@@ -37,6 +37,8 @@ internal sealed class EtcdApi : IServiceProvidersFeature, IDisposable
     private readonly KeepAliveFastPath _renewals;
     private readonly JsonGateway _gateway;
     private readonly MonitorPages _pages;
+
+    /// <summary>The same pages for the monitoring addresses, where they are not restricted to the admin address.</summary>
     private readonly MonitorPages _monitoringPages;
     private readonly BrowserCheck _browsers;
     private readonly OpenApiWarning _openWarning;

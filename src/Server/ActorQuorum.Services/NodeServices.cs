@@ -85,6 +85,8 @@ internal sealed class NodeServices : IDisposable
         DrainGate = new(node, host.Time);
         Handler = new(Access, Startup, Leader, DrainGate, Errors, _audit);
         Keys = new(node, Access, limits.RequestSizeBytes, _memory, _audit) { MaxTxnOperations = server.MaxTxnOperations };
+
+        // Lease renewals may take at most a quarter of the node's pending requests.
         Leases = new(node, Access, _memory, new(Streams.Spare, Math.Max(1, limits.PendingRequests / 4), Clients, DrainGate));
         _watches = new()
         {
@@ -125,6 +127,8 @@ internal sealed class NodeServices : IDisposable
         registry.Add(new ClusterService(_node, Access, _host.IsTls), Cluster.BindService);
         registry.Add(new AuthService(_node, Access, new PasswordQueue()), Etcd.Wire.Auth.BindService);
         registry.Add(new MaintenanceService(_node, Access, _host.Time), Maintenance.BindService);
+
+        // Locks and elections need watches, which only a full node provides.
         if (IServedNode.Of(_node) is not null)
         {
             registry.Add(new LockService(_node, CreateWaiter), Etcd.Wire.V3Lock.Lock.BindService);

@@ -29,6 +29,7 @@ internal static class HostedActors
             : akka.AddHocon(UserActors.CreateOverrides(config), HoconAddMode.Prepend);
     }
 
+    /// <summary>Decorates the factory of the last registration of a service. Returns false if the service is not registered.</summary>
     private static bool Wrap<T>(IServiceCollection services, Func<Func<T>, T> wrap)
         where T : class
     {

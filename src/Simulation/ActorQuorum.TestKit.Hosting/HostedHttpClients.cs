@@ -12,7 +12,10 @@ namespace ActorQuorum.TestKit.Hosting;
 /// <remarks>The options are public, but they are reached through reflection so that this package needs no further dependency.</remarks>
 internal static class HostedHttpClients
 {
-    /// <summary>Replaces the default before the application configures a client, so that an explicit 100 seconds differs from it.</summary>
+    /// <summary>
+    /// A sentinel that replaces the default timeout before the application configures a client, so that an explicit timeout of 100 seconds
+    /// can be told apart from the default.
+    /// </summary>
     private static readonly TimeSpan s_defaultTimeout = TimeSpan.FromSeconds(100) + TimeSpan.FromTicks(1);
 
     public static void Simulate(IServiceCollection services, TimeProvider time)

@@ -19,15 +19,20 @@ internal sealed class SimulatedHost(ProgramContext program) : IHostLifetime
     private TimeSpan _startTimeout;
     private TimeSpan _stopTimeout;
 
+    /// <summary>Builds the host with the services that <paramref name="register"/> adds, and starts it.</summary>
     public async Task StartAsync(Action<HostApplicationBuilder> register)
     {
         var process = program.Process;
         if (process.RequestStop is not null)
             throw new InvalidOperationException("this program already has a host: start another program for each further host");
+
+        // A service keeps running after its start function returns, until the host stops.
         process.IsService = true;
         process.IsStartingHost = true;
         var builder = Host.CreateApplicationBuilder(["--hostBuilder:reloadConfigOnChange=false"]);
         register(builder);
+
+        // A simulated crash never disposes the host, so the simulation must release these real resources itself.
         var files = builder.Configuration.Sources.OfType<FileConfigurationSource>().Select(source => source.FileProvider);
         process.Host.Resources.AddRange(files.Append(builder.Environment.ContentRootFileProvider).OfType<IDisposable>());
         process.Host.Resources.AddRange(((IConfigurationRoot)builder.Configuration).Providers.OfType<FileConfigurationProvider>());
@@ -42,10 +47,13 @@ internal sealed class SimulatedHost(ProgramContext program) : IHostLifetime
 
         process.IsStartingHost = false;
         var lifetime = host.Services.GetRequiredService<IHostApplicationLifetime>();
+
+        // A graceful stop of the program takes the place of SIGTERM.
         process.RequestStop = lifetime.StopApplication;
         lifetime.ApplicationStopping.Register(() => process.RunLater(() => _ = StopAndExitAsync(host)));
     }
 
+    // This IHostLifetime does nothing. It replaces the console lifetime, which would handle the signals of the real process.
     public Task WaitForStartAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
     public Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;
@@ -69,6 +77,8 @@ internal sealed class SimulatedHost(ProgramContext program) : IHostLifetime
         services.TryAddSingleton(program.Client);
         services.TryAddSingleton(provider => provider.GetRequiredService<QuorumClient>().Store);
         HostedLocks.AddDefault(services);
+
+        // The host would measure its timeouts in real time, so this class disables them and enforces them in virtual time.
         services.PostConfigure<HostOptions>(options =>
         {
             _startTimeout = options.StartupTimeout;

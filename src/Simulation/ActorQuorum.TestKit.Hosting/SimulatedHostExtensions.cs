@@ -44,6 +44,7 @@ public static class SimulatedHostExtensions
         SeededTest.RequireSynchronous(register);
         if (!program.Process.IsCurrent) throw new InvalidOperationException($"only the code of {program.Name} can start its host");
 
+        // Also check the application's assembly for static state, which all simulated processes would share.
         program.Process.Host.Statics?.Include(register);
 
         // As in production, the host has no synchronization context.

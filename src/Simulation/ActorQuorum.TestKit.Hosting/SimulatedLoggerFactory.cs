@@ -14,6 +14,7 @@ namespace ActorQuorum.TestKit.Hosting;
 /// </summary>
 internal sealed class SimulatedLoggerFactory(UserProcess process) : ILoggerFactory
 {
+    /// <summary>The logger categories of the ActorQuorum components that catch and log exceptions from the application's code.</summary>
     private static readonly string[] s_supervisors = [typeof(LeaderScope).Namespace!, typeof(QuorumConfigurationProvider).Namespace!];
 
     public ILogger CreateLogger(string categoryName) => new Logger(process, categoryName);

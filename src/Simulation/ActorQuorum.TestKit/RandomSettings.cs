@@ -101,6 +101,7 @@ internal static class RandomSettings
     /// <summary>Returns the election priority for a node's name, or null for two thirds of the seeds.</summary>
     public static Func<string, int>? ChoosePriorities(ulong seed)
     {
+        // The duplicates make ties likely. Each node's pick is a hash of the seed and the node's name.
         int[] priorities = [0, 1, 1, 5, 5, 9];
         return new SplitMix64(seed ^ 0x9210_2177).Below(SeedsPerPriorities) == 0
             ? name => priorities[new SplitMix64(name.Aggregate(seed, (mixed, letter) => (mixed * 31) + letter)).Below(priorities.Length)]
@@ -117,6 +118,7 @@ internal static class RandomSettings
                 RandomSize(512, 16),
         };
 
+        // For example, RandomSize(2, 3) is 2, 4 or 8.
         int RandomSize(int minimum, int doublings) => minimum << (int)random.Below(doublings);
     }
 

@@ -72,6 +72,7 @@ public sealed class SimulationRun
 
         // FlipBit corrupts a value through the in-memory key index, so it cannot be used when the index is on disk.
         if (hasIndexFiles) _allowedFaults = _allowedFaults.Remove(FaultKind.FlipBit);
+
         var hasLargeSnapshots = options.LargeSnapshots && _hasValueFiles && options.Snapshots && !hasIndexFiles;
         var limits = RandomSettings.ChooseLimits(options.Seed);
         var snapshots = options.Snapshots ? RandomSettings.ChooseSnapshots(options.Seed) : null;
@@ -123,6 +124,7 @@ public sealed class SimulationRun
     /// <summary>The result of the linearizability check, or null if the check has not run yet.</summary>
     public LinearizabilityResult? Linearizability { get; private set; }
 
+    /// <summary>The simulated application processes, in which the lock and journal workloads run the production client.</summary>
     internal ProgramSet Programs { get; }
 
     /// <summary>Runs the whole simulation.</summary>
@@ -156,9 +158,13 @@ public sealed class SimulationRun
         if (_options.Compacts && _compaction is null) Cluster.Simulation.After(s_compactionPause, Compact);
         var nemesis = new Nemesis(Cluster, _options.Seed, _allowedFaults, _options.UsesAllFaults);
         Faults = nemesis.Faults;
+
+        // Also cut the power in the middle of disk operations, not only between steps.
         if (_options.IsHarsh && _allowedFaults.Contains(FaultKind.PowerLoss)) nemesis.CutPowerAtDiskCalls();
         var changes = _options.Changes ? new RandomMembershipChanges(Cluster, _options.Seed) : null;
         var upgrade = _options.Upgrades ? new RollingUpgrade(Cluster, nemesis, _options.Seed) : null;
+
+        // Some seeds simulate the file semantics of Windows.
         var isWindows = _options.Windows ?? (!_options.Faults.IsEmpty && WindowsDisks.IsEnabledFor(_options.Seed));
         var windows = isWindows ? new WindowsDisks(Cluster, _options.Seed) : null;
         Cluster.RunFor(_options.Duration);
@@ -206,6 +212,7 @@ public sealed class SimulationRun
         Cluster.Network.MisreadPerThousand = random.Below(2) == 0 ? 0 : (int)random.Below(MaxMisreadChunksPerThousand);
     }
 
+    /// <summary>Periodically compacts the MVCC history as a client would, through each node in turn, until the clients stop.</summary>
     private void Compact()
     {
         if (_clients[0].IsStopped) return;
@@ -263,6 +270,8 @@ public sealed class SimulationRun
             foreach (var workload in _workloads) workload.Finish(SettleSeconds);
             if (_workloads.Count > 0)
                 Cluster.RunUntil(() => Cluster.Members.All(node => node.Leases.Count == 0), "all leases have expired", SettleSeconds);
+
+            // Wait for membership changes that are still in progress.
             if (_options.Changes) Cluster.RunUntilSettled(SettleSeconds);
             Cluster.RunUntilConverged(SettleSeconds);
             Cluster.RunUntil(() => !Cluster.HasCorruption, "all damage is repaired", SettleSeconds);

@@ -36,6 +36,8 @@ internal sealed class FullStoreRun
     public FullStoreRun(SimulationOptions options)
     {
         _random = new(options.Seed ^ 0xF011_D15C);
+
+        // With a limit of zero, a node installs a snapshot by restarting from its disk.
         long? installBytes = _random.Below(3) == 0 ? 0 : null;
         Cluster = new(3, options.Seed, node => node with
         {
@@ -155,6 +157,7 @@ internal sealed class FullStoreRun
         Require(alone.Content.ToHashSet().SetEquals(content), $"{node.Name} has other keys or values after solo");
     }
 
+    /// <summary>Restarts a node that has asked to reload its state from its disk.</summary>
     private void Reload(SimulatedNode node) => Cluster.Simulation.After(TimeSpan.Zero, () =>
     {
         Cluster.Crash(node, CrashMode.ProcessOnly);

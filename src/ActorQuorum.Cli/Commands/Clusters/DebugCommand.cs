@@ -36,7 +36,8 @@ internal static class DebugCommand
         client.AddTo(command);
         command.SetAction(async (parsed, _) =>
         {
-            if (parsed.GetValue(node) is null == !parsed.GetValue(all))
+            var hasNode = parsed.GetValue(node) is not null;
+            if (hasNode == parsed.GetValue(all))
                 throw new CommandFailedException(ExitCode.Usage, "pass either a NODE (its name, ID or client address) or --all, not both.");
             using var etcd = client.Connect(parsed);
             var targets = await FindTargetsAsync(etcd, parsed.GetValue(node));

@@ -63,6 +63,8 @@ internal static class GiveUpCommand
                     var response = await endpoint.CallAsync((node, options) => node.LostKeys.GiveUpAsync(request, options), timeout);
                     if (format != OutputFormat.Json) Print(response, isListing);
                     else Console.WriteLine(response.ToString());
+
+                    // ChosenAs is the argument that selected the key, so unmatched arguments can be reported below.
                     found.AddRange(response.Keys.Select(key => key.ChosenAs));
                     hasMore = response.More && !isListing;
                 }

@@ -135,6 +135,8 @@ internal static class MirrorCommand
                 var tls = TlsClient.Read(parsed.GetValue(_authority), parsed.GetValue(_certificate), parsed.GetValue(_key), names);
                 var login = parsed.GetValue(_user) is { } user ? Login.Parse(user) : null;
                 var home = new HomeCluster();
+
+                // The second session limits the response size, for paged reads.
                 return new(name, Open(maxResponseBytes: null), Open(MirrorSide.MaxPageBytes), timeout, stop);
 
                 Session Open(int? maxResponseBytes) =>

@@ -59,6 +59,7 @@ internal static class SnapshotExportCommand
         var lockFile = LockTemporaryFolder(temporaryFolder);
         try
         {
+            // Load the backup with little memory. A large key index is built on disk, in the temporary folder.
             using var backup = BackupFile.Read(
                 new LocalFileSystem(), file, source, inlineBytes: 0, MemoryBytes / 4,
                 () => new(new LocalFileSystem(), Path.Combine(temporaryFolder, "index"), new() { IndexMemoryBytes = MemoryBytes }));

@@ -114,6 +114,8 @@ internal sealed class SnapshotRestoreCommand
             throw new CommandFailedException(ExitCode.Usage, $"{_bump.Name} must be between 0 and {RevisionChange.MaxBump}.");
         var restore = new SnapshotRestore(new LocalFileSystem(), options, OfflineNode.NewIncarnation) { Change = change };
         using var file = SnapshotSummary.Open(path);
+
+        // An etcd snapshot is a bbolt database file.
         if (BoltHeader.IsPresent(file))
         {
             var readOptions = EtcdReadOptions.For(options.Log) with
@@ -140,6 +142,7 @@ internal sealed class SnapshotRestoreCommand
         return ExitCode.Ok;
     }
 
+    /// <summary>Whether an ActorQuorum configuration describes the new cluster, rather than etcdutl's flags or their defaults.</summary>
     private bool IsConfigured(ParseResult parsed) => _etcd.FindGiven(parsed) is null
         && _configuration.GetSources(parsed) is var sources && (sources.Files.Count > 0 || EtcdRestoreFlags.NamesNodeOrCluster(sources));
 

@@ -129,6 +129,8 @@ internal static class StatusCommand
                 details.AddRow(Tables.Escape(row.Name), Tables.Escape(Version(status)), Level(status), Tables.Escape(status.DataDirectory));
         if (details.Rows.Count > 0) Tables.Print(details);
         SpaceOutput.PrintTable(rows.Select(row => (row.Name, row.Status)));
+
+        // Print how many more voters can fail before the cluster loses its quorum.
         if (ProblemOutput.DescribeSpareVoters(rows.Select(row => row.Status).OfType<StatusResponse>()) is { } spare)
             Console.WriteLine(spare);
         foreach (var row in rows) PrintErrors(row);

@@ -63,7 +63,8 @@ internal static class ElectCommand
         var request = new LeaderRequest { Name = name };
         return etcd.FollowAsync((node, options) => node.Election.Observe(request, options), response =>
         {
-            // After a failover, the new stream starts by repeating the current leader.
+            // Skip a repeated leader, with which a new stream starts after a failover, and keys under the same prefix that are not
+            // candidates of this election.
             if (response.Kv.Equals(last) || !LockWaiterKey.Matches(name, response.Kv)) return;
             last = response.Kv;
             output.Print(

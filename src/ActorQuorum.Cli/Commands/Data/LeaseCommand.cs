@@ -84,6 +84,8 @@ internal static class LeaseCommand
                 new LeaseOutput(lease, renewed.TTL) { Plain = $"lease {LeaseSyntax.FormatId(lease)} keepalived with TTL({renewed.TTL})" }
                     .Print(client.Format(parsed));
                 if (parsed.GetValue(once)) return ExitCode.Ok;
+
+                // The cap keeps the delay within what a timer supports.
                 await Task.Delay(
                     TimeSpan.FromSeconds(Math.Min((double)renewed.TTL / KeepAlivesPerTtl, int.MaxValue / 1000)), cancellationToken);
             }

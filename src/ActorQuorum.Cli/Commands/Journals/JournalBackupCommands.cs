@@ -71,6 +71,8 @@ internal static class JournalBackupCommands
         if (Path.Exists(folder)) throw UsageError($"{folder} already exists. Choose a new folder");
         NewFile.Check(folder);
         List<JournalConnection> connections = [.. new[] { journal.Connection, journal.SnapshotConnection }.OfType<JournalConnection>()];
+
+        // A view lists a journal's clusters (its parts) according to its cluster map. NextMove is set while a cluster is being added.
         var views = await Task.WhenAll(connections.Select(connection => connection.Router.RequireAllAsync(CancellationToken.None)));
         var names = views[0].Parts.Select(part => part.Name).ToList();
         if (Array.Exists(views, view => view.Map?.NextMove is not null || !view.Parts.Select(part => part.Name).SequenceEqual(names)))
@@ -84,6 +86,8 @@ internal static class JournalBackupCommands
             {
                 var client = journal.Connection.Connect(name, recorded.Split(','));
                 await SnapshotDownload.SaveAsync(client.Session, BackupIndex.GetPath(folder, name), journal.Timeout, default);
+
+                // A journal on a single cluster has no map and no recorded endpoints, so use those of this command.
                 index.Endpoints[name] = recorded.Length > 0 || views[0].Map is not null ? recorded : string.Join(',', journal.Endpoints);
             }
 
@@ -122,6 +126,8 @@ internal static class JournalBackupCommands
                 using var other = await connection.OpenOtherAsync(keys);
                 if (other.Router.Current?.Map is null) continue;
                 var view = await other.Router.RequireAllAsync(CancellationToken.None);
+
+                // A share is the record that marks a cluster as part of a journal. Its RaftId is that cluster's ID.
                 var isIncluded = view.Map!.NextMove is null && view.Parts.All(
                     part => own.Parts.Any(ours => ours.Name == part.Name && ours.Share?.RaftId == part.Share?.RaftId));
                 found.Add((keys.Prefix, isIncluded ? view.Version : null));

@@ -132,6 +132,9 @@ internal static class JournalClusterCommands
     {
         var added = journal.Connection.Connect(name, []);
         if (journal.Router.Current?.Map?.Find(name) >= 0 || name == JournalMap.FirstName) return;
+
+        // First read the cluster's journal record (its "share") with the command's credentials, so that an unreachable cluster is not
+        // mistaken for one that needs a login.
         var part = journal.Router.Open(new(0, name, ""));
         await part.ReadShareAsync(part.Unqueued, CancellationToken.None);
         using var anonymousClient = new QuorumClient(new QuorumClientOptions

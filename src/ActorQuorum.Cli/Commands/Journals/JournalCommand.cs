@@ -104,6 +104,8 @@ internal static class JournalCommand
             "aq journal sizes", "aq journal sizes alice") { id };
         return WithAction(command, OutputFormat.Table, async (parsed, journal) =>
         {
+            // Each letter is the key segment under which that kind of data is stored. Only the first two kinds are stored per persistence
+            // ID.
             (char Kind, string Name)[] parts = [('e', "events"), ('s', "snapshots"), ('a', "index keys"), ('t', "tag keys"), ('n', "ids")];
             var (persistenceId, rows) = (parsed.GetValue(id), new List<(string Name, long Count, long Bytes)>());
             if (persistenceId is not null && await journal.Browser.SummarizeAsync(persistenceId) is { Highest: 0, Snapshots: 0 })
@@ -182,6 +184,8 @@ internal static class JournalCommand
             var highest = id is null ? 0 : (await journal.Browser.SummarizeAsync(id)).Highest;
             if (id is not null && highest == 0 && !isLive)
                 throw new CommandFailedException(ExitCode.Failed, $"'{TerminalText.Escape(id)}' has no events. Try: aq journal list");
+
+            // For a persistence ID, translate --last into the sequence number to start after.
             after ??= highest - last;
             var (queries, count) = (journal.Query(isLive), 0L);
             var output = new EventOutput(stream, isExact ? OutputFormat.Json : journal.Format, hasOffsets: id is null, isExact);

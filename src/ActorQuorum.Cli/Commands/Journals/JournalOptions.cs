@@ -60,7 +60,10 @@ internal sealed class JournalOptions(OutputFormat defaultFormat)
     /// <summary>Whether the command fails if the journal has no keys, so that a mistyped key prefix does not look like a success.</summary>
     public bool FailsIfEmpty { get; init; }
 
-    /// <inheritdoc cref="JournalRouter.AcceptsAnyMap"/>
+    /// <summary>
+    /// Whether to follow even the cluster map of a restored cluster, which could lead from a copy of the journal to its original. Only the
+    /// commands that show and accept clusters set this.
+    /// </summary>
     public bool AcceptsAnyMap { get; init; }
 
     /// <summary>Returns the name and endpoints of an additional cluster that is given in the command's arguments, or null.</summary>
@@ -92,6 +95,8 @@ internal sealed class JournalOptions(OutputFormat defaultFormat)
             catch (Exception e) when (e is QuorumException or UnknownOffsetException or InvalidDataException or StaleRouteException)
             {
                 var advice = etcd.HasLogin ? JournalConnection.NoLoginAdvice : EtcdClient.NoUserAdvice;
+
+                // Replace etcd's "user name is empty" error with advice, and keep the cluster's name that precedes it.
                 var message = e.Message.Split(EtcdErrors.NoUser) is [var cluster, _] ? cluster + advice : e.Message;
                 throw new CommandFailedException(GetExitCode(e), message, e);
             }

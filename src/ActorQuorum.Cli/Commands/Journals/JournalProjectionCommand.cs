@@ -122,6 +122,7 @@ internal sealed class JournalProjectionCommand
         }
         else
         {
+            // The remaining actions (--rebuild, --from and --continue) store an instruction that tells the workers where to resume.
             await admin.OrderAsync(name, await ChooseTargetAsync(parsed, admin, projection), default);
         }
     }

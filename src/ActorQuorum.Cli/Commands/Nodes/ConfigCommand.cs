@@ -37,6 +37,8 @@ internal static class ConfigCommand
             List<string> warnings = [.. options.Warnings];
             if (!parsed.GetValue(strict)) options = DeploymentGaps.DowngradeToWarnings(options, warnings);
             var problems = await StartCheck.FindProblemsAsync(options);
+
+            // Faults in the TLS files are errors with --strict, and warnings otherwise.
             var faults = parsed.GetValue(strict) ? problems : warnings;
             if (problems.Count == 0) faults.AddRange(StartCheck.FindTlsFaults(options));
             foreach (var line in warnings.Concat(problems)) ErrorLine.Write(line);

@@ -57,8 +57,8 @@ internal static class EtcdCommand
         };
         var options = NodeOptionsReader.Load(sources) with { ReportsClientAddress = true };
 
-        // --client-cert-auth allows remote administration because every client has a certificate. Disallow it again if an environment
-        // variable admits clients without one.
+        // The flag --client-cert-auth enables remote administration, on the assumption that every client has a certificate. Disable it
+        // again if an environment variable overrides the flag and admits clients without one.
         if (options.Server.Tls is { AllowsPlain: true } or not { ClientCertificates: ClientCertificates.Required }
             && flags["client-cert-auth"] is { IsOn: true })
             options = options with { Server = options.Server with { AllowsRemoteAdministration = false } };
@@ -145,6 +145,8 @@ internal static class EtcdCommand
         }
 
         var others = options.JoinAddresses is [_, ..] configured ? configured : FlagTranslation.Of(flags).JoinAddresses;
+
+        // The startup scripts of Bitnami's etcd image wait for a report of the node's membership.
         if (BitnamiScripts.AreInUse(variables)) _ = BitnamiScripts.ReportMembershipAsync(options with { JoinAddresses = others });
         try
         {

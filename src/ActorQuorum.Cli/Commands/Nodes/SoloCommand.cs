@@ -90,12 +90,14 @@ internal static class SoloCommand
         OfflineNode.WarnAboutClock(new(DateTimeOffset.UtcNow));
         node.Confirm(parsed, warning(state));
 
-        // The new cluster ID records whether the node split off from a cluster that is still serving. For a node that is already alone,
-        // solo carries that flag over from its current ID.
+        // The new cluster ID encodes whether the node split off from a cluster that is still serving. If the node is already alone, aq solo
+        // copies that flag from the current ID, and aq recover clears it.
         var oldId = store.Identity.ClusterId;
         var isSplitOff = others.Length == 0 ? !isRecovery && SoloClusterId.Matches(oldId) : clusters.Any(cluster => cluster.Id == oldId);
         ulong NewClusterId() => isSplitOff ? SoloClusterId.From(OfflineNode.NewClusterId()) : OfflineNode.NewClusterId();
         var identity = store.MakeSolo(state, OfflineNode.NewIncarnation, NewClusterId, DateTimeOffset.UtcNow, lost);
+
+        // The key index was corrupt, and was rebuilt from the keys that could still be read.
         if (state.Salvage is { } salvage)
             Console.WriteLine($"The new index has {salvage.KeptKeys} keys, and no history before revision {state.Snapshot.Revision}.");
         if (lost.Count > 0)

@@ -57,6 +57,8 @@ internal static class CertsCommand
             var lifetime = TimeSpan.FromDays(NumberRange.Check("--days", parsed.GetValue(days), 1, 3650));
             var listed = parsed.GetValue(nodes) ?? [];
             var sources = configuration.GetSources(parsed);
+
+            // Without listed nodes, also use members that are configured through environment variables.
             var isConfigured = configuration.IsGiven(parsed)
                 || (listed.Length == 0 && sources.Layers[0].Any(setting => setting.Path.Any(key => KeyNames.AreSame(key, "members"))));
             Node[] members = [.. listed, .. isConfigured ? LoadNodes(sources) : []];

@@ -184,6 +184,7 @@ internal static class SimulateCommand
         }
     }
 
+    /// <summary>Runs all seeds of a batch, with a progress bar if the output is a terminal.</summary>
     private static async Task SweepAsync(SeedSweep sweep, SeedRange range, Func<string> describe, CancellationToken cancellationToken)
     {
         var running = sweep.SweepAsync(cancellationToken);

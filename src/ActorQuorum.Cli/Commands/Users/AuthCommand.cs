@@ -42,7 +42,10 @@ internal static class AuthCommand
     };
 
     /// <summary>Adds the client options to a command, and an action that runs <paramref name="change"/> and prints its result.</summary>
-    /// <remarks>The callback must prompt for any passwords before it connects, because connecting starts the timeout.</remarks>
+    /// <remarks>
+    /// The callback receives a function that connects to the cluster. It must prompt for any passwords before it calls that function,
+    /// because connecting starts the timeout.
+    /// </remarks>
     public static DocumentedCommand WithChangeAction(DocumentedCommand command, Func<ParseResult, Func<EtcdClient>, Task<string>> change)
     {
         var client = new ClientOptions(OutputFormat.Simple);

@@ -11,11 +11,13 @@ internal static class ClusterOfOne
 {
     /// <summary>
     /// Returns the new durable state. All entries are kept, because a single node cannot know which were committed. A configuration
-    /// containing only this member is appended and supersedes all earlier ones (Raft §6). When the member starts, it wins an election
-    /// and commits an entry in its own term, which also commits all earlier entries (§5.4.2).
+    /// containing only this member is appended and supersedes all earlier ones (Raft §6). When the member starts, it wins an election and
+    /// commits an entry in its own term, which also commits all earlier entries (§5.4.2).
     /// </summary>
     /// <param name="current">The current content of the disk.</param>
-    /// <param name="self">The member. It needs a new incarnation, because the previous incarnation belongs to the old cluster.</param>
+    /// <param name="self">
+    /// The member, with a new incarnation (data directory ID), because the previous one belongs to the old cluster.
+    /// </param>
     /// <param name="contact">The member's name and addresses.</param>
     /// <param name="minTerm">The lowest term to continue in. The old cluster may have used terms that this disk does not show.</param>
     public static DurableState Create(DurableState current, Voter self, MemberContact contact, long minTerm = 0)
@@ -35,6 +37,7 @@ internal static class ClusterOfOne
             },
         ]);
         return new(
+            // The member may vote immediately (Proven), and is recorded as the new cluster's only initial member.
             new(term, MemberId.None, Proven: true, membership.Voters),
             [.. current.Entries, new Entry(index, term, EntryKind.Configuration, membership.Encode())])
         {

@@ -20,7 +20,10 @@ internal sealed class LogCursor(MemberId reader)
     private ImmutableArray<Entry> _read = [];
     private bool _isReading;
 
-    /// <summary>Like <see cref="RaftLog.Slice"/>, but returns nothing while the first entry is being read from the disk.</summary>
+    /// <summary>
+    /// Returns the entries from <paramref name="from"/> to <paramref name="last"/> that fit in <paramref name="sizeBytes"/>, and at least
+    /// one. If the first entry is only on the disk, returns none and adds a request to <paramref name="reads"/>.
+    /// </summary>
     public ImmutableArray<Entry> Take(RaftLog log, long from, long last, long sizeBytes, List<LogRead> reads)
     {
         if (from >= log.FirstLoadedIndex)
@@ -29,6 +32,7 @@ internal sealed class LogCursor(MemberId reader)
             return log.Slice(from, last, sizeBytes);
         }
 
+        // Find the first entry in the buffer from the last disk read. If it is not there, start is the end of the buffer.
         var start = _read.IsEmpty || from < _read[0].Index ? _read.Length : (int)Math.Min(from - _read[0].Index, _read.Length);
         var end = start;
         for (long size = 0; end < _read.Length && _read[end] is var entry && entry.Index <= last; end++)

@@ -18,8 +18,8 @@ internal sealed class MembershipHistory(Membership founding)
     public long LatestIndex => _configurations[^1].Index;
 
     /// <summary>
-    /// The cluster's initial members: the voters in the first leader's configuration, or the single member left by
-    /// <see cref="ClusterOfOne"/>. Snapshots store them too, because compaction removes the entry that lists them.
+    /// The cluster's initial members: the voters in the first leader's configuration, or the single member of a forced new cluster
+    /// (<see cref="ClusterOfOne"/>). Snapshots store them too, because compaction removes the entry that lists them.
     /// </summary>
     public ImmutableArray<Voter> Founders
     {

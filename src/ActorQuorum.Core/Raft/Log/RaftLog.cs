@@ -18,7 +18,11 @@ internal sealed class RaftLog
     /// <summary>Running totals of the entry sizes, including compacted entries, so the size of any range is one subtraction.</summary>
     private readonly List<long> _sizes = [];
     private long _compactedSizeBytes;
+
+    /// <summary>The first entry that has not been submitted to storage.</summary>
     private long _firstPendingIndex;
+
+    /// <summary>The index from which storage must still truncate its log, or zero.</summary>
     private long _truncatedFrom;
     private LogBase? _pendingBase;
     private (long From, long Last, long SizeBytes, ImmutableArray<Entry> Entries) _lastSlice = (0, 0, 0, []);

@@ -54,6 +54,8 @@ internal sealed record SnapshotMetadata(long Index, long Term, Membership Member
     public static int ReadMembershipVersion(ReadOnlySpan<byte> bytes)
     {
         var reader = new ByteReader(bytes);
+
+        // Skip the index and the term.
         _ = (reader.ReadNonNegative(), reader.ReadNonNegative());
         return MembershipEncoding.ReadVersion(reader.ReadBytes(reader.ReadUInt16()));
     }

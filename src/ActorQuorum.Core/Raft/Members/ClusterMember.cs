@@ -1,6 +1,6 @@
 namespace ActorQuorum.Core.Raft.Members;
 
-/// <summary>A member as recorded in a configuration: its role, data directory and addresses.</summary>
+/// <summary>A member as recorded in a Raft cluster configuration: its role, data directory and addresses.</summary>
 /// <param name="Id">The member's id.</param>
 /// <param name="Incarnation">The number that identifies the member's data directory; zero until the cluster has recorded it.</param>
 internal sealed record ClusterMember(MemberId Id, ulong Incarnation)

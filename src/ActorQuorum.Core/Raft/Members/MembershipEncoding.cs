@@ -3,8 +3,9 @@ using System.Collections.Immutable;
 namespace ActorQuorum.Core.Raft.Members;
 
 /// <summary>
-/// Encodes and decodes configurations. The original format is a list of (id, incarnation) pairs, and is still used when those pairs
-/// describe the whole configuration. The newer format starts with a zero, which is never a valid id, followed by a version number.
+/// Encodes and decodes Raft cluster configurations. The original format is a list of (member ID, incarnation) pairs, called bindings, where
+/// the incarnation identifies the member's data directory. It is still used when those pairs describe the whole configuration. The newer
+/// format starts with eight zero bytes, which are never a valid ID, followed by a version number.
 /// </summary>
 internal static class MembershipEncoding
 {

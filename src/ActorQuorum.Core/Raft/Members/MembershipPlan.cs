@@ -49,6 +49,7 @@ internal readonly record struct MembershipPlan(Membership? Next, MembershipRefus
                         MembershipRefusal.AlreadyMember, $"{newcomer.Contact.PeerAddress} is already the address of {GetName(member)}");
             }
 
+            // The member's data directory is not known yet (zero). Session is the index of the entry that adds it.
             added.Add(new(newcomer.Id, 0) { Session = index, Timeout = timeout, Contact = newcomer.Contact });
         }
 

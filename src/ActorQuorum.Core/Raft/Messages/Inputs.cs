@@ -44,7 +44,7 @@ internal sealed record Read(long RequestId) : RaftInput
 /// </summary>
 internal readonly record struct ReadWitness(MemberId Member, ulong Incarnation, long Term);
 
-/// <summary>A <see cref="PersistRequest"/> and all earlier ones are durable.</summary>
+/// <summary>A <see cref="PersistRequest"/> and all earlier ones are durable. The three values are copied from that request.</summary>
 internal sealed record Persisted(long LastIndex, long Generation, long Sequence) : RaftInput;
 
 /// <summary>The result of a <see cref="LogRead"/>.</summary>

@@ -54,7 +54,10 @@ internal sealed record AppendEntries(
     long PreviousIndex, long PreviousTerm, ImmutableArray<Entry> Entries, long CommitIndex)
     : RaftMessage(Group, From, To, Term, Incarnation)
 {
-    /// <summary>The follower's session (<see cref="ClusterMember.Session"/>), echoed in the reply.</summary>
+    /// <summary>
+    /// The index of the entry that added the follower. The reply echoes it, so that the leader can ignore replies from before the member
+    /// was removed and added again.
+    /// </summary>
     public long Session { get; init; }
 
     /// <summary>
@@ -87,7 +90,7 @@ internal sealed record Heartbeat(
     /// <summary>The round of a heartbeat that only reports a new commit index, and needs no reply.</summary>
     public const long CommitNotice = 0;
 
-    /// <summary>The follower's session (<see cref="ClusterMember.Session"/>), echoed in the reply.</summary>
+    /// <summary>The index of the entry that added the follower, echoed in the reply as for <see cref="AppendEntries"/>.</summary>
     public long Session { get; init; }
 
     /// <summary>

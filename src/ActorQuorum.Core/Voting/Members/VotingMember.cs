@@ -14,6 +14,7 @@ internal sealed record VotingMember(MemberId Id, string Name, string Host, int P
     /// <summary>Hashes the properties into an id. The random salt distinguishes incarnations started in the same millisecond.</summary>
     public static MemberId ComputeId(string name, string host, int port, long birthMs, ulong salt)
     {
+        // The first constant is arbitrary. The second is above every char, so it separates the name from the host.
         var hash = Mix(salt, 0x0A11CE);
         foreach (var c in name) hash = Mix(hash, c);
         hash = Mix(hash, 0x1_0000);

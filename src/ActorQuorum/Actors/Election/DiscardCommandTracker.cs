@@ -24,8 +24,9 @@ internal sealed class DiscardCommandTracker(ActorHost host, Replica replica, Raf
     private ImmutableArray<LoggedDiscard> _reported = [];
 
     /// <summary>
-    /// Adjusts a proposed discard command so that the leader can always carry it out. It may reject an entry only if this node has not
-    /// applied the entry and no other command rejects it. Otherwise it is rewritten to only discard its values.
+    /// Adjusts a proposed discard command so that the leader can always carry it out. The command keeps its <c>BlockedIndex</c> (the entry
+    /// to reject) only if that entry is in the log, is not applied yet, and is not rejected by another command. Otherwise the index is
+    /// cleared, and the command only discards its values.
     /// </summary>
     public Propose Admit(Propose propose)
     {

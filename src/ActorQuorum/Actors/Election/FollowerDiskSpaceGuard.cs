@@ -33,9 +33,12 @@ internal sealed class FollowerDiskSpaceGuard(ActorHost host, Replica replica)
 
     /// <summary>The bytes accepted in the actor's current mailbox batch, which the disk budget does not include yet.</summary>
     private long _acceptedBytes;
+
+    /// <summary>The first log index that this node lacks because it dropped entries, or zero.</summary>
     private long _droppedIndex;
     private TimeSpan _requestSnapshotAt;
 
+    /// <summary>Returns false if the message must be dropped. <paramref name="lastIndex"/> is the end of this node's log.</summary>
     public bool Accepts(AppendEntries append, long lastIndex, TimeSpan now)
     {
         if (replica.Disk is not { } disk || append.Entries is not [.., var last]) return true;
@@ -43,18 +46,23 @@ internal sealed class FollowerDiskSpaceGuard(ActorHost host, Replica replica)
         var sizeBytes = 0L;
         foreach (var entry in append.Entries) sizeBytes += entry.SizeBytes;
 
-        // Committed entries can wait until a snapshot has trimmed a long log, and writing that snapshot needs half of the reserve.
+        // The reserve is the disk space set aside for maintenance, and writing a snapshot needs half of it. Entries can wait if the quorum
+        // does not need this node, or if they are already committed and the log is due to be trimmed by a snapshot. Such entries must leave
+        // three quarters of the reserve free.
         var quarterBytes = replica.Options.Log.ReserveBytes / 4;
         var isNotNeededForQuorum = replica.IsFullAndDispensable(replica.Self);
         var canWait = isNotNeededForQuorum || (last.Index <= append.CommitIndex && replica.View.LogSizeBytes > disk.LogBytes);
         var keepFreeBytes = canWait ? 3 * quarterBytes : Math.Min(quarterBytes, MaxKeptBytes);
         var isSmall = !isNotNeededForQuorum && sizeBytes <= Math.Min(SmallMessageBytes, quarterBytes / 2);
+
+        // Other applications have used disk space since the last measurement, so the estimate below cannot be trusted.
         if (disk.IsOutdated(sizeBytes))
         {
             host.Storage.Tell(new MeasureSpace());
             if (!isSmall) return false;
         }
 
+        // The comparison is negated so that an unknown (null) amount of free space accepts the message.
         if (isSmall || !(disk.EstimatedFreeBytes - _acceptedBytes - sizeBytes < keepFreeBytes))
         {
             _acceptedBytes += sizeBytes;

@@ -29,6 +29,7 @@ internal sealed class ForeignClusterMonitor(ActorHost host, Replica replica, Raf
     /// </summary>
     private static readonly TimeSpan s_maxAccidentAge = TimeSpan.FromHours(1);
 
+    /// <summary>How long the problem stays reported after the last claim, in addition to two election timeouts.</summary>
     private static readonly TimeSpan s_problemTime = TimeSpan.FromSeconds(10);
 
     /// <summary>
@@ -79,13 +80,16 @@ internal sealed class ForeignClusterMonitor(ActorHost host, Replica replica, Raf
 
     private bool WasBootstrappedByAccident(RaftMessage claim)
     {
-        // A sender that has the ID of one of our members belongs to a separate cluster that was started from a copy of the configuration.
+        // Only a cluster that still has its initial membership, and was not restored or recovered, can be an accident. A sender with the ID
+        // of one of our members belongs to a separate cluster that was started from a copy of the configuration.
         if (replica.Storage.IsRebuilt || !core.IsAsFounded || core.Membership.Find(claim.From) is not null) return false;
 
         // A node that has never been written to has nothing to lose, so it stops regardless of its age.
         var isAlone = core.Membership.Members.Length == 1;
         if (isAlone && replica.Storage.RecoveredIndex == 0 && replica.View.State.View.Revision <= 1) return true;
 
+        // An incarnation identifies a data directory, and increases with its creation time. This node is the accident only if its directory
+        // is newer than the one that the other cluster knows.
         var earlier = claim is Heartbeat { KnownIncarnation: > 0 } heartbeat ? heartbeat.KnownIncarnation : claim.Incarnation;
         if (replica.Storage.Incarnation <= earlier) return false;
         var isYoung = Incarnations.GetAge(replica.Storage.Incarnation, host.Time) < s_maxAccidentAge;

@@ -55,6 +55,10 @@ internal sealed class ForkGuard(Replica replica, RaftCore core)
             + "probably because disks were rolled back, so any writes in them are lost (docs/reference/recovery.md).", replica.Name, index);
     }
 
+    /// <summary>
+    /// Returns whether the core would act on the message: its term is current, and its bootstrap ID (the fingerprint of the cluster's
+    /// initial members) is unknown or equals this cluster's.
+    /// </summary>
     private bool IsAccepted(long term, ulong bootstrapId) =>
         term >= core.Term && (bootstrapId == 0 || core.ProvenFounding == 0 || bootstrapId == core.ProvenFounding);
 

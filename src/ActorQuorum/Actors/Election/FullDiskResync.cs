@@ -61,6 +61,7 @@ internal sealed class FullDiskResync(Replica replica)
         return true;
     }
 
+    /// <summary>Starts an attempt if the cluster's feature level supports it and a snapshot would free at least the disk reserve.</summary>
     private void BeginIfWorthIt(long lastIndex, TimeSpan now)
     {
         var view = replica.View.State.View;

@@ -23,7 +23,8 @@ internal sealed class HeartbeatRevisionStamper(Replica replica, RaftCore core)
         _dueAt[heartbeat.To] = now + (replica.Options.Election.Heartbeat / 2);
         var mark = replica.Revisions.Newest;
 
-        // Until a follower has acknowledged an entry, only the term tells its ForkGuard that another revision comes from another log.
+        // The heartbeat's commit index is zero until the follower has acknowledged an entry, so the follower cannot compare logs. Add the
+        // entry's term, so that its ForkGuard can distinguish a forked log from a diverged state.
         if (heartbeat.CommitIndex == 0 && mark is not null && mark.Index >= core.Log.BaseIndex && mark.Index <= core.Log.LastIndex)
             mark = mark with { Term = core.Log.TermAt(mark.Index) };
         return heartbeat with { Applied = mark };

@@ -40,7 +40,8 @@ internal sealed class PauseMonitor(
     /// <summary>Names a recent pause that was long enough to cause an election. Returns null if there was none.</summary>
     public string? Describe(TimeSpan now)
     {
-        // The tick that follows a pause is queued behind the messages that arrived during it.
+        // Include the delay since the last tick, because the tick that would record a pause is still queued behind the messages that
+        // arrived during it.
         if (Measure(now, getCollectorPauses()) is not { } current) return null;
         var (_, length, inCollector) = ChooseLonger(current);
         if (length < timeout / TimeoutDivisor) return null;

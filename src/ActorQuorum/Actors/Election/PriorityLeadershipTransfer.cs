@@ -95,8 +95,9 @@ internal sealed class PriorityLeadershipTransfer(Replica replica, RaftCore core)
         _options.Priority == 0 && failures == 0 ? _options.Heartbeat * ReadyHeartbeats : _options.Timeout * (ReadyTimeouts << failures);
 
     /// <summary>
-    /// Returns whether this leader must keep, for now, a leadership that was transferred to it, because an operator may have chosen it.
-    /// This does not apply to a member that has been absent since, because the transfer probably prepared that member's restart.
+    /// Returns whether this leader must not yet transfer leadership to <paramref name="member"/>, because it only just received leadership
+    /// by a transfer, which an operator may have requested. There is no such hold if <paramref name="member"/> has been absent since then:
+    /// the operator probably moved leadership away to restart that member, and the restart is over.
     /// </summary>
     private bool IsHeld(SuccessorMonitor successors, MemberId member, TimeSpan now) =>
         _options.Priority > 0 && _handedOverInTerm == successors.Term && now - successors.Start < LeaderEligibility.HandOverHold
@@ -175,7 +176,9 @@ internal sealed class SuccessorMonitor(Replica replica, RaftCore core, TimeSpan 
 /// </summary>
 internal sealed class LeaderEligibility(Replica replica)
 {
-    /// <summary>How long priorities do not undo a leadership transfer. This gives an operator time to stop the former leader.</summary>
+    /// <summary>
+    /// How long election priorities leave a requested leadership transfer in place. This gives an operator time to stop the former leader.
+    /// </summary>
     public static readonly TimeSpan HandOverHold = TimeSpan.FromMinutes(1);
 
     /// <summary>
@@ -196,6 +199,7 @@ internal sealed class LeaderEligibility(Replica replica)
     /// </summary>
     public void Resign(TimeSpan now) => _declinesUntil = now + s_resignation;
 
+    /// <summary>Returns whether this node is healthy enough to lead.</summary>
     public bool Check(long commitIndex, long appliedIndex, TimeSpan now)
     {
         _committed.Follow(commitIndex, now);

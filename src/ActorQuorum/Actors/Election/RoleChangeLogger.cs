@@ -16,8 +16,9 @@ internal sealed class RoleChangeLogger(ILogger logger, string self, Func<MemberI
     /// <summary>Whether this node has been the leader and has not heard from another leader since.</summary>
     private bool _wasLastLeader;
 
+    /// <summary>Logs a role change, unless it adds nothing to the previous line.</summary>
     /// <param name="change">The change.</param>
-    /// <param name="pause">Describes a recent pause of this node, or is null.</param>
+    /// <param name="pause">Describes a recent process pause that may have caused the change, or is null.</param>
     public void Write(RoleChange change, string? pause = null)
     {
         if (change.To == Role.Leader) _wasLastLeader = true;

@@ -52,6 +52,10 @@ internal sealed class StorageHealthMonitor(Replica replica)
         replica.Logger.LogWarning("{Problem} {Remedy}", fault.Describe(replica.NameOf(member)), fault.Advise());
     }
 
+    /// <summary>
+    /// Renews the stamp periodically, or reports a problem while the core treats the data directory as a copy (for example, a restored disk
+    /// image) that may lack acknowledged writes.
+    /// </summary>
     private void CheckOrigin(RaftCore core, OriginStamp stamp, TimeSpan now)
     {
         if (!core.IsCopy)
@@ -90,6 +94,9 @@ internal sealed class StorageHealthMonitor(Replica replica)
         replica.View.Problems.SetOrClear(ProblemKind.OutdatedDirectory, isHung ? null : description, fault.Advise());
     }
 
+    /// <summary>
+    /// Reports a slow disk. On a leader, <paramref name="asLeader"/> compares its own write time with that of its followers.
+    /// </summary>
     private void ReportSlowDisk(SlowWrite? asLeader, TimeSpan now)
     {
         string? description = null;

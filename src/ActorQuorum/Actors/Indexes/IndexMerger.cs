@@ -19,7 +19,7 @@ internal sealed class Sweep(IReadOnlySet<int> emptied)
 {
     public IReadOnlySet<int> ValueFilesToEmpty => emptied;
 
-    /// <summary>Whether the first step of its final merge is published.</summary>
+    /// <summary>Whether the first step of the sweep's final merge, the one into the oldest sorted run, is published.</summary>
     public bool HasBegun { get; set; }
 
     /// <summary>Whether the final merge includes all on-disk layers. Corruption or a lack of disk space can exclude some.</summary>
@@ -49,6 +49,7 @@ internal sealed class IndexMerger(
     ActorHost host, Replica replica, MaintenanceDiskQueue disk, ValueStore values, BlockedMaintenanceReporter blocked)
 #pragma warning restore CA1001
 {
+    /// <summary>With at least this many layers, merging does not wait for the log replay at startup.</summary>
     private const int MaxLayersAtStart = 20;
 
     /// <summary>
@@ -66,10 +67,14 @@ internal sealed class IndexMerger(
     private static readonly TimeSpan s_retryPause = TimeSpan.FromSeconds(1);
 
     private readonly ByteRateLimiter _rate = new(replica.Options.Log.MaintenanceRateBytes);
+
+    /// <summary>The layers for which planning last found no work, and the time until which they are not examined again.</summary>
     private (object? Layers, TimeSpan Until) _idle;
     private (long Revision, TimeSpan At) _lastWrites = (0, host.Now);
     private MergeStep? _step;
     private bool _beginsSweep;
+
+    /// <summary>Copies live values out of the value files that a sweep empties.</summary>
     private ValueMover? _mover;
     private Sweep? _sweep;
     private TimeSpan _retryAt;
@@ -93,6 +98,7 @@ internal sealed class IndexMerger(
 
     private KeyIndexRoot Index => replica.View.State.View.Index;
 
+    /// <summary>Whether the cluster's feature level allows merge steps that need only a bounded amount of disk space.</summary>
     private bool IsBounded => replica.View.State.View.Level >= FeatureLevel.BoundedSteps;
 
     /// <summary>
@@ -103,8 +109,8 @@ internal sealed class IndexMerger(
     private long AvailableBytes => replica.Disk?.FreeBytes - values.Options.IndexReserveBytes - SnapshotBytes ?? long.MaxValue;
 
     /// <summary>
-    /// Whether a step would fit on the disk. This clears the full-disk problem when no successful step follows, because a sweep that was
-    /// triggered by a full disk is not retried once space is free.
+    /// Whether a step would fit on the disk. This check clears the full-disk problem when there is nothing left to merge, because no
+    /// successful step would clear it then.
     /// </summary>
     private bool HasSpaceForStep => replica.Disk is { IsNearReserve: false } && AvailableBytes >= values.IndexFileBytes;
 
@@ -122,6 +128,9 @@ internal sealed class IndexMerger(
     {
         if (Index.Revision - _lastWrites.Revision >= IdleRevisions) _lastWrites = (Index.Revision, host.Now);
         if (_isBusy) return;
+
+        // A step has outputs once it is complete, and is disposed once they are published. An incomplete step is abandoned if its inputs
+        // have left the index.
         if (_step is { Outputs: not null, IsDisposed: true }) OnPublished();
         else if (_step is { Outputs: null } && (isPaused || Index.Older.IndexOf(_step.Inputs) < 0)) AbandonStep();
         if (_step is null && !isPaused && !_isBusy && host.Now >= _retryAt) Plan();
@@ -173,7 +182,8 @@ internal sealed class IndexMerger(
     }
 
     /// <summary>
-    /// Chooses the next merge. Routine merges go first because they are short, except that on a nearly full disk freeing garbage does.
+    /// Chooses the next merge, or returns null if there is none. Routine merges normally go first, because they are short. On a nearly full
+    /// disk, a merge into the oldest run goes first, because it frees garbage.
     /// </summary>
     private MergeChoice? Choose(MergePlanner planner)
     {

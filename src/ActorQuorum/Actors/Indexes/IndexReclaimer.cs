@@ -37,7 +37,11 @@ internal sealed class IndexReclaimer(
 
     private readonly ValueStore _values = replica.Store.Values!;
     private ReclaimCycle? _cycle;
+
+    /// <summary>The MVCC compaction progress whose garbage the last successful sweep removed.</summary>
     private long _sweptCompaction = CompactedRevision.None;
+
+    /// <summary>The MVCC compaction progress at the start of the last cycle. A newer compaction skips the backoff.</summary>
     private long _triedCompaction = CompactedRevision.None;
 
     /// <summary>The size of the index without its garbage, at the start of the current merge into the oldest run.</summary>
@@ -112,6 +116,7 @@ internal sealed class IndexReclaimer(
             () => _isBusy = false);
     }
 
+    /// <summary>Performs steps 2 and 3. <c>ValuesMoved</c> is the message that requests a snapshot.</summary>
     private void Prepare(ReclaimCycle cycle, KeyIndexRoot index)
     {
         if (!IsInFiles(index, cycle.Revision))
@@ -173,10 +178,13 @@ internal sealed class IndexReclaimer(
 
         public long Compaction => compaction;
 
+        /// <summary>The compaction revision of the Akka.Persistence journal keys when the cycle began.</summary>
         public long Journals { get; init; }
 
+        /// <summary>Whether a purge requires the sweep, even if it frees nothing.</summary>
         public bool IsNeeded { get; init; }
 
+        /// <summary>The value file garbage collection to carry out during the sweep, if any.</summary>
         public ValueFileGcPass? Pass => pass;
 
         /// <summary>The value files that may be emptied. They contain no values newer than <see cref="Revision"/>.</summary>

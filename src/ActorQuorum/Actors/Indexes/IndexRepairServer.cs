@@ -23,6 +23,7 @@ internal sealed class IndexRepairServer(Replica replica, MaintenanceDiskQueue di
     /// <summary>The maximum overhead of a version in a reply, in addition to its key and value.</summary>
     private const int VersionBytes = 64;
 
+    /// <summary>The keys of Akka.Persistence journals, which have their own compaction revision.</summary>
     private static readonly KeyRange s_journals = new(CompactionWatermark.JournalRoot.ToArray(), CompactionWatermark.JournalEnd.ToArray());
 
     private readonly HashSet<MemberId> _serving = [];
@@ -39,6 +40,9 @@ internal sealed class IndexRepairServer(Replica replica, MaintenanceDiskQueue di
         });
     }
 
+    /// <summary>
+    /// Returns null if this member cannot supply the versions: it has compacted them, is behind, or has incomplete data itself.
+    /// </summary>
     private IndexRangeReply? TryRead(IndexRangeRequest request, KeyValueView view)
     {
         var keys = new KeyRange(request.From.ToArray(), request.To.IsEmpty ? null : request.To.ToArray());

@@ -35,8 +35,8 @@ internal sealed class IndexRepairer(ActorHost host, Replica replica, Maintenance
     private const int MaxFailures = 3;
 
     /// <summary>
-    /// A range larger than this many value files (and <see cref="MaxIndexFiles"/> SSTables) is left to a snapshot, which reuses the node's
-    /// value files instead of storing a second copy of the values.
+    /// A repair gives up when it has received more bytes than both this many value files and <see cref="MaxIndexFiles"/> SSTables hold. A
+    /// snapshot is then cheaper, because it reuses the node's value files instead of storing a second copy of the values.
     /// </summary>
     private const int MaxValueFiles = 2;
 
@@ -120,14 +120,16 @@ internal sealed class IndexRepairer(ActorHost host, Replica replica, Maintenance
     private void OnBegun()
     {
         _rejectedBy.Clear();
+
+        // No key range has to be fetched.
         if (_repair!.Keys is null)
         {
             Complete(_repair);
         }
         else if (replica.View.State.View.Level < FeatureLevel.BoundedSteps || replica.View.Members.Count == 1)
         {
-            // No member can help. Request a snapshot, because `aq recover` would apply the entries after it without the lost keys, so those
-            // entries should be few.
+            // No member can help, so the operator will need aq recover, which replays the entries after the newest snapshot without the
+            // lost keys. Request a snapshot now, so that few such entries remain.
             host.Storage.Tell(ValuesMoved.Instance);
             GiveUp();
         }
@@ -140,6 +142,8 @@ internal sealed class IndexRepairer(ActorHost host, Replica replica, Maintenance
         {
             MaxCompacted = repair.MaxWatermark.All, MaxJournalsCompacted = repair.MaxWatermark.Journals,
         };
+
+        // Give up if the range's bounds alone would fill half of a network frame.
         if (2L * (request.From.Length + request.To.Length) > replica.Options.Limits.FrameSizeBytes)
         {
             GiveUp();

@@ -25,6 +25,8 @@ internal sealed class IndexScrubber(ActorHost host, Replica replica, Maintenance
     private static readonly TimeSpan s_snapshotRequestInterval = TimeSpan.FromSeconds(1);
 
     private readonly ByteRateLimiter _rate = new(replica.Options.Log.MaintenanceRateBytes);
+
+    /// <summary>The verification in progress. Each <c>MoveNext</c> checks one piece of a file, and yields the bytes read.</summary>
     private IEnumerator<int?>? _pieces;
     private TimeSpan _lastCheck = host.Now - replica.Storage.Checks.GetValuesAge(host.Time.GetUtcNow());
     private TimeSpan _idleSince;

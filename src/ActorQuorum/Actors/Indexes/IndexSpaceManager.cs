@@ -34,8 +34,12 @@ internal sealed class IndexSpaceManager(ActorHost host, Replica replica, Mainten
     private readonly ValueStore _values = replica.Store.Values!;
     private long _checkedCompaction = CompactedRevision.None;
     private bool _isBusy;
+
+    /// <summary>Limits measuring to once per period.</summary>
     private bool _canMeasure = true;
     private TimeSpan _nextCheck;
+
+    /// <summary>Since when the index's SSTables have differed from those that the newest snapshot lists, or null.</summary>
     private TimeSpan? _unlistedSince;
 
     private KeyIndexRoot Index => replica.View.State.View.Index;
@@ -44,6 +48,8 @@ internal sealed class IndexSpaceManager(ActorHost host, Replica replica, Mainten
     {
         if (_isBusy) return;
         var index = Index;
+
+        // Oldest is the oldest readable revision, so it changes with each MVCC compaction.
         var isOutdated = index.MeasuredAt < index.Oldest || _checkedCompaction != index.Oldest;
         if (index.HasFiles && isOutdated && _canMeasure && replica.Store.Files.IndexChanges.IsEmpty)
         {
@@ -133,6 +139,8 @@ internal sealed class IndexSpaceManager(ActorHost host, Replica replica, Mainten
             || (replacedBytes > 0 && replica.Disk is { LacksSpaceForLogCopy: true });
         if (!isUrgent && host.Now - _unlistedSince < s_snapshotDelay) return;
         _unlistedSince = null;
+
+        // Both messages request a snapshot. FilesReplaced skips the usual pause between snapshots.
         host.Storage.Tell(isUrgent ? FilesReplaced.Instance : ValuesMoved.Instance);
     }
 

@@ -38,6 +38,8 @@ internal sealed class DataFileMonitor
     private readonly SnapshotTaker _taker;
     private readonly DirectoryGuard _guard;
     private readonly FileFingerprints _valueFiles;
+
+    /// <summary>The change that was last handled for each path, so that it is handled only once.</summary>
     private readonly Dictionary<string, string> _reported = [];
     private (SnapshotFile File, FileFingerprints Fingerprints)? _snapshot;
     private (FileLostException Loss, TimeSpan At)? _lostSnapshot;
@@ -52,7 +54,8 @@ internal sealed class DataFileMonitor
         host.Lifetime.Explain = failure => guard.Explain(failure, isAlone: replica.View.Members.Count == 1);
         host.MaintenanceDueAt = TimeSpan.Zero;
 
-        // A node cannot tell its first start from one after its directory was emptied while it was stopped.
+        // Log an empty start of a single member, because the node cannot distinguish its first start from a start after someone emptied its
+        // directory.
         if (replica is { Storage: { RecoveredIndex: 0, IsReset: false }, View.Members.Count: 1 })
             replica.StorageLogger.LogInformation(
                 "{Node} found no data in {Directory}, so it starts empty.", replica.Name, replica.Options.DataDirectory);
@@ -121,6 +124,8 @@ internal sealed class DataFileMonitor
             if (change is not null && file.AppendHandle is not null) values.Writer.Seal();
             if (change == _reported.GetValueOrDefault(path)) continue;
             values.Files.Reopen(file);
+
+            // Have the scrubber verify a value file. A changed SSTable is marked as corrupt right away.
             if (!file.IsIndex) values.RepairQueue.Suspect(ValueFiles.ToLocation(file.Number, 0));
             else if (change is not null && file.SizeBytes > 0) file.IsCorrupt = true;
             _reported.Remove(path);

@@ -32,6 +32,8 @@ internal sealed class FilePurger
     private readonly ValueReclaimer? _values;
     private readonly IndexReclaimer? _index;
     private long _wantedRevision;
+
+    /// <summary>The revision of the purge in progress, or of the last one.</summary>
     private long _revision;
     private OldFiles? _old;
     private long _trimmedIndex;
@@ -143,8 +145,9 @@ internal sealed class FilePurger
         || name.EndsWith(SegmentFile.TempSuffix, StringComparison.Ordinal));
 
     /// <summary>
-    /// Requests a snapshot and log truncation. The new entries that this needs come from the client, which repeats its purge command. If
-    /// one snapshot does not cover the whole old segment, the next one does.
+    /// Requests a snapshot, and truncation of the log up to it. The snapshot must be newer than the old files, so this method waits for a
+    /// new entry, which arrives because the client keeps retrying its purge command. If one snapshot does not cover the whole old log
+    /// segment, the next one does.
     /// </summary>
     private void TrimLog(OldFiles old)
     {

@@ -69,6 +69,8 @@ internal sealed class HandlerCrashMarker : IDisposable
         var bytes = HintFile.ReadBytes(files, _path, MaxFileBytes) ?? [];
         var records = new long[bytes.Length / sizeof(long)];
         for (var at = 0; at < records.Length; at++) records[at] = BinaryPrimitives.ReadInt64LittleEndian(bytes.AsSpan(at * sizeof(long)));
+
+        // If the last record is a call ID, the last process died in that call. Earlier fatal calls are each followed by ProcessEnded.
         if (records is [] or [.., Returned or ProcessEnded]) return [];
         return [.. records.Where((_, at) => at == records.Length - 1 || records[at + 1] == ProcessEnded).TakeLast(MaxFatalCalls)];
     }

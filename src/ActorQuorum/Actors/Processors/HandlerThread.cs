@@ -74,7 +74,10 @@ internal sealed class HandlerThread : IDisposable
         lock (_gate) return _hung.Count == 0 ? 0 : FindHungCalls(processor, payload: null).Count;
     }
 
-    /// <summary>A circuit breaker for one command, whose retries would each block all writes. One hang alone can be transient.</summary>
+    /// <summary>
+    /// A circuit breaker: returns whether this command has at least two hung calls, the last one recent. Each retry would block all writes
+    /// again, but a single hang can be transient.
+    /// </summary>
     public bool HangsRepeatedly(string processor, ReadOnlyMemory<byte> payload)
     {
         lock (_gate)
@@ -201,6 +204,7 @@ internal sealed class HandlerThread : IDisposable
 
         public TimeSpan Duration { get; set; }
 
+        /// <summary>The time up to which <see cref="Duration"/> has been accumulated.</summary>
         public TimeSpan CountedUntil { get; set; }
     }
 

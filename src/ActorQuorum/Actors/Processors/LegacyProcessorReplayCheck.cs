@@ -94,7 +94,8 @@ internal sealed class LegacyProcessorReplayCheck(Replica replica, ProcessorProbl
         if (expected <= _certainRevision || expected <= replica.Store.View.Watermark.Highest) return;
         if (FindModRevision(key, expected) == expected) return;
 
-        // The first mismatch must be small enough for the handlers to explain it. After one lost write, any later revision can be missing.
+        // Count a first mismatch only if changed handlers can explain it: the key was modified within the range by which handlers could
+        // have shifted the revisions. Later mismatches always count, because after one lost write any revision can be missing.
         var isNearby = FindModRevision(key, expected + _handlerRevisions.Count) >= expected - _missingRevisions;
         if (!isNearby && _contradicted.Count == 0) return;
         _contradicted.Add(expected);
@@ -121,7 +122,9 @@ internal sealed class LegacyProcessorReplayCheck(Replica replica, ProcessorProbl
         replica.Store.Index.TryFind(key, Math.Clamp(revision, 1, _lastRevision), out var found) ? found.Newest.ModRevision : null;
 }
 
+/// <summary>Stops a node whose log replay would lose conditional writes, because a handler has changed.</summary>
 internal sealed class HandlerChangedException(long index, long revision, string directory) : Exception(
     $"replaying the log would lose conditional writes: entry {index} expects revision {revision}, "
     + "but the replay gives its key a different revision; upgrade with the previous processor handlers, and change the handlers "
-    + $"afterwards. If the handlers have not changed, create the empty file {Path.Combine(directory, LegacyProcessorReplayCheck.ConfirmationFile)}");
+    + "afterwards. If the handlers have not changed, create the empty file "
+    + Path.Combine(directory, LegacyProcessorReplayCheck.ConfirmationFile));

@@ -42,6 +42,8 @@ internal sealed class OutcomeCheck
     {
         (_host, _replica, _thread) = (host, replica, thread);
         _processors = replica.Store.Handlers.WithFailureCallback(LogFailure);
+
+        // A positive call ID is a log index, which only comparisons use.
         _keepsCrashing = thread.CrashMarker.FatalCalls is [.., > 0, > 0];
 
         // Report the crash by log index if a snapshot already covers the entry, because the replay then never reaches it to learn the
@@ -76,6 +78,7 @@ internal sealed class OutcomeCheck
 
     private void Compare(KeyValueView view, OutcomeBatch batch, long index, TimeSpan expiresAt)
     {
+        // The draft is a scratch copy of the state, in which each command sees the writes of the previous ones.
         var draft = new ProcessorDraft(view.Index, view.Revision, _processors);
         _thread.CrashMarker.Begin(index);
         foreach (var logged in batch.Outcomes)

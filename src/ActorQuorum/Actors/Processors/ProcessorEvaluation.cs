@@ -32,8 +32,8 @@ internal sealed class ProcessorEvaluation(
     private const int MinPartBytes = 256;
 
     /// <summary>
-    /// Followers of older releases rerun the handlers before they respond. If that would exceed this fraction of the request timeout, the
-    /// batch is flagged as slow so that they do not.
+    /// Followers of older releases rerun the handlers before they respond to their client. If the time so far plus that rerun would exceed
+    /// this fraction of the request timeout, the batch is flagged as slow, so that they respond without waiting.
     /// </summary>
     private const double MaxWaitFraction = 0.8;
 
@@ -100,6 +100,8 @@ internal sealed class ProcessorEvaluation(
         var id = !envelope.Key.IsEmpty ? Crc32C.Append(0, envelope.Key.Span)
             : envelope.Number is { } write ? unchecked(write.Session + write.Number)
             : Crc32C.Append(0, command.Span);
+
+        // Map the ID into the lower half of the negative numbers, away from log indexes and the crash marker's special values.
         return long.MinValue + (id & (long.MaxValue >> 1));
     }
 
@@ -109,6 +111,7 @@ internal sealed class ProcessorEvaluation(
         _batch.Outcomes.Add(outcome);
     }
 
+    /// <summary>Runs one command. Returns null if it needs a value that cannot be read now, but may still be repaired.</summary>
     private CommandOutcome? Evaluate(ProcessorDraft draft, ReadOnlyMemory<byte> command)
     {
         if (IsDecidedByStore(command)) return new() { Source = OutcomeSource.Store };

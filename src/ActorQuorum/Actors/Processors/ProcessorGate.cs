@@ -47,7 +47,9 @@ internal sealed class ProcessorGate(ActorHost host, Replica replica, RaftCore co
 
     private bool _isEvaluating;
 
-    /// <summary>Whether the running evaluation still reads the state at the end of the log.</summary>
+    /// <summary>
+    /// Whether nothing has been appended since the running evaluation began. Otherwise its outcomes are stale, and are discarded.
+    /// </summary>
     private bool _isCurrent;
 
     /// <summary>
@@ -121,6 +123,8 @@ internal sealed class ProcessorGate(ActorHost host, Replica replica, RaftCore co
     {
         _isEvaluating = false;
         if (!_isCurrent || !MayAppend) return;
+
+        // The first command needs data that cannot be read now. Reject it, so that it does not block the others.
         if (evaluation.Count == 0) _rejected.Add(new(Take().RequestId));
         else AppendOutcomes(evaluation);
         AppendHeld();

@@ -28,8 +28,8 @@ internal sealed class CommandBatcher(ActorHost host, Replica replica, PendingReq
     private const int MaxBytes = 128 << 10;
 
     /// <summary>
-    /// This many commands cost about as much as the fixed cost of a batch. Once per batch in flight, they are released early, so that the
-    /// leader and its followers work in parallel (pipelining).
+    /// Once per batch in flight, this many waiting commands are released early, so that the leader and its followers work in parallel
+    /// (pipelining). At this count, the commands cost about as much as the fixed overhead of the extra batch.
     /// </summary>
     public const int OverlapCommands = 24;
 
@@ -65,6 +65,7 @@ internal sealed class CommandBatcher(ActorHost host, Replica replica, PendingReq
         _inFlight.End(host.Now);
     }
 
+    /// <summary>Called after each batch of mailbox messages. Releases the collected commands unless they must wait.</summary>
     public void EndTurn(MemberId leader)
     {
         if (_commands.Count > 0 && !MustWait(leader)) Release();
@@ -98,6 +99,7 @@ internal sealed class CommandBatcher(ActorHost host, Replica replica, PendingReq
                 continue;
             }
 
+            // Send the collected puts first, to preserve the order of this node's own commands.
             if (!command.IsForwarded) SendPuts();
             Send(command, command.Deadline);
         }
@@ -114,6 +116,8 @@ internal sealed class CommandBatcher(ActorHost host, Replica replica, PendingReq
 
         // The ProcessorGate batches processor commands itself.
         if (_commands[^1].Processor is not null) return false;
+
+        // Do not wait if the quorum is a long network round trip away, or if no batch is in flight to wait for.
         if (host.IsQuorumFar || !_inFlight.TryAwait(host.Now)) return false;
         if (_hasOverlapped || _commands.Count < OverlapCommands) return true;
         _hasOverlapped = true;

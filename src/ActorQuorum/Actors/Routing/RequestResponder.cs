@@ -47,8 +47,8 @@ internal sealed class RequestResponder(ActorHost host, Replica replica, PendingR
     }
 
     /// <summary>
-    /// Responds to a lease request. If that is not possible at once, it always waits through the <see cref="StorageActor"/>, whose
-    /// notification arrives after the lease changes up to the index.
+    /// Responds to a lease request. If that is not possible at once, the request waits in the <see cref="StorageActor"/> even if the index
+    /// is already applied, because only that actor's notification guarantees that the lease manager has seen all changes up to the index.
     /// </summary>
     private void RespondToLease(long index, Request request)
     {
@@ -80,6 +80,7 @@ internal sealed class RequestResponder(ActorHost host, Replica replica, PendingR
     /// <summary>Responds to a request whose index is applied.</summary>
     public void Respond(Request request)
     {
+        // The leader has already returned the result, which only waited for this node to apply the entry.
         if (request.Result is { } kept)
         {
             if (!pending.HandleSessionExpiry(request, kept) && pending.Remove(request)) request.ReplyTo.Respond(kept);
@@ -87,6 +88,8 @@ internal sealed class RequestResponder(ActorHost host, Replica replica, PendingR
         }
 
         var result = request.Kind == RequestKind.Lease ? leases.Respond(request) : null;
+
+        // The lease manager cannot respond yet, or this node is no longer the leader, so retry the request.
         if (result is null && request.Kind == RequestKind.Lease)
         {
             if (IsLeading) pending.Defer(request);

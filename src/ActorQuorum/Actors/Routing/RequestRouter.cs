@@ -28,7 +28,11 @@ internal sealed class RequestRouter(
     private const string NoReason = "the leader gave no reason";
 
     private readonly RequestOutbox _outbox = new(replica.Peers, pending.Memory, replica.Memory.Heap?.MaxForwardedResponseBytes);
+
+    /// <summary>Numbers this node's writes, so that the state machine can recognize a retry as a duplicate.</summary>
     private readonly NodeWriteSession _session = new(replica, pending);
+
+    /// <summary>Tracks how much the proposed, unapplied commands will add to the store, for admission control.</summary>
     private readonly PendingGrowth _growth = new(replica.View, replica.Options.Log.GetOvershootBytes());
     private readonly RequestResponder _responder = new(host, replica, pending, leases);
     private readonly List<Request> _reads = [];
@@ -293,6 +297,7 @@ internal sealed class RequestRouter(
         }
     }
 
+    /// <summary>Returns null to admit the request, or the reason to delay or reject it.</summary>
     private Hold? Admit(Request request)
     {
         if (pending.Admit(request) is { } full) return full;

@@ -12,7 +12,7 @@ namespace ActorQuorum.Actors.Shared;
 // ElectionActor runs the Raft core, the StorageActor writes the log and applies entries, and the MaintenanceActor does background work on
 // files. A "turn" is one batch of mailbox messages (see TurnActor).
 
-// To the NodeActor. The other actors get ticks too.
+// To the NodeActor. (NodeTick also goes to the StorageActor and the MaintenanceActor.)
 
 /// <summary>A periodic tick, sent once per heartbeat interval.</summary>
 internal sealed record NodeTick
@@ -38,6 +38,7 @@ internal sealed record ElectionTurn(
     public MembershipTurn? Membership { get; init; }
 }
 
+/// <summary>The membership changes that completed or were rejected in a turn, and the new configuration, if any.</summary>
 internal sealed record MembershipTurn(
     ImmutableArray<ChangeDone> Done, ImmutableArray<ChangeRefused> Rejected, ConfigurationInUse? Configuration);
 
@@ -62,6 +63,7 @@ internal sealed record OutcomesAppended(long Index, long Term, long[] RequestIds
 /// <summary>Committed entries to apply, in log order.</summary>
 internal sealed record ApplyWork(ImmutableArray<Entry> Entries);
 
+/// <summary>The worker thread has finished its part of a long command, so applying can continue.</summary>
 internal sealed record BackgroundWorkDone(TimeSpan StartedAt);
 
 /// <summary>Resumes applying committed entries after a pause.</summary>

@@ -59,6 +59,9 @@ internal sealed class Inspection(ActorHost host, Replica replica, Action<DebugRe
     }
 
     /// <summary>Adds the StorageActor's state and completes the inspection.</summary>
+    /// <param name="gathering">The log writes that wait for the next group commit.</param>
+    /// <param name="writing">The log writes in the group commit that is in progress.</param>
+    /// <param name="waitingReads">The reads that wait for an entry to be applied.</param>
     public void AddStorage(int gathering, int writing, int waitingReads)
     {
         _queues.Add(new("disk gathering", gathering, null));

@@ -56,7 +56,8 @@ internal sealed class MaintenanceDiskQueue(ActorHost host, Replica replica, Func
     public bool LeavesFree(long bytes, long reserveBytes) => Snapshots.Files.GetFreeBytes(Snapshots.Directory) - bytes >= reserveBytes;
 
     public string DescribeDiskFull(string path) =>
-        $"the disk has no free space for {path}, because {replica.Options.Log.ReserveBytes} bytes are reserved for the log; free some space";
+        $"the disk has no free space for {path}, because {replica.Options.Log.ReserveBytes} bytes are reserved for the log; "
+        + "free some space";
 
     /// <summary>Deletes unused older snapshots. A node without a disk also deletes the newest one.</summary>
     public void CleanUp()

@@ -46,7 +46,9 @@ internal sealed class ChunkRead(IFile file, long offset, int length)
         return BinaryPrimitives.ReadUInt64LittleEndian(hash) ^ (ulong)((file as ExpandedSnapshot)?.Since ?? 0);
     }
 
-    /// <summary>Performs one step of computing the snapshot's length. Returns the exception if it finds corruption.</summary>
+    /// <summary>
+    /// Performs one step of computing the snapshot's length. Returns the exception if it finds corruption, and otherwise null.
+    /// </summary>
     public static IOException? Measure(ExpandedSnapshot file)
     {
         try

@@ -71,12 +71,15 @@ internal sealed class ReceivedSnapshot(Replica replica, MaintenanceDiskQueue dis
         _values = replica.Store.Values is { } values ? new(values, RequireFreeSpace) : null;
         var state = StateHeader.Read(reader, replica.Store.Commands.SupportedLevel);
         if (state.HasManifest) throw reader.CorruptionError("it refers to the index files of a data directory");
+
+        // Since is the base revision of an incremental transfer, or zero for a full transfer of keys that the leader keeps on disk.
         if (state.Since > 0 || (state.Since == 0 && _values is not null)) return ImportKeys(reader, state);
         var import = new SnapshotImport(reader, state, current.View.Index, _values, replica.Store.Values?.Options.InlineBytes ?? 0);
         Header = head with { HasReferences = import.HasReferences };
         Write(import.CopyTo);
 
-        // A restart would gain little if the current state is small.
+        // Load the state now if it fits in memory next to the current one. Otherwise the node restarts to load it, unless it cannot
+        // restart, or the current state is so small (under an eighth of the limit) that a restart would free little.
         var limitBytes = replica.Options.Log.GetInstallBytes();
         if (replica.Reload is null || current.MemoryBytes < limitBytes / 8 || current.MemoryBytes + import.RestoreBytes <= limitBytes)
             Load(current.View);
@@ -137,6 +140,10 @@ internal sealed class ReceivedSnapshot(Replica replica, MaintenanceDiskQueue dis
         return null;
     }
 
+    /// <summary>
+    /// Writes the local snapshot file. <paramref name="writeState"/> calls the action that it receives after each block, which flushes
+    /// periodically.
+    /// </summary>
     private void Write(Func<ISnapshotSink, Action, SnapshotReferences?> writeState)
     {
         using var writer = new SnapshotWriter(disk.Snapshots.OpenPart(_path), Header);

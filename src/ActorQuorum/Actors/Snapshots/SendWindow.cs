@@ -15,6 +15,7 @@ internal sealed class SendWindow
 
     private static readonly int s_maxBytes = (int)Math.Clamp(HeapBudget.Process.TotalBytes / 256, MinBytes, 2 << 20);
 
+    /// <summary>The chunk being timed: its end offset, the bytes acknowledged when it was sent, and its send time.</summary>
     private (long End, long AcknowledgedBefore, TimeSpan SentAt)? _sample;
     private TimeSpan _minRoundTrip = TimeSpan.MaxValue;
 

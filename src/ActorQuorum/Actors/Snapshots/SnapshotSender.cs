@@ -70,7 +70,8 @@ internal sealed class SnapshotSender(ActorHost host, Replica replica, Maintenanc
         replica.NameOf(to), replica.Name, replica.SnapshotOptions.HeldEntries, replica.SnapshotOptions.HeldSizeBytes);
 
     /// <summary>
-    /// Handles a follower's own request for a snapshot, sent when it cannot apply an entry or has no disk space for more entries.
+    /// Handles a follower's own request for a snapshot that covers <paramref name="index"/>, sent when it cannot apply an entry or has no
+    /// disk space for more entries.
     /// </summary>
     public void OnFollowerRequest(MemberId from, long index)
     {
@@ -126,6 +127,8 @@ internal sealed class SnapshotSender(ActorHost host, Replica replica, Maintenanc
     {
         var transfer = new OutgoingTransfer(to, term, snapshot, disk.Snapshots.Open(snapshot), host.Now);
         _transfers[to] = transfer;
+
+        // An unmeasured ExpandedSnapshot is generated from SSTables on demand, so it can be sent incrementally.
         transfer.AwaitsBase = transfer.File is ExpandedSnapshot { IsMeasured: false };
         if (!transfer.AwaitsBase) Prepare(transfer);
     }
@@ -144,6 +147,7 @@ internal sealed class SnapshotSender(ActorHost host, Replica replica, Maintenanc
         Prepare(transfer);
     }
 
+    /// <summary>Computes the transfer's size, in as many disk jobs as that takes, and then its ID.</summary>
     private void Prepare(OutgoingTransfer transfer, IOException? corruption = null)
     {
         if (!IsCurrent(transfer)) return;

@@ -49,6 +49,8 @@ internal sealed class SnapshotTaker(ActorHost host, Replica replica, Maintenance
     public void Begin(IStateCapture capture, SnapshotMetadata metadata)
     {
         Invariant.Check(_draft is null, "a second snapshot was started before the first was complete");
+
+        // The zero is the Raft group, of which there is only one.
         var head = new SnapshotHeader(disk.Snapshots.ClusterId, 0, metadata, host.Time.GetUtcNow())
         {
             HasReferences = capture.AllowsReferences,
@@ -203,6 +205,7 @@ internal sealed class SnapshotTaker(ActorHost host, Replica replica, Maintenance
         Abandoned?.Invoke(why);
     }
 
+    /// <summary>The progress of the snapshot that is being written.</summary>
     private sealed class SnapshotDraft(IStateCapture capture, SnapshotHeader head, TimeSpan startedAt)
     {
         public IStateCapture Capture { get; } = capture;
@@ -215,6 +218,7 @@ internal sealed class SnapshotTaker(ActorHost host, Replica replica, Maintenance
 
         public SnapshotFile? Committed { get; set; }
 
+        /// <summary>Writes references to value files and SSTables instead of their content. Null for a self-contained snapshot.</summary>
         public ReferenceWriter? References { get; set; }
 
         public string? Failure { get; set; }

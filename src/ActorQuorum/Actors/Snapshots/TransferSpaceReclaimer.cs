@@ -15,8 +15,9 @@ namespace ActorQuorum.Actors.Snapshots;
 internal sealed class TransferSpaceReclaimer(Replica replica, MaintenanceDiskQueue disk)
 {
     /// <summary>
-    /// Whether the current state can safely be deleted. That is so if this node lacks a committed entry, because a majority then has that
-    /// entry and all earlier ones without it. It is also so if the node cannot apply its next entry, because its state is then useless.
+    /// Returns whether the current state can safely be deleted for the current leader's offer. It can if this node's log lacks the
+    /// snapshot's last entry, because a majority without this node then stores everything up to that entry. It also can if a corrupt value
+    /// blocks the state machine, because the state is then useless.
     /// </summary>
     public bool MayDiscard(MemberId from, SnapshotOffer offer) =>
         replica.View.Core is { Trouble: not (MemberTrouble.LostEntries or MemberTrouble.Superseded) } core

@@ -28,10 +28,11 @@ namespace ActorQuorum.Actors.Storage;
 internal sealed class DiscardCommandExecutor(ActorHost host, Replica replica, SnapshotTrigger snapshots)
 {
     /// <summary>
-    /// The log indexes of the commands whose rejection this process has executed, but whose own entry it has not applied yet.
+    /// The log indexes of the discard commands for which this process has rejected the blocked entry, but which it has not applied yet.
     /// </summary>
     private readonly HashSet<long> _executed = [];
 
+    /// <summary>The discard commands that are in the log but not applied yet.</summary>
     public ImmutableArray<LoggedDiscard> Logged { get; set; } = [];
 
     public bool AllowsSnapshot => _executed.Count == 0;
@@ -66,7 +67,8 @@ internal sealed class DiscardCommandExecutor(ActorHost host, Replica replica, Sn
     }
 
     /// <summary>
-    /// Returns the command that rejects an entry, only once. Returns null if there is none, or if the entry has already changed keys.
+    /// Returns the discard command that rejects the entry at <paramref name="index"/>, and records the rejection. Returns null if there is
+    /// no such command, if the rejection is already recorded, or if the entry has already changed keys.
     /// </summary>
     public DiscardValuesCommand? Take(long index)
     {

@@ -50,11 +50,17 @@ internal sealed class EntryApplier(ActorHost host, Replica replica, IndexWaiters
     private readonly LeaderStateResync _resync = new(host, replica, snapshots);
     private readonly LegacyProcessorReplayCheck _replay = new(replica, handlers?.Problems);
     private readonly KeyPrefetch _prefetch = new(replica);
+
+    /// <summary>The results of puts that this node forwarded to the leader, which it can return from its own state machine.</summary>
     private readonly List<OwnWrite> _ownWrites = [];
+
+    /// <summary>Whether a snapshot has replaced unapplied entries since the last report to the <see cref="NodeActor"/>.</summary>
     private bool _hasSkippedEntries;
     private bool _isStalled;
     private int _nextEntryOffset;
     private bool _isCommandUnfinished;
+
+    /// <summary>Whether the current command is being rejected for a lost value, without a discard command that names its entry.</summary>
     private bool _isRejectingLocally;
     private IDiskThread? _worker;
     private bool _isWorkerBusy;
@@ -88,6 +94,7 @@ internal sealed class EntryApplier(ActorHost host, Replica replica, IndexWaiters
     private bool MustWait => (_repair is { IsCompleted: false } && _discards.Find(_appliedIndex + 1) is null)
         || _store.Values?.WriteBuffer.IsFull == true || IsHeld;
 
+    /// <summary>Whether applying waits for the leader's snapshot, or for a discard command to be committed or overwritten.</summary>
     private bool IsHeld => _discards.MustWait(_appliedIndex) || _resync.IsWaiting;
 
     public void SetDiscardCommands(ImmutableArray<LoggedDiscard> logged)
@@ -261,11 +268,16 @@ internal sealed class EntryApplier(ActorHost host, Replica replica, IndexWaiters
         _repair = value is null ? null : _store.Values!.RepairQueue.Find(value) ?? Task.FromResult(true);
     }
 
-    /// <summary>
-    /// Resumes an unfinished command. If it is blocked by a value that no member has, it is retried without computing its response. If its
-    /// writes need the value too, a single-member cluster rejects the command, unless it may have been acknowledged before a restart.
-    /// Otherwise the node keeps requesting the value until an operator discards it.
-    /// </summary>
+    /// <summary>Resumes an unfinished command, and returns null if it is still unfinished.</summary>
+    /// <remarks>
+    /// If the command is blocked by a value that no member has:
+    /// <list type="number">
+    /// <item>It is retried without computing its response, which may be all that needed the value.</item>
+    /// <item>If its writes need the value too, a single-member cluster rejects it, unless it may have been acknowledged before a
+    /// restart.</item>
+    /// <item>Otherwise the node keeps requesting the value until an operator discards it.</item>
+    /// </list>
+    /// </remarks>
     private CommandResult? ContinueCommand(Entry entry)
     {
         var isLost = _repair is { Result: false };

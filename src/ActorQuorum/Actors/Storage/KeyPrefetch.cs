@@ -31,6 +31,8 @@ internal sealed class KeyPrefetch(Replica replica)
     public Action AddFetching(Action work, IEnumerable<Entry> waiting)
     {
         var index = replica.View.State.View.Index;
+
+        // Skip the entry at AppliedIndex + 1, which the job itself applies.
         var first = replica.View.State.AppliedIndex + 2;
         if (first <= _fetchedIndex) return work;
         List<Entry> next = [.. waiting.SkipWhile(entry => entry.Index < first).Take(MaxFetchedEntries)];

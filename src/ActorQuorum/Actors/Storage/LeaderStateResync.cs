@@ -42,6 +42,7 @@ internal sealed class LeaderStateResync(ActorHost host, Replica replica, Snapsho
         if (_isWaiting && !replica.View.NeedsReplacementState && !CanCopy) WaitForSnapshot(0);
     }
 
+    /// <summary>Pauses applying until the leader's snapshot has replaced this member's diverged state.</summary>
     public void Repair(long appliedIndex)
     {
         replica.View.NeedsReplacementState = true;
@@ -91,6 +92,7 @@ internal sealed class LeaderStateResync(ActorHost host, Replica replica, Snapsho
         Command.TryDecode(command.Payload, out var kind, out var request) && kind == CommandKind.Txn
         && TxnFields.Parse(request, out var txn) is null && !txn.IsReadOnly;
 
+    /// <summary>Has the MaintenanceActor request a snapshot that covers <paramref name="index"/>. Zero cancels the request.</summary>
     private void WaitForSnapshot(long index)
     {
         _isWaiting = index > 0;

@@ -27,6 +27,7 @@ internal sealed class LogWriter(ActorHost host, Replica replica)
     /// <summary>Only the thread that set this flag, or its disk job, may use the log and <see cref="_writing"/>.</summary>
     private bool _isBusy;
 
+    /// <summary>The number of writes that wait for the next batch.</summary>
     public int GatheringCount => _next.Count;
 
     public int WritingCount => _writing.Count;
@@ -91,7 +92,7 @@ internal sealed class LogWriter(ActorHost host, Replica replica)
             (_writing, _next) = (_next, _writing);
         }
 
-        // All earlier batches are durable, so a batch without changes is durable at once.
+        // An empty batch means that the log is closing. A batch without changes is durable at once, because all earlier batches are.
         if (_writing.Count == 0) _disk.Run(replica.Log.Close, replica.Log.Dispose, _closed!);
         else if (_writing.TrueForAll(IsEmpty)) OnDurable();
         else WriteBatch();

@@ -40,7 +40,10 @@ internal sealed class SnapshotTrigger(ActorHost host, Replica replica)
     /// <summary>Expensive transactions trigger a snapshot after this total time, because a restart would run them again.</summary>
     private static readonly TimeSpan s_maxWorkerTime = TimeSpan.FromSeconds(2);
 
-    /// <summary>The membership as of the last applied entry. Its position is updated only when needed.</summary>
+    /// <summary>
+    /// The snapshot metadata, with the membership as of the last applied entry. Its index and term are those of the last snapshot or
+    /// membership change; <see cref="Metadata"/> has the current ones.
+    /// </summary>
     private SnapshotMetadata _metadata = replica.Storage.Durable.Snapshot;
     private (long Index, long Term) _applied = (replica.Storage.Durable.Snapshot.Index, replica.Storage.Durable.Snapshot.Term);
     private long _entriesSince;
@@ -51,15 +54,22 @@ internal sealed class SnapshotTrigger(ActorHost host, Replica replica)
     private bool _isRequested;
     private TimeSpan _notBefore;
     private TimeSpan _retryAt;
+
+    /// <summary>A log index that a snapshot must cover (see <see cref="RequireCovering"/>).</summary>
     private long _neededIndex;
     private AuthState _savedUsers = replica.View.State.View.Auth;
     private TimeSpan _usersNotBefore;
 
     /// <summary>Whether the newest snapshot still contains values that are now in files, or refers to their old locations.</summary>
     private bool _haveValuesMoved = replica.Snapshots?.Newest is { References: null } && replica.View.State.View.Keys.Sizes.DiskBytes > 0;
+
+    /// <summary>The size of the store at the last snapshot.</summary>
     private long _capturedBytes = replica.View.State.StoreBytes;
 
-    /// <summary>Whether a snapshot is needed, or would free disk space, although the log may not have grown.</summary>
+    /// <summary>
+    /// Whether a snapshot is wanted although the log may not have grown: values have moved, the store has shrunk to less than half, an
+    /// entry must be covered, sealed memtables await their flush, or the last snapshot failed on a full disk.
+    /// </summary>
     public bool IsWanted => replica.Snapshots is not null && replica.View.State is var state
         && ((_haveValuesMoved && state.View.Level >= FeatureLevel.ValueFiles) || 2 * (state.StoreBytes + MinGainBytes) < _capturedBytes
             || !Covers(_neededIndex) || (!_isCapturing && (state.View.Index.Older.MemoryBytes > 0 || HasFailedOnFullDisk)));
@@ -185,6 +195,7 @@ internal sealed class SnapshotTrigger(ActorHost host, Replica replica)
         host.Maintenance.Tell(new TakeSnapshot(replica.Store.Files.CaptureOwn(), _metadata));
     }
 
+    /// <summary>Seals the memtable, so that the snapshot flushes it. Returns false while a command is only partly applied.</summary>
     private bool TrySealIndex()
     {
         WaitsForCommandBoundary = !replica.Store.Current.IsIndexIdle;

@@ -109,6 +109,9 @@ internal sealed class ValueReclaimer(ActorHost host, Replica replica, Maintenanc
         }
     }
 
+    /// <summary>
+    /// Deletes one retired (emptied) file that no snapshot refers to, or else requests a snapshot that no longer refers to them.
+    /// </summary>
     private void DeleteOrRequestSnapshot(List<ValueFile> retired)
     {
         if (retired.Find(file => !disk.Snapshots.RefersTo(file.Number)) is { } unused)

@@ -37,6 +37,8 @@ internal sealed class ValueRepairer(ActorHost host, Replica replica, Maintenance
 
     private readonly CorruptValueLogger _log = new(host, replica, values);
     private readonly Dictionary<StoredValue, Attempt> _attempts = new(StoredValue.Identity);
+
+    /// <summary>The files to check again after a failed repair: each file's number, and a corrupt location in it.</summary>
     private readonly Dictionary<int, long> _givenUp = [];
     private (MemberId To, List<Attempt> Attempts, TimeSpan SentAt)? _request;
     private long _requestNumber = replica.FirstRequestId;
@@ -134,6 +136,9 @@ internal sealed class ValueRepairer(ActorHost host, Replica replica, Maintenance
     private bool TryWrite(List<(StoredValue Value, ReadOnlyMemory<byte> Bytes)> batch)
     {
         var (index, repaired) = (replica.View.State.View.Index, values.Files.Repaired);
+
+        // SSTables are immutable, so a bounded table redirects their corrupt locations to the repaired copies. When that table is full, the
+        // index must be replaced by a snapshot.
         if (repaired.Count >= RepairedValueLocations.MaxCount && index.Older.Files is [.., var oldest])
         {
             oldest.File.IsBeyondRepair = true;
@@ -148,6 +153,7 @@ internal sealed class ValueRepairer(ActorHost host, Replica replica, Maintenance
         return true;
     }
 
+    /// <summary>Ends a repair that every member has rejected, and tries to unblock the state machine if it needs the value.</summary>
     private void GiveUp(Attempt attempt)
     {
         using var reads = DiskReads.Forbid();
@@ -222,6 +228,7 @@ internal sealed class ValueRepairer(ActorHost host, Replica replica, Maintenance
 
         public HashSet<MemberId> RejectedBy { get; } = [];
 
+        /// <summary>A member that reported having compacted the value, or none.</summary>
         public MemberId CompactedBy { get; private set; }
 
         public bool IsComplete => _filled == version.ValueLength;

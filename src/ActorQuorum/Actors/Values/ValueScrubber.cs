@@ -27,6 +27,8 @@ internal sealed class ValueScrubber(ActorHost host, Replica replica, Maintenance
 
     private readonly ByteRateLimiter _rate = new(replica.Options.Log.MaintenanceRateBytes);
     private ValueScan? _fullScan;
+
+    /// <summary>The scan of only those files that are suspected of corruption. It goes before the full scan.</summary>
     private (ValueScan Scan, HashSet<int> Files)? _suspects;
     private TimeSpan _lastCheck = host.Now - replica.Storage.Checks.GetValuesAge(host.Time.GetUtcNow());
     private TimeSpan _nextSuspects;

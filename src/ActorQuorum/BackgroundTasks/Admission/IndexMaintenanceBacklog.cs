@@ -35,6 +35,7 @@ internal readonly record struct IndexMaintenanceBacklog(int ExcessLayers, double
     /// <summary>The backlog as one number. Each unit halves the allowed write rate.</summary>
     public double Size => ExcessLayers + (LayersPerMemtable * ExcessMemtables);
 
+    /// <summary>Measures the backlog of a member's index, and derives its rate limits in bytes per second.</summary>
     public static IndexMaintenanceBacklog Of(Replica node)
     {
         var index = node.View.State.View.Index;
@@ -53,6 +54,7 @@ internal readonly record struct IndexMaintenanceBacklog(int ExcessLayers, double
         var deleteRate = isFarBehind ? Math.Max(MinDeleteRateBytes, rate / DeleteDivisor) : long.MaxValue;
         if (bytesLeftForDeletes is { } bytesLeft) deleteRate = Math.Min(deleteRate, Math.Max(1, bytesLeft / SecondsToFillDisk));
 
+        // The memtables are full and cannot be flushed, so a delete rate of zero stops further tombstones.
         var isStuck = index.WaitingBytes >= node.MaxMemtableBytes && node.View.Problems.Find(ProblemKind.UpkeepBlocked) is not null;
         return backlog with { RateLimits = new(writeRate, isStuck ? 0 : deleteRate) };
     }

@@ -39,6 +39,10 @@ internal sealed class WriteAdmission : IBackgroundTask
     private static readonly TimeSpan s_maxWritePause = TimeSpan.FromSeconds(4);
     private static readonly TimeSpan s_maxDeletePause = TimeSpan.FromSeconds(0.5);
 
+    /// <summary>
+    /// A <see cref="Hold"/> is a decision not to admit a request: with <c>CanWait</c> the request is retried until its deadline, otherwise
+    /// it fails.
+    /// </summary>
     private static readonly Hold s_wait = new(
         QuorumError.Overloaded,
         "overloaded: background maintenance of the key index is behind, so the leader is throttling writes; "
@@ -63,6 +67,8 @@ internal sealed class WriteAdmission : IBackgroundTask
     private (PublishedState? State, IndexMaintenanceBacklog Backlog) _cachedBacklog;
     private TimeSpan? _behindSince;
     private TimeSpan _lastBehindAt;
+
+    /// <summary>The estimated tombstone bytes of the lease expiry command that <see cref="LeaseManager"/> is building.</summary>
     private long _expiryBytes;
 
     public WriteAdmission(BackgroundTaskContext context)
@@ -116,6 +122,7 @@ internal sealed class WriteAdmission : IBackgroundTask
         UpdateFollowerLimits();
     }
 
+    /// <summary>Returns null to admit the request, or the decision to delay or reject it.</summary>
     public Hold? Admit(Request request)
     {
         if (request.Kind != RequestKind.Command || !_context.IsLeading) return null;
@@ -128,7 +135,8 @@ internal sealed class WriteAdmission : IBackgroundTask
         switch (WriteClassifier.Classify(kind, message, index.Leases))
         {
             case WriteClass.Write when limits.WriteBytes < long.MaxValue:
-                // A batch of puts that must wait is split, and each put is then scheduled separately.
+                // Delay a combined batch of puts without scheduling it, because a delayed batch is split and each put is then scheduled
+                // separately.
                 if (request is { ReplyTo: BatchReply, MayBeApplied: false } && !_writes.IsFree(_context.Now)) return s_wait;
                 return Throttle(_writes, request, request.GrowthBytes ?? CommandGrowth.GetMaxBytes(request.Payload), limits.WriteBytes);
             case WriteClass.Lock when limits.WriteBytes < long.MaxValue:
@@ -162,6 +170,8 @@ internal sealed class WriteAdmission : IBackgroundTask
     private Hold? AdmitDelete(Request request, DeleteCost cost, long bytesPerSecond)
     {
         var isLarge = !cost.IsOneKey && cost.Bytes >= RangeTombstoneThresholdBytes;
+
+        // Range tombstones exist only from this feature level (the cluster version) on.
         var isRangeTombstone = isLarge && _context.State.View.Level >= FeatureLevel.BoundedSteps;
         if (bytesPerSecond == 0 && !isRangeTombstone) return s_noSpaceForDeletes;
         return Throttle(_deletes, request, isLarge ? RangeTombstoneThresholdBytes : cost.Bytes, Math.Max(1, bytesPerSecond));
@@ -184,10 +194,14 @@ internal sealed class WriteAdmission : IBackgroundTask
         var lifetime = _node.Options.Election.Timeout;
         foreach (var (member, _) in _reports.Where(report => _context.Now - report.Value.At > lifetime).ToList()) _reports.Remove(member);
         var voters = _context.Membership.Members.Where(member => member.IsVoter).Select(member => member.Id).ToList();
+
+        // The supported level is null for a member that is not connected.
         var followerLimits = voters.Where(id => id != _node.Self && _node.GetSupportedLevel(id) is not null)
             .Select(id => _reports.TryGetValue(id, out var report) ? report.RateLimits : WriteRateLimits.Unlimited)
             .OrderByDescending(limits => (limits.WriteBytes, limits.DeleteBytes));
         var slowest = followerLimits.Take(voters.Count / 2).Aggregate(WriteRateLimits.Unlimited, (all, limits) => all.Min(limits));
+
+        // Keep the shared Unlimited instance, because RateLimits compares it by reference.
         _followerLimits = slowest == WriteRateLimits.Unlimited ? WriteRateLimits.Unlimited : slowest;
     }
 

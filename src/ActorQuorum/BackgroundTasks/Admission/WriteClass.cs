@@ -57,6 +57,7 @@ internal static class WriteClassifier
     /// </summary>
     public static DeleteCost EstimateDelete(CommandKind kind, ReadOnlyMemory<byte> request, IKeyReader index)
     {
+        // The Read and Parse methods return an error, so null means that the request is well formed.
         if (kind == CommandKind.LeaseRevoke && LeaseFields.Read(request, out var fields) is null)
             return new(EstimateKeys(index.Leases.Find(fields.Id)?.KeyCount ?? 0, index));
         if (kind != CommandKind.DeleteRange || DeleteRangeFields.Read(request, out var delete) is not null)
@@ -66,6 +67,7 @@ internal static class WriteClassifier
         return new(EstimateKeys(count?.Item1 ?? index.Live, index));
     }
 
+    /// <summary>Estimates the tombstone bytes for deleting <paramref name="count"/> keys of average size.</summary>
     public static long EstimateKeys(long count, IKeyReader index) =>
         count * TombstoneCopies * (index.Sizes.LatestBytes / Math.Max(1, index.Live));
 

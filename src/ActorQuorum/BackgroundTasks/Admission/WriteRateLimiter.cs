@@ -20,6 +20,7 @@ internal sealed class WriteRateLimiter(TimeSpan burst, int maxWaiting, TimeSpan 
     private readonly Queue<TimeSpan> _waiting = new();
     private TimeSpan _nextAdmissionAt;
 
+    /// <summary>Whether a new request would be admitted without waiting.</summary>
     public bool IsFree(TimeSpan now) => _nextAdmissionAt <= now;
 
     /// <summary>Returns the admission time already assigned to a waiting request, or null.</summary>
@@ -35,6 +36,7 @@ internal sealed class WriteRateLimiter(TimeSpan burst, int maxWaiting, TimeSpan 
         var admitAt = _nextAdmissionAt;
         if (admitAt > now)
         {
+            // After its admission, a request must still have a quarter of its timeout left for replication.
             if (_waiting.Count >= maxWaiting || admitAt + burst + (request.Timeout / 4) > request.Deadline) return null;
             _admissionTimes[request.Id] = admitAt;
             _deadlines.Enqueue((request.Id, request.Deadline));

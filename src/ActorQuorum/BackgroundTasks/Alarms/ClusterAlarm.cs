@@ -11,6 +11,7 @@ internal sealed class ClusterAlarm(BackgroundTaskContext context, AlarmType type
 {
     private readonly SingleFlightProposer _command = new(context);
 
+    /// <summary>Whether <see cref="Change"/> may be called now.</summary>
     public bool IsReady => _command.IsReady;
 
     /// <summary>The members that have the alarm. <see cref="MemberId.None"/> stands for the whole cluster.</summary>

@@ -8,7 +8,9 @@ using Microsoft.Extensions.Logging;
 
 namespace ActorQuorum.BackgroundTasks.Alarms;
 
-/// <summary>Asks the MaintenanceActor to hash this node's state for the leader's corruption check.</summary>
+/// <summary>
+/// Asks the MaintenanceActor to hash this node's state for the leader's corruption check. The peer messages call the hash a digest.
+/// </summary>
 internal sealed record HashState(KeyValueView View, DigestRequest Request, MemberId Requester);
 
 /// <summary>This node's state was hashed. The hash is null if the requested revision is not available.</summary>
@@ -33,6 +35,9 @@ internal sealed class CorruptionChecker(BackgroundTaskContext context, StateRepa
     /// <summary>The check interval is divided by this factor while a CORRUPT alarm is active.</summary>
     private const int AlarmSpeedupFactor = 10;
 
+    /// <summary>
+    /// A check's number is the Raft term shifted left by this many bits, plus a counter, so that it is unique across leaders.
+    /// </summary>
     private const int ChecksPerTermBits = 20;
 
     private readonly Replica _node = context.Node;
@@ -46,7 +51,10 @@ internal sealed class CorruptionChecker(BackgroundTaskContext context, StateRepa
     private long _lastHashedCheckNumber;
     private bool _hasOwnAlarm;
 
-    /// <summary>Whether this node's state is newer than any alarm that names it.</summary>
+    /// <summary>
+    /// Whether this node started with an empty log or was repaired, and has not been hashed since. An alarm that names the node then refers
+    /// to its former state.
+    /// </summary>
     private bool _isStateNew = context.Node.Storage.RecoveredIndex == 0;
 
     /// <summary>When this leader first checks for an alarm that it inherited from an earlier leader. Null after its first check.</summary>
@@ -56,7 +64,8 @@ internal sealed class CorruptionChecker(BackgroundTaskContext context, StateRepa
 
     /// <summary>
     /// Whether an extra check is due after an upgrade. Before <see cref="FeatureLevel.Outcomes"/>, every member ran processors
-    /// (user-defined command handlers) itself, so differing handlers could write different values at the same revisions.
+    /// (user-defined command handlers) itself, so differing handlers could write different values at the same revisions. The last condition
+    /// tests whether this node's log has held such commands.
     /// </summary>
     private bool IsUpgradeUnchecked => !_hasCheckedUpgrade && !_node.Store.Processors.IsEmpty && context.IsCaughtUp
         && context.State.View.Level >= FeatureLevel.Outcomes && (_node.Storage.LastProcessIndex > 0 || _node.View.LastConditionIndex > 0);
@@ -155,7 +164,8 @@ internal sealed class CorruptionChecker(BackgroundTaskContext context, StateRepa
             if (_latestRequest != request) return;
             _latestRequest = null;
 
-            // Below the compacted revision, members can differ in which versions they still hold.
+            // Hashes are comparable only if this node has reached the requested revision, and has the same compaction revisions,
+            // authentication version and checkpoint of the deduplication tables as the leader. Otherwise reply without a hash.
             var view = context.State.View;
             if (request.Revision >= request.Compacted && view.Revision >= request.Revision && view.Compacted == request.Compacted
                 && view.Watermark.Journals == request.JournalsCompacted

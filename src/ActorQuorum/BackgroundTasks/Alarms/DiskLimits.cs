@@ -45,13 +45,14 @@ internal sealed class DiskLimits(BackgroundTaskContext context)
     private TimeSpan _nextMeasurement;
 
     /// <summary>
-    /// Whether this node has the least space within the quorum that has the most space, so that its current limit binds the cluster.
+    /// Whether this node is the one with the least space among the roomiest majority. For example, with limits of 9, 5 and 1 GB, that is
+    /// the member with 5 GB.
     /// </summary>
     private bool _isQuorumBottleneck = true;
 
     /// <summary>
-    /// The space reserved for admitted commands that may not be applied yet, in two generations. Each generation is released when its
-    /// expected last log index is applied.
+    /// The space reserved for admitted commands that may not be applied yet, in two buckets so that the older one can be released under
+    /// constant load. A bucket is released when its expected last log index is applied.
     /// </summary>
     private (long Bytes, long LastIndex) _olderReservation;
     private (long Bytes, long LastIndex) _newerReservation;
@@ -63,10 +64,15 @@ internal sealed class DiskLimits(BackgroundTaskContext context)
 
     public MemberQuotas Quotas { get; } = new(context);
 
+    /// <summary>Whether the store has reached both the cluster's limit and the current limit of this node's disk.</summary>
     public bool IsOwnReached => FootprintBytes >= OwnLimitBytes && IsReached;
 
     public bool IsReached => FootprintBytes >= LimitBytes;
 
+    /// <summary>
+    /// The disk space that the store needs, without the keys that the newest revision has deleted (<c>PinnedBytes</c>). Only a further
+    /// write allows those to be compacted, so they must not block writes.
+    /// </summary>
     public long FootprintBytes => context.State is var state ? state.FootprintBytes - (2 * state.PinnedBytes) : 0;
 
     private long OwnLimitBytes => _node.Disk?.LimitBytes ?? long.MaxValue;
@@ -97,7 +103,8 @@ internal sealed class DiskLimits(BackgroundTaskContext context)
         if (appliedIndex >= _olderReservation.LastIndex) (_olderReservation, _newerReservation.Bytes) = (_newerReservation, 0);
         var (pendingBytes, availableBytes) = (_olderReservation.Bytes + _newerReservation.Bytes, LimitBytes - FootprintBytes);
 
-        // A command is written twice. It may use half of the reserve, because the disk is measured again before the next one.
+        // A command is written twice, to the log and to the store. It may use half of storage.reserve, because the disk is measured again
+        // before the next command.
         if (_node.Disk is { FreeBytes: { } freeBytes })
             availableBytes = Math.Min(availableBytes, (freeBytes - (_node.Options.Log.ReserveBytes / 2)) / 2);
         if (pendingBytes > 0 && pendingBytes + command.Length > availableBytes && RequestCost.NeedsSpace(command)) return s_wait;
@@ -183,6 +190,8 @@ internal sealed class DiskLimits(BackgroundTaskContext context)
         foreach (var (member, report) in _reports.OrderBy(report => report.Key).ToList())
         {
             var isSilent = context.Now - report.ReceivedAt > s_reportLifetime;
+
+            // A member that is silent, or whose disk is full while a majority can continue without it, counts as down.
             var limit = isSilent || _node.IsFullAndDispensable(member) ? report.HighestBytes : report.WholeDiskBytes;
             if (!context.MemberIds.Contains(member)) _ = _reports.Remove(member) | _nextReports.Remove(member);
             else if (limit is { } bytes && bytes < _smallestPeerLimit.Bytes)
@@ -221,6 +230,12 @@ internal sealed class DiskLimits(BackgroundTaskContext context)
                 "Delete keys and compact, remove other files from the disk, or enlarge it."));
     }
 
+    /// <summary>A member's latest report.</summary>
+    /// <param name="Bytes">The store size that its disk can hold now.</param>
+    /// <param name="WholeDiskBytes">The store size that its disk could hold without other applications' files.</param>
+    /// <param name="HighestBytes">The limit that applies while the member is down, or null for none.</param>
+    /// <param name="ReceivedAt">When the report arrived.</param>
+    /// <param name="DownAt">When the member was last seen disconnected.</param>
     private readonly record struct Report(
         long Bytes, long WholeDiskBytes, long? HighestBytes, TimeSpan ReceivedAt, TimeSpan DownAt = default);
 }

@@ -51,7 +51,8 @@ internal sealed class MachineProblems(BackgroundTaskContext context) : IBackgrou
         var p99Ms = 1000 * (DurationBuckets.Quantile(flushes, 0.99) ?? 0);
         SetOrClear(ProblemKind.SlowFlushes, CheckFlushes(_node.Name, flushes.Sum(), medianMs, p99Ms));
 
-        // Skip the size checks in a simulation, whose machines are a thousand times smaller than real ones.
+        // Skip the size checks in a simulation (which does not use the process's descriptor budget), because its machines are a thousand
+        // times smaller than real ones.
         if (_node.Descriptors != FileDescriptorBudget.Process) return;
         var isNearlyFull = _node.View.Problems.Find(ProblemKind.DiskNearlyFull) is not null;
         SetOrClear(ProblemKind.SmallDisk, isNearlyFull ? null : CheckFreeSpace(_node.Name, _node.Disk?.FreeBytes));

@@ -18,7 +18,10 @@ internal sealed class MemberQuotas(BackgroundTaskContext context)
     private MemberLimit _othersKeys = s_none;
     private MemberLimit _othersStore = s_none;
 
-    /// <summary>The smallest <c>storage.quota</c> among the members whose quota applies to all keys.</summary>
+    /// <summary>
+    /// The smallest <c>storage.quota</c> that counts all keys. A default quota does not qualify on a member with a disk, because it ignores
+    /// keys in index files.
+    /// </summary>
     public MemberLimit Keys => PickSmaller(context.State.CountsAllKeys ? context.State.QuotaBytes : long.MaxValue, _othersKeys);
 
     /// <summary>The smallest <c>storage.disk-quota</c>.</summary>
@@ -45,6 +48,7 @@ internal sealed class MemberQuotas(BackgroundTaskContext context)
         _othersStore = FindSmallest(static report => report.StoreQuotaBytes);
     }
 
+    /// <summary>A report uses zero for "no quota".</summary>
     private static long ToReported(long quotaBytes) => quotaBytes < DiskLimit.Unlimited ? quotaBytes : 0;
 
     private MemberLimit PickSmaller(long ownBytes, MemberLimit others) =>

@@ -46,6 +46,8 @@ internal sealed class MemoryMonitor : IBackgroundTask
         var values = _node.View.Values;
         values?.Cache.FitTo(_context.State.StoreBytes);
         if (_node.Memory.Heap is not { } heap) return;
+
+        // The long-lived memory: the state, the value cache, maintenance buffers, the log's tail, the row cache and deferred index data.
         var heldBytes = _context.State.MemoryBytes + (values is null ? 0 : values.Cache.UsedBytes + values.MaintenanceMemoryBytes)
             + Math.Min(_node.View.LogSizeBytes, _node.LogMemoryBytes) + _context.State.View.Index.Older.RowCache.MaxBytes
             + _node.Store.Index.DeferredBytes;
@@ -91,7 +93,7 @@ internal sealed class MemoryMonitor : IBackgroundTask
 
     private void Update(NodeProblem? problem)
     {
-        _differsSince = problem is not null == _isRaised ? null : _differsSince ?? _context.Now;
+        _differsSince = (problem is not null) == _isRaised ? null : _differsSince ?? _context.Now;
         if (_context.Now - _differsSince >= DebounceTime)
         {
             (_isRaised, _differsSince) = (!_isRaised, null);

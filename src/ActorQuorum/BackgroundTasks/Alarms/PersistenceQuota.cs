@@ -34,14 +34,19 @@ internal sealed class PersistenceQuota(BackgroundTaskContext context, DiskLimits
     private const int MaxKeys = SpaceAlarms.MaxKeys / 10 * 9;
 
     /// <summary>
-    /// The percentage of each quota available to the copies of deleted events that are retained for projections. It is slightly higher, so
-    /// that projections that keep up do not block deletes in a full journal.
+    /// The percentage of each quota up to which deleted events are retained as copies for projections (event readers) that have not read
+    /// them yet. It is slightly higher than <see cref="SharePercent"/>, so that projections that keep up do not block deletes in a full
+    /// journal.
     /// </summary>
     private const int CopiesPercent = SharePercent + 2;
 
-    /// <summary>The expected index of the last stamped command.</summary>
+    /// <summary>
+    /// The log index expected for the last command that <see cref="Stamp"/> has completed. It is used to count the commands that are not
+    /// applied yet.
+    /// </summary>
     private long _lastIndex;
 
+    /// <summary>The reason why journal writes are rejected. <see cref="Describe"/> has the meaning of each value.</summary>
     private enum Cause
     {
         None,
@@ -82,6 +87,7 @@ internal sealed class PersistenceQuota(BackgroundTaskContext context, DiskLimits
     /// </summary>
     public ReadOnlyMemory<byte> Stamp(ReadOnlyMemory<byte> command)
     {
+        // The second byte of an encoded command is its kind.
         if (command.Span is not [_, (byte)CommandKind.ChangeJournal, ..]) return command;
         _lastIndex = Math.Max(_lastIndex, context.Node.View.Core.LastIndex) + 1;
         var pending = Math.Max(1, _lastIndex - context.State.AppliedIndex);
@@ -103,6 +109,8 @@ internal sealed class PersistenceQuota(BackgroundTaskContext context, DiskLimits
         var sizes = context.State.View.Keys.Sizes;
         var quotaBytes = Math.Min(
             GetShare(disks.Quotas.Keys, CopiesPercent), GetShare(disks.Quotas.Store, CopiesPercent) - sizes.LatestDiskBytes);
+
+        // Copies may use a quarter of the reserved space. History is not counted, because compaction frees it.
         var diskBytes = disks.LimitBytes - (ReservedDiskBytes / 4 * 3) - (context.State.FootprintBytes - sizes.History.Sum);
         return Math.Min(quotaBytes - sizes.LatestBytes, diskBytes);
     }
@@ -145,6 +153,7 @@ internal sealed class PersistenceQuota(BackgroundTaskContext context, DiskLimits
         Command.TryDecode(command, out var kind, out var request) && kind switch
         {
             CommandKind.Append => true,
+            // Skip parsing if the request does not contain the prefix of journal keys anywhere.
             _ when request.Span.IndexOf(CompactionWatermark.JournalRoot) < 0 => false,
             CommandKind.Put => PutGrowsJournal(request, index),
             CommandKind.Txn => TxnFields.Parse(request, out var txn) is null && GrowsJournal(txn.Body, index),
@@ -172,6 +181,7 @@ internal sealed class PersistenceQuota(BackgroundTaskContext context, DiskLimits
         PutFields.Read(request, out var put) is null && put.Key.Span.StartsWith(CompactionWatermark.JournalRoot)
         && !(put.Value.Length < DiskReads.TryReadFromCache((index, put.Key), Find)?.ValueLength);
 
+    /// <summary>Returns the newest version of a key, or null if the key does not exist.</summary>
     private static KeyVersion Find((IKeyReader Index, ReadOnlyMemory<byte> Key) search) =>
         search.Index.TryFind(search.Key.Span, out var found) ? found.Newest : null!;
 }

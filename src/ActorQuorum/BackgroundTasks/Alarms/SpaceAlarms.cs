@@ -62,6 +62,10 @@ internal sealed class SpaceAlarms(BackgroundTaskContext context) : IBackgroundTa
 
     private bool IsQuotaReached => ReachedQuota is not null;
 
+    /// <summary>
+    /// The limit that this node's store has reached, or null. Keys that the newest revision has deleted (<c>PinnedBytes</c>) do not count,
+    /// because only a further write allows them to be compacted.
+    /// </summary>
     private Shortage? ReachedQuota =>
         context.State is var state && state.SizeBytes - state.PinnedBytes >= state.QuotaBytes ? Shortage.MemoryQuota
         : state.StoreBytes - state.PinnedBytes >= state.DiskQuotaBytes ? Shortage.DiskQuota
@@ -94,6 +98,8 @@ internal sealed class SpaceAlarms(BackgroundTaskContext context) : IBackgroundTa
             case Elected: _shortages.Clear(); _leaderSince = context.Now; break;
             case FromPeer(var from, DiskLimit report): _limits.OnReport(from, report); break;
             case DiskSpaceChanged: Report(isOverQuota: false); break;
+
+            // A full member is "dispensable" if the cluster can continue without it. It then counts as down, and raises no alarm.
             case FromPeer(var from, SpaceShortage(var kind)) when context.IsLeading && !_node.IsFullAndDispensable(from):
                 _shortages[from] = (kind, context.Now);
                 break;
@@ -114,6 +120,8 @@ internal sealed class SpaceAlarms(BackgroundTaskContext context) : IBackgroundTa
             return new(QuorumError.NoSpace, $"the store has reached its limit of {MaxKeys} keys; delete keys", CanWait: false);
         var isLimitReached = _limits.IsReached;
         if (HasSpace && !IsQuotaReached && !isLimitReached) return _limits.Reserve(request.Payload);
+
+        // Space is short from here on. Admit commands that free space.
         if (disk != DiskSpace.VeryLow && FitsReserve(request.Payload.Length) && !RequestCost.NeedsSpace(request.Payload))
             return state.View is { Index.HasFiles: true, Level: < FeatureLevel.BoundedSteps } ? AdmitDelete(request.Payload) : null;
 
@@ -134,6 +142,8 @@ internal sealed class SpaceAlarms(BackgroundTaskContext context) : IBackgroundTa
         // The node's own background maintenance can briefly use the last free space, so let the command wait.
         if (disk == DiskSpace.VeryLow && _node.Disk is { IsShared: false } && !RequestCost.NeedsSpace(request.Payload))
             return new(QuorumError.NoSpace, reason, CanWait: true);
+
+        // If only a quota or the disk limit is in the way, wait while a compaction is freeing space.
         return new(QuorumError.NoSpace, reason, CanWait: HasSpace && (IsFreeingMemory || !(IsQuotaReached || isLimitReached)));
     }
 
@@ -145,8 +155,8 @@ internal sealed class SpaceAlarms(BackgroundTaskContext context) : IBackgroundTa
         || (!RequestCost.NeedsSpace(command) && _node.GetVoters().Any(voter => voter != _node.Self && _node.IsHealthy(voter)));
 
     /// <summary>
-    /// Whether a command fits into the disk reserve. A delete can be as long as its key. From feature level 9, deletes are throttled, so
-    /// they may use half of the reserve.
+    /// Whether a command fits into the disk reserve (<c>storage.reserve</c>). A delete can be as long as its key. From
+    /// <see cref="FeatureLevel.BoundedSteps"/> on, deletes are throttled, so they may use half of the reserve.
     /// </summary>
     private bool FitsReserve(int commandBytes)
     {
@@ -157,8 +167,8 @@ internal sealed class SpaceAlarms(BackgroundTaskContext context) : IBackgroundTa
     }
 
     /// <summary>
-    /// Rejects a huge range delete whose tombstones would not fit on the disk. Before feature level 9, each member writes a tombstone for
-    /// every deleted key to an SSTable.
+    /// Rejects a huge range delete whose tombstones would not fit on the disk. Before <see cref="FeatureLevel.BoundedSteps"/>, each member
+    /// writes a tombstone for every deleted key to an SSTable.
     /// </summary>
     private Hold? AdmitDelete(ReadOnlyMemory<byte> command)
     {

@@ -46,6 +46,7 @@ internal static class SpaceProblem
         if (view.Keys.Live >= SpaceAlarms.MaxKeys) return Create($"the store has {SpaceAlarms.MaxKeys} keys", "Delete keys.");
         if (fullMember is not { } member)
         {
+            // If another member reports its own shortage, the leader has nothing to add.
             var isExplained = context.Node.View.Problems.Published.Any(
                 problem => problem.Member != context.Node.Self && problem.Is(ProblemKind.NoSpace));
             return view.Alarms.HasNoSpace && !isExplained

@@ -71,6 +71,8 @@ internal sealed class StateRepair(BackgroundTaskContext context) : IBackgroundTa
         _isRepairing = true;
         PublishStatus();
         _node.StorageLogger.LogError("{Node} is replacing its corrupt state with the leader's state", _node.Name);
+
+        // A node without a snapshot store has no files to save first.
         if (_node.Snapshots is null) _node.Repair?.Invoke();
         else context.Tell(new SetStateAside());
     }
@@ -86,6 +88,8 @@ internal sealed class StateRepair(BackgroundTaskContext context) : IBackgroundTa
         PublishStatus();
         if (context.Now < _nextPollAt) return;
         _nextPollAt = context.Now + s_pollPeriod;
+
+        // The request number is 0, because replies are not matched to requests.
         foreach (var member in context.MemberIds.Where(member => member != _node.Self)) _node.Peers.Send(member, new SummaryRequest(0));
         var successor = context.MemberIds.FirstOrDefault(member => IsServing(member) && context.Membership.IsVoter(member));
         if (_node.IsDivergent && context.IsLeading && !successor.IsNone) context.Tell(new HandOver(successor));
@@ -112,8 +116,8 @@ internal sealed class StateRepair(BackgroundTaskContext context) : IBackgroundTa
     public Hold? Admit(Request request) => request.Kind == RequestKind.Command ? FindRejection(_node, request) : null;
 
     /// <summary>
-    /// Returns the rejection for a request on a diverged node, or null. Alarm requests are still served, because logins and membership
-    /// changes use that query.
+    /// Returns the rejection for a request on a diverged node, or null. The alarm query (the second byte of a payload is its kind) is still
+    /// served, because logins and membership changes send it.
     /// </summary>
     public static Hold? FindRejection(Replica node, Request request) =>
         node.IsDivergent && request.Payload.Span is not [_, (byte)CommandKind.Alarm, ..]
@@ -130,11 +134,14 @@ internal sealed class StateRepair(BackgroundTaskContext context) : IBackgroundTa
 
         // Members of an older release cannot be polled, so trust their leader, whose responses clients have already seen.
         if (_revisions.IsInDoubt && _node.HasOlderLeader) Repair();
+
+        // AgreesWith returns null for a member whose revision is not known.
         if (members.IsQuorum(member => _revisions.AgreesWith(member) == false)) _outvotedAt ??= context.Now;
         var mayBeRight = _outvotedAt is null && members.IsQuorum(member => _revisions.AgreesWith(member) != false);
         var isConfirmed = members.IsQuorum(member => member == _node.Self || _revisions.AgreesWith(member) == true);
 
-        // A leader learns that it may be wrong only from the problem that this node reports.
+        // Contradicting the leader is enough to stop serving, because the problem that this node then reports is the leader's only way to
+        // learn that it may be wrong itself.
         var contradictsLeader = IsServing(leader) && _revisions.AgreesWith(leader) == false;
         if (!mayBeRight || contradictsLeader) _revisions.IsInDoubt = true;
         else if (isConfirmed) _revisions.IsInDoubt = false;

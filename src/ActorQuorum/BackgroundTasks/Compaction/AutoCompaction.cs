@@ -17,7 +17,8 @@ namespace ActorQuorum.BackgroundTasks.Compaction;
 internal sealed class AutoCompaction(BackgroundTaskContext context) : IBackgroundTask
 {
     /// <summary>
-    /// Journal history is compacted early once this many keys have been added since the change, so that it rarely gets flushed to SSTables.
+    /// A superseded journal key is compacted early once the store has grown by this many keys, so that it is usually removed before it is
+    /// flushed to an SSTable.
     /// </summary>
     private const int MaxNewerKeys = 10_000;
 
@@ -26,6 +27,10 @@ internal sealed class AutoCompaction(BackgroundTaskContext context) : IBackgroun
     private readonly CompactionSchedule _schedule = new(context.Node.Options.Compaction, () => context.Node.Store.Gaps);
     private readonly SingleFlightProposer _command = new(context);
     private TimeSpan _nextCheckAt;
+
+    /// <summary>
+    /// The journal change that the next compaction will cover, when this node first saw it, and the store's key count at that time.
+    /// </summary>
     private (long Revision, TimeSpan SeenAt, int Keys) _pendingJournalChange;
 
     /// <summary>
@@ -91,11 +96,14 @@ internal sealed class AutoCompaction(BackgroundTaskContext context) : IBackgroun
 }
 
 /// <summary>
-/// Determines the revision up to which the history is due for compaction. Every node tracks the age of revisions with its own clock,
-/// so a new leader can continue the previous leader's schedule.
+/// Determines the revision up to which the history is due for compaction. Every node tracks the age of revisions with its own clock, so a
+/// new leader can continue the previous leader's schedule.
 /// </summary>
 /// <param name="options">The limits.</param>
-/// <param name="getGaps">Returns the skipped revisions, which do not count toward the limit. Null means that there are none.</param>
+/// <param name="getGaps">
+/// Returns the ranges of revision numbers that the store has skipped and never used. They do not count toward the revision limit. Null
+/// means that there are none.
+/// </param>
 internal sealed class CompactionSchedule(CompactionOptions options, Func<RevisionGaps>? getGaps = null)
 {
     /// <summary>Compaction advances in steps of one tenth of the age or revision limit, so that it runs infrequently.</summary>

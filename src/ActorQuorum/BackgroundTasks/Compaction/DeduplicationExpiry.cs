@@ -30,8 +30,8 @@ internal sealed class DeduplicationExpiry(BackgroundTaskContext context) : IBack
             (sessionSample < 0 ? 0 : _samples[sessionSample].Index, keySample < 0 ? 0 : _samples[keySample].Index);
         _samples.RemoveRange(0, Math.Max(0, Math.Min(sessionSample, keySample)));
 
-        // The command also fixes the checksum of these records that the corruption check compares. An idle cluster proposes nothing once
-        // everything has expired.
+        // Propose also when the records have changed since the last command, because the command checkpoints their checksum, which the
+        // corruption check compares between members. An idle cluster proposes nothing once everything has expired.
         var writes = context.State.View.Writes;
         var isDue = writes.Checksum != writes.CheckpointChecksum
             || (writes.OldestSessionUse > 0 && writes.OldestSessionUse <= sessionsUpTo)
@@ -40,5 +40,6 @@ internal sealed class DeduplicationExpiry(BackgroundTaskContext context) : IBack
             _command.Send(DeduplicationTables.EncodeForget(sessionsUpTo, keysUpTo));
     }
 
+    /// <summary>Returns the position of the last sample taken at or before a time, or -1.</summary>
     private int FindLastSample(TimeSpan notAfter) => _samples.FindLastIndex(sample => sample.Time <= notAfter);
 }

@@ -38,14 +38,19 @@ internal sealed class JournalCommandStamper(BackgroundTaskContext context, Persi
     /// </summary>
     public Hold? Admit(Request request)
     {
+        // The second byte of an encoded command is its kind.
         if (request.Payload.Span is not [_, (byte)CommandKind.PurgeJournal, ..] || !context.IsLeading) return null;
         if (!Command.TryDecode(request.Payload, out _, out var body, out var caller)) return null;
         var view = context.State.View;
         if (JournalPurge.Read(body) is not { Revision: > 0 } purge || purge.Revision <= _lastUserPurge?.Revision) return null;
+
+        // The access checks return an error, so null means that the caller is permitted.
         if (AccessRules.CheckRoot(view.Auth, caller) is null) return null;
         if (context.Now < _lastUserPurge?.BegunAt + s_minPurgeInterval)
             return new(QuorumError.Overloaded, $"only root can start more than one purge in {s_minPurgeInterval.TotalMinutes} minutes",
                 false);
+
+        // Only a permitted purge starts the interval, so that an unauthorized user cannot block the others.
         if (AccessRules.CheckKeys(view.Auth, caller, KeyAccess.Write, purge.Keys.All) is null)
             _lastUserPurge = (context.Now, view.Revision);
         return null;
@@ -57,6 +62,7 @@ internal sealed class JournalCommandStamper(BackgroundTaskContext context, Persi
         _purgedRevisions[from] = Math.Max(_purgedRevisions.GetValueOrDefault(from), revision);
     }
 
+    /// <summary>Returns the command with the leader's data added, or unchanged if it needs none.</summary>
     public ReadOnlyMemory<byte> Stamp(ReadOnlyMemory<byte> command)
     {
         if (AppendBatch.NeedsStamp(command.Span))

@@ -55,6 +55,8 @@ internal sealed class LeaseCheckpointer
         if (!mayRecord) _idle.Clear();
         else if (_idle.Count == 0) ScanForIdleLeases(clock, now);
         if (_renewed.Count == 0 && _idle.Count == 0) return null;
+
+        // A remaining time of zero erases the lease's checkpoint.
         var times = _proposed = [.. _renewed.Take(LeasesPerCommand).Select(id => new LeaseTime(id, 0))];
 
         // One command never erases and writes the checkpoint of the same lease, because a keep-alive could be acknowledged between the two

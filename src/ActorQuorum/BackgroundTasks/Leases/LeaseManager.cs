@@ -87,8 +87,12 @@ internal sealed class LeaseManager(BackgroundTaskContext context, Func<bool> has
         if (request.Kind != RequestKind.Lease) return GrantsRevokedId(request) ? s_waitForLog : null;
         if (!AreTimersRunning) return s_waitForLog;
         if (ReadId(request, out var kind) is not { } id) return null;
+
+        // A routine keep-alive is confirmed by the next regular heartbeat, instead of causing an extra one.
         request.IsRoutine = kind == CommandKind.LeaseKeepAlive && _leases.Count >= context.Node.Options.Limits.ManyLeases
             && _leases.IsRenewalRegular(id, context.Now);
+
+        // Wait while the lease's expiry is in the log (Expiring), or until its checkpoint has been erased (Recorded).
         return RenewOrFind(kind, id, out _, out _) is LeaseState.Expiring or LeaseState.Recorded ? s_waitForLog : null;
     }
 
@@ -135,6 +139,7 @@ internal sealed class LeaseManager(BackgroundTaskContext context, Func<bool> has
             : new(0, null, revision, LeaseResponses.Encode(id, ttlSeconds, grantedTtlSeconds));
     }
 
+    /// <summary>Returns the lease ID of a keep-alive or time-to-live request, or null if the request is anything else.</summary>
     private static long? ReadId(Request request, out CommandKind kind) =>
         Command.TryDecode(request.Payload, out kind, out var message) && Command.IsForLeader(request.Payload)
         && LeaseFields.Read(message, out var fields) is null
@@ -163,6 +168,7 @@ internal sealed class LeaseManager(BackgroundTaskContext context, Func<bool> has
         else context.Node.Metrics.LeasesExpired += expired.Length;
     });
 
+    /// <summary>Renews the lease for a keep-alive, and only looks it up for a time-to-live request.</summary>
     private LeaseState RenewOrFind(CommandKind kind, long id, out long ttlSeconds, out long grantedTtlSeconds)
     {
         grantedTtlSeconds = 0;

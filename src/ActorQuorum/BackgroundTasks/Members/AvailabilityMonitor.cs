@@ -56,6 +56,7 @@ internal sealed class AvailabilityMonitor(BackgroundTaskContext context) : IBack
         if (message is ConfigurationInUse or PeerLost) _nextCheck = context.Now;
     }
 
+    /// <summary>Whether a member is connected, but has not sent any message. <c>Reaches</c> requires both.</summary>
     private bool IsSilent(MemberId member) => _node.Peers.GetConnectionStatus(member).IsConnected && !_node.Reaches(member);
 
     private bool ReportsRemoval(MemberInfo member) => _node.View.IsRemovedBy(_node.Peers.GetConnectionStatus(member.Id).Notice);
@@ -65,7 +66,7 @@ internal sealed class AvailabilityMonitor(BackgroundTaskContext context) : IBack
 
     /// <summary>
     /// Returns whether this node was, or may have been, removed from the cluster, and reports that. Peers of older releases do not announce
-    /// a removal and just ignore the node, which drains it but is no proof.
+    /// a removal and just ignore the node, so being ignored by a majority is reported as a possible removal.
     /// </summary>
     private bool CheckRemoval(bool isLeaderless)
     {

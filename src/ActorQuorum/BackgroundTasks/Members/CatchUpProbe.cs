@@ -20,7 +20,7 @@ internal sealed class CatchUpProbe : IReplyTo
     {
         var probe = new CatchUpProbe();
         var timeout = ElectionTimeouts * context.Node.Options.Election.Timeout;
-        context.Tell(new Request(RequestKind.Query, Consistency.Linearizable, default, timeout, probe));
+        context.Tell(new Request(RequestKind.Query, Consistency.Linearizable, ReadOnlyMemory<byte>.Empty, timeout, probe));
         return probe;
     }
 

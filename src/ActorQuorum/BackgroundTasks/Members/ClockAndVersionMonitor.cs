@@ -16,7 +16,7 @@ internal sealed class ClockAndVersionMonitor(BackgroundTaskContext context) : IB
 
     public static readonly TimeSpan MaxClockDifference = TimeSpan.FromSeconds(1);
 
-    /// <summary>The cluster's feature level is expected to rise within this time once all members support the higher level.</summary>
+    /// <summary>The feature level (like etcd's cluster version) should rise within this time once all members support it.</summary>
     private static readonly TimeSpan s_levelRiseTimeout = TimeSpan.FromSeconds(10);
 
     private static readonly TimeSpan s_period = TimeSpan.FromSeconds(1);
@@ -71,7 +71,8 @@ internal sealed class ClockAndVersionMonitor(BackgroundTaskContext context) : IB
             var version = _reports.TryGetValue(member.Id, out var report) ? report.Version : ProductVersion.Text;
             if (memberLevel < supported || version.Length == 0) version = "an earlier release";
             if (version != ProductVersion.Text)
-                return $"The versions differ: {ProductVersion.Text} on {_node.Name}, and {PeerMessageValidator.Sanitize(version)} on {member.Name}.";
+                return $"The versions differ: {ProductVersion.Text} on {_node.Name}, "
+                    + $"and {PeerMessageValidator.Sanitize(version)} on {member.Name}.";
         }
 
         return level < supported && context.Now - _leaderMissedAt > s_levelRiseTimeout

@@ -17,6 +17,8 @@ internal sealed class ElectionHistory(MemberId self)
     {
         if (change.To == Role.Candidate)
         {
+            // Other is the previous leader, and Silence is how long it was not heard from. RecordsAt fills in the age, which is left at its
+            // default here.
             Append(new(change.Term, MemberId.None, default, GetCause(change), change.Other, change.Silence), now);
             return;
         }

@@ -23,6 +23,7 @@ internal sealed class MemberConnectionManager(BackgroundTaskContext context) : I
         if (_pendingDisconnects.Count == 0) return;
         foreach (var (peer, due) in _pendingDisconnects.ToList())
         {
+            // A removed leader stays connected for as long as it still leads.
             if (context.Now < due || peer == context.Core.Leader) continue;
             _pendingDisconnects.Remove(peer);
             _node.Peers.Disconnect(peer);

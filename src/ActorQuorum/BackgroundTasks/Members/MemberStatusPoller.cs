@@ -91,8 +91,8 @@ internal sealed class MemberStatusPoller(BackgroundTaskContext context) : IBackg
         if (!reply.Summary.Problems.IsEmpty) _reportedAt[from] = context.Now;
         _node.View.Problems.SetReported(from, [.. reply.Summary.Problems.Select(problem => problem with { Member = from })]);
 
-        // The application that filled the sender's disk may have filled this one too, which the sender must learn before it drains its
-        // clients.
+        // Measure this node's disk too, because the same application may have filled both. The sender must learn that before it sends its
+        // clients here.
         if (reply.Summary.Problems.Any(problem => problem.Is(ProblemKind.DiskFull))) context.Tell(new MeasureSpace());
     }
 
@@ -109,6 +109,8 @@ internal sealed class MemberStatusPoller(BackgroundTaskContext context) : IBackg
         var hadProblems = _hadProblems;
         _hadProblems = _node.View.Problems.KindsOf(_node.Self).Any();
         if ((!hadProblems && !_hadProblems) || _node.View.IsDetached) return;
+
+        // Number 0 matches no poll, so the reply counts as unsolicited.
         var report = new SummaryReply(0, Summarize());
         foreach (var member in _node.View.Members)
             if (member.Id != _node.Self && _node.Peers.GetConnectionStatus(member.Id).IsConnected)

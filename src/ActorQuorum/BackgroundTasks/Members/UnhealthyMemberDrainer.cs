@@ -48,6 +48,8 @@ internal sealed class UnhealthyMemberDrainer(BackgroundTaskContext context) : IB
 
         var shouldDrain = isDue && (_node.HasHealthyQuorumWithout(_node.Self)
             || (problems.All.Any(problem => problem.Kind.MakesStale()) && _node.CanOthersServe()));
+
+        // Withdrawn is the problem that marks a drained member.
         var isCatchingUp = !shouldDrain && problems.Find(ProblemKind.Withdrawn) is not null && _node.CanOthersServe() && !HasCaughtUp();
         if (!isCatchingUp) _probe = null;
         if (shouldDrain || isCatchingUp) problems.Set(Describe(cause));
@@ -88,6 +90,8 @@ internal sealed class UnhealthyMemberDrainer(BackgroundTaskContext context) : IB
         if (!context.IsLeading || context.Now < _nextTransferAt) return;
         var successors = _node.GetVoters().Where(isEligible).ToList();
         if (successors.Count == 0) return;
+
+        // Wait 3, 6, 12 and so on election timeouts between attempts.
         _nextTransferAt = context.Now + ((3 << Math.Min(_attempts, MaxDoublings)) * _node.Options.Election.Timeout);
         context.Tell(new HandOver(successors[_attempts++ % successors.Count]));
     }

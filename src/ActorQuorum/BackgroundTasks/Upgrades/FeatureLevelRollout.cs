@@ -48,19 +48,22 @@ internal sealed class FeatureLevelRollout(BackgroundTaskContext context) : IBack
         if (IsComplete || request.Kind != RequestKind.Command || _node.View.IsDetached) return null;
         var needed = _commands.GetLevel(request.Payload);
 
-        // A node that is blocked by a lost value cannot apply the level entry, so a command that discards lost values only needs that entry
-        // to precede it in the leader's log.
+        // Admit the command that discards lost values (corrupt on every member) as soon as the level entry precedes it in the leader's log.
+        // Waiting for that entry to be applied would deadlock, because a lost value blocks the state machine.
         var isLevelEntryProposed = !context.IsLeading || (_proposed.Term == context.Core.Term && _proposed.Level >= needed);
         if (DiscardValuesCommand.Is(request.Payload.Span) && isLevelEntryProposed
             && context.MemberIds.All(id => _node.GetSupportedLevel(id) >= needed))
             return null;
         if (needed <= Level) return null;
+
+        // The second byte of an encoded command is its kind.
         return Command.IsForJournal((CommandKind)request.Payload.Span[1]) ? HoldAppend(needed) : CreateHold(needed);
     }
 
     /// <summary>
-    /// Decides for a journal command. The journal falls back to a transaction when its append is rejected, so the append must not wait for
-    /// an absent member. But a lagging node must not reject it either, because only an append gets fresh offsets after a restore.
+    /// Delays or rejects a journal append that needs a higher level. After a rejection the journal falls back to a plain transaction, so
+    /// the append is rejected at once if a member is down. A node that has not caught up waits instead, because its level may be stale and
+    /// only an append gets fresh offsets after a restore.
     /// </summary>
     private Hold? HoldAppend(int needed)
     {
@@ -78,6 +81,7 @@ internal sealed class FeatureLevelRollout(BackgroundTaskContext context) : IBack
     /// </summary>
     private Hold CreateHold(int needed)
     {
+        // The supported level is null for a member that is not connected, which also counts as lacking.
         MemberId[] lacking = [.. context.MemberIds.Where(member => !(_node.GetSupportedLevel(member) >= needed))];
         var advice = lacking.Length > 0
             ? $"run a release that supports it on {string.Join(", ", lacking.Select(_node.NameOf))}"

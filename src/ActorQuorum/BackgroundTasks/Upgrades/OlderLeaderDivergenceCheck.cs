@@ -36,6 +36,8 @@ internal sealed class OlderLeaderDivergenceCheck(BackgroundTaskContext context) 
 
     public void Tick()
     {
+        // LastConditionIndex is the last applied entry whose result can differ between members: a processor command, or a conditional write
+        // after one.
         if (_node.View.LastConditionIndex <= _checkedIndex || !_node.HasOlderLeader) return;
         var query = Command.Encode(CommandKind.Txn, CreateRecentChangesQuery(context.State.View), Caller.Process);
 
@@ -58,6 +60,8 @@ internal sealed class OlderLeaderDivergenceCheck(BackgroundTaskContext context) 
     {
         // Only keys that exist locally were requested, so a missing key is a difference.
         if (response.Kvs is not [var leaderKeyValue]) return true;
+
+        // A version at or below the compaction revision may be gone here, so it cannot be compared.
         if (leaderKeyValue.ModRevision <= view.Watermark.Highest) return false;
         try
         {

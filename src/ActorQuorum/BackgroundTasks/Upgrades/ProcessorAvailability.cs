@@ -125,6 +125,7 @@ internal sealed class ProcessorAvailability(
 
     /// <summary>Returns the reachable members that still have time to reply.</summary>
     public IReadOnlyCollection<string> GetPendingMembers(TimeSpan now) =>
+        // Whether a reply is pending does not depend on the processor, so any name will do.
         [.. _others.Where(other => GetSupport(other.Value, "", now) == CommandSupport.Pending).Select(other => nameOf(other.Key))];
 
     private CommandSupport GetSupport(MemberProcessors state, string processor, TimeSpan now)
@@ -171,6 +172,7 @@ internal sealed class ProcessorAvailability(
 
         public bool IsUnreachable(TimeSpan at, TimeSpan electionTimeout) => at - HeardAt >= electionTimeout;
 
+        /// <summary>Records a heartbeat response. The first one restarts the reply timeout.</summary>
         public void RecordHeartbeat(TimeSpan at)
         {
             HeardAt = at;

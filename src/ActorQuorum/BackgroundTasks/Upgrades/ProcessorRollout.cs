@@ -31,6 +31,9 @@ internal sealed class ProcessorRollout(BackgroundTaskContext context) : IBackgro
     public void Tick()
     {
         var node = context.Node;
+
+        // A handler counts as changed if this node has run processor commands (LastConditionIndex) and has then diverged from a leader of
+        // an older release. That holds until the feature level rises.
         var hasChangedHandlers = context.State.View.Level < FeatureLevel.Outcomes
             && (_hasChangedHandlers || (node.View.LastConditionIndex > 0 && node.IsDivergent && node.HasOlderLeader));
         if (hasChangedHandlers == _hasChangedHandlers) return;

@@ -122,6 +122,7 @@ internal sealed class FrameNetwork(
             await Task.WhenAny(_load.WaitForCapacityAsync(), _stopped.Task).WaitAsync(cancellationToken).ConfigureAwait(false);
     }
 
+    /// <summary>Closes the connections to a member that the application's transport reports as lost.</summary>
     public void Lost(Core.Raft.MemberId member)
     {
         foreach (var connection in _connections.Values)
@@ -167,6 +168,7 @@ internal sealed class FrameNetwork(
         if (header.Kind == FrameKind.Close) connection.Close();
     }
 
+    /// <summary>Accepts an <c>Open</c> frame. A retried <c>Open</c> finds the existing connection, and only repeats the reply.</summary>
     private void Accept(FrameHeader header, ReadOnlySpan<byte> payload)
     {
         // The sender retries its request, so it can be ignored while the node starts.

@@ -7,6 +7,7 @@ internal sealed record HoconFile(string Name, HoconFile? IncludedBy)
 {
     public int Depth => IncludedBy is null ? 0 : IncludedBy.Depth + 1;
 
+    /// <summary>Whether <paramref name="fullPath"/> is this file, or one of the files through which it was included.</summary>
     public bool IsWithin(string fullPath) => Path.GetFullPath(Name) == fullPath || (IncludedBy?.IsWithin(fullPath) ?? false);
 }
 

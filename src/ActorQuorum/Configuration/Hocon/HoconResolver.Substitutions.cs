@@ -28,6 +28,8 @@ internal sealed partial class HoconResolver
         foreach (var element in path.Elements)
         {
             if (current is not ObjectOutline o || !o.Fields.TryGetValue(element, out var assignments)) return null;
+
+            // For a self-reference such as a = ${a}, use only the assignments before the one that is being resolved.
             var count = IndexOfFirstResolving(assignments, assignments.Count);
             isCycle |= count < assignments.Count;
             current = MergeAssignments(assignments, count).Outline;

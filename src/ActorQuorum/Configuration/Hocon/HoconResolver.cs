@@ -107,6 +107,10 @@ internal sealed partial class HoconResolver
         return (objects is null ? null : ObjectOutline.Merge(objects), from + 1);
     }
 
+    /// <summary>
+    /// Evaluates the value of the assignment at <paramref name="index"/>. The earlier <paramref name="assignments"/> supply the previous
+    /// value for <c>+=</c>. Returns null if the value is undefined.
+    /// </summary>
     private Outline? Evaluate(HoconNode node, List<Assignment> assignments, int index)
     {
         if (++_visitedValues > HoconLimits.ResolvedValues)

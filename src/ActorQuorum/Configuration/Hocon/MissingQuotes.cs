@@ -20,6 +20,9 @@ internal static partial class MissingQuotes
         return $"a value that contains ':' needs quotes: write {(key is null ? "" : $"{key} = ")}\"{value}\".";
     }
 
+    /// <summary>
+    /// Matches unquoted text with a colon in it. The text on either side of the colon can be an IPv6 address in brackets.
+    /// </summary>
     [GeneratedRegex(@"\A(\[[0-9a-fA-F:.]*:[0-9a-fA-F:.]*\]|[^\s""{}\[\],:=#$]*):(\[[0-9a-fA-F:.]+\]|[^\s""{}\[\],#])*")]
     private static partial Regex Value();
 }

@@ -73,6 +73,7 @@ internal static class AkkaSection
             HoconObject inner when reference.IsObject() => Check(path, inner, warnings),
             _ when reference.IsObject() =>
                 throw field.KeyOrigin.Error($"{fullPath} must be an object, {path[^1]} {{ … }}, but is {field.Value.Describe()}."),
+            // An IConfiguration represents an array as an object with the keys 0, 1 and so on.
             HoconObject { Fields.Count: > 0 } list when list.Fields.Keys.All(index => index.All(char.IsAsciiDigit)) =>
                 new HoconArray(list.Origin, [.. list.Fields.Values.Select(item => item.Value)]),
             HoconObject => throw field.KeyOrigin.Error($"{fullPath} must be a value, but is an object."),

@@ -42,6 +42,7 @@ internal static class EffectiveSettings
             ([_, "node", "data-dir"], HoconScalar directory) => directory with { Text = options.DataDirectory },
             (_, HoconScalar { Kind: ScalarKind.Null } or HoconScalar { Text: "" }) => field.Value,
             _ when path.Any(Secrets.IsSecret) && path is not [_, "cluster", "members", ..] => Text(Hidden),
+            // A URL can carry credentials in its user info and its query.
             (_, HoconScalar url) when Uri.TryCreate(url.Text, UriKind.Absolute, out var uri) && uri.UserInfo + uri.Query != "" =>
                 Text($"{uri.Scheme}://{(uri.UserInfo == "" ? "" : Hidden + "@")}{uri.Authority}{uri.AbsolutePath}"
                     + (uri.Query == "" ? "" : "?" + Hidden)),

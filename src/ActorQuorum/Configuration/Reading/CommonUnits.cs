@@ -55,6 +55,7 @@ internal static partial class CommonUnits
         var other => other,
     };
 
+    /// <summary>Matches one to eight pairs of a number and a unit, such as <c>1h 30m</c>.</summary>
     [GeneratedRegex(@"\A(?:(?<number>[0-9]{1,20}(?:\.[0-9]{1,20})?)\s*(?<unit>\p{L}+)\s*){1,8}\z")]
     private static partial Regex Parts();
 }

@@ -32,6 +32,9 @@ internal static partial class PathCheck
         _ => null,
     };
 
+    /// <summary>
+    /// Reconstructs the intended path. For example, the <c>\n</c> in <c>C:\node</c> was parsed as a newline, and becomes <c>/n</c>.
+    /// </summary>
     private static string WithSlashes(string path) => string.Concat(path.Select(c => c switch
     {
         '\b' => "/b",
@@ -42,6 +45,7 @@ internal static partial class PathCheck
         _ => c == '\\' || char.IsControl(c) ? "/" : c.ToString(),
     }));
 
+    /// <summary>Matches <c>${NAME}</c>, <c>$(NAME)</c>, a leading <c>$NAME</c>, and <c>%NAME%</c>.</summary>
     [GeneratedRegex(@"\$\{[^}]+\}|\$\([^)]+\)|\A\$[A-Za-z_]|%[A-Za-z_]{3,}%")]
     private static partial Regex EnvironmentVariable();
 }

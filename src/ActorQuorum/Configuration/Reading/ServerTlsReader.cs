@@ -15,6 +15,7 @@ internal static class ServerTlsReader
         ["required"] = ClientCertificates.Required,
     };
 
+    /// <summary>The keys that restrict which client certificates are accepted.</summary>
     private static readonly string[] s_clientRules = ["revocation-list", "allowed-common-names", "allowed-hostnames"];
 
     public static AddressReader GetAddressReader(ServerTlsOptions? tls) => new(tls is not null, "server.tls.certificate");
@@ -50,6 +51,8 @@ internal static class ServerTlsReader
                 "allow-plain", "contradicts server.tls.client-certificates = required: use optional until all clients use TLS.");
         if (CertificateRules.FindProblem(section.Texts("allowed-hostnames")) is { } problem)
             throw section.Error("allowed-hostnames", problem);
+
+        // The constructor validates the version and the cipher suites.
         _ = new HandshakeRules(section.OptionalText("min-version"), section.Texts("cipher-suites"), section.Error);
         return new()
         {

@@ -131,6 +131,9 @@ internal sealed class SettingsSection(string path, HoconObject values, HoconObje
 
     public bool Flag(string key) => Choice(key, Flags);
 
+    /// <summary>
+    /// Splits <c>a,b</c> or <c>[a,b]</c>. Brackets are kept if the text contains <c>::</c>, because they may belong to an IPv6 address.
+    /// </summary>
     private static IEnumerable<string> SplitList(string text) =>
         (text is ['[', .., ']'] && !text.Contains("::", StringComparison.Ordinal) ? text[1..^1] : text)
             .Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries).Select(item => item.Trim('"'));

@@ -43,9 +43,10 @@ internal static class ApplicationSettings
     }
 
     /// <summary>
-    /// Gives a member the spelling that the merged <see cref="IConfiguration"/> reports, if providers differ in letter case, because
-    /// existing cluster IDs were computed from that spelling. This applies only to members with the lower-case keys <c>peer</c> and
-    /// <c>client</c>, since earlier releases accepted no others.
+    /// Unifies the letter case of a member's name in a path such as <c>actorquorum:cluster:members:N1:peer</c>. If one provider has
+    /// <c>N1</c> and another <c>n1</c>, the spelling of the merged <see cref="IConfiguration"/> wins, because existing cluster IDs were
+    /// computed from it. This applies only to members with the lower-case keys <c>peer</c> and <c>client</c>, since earlier releases
+    /// accepted no others.
     /// </summary>
     private static Setting WithMergedMemberName(IConfiguration root, Setting setting) =>
         setting.Path is [_, _, var members, var name, _] && KeyNames.AreSame(members, "members")
@@ -76,7 +77,7 @@ internal static class ApplicationSettings
 
         static bool IsVariableKey(string key) => KeyNames.IsUpperCase(key) && key.Contains('_', StringComparison.Ordinal);
 
-        // The fourth part can be the name of a member, in which '-' and '_' matter.
+        // In actorquorum:cluster:members:NAME:peer, the name is not normalized, because '-' and '_' matter in it.
         static string FoldPath(IReadOnlyList<string> path) =>
             string.Join(':', path.Select((key, index) => index == 3 && path.Count == 5 ? key : KeyNames.Normalize(key)));
     }

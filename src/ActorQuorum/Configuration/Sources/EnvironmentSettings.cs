@@ -22,5 +22,6 @@ internal static class EnvironmentSettings
            select new Setting(path, variable.Value == "null" ? null : variable.Value, new($"variable {variable.Key}", 0)),
     ];
 
+    /// <summary>Whether a path is below <c>akka.remote.socket</c>, the only Akka settings that are read from the environment.</summary>
     private static bool IsSocket(string[] path) => path.Select(KeyNames.Normalize).ToArray() is [AkkaKeys.Root, "remote", "socket", _, ..];
 }

@@ -18,9 +18,12 @@ internal sealed class KeyNormalizer(bool keepsUpperCase)
 {
     private const string Root = ReferenceConfiguration.RootKey;
 
-    // The members seen so far, by key and name. The two differ if the member has a "name" field.
+    // The members of earlier sources, and those of files. A file's members are matched only from the next source on. Key and name differ if
+    // the member has a "name" field.
     private readonly List<(string Key, string Name)> _earlierMembers = [];
     private readonly List<(string Key, string Name)> _fileMembers = [];
+
+    /// <summary>Collects the Akka settings of the source that is being rewritten.</summary>
     private ObjectNode _akka = null!;
     private bool _isFile;
 
@@ -91,6 +94,8 @@ internal sealed class KeyNormalizer(bool keepsUpperCase)
                 // An IConfiguration holds an empty section as a key without a value, which must not replace the defaults.
                 if (!_isFile && value is LiteralNode { Value: { Kind: ScalarKind.Null } or { Text: "" } }
                     && (inner is [Root, "cluster", "members"] || KeyNames.GetKnown(inner).Count > 0)) continue;
+
+                // The path has one element only for actorquorum.akka, which moves to the root.
                 (inner.Length == 1 ? _akka : result).Assign([name], assignment.KeyOrigin, Rewrite(inner, value));
             }
         }
@@ -106,6 +111,8 @@ internal sealed class KeyNormalizer(bool keepsUpperCase)
         var parts = key.Split([':', '.'], 2);
         if (known.FirstOrDefault(name => KeyNames.AreSame(name, parts[0])) is { } found)
             return (found, parts is [_, var rest] ? Nest(rest, assignment.KeyOrigin, assignment.Value) : assignment.Value);
+
+        // Line 0 means a source without lines, such as an environment variable.
         var isAkkaVariable = path is [AkkaKeys.Root, ..] && assignment.KeyOrigin.Line == 0 && KeyNames.IsUpperCase(key);
         return (isAkkaVariable ? key.ToLowerInvariant().Replace('_', '-') : key, assignment.Value);
     }

@@ -34,6 +34,8 @@ internal sealed class MergedSettings
             _layers = Rewrite(keepsUpperCase: false);
             foreach (var file in _layers.Take(files.Count)) CheckRootKeys(file);
             if (files.Count > 0) Start = FindStart(files.Count);
+
+            // Member names from environment variables are lowercased, unless the node's own name shows that the names are in upper case.
             if (sources.Layers.Count > 0 && IsNodeNameUpperCase(sources.NodeName)) _layers = Rewrite(keepsUpperCase: true);
         }
         catch (ConfigurationException e) when (missing.Count > 0)

@@ -36,6 +36,7 @@ internal sealed class BoltBuilder(Stream output)
 
     public void Complete()
     {
+        // Flag 1 marks an entry as a bucket.
         var root = WriteTree(_buckets.Select(bucket => new BoltEntry(Encoding.ASCII.GetBytes(bucket.Key), bucket.Value)), entryFlags: 1);
         var header = new BoltHeader(PageBytes, BinaryPrimitives.ReadInt64LittleEndian(root), _pages);
         output.Position = 0;
@@ -57,6 +58,8 @@ internal sealed class BoltBuilder(Stream output)
     private static byte[] CreatePage(long number, ushort flags, int count, int sizeBytes)
     {
         var page = new byte[(sizeBytes + PageBytes - 1) / PageBytes * PageBytes];
+
+        // The page header: number (8 bytes), flags (2), entry count (2), and the number of overflow pages (4).
         BinaryPrimitives.WriteInt64LittleEndian(page, number);
         WriteNumbers(page.AsSpan(sizeof(long)), flags | (count << 16), (page.Length / PageBytes) - 1);
         return page;
@@ -94,6 +97,13 @@ internal sealed class BoltBuilder(Stream output)
         }
     }
 
+    /// <summary>
+    /// Writes a leaf page, or a branch page if <paramref name="leafFlags"/> is null, and returns its encoded page number.
+    /// </summary>
+    /// <remarks>
+    /// Each entry has a 16-byte element, and the keys and values follow the elements. A leaf's element holds the flags, data offset, key
+    /// length and value length. A branch's element holds the data offset, key length and child page number.
+    /// </remarks>
     private byte[] WritePage(List<BoltEntry> entries, int? leafFlags)
     {
         var page = CreatePage(_pages, leafFlags is null ? BoltFile.BranchFlag : BoltFile.LeafFlag, entries.Count, Measure(entries));

@@ -26,7 +26,17 @@ internal sealed class BoltFile
     private const int MaxBuckets = 64;
     public const int MaxKeyBytes = 32 << 10;
     private const int MetaPages = 2;
+
+    /// <summary>
+    /// A page header holds the page number (offset 0), flags (8), entry count (10) and number of overflow pages (12). bbolt calls a page
+    /// with its overflow pages a node.
+    /// </summary>
     public const int PageHeaderBytes = 16;
+
+    /// <summary>
+    /// The header is followed by one element for each entry. In a leaf, it holds the flags (offset 0, where 1 means a bucket), data offset
+    /// (4), key length (8) and value length (12). In a branch, it holds the data offset (0), key length (4) and child page (8).
+    /// </summary>
     public const int ElementBytes = 16;
     public const int BucketHeaderBytes = 16;
     public const ushort BranchFlag = 1;

@@ -18,6 +18,11 @@ internal readonly record struct BoltHeader(int PageBytes, long Root, long Pages)
     private const uint Version = 2;
     private const int MinPageBytes = 512;
     private const int MaxPageBytes = 64 << 10;
+
+    /// <summary>
+    /// Where the meta data starts in its page. It holds the magic number (offset 0), version (4), page size (8), root page (16), root
+    /// sequence (24), free list page (32), page count (40), transaction ID (48) and checksum (56).
+    /// </summary>
     private const int MetaOffset = 16;
     private const int ChecksumOffset = 56;
     private const int MetaBytes = ChecksumOffset + sizeof(ulong);

@@ -49,6 +49,7 @@ internal sealed class EtcdKeys(BoltFile file, BoltValues values, long compacted,
 
     public void Add(ReadOnlySpan<byte> entry, ReadOnlySpan<byte> value)
     {
+        // etcd appends a 't' to the revision key of a tombstone.
         var isTombstone = entry is [.., (byte)'t'] && entry.Length > RevisionBytes;
         var (revision, sub) = ReadRevision(file, isTombstone ? entry[..^1] : entry);
         if (revision > compacted) Advance(revision, sub);
@@ -105,6 +106,9 @@ internal sealed class EtcdKeys(BoltFile file, BoltValues values, long compacted,
     private static (long CreateRevision, long Version) GetNextNumbers(KeyVersion? older, long revision) =>
         older is { IsLive: true } ? (older.CreateRevision, older.Version + 1) : (revision, 1);
 
+    /// <summary>
+    /// Moves to the next change, which must be the next sub-revision of the same revision, or sub-revision 0 of the next revision.
+    /// </summary>
     private void Advance(long revision, long sub)
     {
         var isNext = revision == _last.Main ? _last.Sub >= 0 && sub == _last.Sub + 1 : revision == _last.Main + 1 && sub == 0;

@@ -91,6 +91,8 @@ internal sealed class EtcdSnapshotWriter(KeyValueView view, IReadOnlyDictionary<
         foreach (var (revision, isDelete, message) in changes)
         {
             (main, sub) = (revision, revision == main ? sub + 1 : 0);
+
+            // etcd appends a 't' to the revision key of a tombstone.
             yield return new(isDelete ? [.. Revision(main, sub), (byte)'t'] : Revision(main, sub), message);
         }
     }
@@ -168,6 +170,9 @@ internal sealed class EtcdSnapshotWriter(KeyValueView view, IReadOnlyDictionary<
             + "They keep their roles, but cannot log in. Add --password for each, or run `etcdctl user passwd` later.");
     }
 
+    /// <summary>
+    /// Whether a user's password hash is not bcrypt, which is the only kind that etcd can check, and no new password was given.
+    /// </summary>
     private bool LosesPassword(AuthUser user) =>
         !user.PasswordHash.IsEmpty && BcryptHash.ReadCost(user.PasswordHash.Span) is null && !passwords.ContainsKey(user.Name);
 

@@ -43,6 +43,8 @@ internal sealed class EtcdUsers(BoltFile file, long quotaBytes)
     {
         if (key.SequenceEqual("authEnabled"u8) && value is [0 or 1])
             _auth.Enabled = value[0] == 1;
+
+        // The revision is a big-endian 64-bit number. One with its top 16 bits set is implausible.
         else if (key.SequenceEqual("authRevision"u8) && value is [0, 0, _, _, _, _, _, _])
             _auth.Revision = Math.Max(1, BinaryPrimitives.ReadInt64BigEndian(value));
         else

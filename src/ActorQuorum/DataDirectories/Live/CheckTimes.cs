@@ -32,6 +32,7 @@ internal sealed class CheckTimes(IFileSystem files, string? root)
 
     public void OnValuesChecked(DateTimeOffset now) => Update(saved => saved with { Values = now.ToUnixTimeMilliseconds(), NextKey = "" });
 
+    /// <summary>Records that an unfinished scan has verified the values of all keys below <paramref name="key"/>.</summary>
     public void OnValuesCheckedBelow(byte[] key) =>
         Update(saved => saved with { NextKey = Convert.ToHexString(key, 0, Math.Min(key.Length, MaxKeyBytes)) });
 
@@ -73,5 +74,9 @@ internal sealed class CheckTimes(IFileSystem files, string? root)
         lock (_gate) return _current = change(_current);
     }
 
+    /// <summary>
+    /// The file's content: the Unix times in milliseconds of the last value scan and the last state comparison (null if unknown), and the
+    /// resume key in hexadecimal.
+    /// </summary>
     private sealed record Saved(long? Values, long? State, string NextKey);
 }

@@ -42,6 +42,8 @@ internal sealed class DirectoryGuard(IFileSystem files, DataDirectory directory,
         foreach (var (name, text) in new[] { (IdentityFile.Name, _identity), (JoinFile.Name, _joined) })
         {
             var path = Path.Combine(directory.Root, name);
+
+            // Skip a file that never existed, is unchanged, or still exists and only cannot be read at the moment.
             if (text is null || (HintFile.Read(files, path) is { } found ? found == text : _segments.FindChange(path, 0) is null)) continue;
 
             // The whole directory may have been replaced since the check began.

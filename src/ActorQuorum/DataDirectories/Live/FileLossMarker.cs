@@ -50,6 +50,9 @@ internal sealed record FileLossMarker(string Path, ulong Incarnation, long Term,
     public void ThrowIfOutdatedCopy(string root, ulong incarnation, DurableState durable)
     {
         var (term, vote) = (durable.State.Term, durable.State.Vote.Value);
+
+        // The directory is acceptable if it is a different one, has a later term, or has the same term and vote and at least as many
+        // entries.
         if (incarnation != Incarnation || term > Term || (term == Term && (Vote == 0 || vote == Vote) && durable.LastIndex >= LastIndex))
             return;
         throw new DataDirectoryException(

@@ -37,10 +37,16 @@ internal sealed class LiveStorage : IDisposable
         _directory = directory;
     }
 
-    /// <summary>The configured cluster ID, or the new ID that a restore, <c>aq recover</c> or <c>aq solo</c> assigned.</summary>
+    /// <summary>
+    /// The configured cluster ID, or the new ID that a restore, <c>aq recover</c> or <c>aq solo</c> (which forces a new single-member
+    /// cluster) assigned.
+    /// </summary>
     public ulong ClusterId { get; }
 
-    /// <summary>The <see cref="DataDirectory.Incarnation"/>. In-memory storage gets a new value each time it is opened.</summary>
+    /// <summary>
+    /// The unique ID of the data directory's content (<see cref="DataDirectory.Incarnation"/>). In-memory storage gets a new value each
+    /// time it is opened.
+    /// </summary>
     public ulong Incarnation { get; }
 
     /// <summary>
@@ -71,10 +77,12 @@ internal sealed class LiveStorage : IDisposable
     /// <summary>Detects the loss of files while the node runs. Null for an in-memory node.</summary>
     public DirectoryGuard? Guard { get; private init; }
 
+    /// <summary>When the periodic integrity checks last ran. By default, the times are not saved.</summary>
     public CheckTimes Checks { get; set; } = new(new MemoryFiles(), null);
 
     /// <summary>
-    /// The discard commands (<c>aq give-up</c>) in the recovered log, each of which can reject an earlier entry that needs a lost value.
+    /// The recovered log's commands (from <c>aq give-up</c>) that discard values which are corrupt on all members. Each can reject an
+    /// earlier entry that needs such a value.
     /// </summary>
     public ImmutableArray<LoggedDiscard> DiscardCommands { get; private set; } = [];
 
@@ -84,6 +92,7 @@ internal sealed class LiveStorage : IDisposable
     /// <summary>Recovery messages for the node to log.</summary>
     public IReadOnlyList<string> Notes { get; private set; } = [];
 
+    /// <summary>The index of the last entry that startup must inspect (see <see cref="ReadNotableEntries"/>).</summary>
     private long LastNotableIndex { get; init; }
 
     /// <summary>Opens the configured storage and restores the newest snapshot into the empty <paramref name="store"/>.</summary>
@@ -126,6 +135,7 @@ internal sealed class LiveStorage : IDisposable
         }
     }
 
+    /// <summary>Recovers the log and the newest snapshot of a directory that is already locked.</summary>
     /// <remarks>If <paramref name="isOwner"/> is true, disposing the storage also unlocks the directory.</remarks>
     public static LiveStorage Open(
         IFileSystem files, DataDirectory directory, StorageOptions options, KeyValueStore store, bool isOwner = true,

@@ -32,8 +32,8 @@ internal static class NodeIdentityResolver
     }
 
     /// <summary>
-    /// Returns the node's identity once its storage is open. If <c>aq solo</c> has turned the node into a new cluster, the cluster id and
-    /// the members come from storage instead of the configuration (docs/internals/storage.md, "Eras").
+    /// Returns the node's identity once its storage is open. If <c>aq solo</c>, <c>aq recover</c> or a restore has given the node a new
+    /// cluster, the cluster ID and the members come from storage instead of the configuration.
     /// </summary>
     public static ClusterIdentity FromStorage(ClusterIdentity configured, LiveStorage storage)
     {
@@ -50,6 +50,10 @@ internal static class NodeIdentityResolver
         };
     }
 
+    /// <summary>
+    /// Returns the cluster that the node joined earlier. Null for an initial member, and for a directory that is new, or reset and still
+    /// empty.
+    /// </summary>
     public static ClusterJoin? FindPreviousJoin(IFileSystem files, NodeOptions options) =>
         options.Storage == StorageKind.Disk && HasIdentityFile(files, options.DataDirectory)
         && !UnusedDirectory.IsResetAndEmpty(files, options)

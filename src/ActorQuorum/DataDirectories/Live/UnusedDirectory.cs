@@ -20,6 +20,7 @@ internal static class UnusedDirectory
     /// <exception cref="DataDirectoryException">The node is running.</exception>
     public static bool IsUnused(IFileSystem files, NodeOptions options) =>
         ReadIdentity(files, options) is { } identity
+        // Era is the generation of the directory's data. Zero means that the data has never been replaced, as by a restore.
         && (identity.IsReset || (identity.Era == 0 && identity.MemberName == options.Name && !HasJoined(files, options)))
         && IsEmpty(files, options);
 
@@ -64,6 +65,8 @@ internal static class UnusedDirectory
             SegmentSizeBytes = segmentSizeBytes,
             MemoryBytes = 0,
         }, out var recovered);
+
+        // Proven means that a cluster has accepted this directory, so that the node may have voted.
         return recovered.Groups.Values.All(group => group is { LastIndex: 0, State.Proven: false });
     }
 }

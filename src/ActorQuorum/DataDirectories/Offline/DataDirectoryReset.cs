@@ -99,6 +99,8 @@ internal static class DataDirectoryReset
     private static void WriteLog(ILogStore log, DurableState durable, IEnumerable<Entry> entries)
     {
         LogBase? logBase = durable.Base.Index > 0 ? durable.Base with { IsReset = true } : null;
+
+        // Only the hard state, the log's base and the entries matter here. The other arguments serve a running node, and are left empty.
         var request = new PersistRequest(0, durable.State, 0, [], durable.LastIndex, 0, 0, []) { Base = logBase };
         List<Entry> batch = [];
         long sizeBytes = 0;

@@ -83,6 +83,7 @@ internal sealed class EraSnapshot(IFileSystem files, string root, IdentityFile i
         target.Flush();
     }
 
+    /// <summary>Copies each large value into the new value files, and writes a reference to the copy into the snapshot.</summary>
     private sealed class CopyingSink(ReferenceWriter inner, ValueCopier copier) : ISnapshotSink
     {
         public long WrittenBytes => inner.WrittenBytes;

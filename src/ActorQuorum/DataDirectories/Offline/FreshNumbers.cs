@@ -19,6 +19,8 @@ internal sealed class FreshNumbers(DateTimeOffset now, DateTimeOffset? savedAt =
 
     // Up to this time, a revision is less than half of 2^53. JavaScript cannot represent larger numbers exactly.
     private static readonly DateTimeOffset s_latest = new(2100, 1, 1, 0, 0, 0, TimeSpan.Zero);
+
+    /// <summary>The minimum increment, expressed as a time: 10^12 revisions, or 10^9 terms.</summary>
     private static readonly TimeSpan s_minFallback = TimeSpan.FromSeconds(1_000_000);
     private static readonly TimeSpan s_maxAge = TimeSpan.FromDays(365);
 
@@ -30,6 +32,9 @@ internal sealed class FreshNumbers(DateTimeOffset now, DateTimeOffset? savedAt =
     /// <summary>The lowest numbers that a clock can give.</summary>
     public static FreshNumbers Earliest => new(s_earliest);
 
+    /// <summary>
+    /// The jump for the revision: a target from the clock, and the increment to use if the number is already beyond that target.
+    /// </summary>
     public NumberSkip Revision => CreateSkip(TimeSpan.TicksPerMicrosecond);
 
     public NumberSkip Term => CreateSkip(TimeSpan.TicksPerMillisecond);

@@ -22,6 +22,7 @@ internal sealed class InPlaceReader(SnapshotReader reader, IFile file, string pa
 {
     private const int ChunkBytes = 64 << 10;
 
+    /// <summary>The file offset at which the most recently located block ends.</summary>
     private long _blockEnd = file.Length - reader.MaxRemainingBytes;
 
     public long MaxRemainingBytes => reader.MaxRemainingBytes;
@@ -30,6 +31,7 @@ internal sealed class InPlaceReader(SnapshotReader reader, IFile file, string pa
 
     public byte ReadByte() => reader.ReadByte();
 
+    /// <summary>Skips the next value and returns its location, or returns null if the caller must read the value itself.</summary>
     public ValueReference? ReadReference(long length)
     {
         if (length <= inlineBytes || length > Math.Min(MaxRemainingBytes, Array.MaxLength)) return null;

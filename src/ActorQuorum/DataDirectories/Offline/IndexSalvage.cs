@@ -51,6 +51,7 @@ internal sealed class IndexSalvage
     /// <summary>Verifies all SSTables of a snapshot's index. Returns null if they are intact.</summary>
     public static IndexSalvage? Find(KeyIndexRoot index)
     {
+        // Older holds the layers below the memtable. Verify yields null for a corrupt block.
         var corrupt = index.Older.Files.Distinct().Where(file => file.Verify().Contains(null)).ToList();
         return corrupt.Count == 0 ? null : new(index.Older, corrupt);
     }
@@ -58,6 +59,7 @@ internal sealed class IndexSalvage
     /// <summary>Describes a key range for the operator, such as "after a, before b".</summary>
     public static string Describe(KeyRange keys)
     {
+        // A key followed by a zero byte is the smallest key after that key.
         var start = keys.From switch
         {
             [] => "from the first key",
@@ -120,6 +122,10 @@ internal sealed class IndexSalvage
         return joined;
     }
 
+    /// <summary>
+    /// Returns the key ranges that a file's corrupt blocks cover. A head is a key's newest version in the file, and a slice is the part of
+    /// the file that a sorted run uses.
+    /// </summary>
     private IEnumerable<KeyRange> FindLostRanges(SSTable file)
     {
         var corrupt = file.FindCorruptHeads().ToList();

@@ -90,13 +90,13 @@ internal sealed class OfflineNodeStore : IDisposable
     }
 
     /// <summary>
-    /// Turns the node into a single-member cluster, with a new cluster ID and a higher term, so that members of the old cluster ignore it.
-    /// It keeps all entries of its log, because a single node cannot know which ones were committed. Its revision and its term jump ahead
-    /// (see <see cref="FreshNumbers"/>).
+    /// Turns the node into a single-member ("solo") cluster, with a new cluster ID and a higher term, so that members of the old cluster
+    /// ignore it. It keeps all entries of its log, because a single node cannot know which ones were committed. Its revision and its term
+    /// jump ahead (see <see cref="FreshNumbers"/>).
     /// </summary>
     /// <remarks>
-    /// Lost values stay lost, so that the log has the same effect as before. Commands at the end of the new log discard the keys in
-    /// <paramref name="discarded"/>.
+    /// Corrupt values are carried over as they are, so that the log has the same effect as before. Commands at the end of the new log then
+    /// discard the keys in <paramref name="discarded"/>.
     /// </remarks>
     /// <returns>The new identity.</returns>
     /// <exception cref="DataDirectoryException">
@@ -134,6 +134,7 @@ internal sealed class OfflineNodeStore : IDisposable
         }
     }
 
+    /// <summary>Switches to an empty next era (generation of the directory's data).</summary>
     private void Clear(Func<ulong> newIncarnation, ulong clusterId) => DataDirectoryReset.Begin(
         _files,
         _directory.Root,

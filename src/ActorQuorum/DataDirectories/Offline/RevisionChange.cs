@@ -24,6 +24,8 @@ internal readonly record struct RevisionChange(long Bump, bool MarksCompacted)
     {
         // A skip must leave at least one revision unused, so the smallest increment is 2.
         if (Bump > (skip?.ApplyTo(revision) ?? revision) - revision) skip = new(0, Math.Max(2, Bump));
+
+        // A NumberSkip holds a target revision (0 for none) and an increment.
         if (skip is not null) yield return SkipRevisionsCommand.Encode(skip.Value);
         if (!MarksCompacted) yield break;
         yield return Command.Encode(

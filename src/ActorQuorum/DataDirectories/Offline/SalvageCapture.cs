@@ -23,10 +23,13 @@ internal sealed class SalvageCapture(StateHeader head, IndexSalvage salvage, Val
 
     public bool AllowsReferences => true;
 
+    /// <summary>Writes everything in one call, regardless of the budget, and returns false because nothing remains.</summary>
     public bool WriteNext(ISnapshotSink sink, long budgetBytes)
     {
         foreach (var version in salvage.ListKept()) Add(version);
         _writer.EndFileAtOnce(next: null);
+
+        // A sorted run needs at least one file, even if no key was rescued.
         _writer.RequireFile();
         _writer.EndFileAtOnce(next: null);
 
@@ -42,6 +45,7 @@ internal sealed class SalvageCapture(StateHeader head, IndexSalvage salvage, Val
 
     private void Add(KeyVersion version)
     {
+        // The new run is the only layer, so no version hides a live key in an older one.
         version.ShadowsLive = false;
         if (_writer.MustEndBefore(version)) _writer.EndFileAtOnce(version);
         _writer.Add(version);

@@ -31,6 +31,7 @@ namespace ActorQuorum.DataDirectories.Offline;
 /// <param name="newIncarnation">Returns the incarnation of the new directory.</param>
 internal sealed class SnapshotRestore(IFileSystem files, NodeOptions options, Func<ulong> newIncarnation)
 {
+    /// <summary>The generation of the directory's data that a restore writes.</summary>
     private const int Era = RestoreMarker.Era;
 
     private readonly ClusterIdentity _configured = ClusterIdentity.Create(options);
@@ -87,6 +88,7 @@ internal sealed class SnapshotRestore(IFileSystem files, NodeOptions options, Fu
     /// <summary>Returns a warning if the restored node lacks the disk space for its first start, or null.</summary>
     public string? FindSpaceWarning()
     {
+        // Space is needed only if the snapshot contains its large values, instead of references to value files.
         var directory = DataDirectory.GetSnapshotDirectory(options.DataDirectory, Era);
         using var snapshot = files.OpenRead(Path.Combine(directory, files.List(directory).Last(IsSnapshot)));
         if (SnapshotHeader.Read(snapshot, directory, out _).HasReferences) return null;

@@ -119,6 +119,8 @@ internal sealed class AutomaticBackups
         {
             await Task.Delay(s_tick, _time, _stop.Token).ConfigureAwait(false);
             await ScanFolderAsync().ConfigureAwait(false);
+
+            // The negation makes a backup due also when there is no last one.
             var isDue = !(Now - _last?.BegunAt < Period);
             if (Now < retryAt || (!isDue && _undelivered is null) || getReplica().View.Core.Leader.IsNone) continue;
             var isDone = await TryAsync(() => isDue ? TakeAsync(export, getReplica) : RetryAsync(export, getReplica)).ConfigureAwait(false);
@@ -171,8 +173,8 @@ internal sealed class AutomaticBackups
     }
 
     /// <summary>
-    /// Returns the newest backup of a data directory. Backups dated in the future are ignored, because they only show that a clock was
-    /// wrong.
+    /// Returns the newest backup of the data directory with the unique ID <paramref name="incarnation"/>. Backups dated in the future are
+    /// ignored, because they only show that a clock was wrong.
     /// </summary>
     private DatedBackup? FindNewest(List<StoredBackup> all, ulong incarnation)
     {
@@ -220,8 +222,8 @@ internal sealed class AutomaticBackups
     }
 
     /// <summary>
-    /// Retries the delivery of the last backup. A new backup for each failure would fill the command's archive during an outage, so one is
-    /// taken only if the failed command had moved or changed the file, and only after the command succeeds again.
+    /// Runs <c>backup.command</c> again for the last backup. Taking a new backup for each failure would fill the command's archive during
+    /// an outage. If the failed command had moved or changed the file, a new backup is taken once the command succeeds.
     /// </summary>
     private async Task RetryAsync(Func<CancellationToken, Task<SnapshotExport>> export, Func<Replica> getReplica)
     {
@@ -257,6 +259,7 @@ internal sealed class AutomaticBackups
         var backup = _undelivered!;
         if (_command is not null)
         {
+            // A drill is a test cluster that was restored next to the original.
             var isDrill = await UseFolderAsync(() => _owners.IsDrill(_folder.List(), backup)).ConfigureAwait(false);
             await _command.RunAsync(backup, replica.Storage.ClusterId, isDrill, _stop.Token).ConfigureAwait(false);
             var isMoved = await UseFolderAsync(() => !File.Exists(backup.Path)).ConfigureAwait(false);

@@ -43,6 +43,8 @@ internal sealed class BackupCoverageMonitor(NodeOptions options, Func<Replica> g
         {
             node.View.Problems.Clear(ProblemKind.BackupsEnded);
         }
+
+        // Null means that it is unknown whether a member takes backups.
         else if (!takesBackups.Contains(null) && !node.View.Core.Leader.IsNone)
         {
             node.View.Problems.Set(new(

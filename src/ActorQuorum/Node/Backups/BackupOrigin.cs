@@ -15,6 +15,10 @@ namespace ActorQuorum.Node.Backups;
 /// <param name="IsRebuilt">Whether a restore, <c>aq recover</c> or <c>aq solo</c> created the cluster.</param>
 internal sealed record BackupOrigin(ulong ClusterId, ulong BootstrapId, bool IsRebuilt)
 {
+    /// <summary>
+    /// Reads the origin from a header. <c>Founding</c> lists the initial members, and a rebuilt cluster starts at a term that elections
+    /// never reach.
+    /// </summary>
     public static BackupOrigin Of(SnapshotHeader header) => new(
         header.ClusterId, header.Metadata.Founding.Select(initialMember => initialMember.Incarnation).DefaultIfEmpty().Max(),
         IsRebuilt: header.Term >= FreshNumbers.WithoutClock.Term.Fallback);

@@ -13,7 +13,8 @@ internal sealed class BackupOriginResolver(NodeOptions options, TimeProvider tim
     private const int MaxKnown = 1024;
 
     /// <summary>
-    /// The origin of each data directory's backups, by incarnation. They all have the same origin, so only one header is read.
+    /// The origin of each data directory's backups, by the directory's incarnation (unique ID). All backups of one directory have the same
+    /// origin, so only one header is read.
     /// </summary>
     private readonly Dictionary<ulong, BackupOrigin> _origins = [];
 
@@ -48,6 +49,8 @@ internal sealed class BackupOriginResolver(NodeOptions options, TimeProvider tim
     {
         if (FindOrigin(ours) is not { } origin || FindEarlier(all, ours) is not { } earlier) return false;
         var age = time.GetUtcNow() - earlier.Time;
+
+        // The earlier cluster's newest backup must be younger than this cluster, and less than two periods old.
         return age >= TimeSpan.Zero && age < Incarnations.GetAge(origin.BootstrapId, time) && age < 2 * options.Backup.Period;
     }
 

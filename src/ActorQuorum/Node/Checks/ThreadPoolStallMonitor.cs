@@ -39,6 +39,9 @@ internal sealed class ThreadPoolStallMonitor : IDisposable
         void Probe()
         {
             var probe = Interlocked.Increment(ref _latestProbe);
+
+            // Stalled: the previous probe has not run in time, and the pool has completed no other work either. Hung: that also holds for
+            // all probes within maxStall.
             var isStalled = probe - Volatile.Read(ref _lastCompletedProbe) > 1 && PoolProgress.MeasureStall() > maxStall;
             if (isLeader()) ThreadPool.UnsafeQueueUserWorkItem(OnRun, probe, preferLocal: false);
             else OnRun(probe);
@@ -52,6 +55,7 @@ internal sealed class ThreadPoolStallMonitor : IDisposable
 
     public void Dispose() => _timer.Dispose();
 
+    /// <summary>Records that a probe has run, unless it ran so late that the next one has already been queued.</summary>
     private void OnRun(long probe)
     {
         if (probe == Volatile.Read(ref _latestProbe)) Volatile.Write(ref _lastCompletedProbe, probe);

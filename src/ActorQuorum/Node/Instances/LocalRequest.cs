@@ -53,6 +53,10 @@ internal sealed class LocalRequest(LocalRequestPool pool, MemoryBudget memory)
     /// <summary>The outcome to deliver: a command result, the state on which to run the query, or an exception.</summary>
     private object? _outcome;
 
+    /// <summary>
+    /// <c>Open</c> is a call in progress. <c>Responded</c> means that the NodeActor completed it, and <c>Abandoned</c> that a cancellation
+    /// or the node's termination did.
+    /// </summary>
     private enum State
     {
         Unused,
@@ -71,6 +75,8 @@ internal sealed class LocalRequest(LocalRequestPool pool, MemoryBudget memory)
     public void Send(RaftActors actors, TimeSpan timeout)
     {
         var isFromServer = _call.Batches is not null;
+
+        // OwnsHeadroom lets the node write a header into the spare bytes before the payload.
         _sent = (actors, new(_call.Kind, _call.Consistency, _call.Payload, timeout, this) { OwnsHeadroom = true });
         actors.Submit(_sent.Request, isFromServer);
         _cancellation = _call.CancellationToken.UnsafeRegister(static (self, token) => ((LocalRequest)self!).Cancel(token), this);

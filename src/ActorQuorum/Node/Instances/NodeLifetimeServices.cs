@@ -13,7 +13,7 @@ namespace ActorQuorum.Node.Instances;
 
 /// <summary>
 /// The services that live as long as a <see cref="QuorumNode"/>. They are passed to each <see cref="RaftInstance"/>, and so survive an
-/// in-process restart (solo, reset or repair).
+/// in-process restart, such as the one after a reset or a repair.
 /// </summary>
 internal sealed record NodeLifetimeServices(NodeOptions Options, ILoggerFactory Loggers, QuorumBuilder Builder, RoleScripts Roles)
 {

@@ -70,6 +70,7 @@ internal sealed class RaftActors
 
     public void Submit(Request request, bool isFromServer = false)
     {
+        // Add returns false if the NodeActor is already due to be woken for an earlier request.
         if (!_inbox.Add(request)) return;
         if (isFromServer) _delay.Begin();
         else Context.Node.Tell(_inbox);

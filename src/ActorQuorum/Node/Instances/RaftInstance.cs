@@ -15,8 +15,8 @@ using Microsoft.Extensions.Logging;
 namespace ActorQuorum.Node.Instances;
 
 /// <summary>
-/// One run of a Raft node: owns its storage, actor system and peer connections, which start and stop together. When a solo or reset
-/// operation replaces the data directory, the <see cref="QuorumNode"/> stops this instance and starts a new one.
+/// One run of a Raft node: owns its storage, actor system and peer connections, which start and stop together. When an operation such as a
+/// reset replaces the data directory's content, the <see cref="QuorumNode"/> stops this instance and starts a new one.
 /// </summary>
 internal sealed partial class RaftInstance
 {
@@ -48,6 +48,7 @@ internal sealed partial class RaftInstance
 
     public RaftActors Actors { get; }
 
+    /// <summary>Whether the recovered log was long enough that replaying it takes noticeable time.</summary>
     public bool IsLongReplay { get; private init; }
 
     /// <summary>The watches on the store. They end when this instance stops.</summary>
@@ -107,6 +108,8 @@ internal sealed partial class RaftInstance
         foreach (var note in storage.Notes) loggers.CreateLogger("ActorQuorum.Storage").LogWarning("{Node} {Note}", options.Name, note);
         if (options.Storage == StorageKind.Disk && PrivateFiles.GetPermissionWarning(options.DataDirectory) is { } exposure)
             logger.LogWarning("{Node} {Note}", options.Name, exposure);
+
+        // Proven means that a cluster has accepted this data directory.
         var waitsForItsCluster = storage is { IsReset: true, Durable.State.Proven: false } && !identity.IsJoining;
         if (waitsForItsCluster) logger.LogWarning("{Node} was reset: {Reason}", options.Name, ResetAdvice);
         ProductionEnvironment? environment = null;
@@ -132,6 +135,7 @@ internal sealed partial class RaftInstance
                 Repair = repair,
                 Reload = options.Storage == StorageKind.Disk ? reload : null,
                 Descriptors = services.Files.Descriptors,
+                // The cluster knows a higher incarnation (data directory ID) of this member, so the new directory must exceed it.
                 ReplaceDirectory = known =>
                 {
                     services.Incarnations.Exceed(known);
@@ -153,6 +157,8 @@ internal sealed partial class RaftInstance
             var actors = new RaftActors(environment.Actors, replica);
             storage.ForgetCommands();
             environment.Open(environment.Actors.Node, view);
+
+            // A restore or a recovery created this cluster, so watch for a former member that was recovered separately.
             if (storage.IsRebuilt) _ = DuplicateRecoveryMonitor.RunAsync(replica, configured.Members, environment.Lifetime.Completion);
             return new(services, environment, actors, storage, stateMachine, auth) { IsLongReplay = isLongReplay };
         }

@@ -39,6 +39,7 @@ internal sealed class RequestBatchingDelay(Action send, TimeProvider time, Func<
 
     private void Send()
     {
+        // Lend this thread to the actors' event loop, so that an idle loop can run here without waking another thread.
         EventLoop.Lend();
         send();
         EventLoop.EndLending();

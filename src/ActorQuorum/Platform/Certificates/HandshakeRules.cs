@@ -64,6 +64,8 @@ internal sealed class HandshakeRules
             throw fail("cannot be enforced here, only on Linux. Limit the suites in the system's TLS policy, and remove this setting.");
         var suites = names.Select(name => FindSuite(name) ?? throw fail(
             $"has \"{name}\", which is not a cipher suite. Use IANA's names, such as TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256.")).ToList();
+
+        // Only the names of suites for TLS 1.2 and earlier contain "_WITH_".
         var namesTls13 = suites.Exists(suite => !suite.ToString().Contains("_WITH_", StringComparison.Ordinal));
         if (!namesTls13 && protocols == SslProtocols.Tls13) throw fail("has only TLS 1.2 suites, but the minimum TLS version is 1.3.");
         try

@@ -18,6 +18,10 @@ internal sealed class LoadedTls
     /// </summary>
     private readonly bool _requiresOwnNameAllowed;
 
+    /// <summary>
+    /// Combines the loaded files. <paramref name="previous"/> is the snapshot being replaced, and <paramref name="saved"/> has the CRLs
+    /// that an earlier process enforced.
+    /// </summary>
     public LoadedTls(
         PortTlsSettings settings, SslStreamCertificateContext certificate, X509Certificate2Collection authorities,
         RevokedCertificates? lists, LoadedTls? previous, RevokedCertificates? saved = null)

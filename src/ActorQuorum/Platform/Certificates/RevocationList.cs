@@ -24,7 +24,7 @@ internal sealed class RevocationList
 
     private static readonly HashAlgorithmName[] s_hashes = [HashAlgorithmName.SHA256, HashAlgorithmName.SHA384, HashAlgorithmName.SHA512];
 
-    /// <summary>RSA and ECDSA, each with those hashes.</summary>
+    /// <summary>The OIDs of the RSA and ECDSA signature algorithms, each with SHA-256, SHA-384 and SHA-512.</summary>
     private static readonly string[] s_verifiableAlgorithms =
     [
         "1.2.840.113549.1.1.11", "1.2.840.113549.1.1.12", "1.2.840.113549.1.1.13",
@@ -58,6 +58,8 @@ internal sealed class RevocationList
         Issuer = ReadName(list);
         if (!IsTime(list.PeekTag())) throw new AsnContentException();
         _issuedAt = list.PeekTag() == Asn1Tag.UtcTime ? list.ReadUtcTime() : list.ReadGeneralizedTime();
+
+        // Skip the optional nextUpdate time.
         while (list.HasData && IsTime(list.PeekTag())) list.ReadEncodedValue();
         if (list.HasData && list.PeekTag() == Asn1Tag.Sequence) ReadEntries(list.ReadSequence());
         if (list.HasData) ReadScope(list.ReadSequence(s_extensionsTag));
@@ -136,6 +138,8 @@ internal sealed class RevocationList
             var entry = entries.ReadSequence();
             var serial = new BigInteger(entry.ReadIntegerBytes().Span, isUnsigned: true, isBigEndian: true);
             entry.ReadEncodedValue();
+
+            // The value skipped above is the revocation date.
             if (entry.HasData && ReadExtensions(entry, CertificateIssuerId).TryGetValue(CertificateIssuerId, out var names))
             {
                 _isIndirect = true;

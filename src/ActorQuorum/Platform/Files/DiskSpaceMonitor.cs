@@ -38,9 +38,13 @@ internal sealed class DiskSpaceMonitor(IFileSystem files, string directory, long
     /// <summary>A disk of this size or more counts as unlimited. The simulator's disks have this size unless a test sets one.</summary>
     private const long UnlimitedBytes = 1L << 60;
 
-    /// <summary>The log and the working space for rewriting a value file each get at most the capacity divided by this.</summary>
+    /// <summary>
+    /// The log, and the working space for rewriting a value file, each get at most the capacity divided by this. It also sets how much may
+    /// be written before the disk is measured again.
+    /// </summary>
     private const int ShareDivisor = 8;
 
+    /// <summary>A memtable is flushed when its files would exceed the capacity divided by this.</summary>
     private const int MemtableDivisor = 32;
 
     /// <summary>With more spare space than this many times the reserve, deletes cannot fill the disk between two measurements.</summary>
@@ -57,8 +61,14 @@ internal sealed class DiskSpaceMonitor(IFileSystem files, string directory, long
     private long? _measuredAt;
     private DiskSpace _space;
     private long _freeBytes = -1;
+
+    /// <summary>The estimated bytes written since the last measurement.</summary>
     private long _chargedBytes;
+
+    /// <summary>The bytes of accepted entries that have not reached the log yet, and that a measurement therefore misses.</summary>
     private long _unwrittenBytes;
+
+    /// <summary>The bytes accepted since <see cref="IsOutdated"/> last queried the disk.</summary>
     private long _uncheckedBytes;
     private volatile bool _isOutdated;
     private long _storeBytes;
@@ -189,6 +199,8 @@ internal sealed class DiskSpaceMonitor(IFileSystem files, string directory, long
     public DiskSpace Measure()
     {
         var isFresh = !_isOutdated && _measuredAt is { } measuredAt && time.GetElapsedTime(measuredAt) < Period;
+
+        // Reuse the last measurement until an eighth of the spare space has been written.
         if (isFresh && _chargedBytes <= Math.Max(_freeBytes - WorkingSpaceBytes - reserveBytes, reserveBytes / 2) / ShareDivisor)
             return _space;
         (_measuredAt, _chargedBytes) = (time.GetTimestamp(), Volatile.Read(ref _unwrittenBytes));

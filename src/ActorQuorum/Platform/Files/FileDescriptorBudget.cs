@@ -36,7 +36,7 @@ internal sealed class FileDescriptorBudget(int limit, Func<int> countOpen, TimeP
 
     public bool IsLimited => limit < int.MaxValue;
 
-    /// <summary>How many value files a node keeps open.</summary>
+    /// <summary>How many value files (the files that hold large values) a node keeps open: about a sixteenth of the limit.</summary>
     public int MaxValueFiles => Math.Clamp((limit / 16) - 12, 4, 1024);
 
     /// <summary>How many connections to the peer port may be waiting for their handshake.</summary>

@@ -10,6 +10,7 @@ namespace ActorQuorum.Platform.LocalFiles;
 /// </summary>
 internal sealed partial class FileIdentity(SafeFileHandle handle, string path)
 {
+    // AT_FDCWD and AT_EMPTY_PATH.
     private const int CurrentDirectory = -100;
     private const int EmptyPath = 0x1000;
 

@@ -10,6 +10,9 @@ namespace ActorQuorum.Platform.LocalFiles;
 /// </summary>
 internal sealed class LocalFile : IFile
 {
+    /// <summary>
+    /// The error codes for a full disk: ERROR_DISK_FULL and ERROR_HANDLE_DISK_FULL on Windows, and ENOSPC and EDQUOT on Linux and macOS.
+    /// </summary>
     private static readonly int[] DiskFullCodes =
         OperatingSystem.IsWindows() ? [unchecked((int)0x80070070), unchecked((int)0x80070027)]
         : OperatingSystem.IsLinux() ? [28, 122] // ENOSPC, EDQUOT

@@ -9,6 +9,7 @@ namespace ActorQuorum.Platform.LocalFiles;
 /// </summary>
 internal static partial class PlatformCalls
 {
+    // In order: EINTR, EINVAL, ENOTTY, F_FULLFSYNC, LOCK_EX, LOCK_NB, RWF_NOWAIT and POSIX_FADV_DONTNEED.
     private const int Interrupted = 4;
     private const int InvalidArgument = 22;
     private const int NotATerminal = 25;

@@ -88,6 +88,7 @@ internal sealed class DiskThread : IDiskThread, IDisposable
         }
         finally
         {
+            // If done has already submitted the next job, run that job, and leave the actors to the thread pool.
             EventLoop.EndLending(hasTime: _job.Write is null);
         }
     }

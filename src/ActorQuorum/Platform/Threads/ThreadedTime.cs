@@ -11,8 +11,8 @@ internal interface ISkipsTicks
 
 /// <summary>
 /// A <see cref="TimeProvider"/> for the system clock that gives each periodic timer a dedicated thread. The runtime's timers wake two
-/// threads several times per tick, which would cost a fifth of an idle node's CPU time. A timer's thread also lends itself to the
-/// <see cref="EventLoop"/> that its callback wakes.
+/// threads several times per tick, which would cost a fifth of an idle node's CPU time. If a callback wakes the actors'
+/// <see cref="EventLoop"/>, the timer's thread also runs that loop briefly ("lending"), which saves waking another thread.
 /// </summary>
 internal sealed class ThreadedTime : TimeProvider
 {

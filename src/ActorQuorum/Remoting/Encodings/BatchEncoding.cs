@@ -22,6 +22,10 @@ internal static class BatchEncoding
     private const uint Length = (uint)WireType.Length;
     private const uint EntryTag = 6 << 3 | Length;
 
+    /// <summary>
+    /// Returns the encoded size. Besides Raft's usual fields, the message has <c>Session</c>, the index of the entry that added the
+    /// follower, and <c>Founding</c>, a hash of the cluster's initial members.
+    /// </summary>
     public static int GetSize(AppendEntries append)
     {
         var size = SizeOf(append.Group) + SizeOf(append.Term) + SizeOf(append.PreviousIndex) + SizeOf(append.PreviousTerm)
@@ -30,6 +34,7 @@ internal static class BatchEncoding
         return checked((int)size);
     }
 
+    /// <summary>Returns the encoded size of a request that a follower forwards to its leader.</summary>
     public static int GetSize(Forward forward) =>
         SizeOf(forward.RequestId) + SizeOf((long)forward.Kind) + SizeOf(forward.Payload) + SizeOf(GetTicks(forward))
         + SizeOf(forward.CompletesLocally ? 1 : 0) + SizeOf(forward.Term) + NumberFieldSize(forward.Incarnation);
@@ -120,6 +125,8 @@ internal static class BatchEncoding
             switch (reader.Tag)
             {
                 case 1 << 3: id = Number(reader.Varint()); break;
+
+                // The second argument of ToEnum is the highest valid value. Number, like ToEnum, rejects a value that is out of range.
                 case 2 << 3: kind = ToEnum((int)reader.Varint(), RequestKind.Lease); break;
                 case 3 << 3 | Length: payload = reader.Bytes(body); break;
                 case 4 << 3: ticks = reader.Varint(); break;

@@ -6,8 +6,15 @@ using Google.Protobuf.Collections;
 
 namespace ActorQuorum.Remoting.Encodings;
 
-// Converts the messages of the broadcast election (<c>aq vote</c>, which elects a master without a log) to and from their protobuf form,
-// and validates them. Sender and receiver are in the header.
+// Converts the messages of the broadcast election (`aq vote`, which elects a master without a log) to and from their protobuf form, and
+// validates them. Sender and receiver are in the header.
+//
+// - A formation is the group of nodes that elected a master together. Its ID is its creation time and a random salt.
+// - An epoch is one master's period of office, like a Raft term: a formation and a counter.
+// - A beat is a heartbeat that carries the sender's vote.
+// - A roster lists a formation's members, and its stamp is its version. During a change, Before lists the old members.
+//
+// The last argument of ToEnum is the highest valid value.
 internal static partial class MessageEncoding
 {
     private static Wire.Ballot ToWire(VotingMessage message) => message switch

@@ -8,8 +8,17 @@ using Google.Protobuf;
 namespace ActorQuorum.Remoting.Encodings;
 
 // Converts the less frequent Raft messages to and from their protobuf form: heartbeat replies, votes, TimeoutNow for leadership transfer,
-// and the Introduction with which members bootstrap a cluster. Sender, receiver and incarnation (the ID of the sender's data directory)
-// are in the header.
+// and the Introduction with which members bootstrap a cluster. Sender, receiver and incarnation (the ID of the sender's data directory) are
+// in the header. The fields beyond standard Raft are:
+//
+// - Session: the index of the entry that added the follower, so that replies from an earlier membership are ignored.
+// - Trouble: a storage fault that the follower reports.
+// - Candidacy: the follower's suitability as the next leader: its priority, its health (IsFit) and the voters that it reaches.
+// - IsCopy and IsConfirmedCopy: the voter runs on a copied data directory, and an operator has confirmed that copy.
+// - RestartId: the receiver's last restart as the sender saw it, which can prove that a copied directory is complete.
+// - Phase and View: the sender's progress in bootstrapping, and the initial members that it has stored.
+//
+// The last argument of ToEnum is the highest valid value.
 internal static partial class MessageEncoding
 {
     private static IMessage ToWire(RaftMessage message)

@@ -6,8 +6,8 @@ using ActorQuorum.StateMachine.Processors;
 
 namespace ActorQuorum.Remoting.Encodings;
 
-// Converts the leader's responses to forwarded client requests, batches of forwarded requests, and a member's list of processors (user-
-// defined command handlers) to and from their protobuf form.
+// Converts the leader's responses to forwarded client requests, batches of forwarded requests, and a member's list of processors
+// (user-defined command handlers) to and from their protobuf form.
 internal static partial class MessageEncoding
 {
     private static Wire.ForwardReply ToWire(ForwardReply reply)
@@ -41,6 +41,7 @@ internal static partial class MessageEncoding
         var reader = new WireReader(body.Span);
         while (reader.Next())
         {
+            // A protobuf tag is field << 3 | wire type. Field 1 holds the requests, and field 2 the replies.
             switch (reader.Tag)
             {
                 case 1 << 3 | (uint)WireType.Length: forwards.Add(BatchEncoding.ReadForward(reader.Bytes(body))); break;

@@ -4,6 +4,7 @@ using Google.Protobuf;
 namespace ActorQuorum.Remoting.Encodings;
 
 // Converts the messages of a snapshot transfer from the leader to a follower (offer, chunk and progress) to and from their protobuf form.
+// Transfer is a prefix of the snapshot's hash, and Receipt is the follower's state. The last argument of ToEnum is the highest valid value.
 internal static partial class MessageEncoding
 {
     private const int DetailLimitCharacters = 1000;

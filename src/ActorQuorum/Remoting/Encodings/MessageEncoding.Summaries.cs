@@ -5,8 +5,9 @@ using Google.Protobuf.Collections;
 
 namespace ActorQuorum.Remoting.Encodings;
 
-// Converts the status summary that members report to each other (PeerSummary) to and from its protobuf form. A field named <c>…AndOne</c>
-// holds its value plus one, so that zero means unknown.
+// Converts the status summary that members report to each other (PeerSummary) to and from its protobuf form. A field whose name ends in
+// AndOne holds its value plus one, so that zero means unknown. Trouble is a storage fault of the member, and the wire format calls corrupt
+// and repaired values "damaged" and "healed". The last argument of ToEnum is the highest valid value.
 internal static partial class MessageEncoding
 {
     /// <summary>Longer durations are clamped to this value when they are sent.</summary>

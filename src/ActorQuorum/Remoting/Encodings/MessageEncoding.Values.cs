@@ -4,8 +4,8 @@ using Google.Protobuf;
 
 namespace ActorQuorum.Remoting.Encodings;
 
-// Converts the messages with which a member repairs corrupt values and index ranges from its peers, negotiates an incremental snapshot,
-// and reports its write rate limits, to and from their protobuf form. A field named <c>…AndOne</c> holds its value plus one, because the
+// Converts the messages with which a member repairs corrupt values and index ranges from its peers, negotiates an incremental snapshot, and
+// reports its write rate limits, to and from their protobuf form. A field whose name ends in AndOne holds its value plus one, because the
 // value can be -1.
 internal static partial class MessageEncoding
 {
@@ -26,6 +26,7 @@ internal static partial class MessageEncoding
             Pieces = { m.Pieces.Select(piece => new Wire.ValuePiece { Bytes = Wrap(piece.Bytes), IsCompacted = piece.IsCompacted }) },
         },
         SnapshotWanted(var index) => new Wire.SnapshotWanted { Index = (ulong)index },
+        // This request has no fields, so any empty message encodes it. The manifest distinguishes it from its response.
         SnapshotBaseWanted => new Wire.SnapshotBase(),
         SnapshotBase(var index, var revision) => new Wire.SnapshotBase { Index = (ulong)index, Revision = (ulong)revision },
         IndexRangeRequest m => new Wire.IndexRangeRequest
@@ -85,6 +86,7 @@ internal static partial class MessageEncoding
     private static ValueReply FromWire(Wire.ValueReply m) =>
         new(Number(m.Number), [.. m.Pieces.Select(piece => new ValuePiece(piece.Bytes.Memory, piece.IsCompacted))]);
 
+    /// <summary>Limits the number of values before parsing. The message has one other field, which counts too.</summary>
     private static ReadOnlySpan<byte> CheckValueCount(ReadOnlySpan<byte> message) =>
         WireReader.ExceedsFieldCount(message, ValueMessage.MaxValues + 1)
             ? throw new MalformedMessageException($"it has more than {ValueMessage.MaxValues} values")

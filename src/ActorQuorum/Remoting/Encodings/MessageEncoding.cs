@@ -117,6 +117,7 @@ internal static partial class MessageEncoding
 
     public static byte[] Encode(byte[] header, PeerMessage message) => Measure(header, message).ToArray();
 
+    /// <summary>Computes a message's encoded size, and returns the message in a form that can be written directly into a buffer.</summary>
     public static SizedMessage Measure(ReadOnlyMemory<byte> header, PeerMessage message)
     {
         var generated = ToWire(message);
@@ -229,6 +230,8 @@ internal static partial class MessageEncoding
             WholeBytes = (ulong)limit.WholeBytes, Version = limit.Version, ClockMs = (ulong)limit.ClockMs,
         },
         WriteRateLimits(var writes, var deletes) => new Wire.WritePace { WriteBytes = (ulong)writes, DeleteBytes = (ulong)deletes },
+        // The Digest messages carry the state hashes of the corruption check. CompactedAndOne is the compacted revision plus one, because
+        // that revision can be -1.
         DigestRequest m => new Wire.DigestRequest
         {
             Number = (ulong)m.Number, Index = (ulong)m.Index, Revision = (ulong)m.Revision,
@@ -249,7 +252,10 @@ internal static partial class MessageEncoding
         _ => throw Unsendable(message),
     };
 
-    /// <summary>Returns a cheap upper bound on the encoded size of common messages, and int.MaxValue for the rest.</summary>
+    /// <summary>
+    /// Returns a cheap upper bound on the encoded size of common messages, allowing 100 bytes for their fixed fields, and int.MaxValue for
+    /// the rest.
+    /// </summary>
     private static long EstimateSize(PeerMessage message) => message switch
     {
         Consensus { Message: AppendEntries append } => BatchEncoding.GetSize(append),
@@ -284,14 +290,22 @@ internal static partial class MessageEncoding
         }
     }
 
+    /// <summary>
+    /// Limits the fields of a broadcast election message before parsing, because repeating a oneof field makes the generated parser copy
+    /// its content each time.
+    /// </summary>
     private static ReadOnlySpan<byte> CheckFieldCount(ReadOnlySpan<byte> message) =>
         WireReader.ExceedsFieldCount(message, BallotFieldLimit)
             ? throw new MalformedMessageException($"it has more than {BallotFieldLimit} fields")
             : message;
 
+    /// <summary>Converts a received counter, and rejects one that is out of range.</summary>
     public static long Number(ulong value) =>
         value < NumberLimit ? (long)value : throw new MalformedMessageException($"the number {value} is negative or out of range");
 
+    /// <summary>
+    /// Converts a received enum value, and rejects one above <paramref name="last"/>, the highest value that this release knows.
+    /// </summary>
     public static T ToEnum<T>(int value, T last)
         where T : struct, Enum =>
         (uint)value <= (uint)Unsafe.BitCast<T, int>(last)

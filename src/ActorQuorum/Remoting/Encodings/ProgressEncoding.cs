@@ -11,6 +11,16 @@ namespace ActorQuorum.Remoting.Encodings;
 /// Heartbeat. They produce the same bytes as the generated classes, which would double the allocations for each message. The numeric
 /// literals are the field numbers in peer.proto, and a tag is <c>field &lt;&lt; 3 | wire type</c>.
 /// </summary>
+/// <remarks>
+/// The fields beyond standard Raft are:
+/// <list type="bullet">
+/// <item><c>Session</c>: the index of the entry that added the follower, so that replies from an earlier membership are ignored.</item>
+/// <item><c>Round</c>: a number that the reply echoes, which confirms the leadership for reads.</item>
+/// <item><c>Founding</c>: a hash of the cluster's initial members.</item>
+/// <item><c>KnownIncarnation</c>: the newest ID of the follower's data directory that the leader knows.</item>
+/// <item><c>Applied</c>: the leader's applied index and revision, with which a follower detects a diverged state.</item>
+/// </list>
+/// </remarks>
 internal static class ProgressEncoding
 {
     private const uint Fixed = (uint)WireType.Fixed64;
@@ -49,7 +59,7 @@ internal static class ProgressEncoding
         writer.Number(7, heartbeat.CommitTerm);
         writer.Fixed64(8, heartbeat.KnownIncarnation);
 
-        // The field is optional, so a zero is written too.
+        // An absent priority means the default, so a zero must be written explicitly, which Number would not do.
         if (heartbeat.Priority == 0) writer.Raw([9 << 3, 0]);
         else if (heartbeat.Priority != Candidacy.DefaultPriority) writer.Number(9, heartbeat.Priority);
         writer.Number(10, heartbeat.Applied?.Index ?? 0);

@@ -32,6 +32,7 @@ internal readonly record struct SizedMessage(ReadOnlyMemory<byte> Header, PeerMe
         if (Message is Forward single) BatchEncoding.Write(ref writer, single, shared);
         foreach (var forward in (Message as RequestBatch)?.Forwards ?? [])
         {
+            // Field 1 of a RequestBatch holds its requests.
             writer.Length(1, BatchEncoding.GetSize(forward));
             BatchEncoding.Write(ref writer, forward, shared);
         }

@@ -71,6 +71,7 @@ internal readonly struct RemoteFrame
     /// <remarks><c>AkkaProtocolMessage { 2: AkkaControlMessage { 2: AkkaHandshakeInfo { 1: AddressData { 2: hostname } } } }</c></remarks>
     public static string ReadAdvertisedHost(ReadOnlyMemory<byte> frame)
     {
+        // Descend through the nested messages by their field numbers.
         foreach (var number in (ReadOnlySpan<int>)[2, 2, 1, 2])
         {
             var reader = new WireReader(frame.Span);

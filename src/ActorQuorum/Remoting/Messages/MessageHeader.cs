@@ -19,8 +19,8 @@ internal readonly record struct MessageHeader(ulong ClusterId, MemberId From, Me
     public bool TakesBackups { get; init; }
 
     /// <summary>
-    /// A log position at or after the sender's latest change to users and roles, or zero if authentication is disabled. If the sender is
-    /// its leader, a starting member must apply that entry before it admits clients, so that it does not grant revoked access.
+    /// A log position at or after the sender's latest change to users and roles, or zero if authentication is disabled. A starting member
+    /// applies the log up to its leader's position before it admits clients, so that it does not grant revoked access.
     /// </summary>
     public LogPosition UsersEntry { get; init; }
 

@@ -141,7 +141,8 @@ internal enum Shortage
 internal sealed record DigestRequest(long Number, long Index, long Revision, long Compacted, long AuthVersion) : PeerMessage
 {
     /// <summary>
-    /// The log index at which the checksum of the leader's write deduplication records was last fixed. It must also match the member's.
+    /// The log index at which the leader last checkpointed the checksum of its records for deduplicating retried writes. It must also match
+    /// the member's.
     /// </summary>
     public long SealIndex { get; init; }
 

@@ -106,6 +106,8 @@ internal sealed class FrameBuffer(Stream stream) : IDisposable
         var waiting = _end - _start;
         var size = Math.Max(InitialBytes, (int)BitOperations.RoundUpToPowerOf2((uint)waiting + (InitialBytes / 2)));
         var old = _buffer;
+
+        // Count the consecutive reads that used at most a quarter of a buffer that is more than twice the needed size.
         _oversizedReads = old.Length > size * 2L && _end <= old.Length / 4 ? _oversizedReads + 1 : 0;
         var shrinks = old.Length > size * 2L && (old.Length > MaxKeptBytes || _oversizedReads > MaxOversizedReads);
         if (old.Length < size || shrinks) _buffer = BufferPool.Rent(size);

@@ -45,7 +45,7 @@ internal sealed class InboundLoad(int messageLimit, long byteLimit) : Setup
             capacityAvailable = _capacityAvailable.Task;
         }
 
-        // Check again, because the last message may have been dequeued before _room was set.
+        // Check again, because the last message may have been dequeued before _capacityAvailable was set.
         Interlocked.MemoryBarrier();
         if (IsBelowLowWatermark) Release();
         return capacityAvailable;

@@ -16,6 +16,8 @@ namespace ActorQuorum.Remoting.Sockets;
 internal sealed record MembershipAnnouncement(ulong ClusterId, long Term, long Index, IReadOnlyList<MemberId> Members)
 {
     private const int Field = 14;
+
+    /// <summary>The field holds 64-bit numbers: the cluster ID, the term and the index, followed by the members' IDs.</summary>
     private const int HeaderNumbers = 3;
 
     /// <summary>Returns null for any other frame.</summary>

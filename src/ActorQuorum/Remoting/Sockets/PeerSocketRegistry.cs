@@ -29,6 +29,7 @@ internal sealed class PeerSocketRegistry : IExtension
         .Select(association => association.Queue)
         .Aggregate(default(PeerQueue), (sum, queue) => new(sum.Messages + queue.Messages, sum.Bytes + queue.Bytes));
 
+    /// <summary>Returns how long ago a member confirmed that it is still receiving a large frame, or null.</summary>
     public TimeSpan? GetReceiptAge(Address peer) => Find(peer).Min(association => association.Progress.ReceiptAge);
 
     /// <summary>Returns the address that a connected member's name resolved to, or null.</summary>

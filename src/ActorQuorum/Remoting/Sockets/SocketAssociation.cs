@@ -136,6 +136,7 @@ internal sealed class SocketAssociation : AssociationHandle, ILaneConnection
         Close(DisassociateInfo.Unknown);
     }
 
+    /// <summary>Queues a frame that Akka.Remote reads as a heartbeat, such as a progress receipt or a membership announcement.</summary>
     public bool TrySendHeartbeat(ReadOnlySpan<byte> frame)
     {
         lock (_gate)
@@ -208,6 +209,9 @@ internal sealed class SocketAssociation : AssociationHandle, ILaneConnection
         }
     }
 
+    /// <summary>
+    /// Waits for a write, and extends the stall timeout for as long as the peer confirms with receipts that it is still reading.
+    /// </summary>
     private async Task WaitWhilePeerReadsAsync(Task write)
     {
         var silence = TimeSpan.Zero;

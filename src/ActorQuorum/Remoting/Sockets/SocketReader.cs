@@ -60,6 +60,8 @@ internal sealed class SocketReader(
     private void Deliver()
     {
         var frames = received.TakeComplete(transport.Options.MaxFrameBytes + HeaderBytes);
+
+        // Let the actors that these frames wake run on this thread, in EndLending, which saves a thread switch.
         EventLoop.Lend();
         try
         {
@@ -73,6 +75,8 @@ internal sealed class SocketReader(
                 if (frame.Span.SequenceEqual(LinkProgress.Receipt.Span)) connection.Progress.RecordReceipt();
                 if (!connection.IsInbound && MembershipAnnouncement.Read(frame) is { } notice)
                     PeerSocketRegistry.Get(transport.System).RecordNotice(connection.RemoteAddress, notice);
+
+                // The first frame is Akka's handshake, which must go to Akka.Remote.
                 if (!_hasDelivered || !transport.Lanes.TryDeliver(frame))
                     listener.Notify(new InboundPayload(ByteString.CopyFrom(frame.Span)));
                 _hasDelivered = true;

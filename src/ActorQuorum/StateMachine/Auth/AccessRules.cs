@@ -7,8 +7,9 @@ using ActorQuorum.StateMachine.Operations;
 namespace ActorQuorum.StateMachine.Auth;
 
 /// <summary>
-/// Decides whether a caller may run a command or query. The state machine checks each command as it applies it, so revoking a
-/// permission also affects commands that are already in the log. The rules match etcd 3.5.
+/// Decides whether a caller may run a command or query. The state machine checks each command as it applies it, so revoking a permission
+/// also affects commands that are already in the log. The rules match etcd 3.5. A <see cref="CallerKind.Process"/> caller is code in a
+/// member's own process, and is always permitted.
 /// </summary>
 internal struct AccessRules
 {
@@ -49,6 +50,10 @@ internal struct AccessRules
         !auth.IsEnabled || caller.Kind == CallerKind.Process ? null
         : auth.FindUser(caller, out var user) ?? (auth.Permits(user, access, interval) ? null : AuthRejection.Denied);
 
+    /// <summary>
+    /// Each <c>Read</c> or <c>Parse</c> returns an error if the request is malformed. An invalid request is permitted here, so that it
+    /// fails later with its own error.
+    /// </summary>
     private bool IsPermitted(CommandKind kind, ReadOnlyMemory<byte> request) => kind switch
     {
         CommandKind.Range => RangeFields.Read(request, out var range) is not null || IsPermitted(range),

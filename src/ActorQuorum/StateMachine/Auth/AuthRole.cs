@@ -8,6 +8,7 @@ namespace ActorQuorum.StateMachine.Auth;
 /// </summary>
 internal sealed record AuthRole(string Name, ImmutableArray<KeyPermission> Permissions)
 {
+    /// <summary>The approximate memory usage, assuming 200 bytes of overhead for the role and 100 for each permission.</summary>
     public long SizeBytes => 200 + (2 * Name.Length)
         + Permissions.Sum(permission => 100L + permission.Interval.Start.Length + permission.Interval.RangeEnd.Length);
 

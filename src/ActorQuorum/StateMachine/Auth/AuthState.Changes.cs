@@ -38,6 +38,7 @@ internal sealed partial class AuthState
 
     private (AuthState, Rejection?) Rejected(Rejection rejection) => (this, rejection);
 
+    /// <summary>Returns a copy with the given changes and the next auth revision.</summary>
     private AuthState With(
         bool? isEnabled = null,
         ImmutableSortedDictionary<string, AuthUser>? users = null,

@@ -35,6 +35,8 @@ internal sealed partial class AuthState
         foreach (var old in role.Permissions)
         {
             if (!old.HasInterval(granted.Interval) || granted.Allows(old.Access)) continue;
+
+            // Keep only the access that both the old and the new permission allow.
             var permissions = old.Allows(granted.Access) ? role.Permissions.Replace(old, granted) : role.Permissions.Remove(old);
             return With(roles: Roles.SetItem(role.Name, role with { Permissions = permissions }));
         }

@@ -19,6 +19,7 @@ internal sealed class AuthTokens(TimeProvider time)
     /// <summary>The default idle time, as in etcd, and how far in the future a token may have been issued.</summary>
     public static readonly TimeSpan Lifetime = TimeSpan.FromMinutes(5);
 
+    // A token is the Base64Url text of: issue time (8 bytes), the user's credential revision (8 bytes), user name, and HMAC.
     private const int RevisionOffset = sizeof(long);
     private const int NameOffset = RevisionOffset + sizeof(long);
     private const int SignatureBytes = HMACSHA256.HashSizeInBytes;

@@ -79,8 +79,12 @@ internal sealed class KeyRights
             return new(interval.Start, end);
         }
 
+        /// <summary>Whether the interval contains a key that is known not to be below <see cref="Start"/>.</summary>
         public bool Contains(ReadOnlySpan<byte> key) => End is not { } end || key.SequenceCompareTo(end.Span) < 0;
 
+        /// <summary>
+        /// Like <see cref="Contains"/>, but also true for <see cref="End"/> itself, so that adjacent intervals are merged.
+        /// </summary>
         public bool Touches(ReadOnlySpan<byte> key) => End is not { } end || key.SequenceCompareTo(end.Span) <= 0;
 
         public bool EndsAfter(Interval other) =>

@@ -7,6 +7,9 @@ using ActorQuorum.StateMachine.Operations;
 namespace ActorQuorum.StateMachine.Deduplication;
 
 /// <summary>Identifies a write for deduplication: by its sequence number in a client session, by an idempotency key, or by both.</summary>
+/// <param name="Owner">The name of the user who sent the write, or an empty string.</param>
+/// <param name="Number">The session and sequence number, if any.</param>
+/// <param name="Keyed">The idempotency key, if any.</param>
 internal readonly record struct WriteAttempt(string Owner, WriteNumber? Number, KeyedWrite? Keyed)
 {
     public static WriteAttempt Create(in WriteEnvelope envelope, in Caller caller, CommandKind kind, ReadOnlyMemory<byte> request)
@@ -93,6 +96,8 @@ internal sealed class DeduplicationTables
         lock (_gate)
         {
             if (attempt.Number is { } number) Sessions.Add(number, attempt.Owner, index, result);
+
+            // Remember a success, or an error which says that the write took effect although its response is unavailable.
             if (attempt.Keyed is { } keyed && result.Error?.StartsWith(EtcdErrors.TookEffect, StringComparison.Ordinal) != false)
                 Keys.Add(keyed, index, result);
         }
@@ -110,6 +115,7 @@ internal sealed class DeduplicationTables
         return true;
     }
 
+    /// <summary>Applies a command from <see cref="EncodeForget"/>. Returns null unless the command is malformed.</summary>
     public Rejection? Forget(ReadOnlySpan<byte> request, long index)
     {
         if (request.Length != 2 * sizeof(long)) return Rejection.MalformedMessage;

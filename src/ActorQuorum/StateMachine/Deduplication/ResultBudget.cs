@@ -17,6 +17,7 @@ internal sealed class ResultBudget(long limitBytes)
     /// <summary>Results up to this size are always kept and not counted, because the tables limit their number.</summary>
     private const int SmallBytes = 64;
 
+    /// <summary>The highest gRPC status code.</summary>
     private const int MaxCode = 16;
 
     public long SizeBytes { get; private set; }
@@ -27,6 +28,8 @@ internal sealed class ResultBudget(long limitBytes)
     /// </summary>
     public CommandResult Keep(CommandResult result)
     {
+        // A payload that is missing, too large or over budget becomes an error saying that the response was not kept. An error text that is
+        // over budget is truncated, without splitting a surrogate pair.
         var fits = SizeBytes + SizeOf(result) <= limitBytes;
         if (result.Error == Rejection.ResponseLost.Error || result.Payload.Length > MaxPayloadBytes || (!fits && result.IsSuccess))
             result = Rejection.ResponseNotKept.At(result.Revision);
@@ -57,6 +60,10 @@ internal sealed class ResultBudget(long limitBytes)
         return result;
     }
 
+    /// <summary>
+    /// Returns the bytes that are charged: the payload beyond <see cref="SmallBytes"/>, or two bytes for each character of an error beyond
+    /// twice that length.
+    /// </summary>
     private static long SizeOf(CommandResult result) =>
         result.Error is { } error ? Math.Max(0, error.Length - (2 * SmallBytes)) * 2 : Math.Max(0, result.Payload.Length - SmallBytes);
 }

@@ -45,6 +45,8 @@ internal sealed class WriteSessions
 
     /// <summary>
     /// Whether a write that has no remembered result has certainly never been applied, and so may be applied at <paramref name="index"/>.
+    /// <see cref="WriteNumber.Since"/> is a log index from before the write's first attempt, so a result that was evicted up to that index
+    /// cannot have been this write's.
     /// </summary>
     public bool IsNew(in WriteNumber write, string owner, long index) => write.Since < index
         && (_byId.GetValueOrDefault(write.Session)?.Value is { } session
@@ -67,6 +69,8 @@ internal sealed class WriteSessions
         _byLastUse.AddLast(node);
         var session = node.Value;
         (session.LastUse, session.Floor) = (index, Math.Max(session.Floor, write.Floor));
+
+        // Drop the results that the sender has acknowledged.
         var seen = session.Search(session.Floor);
         RemoveResults(session, seen < 0 ? ~seen : seen);
 

@@ -8,25 +8,30 @@ using ActorQuorum.StateMachine.Transactions;
 namespace ActorQuorum.StateMachine.Journal;
 
 /// <summary>
-/// Applies an <see cref="AppendBatch"/> of Akka.Persistence events to the key index, in one revision. The response has one
-/// <see cref="AppendResult"/> for each record.
+/// Applies an <see cref="AppendBatch"/> of Akka.Persistence events to the key index, in one revision. A record holds the events of one
+/// atomic write, and the response has one <see cref="AppendResult"/> for each record.
 /// </summary>
 /// <remarks>
 /// <list type="number">
 /// <item>Compare each record with the head (the highest stored sequence number) of its persistence ID. A conflict rejects only that ID's
 /// records.</item>
-/// <item>Assign offsets. They normally follow the leader's clock and contain an era marker that identifies the issuing cluster (see
-/// <see cref="IssuedOffsets"/>). If an older release has recently written with plain transactions, they are unmarked and derived from the
-/// revision (see <see cref="Epoch"/>).</item>
+/// <item>Assign offsets, which order the events for queries.</item>
 /// <item>Write the all-events index, the events, the heads, the new persistence IDs and the tag indexes.</item>
 /// </list>
-/// Unless index entries are packed into a <see cref="SharedIndexEntry"/>, the keys equal those that an older release's transaction writes,
-/// so all releases can use one journal.
+/// <para>An offset has three parts: epoch number (31 bits), middle field (11 bits) and position (21 bits). An epoch is a group of
+/// consecutive writes (see <see cref="Epoch"/>). An era is the period in which one Raft cluster issues the offsets, so a restore begins a
+/// new era (see <see cref="IssuedOffsets"/>). Normally an offset is "marked": its middle field is the era's random marker, and its epoch
+/// and position are the leader's clock in microseconds. If an older release has recently written events with plain transactions, offsets
+/// are "unmarked" like that release's: the middle field is the revision relative to the epoch's start.</para>
+/// <para>Unless index entries are packed into a <see cref="SharedIndexEntry"/>, the keys equal those that an older release's transaction
+/// writes, so all releases can use one journal.</para>
 /// </remarks>
 /// <param name="index">The index.</param>
 /// <param name="batch">The records.</param>
 /// <param name="revision">The new revision.</param>
-/// <param name="share">This cluster's slice assignment, or null for a journal on one cluster.</param>
+/// <param name="share">
+/// If the journal is sharded over several clusters, the slices (groups of persistence IDs) that this cluster owns. Otherwise null.
+/// </param>
 /// <param name="hasIdRecords">Whether the feature level allows a head key to hold a whole <see cref="IdRecord"/>.</param>
 internal sealed class AppendApplier(IKeyIndex index, AppendBatch batch, long revision, JournalShare? share, bool hasIdRecords)
 {
@@ -41,6 +46,7 @@ internal sealed class AppendApplier(IKeyIndex index, AppendBatch batch, long rev
     /// </summary>
     private const long MixedMicroseconds = 60_000_000;
 
+    // The letters that name the kinds of journal keys appear below as 'e' (event record), 'h' (head) and 'n' (list of persistence IDs).
     private readonly PersistenceKeys _keys = batch.Keys;
     private readonly PackedWriter _value = new();
     private readonly byte[] _key = new byte[PersistenceKeys.MaxKeyBytes];
@@ -61,8 +67,11 @@ internal sealed class AppendApplier(IKeyIndex index, AppendBatch batch, long rev
     private readonly int[] _positions = new int[batch.Records.Length];
 
     /// <inheritdoc cref="DeleteBatch.Apply"/>
+    /// <summary>Applies the batch and returns its results, or a rejection if it was sent to the wrong cluster.</summary>
+    /// <exception cref="InvalidDataException">A stored value is corrupt. The index is then unchanged.</exception>
     public WriteOutcome Apply()
     {
+        // A restore gives the cluster a new Raft cluster ID, and the cluster must not serve its slices until it has been accepted again.
         var isRestored = share is not null && share.RaftId != batch.ClusterId;
         if (batch.ShareId != share?.Id || isRestored) return new(JournalRoutingGuard.Misrouted);
         CompareHeads();
@@ -110,12 +119,17 @@ internal sealed class AppendApplier(IKeyIndex index, AppendBatch batch, long rev
         {
             var slice = Slices.Of(record.Id);
             if (!share.Owns(slice)) return AppendResult.OtherCluster;
+
+            // An inherited slice has moved here from another cluster, which may hold earlier events of the ID. Once the slice is settled
+            // (all its heads have been copied here), an ID without a head is known to be new.
             var isKnownToBeNew = batch.HasWriterFingerprints && share.IsSettled(slice);
             if (stored is null && share.Inherits(slice) && !isKnownToBeNew)
                 return record.IsContinuation ? AppendResult.Stored : AppendResult.EarlierHead;
         }
 
         var (head, writer, _) = stored ?? default;
+
+        // The writer conflicts if it is ahead of the stored head, if it is behind it, or if another actor incarnation wrote the last event.
         var leavesHole = batch.IsStrict && head < record.KnownHighest;
         var hasOtherWriter = writer != 0 && record.KnownWriter is { } known && known != writer;
         var isBehind = stored is not null && head > record.KnownHighest;
@@ -150,6 +164,8 @@ internal sealed class AppendApplier(IKeyIndex index, AppendBatch batch, long rev
         var lastWrite = Find(_keys.LastWrite.Span);
         var epoch = ReadEpoch();
         var issued = IssuedOffsets.Decode(_keys, eras.Span, (lastWrite?.Value ?? default).Span, lastWrite?.ModRevision ?? 0, epoch);
+
+        // Keep a margin below the highest epoch number, because this append can advance the number several times.
         if (issued.Last < 0 || Math.Max(epoch.Number, Epoch.GetNumber(issued.Last)) > int.MaxValue - 3)
             throw new InvalidDataException("The journal's offsets are used up or damaged: copy it to another key prefix.");
 
@@ -203,6 +219,7 @@ internal sealed class AppendApplier(IKeyIndex index, AppendBatch batch, long rev
     /// </summary>
     private long ChooseMarkedOffset(IssuedOffsets issued, bool isNewEra, int count)
     {
+        // Convert the last offset back to a time by removing its middle field.
         var last = ((long)Epoch.GetNumber(issued.Last) << Epoch.PositionBits) | (issued.Last & Epoch.PositionMask);
         var time = Math.Max(batch.Time, isNewEra ? GetNextEpochStart(last) : last + MinOffsetsPerRecord);
         if ((time & Epoch.PositionMask) + count > Epoch.PositionMask) time = GetNextEpochStart(time);
@@ -222,6 +239,10 @@ internal sealed class AppendApplier(IKeyIndex index, AppendBatch batch, long rev
             PutEntries(new(group.Key.Memory), [.. group], first, packsEntries);
     }
 
+    /// <summary>
+    /// Adds the records to a tag's index, or to the all-events index if <paramref name="tag"/> is the default value.
+    /// <paramref name="first"/> is the batch's first offset.
+    /// </summary>
     private void PutEntries(KeyName tag, List<AppendRecord> records, long first, bool packsEntries)
     {
         var prefix = _keys.Index(tag);
@@ -242,7 +263,8 @@ internal sealed class AppendApplier(IKeyIndex index, AppendBatch batch, long rev
                 return (SharedIndexEntry.GetKey(prefix, epoch, revision, last.Id, last.LastSequenceNr),
                     SharedIndexEntry.Encode(group, _value));
 
-            // Store the revision as the epoch's start, so that a reader derives the lower 32 bits of the offset from the position alone.
+            // An entry with its own key stores an epoch start and a position (see Epoch.GetLastOffset). With this revision as the start,
+            // the reader computes a middle field of zero, so the stored position can carry all lower 32 bits of the offset.
             Invariant.Check(group.Length == 1, "a key that is not shared has one entry");
             var key = _keys.WriteIndexKey(_key, tag, epoch, last.Id, last.LastSequenceNr);
             var value = _value.Reset().Number(revision).Number((uint)last.LastOffset).Written;
@@ -250,7 +272,9 @@ internal sealed class AppendApplier(IKeyIndex index, AppendBatch batch, long rev
         }
     }
 
-    /// <summary>The puts are in key order, so the history need not sort them.</summary>
+    /// <summary>
+    /// Writes the event records, the heads and the new persistence IDs. The puts are in key order, so the history need not sort them.
+    /// </summary>
     private void PutRecords(int epoch)
     {
         // Allocate the arrays consecutively, so that the garbage collector moves them as one block.
@@ -292,6 +316,8 @@ internal sealed class AppendApplier(IKeyIndex index, AppendBatch batch, long rev
         foreach (var record in _withNewIds)
         {
             Invariant.Check(_results[record.Number] == 0, "the first record of a new id cannot be refused");
+
+            // A record begins with its epoch, which is skipped, followed by the full persistence ID if the key holds only a hash of it.
             var reader = new PackedReader(default, record.Value.Span);
             reader.Number();
             var text = record.Id.IsHashed ? reader.Bytes() : record.Id.Span[1..];

@@ -44,7 +44,10 @@ internal sealed record AppendRecord(
     /// </summary>
     public int? KnownWriter { get; init; }
 
-    /// <summary>The value without its format and its epoch, which take one byte each.</summary>
+    /// <summary>
+    /// The value without its first two bytes, which are the format and the epoch. The epoch, the upper part of the events' offsets, is
+    /// filled in when the record is stored.
+    /// </summary>
     public ReadOnlyMemory<byte> AfterEpoch => Value[2..];
 }
 
@@ -117,16 +120,20 @@ internal sealed record AppendBatch(long ClusterId, long Time, PersistenceKeys Ke
     public bool IsStrict { get; init; }
 
     /// <summary>
-    /// For a journal on several clusters, the <see cref="JournalCluster.Id"/> that the writer expects this cluster to have. Null if the
-    /// writer has no <see cref="JournalMap"/>.
+    /// For a journal that is sharded over several clusters, the <see cref="JournalCluster.Id"/> that the writer expects this cluster to
+    /// have. Null if the writer has no shard map.
     /// </summary>
     public long? ShareId { get; init; }
 
-    /// <summary>Whether each record ends with the writer fingerprints that <see cref="WriteFingerprints"/> encodes.</summary>
+    /// <summary>
+    /// Whether each record ends with writer fingerprints, which are short hashes that identify an actor incarnation. See
+    /// <see cref="WriteFingerprints"/>.
+    /// </summary>
     public bool HasWriterFingerprints { get; init; }
 
     public int KeyCount => Records.Sum(record => AppendRecord.UntaggedKeys + record.Tags.Length);
 
+    /// <summary>Whether the leader must call <see cref="Stamp"/> before it appends this command to the log.</summary>
     public static bool NeedsStamp(ReadOnlySpan<byte> command) =>
         command is [_, (byte)CommandKind.Append or (byte)CommandKind.MapJournal or (byte)CommandKind.ChangeJournal, ..];
 
@@ -138,12 +145,16 @@ internal sealed record AppendBatch(long ClusterId, long Time, PersistenceKeys Ke
         var flags = (int)sharing + (shareId is null ? 0 : ShareFlag);
         if (level >= FeatureLevel.StrictAppends) flags += StrictFlag;
         if (level >= FeatureLevel.IdRecords) flags += WritersFlag;
+
+        // The two zeros reserve space for the cluster ID and the time, which Stamp fills in.
         var request = new PackedWriter(capacity).FixedNumber(0).FixedNumber(0).Text(keys.Prefix).Number(flags);
         if (shareId is { } id) request.FixedNumber(id);
         return request.Number(records);
     }
 
-    /// <summary>Returns the feature level that a request needs. It reads only the start.</summary>
+    /// <summary>
+    /// Returns the feature level that a request needs, according to the flags that follow its cluster ID, time and key prefix.
+    /// </summary>
     public static int GetLevel(ReadOnlySpan<byte> request)
     {
         try
@@ -196,6 +207,8 @@ internal sealed record AppendBatch(long ClusterId, long Time, PersistenceKeys Ke
     public static ReadOnlyMemory<byte> Stamp(ReadOnlyMemory<byte> command, ulong clusterId, DateTimeOffset now)
     {
         if (!Command.TryDecode(command, out _, out var request) || request.Length <= 2 * sizeof(long)) return command;
+
+        // Find where the request begins in the command. Its first byte is the format, and the two reserved fields follow.
         command.Span.Overlaps(request.Span, out var start);
         var copy = command.ToArray();
         BinaryPrimitives.WriteUInt64BigEndian(copy.AsSpan(start + 1), clusterId);
@@ -274,6 +287,7 @@ internal sealed record AppendBatch(long ClusterId, long Time, PersistenceKeys Ke
     /// <summary>Returns the number of events in an encoded record. Throws unless the record has epoch 0 and at least one event.</summary>
     private static int CountEvents(ReadOnlySpan<byte> record)
     {
+        // Skip the epoch and the persistence ID, which precede the event count. The epoch is the byte record[1].
         var reader = new PackedReader(default, record);
         reader.Number();
         reader.Bytes();

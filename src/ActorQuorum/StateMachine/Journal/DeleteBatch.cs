@@ -12,7 +12,7 @@ namespace ActorQuorum.StateMachine.Journal;
 /// deletes the event record too.
 /// </summary>
 /// <param name="Tag">The tag, or the default value for the all-events index.</param>
-/// <param name="Epoch">The <see cref="Appends.Epoch"/> number in the index key.</param>
+/// <param name="Epoch">The number of the epoch (a group of consecutive journal writes) with which the index key begins.</param>
 /// <param name="Revision">The revision that created the event record.</param>
 /// <param name="LastSequenceNr">The sequence number of the record's last event, which is part of its key.</param>
 internal readonly record struct DeletedEntry(KeyName Tag, int Epoch, long Revision, long LastSequenceNr);
@@ -73,15 +73,19 @@ internal sealed record DeleteBatch(PersistenceKeys Keys, KeyName Id, List<Delete
         return entries.FindAll(next => next.RefersTo(Id, entry.LastSequenceNr)) is [var found] ? found.LastOffset : null;
     }
 
+    /// <summary>Deletes the records and their index entries.</summary>
     /// <param name="index">The index.</param>
     /// <param name="revision">The new revision.</param>
     /// <param name="canErase">
-    /// Whether persistence IDs can be erased. If so, a shared key that is named after a deleted entry must be renamed, and records are also
-    /// matched by revision, because an erased ID can be reused.
+    /// Whether the feature level allows erasing a persistence ID, which must leave no trace of it. A shared key contains the ID of its last
+    /// entry, so it is then renamed when that entry is deleted. Records are then also matched by revision, because an erased ID can be
+    /// reused.
     /// </param>
     /// <exception cref="InvalidDataException">A stored value is corrupt. The index is then unchanged.</exception>
     public WriteOutcome Apply(IKeyIndex index, long revision, bool canErase)
     {
+        // First find, for each affected key, the entries that remain in it, and write afterwards. An empty list means that the key is
+        // deleted.
         OrderedDictionary<KeyVersion, List<IndexEntry>> changes = new(KeyVersion.Identity);
         Dictionary<KeyVersion, DeletedEntry> toRename = new(KeyVersion.Identity);
         foreach (var entry in Entries)
@@ -128,6 +132,7 @@ internal sealed record DeleteBatch(PersistenceKeys Keys, KeyName Id, List<Delete
     private byte[] GetSharedKey(DeletedEntry entry, KeyName id, long lastSequenceNr) =>
         SharedIndexEntry.GetKey(Keys.Index(entry.Tag), entry.Epoch, entry.Revision, id, lastSequenceNr);
 
+    /// <summary>Returns the only shared key that can contain the entry, or null.</summary>
     private KeyVersion? FindShared(IKeyIndex index, DeletedEntry entry)
     {
         using var scan = index.Scan(

@@ -6,17 +6,18 @@ using ActorQuorum.StateMachine.Transactions;
 namespace ActorQuorum.StateMachine.Journal;
 
 /// <summary>
-/// The request of <see cref="CommandKind.NoteDelete"/>, which stores a marker for a delete that spans two clusters of a journal. The
-/// response is the new revision.
+/// The request of <see cref="CommandKind.NoteDelete"/>, which records a deletion of Akka.Persistence events in a journal that is sharded
+/// over several clusters. The response is the new revision.
 /// </summary>
 /// <remarks>
-/// An actor can save a snapshot in its current cluster and then delete its events in an earlier one. Both clusters get a marker, so that a
-/// recovery can detect that a restore has lost the snapshot. A plain put is not used, because a full store would reject it.
+/// After a persistence ID has moved from cluster A to cluster B, its actor can save a snapshot in B and then delete its old events in A.
+/// Restoring B from a backup would lose that snapshot. Both clusters therefore get a marker key, so that a recovery can detect the loss: A
+/// has a marker that B lacks. A plain put is not used, because a full store would reject it.
 /// </remarks>
 /// <param name="Keys">The key layout of the journal.</param>
 /// <param name="Id">The persistence ID.</param>
-/// <param name="Cluster">The number of the cluster that owned the persistence ID at the time of the delete.</param>
-/// <param name="Revision">The revision of the marker in that cluster, or zero if this is that cluster's own marker.</param>
+/// <param name="Cluster">The number of cluster B, which owned the persistence ID at the time of the delete.</param>
+/// <param name="Revision">In cluster A, the revision of B's marker. In cluster B, zero.</param>
 internal sealed record DeleteMarker(PersistenceKeys Keys, KeyName Id, long Cluster, long Revision)
 {
     /// <summary>Returns null if the request is malformed.</summary>

@@ -8,16 +8,21 @@ namespace ActorQuorum.StateMachine.Journal;
 /// which all writers would conflict. This type also defines the layout of an offset.
 /// </summary>
 /// <remarks>
-/// An offset consists of the epoch number (31 bits), the revision relative to the epoch's start (11 bits) and the event's position in its
-/// write (<see cref="PositionBits"/> bits). A writer cannot know its transaction's revision in advance, so index keys begin with the epoch
-/// number, and readers sort each epoch by revision. A transaction commits only if its epoch is current and the previous transaction
-/// committed less than <see cref="Revisions"/> after the epoch's start, which limits an epoch's size. An <see cref="AppendApplier"/> writes
-/// the same entries, but chooses the offsets itself and can put an era marker (see <see cref="IssuedOffsets"/>) into the middle bits.
+/// <code>bits 62…32  epoch number
+/// bits 31…21  middle field: the write's revision minus the epoch's start, or an era marker
+/// bits 20…0   the event's position in its write</code>
+/// <para>A client that writes with a transaction cannot know its revision in advance, so index keys begin with the epoch number, and
+/// readers sort each epoch by revision. The transaction commits only if its epoch is current and the previous transaction committed fewer
+/// than <see cref="Revisions"/> revisions after the epoch's start, which limits an epoch's size.</para>
+/// <para>The dedicated append command (<see cref="AppendApplier"/>) writes the same index entries, but chooses the offsets itself. It
+/// normally fills the middle field with an era marker, a number above <see cref="Revisions"/> that identifies the Raft cluster which issued
+/// the offset.</para>
 /// </remarks>
-/// <param name="Number">The version of the epoch key.</param>
+/// <param name="Number">The version of the journal's epoch key, which a writer puts to begin the next epoch.</param>
 /// <param name="Start">The revision at which the epoch key was written.</param>
 internal sealed record Epoch(int Number, long Start)
 {
+    /// <summary>The length of an epoch in revisions, and the highest value of an offset's middle field that is not an era marker.</summary>
     public const int Revisions = 1024;
     public const int PositionBits = 21;
     public const long PositionMask = (1L << PositionBits) - 1;

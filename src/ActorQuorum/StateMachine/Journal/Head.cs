@@ -23,6 +23,8 @@ internal static class Head
     public static long DecodeEarlier(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
     {
         var reader = new PackedReader(key, value);
+
+        // Skip the persistence ID.
         reader.Bytes();
         return reader.IsAtEnd ? 0 : reader.Number();
     }

@@ -3,8 +3,8 @@ using ActorQuorum.Etcd;
 namespace ActorQuorum.StateMachine.Journal;
 
 /// <summary>
-/// Locates the events that a persistence ID has in a cluster that owned it earlier, and remembers that cluster's <see cref="IdRecord"/> at
-/// the time of the move.
+/// In a journal that is sharded over several clusters, a persistence ID can move to a new cluster while its events stay behind. This record
+/// says which earlier cluster has those events, and what that cluster's <see cref="IdRecord"/> was at the time of the move.
 /// </summary>
 /// <param name="Cluster">The cluster's number, <see cref="Nowhere"/> or <see cref="Anywhere"/>.</param>
 /// <param name="Head">The highest sequence number in that cluster.</param>
@@ -16,8 +16,8 @@ internal sealed record EarlierEvents(int Cluster, long Head, int Writer = 0, lon
     public const int Nowhere = -1;
 
     /// <summary>
-    /// Writes continued here before the record was copied. The events are in the most recent former owner that has a head for the
-    /// persistence ID.
+    /// The cluster is not recorded, because the actor wrote to the new cluster before its record was copied there. The events are in the
+    /// most recent former owner that knows the persistence ID.
     /// </summary>
     public const int Anywhere = -2;
 
@@ -39,7 +39,10 @@ internal sealed record EarlierEvents(int Cluster, long Head, int Writer = 0, lon
 /// </param>
 internal sealed record IdRecord(long Head, int Writer)
 {
+    /// <summary>The position in the encoded value at which <see cref="Head"/> ends, after the format byte.</summary>
     public const int HeadEnd = 1 + sizeof(long);
+
+    /// <summary>The position in the encoded value at which <see cref="Writer"/> ends.</summary>
     public const int WriterEnd = HeadEnd + sizeof(int);
     public const int MaxBytes = 128;
 
@@ -49,6 +52,9 @@ internal sealed record IdRecord(long Head, int Writer)
     /// </summary>
     public const byte ErasingFormat = 2;
 
+    /// <summary>
+    /// The two snapshot flags are stored as one number: 0 if no snapshot is needed, 1 if one is, and 2 if it is also colocated.
+    /// </summary>
     private const int SnapshotColocated = 2;
 
     public static IdRecord None { get; } = new(Head: 0, Writer: 0);
@@ -56,6 +62,7 @@ internal sealed record IdRecord(long Head, int Writer)
     /// <summary>The revision that created the key, or zero if the key does not exist. It is not part of the encoded value.</summary>
     public long CreatedAt { get; init; }
 
+    /// <summary>Whether the persistence ID is being erased, which removes all its data including this record.</summary>
     public bool IsErasing { get; init; }
 
     /// <summary>The events up to this number count as deleted, even while their keys exist.</summary>
@@ -103,6 +110,8 @@ internal sealed record IdRecord(long Head, int Writer)
             ImportedTo = reader.Number(), SnapshotClusters = reader.Number(),
         };
         if (reader.IsAtEnd) return record;
+
+        // The cluster is stored plus one, so that Nowhere becomes zero.
         var cluster = reader.Number() - 1;
         if (cluster is < EarlierEvents.Nowhere or >= JournalMap.MaxClusters) throw reader.Corrupt();
         return record with { Earlier = new((int)cluster, reader.Number(), reader.Fingerprint(), reader.Number()) };

@@ -5,11 +5,15 @@ namespace ActorQuorum.StateMachine.Journal;
 
 /// <summary>An era: the range of journal offsets that one Raft cluster has issued.</summary>
 /// <param name="Marker">
-/// The era marker in the offsets of its appends (see <see cref="Epoch.GetMarker"/>). Zero for the time before the first append.
+/// A number from 1,025 to 2,047 that the append command embeds in bits 21 to 31 of each offset of this era. Zero for the time before the
+/// first append command.
 /// </param>
 /// <param name="First">The first offset.</param>
 /// <param name="Last">The last offset.</param>
-/// <param name="HasUnmarked">Whether plain transactions, whose offsets have no marker, have written events too.</param>
+/// <param name="HasUnmarked">
+/// Whether older releases have also written events in this era. They use plain transactions, whose offsets have a number up to 1,024 in
+/// place of the marker.
+/// </param>
 internal readonly record struct OffsetEra(int Marker, long First, long Last, bool HasUnmarked)
 {
     public bool MayHaveIssued(long offset)
@@ -33,11 +37,16 @@ internal readonly record struct OffsetEra(int Marker, long First, long Last, boo
 internal sealed record IssuedOffsets(long ClusterId, ImmutableArray<OffsetEra> Eras)
 {
     private const int MaxEras = 256;
+
+    /// <summary>The number of possible markers, 1,025 to 2,047.</summary>
     private const int MarkerCount = Epoch.Revisions - 1;
 
     public long Last => Eras is [.., var era] ? era.Last : 0;
 
-    /// <summary>The leader's time when an append last followed a transaction, or zero. Null if the last write was a transaction.</summary>
+    /// <summary>
+    /// When an append command last followed a plain transaction of an older release, on the leader's clock. Zero if that was not recently,
+    /// and null if the last write was itself a transaction.
+    /// </summary>
     public long? MixedAt { get; private init; } = 0;
 
     /// <summary>
@@ -61,12 +70,18 @@ internal sealed record IssuedOffsets(long ClusterId, ImmutableArray<OffsetEra> E
 
         if (eras.Count == 0) eras.Add(new(Marker: 0, First: 1, Last: 0, HasUnmarked: true));
         var reader = new PackedReader(keys.LastWrite.Span, lastWrite);
+
+        // An append command stores its last offset in the last-write key, whereas a transaction stores no fields.
         var isAppend = !reader.IsAtEnd;
         var last = isAppend ? reader.Number() : GetLastOfTransaction(lastRevision, epoch);
         eras[^1] = eras[^1] with { Last = last, HasUnmarked = eras[^1].HasUnmarked || !isAppend };
         return new(clusterId, [.. eras]) { MixedAt = isAppend ? reader.Number() : null };
     }
 
+    /// <summary>
+    /// Whether this journal can have issued the offset and still has that part of its history. Zero, the start of every journal, always
+    /// qualifies.
+    /// </summary>
     public bool Contains(long offset) => offset == 0 || Eras.Any(era => era.MayHaveIssued(offset) && offset <= era.Last);
 
     /// <summary>Returns the last offset of the era that <paramref name="offset"/> belongs to, or zero if there is no such era.</summary>

@@ -29,10 +29,12 @@ internal sealed record SliceMove(int From, int To, ImmutableArray<int> Slices, b
 /// </remarks>
 internal sealed class JournalMap
 {
+    /// <summary>The name of cluster 0.</summary>
     public const string FirstName = "first";
     public const int MaxClusters = 64;
     public const int MaxEndpointsLength = 2048;
 
+    /// <summary>For each slice, the result of <see cref="GetChain"/>.</summary>
     private readonly int[][] _chains = new int[Slices.Count][];
 
     private JournalMap(long version, ImmutableArray<JournalCluster> clusters, ImmutableArray<SliceMove> moves, int sealedMoves)
@@ -102,6 +104,8 @@ internal sealed class JournalMap
     /// </param>
     public JournalMap Plan(JournalCluster added, int? drainedCluster)
     {
+        // Count how many slices each cluster keeps. To balance, the new cluster gets an equal part, taken one slice at a time from
+        // whichever cluster has the most.
         var owned = Enumerable.Range(0, Clusters.Length).Select(cluster => GetSlicesOf(cluster).ToList()).ToList();
         var kept = owned.ConvertAll(slices => slices.Count);
         if (drainedCluster is { } source) kept[source] = 0;
@@ -114,6 +118,7 @@ internal sealed class JournalMap
         return new(Version + 1, Clusters.Add(added), [.. Moves, .. moves.Where(move => !move.Slices.IsEmpty)], SealedMoves);
     }
 
+    /// <summary>Returns the next version, in which <see cref="NextMove"/> has taken effect.</summary>
     public JournalMap SealNext(bool leavesData) =>
         new(Version + 1, Clusters, Moves.SetItem(SealedMoves, NextMove! with { LeavesData = leavesData }), SealedMoves + 1);
 

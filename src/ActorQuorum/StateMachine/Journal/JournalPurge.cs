@@ -56,8 +56,9 @@ internal sealed record JournalPurge(PersistenceKeys Keys, long Revision)
     public PackedWriter Encode() => new PackedWriter().Text(Keys.Prefix).Number(Revision);
 
     /// <summary>
-    /// Creates a revision by writing a dummy key. A compaction keeps the tombstones of its own revision, so the purge needs a later one,
-    /// and a full store would reject a plain put.
+    /// Handles the first command: creates a revision by writing the dummy key <c>z</c>. The purge needs a revision after the deletes,
+    /// because compacting to a revision keeps that revision's tombstones. The sender cannot use a plain put for this, because a full store
+    /// would reject it.
     /// </summary>
     public WriteOutcome Begin(IKeyIndex index, long revision)
     {

@@ -8,10 +8,10 @@ namespace ActorQuorum.StateMachine.Journal;
 
 /// <summary>Rejects misrouted reads and transactions when an Akka.Persistence journal spans several clusters.</summary>
 /// <remarks>
-/// Each cluster stores its share: the groups of persistence IDs that it owns. A plugin that does not know the current
-/// <see cref="JournalMap"/> could query the wrong cluster and mistake a moved persistence ID for a new one. The rules recognize the
-/// plugins' requests by their shape and by the letter for the kind of key (see <see cref="PersistenceKeys"/>), so that tools can still copy
-/// all keys.
+/// Each cluster stores its share (<see cref="JournalShare"/>): the groups of persistence IDs that it owns. A plugin that does not know the
+/// current shard map (<see cref="JournalMap"/>) could query the wrong cluster and mistake a moved persistence ID for a new one. The rules
+/// recognize the plugins' requests by their shape and by the letter after the journal's key prefix, which names the kind of key, so that
+/// tools can still copy all keys. Each check returns null if the request may proceed.
 /// </remarks>
 internal static class JournalRoutingGuard
 {
@@ -19,7 +19,8 @@ internal static class JournalRoutingGuard
     public const long MappedRevision = -1;
 
     /// <summary>
-    /// A read of journal keys with this revision or a lower one carries a <see cref="JournalShare.Token"/> in its revision field.
+    /// A read of journal keys with this revision or a lower one carries a token in its revision field. The token is a hash of the share
+    /// that the sender expects this cluster to have (<see cref="JournalShare.Token"/>).
     /// </summary>
     private const long HighestToken = -(1L << 62);
 
@@ -30,6 +31,7 @@ internal static class JournalRoutingGuard
         "actorquorum: this journal is spread over several clusters, and the request does not fit this cluster's share; "
         + "upgrade the program or aq to version 0.10, and check `aq journal clusters`");
 
+    /// <summary>Hashes the fields of a share into a number at or below <see cref="HighestToken"/>.</summary>
     public static long ToToken(params ReadOnlySpan<long> fields)
     {
         var hash = 0UL;
@@ -48,6 +50,9 @@ internal static class JournalRoutingGuard
         var letterAt = range.Revision == 0 ? FindKindLetter(start) : -1;
         if (letterAt < 0 || (char)start[letterAt] is not ('h' or 's' or 'v' or 'w')) return null;
         var end = range.Interval.RangeEnd.Span;
+
+        // A plugin reads a single key, or a range that ends directly after its start key. Because this read is at revision zero, the plugin
+        // does not know the map.
         var isFromPlugin = range.Interval.IsSingle || (end.Length == start.Length + 1 && end[^1] == 0);
         return isFromPlugin && index.TryFind(GetShareKey(start, letterAt), out _) ? Misrouted : null;
     }
@@ -87,6 +92,9 @@ internal static class JournalRoutingGuard
         try
         {
             if (JournalShare.Find(index, GetShareKey(key, letterAt)) is not { } share) return true;
+
+            // The rest of the key is the persistence ID, followed by a sequence number in a snapshot key. A transaction that stores events
+            // ('w') is never permitted in a sharded journal.
             var rest = compared[(letterAt + 1)..];
             var id = new KeyName(letter == 's' ? rest[..Math.Max(0, rest.Length - sizeof(long))] : rest);
             return letter != 'w' && id.IsValid && share.Owns(Slices.Of(id));

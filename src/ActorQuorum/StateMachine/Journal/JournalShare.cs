@@ -21,8 +21,8 @@ internal sealed record JournalShare(long JournalId, long Id, long RaftId, long V
     private const int SetBytes = Slices.Count / 8;
 
     /// <summary>
-    /// A bitmap of the settled slices, whose <see cref="IdRecord"/> values have all been copied to this cluster. Null until the first
-    /// <see cref="SettleSlicesStep"/>.
+    /// A bitmap of the settled slices: those for which the metadata of every persistence ID (<see cref="IdRecord"/>) has been copied here
+    /// from the former owners. Null until the first <see cref="SettleSlicesStep"/>.
     /// </summary>
     public byte[]? Settled { get; init; }
 
@@ -56,6 +56,8 @@ internal sealed record JournalShare(long JournalId, long Id, long RaftId, long V
         var share = new JournalShare(
             JournalId: reader.FixedNumber(), Id: reader.FixedNumber(), RaftId: reader.FixedNumber(), Version: reader.Number(),
             Owned: reader.Bytes().ToArray(), Inherited: reader.Bytes().ToArray());
+
+        // The optional last field is a bitmap of 128 bytes, whose length is the two-byte varint 0x80 0x01.
         if (reader.Rest.Length == 2 + SetBytes && reader.Rest is [0x80, 1, ..]) share = share with { Settled = reader.Bytes().ToArray() };
         return share.Owned.Length == SetBytes && share.Inherited.Length == SetBytes ? share : throw reader.Corrupt();
     }
@@ -69,6 +71,7 @@ internal sealed record JournalShare(long JournalId, long Id, long RaftId, long V
     /// </summary>
     public bool IsSettled(int slice) => Settled is not null && Contains(Settled, slice);
 
+    /// <summary>Returns the share with all owned slices marked as settled.</summary>
     public JournalShare Settle() => this with { Settled = [.. Owned.Select((bits, i) => (byte)(bits | (Settled?[i] ?? 0)))] };
 
     public byte[] Encode()

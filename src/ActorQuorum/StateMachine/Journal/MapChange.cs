@@ -10,7 +10,7 @@ internal enum MapStep
     /// <summary>Stores a newer map.</summary>
     Update = 0,
 
-    /// <summary>Adds a cluster that has no share yet to the journal. Only the first cluster may already have data.</summary>
+    /// <summary>Adds a cluster to the journal by storing its first map. Only cluster 0 may already have journal data.</summary>
     Join = 1,
 
     /// <summary>
@@ -47,6 +47,8 @@ internal sealed record MapChange(PersistenceKeys Keys, MapStep Step, long Id, Jo
         try
         {
             var reader = new PackedReader(default, request.Span);
+
+            // The leader fills in the first two fields: its cluster ID, and its time, which this command ignores.
             var raftId = reader.FixedNumber();
             reader.FixedNumber();
             var prefix = reader.Text();
@@ -65,6 +67,10 @@ internal sealed record MapChange(PersistenceKeys Keys, MapStep Step, long Id, Jo
     public PackedWriter Encode() =>
         new PackedWriter().FixedNumber(0).FixedNumber(0).Text(Keys.Prefix).Number((int)Step).FixedNumber(Id).Bytes(Map.Encode());
 
+    /// <summary>
+    /// Applies the step. <paramref name="keepsSettled"/> says whether the feature level supports <see cref="JournalShare.Settled"/>, which
+    /// must then be preserved.
+    /// </summary>
     /// <exception cref="InvalidDataException">The stored share is corrupt.</exception>
     public WriteOutcome Apply(IKeyIndex index, long revision, bool keepsSettled)
     {
@@ -78,12 +84,20 @@ internal sealed record MapChange(PersistenceKeys Keys, MapStep Step, long Id, Jo
         return new(null, HasChanged: true);
     }
 
+    /// <summary>
+    /// Returns the map and the Raft cluster ID to store, or no map if the step does not apply. A cluster serves only if the stored ID is
+    /// its own, so zero makes it wait for <see cref="MapStep.Accept"/>.
+    /// </summary>
     private (JournalMap? Map, long RaftId) ApplyToNewCluster(bool hasData)
     {
         if (Step is not (MapStep.Join or MapStep.Rejoin) || (hasData && Id != Map.JournalId)) return default;
         return (Map, Step == MapStep.Join ? RaftId : 0);
     }
 
+    /// <summary>
+    /// Like <see cref="ApplyToNewCluster"/>, for a cluster that has already joined. A stored Raft cluster ID that differs from
+    /// <see cref="RaftId"/> means that the cluster was restored.
+    /// </summary>
     private (JournalMap? Map, long RaftId) ApplyToExistingShare(JournalShare share, bool hasData)
     {
         if (share.JournalId != Map.JournalId || share.Id != Id || Map.Version < share.Version) return default;

@@ -49,17 +49,21 @@ internal ref struct PackedReader
 
     public long FixedNumber() => BinaryPrimitives.ReadInt64BigEndian(Take(sizeof(long)));
 
+    /// <summary>Reads the four-byte hash that identifies the writer of an event.</summary>
     public int Fingerprint() => BinaryPrimitives.ReadInt32BigEndian(Take(sizeof(int)));
 
     public ReadOnlySpan<byte> Bytes() => Take(Count());
 
-    /// <summary>Reads bytes as a slice of the value.</summary>
+    /// <summary>
+    /// Reads length-prefixed bytes without copying them. <paramref name="value"/> must be the memory that this reader was created over.
+    /// </summary>
     public ReadOnlyMemory<byte> Bytes(ReadOnlyMemory<byte> value)
     {
         var length = Bytes().Length;
         return value.Slice(value.Length - _rest.Length - length, length);
     }
 
+    /// <summary>Reads a persistence ID or tag in the form that it has in keys.</summary>
     public KeyName Name(ReadOnlyMemory<byte> value) => new KeyName(Bytes(value)) is { IsValid: true } name ? name : throw Corrupt();
 
     public string Text() => PackedText.Decode(Bytes());

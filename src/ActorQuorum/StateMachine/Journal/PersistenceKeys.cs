@@ -41,22 +41,28 @@ internal sealed class PersistenceKeys
 
     public KeyInterval All => WithPrefix(UnsafeByteOperations.UnsafeWrap(_root));
 
-    /// <summary>The key of the <see cref="IssuedOffsets"/>. The next key is <see cref="LastWrite"/>.</summary>
+    /// <summary>
+    /// The key of the <see cref="IssuedOffsets"/>, which list the offsets that each Raft cluster has issued (its era). The next key is
+    /// <see cref="LastWrite"/>.
+    /// </summary>
     public ByteString Eras { get; }
 
-    /// <summary>The key whose version is the number of the current <see cref="Appends.Epoch"/>.</summary>
+    /// <summary>
+    /// The key whose version is the number of the current epoch, a group of consecutive writes. Index keys and offsets begin with that
+    /// number.
+    /// </summary>
     public ByteString Epoch { get; }
 
     /// <summary>The key that every write of events changes.</summary>
     public ByteString LastWrite { get; }
 
     /// <summary>
-    /// The key of the <see cref="JournalShare"/>, which sorts after <see cref="LastWrite"/>. It does not exist in a journal on a single
-    /// cluster.
+    /// The key of the <see cref="JournalShare"/>, which lists the persistence IDs that this cluster owns in a sharded journal. It sorts
+    /// after <see cref="LastWrite"/>, and does not exist in a journal on a single cluster.
     /// </summary>
     public ByteString Share => field ??= Key(ShareLetter);
 
-    /// <summary>The key of the <see cref="JournalMap"/>. It follows <see cref="Share"/>.</summary>
+    /// <summary>The key of the shard map (<see cref="JournalMap"/>). It follows <see cref="Share"/>.</summary>
     public ByteString Map => field ??= Key('y');
 
     /// <summary>The keys of events and snapshots. They come before <see cref="Share"/>.</summary>
@@ -68,7 +74,7 @@ internal sealed class PersistenceKeys
     /// <summary>The prefix of the list of persistence IDs.</summary>
     public ByteString Ids { get; }
 
-    /// <summary>The prefix of the markers of unfinished snapshots.</summary>
+    /// <summary>The prefix of the keys that mark unfinished uploads of large snapshots, which are stored in several chunks.</summary>
     public ByteString Uploads { get; }
 
     public static bool IsName(string text) =>
@@ -104,6 +110,7 @@ internal sealed class PersistenceKeys
 
     public ByteString Head(KeyName id) => Key('h', id.Span);
 
+    /// <summary>The key of a persistence ID in the list of persistence IDs.</summary>
     public ByteString Id(KeyName id) => Key('n', id.Span);
 
     public ByteString Record(KeyName id, long lastSequenceNr) => Key('e', id.Span, lastSequenceNr);
@@ -118,7 +125,7 @@ internal sealed class PersistenceKeys
     /// <summary>The prefix of a tag's index, or of the all-events index if <paramref name="tag"/> is the default value.</summary>
     public ByteString Index(KeyName tag) => tag.Span.IsEmpty ? AllIndex : Key('t', tag.Span);
 
-    /// <summary>The number is inverted, so that the newest snapshot comes first.</summary>
+    /// <summary>The key of a snapshot. The sequence number is inverted, so that the newest snapshot comes first.</summary>
     public ByteString Snapshot(KeyName id, long sequenceNr) => Key('s', id.Span, long.MaxValue - sequenceNr);
 
     /// <summary>The snapshots between two inclusive bounds, newest first.</summary>
@@ -148,6 +155,7 @@ internal sealed class PersistenceKeys
         return Finish(buffer, length + sizeof(int), id.Span, lastSequenceNr);
     }
 
+    /// <summary>Like <see cref="Key"/>, but builds the key in <paramref name="buffer"/> instead of allocating.</summary>
     public ReadOnlySpan<byte> Write(Span<byte> buffer, char kind, scoped ReadOnlySpan<byte> name, long? number = null)
     {
         _root.CopyTo(buffer);

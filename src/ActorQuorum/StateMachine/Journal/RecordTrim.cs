@@ -66,6 +66,8 @@ internal sealed record RecordTrim(PersistenceKeys Keys, KeyName Id, long LastSeq
     /// </summary>
     private byte[]? Trim(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
     {
+        // A record is: epoch, persistence ID (if it is too long for the key), event count, events. An event is: sequence number delta,
+        // timestamp delta, a flag for whether new shared fields follow, those fields, payload.
         var reader = new PackedReader(key, value);
         var epoch = reader.Number();
         var longId = reader.Bytes();

@@ -32,10 +32,15 @@ internal static class SharedIndexEntry
     /// <summary>Returns the range to search for an entry. Only the first key in this range can contain it.</summary>
     public static KeyInterval GetSearchRange(ByteString index, int epoch, long revision, KeyName id, long lastSequenceNr)
     {
+        // The range ends at the common prefix of the next revision's keys, which is a key without an ID and a sequence number.
         var nextRevision = GetKey(index, epoch, revision + 1, default, 0).AsMemory(..^sizeof(long));
         return new(GetKey(index, epoch, revision, id, lastSequenceNr), nextRevision);
     }
 
+    /// <summary>
+    /// Builds a shared key: index prefix, epoch number (the upper half of the entries' offsets), <see cref="Marker"/>, revision, and the
+    /// persistence ID and sequence number of the last entry.
+    /// </summary>
     public static byte[] GetKey(ByteString index, int epoch, long revision, KeyName id, long lastSequenceNr)
     {
         byte[] key = [.. index.Span, .. stackalloc byte[4], Marker, .. stackalloc byte[8], .. id.Span, .. stackalloc byte[8]];
@@ -45,6 +50,9 @@ internal static class SharedIndexEntry
         return key;
     }
 
+    /// <summary>
+    /// Encodes the value of a shared key. Only the lower half of each offset is stored, because the key contains the upper half.
+    /// </summary>
     public static byte[] Encode(ReadOnlySpan<IndexEntry> entries, PackedWriter scratch)
     {
         Invariant.Check(entries.Length is > 0 and <= MaxEntries, $"a shared key cannot have {entries.Length} entries");

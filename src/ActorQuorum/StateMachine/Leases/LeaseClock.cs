@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 
 namespace ActorQuorum.StateMachine.Leases;
 
+/// <summary>What the <see cref="LeaseClock"/> reports when a lease is looked up or renewed.</summary>
 internal enum LeaseState
 {
     /// <summary>The lease does not exist.</summary>
@@ -108,7 +109,10 @@ internal sealed class LeaseClock
         return lease.IsExpiring ? LeaseState.Expiring : LeaseState.Alive;
     }
 
-    /// <summary>Marks a batch of leases as expiring and returns their ids. More may be due even if the result is empty.</summary>
+    /// <summary>
+    /// Marks up to <paramref name="limit"/> leases as expiring and returns their IDs. The batch ends early after a lease for which
+    /// <paramref name="isLast"/> returns true. More may be due even if the result is empty.
+    /// </summary>
     public ImmutableArray<long> TakeExpired(TimeSpan now, int limit, Predicate<long>? isLast = null)
     {
         if (!_queue.TryPeek(out _, out var first) || first > now) return [];
@@ -117,6 +121,8 @@ internal sealed class LeaseClock
         {
             if (!_queue.TryPeek(out var lease, out var queuedDeadline) || queuedDeadline > now) break;
             _queue.Dequeue();
+
+            // Skip the stale entry of a lease that was removed.
             if (_leases.GetValueOrDefault(lease.Id) != lease) continue;
             if (lease.Deadline > now)
             {
@@ -163,7 +169,7 @@ internal sealed class LeaseClock
         return new(id, (long)Math.Ceiling((lease.Deadline - now).TotalMilliseconds));
     }
 
-    /// <summary>Call this method only if the recording is definitely not in the log.</summary>
+    /// <summary>Undoes <see cref="BeginRecording"/>. Call this method only if the recording is definitely not in the log.</summary>
     public void CancelRecording(long id)
     {
         if (_leases.TryGetValue(id, out var lease)) lease.IsBeingRecorded = false;

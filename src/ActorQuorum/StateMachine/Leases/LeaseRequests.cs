@@ -26,6 +26,7 @@ internal struct LeaseFields : IWireFields
 
     public bool TryReadField(ref WireReader reader, ReadOnlyMemory<byte> message)
     {
+        // A protobuf tag is the field number shifted left by three bits, combined with the wire type.
         switch (reader.Tag)
         {
             case 1 << 3 | (uint)WireType.Varint:
@@ -55,6 +56,7 @@ internal static class LeaseRequests
 
     public static ReadOnlyMemory<byte> TimeToLive(long id, in Caller caller = default) => Encode(CommandKind.LeaseTimeToLive, caller, id);
 
+    /// <summary>A LeaseTimeToLive request with its <c>keys</c> flag (field 2) set.</summary>
     public static ReadOnlyMemory<byte> Keys(long id, in Caller caller = default) => Encode(CommandKind.LeaseKeys, caller, id, 1);
 
     /// <summary>A query that fails if the caller may not renew a lease. The keep-alive itself is not checked for permissions.</summary>

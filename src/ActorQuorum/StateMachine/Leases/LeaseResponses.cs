@@ -39,6 +39,10 @@ internal static class LeaseResponses
         return (ttl, granted);
     }
 
+    /// <summary>
+    /// Encodes the <c>keys</c> field of a LeaseTimeToLive response. If the memory budget is exhausted, the result has only the required
+    /// size.
+    /// </summary>
     public static EncodedResponse EncodeKeys(IEnumerable<byte[]> keys, MemoryBudget memory)
     {
         long size = 0;
@@ -50,8 +54,10 @@ internal static class LeaseResponses
         return new(size, payload);
     }
 
+    /// <summary>Encodes a LeaseLeases response. If the memory budget is exhausted, the result has only the required size.</summary>
     public static EncodedResponse EncodeIds(LeaseTable leases, MemoryBudget memory)
     {
+        // Charge the read's work limit for both passes over the leases.
         ReadMeter.Spend(2L * leases.Count);
         long size = 0;
         foreach (var lease in leases.All) size += WireWriter.LengthFieldSize(WireWriter.NumberFieldSize((ulong)lease.Id));

@@ -23,6 +23,7 @@ internal sealed class DeferredTrees
     /// <summary>The memory size of a leaf. Each replayed version can copy one leaf.</summary>
     private const int LeafBytes = 600;
 
+    /// <summary>The last tree that was really frozen, from which readers replay.</summary>
     private Frozen _last;
     private long _pausedUntil;
     private long _builtBytes;
@@ -32,6 +33,9 @@ internal sealed class DeferredTrees
     /// <summary>An upper bound for the memory of the trees that readers have built lately. Any thread can read it.</summary>
     public long BuiltBytes => Volatile.Read(ref _builtBytes);
 
+    /// <summary>
+    /// Reports an insert at the end of a key series, such as a journal event. Deferring is only worthwhile while such inserts arrive.
+    /// </summary>
     public void OnPutInSeries() => _hasSeries = true;
 
     /// <summary>Returns a lazily built tree for the history's last revision, or null if the caller must really freeze the root.</summary>
@@ -59,8 +63,9 @@ internal sealed class DeferredTrees
     {
         _wasRead = true;
 
-        // A negative generation forces copying, because no node of the frozen tree has it, even if a revert has put an earlier reader's
-        // nodes into the index.
+        // An edit copies each node that belongs to another generation. The index's own generations are never negative and the revision
+        // differs for each deferred root, so this edit changes no shared node, even if a revert has put an earlier reader's nodes into the
+        // index.
         var generation = -revision;
         var root = start.Root;
         var reader = start.History.ReadFrom(start.Revision + 1);

@@ -37,7 +37,10 @@ internal interface IKeyReader
     /// <summary>Counts keys without visiting them.</summary>
     int Count(KeyInterval interval);
 
-    /// <summary>Fills a buffer with the first keys of a range, and returns their number, or null if the keys are very long.</summary>
+    /// <summary>
+    /// Fills a buffer with the first keys of a range, and returns their number. Returns null if the keys are very long, in which case the
+    /// caller must use <see cref="Scan"/>.
+    /// </summary>
     int? TryListFirst(KeyInterval interval, Span<KeyVersion> found);
 
     /// <summary>Counts the keys at an old revision. Returns null if a scan is cheaper. No revision may be in progress.</summary>
@@ -69,8 +72,8 @@ internal interface IKeyReader
 internal interface IKeyIndex : IKeyReader
 {
     /// <summary>
-    /// Puts a key and returns its previous version, or null. Set <paramref name="isFinal"/>, which allows an in-place update, only if this
-    /// index is not a fork and the put will not be reverted.
+    /// Puts a key and returns its previous version, or null. Set <paramref name="isFinal"/>, which allows an in-place update, only if the
+    /// put will not be reverted and this index is the store's own rather than a copy-on-write fork.
     /// </summary>
     KeyVersion? Put(ReadOnlySpan<byte> key, ReadOnlyMemory<byte> value, long revision, long lease = 0, bool isFinal = false);
 
@@ -81,8 +84,8 @@ internal interface IKeyIndex : IKeyReader
     void PutAllocated(ReadOnlySpan<byte> key, Memory<byte> value, long revision);
 
     /// <summary>
-    /// Puts a key that is usually the highest with its prefix, such as a journal event, which allows a faster insert. Neither the key nor
-    /// the value is copied.
+    /// Puts a key of a series: keys with a common prefix that are inserted in ascending order, such as the events of one persistence ID.
+    /// This allows a faster insert. Neither the key nor the value is copied.
     /// </summary>
     /// <remarks>No series' prefix may begin with that of another series, and each must contain a byte below 255.</remarks>
     void PutInSeries(byte[] key, int prefixLength, Memory<byte> value, long revision);

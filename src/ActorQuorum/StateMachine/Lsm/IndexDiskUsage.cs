@@ -3,8 +3,9 @@ using ActorQuorum.StateMachine.Lsm.SortedRuns;
 namespace ActorQuorum.StateMachine.Lsm;
 
 /// <summary>
-/// Estimates how many bytes of the SSTables are history and how many are garbage, to decide whether a compaction or a merge is worthwhile.
-/// The logical sizes are scaled by the real file sizes, because a version can take from a tenth to ten times its logical size on disk.
+/// Estimates how many bytes of the SSTables are history and how many are garbage, to decide whether an MVCC compaction or a merge of
+/// SSTables is worthwhile. The logical sizes are scaled by the real file sizes, because a version can take from a tenth to ten times its
+/// logical size on disk.
 /// </summary>
 /// <param name="HistoryBytes">The part that a compaction would turn into garbage.</param>
 /// <param name="GarbageBytes">The part that a merge of all files would free.</param>
@@ -12,6 +13,8 @@ internal readonly record struct IndexDiskUsage(long HistoryBytes, long GarbageBy
 {
     public static IndexDiskUsage Of(KeyIndexRoot index)
     {
+        // An SSTable holds key versions, and a change log that lists them by revision for watches. The first three sums are real file sizes
+        // of these two parts, and the last two are logical sizes.
         long versionBytes = 0;
         long changeBytes = 0;
         long compactedChangeBytes = 0;
@@ -32,6 +35,7 @@ internal readonly record struct IndexDiskUsage(long HistoryBytes, long GarbageBy
             }
         }
 
+        // Whatever the layers hold beyond the index's total logical size has been compacted, and is garbage.
         var historyBytes = Scale(index.Sizes.History.Keys) + changeBytes - compactedChangeBytes;
         var garbageBytes = Scale(inFiles + outsideFiles - index.Sizes.TotalBytes) + compactedChangeBytes;
         return new(historyBytes, garbageBytes);

@@ -66,12 +66,16 @@ internal sealed class KeyIndex : IKeyIndex
     /// <inheritdoc cref="KeyIndexRoot.MeasuredAt"/>
     public long MeasuredAt { get; private set; } = KeyIndexRoot.Unmeasured;
 
+    /// <summary>The size of the versions in the tree.</summary>
     public StoredBytes TreeBytes => HasFiles ? _treeBytes : new(Sizes.TotalBytes, Sizes.DiskBytes);
 
     public long VersionsWritten { get; private set; }
 
     public KeySizes Sizes { get; set; }
 
+    /// <summary>
+    /// The revisions of the last compaction, change and delete among the keys of Akka.Persistence journals, which are compacted separately.
+    /// </summary>
     public JournalHistory Journals { get; set; }
 
     /// <summary>
@@ -124,7 +128,8 @@ internal sealed class KeyIndex : IKeyIndex
     /// </summary>
     public KeyIndexRoot Freeze()
     {
-        // A fork cannot hide later puts by revision, because its history does not know the current one. It makes no in-place puts anyway.
+        // An in-place put adds a version to a leaf that readers share, so a frozen root must skip versions after its own revision. A fork
+        // cannot do that, because its history does not know the current revision, but it makes no in-place puts either.
         var hidesLaterPuts = HasFiles && _parent.Node is null;
         var deferred = hidesLaterPuts ? _deferred.TryDefer(_root, History, VersionsWritten) : null;
         if (deferred is null) _generation++;
@@ -183,12 +188,12 @@ internal sealed class KeyIndex : IKeyIndex
     public KeyVersion? Put(ReadOnlySpan<byte> key, ReadOnlyMemory<byte> value, long revision, long lease = 0, bool isFinal = false) =>
         Apply(new(key, revision, _generation, Older) { Value = value, Lease = lease, IsInPlace = isFinal && HasFiles });
 
-    /// <summary>Returns the live version of a key in the older runs, or null if there is none, or if the tree has the key.</summary>
+    /// <summary>Returns the live version of a key in the older layers, or null if there is none, or if the tree has the key.</summary>
     public KeyVersion? FindBelowTree(ReadOnlySpan<byte> key) => !Older.IsEmpty && _root.Find(key) is null ? Older.FindLive(key) : null;
 
     /// <summary>
-    /// Puts a key without reading any file. The put cannot be reverted. <paramref name="below"/> is the result of
-    /// <see cref="FindBelowTree"/>.
+    /// Like <see cref="Put"/>, but reads no file, because the caller passes the replaced version from <see cref="FindBelowTree"/> as
+    /// <paramref name="below"/>. The put cannot be reverted.
     /// </summary>
     public void PutOver(KeyVersion? below, ReadOnlySpan<byte> key, ReadOnlyMemory<byte> value, long revision) =>
         Apply(new(key, revision, _generation, LayerStack.Empty) { Value = value, Previous = below, IsInPlace = HasFiles && below is null });
@@ -254,6 +259,7 @@ internal sealed class KeyIndex : IKeyIndex
     /// <summary>Like <see cref="TryDeleteRange(KeyInterval, int, long)"/>, for the keys of a lease.</summary>
     public bool TryDeleteRange(Lease lease, long revision) => TryDeleteRange(KeyRange.All, lease, lease.KeyCount, revision);
 
+    /// <summary>Raises the compaction revision of the journal keys, and marks the measured size of the history as outdated.</summary>
     public void CompactJournals(long revision)
     {
         // Snapshots of earlier feature levels do not record their last delete, so the first compaction must assume the worst case.
@@ -316,6 +322,10 @@ internal sealed class KeyIndex : IKeyIndex
         Journals = root.Journals;
     }
 
+    /// <summary>
+    /// Adds a range tombstone as the newest older layer. Returns false, without changing anything, if this fork cannot use range tombstones
+    /// or the delete is too small for one.
+    /// </summary>
     private bool TryDeleteRange(KeyRange keys, Lease? lease, int expectedKeys, long revision)
     {
         if (_rangeDeleteOptions is null) return false;

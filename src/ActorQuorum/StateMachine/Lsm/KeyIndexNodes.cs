@@ -50,6 +50,7 @@ internal struct IndexSlots
     private IndexSlot _first;
 }
 
+/// <summary>One byte of the hash of each key in a leaf, stored inline.</summary>
 [InlineArray(IndexNode.Capacity)]
 internal struct IndexTags
 {
@@ -62,6 +63,7 @@ internal struct IndexTags
 /// <param name="Counts">The keys in the subtree, for counting ranges and skipping deleted keys without visiting it.</param>
 internal record struct IndexChild(byte[] LowKey, IndexNode Node, KeyCounts Counts);
 
+/// <summary>A leaf, which holds one slot (a key and its newest version) for each of its keys, in key order.</summary>
 internal sealed class IndexLeaf(long generation) : IndexNode(generation)
 {
     private IndexSlots _slots;

@@ -23,7 +23,7 @@ internal readonly record struct KeyIndexRoot(IndexNode Node, int Live, LeaseTabl
     private const long Newest = IKeyReader.Newest;
     private const int MaxListedKeyBytes = 16 << 10;
 
-    /// <summary>Lower than any compacted revision.</summary>
+    /// <summary>The value of <see cref="MeasuredAt"/> before the first measurement. It is lower than any compacted revision.</summary>
     public const long Unmeasured = CompactedRevision.None - 1;
 
     public IndexNode Node { get => Deferred?.Value ?? field; } = Node;
@@ -45,13 +45,16 @@ internal readonly record struct KeyIndexRoot(IndexNode Node, int Live, LeaseTabl
     /// </summary>
     public long Oldest { get; init; }
 
+    /// <summary>
+    /// The revisions of the last compaction, change and delete among the keys of Akka.Persistence journals, which are compacted separately.
+    /// </summary>
     public JournalHistory Journals { get; init; }
 
     public CompactionWatermark Watermark => new(Oldest, Journals.Compacted);
 
     /// <summary>
-    /// With older layers, <see cref="Sizes"/> counts the history after this revision. It lags behind <see cref="Oldest"/> until a
-    /// background measurement catches up.
+    /// The compaction revision at which the size of the history in <see cref="Sizes"/> was last measured. With older layers, that takes a
+    /// background scan, so this value lags behind <see cref="Oldest"/>.
     /// </summary>
     public long MeasuredAt { get; init; }
 

@@ -18,10 +18,15 @@ internal sealed class Memtable(KeyIndexRoot root, IReadOnlyList<KeyVersion>? pen
 
     public long LastRevision => pending is [var first, ..] ? first.ModRevision : _root.Revision;
 
+    /// <summary>The number of keys that this layer creates, minus the number that it deletes from older layers.</summary>
     public int NetKeys => _root.Node.Counts.Net;
 
     public StoredBytes Bytes => _root.TreeBytes;
 
+    /// <summary>
+    /// Returns the key's head, or null. A head is a key's newest version in this layer, unless that is a tombstone which hides nothing in
+    /// older layers.
+    /// </summary>
     public KeyVersion? FindHead(ReadOnlySpan<byte> key) => Find(key, IVersionLayer.Newest) is { IsHead: true } newest ? newest : null;
 
     public KeyVersion? Find(ReadOnlySpan<byte> key, long revision) => _root.GetVisible(_root.Node.Find(key))?.At(revision);
@@ -55,6 +60,10 @@ internal sealed class Memtable(KeyIndexRoot root, IReadOnlyList<KeyVersion>? pen
 
     public IEnumerable<KeyChange> Changes(long fromRevision, KeyRange keys) => ListChanges(fromRevision, skipsJournals: false);
 
+    /// <summary>
+    /// Returns the size of the old versions and tombstones that the changes after a revision created. Keys of Akka.Persistence journals are
+    /// excluded, because they are compacted separately.
+    /// </summary>
     public StoredBytes MeasureHistory(long afterRevision) =>
         ListChanges(afterRevision + 1, skipsJournals: true).Aggregate(default(StoredBytes), static (sum, change) => sum + change.History);
 

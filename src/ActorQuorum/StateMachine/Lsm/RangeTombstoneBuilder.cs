@@ -51,6 +51,7 @@ internal sealed class RangeTombstoneBuilder(long revision, KeySizes sizes, int b
     /// <param name="options">Provides the threshold.</param>
     public static bool IsLargeEnough(IEnumerable<KeyVersion> keys, int count, long addedBytes, ValueStoreOptions options)
     {
+        // RemovalBytes is the size of individual tombstones from which a range tombstone is used.
         var missingBytes = Math.Max(Math.Min(options.RemovalBytes, MinRemovalBytes), options.RemovalBytes - addedBytes);
         if (count * KeySizes.MeasureTombstone([]) >= missingBytes) return true;
         foreach (var key in keys)
@@ -79,7 +80,8 @@ internal sealed class RangeTombstoneBuilder(long revision, KeySizes sizes, int b
         {
             if (isLease && span.Count == 0) span = new(range with { From = Shorten(deleted.Key) });
 
-            // A long boundary key requires a span with more keys, so that the list of spans does not grow with the key length.
+            // Start a new span once this one has enough keys. If neighbouring keys share a long prefix, the boundary between them is long
+            // too, so the span needs proportionally more keys. This keeps the size of the span list independent of the key length.
             if (span.Count >= spanKeys && span.Count / spanKeys > deleted.Key.AsSpan().CommonPrefixLength(previous) / ShortBoundBytes)
             {
                 var bound = KeyRange.Separate(previous, deleted.Key).ToArray();

@@ -15,7 +15,10 @@ namespace ActorQuorum.StateMachine.Lsm;
 /// </remarks>
 internal ref struct TreeEdit(ReadOnlySpan<byte> key, long revision, long generation, LayerStack older)
 {
-    /// <summary>A series reaches this length only after the older layers were found to have no later key with its prefix.</summary>
+    /// <summary>
+    /// The series length at which the older layers are checked. A series with this length is known to have no later key with its prefix
+    /// there.
+    /// </summary>
     private const byte ProvenLength = 4;
 
     private readonly ReadOnlySpan<byte> _key = key;
@@ -38,6 +41,7 @@ internal ref struct TreeEdit(ReadOnlySpan<byte> key, long revision, long generat
     /// <summary>An existing version from another tree, to insert unchanged. See <see cref="DeferredTrees"/>.</summary>
     public KeyVersion? Existing { get; init; }
 
+    /// <summary>A lower bound for the new <see cref="KeyVersion.Version"/>.</summary>
     public long MinVersion { get; init; }
 
     /// <summary>The create revision of a new key, if it is not this revision.</summary>
@@ -45,6 +49,7 @@ internal ref struct TreeEdit(ReadOnlySpan<byte> key, long revision, long generat
 
     public bool IsDelete { get; init; }
 
+    /// <summary>Whether the new version reuses the previous version's value instead of <see cref="Value"/>.</summary>
     public bool KeepsValue { get; init; }
 
     /// <summary>
@@ -59,6 +64,7 @@ internal ref struct TreeEdit(ReadOnlySpan<byte> key, long revision, long generat
 
     public KeyVersion Added { get; private set; } = null!;
 
+    /// <summary>How this edit changed the tree's key counts.</summary>
     public KeyCounts Delta { get; private set; }
 
     /// <summary>Returns the new root.</summary>
@@ -183,9 +189,10 @@ internal ref struct TreeEdit(ReadOnlySpan<byte> key, long revision, long generat
         return hasLaterKey ? 0 : ProvenLength;
     }
 
+    /// <summary>Creates the new version, and sets <see cref="Previous"/>, <see cref="Added"/> and <see cref="Delta"/>.</summary>
     /// <param name="storedKey">The array that all versions of the key share.</param>
     /// <param name="inTree">The key's newest version in this tree, or null.</param>
-    /// <param name="isNew">Whether the older runs are known to lack the key.</param>
+    /// <param name="isNew">Whether the older layers are known to lack the key.</param>
     private KeyVersion CreateVersion(byte[] storedKey, KeyVersion? inTree, bool isNew = false)
     {
         if (Existing is not null) return UpdateDelta(Existing, inTree);

@@ -17,6 +17,7 @@ internal sealed class CompactedRevision
 
     public CompactionWatermark Watermark => new(Value, Volatile.Read(ref _journals));
 
+    /// <summary>Raises the separate compaction revision of the Akka.Persistence journals' keys.</summary>
     public void RaiseJournals(long revision) => Volatile.Write(ref _journals, revision);
 
     public void Raise(long revision) => Volatile.Write(ref _value, revision);

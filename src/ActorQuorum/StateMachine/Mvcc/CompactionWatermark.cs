@@ -13,6 +13,7 @@ internal readonly record struct CompactionWatermark(long All, long Journals = 0)
 {
     public static ReadOnlySpan<byte> JournalRoot => "akka-persistence/"u8;
 
+    /// <summary>The exclusive end of the journal keys' range, because <c>0</c> is the character after <c>/</c>.</summary>
     public static ReadOnlySpan<byte> JournalEnd => "akka-persistence0"u8;
 
     /// <summary>The oldest revision at which every key can be read.</summary>
@@ -23,6 +24,7 @@ internal readonly record struct CompactionWatermark(long All, long Journals = 0)
 
     public static bool IsJournal(ReadOnlySpan<byte> key) => key.StartsWith(JournalRoot);
 
+    /// <summary>Returns the oldest revision at which the key can be read.</summary>
     public long For(ReadOnlySpan<byte> key) => Journals > 0 && IsJournal(key) ? Highest : All;
 
     public long For(in KeyInterval keys) => Journals > 0 && keys.Contains(JournalRoot) ? Highest : For(keys.Start.Span);

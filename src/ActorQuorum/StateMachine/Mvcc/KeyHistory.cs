@@ -28,12 +28,18 @@ internal sealed class KeyHistory
     /// <summary>The versions of the revision in progress. They are not yet visible to readers and can be undone.</summary>
     private List<KeyVersion> _pending = [];
     private bool _isInOrder = true;
+
+    /// <summary>The number of pending versions that an incremental <see cref="Close(int)"/> has already appended.</summary>
     private int _appendedCount;
 
     // A linked list of arrays, because a single array would be copied when it grows.
     private HistoryChunk _first;
     private HistoryChunk _last;
+
+    /// <summary>The chunk at which <see cref="FindRecent"/> resumes its search.</summary>
     private HistoryChunk _recent;
+
+    /// <summary>The number of versions that have been removed from the first chunk.</summary>
     private int _removedCount;
 
     /// <summary>
@@ -313,6 +319,7 @@ internal sealed class KeyHistory
             _next = _chunk.Search(revision);
         }
 
+        /// <summary>The last revision that this reader returns, which is the history's revision when the reader was created.</summary>
         public long Latest { get; }
 
         public KeyVersion Current { get; private set; } = null!;

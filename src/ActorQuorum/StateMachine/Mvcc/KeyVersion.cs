@@ -83,6 +83,11 @@ internal sealed class KeyVersion : StoredValue
 
     protected override int OwnerHash => ModRevision.GetHashCode() ^ (int)Crc32C.Append(0, Key);
 
+    /// <summary>
+    /// Creates the version for a put. <paramref name="minVersion"/> is a lower bound for <see cref="Version"/>,
+    /// <paramref name="sharesArray"/> says that the value is a slice of an array shared with other values, and <paramref name="createdAt"/>
+    /// overrides the create revision of a new key.
+    /// </summary>
     public static KeyVersion Put(
         byte[] key, KeyVersion? older, long revision, ReadOnlyMemory<byte> value, long lease = 0, long minVersion = 0,
         bool sharesArray = false, long createdAt = 0)

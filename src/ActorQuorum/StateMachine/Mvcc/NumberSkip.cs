@@ -17,8 +17,9 @@ internal readonly record struct NumberSkip(long Target, long Fallback)
     public static bool HasMoveMarker(long number) => (number & MarkerMask) == MoveMarker;
 
     /// <summary>
-    /// Rounds both numbers up so that their low 16 bits indicate that the data directory may only have been moved, without losing writes.
-    /// The marker is encoded in the numbers because members of every release store those.
+    /// Rounds both numbers up so that their low 16 bits are a fixed pattern. The pattern says that the apparent restore may only have been
+    /// a move of the data directory, which loses no writes. It is encoded in the numbers themselves because members of every release store
+    /// those.
     /// </summary>
     public NumberSkip MarkAsMove() => new(Target == 0 ? 0 : AddMarker(Target), AddMarker(Fallback));
 

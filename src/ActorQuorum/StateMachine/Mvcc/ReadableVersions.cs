@@ -9,6 +9,10 @@ namespace ActorQuorum.StateMachine.Mvcc;
 internal sealed class ReadableVersions(CompactionWatermark watermark, long revision = long.MaxValue)
 {
     private byte[]? _key;
+
+    /// <summary>
+    /// Whether the current key's version at the compaction revision has been seen, so that its older versions are unreadable.
+    /// </summary>
     private bool _isKeyComplete;
 
     /// <summary>Whether the last accepted version is the first of its key.</summary>

@@ -10,6 +10,10 @@ internal readonly record struct RevisionGap(long Before, long After)
 {
     public long Length => After - Before - 1;
 
+    /// <summary>
+    /// Whether the gap may come from moving the data directory, which loses no writes, rather than from a restore. See
+    /// <see cref="NumberSkip.MarkAsMove"/>.
+    /// </summary>
     public bool MayBeMove => NumberSkip.HasMoveMarker(After) || NumberSkip.HasMoveMarker(After - Before);
 }
 

@@ -18,6 +18,7 @@ internal struct CompactionFields : IWireFields
 
     public bool TryReadField(ref WireReader reader, ReadOnlyMemory<byte> message)
     {
+        // A protobuf tag is the field number shifted left by three bits, combined with the wire type. Field 1 is the revision.
         if (reader.Tag != (1 << 3 | (uint)WireType.Varint))
         {
             return false;

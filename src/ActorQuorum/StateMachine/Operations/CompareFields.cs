@@ -65,6 +65,8 @@ internal struct CompareFields : IWireFields
 
     public bool TryReadField(ref WireReader reader, ReadOnlyMemory<byte> message)
     {
+        // A protobuf tag is the field number shifted left by three bits, combined with the wire type. Fields 4, 5, 6 and 8 are the numeric
+        // operands: version, create revision, mod revision and lease.
         switch (reader.Tag)
         {
             case 1 << 3 | (uint)WireType.Varint:

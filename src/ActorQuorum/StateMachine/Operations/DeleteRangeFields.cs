@@ -28,6 +28,7 @@ internal struct DeleteRangeFields : IWireFields
             return true;
         }
 
+        // A protobuf tag is the field number shifted left by three bits, combined with the wire type. Field 3 is prev_kv.
         if (reader.Tag != (3 << 3 | (uint)WireType.Varint))
         {
             return false;

@@ -11,8 +11,8 @@ namespace ActorQuorum.StateMachine.Operations;
 /// unblock the cluster.
 /// </summary>
 /// <remarks>
-/// It is encoded as the blocked log index (8 bytes), and then for each value its revision (8 bytes), key length (4 bytes) and key. It never
-/// has a deduplication envelope, so its prefix identifies it.
+/// It is encoded as the blocked log index (8 bytes), and then for each value its revision (8 bytes), key length (4 bytes) and key. The
+/// command is never wrapped in a <see cref="WriteEnvelope"/>, so its first two bytes identify it.
 /// </remarks>
 /// <param name="BlockedIndex">
 /// The log index of the earlier entry that needs the values. All members reject that entry, and discard the values in its place. Zero if no
@@ -33,6 +33,7 @@ internal sealed record DiscardValuesCommand(long BlockedIndex, ImmutableArray<(b
     private const int MaxBytes = 60 << 10;
     private const int ValueHeaderBytes = sizeof(long) + sizeof(int);
 
+    /// <summary>The first byte of a command that a member sends itself, obtained by encoding an empty command.</summary>
     private static readonly byte s_format = Command.AddPrefix(new byte[Command.PrefixBytes], default, Caller.Process).Span[0];
 
     public static bool Is(ReadOnlySpan<byte> command) =>

@@ -36,6 +36,7 @@ internal struct PutFields : IWireFields
 
     public bool TryReadField(ref WireReader reader, ReadOnlyMemory<byte> message)
     {
+        // A protobuf tag is the field number shifted left by three bits, combined with the wire type.
         switch (reader.Tag)
         {
             case 1 << 3 | (uint)WireType.Length:

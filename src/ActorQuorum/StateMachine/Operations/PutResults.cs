@@ -3,11 +3,13 @@ using ActorQuorum.Platform;
 
 namespace ActorQuorum.StateMachine.Operations;
 
-/// <summary>
-/// Encodes the results of the puts in a <see cref="PutBatch"/> as the payload of the batch's single result. A put that simply created the
-/// next revision is not listed, so the payload is usually empty. Every other put (a failure or a duplicate) is a protobuf field 1 with
-/// these fields: 1 position, 2 status code, 3 revision, and 4 error text, which is omitted if it equals the previous one.
-/// </summary>
+/// <summary>Encodes the results of the puts in a <see cref="PutBatch"/> as the payload of the batch's single result.</summary>
+/// <remarks>
+/// Only puts that failed or were duplicates are listed, so the payload is usually empty. Each is a protobuf message in field 1, with the
+/// fields 1 (position in the batch), 2 (status code), 3 (revision) and 4 (error text, omitted if it equals the previous one). Each unlisted
+/// put created one revision. For example, if a batch of three puts ends at revision 12 and lists only the second put, the first and third
+/// created revisions 11 and 12.
+/// </remarks>
 internal static class PutResults
 {
     private const uint Length = (uint)WireType.Length;
@@ -21,6 +23,8 @@ internal static class PutResults
         {
             var error = result.Error is null || result.Error == lastError ? [] : Encoding.UTF8.GetBytes(result.Error);
             lastError = result.Error ?? lastError;
+
+            // The tags, the three numbers and the text's length fit into 32 bytes.
             var buffer = new byte[error.Length + 32];
             var fields = new WireWriter(buffer);
             fields.Number(1, position);
@@ -56,6 +60,7 @@ internal static class PutResults
         var reader = new WireReader(item.Span);
         while (reader.Next())
         {
+            // A protobuf tag is the field number shifted left by three bits, combined with the wire type, which is zero for a number.
             switch (reader.Tag)
             {
                 case 1 << 3: position = reader.Number(); break;

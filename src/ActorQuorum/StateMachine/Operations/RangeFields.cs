@@ -82,6 +82,7 @@ internal struct RangeFields : IWireFields
     public bool TryReadField(ref WireReader reader, ReadOnlyMemory<byte> message) =>
         _interval.TryReadField(ref reader, message) || TryReadOption(ref reader) || TryReadBound(ref reader);
 
+    // Each case below is a protobuf tag: the field number shifted left by three bits, combined with the wire type.
     private bool TryReadOption(ref WireReader reader)
     {
         switch (reader.Tag)

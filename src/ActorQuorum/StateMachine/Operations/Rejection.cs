@@ -110,5 +110,6 @@ internal sealed record Rejection(int Code, string Error)
         $"actorquorum: the answer has {sizeBytes} bytes, but this member has memory for {maxBytes}; "
         + "ask for less with limit or keys_only, or raise limits.client-memory and the memory of the process");
 
+    /// <summary>Returns this rejection as a command's result at the store's current revision.</summary>
     public CommandResult At(long revision) => new(Code, Error, revision, default);
 }

@@ -38,7 +38,10 @@ internal ref struct RequestCost
     private RequestCost(IKeyReader index, long revision, long maxKeys, long maxBytes) =>
         (_index, _revision, _keysLeft, _bytesLeft) = (index, revision, maxKeys, maxBytes);
 
-    /// <summary>Whether reads of old revisions are measured. If false, they always count as over the limit.</summary>
+    /// <summary>
+    /// True for <see cref="IsExcessive"/>, which measures reads of old revisions and may read the disk. False for the quick estimate of
+    /// <see cref="IsExpensiveWrite"/>, in which either counts as over the limit.
+    /// </summary>
     private bool ScansHistory { get; init; }
 
     /// <summary>
@@ -87,6 +90,8 @@ internal ref struct RequestCost
     private bool TryAdd(TxnBody txn)
     {
         var compares = txn.Compares.Count();
+
+        // Each comparison of a transaction above etcd's usual limit is charged one extra key.
         if (compares > TxnFields.OperationLimit) _keysLeft -= compares;
         foreach (var compare in txn.Compares)
             if (!TryAdd(compare.Interval, limit: 0, compare.ReadsValues))
@@ -156,6 +161,7 @@ internal ref struct RequestCost
 
         try
         {
+            // Counting is cheaper than scanning, so the quick estimate first checks whether the count alone exceeds the limit.
             var isCounted = !ScansHistory && !interval.IsSingle && (limit <= 0 || limit > _keysLeft);
             var count = isCounted ? _index.Count(interval) : (int?)null;
             if (count > _keysLeft) return false;
@@ -167,6 +173,7 @@ internal ref struct RequestCost
         }
     }
 
+    /// <summary>Whether the keys that a sorted range buffers, up to twice its limit, fit into <see cref="MaxLoadedBytes"/>.</summary>
     private readonly bool FitsIntoMemory(in RangeFields range)
     {
         var (count, sizeBytes) = (0L, 0L);

@@ -28,6 +28,7 @@ internal sealed class TxnConflicts
         _keys = new Slice[puts];
     }
 
+    /// <summary>Whether the txn has a conflict.</summary>
     /// <param name="txn">A txn that has passed all other checks.</param>
     /// <param name="puts">The number of puts in all its branches.</param>
     public static bool Exist(TxnBody txn, int puts)
@@ -131,6 +132,7 @@ internal sealed class TxnConflicts
         ChangeMarksFrom(positions.Start + positions.Length, -change);
     }
 
+    // This method and the next are the update and the prefix sum of a zero-based Fenwick tree.
     private void ChangeMarksFrom(int position, int change)
     {
         for (var i = position; i < _marks.Length; i |= i + 1) _marks[i] += change;

@@ -30,6 +30,7 @@ internal struct TxnOperation : IWireFields
 
     public bool TryReadField(ref WireReader reader, ReadOnlyMemory<byte> message)
     {
+        // A protobuf tag holds the wire type in its lowest three bits, and the field number above them.
         var number = reader.Tag >> 3;
         if ((WireType)(reader.Tag & 7) != WireType.Length || number > (uint)TxnOperationKind.Txn) return false;
         Kind = (TxnOperationKind)number;
@@ -66,6 +67,7 @@ internal struct TxnOperation : IWireFields
     }
 }
 
+/// <summary>The properties of one txn operation that determine its cost and whether it can fail.</summary>
 /// <param name="ReturnsKeys">Whether the response contains keys, so that its size depends on the content of the store.</param>
 /// <param name="IsOnOneKey">Whether the operation uses only the newest version of one key.</param>
 internal readonly record struct OperationTraits(bool ReturnsKeys, bool IsOnOneKey)

@@ -108,6 +108,7 @@ internal struct TxnShape
         return rejection != Rejection.MalformedMessage;
     }
 
+    /// <summary>Adds a branch. Only one branch runs, so the maximums are not added up.</summary>
     private void AddAlternative(in TxnShape branch)
     {
         MaxPuts = Math.Max(MaxPuts, branch.MaxPuts);
@@ -115,6 +116,7 @@ internal struct TxnShape
         AddPart(branch);
     }
 
+    /// <summary>Adds an operation of a branch. All of them run, so the maximums are added up.</summary>
     private void AddStep(in TxnShape operation)
     {
         MaxPuts += operation.MaxPuts;

@@ -35,6 +35,7 @@ internal static class WireFields
     /// <summary>Reads the first two fields of RangeRequest and DeleteRangeRequest.</summary>
     public static bool TryReadField(this ref KeyInterval interval, ref WireReader reader, ReadOnlyMemory<byte> message)
     {
+        // A protobuf tag is the field number shifted left by three bits, combined with the wire type.
         if (reader.Tag == (1 << 3 | (uint)WireType.Length)) interval.Start = reader.Bytes(message);
         else if (reader.Tag == (2 << 3 | (uint)WireType.Length)) interval.RangeEnd = reader.Bytes(message);
         else return false;

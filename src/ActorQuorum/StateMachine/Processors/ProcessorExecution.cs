@@ -34,6 +34,8 @@ internal sealed class ProcessorExecution(IKeyIndex index, long revision, Process
         var transaction = new ProcessorTransaction(index, revision) { IsDraft = IsDraft };
         var rejection = Call(name, handler, transaction, fields.Payload, logIndex);
         if (transaction.HasTruncatedRange) processors.OnRangeTruncated(name, logIndex);
+
+        // If the handler needed data that could not be read, rethrow that failure, so that the command is retried later.
         if (rejection is not null || transaction.Unavailable is not null)
         {
             index.Revert(before);

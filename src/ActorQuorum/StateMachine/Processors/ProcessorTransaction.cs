@@ -85,7 +85,7 @@ public sealed class ProcessorTransaction
     public void Put(Bytes key, Bytes value)
     {
         Charge(key);
-        Count(key.Length + (long)value.Length);
+        ChargeWrittenBytes(key.Length + (long)value.Length);
         TrackWrite(key);
         Guard((key, value, revision: Revision + 1), static (index, put) =>
             index.Put(put.key.Span, put.value.IsEmpty ? default : put.value.ToArray(), put.revision));
@@ -98,7 +98,7 @@ public sealed class ProcessorTransaction
     {
         Charge(key);
         if (Find(key) is not { } found) return false;
-        Count(key.Length);
+        ChargeWrittenBytes(key.Length);
         TrackWrite(key);
         _index.Delete(found, Revision + 1);
         return true;
@@ -186,6 +186,7 @@ public sealed class ProcessorTransaction
         Charge();
     }
 
+    /// <summary>Counts one operation against <see cref="OperationLimit"/>, after checking that the transaction may still be used.</summary>
     private void Charge()
     {
         if (_isClosed || Environment.CurrentManagedThreadId != _thread)
@@ -193,7 +194,7 @@ public sealed class ProcessorTransaction
         if (++_operations > OperationLimit) ThrowLimitExceeded($"more than {OperationLimit} reads and writes");
     }
 
-    private void Count(long sizeBytes)
+    private void ChargeWrittenBytes(long sizeBytes)
     {
         _writtenBytes += sizeBytes;
         if (_writtenBytes > WriteLimitBytes) ThrowLimitExceeded($"more than {WriteLimitBytes >> 20} MiB written");

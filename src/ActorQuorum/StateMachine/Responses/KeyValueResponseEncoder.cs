@@ -106,10 +106,14 @@ internal static class KeyValueResponseEncoder
         for (; remaining > 0 && sizeScan.MoveNext(); remaining--)
         {
             var isFirst = remaining == selected;
+
+            // MeasureLoaded is positive only if the index has SSTables.
             if (isFirst && selected <= MaxPageKeys && root.MeasureLoaded(sizeScan.Current.Newest) > 0) page = new(selected);
             if ((keyBytes += sizeScan.Current.Key.Length) > MaxPageKeyBytes) page = null;
             page?.Add(sizeScan.Current.Newest);
             size += GetSize(sizeScan.Current, fields.KeysOnly);
+
+            // Extrapolate the response size from the first key, so that a long read is detected early.
             if (isFirst) ReadMeter.GuessBytes(size * selected);
             if (size > sizeLimitBytes)
             {
@@ -200,6 +204,7 @@ internal static class KeyValueResponseEncoder
         writer.Number(4, count);
     }
 
+    /// <summary>Writes a key and its version as an etcd <c>KeyValue</c> message in the given field.</summary>
     public static void Write(ref WireWriter writer, int field, in IndexSlot slot, bool keysOnly)
     {
         var version = slot.Newest;

@@ -78,6 +78,8 @@ internal static class RangeResponseBuilder
         {
             sizeBytes += WireWriter.NumberFieldSize((ulong)count);
             if (sizeBytes > sizeLimitBytes) return null;
+
+            // Reserve and release at once, only to test whether the response would fit.
             if (memory is null || !memory.TryReserveResponse(sizeBytes)) return new EncodedResponse(sizeBytes, default);
             memory.ReturnResponse(sizeBytes);
         }
@@ -87,6 +89,9 @@ internal static class RangeResponseBuilder
         var isLimitedFirst = !isSorted || (fields.SortOrder == SortOrder.None && !fields.HasRevisionBounds);
         var capacity = hasMore ? (int)Math.Min(matches, isLimitedFirst ? fields.Limit + 1 : (2 * fields.Limit) + SpareKeys) : matches;
         var workBytes = capacity * (VersionSort.GetBytesPerKey(fields.SortTarget) + (loadedBytes / Math.Max(1, matches)));
+
+        // A query always charges the sort buffer to the budget. A replicated command does so only if its size is already known and its
+        // response is large, because only then can it give up without affecting the result.
         var budget = isQuery || (loadedBytes > 0 && !hasMore && sizeBytes > MemoryBudget.SmallBytes) ? memory : null;
         if (budget?.TryReserveResponse(workBytes) == false) return new EncodedResponse(isQuery ? workBytes : sizeBytes, default);
         try

@@ -22,6 +22,7 @@ internal sealed class TxnResponseBuilder : IDisposable
     /// <summary>The encoded size of the smallest response.</summary>
     private const int MinResponseBytes = 6;
 
+    /// <summary>The memory of one <see cref="Part"/>.</summary>
     private const int PartBytes = 8;
 
     /// <summary>The header of an array, and its slot in a list that doubles.</summary>
@@ -58,6 +59,7 @@ internal sealed class TxnResponseBuilder : IDisposable
     /// <summary>The budget for the response to the next operation. Null if only its size is needed.</summary>
     public MemoryBudget? PartMemory => _parts is null ? null : _memory!.ForParts;
 
+    /// <summary>Adds the response to the next operation.</summary>
     /// <param name="kind">The kind of operation.</param>
     /// <param name="hasChanged">Whether the txn has written so far.</param>
     /// <param name="response">The response without its header.</param>
@@ -148,6 +150,7 @@ internal sealed class TxnResponseBuilder : IDisposable
 
     internal readonly record struct NestedTxn(int PartIndex, bool IsSuccess, long OuterBytes);
 
+    /// <summary>The entry for one operation or nested txn in the flat list.</summary>
     /// <param name="Kind">The kind of operation.</param>
     /// <param name="Flag">For a nested txn, whether it has succeeded. Otherwise, whether the response has the new revision.</param>
     /// <param name="SizeBytes">The size of the response without its header.</param>

@@ -84,6 +84,7 @@ internal static class VersionSort
         }
     }
 
+    /// <summary>The position of a value relative to the pivot. Values with different ranks are ordered like their ranks.</summary>
     /// <param name="SignedDistance">
     /// Zero for the pivot's value, and negative for a lower one. A longer common prefix is closer to zero.
     /// </param>

@@ -22,6 +22,8 @@ internal sealed class IndexImport(
     private readonly SortedRunWriter _writer = new(store, header.Watermark, earlier?.Runs ?? LayerStack.Empty);
     private readonly Dictionary<long, int> _keysByLease = new(earlier?.KeysByLease ?? []);
     private readonly KeySizes _empty = new() { MinDiskBytes = store.Options.InlineBytes + 1 };
+
+    /// <summary>The size of the live keys and their newest versions.</summary>
     private StoredBytes _latest = new(earlier?.Sizes.LatestBytes ?? 0, earlier?.Sizes.LatestDiskBytes ?? 0);
     private byte[]? _key;
 
@@ -61,6 +63,8 @@ internal sealed class IndexImport(
     {
         EnsureFreeSpace?.Invoke(_writer.FileBytes);
         _writer.EndFileAtOnce(next: null);
+
+        // An index in SSTables must have at least one file, so write an empty one if there were no keys.
         if (earlier is null) _writer.RequireFile();
         _writer.EndFileAtOnce(next: null);
         values.Complete();
@@ -84,6 +88,7 @@ internal sealed class IndexImport(
     private ValueReference StoreValue(KeyVersion version) =>
         FindKnown(version) is { } known && values.TryShare(known, version.Value.Span) ? known : values.Add(version.Value.Span);
 
+    /// <summary>Returns where the node's current index stores this version's value, or null.</summary>
     private ValueReference? FindKnown(KeyVersion version)
     {
         if (current is not { } index || version.ModRevision > index.Revision) return null;

@@ -48,9 +48,12 @@ internal sealed class KeyValueCapture(
             }
             else if (_writes is null)
             {
+                // Zero ends the list of leases.
                 sink.WriteId(0);
                 view.Auth.WriteTo(sink);
                 view.Alarms.WriteTo(sink);
+
+                // The format for bcrypt hashes has a flag for the deduplication tables. In the other formats, the format number implies it.
                 if (HasBcrypt(view)) sink.WriteNumber(writes is null ? 0 : 1);
                 if ((_writes = writes?.GetEnumerator()) is null) return false;
             }
@@ -76,6 +79,7 @@ internal sealed class KeyValueCapture(
 
     private static bool HasBcrypt(KeyValueView view) => view.Level >= FeatureLevel.WriteSessions && view.Auth.HasBcryptHashes;
 
+    /// <summary>Returns the oldest format that can hold the state, so that members with an older release can read it.</summary>
     private static byte ChooseFormat(KeyValueView view, bool hasWrites) =>
         HasBcrypt(view) ? StateHeader.FormatWithBcrypt
         : hasWrites ? StateHeader.FormatWithWrites
@@ -104,6 +108,7 @@ internal sealed class KeyCapture(StateHeader header, IEnumerable<KeyVersion> ver
         if (!_isHeaderWritten) header.WriteTo(sink);
         for (_isHeaderWritten = true; sink.WrittenBytes < end;)
         {
+            // One zero ends a key's versions, and another ends the list of keys. A key's length is therefore written plus one.
             if (!_versions.MoveNext())
             {
                 if (_hasKey) sink.WriteNumber(0);

@@ -19,6 +19,11 @@ internal sealed class ManifestCapture(StateHeader header, KeyIndexRoot index, lo
     : IStateCapture
 {
     private readonly List<IDisposable?> _pins = [index.Older.Pin()];
+
+    /// <summary>
+    /// The value of <see cref="ValueFiles.HoldCount"/> at the capture. It changes when a snapshot that is being received starts to reuse a
+    /// file.
+    /// </summary>
     private readonly long _holdCount = store?.Files.HoldCount ?? 0;
     private readonly List<ValueFile> _sealedValueFiles = [.. store?.Files.All.Where(file => file.State == ValueFileState.Sealed) ?? []];
     private LayerStack _runs = index.Older;
@@ -47,8 +52,8 @@ internal sealed class ManifestCapture(StateHeader header, KeyIndexRoot index, lo
         // A snapshot received from the leader may have started to use some of the files.
         if (store?.Files.HoldCount != _holdCount) return;
 
-        // If a merge has completed in the meantime, the state keeps its old SSTables, which can refer to more value files than the
-        // rewritten ones.
+        // A full rewrite is not installed in the live state if a merge has completed in the meantime. The state then keeps its old
+        // SSTables, which can refer to value files that the manifest lacks.
         if (_rewritesAll == true) return;
 
         foreach (var file in _sealedValueFiles.Where(file => !references.Files.Contains(file.Number))) file.State = ValueFileState.Retired;
@@ -61,8 +66,8 @@ internal sealed class ManifestCapture(StateHeader header, KeyIndexRoot index, lo
     }
 
     /// <summary>
-    /// Whether to rewrite the whole index, because the memtables and the manifest do not fit on the disk and the remaining keys are
-    /// smaller.
+    /// Whether to rewrite the whole index instead of flushing. That is the case if the flush and the manifest do not fit on the disk, and
+    /// the keys that survive compaction need less space than those.
     /// </summary>
     private bool MustRewriteAll()
     {

@@ -18,8 +18,8 @@ internal sealed record SSTableManifest(
     StateHeader Header, LayerStack Runs, KeySizes Sizes, long MeasuredAt, Dictionary<long, int> KeysByLease) : IFileList
 {
     /// <summary>
-    /// The log index from which any member's snapshot is known to be an ancestor of this state, or zero if it is unknown. An older snapshot
-    /// may include a write that the cluster later rejected because it needed a lost value.
+    /// The lowest log index from which another member's snapshot is known to have the same history as this state, or zero if it is unknown.
+    /// An older snapshot may include a write that the cluster later rejected because it needed a value that was corrupt on every member.
     /// </summary>
     public long AgreedIndex { get; init; }
 
@@ -48,6 +48,8 @@ internal sealed record SSTableManifest(
 
         Dictionary<long, int> keysByLease = [];
         for (var lease = source.ReadId(); lease != 0; lease = source.ReadId()) keysByLease[lease] = source.ReadCount();
+
+        // SSTables are immutable, so the manifest lists each repaired value as a pair: its corrupt location and the location of its copy.
         for (var corruptLocation = source.ReadNumber(); corruptLocation > 0; corruptLocation = source.ReadNumber())
         {
             var copy = source.ReadNumber();
@@ -81,6 +83,10 @@ internal sealed record SSTableManifest(
         sink.References.Keys = this;
     }
 
+    /// <summary>
+    /// Returns a writer for the keys themselves, which turns this snapshot into a self-contained one. If <paramref name="since"/> is given,
+    /// it writes only the later versions.
+    /// </summary>
     public IStateCapture Expand(ReferenceReader state, long? since)
     {
         var stored = Read(state, StateHeader.Read(state), restoresRepairs: false);

@@ -48,6 +48,8 @@ internal sealed class SnapshotImport(SnapshotReader source, StateHeader header, 
         var references = HasReferences ? new ReferenceWriter(target) : null;
         var sink = references ?? target;
         (header with { Since = null }).WriteTo(sink);
+
+        // Each key is preceded by its length plus one. Zero ends the list of keys, and also each key's list of versions.
         while (references is not null && CopyNumber(sink) is > 0 and var lengthPlusOne)
         {
             var key = source.ReadBytes(lengthPlusOne - 1, "a key");
@@ -59,6 +61,8 @@ internal sealed class SnapshotImport(SnapshotReader source, StateHeader header, 
                 known = known?.At(revision);
                 var same = known?.ModRevision == revision ? known : null;
                 var inlineBytes = CopyVersion(references, same);
+
+                // The restore can share a version with the current state only if it is the key's only version there.
                 RestoreBytes += SharedVersionBytes + (isNewest && same is { Older: null } ? 0 : NewVersionBytes + inlineBytes);
                 onProgress();
             }

@@ -83,6 +83,8 @@ internal readonly record struct StateHeader(byte Format, int Level, long Revisio
         if (level < FeatureLevel.Initial) throw source.CorruptionError($"the state has feature level {level}, which does not exist");
         if (level > supportedLevel)
             throw source.NewerFormatError($"the state has feature level {level}, but this release supports only level {supportedLevel}");
+
+        // Each format is valid only from the feature level that introduced it.
         if ((level == FeatureLevel.Initial && first >= FormatWithGaps)
             || (level < FeatureLevel.LeaseTimes && first >= FormatWithLeaseTimes)
             || (level < FeatureLevel.WriteSessions && first >= FormatWithWrites)
@@ -90,6 +92,7 @@ internal readonly record struct StateHeader(byte Format, int Level, long Revisio
             || first == (level < FeatureLevel.BoundedSteps ? FormatWithLayers : FormatWithManifest))
             throw source.CorruptionError($"the state has format {first}, which feature level {level} does not have");
 
+        // The compaction revision is stored plus one, because it is -1 before the first compaction.
         var (revision, compacted, live) = (source.ReadNumber(), source.ReadNumber() + CompactedRevision.None, source.ReadNumber());
         if (revision is < 1 or > MaxCounter || compacted > revision || live > int.MaxValue)
             throw source.CorruptionError($"revision {revision}, compacted {compacted} and {live} keys are inconsistent");

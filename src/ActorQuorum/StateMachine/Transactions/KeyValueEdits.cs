@@ -62,6 +62,7 @@ internal static class KeyValueEdits
         }
     }
 
+    /// <summary>Fills the batch, and returns true if it reached the end of the range.</summary>
     private static bool FindBatch(IKeyReader index, KeyInterval interval, List<KeyVersion> batch)
     {
         var keyBytes = 0;

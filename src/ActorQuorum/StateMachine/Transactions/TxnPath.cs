@@ -16,6 +16,10 @@ internal sealed class TxnPath
     private Rejection? _putRejection;
     private Rejection? _rangeRejection;
     private long _oldestRead = long.MaxValue;
+
+    /// <summary>
+    /// The oldest revision at which a range reads keys of Akka.Persistence journals, which have their own compaction revision.
+    /// </summary>
     private long _oldestJournalRead = long.MaxValue;
     private bool _hasWrites;
     private bool _canFailMidway;

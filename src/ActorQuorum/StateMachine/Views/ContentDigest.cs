@@ -77,6 +77,7 @@ internal static class ContentDigest
 /// <summary>Hashes keys and their readable versions up to a revision.</summary>
 internal sealed class KeyHasher(IncrementalHash hash, CompactionWatermark compacted, long revision = long.MaxValue)
 {
+    /// <summary>The cost, in bytes, that is reported for visiting a version or a key, in addition to its content.</summary>
     private const int MinBytes = 100;
 
     private readonly ReadableVersions _readable = new(compacted, revision);

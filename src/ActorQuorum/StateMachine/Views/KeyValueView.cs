@@ -150,6 +150,7 @@ internal sealed class KeyValueView(
             return rejection.At(Revision);
         }
 
+        // Reject a read of the Akka.Persistence plugin that was sent to the wrong cluster of a sharded journal.
         if (JournalRoutingGuard.CheckRead(Keys, fields) is { } misrouted) return misrouted.At(Revision);
         if (fields.Revision > Revision)
         {
@@ -198,6 +199,9 @@ internal sealed class KeyValueView(
             : run.Rejection!.At(Revision);
     }
 
+    /// <summary>
+    /// Serves an alarm request that changes nothing. A request that would change the alarms is not a query, and is rejected.
+    /// </summary>
     private CommandResult ListAlarms(ReadOnlyMemory<byte> request) =>
         !ReferenceEquals(Alarms.Apply(request, isFromCluster: false, out var response, out var rejection), Alarms)
             ? Rejection.UnknownCommand.At(Revision)

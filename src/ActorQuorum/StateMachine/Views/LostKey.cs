@@ -27,6 +27,8 @@ internal sealed record LostKey(KeyVersion Version, bool IsCurrent)
         foreach (var next in key[..Math.Min(key.Length, MaxNameBytes)])
         {
             var letter = (char)next;
+
+            // A leading '-' or '=' is escaped, because it would have a special meaning on a command line.
             if (char.IsAsciiLetterOrDigit(letter) || letter is '/' or '_' or '.' or ':' or '+' || (letter is '-' or '=' && name.Length > 0))
                 name.Append(letter);
             else

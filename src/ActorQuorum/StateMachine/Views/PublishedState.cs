@@ -42,6 +42,8 @@ internal sealed record PublishedState(
             // Without incremental merges, all keys are rewritten while their old copy still exists.
             var index = View.Index;
             if (!index.HasFiles || View.Level < FeatureLevel.BoundedSteps) return StoreBytes + SizeBytes + UncountedBytes;
+
+            // Leases, users and the like are stored in the snapshot, of which two exist while a new one is written.
             var otherBytes = SizeBytes + UncountedBytes - index.Sizes.TotalBytes;
             return index.Sizes.DiskBytes + index.StoredKeyBytes + index.Older.StepBytes + (2 * otherBytes);
         }

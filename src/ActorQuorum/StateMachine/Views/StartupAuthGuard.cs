@@ -23,11 +23,20 @@ internal sealed class StartupAuthGuard
     private readonly LogPosition _lastAuthChange;
     private readonly List<(LogPosition Entry, AuthChange Change)> _changes = [];
     private readonly bool _logAddsUser;
+
+    /// <summary>The auth position that the first leader reported. Null until then.</summary>
     private volatile StrongBox<LogPosition>? _leaderEntry;
+
+    /// <summary>The latest auth position that any member has reported.</summary>
     private volatile StrongBox<LogPosition> _memberEntry = new();
+
+    /// <summary>The cached result of <see cref="GetState"/>, with the applied position for which it holds.</summary>
     private volatile AppliedUsers? _restricted;
+
+    /// <summary>The applied auth state, with the position at which <see cref="GetLastAuthPosition"/> first saw it.</summary>
     private volatile AppliedUsers? _applied;
 
+    /// <summary>Collects the auth changes in the log.</summary>
     /// <param name="entries">The log after the snapshot.</param>
     public StartupAuthGuard(IEnumerable<Entry> entries)
     {
@@ -72,6 +81,7 @@ internal sealed class StartupAuthGuard
         return mayHaveMissedEntries && (!state.View.Auth.Users.IsEmpty || (_logAddsUser && IsPending(_lastAuthChange, state)));
     }
 
+    /// <summary>Whether an auth change from the node's own log, or one that its first leader reported, has yet to be applied.</summary>
     public bool IsReplaying(PublishedState state) => IsPending(_lastAuthChange, state) || IsPending(LeaderEntry, state);
 
     /// <summary>

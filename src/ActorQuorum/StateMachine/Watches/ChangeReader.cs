@@ -24,6 +24,8 @@ internal struct ChangeReader : IDisposable
     private IEnumerator<KeyChange>? _layerChanges;
     private KeyHistory.Reader _historyReader;
     private KeyChange _change;
+
+    /// <summary>The number of consecutive changes of unwatched keys. It is zero if the current change is wanted.</summary>
     private int _unwanted;
     private int _maxUnwanted;
 
@@ -105,6 +107,7 @@ internal struct ChangeReader : IDisposable
         if (revision > _searchedRevision) Search(revision);
         if (revision > _searchedRevision)
         {
+            // The search gave no result, so wait twice as long before the next attempt.
             _maxUnwanted *= 2;
             return;
         }
@@ -147,10 +150,15 @@ internal struct ChangeReader : IDisposable
     private readonly bool MayHaveOpposite(KeyVersion last) =>
         ReadsFiles ? !last.IsLive || last.CreateRevision == last.ModRevision : last.Older?.ModRevision == last.ModRevision;
 
+    /// <summary>
+    /// Returns a put if <paramref name="last"/> is a delete, or a delete if it is a put, of the same key in the same revision. Null if
+    /// there is none.
+    /// </summary>
     private readonly KeyVersion? FindOpposite(KeyVersion last) =>
         (ReadsFiles ? _source.Older.FindAll(last.Key, last.ModRevision) : last.ListAtRevision(last.ModRevision))
         .FirstOrDefault(version => version.IsLive != last.IsLive);
 
+    /// <summary>Applies the watch's filters, and links the change to its previous version if that is in an older layer.</summary>
     private readonly KeyVersion? Prepare(KeyVersion? change)
     {
         if (change is null || !_options.Includes(change)) return null;

@@ -38,6 +38,8 @@ internal sealed class Watch : IDisposable
     /// <summary>The memory for a change that is loaded from an SSTable and for its predecessor, excluding their keys.</summary>
     private const int LoadedChangeBytes = 400;
     private readonly WatchHub _hub;
+
+    /// <summary>Whether the start revision was already compacted when the watch was created.</summary>
     private readonly bool _wasCompacted;
 
     /// <summary>The first revision that the client asked for, or 0 if it watches from now on.</summary>
@@ -69,13 +71,15 @@ internal sealed class Watch : IDisposable
 
     internal int IndexInGroup { get; set; }
 
+    /// <summary>Whether this cursor comes from <see cref="Copy"/>, and so is not registered with the hub.</summary>
     private bool IsCopy { get; init; }
 
-    /// <summary>
-    /// Appends the next changes to a list, ordered by revision and then by key. Deletes appear as tombstones. A revision is never split,
-    /// so the result can exceed <paramref name="maxChanges"/> and <paramref name="maxBytes"/>. The list does not grow beyond
-    /// <paramref name="maxListed"/>, which must exceed <paramref name="maxChanges"/>. Use <see cref="ReadRevision"/> if it is full.
-    /// </summary>
+    /// <summary>Appends the next changes to a list, ordered by revision and then by key. Deletes appear as tombstones.</summary>
+    /// <remarks>
+    /// <paramref name="maxChanges"/> and <paramref name="maxBytes"/> are soft limits, because a revision is never split.
+    /// <paramref name="maxListed"/> is a hard limit, and must exceed <paramref name="maxChanges"/>. If the list reaches it, the last
+    /// revision may be incomplete, and must be read with <see cref="ReadRevision"/>.
+    /// </remarks>
     public WatchState Read(List<KeyVersion> changes, int maxChanges, long maxBytes, int maxListed = int.MaxValue)
     {
         if (GetTerminalState() is { } end) return end;

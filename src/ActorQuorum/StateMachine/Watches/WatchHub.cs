@@ -60,6 +60,7 @@ internal sealed class WatchHub(KeyHistory history, CompactedRevision compacted) 
     /// <summary>The budget for those values while they are loaded.</summary>
     public MemoryBudget Memory { get; init; } = MemoryBudget.Unlimited;
 
+    /// <summary>The revisions that are pinned while they are being delivered.</summary>
     public WatchHolds Holds { get; } = new();
 
     public WatchSource Source => _source;
@@ -73,6 +74,7 @@ internal sealed class WatchHub(KeyHistory history, CompactedRevision compacted) 
 
     private bool HasUnmatchedChanges => Volatile.Read(ref _waiting) > 0 && _source.History.Revision > Volatile.Read(ref _matchedRevision);
 
+    /// <summary>Opens a watch.</summary>
     /// <param name="options">The keys and filters of the watch.</param>
     /// <param name="from">The first revision, which can be in the future, or 0 to start at the next revision.</param>
     /// <param name="onReady">Called on any thread when a waiting watch has something to read. It must not block.</param>
@@ -171,6 +173,9 @@ internal sealed class WatchHub(KeyHistory history, CompactedRevision compacted) 
         lock (_gate)
         {
             if (IsStopped || watch.Group is null) return false;
+
+            // Changes are matched only while a watch waits, so the first waiter sets the starting point. A later one must read again if
+            // matching has already passed its position.
             if (_waiting == 0) _matchedRevision = Math.Min(watch.NextRevision - 1, _source.History.Revision);
             else if (_matchedRevision >= watch.NextRevision) return false;
             watch.IsWaiting = true;

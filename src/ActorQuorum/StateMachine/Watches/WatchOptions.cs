@@ -18,8 +18,10 @@ internal sealed record WatchOptions(KeyInterval Keys)
     /// </summary>
     public bool SkipsPrevious { get; init; }
 
+    /// <summary>Whether a change passes the filters and is in the key range.</summary>
     public bool Includes(KeyVersion change) => Accepts(change) && Keys.Contains(change.Key);
 
+    /// <summary>Whether a change passes the put and delete filters, whatever its key.</summary>
     public bool Accepts(KeyVersion change) => !(change.IsLive ? SkipsPuts : SkipsDeletes);
 
     public bool Equals(WatchOptions? other) =>

@@ -24,6 +24,11 @@ internal sealed class ExpandedSnapshot(IFile storedFile, SnapshotFile snapshot, 
     private int _keptBytes = 2 * SpareBytes;
     private Expansion? _expansion;
     private (ReferenceReader Reader, IStateCapture Keys, CountingSink Sink)? _measuring;
+
+    /// <summary>
+    /// The length of the expanded state. If the snapshot lists SSTables instead of containing the keys, it is null until it has been
+    /// measured.
+    /// </summary>
     private long? _stateBytes = snapshot.References!.Keys is null ? snapshot.References.StateBytes : null;
 
     /// <summary>The stored snapshot file, in format 2.</summary>
@@ -85,6 +90,10 @@ internal sealed class ExpandedSnapshot(IFile storedFile, SnapshotFile snapshot, 
         storedFile.Dispose();
     }
 
+    /// <summary>
+    /// Generates bytes up to offset <paramref name="end"/> or until the budget is spent, and returns the buffer of recent bytes. It starts
+    /// over if <paramref name="start"/> is no longer buffered.
+    /// </summary>
     private FileWindow Produce(long start, long end, int keptBytes, long budgetBytes)
     {
         if (_expansion is null || start < _expansion.Window.Start)
@@ -101,6 +110,7 @@ internal sealed class ExpandedSnapshot(IFile storedFile, SnapshotFile snapshot, 
         _expansion = null;
         for (var first = output.Length; output.Length < end && output.Length - first < budgetBytes;)
         {
+            // First write the keys from the SSTables, if any. Then copy the rest of the stored snapshot.
             if (keys is null)
             {
                 if (reader.References.StateBytes == snapshot.References!.StateBytes) writer.Complete();
@@ -119,6 +129,9 @@ internal sealed class ExpandedSnapshot(IFile storedFile, SnapshotFile snapshot, 
 
     private ReferenceReader OpenState() => new(new SnapshotReader(storedFile, snapshot.Path, withHash: false), values);
 
+    /// <summary>
+    /// Copies the next block of literal bytes from the stored snapshot, followed by the value that the block refers to, if any.
+    /// </summary>
     private void CopyRun(ReferenceReader reader, SnapshotWriter writer)
     {
         writer.Write(reader.ReadRun(out var reference));

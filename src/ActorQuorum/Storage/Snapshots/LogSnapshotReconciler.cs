@@ -17,6 +17,9 @@ internal static class LogSnapshotReconciler
         RecoveredGroup group, SnapshotFile? snapshot, SnapshotFiles snapshots, ILogStore log, ICollection<string> notes)
     {
         SnapshotMetadata metadata = snapshot?.Header.Metadata ?? SnapshotMetadata.None;
+
+        // The base is the entry just before the log's first. Its term is known only if a record says that a snapshot replaced the earlier
+        // entries.
         if (group.Base is { Index: > 0, Term: 0 })
         {
             throw new StorageDamagedException(

@@ -74,6 +74,7 @@ internal sealed class ReferenceReader(ISnapshotSource inner, ValueStore? values)
     /// <summary>Returns the bytes of the next run, which are valid until the next call, and the reference after them.</summary>
     public ReadOnlySpan<byte> ReadRun(out ValueReference? reference)
     {
+        // A run begins with two bytes: its length in the lower 15 bits, and a flag for whether a reference follows.
         var head = inner.ReadByte() | (inner.ReadByte() << 8);
         var (length, hasReference) = (head & ReferenceWriter.MaxRunBytes, head >= ReferenceWriter.HasReference);
         if (length == 0) throw CorruptionError("a run is empty");
@@ -93,6 +94,7 @@ internal sealed class ReferenceReader(ISnapshotSource inner, ValueStore? values)
 
     public NewerFormatException NewerFormatError(string problem) => inner.NewerFormatError(problem);
 
+    /// <summary>Decodes a reference: the location (8 bytes), the length (4 bytes) and the checksum (4 bytes).</summary>
     private ValueReference Decode(ReadOnlySpan<byte> bytes)
     {
         var (location, length) = (BinaryPrimitives.ReadInt64LittleEndian(bytes), BinaryPrimitives.ReadInt32LittleEndian(bytes[8..]));

@@ -41,7 +41,11 @@ internal interface IFileList
 internal sealed class ReferenceWriter(ISnapshotSink inner) : ISnapshotSink
 {
     public const int MaxRunBytes = 0x7fff;
+
+    /// <summary>The flag in a run's two-byte length which says that a reference follows the run.</summary>
     public const int HasReference = 0x8000;
+
+    /// <summary>The size of a reference: the value's location (8 bytes), length (4 bytes) and checksum (4 bytes).</summary>
     public const int ReferenceBytes = 16;
 
     private readonly byte[] _run = new byte[sizeof(ushort) + MaxRunBytes + ReferenceBytes];

@@ -24,6 +24,8 @@ internal sealed class SnapshotFiles(IFileSystem files, string directory, ulong c
     /// <summary>The snapshots that this process has read or written, and not deleted yet.</summary>
     private readonly Dictionary<string, SnapshotFile> _known = [];
     private volatile SnapshotFile? _newest;
+
+    /// <summary>An old snapshot that could not be deleted because another process has it open, or null.</summary>
     private volatile string? _lockedOlderPath;
 
     public SnapshotFile? Newest => _newest;
@@ -108,6 +110,7 @@ internal sealed class SnapshotFiles(IFileSystem files, string directory, ulong c
     public string GetPartPath(ulong transfer, string piece = "") =>
         Path.Combine(Directory, transfer.ToString("x16", CultureInfo.InvariantCulture) + piece + PartSuffix);
 
+    /// <summary>Deletes the files of snapshot transfers, except the given paths.</summary>
     public void DeleteParts(IReadOnlySet<string>? except)
     {
         foreach (string name in Files.List(Directory))
@@ -152,7 +155,10 @@ internal sealed class SnapshotFiles(IFileSystem files, string directory, ulong c
         lock (_gate) return _readers.ContainsKey(snapshot.Path);
     }
 
-    /// <summary>Whether a commit would replace a discarded file that is still being read, which Windows does not allow.</summary>
+    /// <summary>
+    /// Whether committing a snapshot with this index would replace a file that <see cref="Discard"/> has withdrawn but that is still being
+    /// read. Windows does not allow that.
+    /// </summary>
     public bool WouldReplaceOpenFile(long index)
     {
         lock (_gate) return _newest?.Header.Index != index && _readers.ContainsKey(GetPath(index));
@@ -244,6 +250,8 @@ internal sealed class SnapshotFiles(IFileSystem files, string directory, ulong c
         lock (_gate)
         {
             newer = _newest;
+
+            // The new snapshot is obsolete unless it has a higher index, or may replace the one with the same index (see Commit).
             if (newer is not null && newer.Header.Index >= snapshot.Header.Index
                 && (newer.Path != snapshot.Path || (snapshot.References ?? newer.References) is null || IsBeingRead(newer)))
                 return true;

@@ -18,7 +18,10 @@ internal sealed record SnapshotHeader(ulong ClusterId, int Group, SnapshotMetada
     /// <summary>The format of a snapshot that refers to the value files of its data directory.</summary>
     public const uint FormatWithReferences = 2;
 
-    /// <summary>The size of the fields before the metadata.</summary>
+    /// <summary>
+    /// The size of the fields before the metadata: magic number (offset 0), format (8), header length (12), cluster ID (16), creation time
+    /// (24), group (32) and metadata length (36).
+    /// </summary>
     public const int FixedBytes = 40;
 
     /// <summary>The maximum header size, which is enough for thousands of members.</summary>

@@ -13,6 +13,8 @@ namespace ActorQuorum.Durability.Snapshots;
 internal sealed class TransferFile : IFile
 {
     private readonly SnapshotFiles _snapshots;
+
+    /// <summary>The ID of the transfer, which is part of each file name.</summary>
     private readonly ulong _transfer;
     private readonly long _partBytes;
     private readonly List<(string Path, long Start, long End)> _parts = [];

@@ -16,9 +16,9 @@ internal readonly record struct BlockAddress(long Offset, int Length, uint Crc)
 
 /// <summary>A view of one verified node of a <see cref="Table"/>, the on-disk B-tree inside an SSTable.</summary>
 /// <remarks>
-/// A block holds its rows, their offsets for binary search, and a trailer. Rows are ordered by ascending key, and then by descending
-/// revision. Keys are prefix-compressed against the block's first key, so any row can be decoded without those before it
-/// (docs/internals/formats.md, "An SSTable").
+/// A block holds its rows, then a two-byte offset for each row but the first (relative to the first row's end), and a trailer. Rows are
+/// ordered by ascending key, and then by descending revision. A row consists of the length of the prefix that its key shares with the
+/// block's first key, the rest of the key, the revision and other fields. Any row can therefore be decoded without those before it.
 /// </remarks>
 internal readonly ref struct Block
 {
@@ -58,6 +58,8 @@ internal readonly ref struct Block
             var middle = (low + high) >>> 1;
             var row = OpenRow(middle);
             var shared = (int)row.Number();
+
+            // A row that shares more with the first key than the searched key does sorts before the searched key, as the first key does.
             var order = shared > common ? -1 : row.Bytes().SequenceCompareTo(key[shared..]);
             if (order < 0 || (order == 0 && row.Number() > revision)) low = middle + 1;
             else high = middle;

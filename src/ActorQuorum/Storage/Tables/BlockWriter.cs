@@ -67,6 +67,8 @@ internal sealed class BlockWriter(ValueStore store, long keptFreeBytes)
         store.RequireFreeSpace(bytes.Length + keptFreeBytes);
         File.AppendHandle!.Append(bytes);
         File.SizeBytes += bytes.Length;
+
+        // Flush regularly, so that one long flush at the end does not delay the write-ahead log.
         if (File.SizeBytes - _flushedBytes < ValueWriter.FlushBytes) return;
         _flushedBytes = File.SizeBytes;
         File.AppendHandle.Flush();

@@ -43,6 +43,9 @@ internal static class KeyFilter
         return true;
     }
 
+    /// <summary>
+    /// Derives the next probe's bit position from the state by Fibonacci hashing, and scales it to the size of the filter.
+    /// </summary>
     private static int NextBit(ref ulong state, int filterBytes)
     {
         state = (state + 1) * 0x9E37_79B9_7F4A_7C15;

@@ -35,6 +35,8 @@ internal sealed class Table(ValueStore store, ValueFile file, BlockAddress root)
             while (address.Length > 0 && TryLoad(address, ref buffer, fillsCache: true))
             {
                 var block = new Block(buffer.AsSpan(0, address.Length));
+
+                // BeforeAll - 1 sorts after a branch's lower bound for this key, but before all of the key's real rows.
                 var before = block.CountBefore(key, BeforeAll - 1);
                 if (block.IsLeaf)
                 {
@@ -102,6 +104,10 @@ internal sealed class Table(ValueStore store, ValueFile file, BlockAddress root)
         return children.SelectMany(ListLeaves);
     }
 
+    /// <summary>
+    /// Reads a block into the buffer, which it enlarges if necessary. Returns false after a cache miss inside
+    /// <see cref="DiskReads.TryReadFromCache"/>.
+    /// </summary>
     private bool TryLoad(BlockAddress address, ref byte[] buffer, bool fillsCache)
     {
         if (buffer.Length < address.Length)

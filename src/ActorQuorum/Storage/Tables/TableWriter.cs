@@ -12,6 +12,7 @@ namespace ActorQuorum.Durability.Tables;
 /// </remarks>
 internal sealed class TableWriter(BlockWriter output, bool hasFilter = false, byte level = 0)
 {
+    /// <summary>The offset of each row after the first, relative to the end of the first row.</summary>
     private readonly List<ushort> _starts = [];
     private readonly List<uint> _hashes = [];
     private ArrayBufferWriter<byte> _rows = new();

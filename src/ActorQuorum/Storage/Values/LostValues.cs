@@ -16,7 +16,9 @@ internal sealed class LostValues
 
     public int Count => _count;
 
-    /// <summary>The index of the log entry that cannot be applied because its writes depend on a lost value, or zero.</summary>
+    /// <summary>
+    /// The index of the log entry that cannot be applied because its writes depend on a lost value, or zero if no entry is blocked.
+    /// </summary>
     public long BlockedIndex
     {
         get => Volatile.Read(ref _blockedIndex);

@@ -37,6 +37,8 @@ internal abstract class StoredValue
 
     /// <summary>From this size on, a value that nearly fills its command's array keeps that array instead of being copied.</summary>
     private const int LargeBytes = 16 << 10;
+
+    /// <summary>The array may be longer than the value by the value's length divided by this number.</summary>
     private const int SlackDivisor = 16;
 
     /// <summary>
@@ -46,6 +48,8 @@ internal abstract class StoredValue
     private volatile object _holder;
     private long _location;
     private uint _crc;
+
+    /// <summary>The offset of the value in its array.</summary>
     private ushort _start;
 
     /// <summary>Creates an empty value, for <see cref="Initialize"/>.</summary>
@@ -76,8 +80,10 @@ internal abstract class StoredValue
     /// <summary>The checksum of the bytes. Getting it never reads the disk.</summary>
     public uint Crc => _holder is byte[] bytes ? Crc32C.Append(0, bytes.AsSpan(_start, ValueLength)) : Origin?.Crc ?? _crc;
 
+    /// <summary>A hash of the key version that this value belongs to, for <see cref="Identity"/>.</summary>
     protected virtual int OwnerHash => 0;
 
+    /// <summary>The value whose bytes this one shares, or null.</summary>
     private StoredValue? Origin => _holder as StoredValue;
 
     /// <summary>The byte array or the <see cref="ValueSource"/>, after following a link to a shared value.</summary>

@@ -24,6 +24,8 @@ internal sealed class ValueCache
     private const int MinUsedBlocks = 4;
     private const int MaxBlockBytes = 2 << 20;
     private const int SlotBytes = 16;
+
+    /// <summary>The size of a CPU cache line.</summary>
     private const int LineBytes = 64;
     private const int PrefetchedBytes = 2 * LineBytes;
 
@@ -47,7 +49,7 @@ internal sealed class ValueCache
     /// <summary>The part of the ring that may be in use, in whole blocks.</summary>
     private long _limitBytes;
 
-    /// <summary>The slots take at most an eighth of the size, and the blocks the rest.</summary>
+    /// <summary>Creates a cache. The slots take at most an eighth of the size, and the blocks the rest.</summary>
     public ValueCache(long sizeBytes)
     {
         _start = _end = _blockBytes = (int)Math.Clamp(sizeBytes / MinBlocks, 1, MaxBlockBytes);
@@ -85,6 +87,8 @@ internal sealed class ValueCache
         block.AsSpan(offset, into.Length).CopyTo(into);
         Volatile.ReadBarrier();
         if (position < Volatile.Read(ref _start)) return false;
+
+        // If the value is in the older half of a full ring, append it again so that it is not evicted soon. Skip that if the lock is busy.
         if (Volatile.Read(ref _end) - position <= _limitBytes / 2 || !IsFull || !_gate.TryEnter()) return true;
         try
         {

@@ -46,6 +46,7 @@ internal sealed class ValueFiles : IDisposable
 
     public IEnumerable<ValueFile> Indexes => List(isIndex: true);
 
+    /// <summary>Deletes files, and retries later if another process has them open.</summary>
     public DeferredFileDeleter Leftovers { get; }
 
     public RepairedValueLocations Repaired { get; } = new();
@@ -107,6 +108,9 @@ internal sealed class ValueFiles : IDisposable
         return file;
     }
 
+    /// <summary>
+    /// Reserves a range of negative cache keys for the blocks of an SSTable, which cannot collide with the locations of values.
+    /// </summary>
     public void AssignCacheRange(ValueFile file, long sizeBytes) =>
         file.CacheLocation = Interlocked.Add(ref _lowestCacheLocation, -sizeBytes);
 

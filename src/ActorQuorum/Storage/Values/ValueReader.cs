@@ -17,11 +17,13 @@ namespace ActorQuorum.Durability.Values;
 /// <param name="timeout">How long a read waits for corrupt values to be repaired.</param>
 internal sealed class ValueReader(ValueStore? store, TimeProvider time, TimeSpan timeout)
 {
+    /// <summary>The threads for <see cref="RunBlockingAsync"/>.</summary>
     private readonly ReaderThreads _streams = new(ReadScheduler.DefaultLongSlots);
 
     /// <summary>A reader that runs each read on its caller's thread, for the deterministic simulator.</summary>
     public static ValueReader Direct { get; } = new(null, TimeProvider.System, TimeSpan.Zero) { Lanes = null };
 
+    /// <summary>Schedules the reads that cannot run on their caller's thread. If null, every read runs on its caller's thread.</summary>
     public ReadScheduler? Lanes { get; init; } = new(time, ReadScheduler.DefaultLongSlots);
 
     /// <summary>Tries a read on this thread.</summary>

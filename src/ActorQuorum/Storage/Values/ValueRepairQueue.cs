@@ -16,6 +16,7 @@ internal sealed class ValueRepairQueue
     private long _repaired;
     private long _found;
 
+    /// <summary>The corrupt values that no member could supply.</summary>
     public LostValues Lost { get; } = new();
 
     public int Count

@@ -166,7 +166,7 @@ internal sealed record ValueStoreOptions
     /// <summary>The target size of a block in an SSTable. At most 64 KiB.</summary>
     public int BlockBytes { get; init; } = 2 << 10;
 
-    /// <summary>Values are not written if less than this would remain free on the disk.</summary>
+    /// <summary>The disk reserve: values are not written if less than this would remain free on the disk.</summary>
     public long ReserveBytes { get; init; }
 
     /// <summary>An SSTable is ended when the rows that its writer must sort take this much memory.</summary>

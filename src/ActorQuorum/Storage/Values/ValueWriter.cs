@@ -58,6 +58,7 @@ internal sealed class ValueWriter(ValueStore store, bool holdsFiles)
         }
         catch (DiskFullException full)
         {
+            // Hide the exception's type, because callers treat a DiskFullException as recoverable.
             throw new IOException(full.Message, full);
         }
     }
@@ -81,6 +82,7 @@ internal sealed class ValueWriter(ValueStore store, bool holdsFiles)
         _held.Clear();
     }
 
+    /// <summary>Appends the values to the current file. Returns the location of the first, or null if the disk is full.</summary>
     private long? Append(IReadOnlyList<(StoredValue Value, ReadOnlyMemory<byte> Bytes)> batch)
     {
         var buffer = BufferPool.Rent(batch.Sum(item => item.Bytes.Length < LargeBytes ? item.Bytes.Length : 0));

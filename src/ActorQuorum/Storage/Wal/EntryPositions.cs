@@ -8,6 +8,7 @@ namespace ActorQuorum.Durability.Wal;
 /// </summary>
 internal sealed class EntryPositions
 {
+    /// <summary>A packed position has the file offset in this many low bits, and the segment number above them.</summary>
     private const int OffsetBits = 31;
 
     private readonly List<long> _positions = [];

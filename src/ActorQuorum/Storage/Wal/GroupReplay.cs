@@ -19,6 +19,10 @@ internal sealed class GroupReplay(bool isPrefixDeleted, long memoryBytes)
     private long _lastNotableIndex;
 
     /// <inheritdoc cref="WriteAheadLogOptions.IsNotable"/>
+    /// <summary>
+    /// Selects the commands that a starting node must inspect, such as changes to users. The index of the last one is reported in the
+    /// result.
+    /// </summary>
     public Func<ReadOnlySpan<byte>, bool>? IsNotable { get; init; }
 
     /// <summary>The end of the log after the applied records.</summary>
@@ -36,6 +40,7 @@ internal sealed class GroupReplay(bool isPrefixDeleted, long memoryBytes)
         RecordKind.Snapshot => RecordPayload.TryReadPosition(record.Payload) is var (kind, position)
             ? Apply(kind, position)
             : "a snapshot record is malformed",
+        // The only other kind that LogRecovery passes is a truncation.
         _ => RecordPayload.TryReadTruncation(record.Payload) is { } from ? Truncate(from) : "a truncation record is malformed",
     };
 

@@ -20,6 +20,8 @@ internal sealed class LogRecovery(IFileSystem files, string directory, WriteAhea
     private readonly SortedDictionary<int, GroupReplay> _groups = [];
     private readonly List<string> _notes = [];
     private long _firstSegment = 1;
+
+    /// <summary>The number of the deleted segment just before the first file, for an error message.</summary>
     private long _missingSegment;
 
     public LogSegments Segments { get; } = new(directory);
@@ -33,6 +35,7 @@ internal sealed class LogRecovery(IFileSystem files, string directory, WriteAhea
 
     public bool HasCleanEnd { get; private set; }
 
+    /// <summary>The end of each Raft group's log after the records that have been replayed.</summary>
     public Dictionary<int, GroupLogState> Tails => _groups.ToDictionary(group => group.Key, group => group.Value.Tail);
 
     public Dictionary<int, EntryPositions> Positions => _groups.ToDictionary(group => group.Key, group => group.Value.Positions);
@@ -160,9 +163,9 @@ internal sealed class LogRecovery(IFileSystem files, string directory, WriteAhea
     }
 
     /// <summary>
-    /// Returns whether this is the first segment and has no start position. A crash just after its creation leaves a segment without one,
-    /// and a crash during a later trim can make it the first. Recovery skips it, and <see cref="LogSnapshotReconciler"/> checks that a
-    /// snapshot covers its entries.
+    /// Returns whether this is the oldest remaining segment, but lacks the record that says where the log starts. That happens if the node
+    /// crashed just after creating the segment, and later crashed again while deleting old segments, so that this one became the oldest.
+    /// Recovery skips it, and <see cref="LogSnapshotReconciler"/> checks that a snapshot covers its entries.
     /// </summary>
     private bool IsLeftOver(SegmentWindow bytes)
     {

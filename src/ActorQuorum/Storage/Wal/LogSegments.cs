@@ -16,6 +16,7 @@ internal sealed class LogSegments(string directory)
     /// <summary>All segments except the last. Any thread can read it.</summary>
     public ImmutableArray<(string Path, long SizeBytes)> Closed { get; private set; } = [];
 
+    /// <summary>Adds a new last segment, and remembers each group's last log index at that point.</summary>
     public void Begin(long number, IEnumerable<KeyValuePair<int, GroupLogState>> tails) =>
         _segments.Add(new Segment(number, tails.ToDictionary(tail => tail.Key, tail => tail.Value.LastIndex)));
 
@@ -49,6 +50,10 @@ internal sealed class LogSegments(string directory)
         return unneeded.ConvertAll(segment => Path.Combine(directory, SegmentHeader.GetFileName(segment.Number)));
     }
 
+    /// <summary>
+    /// Whether all earlier segments can be deleted: snapshots cover every entry written before this segment, and it records where the log
+    /// starts.
+    /// </summary>
     private static bool CanBeFirst(Segment segment, IReadOnlyDictionary<int, GroupLogState> tails)
     {
         foreach ((int group, long lastIndex) in segment.LastIndexes)

@@ -12,6 +12,8 @@ namespace ActorQuorum.Durability.Wal;
 internal sealed class MemoryLog : ILogStore
 {
     private readonly List<int> _sizes = [];
+
+    /// <summary>The index of the last entry that a snapshot has replaced.</summary>
     private long _base;
     private bool _closed;
 

@@ -35,6 +35,7 @@ internal sealed class RecordBuffer
         EndRecord(Record.MarkPayloadBytes);
     }
 
+    /// <summary>Adds an entry record: index (8 bytes), term (8), kind (1) and command.</summary>
     public void Add(int group, Entry entry)
     {
         int size = RecordPayload.EntryHeaderBytes + entry.Payload.Length;
@@ -46,6 +47,10 @@ internal sealed class RecordBuffer
         EndRecord(size);
     }
 
+    /// <summary>
+    /// Adds a hard state record: term (8 bytes), vote (8), whether the cluster has accepted this data directory as a voter (1), the number
+    /// of initial members (4), and each one's ID and incarnation (8 each). An incarnation identifies a member's data directory.
+    /// </summary>
     public void Add(int group, HardState state)
     {
         int size = RecordPayload.StateHeaderBytes + (RecordPayload.MemberBytes * state.Founding.Length);
@@ -71,6 +76,7 @@ internal sealed class RecordBuffer
         EndRecord(sizeof(long));
     }
 
+    /// <summary>Adds a position record: kind (1 byte), index (8) and term (8).</summary>
     public void Add(int group, PositionKind kind, LogPosition position)
     {
         Span<byte> payload = BeginRecord(RecordKind.Snapshot, group, RecordPayload.PositionBytes);
@@ -80,6 +86,10 @@ internal sealed class RecordBuffer
         EndRecord(RecordPayload.PositionBytes);
     }
 
+    /// <summary>
+    /// Starts a record of length (4 bytes), CRC (4), kind (1) and Raft group (4), and returns the space for its payload.
+    /// <see cref="EndRecord"/> fills in the CRC.
+    /// </summary>
     private Span<byte> BeginRecord(RecordKind kind, int group, int payloadBytes)
     {
         int size = checked(Record.PrefixBytes + Record.HeaderBytes + payloadBytes);

@@ -14,11 +14,12 @@ internal static class RecordPayload
     public const int EntryHeaderBytes = 17;
 
     /// <summary>
-    /// The size of a hard state's term, vote, <see cref="HardState.Proven"/> flag and number of initial members. Those members follow.
+    /// The size of a hard state's term (8 bytes), vote (8), <see cref="HardState.Proven"/> flag (1) and number of initial members (4).
+    /// Those members follow. The flag says whether the cluster has accepted this data directory as a voter.
     /// </summary>
     public const int StateHeaderBytes = 21;
 
-    /// <summary>The size of an initial member's ID and incarnation.</summary>
+    /// <summary>The size of an initial member's ID and incarnation, which identifies its data directory.</summary>
     public const int MemberBytes = 16;
 
     /// <summary>The size of a position's kind, index and term.</summary>

@@ -13,6 +13,7 @@ internal sealed partial class WriteAheadLog
     /// <summary>How much space is preallocated at a time. Large batches are written without preallocation.</summary>
     private const int PreallocationBytes = 256 << 10;
 
+    /// <summary>The segment that <see cref="EndSegment"/> has asked to close.</summary>
     private long _endedSegment;
 
     /// <summary>Makes the next batch begin a new segment, and returns the number of the current one. Any thread can call this.</summary>
@@ -112,6 +113,7 @@ internal sealed partial class WriteAheadLog
         _endsClean = _isMarked = false;
     }
 
+    /// <summary>Cuts off the preallocated space at the end of the segment, and flushes it.</summary>
     private void TrimAndFlush()
     {
         _file.Trim();

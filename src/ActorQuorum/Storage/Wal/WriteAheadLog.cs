@@ -26,6 +26,8 @@ internal sealed partial class WriteAheadLog : ILogStore
     private readonly WriteAheadLogOptions _options;
     private readonly RecordBuffer _buffer = new();
     private readonly LogSegments _segments;
+
+    /// <summary>The obsolete segments that could not be deleted yet.</summary>
     private readonly Queue<string> _undeleted = new();
     private readonly LogReader _reader;
 
@@ -38,13 +40,19 @@ internal sealed partial class WriteAheadLog : ILogStore
     private long _segment;
     private long _syncedBytes;
     private long _preallocatedEnd;
+
+    /// <summary>Whether the last record is a clean-stop record.</summary>
     private bool _endsClean;
 
     /// <summary>Whether a <see cref="SyncMark"/> has been written since the last batch.</summary>
     private bool _isMarked;
+
+    /// <summary>Whether a snapshot has replaced a group's whole log since the current segment began.</summary>
     private bool _wasReset;
     private bool _isClosed;
     private Exception? _failure;
+
+    /// <summary>Set once the log's files were found to be deleted or changed externally.</summary>
     private FileLostException? _loss;
 
     private WriteAheadLog(IFileSystem files, string directory, WriteAheadLogOptions options, LogRecovery recovery, IFile file)
@@ -301,6 +309,7 @@ internal sealed partial class WriteAheadLog : ILogStore
         }
     }
 
+    /// <summary>Moves the start of a group's log to a snapshot's position. Returns an error message, or null.</summary>
     private static string? Rebase(GroupLogState tail, LogBase logBase) =>
         logBase.IsReset
             ? tail.Reset(new LogPosition(logBase.Index, logBase.Term))

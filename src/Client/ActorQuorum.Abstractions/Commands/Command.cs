@@ -38,6 +38,7 @@ internal enum CommandKind : byte
     /// <summary>A command proposed by the leader: the ids of expired leases.</summary>
     LeasesExpired = 9,
 
+    /// <summary>A command: a change to users, roles or permissions, or to whether authentication is enabled.</summary>
     Auth = 10,
 
     /// <summary>A command, or a query if it only lists alarms: etcd's AlarmRequest.</summary>
@@ -46,7 +47,10 @@ internal enum CommandKind : byte
     /// <summary>A command proposed by the leader: etcd's AlarmRequest, for an alarm that is raised and cleared automatically.</summary>
     ClusterAlarm = 12,
 
-    /// <summary>A command that advances the revision. A restore, <c>aq solo</c> or <c>aq recover</c> writes it into the log.</summary>
+    /// <summary>
+    /// A command that advances the revision past any that a former cluster may have issued. It is written into the log by a restore, and by
+    /// the operator commands that rebuild a cluster from one member (<c>aq solo</c> and <c>aq recover</c>).
+    /// </summary>
     SkipRevisions = 13,
 
     /// <summary>A command proposed by the leader: a checkpoint of the leases' remaining TTLs, for use by later leaders.</summary>
@@ -103,13 +107,12 @@ internal enum CommandKind : byte
     HashKV = 30,
 
     /// <summary>
-    /// A command for a sharded journal: records the state of another cluster on which a deletion of events or snapshots relies.
+    /// A command for a sharded journal: stores a marker when events are deleted in one cluster because of a snapshot in another, so that a
+    /// recovery can detect that a restore has lost the snapshot.
     /// </summary>
     NoteDelete = 31,
 
-    /// <summary>
-    /// A command for a sharded journal: changes the metadata of a persistence ID, or what this cluster knows about such metadata.
-    /// </summary>
+    /// <summary>A command: changes a journal's metadata, such as a persistence ID's record or a projection's position.</summary>
     ChangeJournal = 32,
 
     /// <summary>

@@ -20,6 +20,8 @@ public sealed class LocalCopy : IAsyncDisposable, IDisposable
     private const int EntryBytes = 200;
 
     private static readonly TimeSpan s_maxBackoffAfterRejection = TimeSpan.FromSeconds(10);
+
+    /// <summary>The period of the timer that detects pauses of this process.</summary>
     private static readonly TimeSpan s_tickPeriod = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan s_maxResponseAge = TimeSpan.FromSeconds(2);
 
@@ -139,9 +141,11 @@ public sealed class LocalCopy : IAsyncDisposable, IDisposable
         return _current;
     }
 
+    /// <summary>Whether an error means that the cluster is unavailable, as opposed to rejecting the request.</summary>
     private static bool IsOutage(Exception error) =>
         error is QuorumException { Error: not (QuorumError.Refused or QuorumError.TooLarge) } or CompactedException;
 
+    /// <summary>Whether a watch ended for a routine reason, which is not reported as a problem.</summary>
     private static bool IsInterruption(Exception? error) =>
         error is null or CompactedException or QuorumException { Error: QuorumError.NoLeader };
 
@@ -231,6 +235,8 @@ public sealed class LocalCopy : IAsyncDisposable, IDisposable
         }
 
         Volatile.Write(ref _tickedAt, _time.GetTimestamp());
+
+        // Keep the same dictionary if nothing has changed, so that readers can compare references.
         Publish(new(entries.Values.SequenceEqual(_current.Sorted.Values) ? _current.Sorted : entries.ToImmutable(), revision));
         return true;
     }

@@ -13,7 +13,9 @@ internal enum ErrorCode
 
     /// <summary>The node rejects a login or a stream for a temporary reason.</summary>
     TryAgain,
+    /// <summary>The node was removed from its cluster, or has not been added yet.</summary>
     NoCluster,
+    /// <summary>The call was meant for a different cluster.</summary>
     OtherCluster,
 
     /// <summary>An internal server error. If the request was a write, it may have taken effect.</summary>
@@ -21,6 +23,7 @@ internal enum ErrorCode
 
     /// <summary>A write succeeded, but its response was too large to cache for a retry.</summary>
     TookEffect,
+    /// <summary>The cluster no longer remembers whether an earlier attempt of this write took effect.</summary>
     SessionExpired,
     NeedsUpgrade,
     Compacted,
@@ -29,6 +32,7 @@ internal enum ErrorCode
     Malformed,
     TooLarge,
     TooManyRequests,
+    /// <summary>The cluster holds too many idempotency keys.</summary>
     TooManyKeys,
     NoSpace,
     Denied,

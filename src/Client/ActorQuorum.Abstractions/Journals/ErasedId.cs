@@ -24,7 +24,7 @@ public sealed record ErasedId
     /// </summary>
     public DateTimeOffset ErasedAt { get; internal init; }
 
-    /// <summary>Whether the call waited until the erased data had been removed from every member's files.</summary>
+    /// <summary>Whether the erased data has also been removed from every member's files, which the call then waited for.</summary>
     public bool HasLeftFiles { get; internal init; }
 
     /// <summary>

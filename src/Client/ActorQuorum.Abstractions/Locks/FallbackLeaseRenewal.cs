@@ -70,6 +70,7 @@ internal sealed class FallbackLeaseRenewal : IDisposable
 
     private void RenewIfPoolIsStarved()
     {
+        // If the probe ran in time, the pool works, so only schedule another check.
         if (_probe!.HasRun) OnAttempted(isRenewed: false);
         else _renew(OnAttempted);
     }

@@ -10,11 +10,13 @@ namespace ActorQuorum.Locks;
 /// <remarks>The key signals that the process can do work, so its lease is not renewed while the thread pool is hung.</remarks>
 internal sealed class LeasedKey(QuorumStore store, Bytes key, Bytes value, TimeSpan timeToLive, TimeProvider time)
 {
+    /// <summary>Called each time the key has been stored.</summary>
     public Action? Stored { get; init; }
 
     /// <summary>A health check. While it returns false, the lease is not renewed, so the key expires.</summary>
     public Func<bool> CanWork { get; init; } = static () => true;
 
+    /// <summary>Called when the key or its lease was lost, before the key is stored again.</summary>
     public Action? Lost { get; init; }
 
     /// <summary>Called when an attempt fails, unless the previous attempt failed with the same kind of error.</summary>

@@ -80,6 +80,8 @@ internal sealed class LockAcquirer(QuorumStore store, QuorumLockOptions options,
             var key = LockWaiter.CreateKey(nameBytes, session.Lease.Id, uniqueSuffix);
             if (!session.TryAdd(key)) continue;
             var joined = await JoinAsync(session, nameBytes, key, sharing, wait, cancellationToken).AnyContext();
+
+            // With a valid lease, null means that a try-lock found no free slot. Otherwise the lease was lost, so retry with a new session.
             if (joined is null)
             {
                 session.Remove(key);
@@ -169,6 +171,9 @@ internal sealed class LockAcquirer(QuorumStore store, QuorumLockOptions options,
         }
     }
 
+    /// <summary>
+    /// Determines whether a new waiter holds the lock immediately (is admitted), and removes its key if that check fails.
+    /// </summary>
     private async Task<(JoinedWaiter Joined, bool IsAdmitted)> FindPositionAsync(
         LockSession session, JoinedWaiter joined, LockSharing sharing, CancellationToken cancellationToken)
     {

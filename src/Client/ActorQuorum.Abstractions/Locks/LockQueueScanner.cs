@@ -16,7 +16,10 @@ internal sealed class LockQueueScanner(QuorumStore store)
 
     private static readonly Pager s_pager = new(PageKeys, PageBytes: 1 << 20);
 
-    /// <summary>Returns the key range that contains all waiters. A lease ID starts with a minus sign or a hexadecimal digit.</summary>
+    /// <summary>
+    /// Returns the key range that contains all waiters, from NAME/- to NAME/g. A waiter's key continues with its lease ID, which starts
+    /// with a minus sign or a hexadecimal digit.
+    /// </summary>
     public static KeyInterval GetKeys(ByteString name) => new(Concat(name, "/-"u8).Memory, Concat(name, "/g"u8).Memory);
 
     /// <summary>Finds the holder of a lock, or the leader of an election.</summary>

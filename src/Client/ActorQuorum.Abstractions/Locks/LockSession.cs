@@ -136,6 +136,7 @@ internal sealed class LockSession : IAsyncDisposable
         await Lease.DisposeAsync().AnyContext();
     }
 
+    /// <summary>Treats a key as orphaned, and starts the background cleanup that deletes such keys.</summary>
     private void Abandon(ByteString key)
     {
         lock (_gate)

@@ -62,8 +62,9 @@ internal static class LockWaiterKey
     public static bool IsReader(ReadOnlySpan<byte> key) => key[(key.LastIndexOf((byte)'/') + 1)..].IndexOf("-0"u8) > 0;
 
     /// <summary>
-    /// Returns the -NUMBER suffix of a key. A reader's number starts with a zero. Any other number packs the holder limit into its upper 32
-    /// bits, because earlier releases recognize only a single number of up to 16 digits.
+    /// Returns the -NUMBER suffix of a key. A reader's number starts with a zero. Any other number has the <see cref="HasLimit"/> flag in
+    /// bit 63, the holder limit in bits 32 to 62, and the counter in the lower 32 bits. They share one number because earlier releases
+    /// recognize only a single number of up to 16 digits.
     /// </summary>
     public static string CreateSuffix(long number, LockSharing sharing)
     {

@@ -41,7 +41,7 @@ internal sealed class NonBlockingLockJoin(QuorumStore store, LockQueue queue)
         return await queue.JoinAsync(name, key, lease, value, cancellationToken).AnyContext();
     }
 
-    private async Task<(int Places, long Revision)> CountFreeSlotsAsync(ByteString name, LockSharing sharing, CancellationToken token)
+    private async Task<(int Slots, long Revision)> CountFreeSlotsAsync(ByteString name, LockSharing sharing, CancellationToken token)
     {
         if (sharing == LockSharing.Exclusive)
         {

@@ -62,6 +62,7 @@ public sealed class QuorumLock : IAsyncDisposable
 
     internal long LeaseId => _session.Lease.Id;
 
+    /// <summary>The timestamp at which the lock counts as lost unless its lease is renewed.</summary>
     internal long LostAt => _session.Lease.Deadlines.Lost;
 
     /// <summary>Releases the lock.</summary>

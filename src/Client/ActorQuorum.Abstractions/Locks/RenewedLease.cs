@@ -30,6 +30,8 @@ internal sealed class RenewedLease : IAsyncDisposable
     /// <summary>This and the other <c>...After</c> constants are fractions of the TTL.</summary>
     private const double RenewAfter = 1.0 / 3;
     private const double AtRiskAfter = 2.0 / 3;
+
+    /// <summary>The number of renewal intervals after which a keep-alive counts as overdue, so that the fallback starts.</summary>
     private const double OverdueAfterIntervals = 1.25;
 
     // The leader's clock may run faster than the local clock, so treat the lease as lost slightly early.
@@ -45,6 +47,8 @@ internal sealed class RenewedLease : IAsyncDisposable
     private readonly CancellationToken _clusterChanged;
     private readonly TimeSpan _timeToLive;
     private readonly TimeProvider _time;
+
+    /// <summary>The clock for the deadline timers. If possible, its timers fire without the thread pool.</summary>
     private readonly TimeProvider _deadlineTime;
     private readonly FallbackLeaseRenewal? _fallback;
     private readonly CancellationTokenSource _lost;
@@ -52,6 +56,8 @@ internal sealed class RenewedLease : IAsyncDisposable
     private readonly Lock _gate = new();
     private readonly Task _renewalTask;
     private CancellationTokenSource _atRisk;
+
+    /// <summary>When the last successful grant or keep-alive was sent.</summary>
     private long _sentAt;
     private bool _isLost;
     private bool _wasAtRisk;
@@ -149,6 +155,9 @@ internal sealed class RenewedLease : IAsyncDisposable
         QuorumLeases leases, TimeSpan timeToLive, TimeProvider time, TimeSpan? maxStall = null)
     {
         var epoch = leases.Epoch;
+
+        // The epoch is the period in which the client uses one cluster. After a switch to a restored cluster, wait until other clients have
+        // had time to stop using their old locks.
         if (epoch is not null) await epoch.Settled.AnyContext();
 
         // Stop waiting once the new lease would already count as lost. A response can take that long if the leader is partitioned.

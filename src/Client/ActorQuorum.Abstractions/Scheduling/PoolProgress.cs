@@ -26,6 +26,8 @@ internal static class PoolProgress
 
     private static (long Completed, int Threads)? s_lastSample;
     private static long s_requestedAt;
+
+    /// <summary>When the pool's thread count last rose, or when sampling began.</summary>
     private static long s_injectedAt;
     private static long? s_progressAt;
 
@@ -69,6 +71,10 @@ internal static class PoolProgress
         }
     }
 
+    /// <summary>
+    /// Records progress, if the thread that completed the work has existed since <paramref name="threadSeenAt"/> for long enough to be
+    /// established.
+    /// </summary>
     private static void OnCompleted(long threadSeenAt)
     {
         if (Stopwatch.GetElapsedTime(threadSeenAt) > s_establishedAfter) s_progressAt = Stopwatch.GetTimestamp();

@@ -16,7 +16,10 @@ internal sealed record ClusterEpoch(Task Settled, CancellationToken Ended)
 
     public bool HasEnded => Ended.IsCancellationRequested;
 
-    /// <summary>The timestamp at which the client detected a rollback, if this epoch began for that reason.</summary>
+    /// <summary>
+    /// The timestamp at which the client noticed that the cluster had lost writes which the client had seen, if this epoch began for that
+    /// reason.
+    /// </summary>
     public long? RolledBackAt { get; init; }
 
     /// <summary>The highest revision that the client has received during this epoch, like ZooKeeper's <c>lastZxidSeen</c>.</summary>

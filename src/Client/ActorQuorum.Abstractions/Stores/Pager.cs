@@ -18,6 +18,7 @@ internal sealed record Pager(int MaxKeys, int PageBytes, int MaxGrowth = 4)
     /// <summary>Whether each page is requested while the caller handles the previous one.</summary>
     public bool ReadsAhead { get; init; }
 
+    /// <summary>Returns the pages of a range, in key order.</summary>
     /// <param name="request">The range, and the key limit of the first page. The pager modifies the request for each later page.</param>
     /// <param name="tryRead">
     /// Reads one page. It returns null to retry with fewer keys if the node rejects the page as too large, which can happen when large

@@ -132,6 +132,7 @@ public sealed class QuorumLeases
     /// <remarks>Every id has 16 hexadecimal digits, so that a lock's key is recognized even after it has moved to another lease.</remarks>
     internal static long NewLeaseId() => (long)(Scheduler.NewId() >> 1) | (1L << 62);
 
+    /// <summary>Returns false if the lease does not exist, and throws for any other error.</summary>
     private static bool Exists(CommandResult result) =>
         result.ErrorCode != ErrorCode.NoSuchLease && QuorumStore.EnsureSuccess(result).IsSuccess;
 

@@ -20,7 +20,8 @@ internal static class ReadProbe
     private static readonly TimeSpan s_pause = TimeSpan.FromMilliseconds(100);
 
     /// <summary>
-    /// A query that reads no key, so that an operator can still log in to a member whose keys differ from the other members'.
+    /// A query that reads no key: it lists the alarms. It succeeds even while a corruption alarm blocks reads of keys, so that an operator
+    /// can still log in.
     /// </summary>
     public static ReadOnlyMemory<byte> Barrier { get; } = Command.Encode(CommandKind.Alarm, new AlarmRequest(), Caller.Process);
 

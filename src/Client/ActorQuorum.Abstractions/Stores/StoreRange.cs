@@ -5,6 +5,7 @@ namespace ActorQuorum.Stores;
 /// <summary>A range of keys. Keys are ordered byte by byte.</summary>
 public sealed record StoreRange
 {
+    /// <summary>A single zero byte, which is the lowest key and, as the end of a range, etcd's notation for no upper bound.</summary>
     private static readonly byte[] s_zero = [0];
     private static readonly StoreRange s_empty = new(new byte[] { 1 }, new byte[] { 1 });
 

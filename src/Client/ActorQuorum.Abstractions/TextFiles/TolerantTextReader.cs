@@ -30,8 +30,14 @@ internal sealed class TolerantTextReader(Stream stream, int maxBytes) : TextRead
     private int _next;
     private int _count;
     private long _totalBytes;
+
+    /// <summary>
+    /// The number of empty lines that <see cref="SkipLineEnd"/> has consumed and <see cref="ReadLine"/> has yet to return.
+    /// </summary>
     private int _blankLines;
     private bool _hasEnded;
+
+    /// <summary>Whether the input has ended without a line ending.</summary>
     private bool _isLastLineOpen;
 
     /// <summary>Whether the size limit applies to each line instead of the whole input.</summary>
@@ -105,6 +111,7 @@ internal sealed class TolerantTextReader(Stream stream, int maxBytes) : TextRead
         else _blankLines = more;
     }
 
+    /// <summary>Ensures that there is a character to read. Returns false at the end of the input.</summary>
     private bool Fill()
     {
         while (_next == _count && !_hasEnded)

@@ -26,6 +26,7 @@ internal sealed class ReloadedFiles<T>
     private volatile string? _failure;
     private volatile T _value;
 
+    /// <summary>Reads the value for the first time.</summary>
     /// <param name="paths">The files to watch.</param>
     /// <param name="read">Reads the value from the files.</param>
     /// <param name="onReload">Called once per change, with null on success or with the exception if the reload failed.</param>

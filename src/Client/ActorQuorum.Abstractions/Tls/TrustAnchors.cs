@@ -21,6 +21,9 @@ internal static class TrustAnchors
         if (reissued.Count > 0 && chain.Build(certificate)) return true;
 
         var ignoresTime = policy.VerificationFlags.HasFlag(X509VerificationFlags.IgnoreNotTimeValid);
+
+        // A chain that ends at an intermediate CA is reported as partial. Accept it if every certificate up to a trusted CA is otherwise
+        // valid.
         var tolerated = X509ChainStatusFlags.PartialChain | (ignoresTime ? X509ChainStatusFlags.NotTimeValid : 0);
         for (var i = 0; i < chain.ChainElements.Count; i++)
         {

@@ -71,7 +71,8 @@ internal sealed class CallFailedException(CallFailure failure, string message, E
         StatusCode.NotFound or StatusCode.OutOfRange or StatusCode.Aborted => true,
         StatusCode.FailedPrecondition => Code != ErrorCode.NeedsUpgrade,
 
-        // Version 0.9 rejects a strict append as malformed in every attempt.
+        // A node of version 0.9 rejects every attempt of a newer kind of journal append (a strict append) as malformed, so that result is
+        // final too.
         _ => Code is ErrorCode.NoSuchKey or ErrorCode.Malformed,
     };
 
@@ -80,6 +81,7 @@ internal sealed class CallFailedException(CallFailure failure, string message, E
     /// path to its own HTTP routes, so most HTTP statuses count too.
     /// </summary>
     public bool LacksMethod => Status?.StatusCode == StatusCode.Unimplemented || Code == ErrorCode.NeedsUpgrade
+        // A timeout (408), an oversized request (413) and throttling (429) say nothing about the method.
         || NonGrpcResponse.GetHttpStatus(InnerException as RpcException) is < 500 and not (408 or 413 or 429)
         || Causes.Exists(cause => cause.LacksMethod);
 

@@ -18,6 +18,7 @@ internal sealed class Endpoint : IDisposable
     // A TLS node sends this error code to plaintext clients (RFC 9113 §7), and never reads their requests.
     private const long InadequateSecurity = 0xc;
 
+    /// <summary>The headers of a probe that a node of any cluster accepts, and that does not wait for a login.</summary>
     private static readonly Metadata s_anyCluster =
         new() { { IChannel.ProbeHeader, "true" }, { ClusterFingerprint.Header, ClusterFingerprint.Any } };
 
@@ -69,7 +70,9 @@ internal sealed class Endpoint : IDisposable
     /// <summary>The cluster that the client is pinned to. Null for an endpoint outside a session, which accepts any cluster.</summary>
     public HomeCluster? Home { get; set; }
 
-    /// <summary>Called when a node of a foreign cluster has responded. It returns the error message.</summary>
+    /// <summary>
+    /// Called when a node of a cluster other than <see cref="Home"/> (a foreign node) has responded. It returns the error message.
+    /// </summary>
     public Func<string>? OnForeignNode { get; set; }
 
     /// <summary>Whether the address has been removed from the client's settings.</summary>
@@ -77,6 +80,7 @@ internal sealed class Endpoint : IDisposable
 
     public EndpointHealth Health { get; }
 
+    /// <summary>The connection for everything except watches.</summary>
     public Link Link { get; }
 
     public CallInvoker Calls => Link.Channel.Calls;
@@ -189,6 +193,10 @@ internal sealed class Endpoint : IDisposable
 
     public CallFailedException TranslateException(RpcException e) => Translate(e, EtcdErrors.Read(e.Status.Detail));
 
+    /// <summary>
+    /// Classifies an error. gRPC sets <c>DebugException</c> only when the failure arose in this process or on the connection, and not in
+    /// the server.
+    /// </summary>
     private CallFailedException Translate(RpcException e, ErrorCode code) => e.Status switch
     {
         { DebugException: LoginInterruptedException { InnerException: RpcException login } } => TranslateLoginFailure(login),
@@ -214,6 +222,7 @@ internal sealed class Endpoint : IDisposable
         _ => CreateException(CallFailure.Rejected, GetMessage(e), e),
     };
 
+    /// <summary>Returns the token for a call. A probe uses the cached token, because it must not wait for a login.</summary>
     private ValueTask<string?> GetTokenAsync(string method, bool isProbe, CancellationToken cancellationToken) =>
         !Login.IsNeededFor(method) ? default
         : isProbe ? new(Login!.Token)

@@ -31,6 +31,7 @@ internal sealed class EndpointHealth(Endpoint endpoint)
     private ulong _firstMember;
     private volatile bool _hasSeveralNodes;
 
+    /// <summary>Whether any response has identified a member at this address.</summary>
     public bool KnowsNode => Volatile.Read(ref _firstMember) != 0;
 
     /// <summary>Whether different members have responded at this address, as they do behind a load balancer.</summary>
@@ -68,6 +69,7 @@ internal sealed class EndpointHealth(Endpoint endpoint)
 
     private async Task<bool> RunCheckAsync()
     {
+        // The check is shared, so it belongs to no caller's trace.
         Activity.Current = null;
         var generation = endpoint.Link.Generation;
         var isReady = await ProbeAsync().AnyContext();
@@ -88,6 +90,7 @@ internal sealed class EndpointHealth(Endpoint endpoint)
         }
         catch (CallFailedException e)
         {
+            // A rejection, for example of a missing token, still shows that the node responds.
             return e.Failure is CallFailure.Rejected or CallFailure.WrongEndpoint;
         }
         catch (ObjectDisposedException)

@@ -5,12 +5,22 @@ using ActorQuorum.Stores;
 namespace ActorQuorum.Client.Calls;
 
 /// <summary>
-/// The cluster that a client uses. It takes the results of surveys, and does no I/O. The sessions of one host, or of one command, share it.
+/// Pins a client to one cluster (its home cluster), and decides when the client may switch to a successor, such as a restore from backup at
+/// the same addresses. Without pinning, two replicas of an application could hold the same lock in different clusters. All sessions of one
+/// host or CLI command share an instance.
 /// </summary>
 /// <remarks>
-/// A new client takes the result of <see cref="SeenCluster.Choose"/>. A running client stays while its cluster has a quorum. Otherwise it
-/// takes that result if its cluster has lost most of its addresses, or else a later restore. The client waits before it switches, because
-/// a cluster that is restarting looks like one that is gone.
+/// The class does no I/O. <see cref="ClusterSurvey"/> asks every endpoint which cluster it belongs to, and passes the results to
+/// <see cref="OnSurveyed"/>:
+/// <list type="number">
+/// <item>A new client adopts the cluster that <see cref="SeenCluster.Choose"/> selects.</item>
+/// <item>A running client keeps its cluster while that cluster responds and is not known to lack a quorum.</item>
+/// <item>Otherwise the successor is the cluster that a new client would choose, if the home cluster has lost most of its addresses, or else
+/// a cluster that was restored later.</item>
+/// <item>The client switches only after a trial period, because a restarting cluster looks like one that no longer exists.</item>
+/// </list>
+/// A switch or a rollback ends the current <see cref="ClusterEpoch"/>, which tells watches and locks that their revisions and leases are no
+/// longer valid.
 /// </remarks>
 #pragma warning disable CA1001 // The token source holds only memory.
 internal sealed class HomeCluster
@@ -18,41 +28,63 @@ internal sealed class HomeCluster
 {
     private const int MaxRemembered = 64;
 
-    /// <summary>A successor must answer alone for this long, because a balancer can still have nodes of the home cluster.</summary>
+    /// <summary>
+    /// The trial period: how long the home cluster must stay absent while its successor responds, because a load balancer may still have
+    /// nodes of the home cluster.
+    /// </summary>
     private static readonly TimeSpan s_trial = TimeSpan.FromSeconds(2);
 
-    /// <summary>A doubtful successor is followed only after an outage of this length.</summary>
+    /// <summary>
+    /// The outage required before switching to a successor that has not taken over the addresses, or that was already running beside the
+    /// home cluster.
+    /// </summary>
     private static readonly TimeSpan s_longOutage = TimeSpan.FromSeconds(20);
 
-    /// <summary>The holders of locks move at about the same time, because they call at least every two seconds.</summary>
+    /// <summary>
+    /// How long after a switch the other clients may still be using the old cluster. Lock holders switch within this time, because they
+    /// send a request at least every two seconds.
+    /// </summary>
     private static readonly TimeSpan s_settling = TimeSpan.FromSeconds(3);
 
     private readonly Lock _gate = new();
 
     /// <summary>When each cluster was first seen.</summary>
     private readonly Dictionary<ClusterFingerprint, long> _firstSeenAt = [];
+
+    /// <summary>Cancelled when the current epoch ends.</summary>
     private CancellationTokenSource _ended = new();
     private volatile ClusterEpoch _stay;
     private volatile SeenCluster? _current;
     private volatile string? _header;
     private volatile string[]? _configured;
+
+    /// <summary>When the successor's trial period began, or 0 if there is none.</summary>
     private long _trialSince;
+
+    /// <summary>When the home cluster's outage began, or 0 if there is none.</summary>
     private long _missingSince;
 
     public HomeCluster() => _stay = new(Task.CompletedTask, _ended.Token);
 
-    /// <summary>Null until a cluster is chosen. It lists all addresses at which the cluster has ever answered.</summary>
+    /// <summary>
+    /// The home cluster, or null until one is chosen. It includes the addresses at which the cluster responded earlier, as long as they are
+    /// in use.
+    /// </summary>
     public SeenCluster? Current => _current;
 
-    /// <summary>The value for <see cref="ClusterFingerprint.Header"/>, or null.</summary>
+    /// <summary>
+    /// The value of the request header <see cref="ClusterFingerprint.Header"/>, which makes nodes of other clusters reject a call. Null
+    /// until a cluster is chosen.
+    /// </summary>
     public string? Header => _header;
 
+    /// <summary>The current period in which the client follows one history of one cluster.</summary>
     public ClusterEpoch Stay => _stay;
 
-    /// <summary>Whether the client was logged in when the cluster last answered.</summary>
+    /// <summary>Whether the client was logged in when the cluster last responded.</summary>
     public bool HasLogin { get; set; }
 
-    /// <summary>Whether another cluster takes over soon, unless the home cluster answers.</summary>
+    /// <summary>Whether a successor is in its trial period, and will take over unless the home cluster responds.</summary>
     public bool IsTryingSuccessor
     {
         get
@@ -66,17 +98,21 @@ internal sealed class HomeCluster
 
     public SettingsMismatch Mismatch { get; } = new();
 
-    /// <summary>Checks the id in an answer. Earlier releases and etcd do not refuse the calls for another cluster.</summary>
+    /// <summary>
+    /// Whether the cluster ID in a response belongs to another cluster. The client must check, because etcd and older releases ignore
+    /// <see cref="Header"/>.
+    /// </summary>
     public bool IsStranger(ulong? clusterId) => clusterId > 0 && _current is { Mark.Id: > 0 } home && clusterId != home.Mark.Id;
 
-    /// <summary>Ends an outage. Only a response that needed a quorum does so.</summary>
+    /// <summary>Ends the outage. Call it only for a response that needed a quorum.</summary>
     public void OnServed() => Volatile.Write(ref _missingSince, 0);
 
     public void OnOutage() => Interlocked.CompareExchange(ref _missingSince, Scheduler.Time.GetTimestamp(), 0);
 
     /// <summary>
-    /// Takes the addresses in the settings, and returns the former addresses to keep until the cluster responds at a new one. A typing
-    /// error then disconnects nobody, and the contenders for a lock do not move to another cluster one by one.
+    /// Records the configured addresses. If none of them is a known address of the home cluster, it returns the former addresses, which the
+    /// client keeps until the cluster responds at a new one. A typo then disconnects nobody, and the waiters for a lock do not move to
+    /// another cluster one by one.
     /// </summary>
     public string[] OnConfigured(string[] addresses)
     {
@@ -86,11 +122,14 @@ internal sealed class HomeCluster
         return kept;
     }
 
-    /// <summary>Takes the clusters that responded at <paramref name="addresses"/>, and returns the cluster to move to, or null.</summary>
+    /// <summary>
+    /// Processes the clusters that responded at <paramref name="addresses"/>. Returns the successor to switch to now, or null.
+    /// </summary>
     public SeenCluster? OnSurveyed(List<SeenCluster> seen, string[] addresses)
     {
         lock (_gate)
         {
+            // A blank cluster is an empty node that is still waiting for its cluster, so it does not bind the client.
             var isNew = _current is not { IsBlank: false };
             if (!isNew) seen = seen.FindAll(cluster => !cluster.IsBlank);
             var configured = _configured ?? addresses;
@@ -103,9 +142,12 @@ internal sealed class HomeCluster
             if (own is null or { IsServing: false }) OnOutage();
             if (_firstSeenAt.Count >= MaxRemembered) _firstSeenAt.Clear();
             foreach (var cluster in seen) _firstSeenAt.TryAdd(cluster.Mark, Scheduler.Time.GetTimestamp());
+
+            // The trial ends here, unless the last lines of this method continue it.
             var trialSince = Interlocked.Exchange(ref _trialSince, 0);
 
-            // A client that started during an outage may have found nothing but a member that lost its disk.
+            // A client that started during an outage may have pinned itself to a member that had lost its disk and bootstrapped alone.
+            // Switch to the real cluster at once.
             if (other is not null && other.HasMostOf(addresses.Length) && home.IsLostMemberOf(other)) return other;
             if (own is { LacksQuorum: false })
             {
@@ -116,7 +158,7 @@ internal sealed class HomeCluster
             var isDisplaced = other is not null && home.HasLostMostAddresses(other, configured);
             if ((isDisplaced ? other : home.FindRecovery(seen)) is not { } next) return null;
 
-            // A restore that ran before the outage began is a drill.
+            // A restored cluster that was already running before the outage is a restore drill, not a replacement.
             var hasRunBeside = _firstSeenAt[next.Mark] < Volatile.Read(ref _missingSince);
             if (hasRunBeside && !isDisplaced) return null;
             var outage = isDisplaced && !hasRunBeside ? s_trial : s_longOutage;
@@ -126,7 +168,9 @@ internal sealed class HomeCluster
         }
     }
 
-    /// <summary>Ends <paramref name="stay"/>, unless another session has already done so.</summary>
+    /// <summary>
+    /// Switches to <paramref name="next"/> and starts a new epoch, unless another session has already ended <paramref name="stay"/>.
+    /// </summary>
     public void MoveTo(SeenCluster next, ClusterEpoch stay)
     {
         lock (_gate)
@@ -141,14 +185,16 @@ internal sealed class HomeCluster
         }
     }
 
-    /// <summary>Ends <paramref name="stay"/> because the cluster has lost history that the client has seen.</summary>
+    /// <summary>
+    /// Ends <paramref name="stay"/> and starts a new epoch, because the cluster has lost history that the client has seen.
+    /// </summary>
     public void OnRolledBack(ClusterEpoch stay)
     {
         lock (_gate)
         {
             if (stay.HasEnded) return;
 
-            // Publish the next stay first, because callbacks of the ended stay read its RolledBackAt.
+            // Publish the next epoch first, because the cancellation callbacks of the old one read the new RolledBackAt.
             var ended = Interlocked.Exchange(ref _ended, new());
             _stay = new(Task.Delay(s_settling, Scheduler.Time), _ended.Token) { RolledBackAt = Scheduler.Time.GetTimestamp() };
             _ = ended.SignalAsync();
@@ -157,6 +203,10 @@ internal sealed class HomeCluster
 
     private static TimeSpan GetElapsed(long since) => since == 0 ? TimeSpan.Zero : Scheduler.Time.GetElapsedTime(since);
 
+    /// <summary>
+    /// Makes <paramref name="cluster"/> the home cluster. <paramref name="chosen"/> is the different cluster that a new client would
+    /// choose, if any, and causes a warning.
+    /// </summary>
     private void Adopt(SeenCluster cluster, SeenCluster? chosen)
     {
         _header = cluster.Mark.ToString();

@@ -145,6 +145,8 @@ internal sealed class Login(string name, string password, TimeProvider time)
         catch (RpcException e) when (e.StatusCode is StatusCode.FailedPrecondition or StatusCode.InvalidArgument)
         {
             if (await isForeignNode(options).AnyContext()) throw Endpoint.OtherCluster();
+
+            // InvalidArgument means wrong credentials, and FailedPrecondition means that authentication is disabled.
             if (e.StatusCode == StatusCode.InvalidArgument) throw;
             return null;
         }

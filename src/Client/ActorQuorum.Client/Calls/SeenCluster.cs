@@ -2,26 +2,42 @@ using ActorQuorum.Etcd;
 
 namespace ActorQuorum.Client.Calls;
 
-/// <summary>A cluster, as the nodes at some of a client's addresses have described it.</summary>
+/// <summary>
+/// A cluster as described by the nodes that responded at a client's addresses. The addresses can lead to several clusters, for example
+/// during a restore from backup, and <see cref="HomeCluster"/> uses these rules to choose between them.
+/// </summary>
+/// <param name="Mark">Identifies the cluster by its cluster ID and its bootstrap ID, which is 0 if the node did not report one.</param>
+/// <param name="Addresses">The client's addresses at which nodes of this cluster responded.</param>
+/// <param name="Members">The IDs of its members.</param>
+/// <param name="Term">The highest reported Raft term.</param>
+/// <param name="FeatureLevel">The version of the feature set that all its members support.</param>
 internal sealed record SeenCluster(ClusterFingerprint Mark, string[] Addresses, ulong[] Members, ulong Term, uint FeatureLevel)
 {
-    /// <summary>A restore, a recovery and a solo each skip at least this many terms.</summary>
+    /// <summary>
+    /// The term jumps by at least this much when a cluster is restored from backup, recovered after losing its quorum, or split off as a
+    /// single node (a solo). A higher term therefore identifies the later cluster.
+    /// </summary>
     private const ulong SkippedTerms = 1_000_000_000;
 
     private const int MinLevelForProgress = 10;
 
-    /// <summary>Whether a linearizable read has succeeded, or null. A survey checks only a cluster that may have been replaced.</summary>
+    /// <summary>
+    /// Whether a linearizable read has succeeded, or null if none was tried. Only a cluster that may have been replaced is checked.
+    /// </summary>
     public bool? IsServing { get; init; }
 
-    /// <summary>If most of the members respond, a failed read may mean no more than an election.</summary>
+    /// <summary>
+    /// Whether the read failed and at most half of the members responded. With a majority responding, a failed read may only mean an
+    /// election.
+    /// </summary>
     public bool LacksQuorum => IsServing == false && !HasMostOf(Members.Length);
 
     public bool IsRestored => Term >= SkippedTerms;
 
-    /// <summary>Whether the node is empty, and still waits for its cluster. It knows only its own settings.</summary>
+    /// <summary>Whether the node has no data and is still waiting for its cluster, so that it knows only its own settings.</summary>
     public bool IsBlank => Term == 0 && Mark.BootstrapId == 0;
 
-    /// <summary>Whether all nodes are known to report a stream's progress only after they have sent its events.</summary>
+    /// <summary>Whether all nodes are known to send a watch's progress notification only after the events that it covers.</summary>
     public bool ReportsProgress => FeatureLevel >= MinLevelForProgress;
 
     private (int Addresses, int Members) Rank => (Addresses.Length, Members.Length);
@@ -30,12 +46,14 @@ internal sealed record SeenCluster(ClusterFingerprint Mark, string[] Addresses, 
         new(list.Header?.ClusterId ?? 0, list.Founding), [address], [.. list.Members.Select(member => member.ID)],
         list.Header?.RaftTerm ?? 0, list.FeatureLevel);
 
-    /// <summary>Merges the answers of each cluster. The cluster with the most addresses comes first.</summary>
-    /// <remarks>Blank nodes count only if no other node has answered.</remarks>
+    /// <summary>Merges the responses of single nodes into one entry per cluster. The cluster with the most addresses comes first.</summary>
+    /// <remarks>Blank nodes count only if no other node has responded.</remarks>
     public static List<SeenCluster> Group(List<SeenCluster> answers)
     {
         if (!answers.TrueForAll(answer => answer.IsBlank)) answers = answers.FindAll(answer => !answer.IsBlank);
         List<SeenCluster> clusters = [];
+
+        // The first response describes its cluster, so prefer one with a bootstrap ID, and then the latest term.
         foreach (var answer in answers.OrderBy(answer => answer.Mark.BootstrapId == 0).ThenByDescending(answer => answer.Term))
         {
             var place = clusters.FindIndex(cluster => cluster.Mark.Matches(answer.Mark));
@@ -59,11 +77,12 @@ internal sealed record SeenCluster(ClusterFingerprint Mark, string[] Addresses, 
         return winners is [var winner] ? winner : null;
     }
 
+    /// <summary>Whether the cluster responded at more than half of the given number of addresses or members.</summary>
     public bool HasMostOf(int addresses) => 2 * Addresses.Length > addresses;
 
     /// <summary>
-    /// Returns the latest cluster that was recovered or restored after this one. A node that a solo has split off from a cluster with a
-    /// quorum does not count while this cluster responds.
+    /// Returns the latest cluster that was recovered or restored after this one, or null. A single node that was split off (a solo) does
+    /// not count while this cluster still responds.
     /// </summary>
     public SeenCluster? FindRecovery(List<SeenCluster> seen)
     {
@@ -87,7 +106,9 @@ internal sealed record SeenCluster(ClusterFingerprint Mark, string[] Addresses, 
         return 2 * Addresses.Intersect(configured).Except(taken).Count() < Addresses.Length;
     }
 
-    /// <summary>Takes a newer description of the same cluster, but keeps a complete mark and the addresses that are still in use.</summary>
+    /// <summary>
+    /// Merges a newer description of the same cluster, but keeps a known bootstrap ID and the earlier addresses that are still in use.
+    /// </summary>
     public SeenCluster UpdateFrom(SeenCluster newer, string[] inUse)
     {
         var description = newer.Mark.BootstrapId != 0 || Mark.BootstrapId == 0 ? newer : this;

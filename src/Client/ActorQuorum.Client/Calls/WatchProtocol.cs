@@ -17,6 +17,7 @@ internal static class WatchProtocol
     public static long GetNextRevision(WatchResponse response) =>
         1 + (response.Events.Count > 0 ? response.Events[^1].Kv.ModRevision : response.Header.Revision);
 
+    /// <summary>Returns the reason without the prefix "rpc error: code = … desc = " that etcd adds.</summary>
     public static string GetCancelReason(WatchResponse response) => response.CancelReason.Split(" desc = ")[^1];
 
     public static CompactedException Compacted(long fromRevision, WatchResponse response) => new(

@@ -46,7 +46,8 @@ internal readonly record struct CallRules(RetryMode RetryMode, Deadline Deadline
     public bool NeedsLeader { get; init; }
 
     /// <summary>
-    /// Whether the method requires a feature level. If the cluster is below that level, no attempt can have had an effect.
+    /// Whether the method requires a feature level, which a cluster reaches once all its members are upgraded. Below that level, no attempt
+    /// can have had an effect.
     /// </summary>
     public bool IsNewMethod { get; init; }
 
@@ -56,7 +57,10 @@ internal readonly record struct CallRules(RetryMode RetryMode, Deadline Deadline
     /// <summary>Whether the call is sent to an endpoint without first probing that the endpoint responds.</summary>
     public bool SkipsProbes { get; init; }
 
-    /// <summary>Whether a stream calls <see cref="Session.AdmitAsync"/> itself, because it needs to observe each failure.</summary>
+    /// <summary>
+    /// Whether a stream verifies the endpoint's cluster itself with <see cref="Session.AdmitAsync"/>, because it needs to observe each
+    /// failure.
+    /// </summary>
     public bool AdmitsItself { get; init; }
 
     /// <summary>The caller's idempotency key for a write, or null.</summary>

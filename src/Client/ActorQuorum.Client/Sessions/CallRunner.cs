@@ -93,6 +93,10 @@ internal sealed class CallRunner(Session session)
     private static Func<Endpoint, CallOptions, AsyncUnaryCall<ByteString>> CreateAttemptStarter(RawCall call, PendingCall? startedCall) =>
         (node, options) => node.Small.Start(call, Interlocked.Exchange(ref startedCall, null), options);
 
+    /// <summary>
+    /// Sends a write with its sequence number. Without write sessions, as with etcd, the write has no number and is retried only if it had
+    /// no effect.
+    /// </summary>
     private async Task<T> WriteAsync<T>(
         Func<Endpoint, CallOptions, AsyncUnaryCall<T>> start, CallRules rules, WriteSession.Write? number, CancellationToken token)
     {
@@ -121,6 +125,10 @@ internal sealed class CallRunner(Session session)
         }
     }
 
+    /// <summary>
+    /// Runs a unary call in the retry loop. <paramref name="renumber"/> gives a write a new sequence number after its write session has
+    /// expired.
+    /// </summary>
     private Task<T> RunAsync<T>(
         Func<Endpoint, CallOptions, AsyncUnaryCall<T>> start, CallRules rules, Func<Task>? renumber, CancellationToken cancellationToken)
     {
@@ -179,6 +187,7 @@ internal sealed class CallRunner(Session session)
         }
         catch (ObjectDisposedException) when (failover.InDoubtFailure is { } unanswered)
         {
+            // The client was disposed, but the caller must still learn that the write may have taken effect.
             throw unanswered;
         }
     }
@@ -189,7 +198,8 @@ internal sealed class CallRunner(Session session)
         session.Current = endpoint;
         try
         {
-            // Skip the admission for an attempt that may already have begun, because a failure here would count as unsent.
+            // Skip the cluster check for an attempt that the fast path may already have sent, because a failed check reports the request as
+            // never sent.
             if (rules.First is null) await AdmitAsync(endpoint, rules, cancellationToken).AnyContext();
             var response = await (rules.Supervision == Supervision.None
                 ? endpoint.CallAsync(start, rules.Deadline.Remaining, cancellationToken)

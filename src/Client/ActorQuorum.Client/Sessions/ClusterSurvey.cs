@@ -8,9 +8,18 @@ using Grpc.Core;
 namespace ActorQuorum.Client.Sessions;
 
 /// <summary>
-/// Asks all endpoints of a session for their cluster, and gives the answers to the <see cref="HomeCluster"/>. It does so before the first
-/// call, when another cluster has answered, and now and then while the session is in use.
+/// Probes all endpoints of a session to learn which cluster each belongs to, so that <see cref="HomeCluster"/> can pin the client to one
+/// cluster (its home cluster) and notice when a successor, such as a restore from backup, has replaced it. A survey runs before the first
+/// call, after a node of a foreign cluster has responded, and periodically while the session is in use.
 /// </summary>
+/// <remarks>
+/// <list type="number">
+/// <item>Request the member list from every endpoint, and group the responses by cluster.</item>
+/// <item>Check whether each cluster that may have been replaced still has a quorum.</item>
+/// <item>Pass the results to <see cref="HomeCluster"/>, and repeat quickly while it has a successor on trial.</item>
+/// <item>Switch to the successor, unless the client would lose its login there.</item>
+/// </list>
+/// </remarks>
 internal sealed class ClusterSurvey(Session session, HomeCluster home)
 {
     private static readonly TimeSpan s_timeout = TimeSpan.FromSeconds(2);
@@ -26,19 +35,25 @@ internal sealed class ClusterSurvey(Session session, HomeCluster home)
     private long _endedAt = Scheduler.Time.GetTimestamp();
     private long _refusedAt;
     private volatile string _seen = "";
+
+    /// <summary>Why the client could not switch to the successor, as a clause for an error message. Otherwise null.</summary>
     private volatile string? _obstacle;
 
     /// <summary>
-    /// Whether a call must wait for <see cref="AdmitAsync"/>. Older nodes and etcd check no mark, and a single endpoint
-    /// gets no probe that would show its cluster.
+    /// Whether a call must wait for <see cref="AdmitAsync"/>, because no cluster is chosen yet, or because nothing else would reveal a
+    /// foreign node. The latter applies to a single idle endpoint with etcd or an older release (bootstrap ID 0), which ignores the
+    /// expected cluster in a request.
     /// </summary>
     public bool MustAsk =>
         (home.Current is not { } cluster || (cluster.Mark.BootstrapId == 0 && session.Endpoints.Count == 1 && session.Responsive is null))
         && !WasRefused;
 
-    /// <summary>Some servers and proxies refuse the list of members, at least before a login.</summary>
+    /// <summary>
+    /// Whether the member list was recently denied, as some servers and proxies do before a login. Calls then proceed unchecked.
+    /// </summary>
     private bool WasRefused => Volatile.Read(ref _refusedAt) != 0 && Scheduler.Time.GetElapsedTime(_refusedAt) < s_periodInDoubt;
 
+    /// <summary>Makes an endpoint expect the home cluster, and report foreign nodes to this survey.</summary>
     public Endpoint Attach(Endpoint endpoint)
     {
         endpoint.Home = home;
@@ -54,7 +69,8 @@ internal sealed class ClusterSurvey(Session session, HomeCluster home)
         if (await TryAskAsync(endpoint, rules, cancellationToken).AnyContext() is not { } answer) return;
         if (home.Current is null)
         {
-            // A cluster with few members does not explain the other addresses, so they get more time.
+            // If the cluster has too few members to account for most of the addresses, another cluster may be behind the rest, so wait
+            // longer for them.
             var patience = 2 * answer.Members.Length > session.Endpoints.Count ? s_timeout / 2 : s_timeout;
             var timeout = TimeSpan.FromTicks(Math.Min(patience.Ticks, rules.Deadline.Remaining.Ticks / 3));
             await Start(answer, timeout).WaitAsync(cancellationToken).AnyContext();
@@ -63,17 +79,20 @@ internal sealed class ClusterSurvey(Session session, HomeCluster home)
         if (home.Current?.Mark.Matches(answer.Mark) != true) throw endpoint.TranslateException(Endpoint.OtherCluster());
     }
 
+    /// <summary>Called for each response from the home cluster. Starts the periodic survey if it is due.</summary>
     public void OnAnswered()
     {
         if (home.Current is not { } cluster) return;
 
-        // A new cluster raises its feature level after its first election.
+        // A new cluster raises its feature level (the features that all members support) after its first election, so check it again soon.
         var isNew = cluster.IsBlank || (cluster.Mark.BootstrapId != 0 && !cluster.ReportsProgress);
         var isInDoubt = isNew || home.IsUnlisted || home.Mismatch.Warning is not null || !cluster.HasMostOf(session.Endpoints.Count);
         StartAfter(isInDoubt ? s_periodInDoubt : s_period);
     }
 
-    /// <summary>Called when a node of another cluster has answered. Returns the text for the error.</summary>
+    /// <summary>
+    /// Called when a node of a foreign cluster has responded. Starts a survey if one is due, and returns the error message.
+    /// </summary>
     public string OnStranger()
     {
         if (home.Current is not { } cluster)
@@ -108,6 +127,7 @@ internal sealed class ClusterSurvey(Session session, HomeCluster home)
         return (await Task.WhenAll(checks).AnyContext()).Any(response => response is not null);
     }
 
+    /// <summary>Returns the endpoint's cluster, or null if the endpoint denies the member list.</summary>
     private async Task<SeenCluster?> TryAskAsync(Endpoint endpoint, CallRules rules, CancellationToken cancellationToken)
     {
         try
@@ -124,6 +144,7 @@ internal sealed class ClusterSurvey(Session session, HomeCluster home)
         }
         catch (CallFailedException e) when (e.MayHaveEffect && rules.RetryMode is RetryMode.Deduplicated or RetryMode.AfterNoEffect)
         {
+            // Only the probe was sent, so the caller's write has had no effect.
             throw new CallFailedException(CallFailure.NotSent, e.Message, e.InnerException) { Address = e.Address };
         }
     }
@@ -133,6 +154,9 @@ internal sealed class ClusterSurvey(Session session, HomeCluster home)
         if (_running.IsCompleted && Scheduler.Time.GetElapsedTime(Volatile.Read(ref _endedAt)) >= period) _ = Start(first: null, s_timeout);
     }
 
+    /// <summary>
+    /// Starts a survey, or joins the running one. <paramref name="first"/> is a response that has already arrived, or null.
+    /// </summary>
     private Task Start(SeenCluster? first, TimeSpan timeout)
     {
         lock (_gate)
@@ -186,7 +210,8 @@ internal sealed class ClusterSurvey(Session session, HomeCluster home)
             if (await asked.AnyContext() is { } answer) answers.Add(answer);
         }
 
-        // Most of the addresses can be a minority of the members, while the recovered cluster is at one of the remaining addresses.
+        // The nodes at most of the addresses may be a minority of their cluster, with its recovered successor at another address. Wait for
+        // the remaining responses unless they prove to have a quorum.
         var seen = SeenCluster.Group(answers);
         if (open.Count > 0 && !seen[0].HasMostOf(seen[0].Members.Length))
         {
@@ -206,12 +231,15 @@ internal sealed class ClusterSurvey(Session session, HomeCluster home)
         }
     }
 
-    /// <summary>Calls wait until the client has a whole mark, and a node that hangs must not delay them.</summary>
+    /// <summary>
+    /// Whether the survey can end early, so that a hung node does not delay the waiting calls. One cluster must have most of the addresses,
+    /// and the survey must be making the first choice or learning the home cluster's missing bootstrap ID.
+    /// </summary>
     private bool IsChoiceClear(List<SeenCluster> answers, int addresses) =>
         SeenCluster.Group(answers) is [var largest, ..] && largest.HasMostOf(addresses)
         && (home.Current is not { Mark: var mark } || (mark.BootstrapId == 0 && mark != largest.Mark && mark.Matches(largest.Mark)));
 
-    /// <summary>Returns why the client cannot keep its login in the other cluster, or null.</summary>
+    /// <summary>Returns why the client cannot log in to the successor, as a clause for an error message, or null if it can.</summary>
     private static async Task<string?> TryLogInAsync(Endpoint endpoint, ClusterFingerprint cluster)
     {
         try

@@ -106,6 +106,8 @@ internal sealed class Failover(CallRules rules, IEndpointOrder session, TimeProv
         }
 
         if (_next is { } chosen) return Send(chosen);
+
+        // Do not start another round if the pause has left too little time for it.
         if (_round is null && _previousRound is not null && !IsStream && Elapsed + (s_minRound / 2) > Limit && InDoubtFailure is null)
             return new FailoverStep.GiveUp(CreateFinalFailure());
 
@@ -264,10 +266,12 @@ internal sealed class Failover(CallRules rules, IEndpointOrder session, TimeProv
 
     private sealed class Round(IEnumerable<Endpoint> endpoints, TimeSpan startedAfter)
     {
+        /// <summary>The call's elapsed time when this round began.</summary>
         public TimeSpan StartedAfter => startedAfter;
 
         public Pass Pass { get; private set; }
 
+        /// <summary>The endpoints that the current pass has yet to try.</summary>
         public Queue<Endpoint> Waiting { get; private set; } = new(endpoints);
 
         public Queue<Endpoint> Slow { get; } = [];

@@ -52,6 +52,8 @@ internal sealed class LeaderSearch(Session session)
     private async Task SearchAsync(Endpoint first)
     {
         Endpoint? found = null;
+
+        // Start with the endpoint that just responded, and end with the one that failed most recently.
         foreach (var endpoint in session.Endpoints.OrderBy(endpoint => endpoint == first ? -1 : endpoint.FailedAt))
         {
             if (!await IsLeaderAsync(endpoint).AnyContext()) continue;

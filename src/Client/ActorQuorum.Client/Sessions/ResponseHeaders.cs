@@ -10,6 +10,7 @@ namespace ActorQuorum.Client.Sessions;
 /// </summary>
 internal static class ResponseHeaders
 {
+    // A protobuf tag is (field number << 3) | wire type. Both are field 1: the header is length-delimited (2), and the ID is a varint (0).
     private const byte HeaderTag = (1 << 3) | 2;
     private const byte ClusterIdTag = 1 << 3;
 
@@ -19,6 +20,7 @@ internal static class ResponseHeaders
     /// </summary>
     public static ulong? ReadClusterId(ByteString response)
     {
+        // The second byte is the header's length, as a one-byte varint.
         if (response.Span is not [HeaderTag, > 0 and < 0x80, ClusterIdTag, .. var digits]) return null;
         var id = 0ul;
         for (var i = 0; i < digits.Length; i++)

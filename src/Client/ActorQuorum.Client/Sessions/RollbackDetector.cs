@@ -47,7 +47,10 @@ internal sealed class RollbackDetector(Session session)
         return new(stay, stay.SeenRevision);
     }
 
-    /// <summary>Whether the revision is so far ahead that it counts as seen only after <see cref="CheckAsync"/>.</summary>
+    /// <summary>
+    /// Whether the revision is so far ahead that the leader may have skipped revisions. It then counts as seen only after
+    /// <see cref="CheckAsync"/>.
+    /// </summary>
     public static bool MayFollowSkip(ClusterEpoch stay, long revision) =>
         !stay.HasEnded && stay.SeenRevision > 0 && revision - stay.SeenRevision >= MinSkippedRevisions;
 

@@ -19,6 +19,8 @@ internal sealed class Session : IEndpointOrder, IDisposable
     private static readonly TimeSpan s_probeTimeoutWithLogin = TimeSpan.FromSeconds(3);
 
     private readonly LeaderSearch? _leaderSearch;
+
+    /// <summary>Probes which cluster each endpoint belongs to.</summary>
     private readonly ClusterSurvey _survey;
     private readonly SessionEndpoints _endpoints;
     private volatile Endpoint? _preferred;
@@ -56,6 +58,7 @@ internal sealed class Session : IEndpointOrder, IDisposable
         set => _lastUsed = value;
     }
 
+    /// <summary>Whether no endpoint is known to work, because none has responded yet or the preferred one has failed.</summary>
     public bool IsSearching => _preferred is null;
 
     /// <summary>The endpoint for the next request, if there was a response so recently that no probe is needed. Otherwise null.</summary>
@@ -83,7 +86,10 @@ internal sealed class Session : IEndpointOrder, IDisposable
 
     public bool HasRecentResponse => Scheduler.Time.GetElapsedTime(Volatile.Read(ref _lastResponseAt)) < UsualProbeTimeout;
 
-    /// <inheritdoc cref="ClusterSurvey.AdmitAsync"/>
+    /// <summary>
+    /// Verifies that an endpoint belongs to the client's cluster before it gets a call, and first chooses that cluster if necessary.
+    /// </summary>
+    /// <exception cref="CallFailedException">The endpoint must not get the call.</exception>
     public Task AdmitAsync(Endpoint endpoint, CallRules rules, CancellationToken cancellationToken)
     {
         if (endpoint.IsRetired)

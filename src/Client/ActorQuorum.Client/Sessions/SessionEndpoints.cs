@@ -33,6 +33,8 @@ internal sealed class SessionEndpoints(
         if (Interlocked.CompareExchange(ref _readAt, Scheduler.Time.GetTimestamp(), readAt) != readAt) return;
         var addresses = source.Read()?.Endpoints.SelectMany(EndpointAddress.Split).Select(EndpointAddress.Parse).Distinct().ToList();
         if (addresses is null or [] || addresses.Contains(null)) return;
+
+        // Keep the former addresses until the client's cluster has responded at one of the new ones.
         addresses.AddRange(home.OnConfigured([.. addresses.OfType<string>()]).Order(StringComparer.Ordinal));
         lock (_gate)
         {

@@ -133,6 +133,10 @@ internal sealed class SupervisedAttempt<T>(
         }
     }
 
+    /// <summary>
+    /// Whether hedging can help: several nodes are known behind the address, or the node that passed the health check may not be the one
+    /// that has the call, because it was unidentified or the connection was replaced.
+    /// </summary>
     private bool MayReachAnotherNode()
     {
         var isInDoubt = !_knewNode || _generation != endpoint.Link.Generation;

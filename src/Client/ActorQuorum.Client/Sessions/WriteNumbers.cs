@@ -46,6 +46,8 @@ internal sealed class WriteNumbers(Session session)
             var opened = await session.Runner.CallAsync(
                 static (node, options) => node.Calls.AsyncUnaryCall(EtcdMethods.OpenSession, null, options, new OpenSessionRequest()),
                 new(RetryMode.Idempotent, deadline, Supervision.Hedges), cancellationToken).AnyContext();
+
+            // Since is the committed log index at which the session starts, or 0 if the cluster cannot open sessions.
             if (opened.Since > 0)
             {
                 // Concurrent callers share the session of the first one.

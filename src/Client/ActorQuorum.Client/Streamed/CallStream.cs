@@ -44,6 +44,8 @@ internal sealed class CallStream(TimeSpan maxIdleTime)
     private static readonly TimeSpan s_lateThreshold = TimeSpan.FromMilliseconds(100);
 
     private readonly Lock _gate = new();
+
+    /// <summary>The calls that await a response, including the unsent ones, by ID.</summary>
     private readonly Dictionary<long, PendingCall> _open = [];
     private readonly Queue<PendingCall> _unsent = [];
     private readonly List<long> _cancelled = [];
@@ -81,6 +83,8 @@ internal sealed class CallStream(TimeSpan maxIdleTime)
         {
             using var stream = calls.AsyncDuplexStreamingCall(EtcdMethods.Exchange, null, default);
             using var timer = _timer = Scheduler.Time.CreateTimer(_ => OnTimer(stream), null, s_openTimeout, Timeout.InfiniteTimeSpan);
+
+            // The node's first message confirms that it accepts the stream.
             if (!await stream.ResponseStream.MoveNext().AnyContext()) return false;
             if (HasProxy(stream.ResponseHeadersAsync)) _bytesLeft = MaxProxiedBytes;
             _isReady = true;
@@ -144,9 +148,11 @@ internal sealed class CallStream(TimeSpan maxIdleTime)
         }
     }
 
+    /// <summary>Whether a proxy has responded, since a node's own web server is Kestrel.</summary>
     private static bool HasProxy(Task<Metadata> headers) =>
         headers.IsCompletedSuccessfully && headers.Result.GetValue("server") is not (null or "Kestrel");
 
+    /// <summary>When the timer must next look at a call: when it becomes late, or else at its deadline.</summary>
     private static DateTime GetDueTime(PendingCall call) =>
         call.IsLate || call.Deadline - call.StartedAt < s_lateThreshold ? call.Deadline : call.StartedAt + s_lateThreshold;
 
@@ -240,6 +246,10 @@ internal sealed class CallStream(TimeSpan maxIdleTime)
         }
     }
 
+    /// <summary>
+    /// Closes the stream, and ends the calls from <paramref name="firstId"/> on without a result, so that their callers send them as unary
+    /// calls.
+    /// </summary>
     private void DeclineFrom(long firstId)
     {
         _isClosing = true;

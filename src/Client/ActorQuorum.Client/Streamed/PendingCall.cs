@@ -44,6 +44,9 @@ internal sealed class PendingCall(CallStream stream, StreamedCall message, DateT
         return _error is null ? _response : throw _error;
     }
 
+    /// <summary>
+    /// Wakes the caller of a slow call, so that it can check the node's health. <see cref="WaitForEndAsync"/> still delivers the response.
+    /// </summary>
     public void MarkLate()
     {
         _lateCompletion = new(Scheduler.ContinueLater);

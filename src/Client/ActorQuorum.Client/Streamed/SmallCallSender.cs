@@ -95,6 +95,9 @@ internal sealed class SmallCallSender(CallInvoker calls)
 
     private ref int GetReadsToSkip(ByteString request) => ref GetRangeLimit(request) is null ? ref _getsToSkip : ref _rangesToSkip;
 
+    /// <summary>
+    /// Whether a read bypasses the stream because a similar one was recently declined. It counts the read against that allowance.
+    /// </summary>
     private bool SkipsRead(ByteString request)
     {
         if (Volatile.Read(ref _getsToSkip) <= 0 && Volatile.Read(ref _rangesToSkip) <= 0) return false;
@@ -110,6 +113,7 @@ internal sealed class SmallCallSender(CallInvoker calls)
             if (raw.Kind == CommandKind.Range) Volatile.Write(ref GetReadsToSkip(raw.Request), ReadsAfterDecline);
         }
 
+        // Calls overlap, so a stream would pay off for later ones.
         if (Interlocked.Increment(ref _unaryCalls) > 1) Open();
         try
         {

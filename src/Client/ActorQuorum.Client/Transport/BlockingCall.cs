@@ -78,12 +78,14 @@ internal static class BlockingCall
             .. EncodeFrame(Frame.Settings, flags: 0, stream: 0, [0, InitialWindowSize, .. EncodeNumber(MaxResponseBytes)]),
             .. EncodeFrame(Frame.WindowUpdate, flags: 0, stream: 0, EncodeNumber(MaxResponseBytes)),
             .. EncodeFrame(Frame.Headers, EndHeaders, CallStreamId, headers),
+            // A gRPC message is a compression flag (0), its length and its bytes.
             .. EncodeFrame(Frame.Data, EndStream, CallStreamId, [0, .. EncodeNumber(call.Request.Length), .. call.Request]),
         ];
     }
 
     private static byte[] EncodeNumber(int number) => BitConverter.GetBytes(IPAddress.HostToNetworkOrder(number));
 
+    /// <summary>A frame is its length (3 bytes), type, flags, stream ID (4 bytes) and payload.</summary>
     private static byte[] EncodeFrame(Frame type, byte flags, byte stream, byte[] payload) =>
         [0, (byte)(payload.Length >> 8), (byte)payload.Length, (byte)type, flags, 0, 0, 0, stream, .. payload];
 

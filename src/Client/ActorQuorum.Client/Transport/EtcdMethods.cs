@@ -56,6 +56,7 @@ internal static class EtcdMethods
         MethodType.DuplexStreaming, "actorquorum.v1.Calls", nameof(Exchange),
         CreateMarshaller(CallBatch.Parser), CreateMarshaller(AnswerBatch.Parser));
 
+    // The methods of the Akka.Persistence journal. Each sends the store command of the same name (see CommandKind).
     public static Method<ByteString, ByteString> Append => field ??= CreateForJournal(nameof(Append));
 
     public static Method<ByteString, ByteString> DeleteEvents => field ??= CreateForJournal(nameof(DeleteEvents));
@@ -74,6 +75,7 @@ internal static class EtcdMethods
     public static Method<ByteString, ByteString> Encoded(string service, string name) =>
         new(MethodType.Unary, Package + service, name, s_encoded, s_encoded);
 
+    /// <summary>Renews a lease once, presenting etcd's keep-alive stream as a unary call.</summary>
     public static AsyncUnaryCall<LeaseKeepAliveResponse> KeepAlive(CallInvoker calls, long id, CallOptions options)
     {
         var stream = calls.AsyncDuplexStreamingCall(LeaseKeepAlive, null, options);

@@ -75,6 +75,8 @@ internal sealed class HttpChannel : HttpMessageHandler, IChannel
             var response = await connection.SendAsync(request, cancellationToken).ConfigureAwait(false);
             connection.OnResponse();
             NonGrpcResponse.ConvertToGrpcError(response);
+
+            // A call without a deadline relies on keep-alive pings, which stop when the connection is disposed.
             if (!hasDeadline) connection.HoldUntilDisposed(response);
             return response;
         }

@@ -52,6 +52,7 @@ internal sealed class SharedWatch(KeyInterval keys, long fromRevision, WatchStre
     /// <summary>Whether the watch was cancelled at the node because its buffer is full. It resumes when its reader has caught up.</summary>
     public bool IsPaused { get; set; }
 
+    /// <summary>Whether the watch was already retried with a new token, so that a second rejection is final.</summary>
     public bool HasRetriedLogin { get; set; }
 
     /// <summary>The error that has ended the watch. The reader gets it after the buffered responses.</summary>

@@ -42,10 +42,15 @@ internal sealed class WatchHeartbeat(WatchKind kind = WatchKind.Ordinary)
     public static WatchRequest StrictPing { get; } =
         new() { CreateRequest = new(Ping.CreateRequest) { StartRevision = ReadProbe.StrictPing } };
 
+    /// <summary>
+    /// Whether the node has been quiet for a ping interval plus the time allowed for the reply. <see cref="OnEnded"/> can double that
+    /// limit.
+    /// </summary>
     public bool IsSilent => _quietTicks >= (TicksPerPing + TicksForPong) << (_hasReceivedResponse ? _doublings : 0);
 
     /// <summary>
-    /// The stream of local copies pings more often, because its node may have been lagging for a while before it fell silent.
+    /// A fail-fast stream, which keeps a local copy (a client-side cache) current, pings more often, because its node may have been lagging
+    /// for a while before it fell silent.
     /// </summary>
     private int TicksPerPing => kind == WatchKind.FailFast ? 1 : 2;
 

@@ -9,8 +9,8 @@ namespace ActorQuorum.Client.Watches;
 
 /// <summary>
 /// Multiplexes all watches of a client over a few <see cref="WatchStream"/>s, and exposes each watch as an asynchronous sequence. Ordinary
-/// watches are spread round-robin over four streams. The watches of locks and those of local copies each have a separate stream, so that
-/// they never wait behind other watches' events.
+/// watches are spread round-robin over four streams. The watches of locks and the fail-fast watches of local copies (client-side caches)
+/// each have a separate stream, so that they never wait behind other watches' events.
 /// </summary>
 internal sealed class WatchMultiplexer(Session session, WatchBuffers buffers)
 {
@@ -19,6 +19,7 @@ internal sealed class WatchMultiplexer(Session session, WatchBuffers buffers)
     /// <summary>The limit on a watch's keys, because a node ends the whole stream when a request exceeds 64 KiB.</summary>
     public const int MaxKeyBytes = 63 << 10;
 
+    /// <summary>The ordinary streams, followed by the stream for locks and the fail-fast stream.</summary>
     private readonly WatchStream?[] _streams = new WatchStream?[OrdinaryStreams + 2];
     private int _nextOrdinary;
 

@@ -22,6 +22,7 @@ namespace ActorQuorum.Client.Watches;
 /// </remarks>
 internal sealed class WatchStream(Session session, WatchBuffers buffers, WatchKind kind, TimeSpan reconnectTimeout)
 {
+    /// <summary>The most create requests that may await the node's response at once.</summary>
     private const int MaxUnconfirmed = 1024;
 
     /// <summary>
@@ -113,6 +114,7 @@ internal sealed class WatchStream(Session session, WatchBuffers buffers, WatchKi
         watch.Fail(failure);
     }
 
+    /// <summary>Fails a watch whose cluster was replaced or rolled back, because its revisions mean nothing in the new history.</summary>
     private bool FailIfReplaced(SharedWatch watch)
     {
         if (!watch.Stay.HasEnded) return false;
@@ -270,6 +272,8 @@ internal sealed class WatchStream(Session session, WatchBuffers buffers, WatchKi
 
         _heartbeat.OnResponse(isPong: id == NodeWatches.PingId);
         if (response.Events.Count > 0) buffers.EventResponses++;
+
+        // Wake the sender once half of the create requests are confirmed, so that it sends more.
         if (response.Created && _nodeWatches.Unconfirmed == MaxUnconfirmed / 2) _hasRequests.Set();
         if (id == NodeWatches.PingId && session.Home.Current is { ReportsProgress: true }) _heartbeat.OnPong(response.Header.Revision);
         if (_nodeWatches.Find(id) is not { } watch) return true;
@@ -345,8 +349,10 @@ internal sealed class WatchStream(Session session, WatchBuffers buffers, WatchKi
             if (ended.StatusCode == StatusCode.DataLoss && _watches.Count > 1) Bisect();
             else FailAll(watch => WatchErrors.Rejected(endpoint, watch.Keys, rejection.Message, rejection));
         }
+
         else if (kind == WatchKind.FailFast)
         {
+            // A fail-fast watch does not resume, because its reader must learn that it may have fallen behind.
             FailAll(_ => new QuorumException(QuorumError.NoLeader, $"the watch at {endpoint.Address} was interrupted", error));
         }
 
@@ -356,8 +362,8 @@ internal sealed class WatchStream(Session session, WatchBuffers buffers, WatchKi
     }
 
     /// <summary>
-    /// Moves half of the watches to a new stream. A lost value ends the stream without saying which watch it affects, so repeated bisection
-    /// isolates that watch.
+    /// Moves half of the watches to a new stream. A value that the node cannot read (DataLoss) ends the stream without saying which watch
+    /// it affects, so repeated bisection isolates that watch.
     /// </summary>
     private void Bisect()
     {

@@ -19,6 +19,8 @@ internal sealed class WrittenKeys
         if (kind == CommandKind.Put) Add(new RequestOp { RequestPut = PutRequest.Parser.ParseFrom(request) });
         if (kind == CommandKind.DeleteRange) Add(new RequestOp { RequestDeleteRange = DeleteRangeRequest.Parser.ParseFrom(request) });
         if (kind == CommandKind.Txn) Add(new RequestOp { RequestTxn = TxnRequest.Parser.ParseFrom(request) });
+
+        // A processor (a command handler on the leader) can write any key. In etcd, a range end of one zero byte means no upper bound.
         if (kind == CommandKind.Process) Add(ByteString.Empty, rangeEnd: ByteString.CopyFrom(0));
     }
 

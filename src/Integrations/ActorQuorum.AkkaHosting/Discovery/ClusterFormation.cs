@@ -118,7 +118,7 @@ internal sealed class ClusterFormation : IExtension
         if (!shouldBootstrap) await _keys.AddAsync(lease.Id, _stopping.Token).ConfigureAwait(false);
         else if (!await _keys.TryAddFirstAsync(lease.Id, _stopping.Token).ConfigureAwait(false)) return false;
 
-        // The response may be outdated, for example after a process pause.
+        // The response may be outdated, for example after a process pause. A lease is "at risk" once its renewal is overdue.
         if (lease.WasAtRisk) return false;
         lease.AbortSystemWhenLost();
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(_stopping.Token, lease.AtRisk);

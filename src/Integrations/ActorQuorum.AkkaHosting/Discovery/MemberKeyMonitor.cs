@@ -23,6 +23,7 @@ internal sealed class MemberKeyMonitor(Cluster cluster, MemberKeys keys, MemberL
     /// <summary>Runs until the cluster extension has stopped.</summary>
     public async Task RunAsync(CancellationToken cancellationToken)
     {
+        // The lease is "at risk" once its renewal is overdue, which is shortly before the key can expire.
         _membership.RemoveWhen(() => lease.WasAtRisk);
         lease.AtRisk.UnsafeRegister(_ => Down($"its key in ActorQuorum could not be renewed ({lease.Reason})"), null);
         while (!cluster.IsTerminated)

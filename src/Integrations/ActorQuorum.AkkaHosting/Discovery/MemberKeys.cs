@@ -44,6 +44,8 @@ internal sealed class MemberKeys(QuorumStore store, Address self)
     public Task<bool> TryAddFirstAsync(long lease, CancellationToken cancellationToken)
     {
         var transaction = new StoreTransaction().Put(GetKey(lease), $"{Joining} {self}", lease);
+
+        // In etcd, a create revision of 0 over a range means that the range has no keys.
         transaction.Request.Compare.Add(new Compare
         {
             Key = ByteString.CopyFromUtf8(Prefix),

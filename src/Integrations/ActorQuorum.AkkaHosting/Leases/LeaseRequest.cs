@@ -108,7 +108,10 @@ internal sealed class LeaseRequest(QuorumLocks locks, string name, TimeSpan time
             await PauseAsync(s_lookupInterval, _freeSince, timeout + locks.TimeToLive, cancellationToken).AnyContext();
             var holder = await FindHolderAsync(cancellationToken).AnyContext();
             if (holder is null && previousHolder is null) return false;
+
+            // Within one term, a remaining time that has not decreased means that the holder has renewed its lease.
             if (locks.Term != term) (term, renewals) = (locks.Term, 0);
+
             else if (holder?.Remaining >= previousHolder?.Remaining) renewals++;
             if (holder is not null && previousHolder is not null && (holder.Id != previousHolder.Id || renewals == RequiredRenewals))
                 return true;

@@ -26,13 +26,19 @@ public sealed class QuorumLease : Lease
 
     private readonly ExtendedActorSystem _system;
     private readonly string _lockName;
+
+    /// <summary>Records which members the split-brain resolver downs. Null unless this is the resolver's lease.</summary>
     private readonly ResolverDecision? _decision;
     private readonly TimeProvider _time = Scheduler.Time;
     private readonly SemaphoreSlim _mutex = new(1);
+
+    /// <summary>Cancelled and replaced by each <see cref="Release"/>, which ends the acquisitions that were requested before it.</summary>
     private CancellationTokenSource _release = new();
     private Action<Exception> _onLost = static _ => { };
     private long _acquiredAt;
     private volatile QuorumLock? _heldLock;
+
+    /// <summary>Stops the owner's singleton or shard entities from processing messages once the lease is lost.</summary>
     private LeaseGate? _messageGate;
 
     /// <summary>Creates the lease. Akka.Coordination calls this.</summary>

@@ -57,6 +57,7 @@ internal sealed class ResolverDecision(ClusterMembership membership, TimeSpan ti
         if (losers.Length > 0 && membership.Cluster.SelfMember.Status is MemberStatus.Joining or MemberStatus.WeaklyUp) return false;
         try
         {
+            // Recording nobody only checks that this member has not been removed.
             if (!await TryRecordAsync([], release).ConfigureAwait(false)) return false;
             for (var attempt = 0; attempt < MaxAttempts; attempt++)
             {

@@ -45,7 +45,8 @@ internal sealed class RemovalRecord(QuorumStore store, Bytes key, string self)
             var entry = await store.GetAsync(key, cancellationToken: cancellationToken).ConfigureAwait(false);
             var removed = RemovedMembers.From(entry);
 
-            // The list is bounded. If it has dropped a decision that this member never read, assume that the decision removed this member.
+            // Each update is a numbered decision, and the list keeps only the latest ones. If it has dropped a decision that this member
+            // never read, assume that the decision removed this member.
             if (removed.Contains(self) || removed.LatestDropped > previous?.Latest) _isSelfRemoved = true;
             _lastRead = removed;
             if (_isSelfRemoved) break;

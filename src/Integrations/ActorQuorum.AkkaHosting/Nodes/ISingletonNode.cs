@@ -16,6 +16,7 @@ internal interface ISingletonNode
 
     bool IsStopped { get; }
 
+    /// <summary>How long a new leader waits before it starts leader-only work, so that its predecessor has stopped.</summary>
     TimeSpan SuccessorWorkDelay { get; }
 
     Task WhileLeadingAsync(Func<NodeRole, CancellationToken, Task> work, CancellationToken cancellationToken);

@@ -31,7 +31,10 @@ public sealed class JournalAdmin
     /// <summary>The plugin ID of the default snapshot store if it is not ActorQuorum's, or null.</summary>
     private readonly string? _foreignSnapshots;
 
-    /// <summary>The journal's router, followed by the snapshot store's if it has a different key prefix.</summary>
+    /// <summary>
+    /// The routers, which map persistence IDs to clusters: the journal's, followed by the snapshot store's if it has a different key
+    /// prefix.
+    /// </summary>
     private readonly List<JournalRouter> _routers;
 
     /// <summary>Manages the journal and the snapshot store of one instance of the plugins.</summary>
@@ -111,6 +114,7 @@ public sealed class JournalAdmin
         ArgumentNullException.ThrowIfNull(name);
         foreach (var router in _routers)
         {
+            // The usual router rejects a restored cluster's outdated map of slices, so use one that accepts any map.
             var tolerant = new JournalRouter(_store.Links, router.Keys) { AcceptsAnyMap = true };
             if (router.Current?.Map is { } known) await tolerant.AdoptAsync(known).ConfigureAwait(false);
             var growth = new JournalGrowth(tolerant) { KnowsOriginal = router.Current?.Map is not null };

@@ -21,6 +21,7 @@ internal sealed class KeyRingFollower(
         object? known = null;
         await foreach (var state in repository.Copy.FollowAsync(stoppingToken).ConfigureAwait(false))
         {
+            // Skip states in which the cached keys are not loaded yet, or have not changed.
             if (state.Revision == 0 || state.Entries == known) continue;
             known = state.Entries;
             try

@@ -9,8 +9,8 @@ namespace ActorQuorum.AspNetCore.DataProtection;
 
 /// <summary>
 /// The Data Protection repository behind <c>PersistKeysToQuorum</c>. It stores each XML element of the key ring under the key PREFIX~HASH,
-/// where HASH is derived from the element's text. It also keeps a <see cref="LocalCopy"/> of those keys, to detect changes and to serve
-/// reads during an outage.
+/// where HASH is derived from the element's text. It also keeps a <see cref="LocalCopy"/> (an in-memory cache that a watch keeps current)
+/// of those keys, to detect changes and to serve reads during an outage.
 /// </summary>
 internal sealed class QuorumXmlRepository(QuorumStore store, string prefix) : IXmlRepository, IDisposable
 {

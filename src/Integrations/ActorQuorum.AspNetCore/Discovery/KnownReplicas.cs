@@ -31,6 +31,8 @@ internal sealed class KnownReplicas
         lock (_gate)
         {
             var state = copy.Current;
+
+            // The grace period restarts whenever the loaded copy is, or just was, out of date.
             if (_seen is { Revision: > 0 } && !(_seen.IsCurrent && state.IsCurrent)) _graceStartedAt = Scheduler.Time.GetTimestamp();
             _seen = state;
             var former = _graceStartedAt is { } time && Scheduler.Time.GetElapsedTime(time) < Grace ? _services : [];
@@ -51,6 +53,7 @@ internal sealed class KnownReplicas
         }
     }
 
+    /// <summary>Returns <c>services/NAME/</c> for the key <c>services/NAME/ID</c>.</summary>
     private static string GetPrefix(StoreEntry entry)
     {
         var key = entry.Key.ToString();

@@ -26,6 +26,7 @@ internal static class OwnAddresses
 
     private static string GetHost(string host) => host is "*" or "+" or "0.0.0.0" or "[::]" ? FindOwnAddress().ToString() : host;
 
+    /// <summary>Prefers an interface with a gateway, and on each interface an IPv4 address.</summary>
     private static IPAddress FindOwnAddress() => NetworkInterface.GetAllNetworkInterfaces()
         .Where(nic => nic.OperationalStatus != OperationalStatus.Down)
         .Select(nic => nic.GetIPProperties())

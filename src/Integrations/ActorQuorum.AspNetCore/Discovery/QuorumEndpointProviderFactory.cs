@@ -73,6 +73,7 @@ internal sealed class QuorumEndpointProviderFactory : IServiceEndpointProviderFa
 
     private async Task UpdateAsync()
     {
+        // While a service without registrations keeps its previous addresses, poll for the end of that grace period.
         if (_known.Update(_copy)) _graceEnds.Change(KnownReplicas.Grace / 6, Timeout.InfiniteTimeSpan);
 
         // The source is not disposed, because resolved endpoints still use its token.

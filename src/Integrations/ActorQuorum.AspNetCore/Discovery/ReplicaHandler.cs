@@ -65,8 +65,9 @@ internal sealed class ReplicaHandler(Lazy<HttpMessageInvoker> resolver, ReplicaH
         || error.InnerException is SocketException { SocketErrorCode: SocketError.ConnectionRefused };
 
     /// <summary>
-    /// Whether a healthier replica should take the request. A failing replica is held to its round-robin share, so that the traffic of
-    /// suspect replicas goes to those that work.
+    /// Whether a healthier replica should take the request. A suspect replica has recently failed a request or stayed silent, an
+    /// unreachable one could not be connected to, and a failing one responds with errors. A failing replica still gets its round-robin
+    /// share of the requests, but no more.
     /// </summary>
     private static bool ShouldSkip(ReplicaHealth target, IEnumerable<ReplicaHealth> others)
     {

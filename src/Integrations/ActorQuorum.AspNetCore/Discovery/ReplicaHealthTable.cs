@@ -61,6 +61,10 @@ internal sealed class ReplicaHealth(DnsEndPoint endpoint)
     private long _slowResponseAt;
     private volatile bool _hasFailed;
     private volatile bool _hasNoConnection;
+
+    /// <summary>
+    /// Whether a connection was opened through <see cref="ConnectAsync"/>, which shows that no proxy or custom handler is in between.
+    /// </summary>
     private volatile bool _isDirect;
     private Task<bool>? _probe;
 

@@ -72,6 +72,8 @@ public static class QuorumClientHostingExtensions
 
         // Create a throwaway client, so that an invalid address or certificate fails at registration instead of at first use.
         new QuorumClient(options).Dispose();
+
+        // A shared Home pins all clients of this host to the same cluster.
         var registration = new ClientRegistration(options with { Home = new() })
         {
             ReadFrom = options.ReadAgain is null || read is null ? null : from => TryRead(() => read(from)),

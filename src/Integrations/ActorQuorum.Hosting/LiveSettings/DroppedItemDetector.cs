@@ -76,6 +76,8 @@ internal sealed class DroppedItemDetector(OptionsShapeValidator stored, IConfigu
         var defaultCount = items.Zip(defaults).TakeWhile(pair => $"{pair.First}" == $"{pair.Second}" && IsRecord(pair.First)).Count();
         var nonEmpty = children.FindAll(HasContent);
         if (items.Count - defaultCount < nonEmpty.Count) return name;
+
+        // With empty children, the bound items cannot be matched to their sections by position.
         if (nonEmpty.Count < children.Count) return null;
         return nonEmpty.Zip(items.TakeLast(nonEmpty.Count)).Where(pair => item.IsInstanceOfType(pair.Second))
             .Select(pair => Find(pair.First.Path, item, pair.Second, defaultValue: null)).FirstOrDefault(found => found is not null);

@@ -2,19 +2,25 @@ using System.Text.RegularExpressions;
 
 namespace ActorQuorum.LiveSettings;
 
-/// <summary>Decides whether a setting that does not parse as a JSON object or array is a malformed document, or valid plain text.</summary>
+/// <summary>
+/// Guesses whether a stored setting that does not parse as a JSON object or array is a document with a typo, or ordinary text such as
+/// <c>[::1]</c> or <c>{Level} {Message}</c>. <see cref="SettingNames"/> reports a malformed document and keeps its previous values, whereas
+/// text replaces them.
+/// </summary>
 internal static class MalformedJson
 {
     /// <summary>
-    /// Ordinary text can have brackets too, such as an IPv6 address or a template, so this looks for a quoted name with a colon, and for a
-    /// list of JSON values.
+    /// Matches text that was meant as JSON: a quoted name with a colon, as in <c>"a": 1</c>, or a bracket followed by a quote or a list of
+    /// numbers, as in <c>[1, 2</c>. Brackets alone prove nothing, because IPv6 addresses and templates have them too.
     /// </summary>
     private static readonly Regex s_meantAsJson = new(
         """(?m:^[\s'"{\[\\]*"[^"\n]*"\s*:)|^['"\s]*[{\[]\s*(["'“]|-?\d+\s*,[^})]*$)""", RegexOptions.NonBacktracking);
 
+    /// <summary>Matches an object without quotes around its first name, such as <c>{user: name}</c> or <c>{port:80}</c>.</summary>
     private static readonly Regex s_unquotedObject = new(
         """^['"\s]*\{\s*[A-Za-z_][\w.]*\s*(:\s|:[{\[]|:(-?\d|true|false|[^{}]*,\w+:)[^{}]*\}?['"\s]*$)""", RegexOptions.NonBacktracking);
 
+    /// <summary>Matches a colon followed by a number, a boolean, an object or an array.</summary>
     private static readonly Regex s_jsonValue = new(@":\s*(-?\d|true|false|[{\[])", RegexOptions.NonBacktracking);
 
     /// <summary>Matches one word in brackets, such as <c>[::1]</c> or <c>{0:N2}</c>.</summary>
@@ -25,9 +31,12 @@ internal static class MalformedJson
     /// <summary>Matches text that continues after its first bracket has closed, such as <c>{Level} {Message}</c>.</summary>
     private static readonly Regex s_template = new("""^[{\[]+[^{}\[\]"]+[}\]]+[^,}\]]""", RegexOptions.NonBacktracking);
 
-    /// <summary>Whether the text is malformed for a replica that knows no earlier document of the key.</summary>
+    /// <summary>Whether the text is a malformed document, when this process has seen no earlier document in the key.</summary>
     /// <param name="text">The key's value.</param>
-    /// <param name="isOverwritten">Whether the key has had another value. Only then can <c>{Discount: 20}</c> hide a document.</param>
+    /// <param name="isOverwritten">
+    /// Whether the key has had another value. Only then does <c>{Discount: 20}</c> count as malformed, because it may have replaced a valid
+    /// document.
+    /// </param>
     public static bool IsMatch(string text, bool isOverwritten) =>
         s_meantAsJson.IsMatch(text) || (isOverwritten && IsUnquotedObject(text) && s_jsonValue.IsMatch(text));
 
@@ -44,6 +53,7 @@ internal static class MalformedJson
         if (s_enclosedWord.IsMatch(text) && IsBalanced(text)) return false;
         return IsUnquotedObject(text) || IsBroken(text.Trim()) || IsBroken(s_comment.Replace(text, "").Trim());
 
+        // Broken text has unbalanced brackets, or keeps the previous document's outer brackets without being a template.
         bool IsBroken(string value) =>
             (value is ['{' or '[' or '/' or '*', ..] or [.., '}' or ']'] && value.Any("{}[]".Contains) && !IsBalanced(value))
             || ((wasArray ? value is ['[', .., ']'] : value is ['{', .., '}']) && (value.Contains('"') || !s_template.IsMatch(value)));

@@ -84,6 +84,8 @@ internal sealed class OptionsShapeValidator(IDictionary<string, string?> setting
             // Check the effective value, because a later configuration source can override the stored one.
             value = merged[name];
             var plain = Nullable.GetUnderlyingType(type) ?? type;
+
+            // Only a complex type can be bound from child keys alone.
             var fits = value is null ? Type.GetTypeCode(plain) == TypeCode.Object
                 && plain != typeof(TimeSpan) : CanConvert(converter, value);
             return fits ? null : (name, $"a value of the type {plain.Name}");
@@ -93,6 +95,8 @@ internal sealed class OptionsShapeValidator(IDictionary<string, string?> setting
         var isEmptyArray = item is not null && value == "";
         if (names.IsText(name) || !(hasChildren || names.IsDocument(name) || isEmptyArray))
             return (name, item is null ? ExpectedObject : "a JSON array or object, such as []");
+
+        // A child named 0 means that an array was stored in place of an object.
         if (item is null && _children[name].Contains(Join(name, "0"), StringComparer.OrdinalIgnoreCase)) return (name, ExpectedObject);
         var mismatches = item is null ? FindInProperties(name, type) : _children[name].Select(child => FindInItem(child, key, item));
         return mismatches.FirstOrDefault(mismatch => mismatch is not null);

@@ -48,6 +48,8 @@ public static class QuorumConfigurationExtensions
         var registration = hasNode ? null : ClientRegistration.Find(builder.Services);
         var replacement = TestClusterOverride.FindClientOptions(builder.Configuration);
         if (registration is not null) provider.Connect = () => WithOwnedClient(new(replacement ?? registration.Options));
+
+        // If the first read fails, try the connection string that a source added only during Build would supply, as in a test host.
         provider.Fallback = () =>
             registration?.ReadFrom is { } read && ConfigurationPreviewBuilder.Read(builder, read) is { } late
                 && ClientRegistration.Differ(registration.Options, late)

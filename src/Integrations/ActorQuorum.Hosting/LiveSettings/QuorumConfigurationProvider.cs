@@ -230,6 +230,7 @@ internal sealed class QuorumConfigurationProvider(string prefix, JsonSettings js
 
     private void Publish(LocalCopyState state)
     {
+        // The keys vanished because the cluster was replaced, and not because someone deleted them, so keep them.
         if (state.Entries.Count == 0 && _published is { Count: > 0 } && _sourceCluster is { HasEnded: true })
         {
             _retainedEntries = [.. _retainedEntries, .. _published.Values];

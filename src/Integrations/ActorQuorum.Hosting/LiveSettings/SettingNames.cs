@@ -5,10 +5,22 @@ using Microsoft.Extensions.DependencyInjection;
 
 namespace ActorQuorum.LiveSettings;
 
-/// <summary>Turns keys into settings. A JSON object or array also gives a setting for each value in it.</summary>
+/// <summary>
+/// Converts stored keys to the settings of <see cref="QuorumConfigurationProvider"/>. The key <c>Shop/Title</c> becomes the setting
+/// <c>Shop:Title</c>, and a value that is a JSON object or array (a document) is also expanded into one setting per value, as in
+/// <c>appsettings.json</c>.
+/// </summary>
+/// <remarks>
+/// The instance remembers the last valid version of each document, so that an edit with a typo keeps the previous values instead of
+/// removing them. It also records which settings are plain text and which are documents, so that options of the wrong shape can be
+/// rejected.
+/// </remarks>
 internal sealed class SettingNames(JsonSettings json)
 {
-    /// <summary>Each value repeats the names above it. Documents stay text once all such names together exceed this length.</summary>
+    /// <summary>
+    /// Limits the total length of the expanded setting names, each of which repeats its whole path. Documents beyond the limit are not
+    /// expanded.
+    /// </summary>
     private const int MaxExpandedLength = 16 << 20;
 
     private const string NoDocument = "it is not a JSON object or array";
@@ -16,31 +28,41 @@ internal sealed class SettingNames(JsonSettings json)
     private static readonly JsonDocumentOptions s_asInAppSettings =
         new() { CommentHandling = JsonCommentHandling.Skip, AllowTrailingCommas = true };
 
-    /// <summary>The values of each document, so that a typing error in its next version does not remove them.</summary>
+    /// <summary>The last valid version of each document, by setting name.</summary>
     private volatile Dictionary<string, Document> _documents = [];
 
     private volatile HashSet<string> _texts = [];
 
-    /// <summary>The kind of the first document that each existing key has held.</summary>
+    /// <summary>Whether the first document in each existing key was an array.</summary>
     private Dictionary<(Bytes Key, long CreatedAt), bool> _beganAsArray = [];
 
-    /// <summary>Whether the last read has met a document that it cannot take.</summary>
+    /// <summary>
+    /// Whether the last <see cref="Read"/> found a document that is malformed, ambiguous, too large or in a key without a section name.
+    /// </summary>
     public bool HasRefusedDocument { get; private set; }
 
     public static string GetName(StoreEntry entry, int prefixBytes) =>
         new Bytes(entry.Key.Memory[prefixBytes..]).ToString().Replace('/', ':').TrimStart(':');
 
-    /// <summary>Whether a key has a plain value. An empty one that was created only as a folder for others does not count.</summary>
+    /// <summary>
+    /// Whether a setting is plain text rather than a document. An empty key that was created only as a folder for other keys does not
+    /// count.
+    /// </summary>
     public bool IsText(string name) => _texts.Contains(name);
 
     public bool IsDocument(string name) => _documents.ContainsKey(name);
 
     public bool IsArrayInPlaceOfObject(string name) => _documents.GetValueOrDefault(name) is { IsArray: true, BeganAsArray: false };
 
-    /// <summary>A key overrides the values in documents. Of two keys for one setting, the later one counts.</summary>
+    /// <summary>
+    /// Returns the settings by name. A key overrides the same setting within a document, and if two keys map to one setting, the later key
+    /// wins.
+    /// </summary>
     /// <param name="entries">The keys, in the store's order.</param>
     /// <param name="prefixBytes">The length of their common prefix.</param>
-    /// <param name="warnings">Gets a text for each hidden key, and each document that cannot be read. They contain no values.</param>
+    /// <param name="warnings">
+    /// Receives a message for each overridden key and each unusable document. The messages contain no values.
+    /// </param>
     public Dictionary<string, string?> Read(IEnumerable<StoreEntry> entries, int prefixBytes, ISet<string> warnings)
     {
         var hasRefused = false;
@@ -50,6 +72,8 @@ internal sealed class SettingNames(JsonSettings json)
             var name = GetName(entry, prefixBytes);
             if (keys.TryGetValue(name, out var hidden)) warnings.Add($"'{entry.Key}' hides '{hidden.Key}': delete one of them");
             if (name.Length > 0) keys[name] = entry;
+
+            // A document in the prefix itself, or in a key that ends with a separator, has no section to expand into.
             if (name is not ("" or [.., ':']) || !MalformedJson.IsMatch(ReadText(entry.Value), isOverwritten: true)) continue;
             warnings.Add($"'{entry.Key}' names no section, so its document has no effect: end the key with the section's name");
             hasRefused = true;
@@ -61,10 +85,14 @@ internal sealed class SettingNames(JsonSettings json)
         var beganAsArray = new Dictionary<(Bytes, long), bool>();
         var room = MaxExpandedLength;
         var texts = new HashSet<string>(StringComparer.OrdinalIgnoreCase);
+
+        // Shorter names come first, so that the key Shop/Title overrides the Title in the document Shop.
         foreach (var (name, entry) in keys.OrderBy(key => key.Key.Length))
         {
             var text = ReadText(entry.Value);
             var values = TryExpand(name, text, ref room, out var isArray, out var problem);
+
+            // A key that was deleted and created again does not inherit the earlier document.
             var previous = _documents.TryGetValue(name, out var known) && known.CreatedAt == entry.CreateRevision ? known : null;
             var isPlainValue = problem == NoDocument && !(previous is null
                 ? MalformedJson.IsMatch(text, isOverwritten: entry.Version > 1)
@@ -100,20 +128,24 @@ internal sealed class SettingNames(JsonSettings json)
         return settings;
     }
 
+    /// <summary>Whether any of the sorted setting names lies below <paramref name="name"/>.</summary>
     private static bool IsFolder(string name, List<string> sorted)
     {
         var at = sorted.BinarySearch($"{name}:", StringComparer.OrdinalIgnoreCase);
         return at >= 0 || (~at < sorted.Count && sorted[~at].StartsWith($"{name}:", StringComparison.OrdinalIgnoreCase));
     }
 
-    /// <summary>A value that was stored from a file can have a byte order mark, also of UTF-16.</summary>
+    /// <summary>Decodes a value. One that was stored from a file can begin with a UTF-8 or UTF-16 byte order mark.</summary>
     private static string ReadText(Bytes value)
     {
         using var reader = new StreamReader(new MemoryStream(value.Span.ToArray()));
         return reader.ReadToEnd().TrimStart('\uFEFF');
     }
 
-    /// <summary>A document that has a name twice returns both its values and a problem.</summary>
+    /// <summary>
+    /// Returns the settings in a document, or null and a <paramref name="problem"/> if the text is not a document or exceeds the length
+    /// budget. A document with a duplicate name returns both its settings and a problem.
+    /// </summary>
     private List<Setting>? TryExpand(string name, string text, ref int room, out bool isArray, out string? problem)
     {
         problem = NoDocument;

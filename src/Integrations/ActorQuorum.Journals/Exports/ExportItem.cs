@@ -16,8 +16,8 @@ internal sealed record ExportedEvent(FoundEvent Found) : ExportItem(Found.Persis
     public StoredEvent Event => Found.Event;
 
     /// <summary>
-    /// A hash of the payload and sequence number. An import compares the sum over a persistence ID's events with
-    /// <see cref="ExportedRecord.Checksum"/> to detect edits.
+    /// A hash of the payload, multiplied by an odd number derived from the sequence number, so that swapping two payloads changes the sum.
+    /// An import compares the sum over a persistence ID's events with <see cref="ExportedRecord.Checksum"/> to detect edits.
     /// </summary>
     public long Checksum => BinaryPrimitives.ReadInt64BigEndian(SHA256.HashData(Event.Payload.Bytes)) * ((2 * Event.SequenceNr) + 1);
 }

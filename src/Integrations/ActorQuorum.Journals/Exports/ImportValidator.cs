@@ -20,15 +20,19 @@ internal sealed class ImportedId(IdLocation place)
     /// <summary>The highest sequence number in the journal. It rises during the import.</summary>
     public long Head { get; set; } = place.Record.Head;
 
+    /// <summary>The writer fingerprint (a hash that identifies the actor incarnation) of the journal's last event.</summary>
     public int Writer { get; set; } = place.Record.Writer;
 
     /// <summary>Whether the journal had no events for this ID, or only those from an earlier run of the same import.</summary>
     public bool HasOnlyImportedEvents => place.Record.Head == 0 || place.Record.ImportedTo == Highest;
 
+    /// <summary>The ID's closing line in the file, which describes its deleted events, or null.</summary>
     public ExportedRecord? Record { get; set; }
 
+    /// <summary>The ID's first event in the file, without its payload.</summary>
     public ExportedEvent? First { get; set; }
 
+    /// <summary>The sequence number of the ID's last event in the file.</summary>
     public long Last { get; set; }
 
     /// <summary>

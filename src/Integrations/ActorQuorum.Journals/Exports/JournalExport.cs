@@ -116,12 +116,17 @@ internal sealed class JournalExport(JournalRouter router, SlicedSnapshots snapsh
         for (var attempt = 1; ; attempt++)
         {
             var record = place.Record;
+
+            // Check that everything exported so far still belongs to the ID. An event's writer is a hash of the actor incarnation that
+            // wrote it, so it differs after an erasure or a restore.
             var isSameHistory = await _reader.HasAsync(place, progress.Last, cancellationToken).AnyContext();
 
             // If the ID was erased and reused during the scan, the first and last exported events can be from different histories.
             if (isSameHistory && progress.FirstWriter != progress.Last.Writer)
                 isSameHistory = await _reader.HasAsync(place, new(progress.First, progress.FirstWriter), cancellationToken).AnyContext();
             if (isSameHistory) isSameHistory = await _reader.HasAsync(place, progress.SnapshotBasis, cancellationToken).AnyContext();
+
+            // The chain lists which cluster holds which of the ID's sequence numbers.
             var chain = await _reader.FindChainAsync(place, 1, record.Head, cancellationToken).AnyContext();
             if ((!isSameHistory && !chain.HasLoss) || attempt > MaxAttempts) throw Fail(persistenceId, RecordErrors.Changed());
             await foreach (var page in _reader.ReadAsync(place.Id, After(chain, progress.Last.SequenceNr), cancellationToken).AnyContext())
@@ -132,6 +137,8 @@ internal sealed class JournalExport(JournalRouter router, SlicedSnapshots snapsh
 
             if (await HasReappearedAsync(place, chain, progress.GetMissingTo(record), cancellationToken).AnyContext())
                 throw Fail(persistenceId, RecordErrors.Changed());
+
+            // Read the record again to see what has changed during the reads. Part is the cluster that holds the record.
             var later = await FindAsync(persistenceId, cancellationToken).AnyContext();
             var wasRecreated = later.Part.Name == place.Part.Name && record.Head > 0 && later.Record.CreatedAt != record.CreatedAt;
 
@@ -165,6 +172,10 @@ internal sealed class JournalExport(JournalRouter router, SlicedSnapshots snapsh
         }
     }
 
+    /// <summary>
+    /// Returns an error if events are missing whose replacing snapshot was lost, as the markers that deletes leave in other clusters show.
+    /// Otherwise returns null.
+    /// </summary>
     private Task<QuorumException?> FindLossAsync(
         IdLocation place, IdRecord record, IdProgress progress, CancellationToken cancellationToken) =>
         progress.GetMissingTo(record) > Math.Max(record.DeletedTo, progress.NewestSnapshot)

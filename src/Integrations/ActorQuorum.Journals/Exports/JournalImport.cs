@@ -101,6 +101,8 @@ internal sealed class JournalImport(JournalRouter router, SlicedSnapshots snapsh
         if (truncatedIds.Count > 0
             && await ProjectionRegistration.ListNamesAsync(_ids[truncatedIds[0]].Place.Part, cancellationToken).AnyContext() is [_, ..])
             IncompleteProjections = await new ProjectionAdmin(router).MarkGapsAsync(truncatedIds, cancellationToken).AnyContext();
+
+        // Finish any pending move of the IDs' slices (hash partitions) between clusters. One ID per kind of location is enough.
         foreach (var place in newIds.Select(id => id.Value.Place)
             .DistinctBy(place => (place.Part, place.View.GetChain(place.Id).Count > 1)))
             await new RecordMover(router).SettleSliceAsync(place.Id, cancellationToken).AnyContext();
@@ -210,6 +212,8 @@ internal sealed class JournalImport(JournalRouter router, SlicedSnapshots snapsh
             if (!_ids.TryGetValue(persistenceId, out var id)) throw CreateFileChangedError();
             var name = KeyName.Of(persistenceId);
             var place = await CheckAsync().AnyContext();
+
+            // A snapshot's basis is the last event that it includes. It is confirmed if the journal has that event from the same writer.
             var isConfirmed = whole.Basis is { Writer: not 0 } basis && basis.SequenceNr >= Math.Max(1, place.Record.DeletedTo)
                 && await _reader.ConfirmsAsync(place, basis, cancellationToken).AnyContext();
             var same = SnapshotCriteria.All with { MinSequenceNr = sequenceNr, MaxSequenceNr = sequenceNr };
@@ -233,6 +237,8 @@ internal sealed class JournalImport(JournalRouter router, SlicedSnapshots snapsh
             if (!id.IsEdited && id.Place.Record.Head > 0 && whole.Basis is { } snapshotBasis && snapshotBasis.SequenceNr <= id.Highest
                 && !await _reader.HasAsync(place, snapshotBasis, cancellationToken).AnyContext())
                 continue;
+
+            // Drop or weaken a basis that a recovery could not match with the imported events.
             var adjustedBasis = !isConfirmed && whole.Basis?.SequenceNr > id.Highest ? null : whole.Basis;
             if (id.IsEdited && !isConfirmed && adjustedBasis is { } mark) adjustedBasis = mark with { Writer = 0 };
             var manifest = whole with { Basis = adjustedBasis, Journal = router.Keys.Prefix, LongId = name.IsHashed ? persistenceId : "" };
@@ -240,6 +246,7 @@ internal sealed class JournalImport(JournalRouter router, SlicedSnapshots snapsh
             await saver.SaveAsync(name, sequenceNr, manifest, actor: null, CheckAsync, cancellationToken).AnyContext();
             count++;
 
+            // Throws if anything other than this import has changed the ID.
             async Task<IdLocation> CheckAsync()
             {
                 var found = await _reader.FindAsync(name, cancellationToken).AnyContext();

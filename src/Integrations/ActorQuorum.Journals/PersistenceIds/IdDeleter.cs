@@ -30,6 +30,7 @@ internal sealed class IdDeleter(JournalRouter router, string persistenceId, Inca
     private readonly KeyName _id = KeyName.Of(persistenceId);
 
     /// <inheritdoc cref="EventDeleter.Limit"/>
+    /// <summary>Deletes the events up to <paramref name="to"/>.</summary>
     public Task DeleteAsync(long to, Func<long, bool>? mayExceed, CancellationToken cancellationToken) => router.RunAsync(
         async view =>
         {
@@ -39,6 +40,8 @@ internal sealed class IdDeleter(JournalRouter router, string persistenceId, Inca
             place.RequireNotErasing();
             to = EventDeleter.Limit(Math.Min(to, limit), place.Record.Head, mayExceed);
             if (to <= 0) return true;
+
+            // The ID's record is still in a former owner, so move it to the current owner and start again.
             if (!place.IsAtOwner && await new RecordMover(router).TryMoveAsync(view, _id, cancellationToken).AnyContext())
             {
                 await router.SyncMapAsync(view, view.GetOwner(_id), cancellationToken).AnyContext();
@@ -66,7 +69,7 @@ internal sealed class IdDeleter(JournalRouter router, string persistenceId, Inca
         var isRecorded = formerOwners.Count > 0 && place.IsAtOwner && await TrySendAsync(place.Part, step, cancellationToken).AnyContext();
         foreach (var (part, record, _, last) in formerOwners)
         {
-            // An owner that cannot record the delete copies this record later, so require a snapshot only if one exists.
+            // An owner that cannot record the delete copies this record later, so the record must demand a snapshot only if one exists.
             var needsSnapshot = isRecorded || step.NeedsSnapshot;
             var inFormer = new DeleteEventsStep(_id, record.CreatedAt, Math.Min(last, record.Head)) { NeedsSnapshot = needsSnapshot };
             if (inFormer.To == to) inFormer = inFormer with { Writer = step.Writer };
@@ -78,6 +81,8 @@ internal sealed class IdDeleter(JournalRouter router, string persistenceId, Inca
         if (!place.IsAtOwner) return;
         await DeleteInAsync(place.Part, step, isRecorded || to <= place.Record.DeletedTo, cancellationToken).AnyContext();
         if (!isRecorded || !(place.Record.Earlier?.Head <= to)) return;
+
+        // All events in former owners are deleted, so the ID no longer depends on those clusters.
         var release = new ReleaseDependenciesStep(_id, place.Record.CreatedAt) { HasNoEarlierEvents = true };
         await place.Part.TryChangeAsync(release, cancellationToken).AnyContext();
     }
@@ -95,6 +100,9 @@ internal sealed class IdDeleter(JournalRouter router, string persistenceId, Inca
         return writer;
     }
 
+    /// <summary>
+    /// Deletes the events in one cluster (a part of the journal), and records the delete there unless <paramref name="isRecorded"/> is set.
+    /// </summary>
     private async Task DeleteInAsync(JournalPart part, DeleteEventsStep step, bool isRecorded, CancellationToken cancellationToken)
     {
         var deleter = new EventDeleter(part.NonUrgent, router.Keys)
@@ -109,7 +117,9 @@ internal sealed class IdDeleter(JournalRouter router, string persistenceId, Inca
         if (!isRecorded) await TrySendAsync(part, step, cancellationToken).AnyContext();
     }
 
-    /// <summary>Sends a delete step. Returns false if the cluster is below the feature level that introduced records.</summary>
+    /// <summary>
+    /// Sends a delete step. Returns false if the cluster is too old to support ID records (its feature level is too low).
+    /// </summary>
     private async Task<bool> TrySendAsync(JournalPart part, DeleteEventsStep step, CancellationToken cancellationToken)
     {
         var result = await part.TryChangeAsync(step, cancellationToken).AnyContext();

@@ -120,6 +120,9 @@ internal sealed class IdEraser(JournalRouter router, string persistenceId)
         return chain;
     }
 
+    /// <summary>
+    /// Asks a cluster (a part of the journal) to rewrite its files without the deleted data, and polls until every member has done so.
+    /// </summary>
     private async Task PurgeAsync(JournalPart part, CancellationToken cancellationToken)
     {
         var revision = 0L;
@@ -128,6 +131,7 @@ internal sealed class IdEraser(JournalRouter router, string persistenceId)
         {
             try
             {
+                // With revision 0 the command starts the purge, and with the returned revision it reports the unfinished members.
                 if (revision == 0) revision = RevisionResponse.Read(await SendAsync().AnyContext());
                 var unfinished = JournalPurge.ReadReport((await SendAsync().AnyContext()).Span);
                 if (unfinished.Count == 0) return;
@@ -148,6 +152,9 @@ internal sealed class IdEraser(JournalRouter router, string persistenceId)
                     ?? throw CommandSender.MultiClusterUnsupported($"the ID is erased, but its data stays on disk: cluster '{part.Name}'");
     }
 
+    /// <summary>
+    /// Verifies that a cluster's stored slice assignment agrees with <paramref name="view"/>, so that the erasure misses no cluster.
+    /// </summary>
     private async Task ConfirmAsync(JournalView view, JournalPart part, CancellationToken cancellationToken)
     {
         var (found, _) = await part.ReadShareAsync(part.Unqueued, cancellationToken).AnyContext();
@@ -183,6 +190,8 @@ internal sealed class IdEraser(JournalRouter router, string persistenceId)
             throw CreateConcurrentChangeError("begun again");
         var unchanged = Txn.ModifiedAt(_keys.Head(_id), head?.ModRevision ?? 0);
         await EraseSnapshotsAsync(part, unchanged, cancellationToken).AnyContext();
+
+        // Count the events (key kind 'e') before they are deleted.
         var (events, _) = await new JournalBrowser(reader, _keys).MeasureAsync('e', _id).AnyContext();
         try
         {
@@ -221,6 +230,8 @@ internal sealed class IdEraser(JournalRouter router, string persistenceId)
     private async Task EraseSnapshotsAsync(JournalPart part, Compare unchanged, CancellationToken cancellationToken)
     {
         var reader = new StoreReader(part.NonUrgent);
+
+        // Delete the chunks of an unfinished save first, and then each snapshot (key kind 's').
         if ((await reader.GetAsync(_keys.Upload(_id), cancellationToken).AnyContext()).Entry is { } marker)
             await DeleteAsync(marker, FindUpload(marker, isMarker: true)).AnyContext();
         var manifests = PersistenceKeys.WithPrefix(_keys.Key('s', _id.Span));

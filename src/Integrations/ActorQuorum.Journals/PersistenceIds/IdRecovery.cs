@@ -20,7 +20,9 @@ internal sealed class IdRecovery
     private readonly IdLocation _place;
     private readonly Incarnation _actor;
 
-    /// <summary>The snapshot's last event, while the replay still has to compare it with the stored event.</summary>
+    /// <summary>
+    /// The snapshot's basis (the last event that it includes), while the replay still has to compare it with the stored event.
+    /// </summary>
     private EventFingerprint? _unverifiedBasis;
 
     private IdRecovery(ChainReader reader, IdLocation place, Incarnation actor)
@@ -30,6 +32,7 @@ internal sealed class IdRecovery
         _actor = actor;
     }
 
+    /// <summary>The highest sequence number of the persistence ID.</summary>
     public long Head => _place.Record.Head;
 
     /// <summary>
@@ -52,6 +55,8 @@ internal sealed class IdRecovery
         long from, long to, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         var record = _place.Record;
+
+        // Start early enough to see the snapshot's basis, but after the deleted events.
         var start = Math.Max(Math.Min(from, _unverifiedBasis?.SequenceNr ?? from), record.DeletedTo + 1);
         var first = Math.Max(start, from);
         var last = new EventFingerprint(first - 1, Writer: 0);
@@ -106,6 +111,8 @@ internal sealed class IdRecovery
         if (lacksSnapshot && !await _reader.IsSnapshotDeletedAsync(_place, cancellationToken).AnyContext())
             throw RecordErrors.MissingSnapshot(record.DeletedTo, _place.View.Map is null ? null : _place.View.GetOwner(_place.Id).Name);
         var snapshotAt = snapshot?.SequenceNr ?? 0;
+
+        // If the ID has moved between clusters, check that no restore has lost the snapshot that replaced its deleted events.
         var loss = await DeleteMarkers.FindMovedLossAsync(_place, snapshotAt, _actor.SnapshotView, cancellationToken).AnyContext();
         if (loss is not null) throw loss;
         if (snapshot?.Basis is not { } basis) return;

@@ -14,6 +14,8 @@ namespace ActorQuorum.Journals.PersistenceIds;
 internal sealed class Incarnation(string persistenceId)
 {
     private volatile LastEvent _lastEvent = new(Head: 0, Writer: 0);
+
+    /// <summary>This actor's writer fingerprint (a hash of its writer GUID), or zero before its first write.</summary>
     private volatile int _ownWriter;
     private EventFingerprint _recovered;
 
@@ -35,6 +37,7 @@ internal sealed class Incarnation(string persistenceId)
         set;
     }
 
+    /// <summary>The highest sequence number that this actor knows to be stored.</summary>
     public long Head => _lastEvent.Head;
 
     public void OnRecovering(JournalRouter journal, IdRecord record)

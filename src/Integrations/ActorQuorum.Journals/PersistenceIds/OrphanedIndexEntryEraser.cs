@@ -27,6 +27,8 @@ internal sealed class OrphanedIndexEntryEraser(JournalPart part, KeyName erased)
     public async Task EraseAsync(long revision, CancellationToken cancellationToken)
     {
         var deleter = new EventDeleter(part.NonUrgent, _keys);
+
+        // The key kind 't' covers the indexes of all tags.
         foreach (var start in new[] { _keys.AllIndex, _keys.Key('t') })
         {
             var pages = new StoreReader(part.NonUrgent).ReadPagesAsync(PersistenceKeys.WithPrefix(start), FirstPageKeys, cancellationToken);

@@ -31,6 +31,8 @@ internal sealed class SlicedWriter(JournalRouter router, Sharing sharing = Shari
         {
             var view = await router.GetViewAsync(write.CancellationToken).AnyContext();
             var owner = view.GetOwner(write.Id);
+
+            // Tell the new owner that the ID's last event was verified in the former owner, so that it accepts the write.
             attempt.Continues = owner == continued;
             try
             {
@@ -140,7 +142,7 @@ internal sealed class SlicedWriter(JournalRouter router, Sharing sharing = Shari
         }
         catch (QuorumException)
         {
-            // The write can proceed anyway, because settling the move copies the record later.
+            // The write can proceed anyway, because the background task that completes the move copies the record later.
         }
     }
 

@@ -69,6 +69,8 @@ internal sealed class BatchRunner(ProjectionPlan plan, SliceRange slices)
             var writes = new StoreTransaction();
             var unseen = new PendingWriteReadDetector(writes, plan.IsInActor);
             await unseen.ObserveAsync(plan.Store, () => HandleAsync(events, writes, abort)).AnyContext();
+
+            // The handler has read a key that its uncommitted transaction writes, so the read was stale.
             if (unseen.IsFound && events.Count > 1) return Shrink(events);
             if (unseen.IsFound) WarnOnce(ReadAfterWriteWarning);
             if (unseen.IsSuspected && events.Count > 1) WarnOnce(ActorReadWarning);

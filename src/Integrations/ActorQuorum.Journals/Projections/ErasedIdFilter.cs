@@ -9,10 +9,14 @@ using ActorQuorum.StateMachine.Journal;
 namespace ActorQuorum.Journals.Projections;
 
 /// <summary>
-/// Tells an import whether a read model may contain events of a persistence ID that one cluster no longer has. Before each erasure, a
-/// 32-bit hash of the ID is stored for each projection. The state machine counts erasures independently, so a missing hash is noticed,
-/// for example after an older tool's erasure. The filter is incomplete then, as it is after a restore, whose lost IDs are unknown.
+/// Records which persistence IDs were erased from one cluster since a projection began its read model. An import consults it, because
+/// importing an erased ID would deliver events that the read model may already contain. Like a Bloom filter, it can report false positives.
 /// </summary>
+/// <remarks>
+/// Before each erasure, a 32-bit hash of the ID is stored as a key for each projection. The cluster also counts erasures by itself, so a
+/// missing hash is noticed, for example after an erasure by an older tool. The filter is then incomplete, and any ID may have been erased.
+/// The same holds after a restore from backup, because the IDs that it lost are unknown.
+/// </remarks>
 internal sealed class ErasedIdFilter(HashSet<long> hashes, bool isComplete)
 {
     private const char Letter = 'f';
@@ -23,7 +27,7 @@ internal sealed class ErasedIdFilter(HashSet<long> hashes, bool isComplete)
         var put = Txn.Put(stored.Part.Keys.Key(Letter, stored.Keys.Name.Span, Hash(id)), PackedWriter.Empty);
         try
         {
-            // The state machine does not count the erasure of an unknown ID either.
+            // Store the hash only if the ID exists, because the cluster does not count the erasure of an unknown ID either.
             var txn = new TxnRequest { Compare = { Txn.Exists(stored.Part.Keys.Head(id)) }, Success = { put } };
             await stored.Part.NonUrgent.CommitAsync(txn, cancellationToken).AnyContext();
         }
@@ -39,10 +43,13 @@ internal sealed class ErasedIdFilter(HashSet<long> hashes, bool isComplete)
     public static async Task<ErasedIdFilter> ReadAsync(ProjectionRegistration stored, CancellationToken cancellationToken)
     {
         HashSet<long> hashes = [];
+
+        // Count the erasures that are accounted for: those from before the read model began, plus one for each write of a hash key.
         var erasures = stored.Begun.Erasures;
         var reader = new StoreReader(stored.Part.NonUrgent);
         await foreach (var page in reader.ReadPagesAsync(GetRange(stored), FirstPageKeys, cancellationToken).AnyContext())
         {
+            // The hash is the number at the end of the key, where other keys have a sequence number.
             hashes.UnionWith(page.Select(entry => PersistenceKeys.GetSequenceNr(entry.Key)));
             erasures += page.Sum(entry => entry.Version);
         }
@@ -50,8 +57,10 @@ internal sealed class ErasedIdFilter(HashSet<long> hashes, bool isComplete)
         return new(hashes, stored.Begun.RaftId == stored.RaftId && erasures >= stored.Account.Erasures);
     }
 
+    /// <summary>Whether the ID may have been erased or lost, which is true of every ID if the filter is incomplete.</summary>
     public bool MayContain(string persistenceId) => !isComplete || Contains(persistenceId);
 
+    /// <summary>Whether the ID's hash was recorded as erased.</summary>
     public bool Contains(string persistenceId) => hashes.Contains(Hash(KeyName.Of(persistenceId)));
 
     private static long Hash(KeyName id) => BinaryPrimitives.ReadUInt32BigEndian(SHA256.HashData(id.Span));

@@ -40,12 +40,15 @@ internal sealed class ErasureBarrier(JournalRouter router, string persistenceId)
             {
                 var stored = await ProjectionRegistration.ReadAsync(part, listed.Name, stop).AnyContext();
                 var progress = await ProjectionProgress.ReadAsync(router, stored, stop).AnyContext();
+
+                // Stop waiting if the projection cannot make progress, or has handled the ID's last event.
                 if (stored.Halt != Halt.None || !progress.IsRunning || progress.AwaitsDecision || !progress.Slot.Needs(_id, last)) break;
                 if (RunningBatch.FindBlocked(router, stored.Name).Any(batch => batch.Contains(persistenceId, last))) break;
                 await Task.Delay(s_pollInterval, Scheduler.Time, stop).AnyContext();
             }
         }
 
+        // Record the ID, so that a later import of it stops the projections that have seen its events.
         await Task.WhenAll(projections.Select(next => ErasedIdFilter.AddAsync(next.Stored, _id, stop))).AnyContext();
     }
 
@@ -56,6 +59,8 @@ internal sealed class ErasureBarrier(JournalRouter router, string persistenceId)
             if (last == 0) continue;
             var batches = stored.Name == _callingBatch?.Plan.Name ? [_callingBatch] : RunningBatch.FindBlocked(router, stored.Name);
             var holder = batches.FirstOrDefault(batch => batch.Contains(persistenceId, last));
+
+            // A running batch that already holds the event can still handle it.
             if (holder is not null && await holder.TryMarkErasedAsync(part, persistenceId, last, stop).AnyContext()) continue;
             if (!(await ProjectionProgress.ReadAsync(router, stored, stop).AnyContext()).Slot.Needs(_id, last)) continue;
             Overtaken.Add(stored.Name);

@@ -9,6 +9,7 @@ namespace ActorQuorum.Journals.Projections;
 /// </summary>
 internal sealed class LostOffsets(JournalRouter journal)
 {
+    /// <summary>Whether the offset can be rewound, either to a surviving event or to the start of the journal.</summary>
     public static bool CanResume(UnknownOffsetException loss) => loss.ResumeOffset > 0 || loss.PrecedesAllEvents;
 
     /// <summary>

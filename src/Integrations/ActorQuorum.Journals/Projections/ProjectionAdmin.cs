@@ -65,11 +65,14 @@ internal sealed class ProjectionAdmin(JournalRouter router)
 
         ProjectionRegistration Order(ProjectionRegistration stored, int cluster)
         {
+            // OrderedIn marks the order as pending. A gap means that deleted events could not be retained for the projection.
             var next = stored with { Halt = Halt.None, Problem = "", IsIdle = false, OrderedIn = stored.RaftId };
 
             // Merely resuming a stopped projection does not accept a gap, because the operator may not know of it.
             if (target is not null || stored.Halt == Halt.None) next = next with { AcceptedLosses = stored.Account.Losses };
             if (target is not null || stored.Halt != Halt.ByOperator) next = next with { Defects = Defects.None, ErasedInBatches = [] };
+
+            // Record the Raft cluster ID and the erasure count from which the read model starts.
             if (!stored.Exists) next = next with { Begun = (stored.RaftId, 0) };
 
             // Retain all deleted events until the application reports its query and its limit.
@@ -98,6 +101,7 @@ internal sealed class ProjectionAdmin(JournalRouter router)
     /// </summary>
     public async Task<bool> HasDeletedEventsAsync(CancellationToken cancellationToken)
     {
+        // The key kind 'h' holds one record per persistence ID.
         var heads = PersistenceKeys.WithPrefix(router.Keys.Key('h'));
         foreach (var part in (await router.RequireAllAsync(cancellationToken).AnyContext()).Parts)
         {
@@ -168,8 +172,8 @@ internal sealed class ProjectionAdmin(JournalRouter router)
     }
 
     /// <summary>
-    /// Records a gap for each projection whose retained events were erased, because the imported persistence IDs in <paramref name="ids"/>
-    /// lack their deleted events. Returns the names of those projections.
+    /// Records a gap (as -1 accepted losses) for each projection whose retained events were erased, because the imported persistence IDs in
+    /// <paramref name="ids"/> lack their deleted events. Returns the names of those projections.
     /// </summary>
     public Task<List<string>> MarkGapsAsync(IReadOnlyCollection<string> ids, CancellationToken cancellationToken) => ChangeAffectedAsync(
         (stored, erased) => stored.CopyErasures > 0 && ids.Any(erased.MayContain), stored => stored with { AcceptedLosses = -1 },
@@ -241,6 +245,7 @@ internal sealed class ProjectionAdmin(JournalRouter router)
             throw new QuorumException(QuorumError.Refused, "that is not an offset of the whole journal. Use one from `aq journal show`");
     }
 
+    /// <summary>Changes the registration in every cluster, and starts again if a cluster was added meanwhile.</summary>
     private Task<bool> ChangeAsync(
         string name, Func<ProjectionRegistration, int, ProjectionRegistration> change, CancellationToken cancellationToken) =>
         router.RunAsync(

@@ -177,6 +177,7 @@ internal sealed class ProjectionFolder
     public List<JournalPosition> ReadPositions() => WorkerOffsets.Read(OffsetPrefix, GetEntries(OffsetPrefix));
 
     /// <inheritdoc cref="ReadPositions"/>
+    /// <summary>Returns how far each range of slices has been handled in one cluster.</summary>
     public List<SliceRangeOffset> ReadPassed(int cluster) =>
         ReadPositions().ConvertAll(position => new SliceRangeOffset(position.Slices.Last, position.GetOffset(cluster)));
 
@@ -232,6 +233,8 @@ internal sealed class ProjectionFolder
             var stored = await ProjectionRegistration.ReadAsync(part, plan.Name, stop).AnyContext();
             if (stored.RaftId != RaftId) continue;
             var (issued, _) = await new JournalQueries(part.Unqueued, part.Keys, isLive: false).ReadOffsetsAsync(stop).AnyContext();
+
+            // Each restore starts a new era (a separate range of offsets).
             var wasRestored = issued.ClusterId == RaftId && issued.Eras.Count(era => era.Marker != 0) > 1;
             if (wasRestored && !plan.ContinuesAfterRestore) plan.Failed?.Invoke(new(NewAfterRestoreWarning));
             if (issued.ClusterId != 0) return issued.ClusterId;
@@ -240,6 +243,7 @@ internal sealed class ProjectionFolder
         return RaftId;
     }
 
+    /// <summary>Whether the stored offsets, which have no recorded source, could have been issued by the plan's journal.</summary>
     private async Task<bool> BelongsToAsync(ProjectionPlan plan, CancellationToken stop)
     {
         var positions = ReadPositions();
@@ -255,6 +259,8 @@ internal sealed class ProjectionFolder
     private ProcessClaim ReadClaim(StoreEntry entry)
     {
         var lines = entry.Value.ToString().Split('\n', 2);
+
+        // Reuse the parser of positions, whose text begins with a range of slices.
         var slices = lines[0].Split(' ').Select(range => JournalPosition.Parse($"{range}:0:0")?.Slices).OfType<SliceRange>();
         return new(entry.Key.ToString()[ClaimPrefix.Length..], [.. slices], lines.ElementAtOrDefault(1) ?? "")
         {

@@ -27,6 +27,7 @@ internal sealed record ProjectionPlan(
 
     public int BatchSize { get; init; } = 32;
 
+    /// <summary>How many bytes of deleted events each cluster retains until the projection has handled them.</summary>
     public long MaxKeptBytes { get; init; } = DefaultMaxKeptBytes;
 
     public TimeSpan MaxLag { get; init; } = TimeSpan.FromMinutes(1);

@@ -33,6 +33,8 @@ internal sealed class ProjectionProcess
     private readonly ChangeSignal _changed = new();
     private readonly TaskCompletionSource _started = new(Scheduler.ContinueLater);
     private readonly ProjectionWorkerPool _workerPool;
+
+    /// <summary>Stops the projection if the cluster has returned to older data and lost events that were already handled.</summary>
     private readonly RollbackGuard _rollbackGuard;
 
     /// <summary>When the current series of attempts to read the coordination keys began, or zero if the last attempt succeeded.</summary>
@@ -165,6 +167,8 @@ internal sealed class ProjectionProcess
         }
 
         Status.OnRead(folder, clusters);
+
+        // Each registrar polls the projection's state in one cluster. The process with the first claim also reports the progress there.
         var isReporter = (folder.Claims.FirstOrDefault()?.Id ?? _id) == _id;
         foreach (var registrar in Status.Registrars) registrar.Poll(folder, isReporter, stop);
         if (!Started.IsCompleted && folder.IsConfirmedFor(_id)) _ = SignalStartedAsync();

@@ -12,6 +12,8 @@ namespace ActorQuorum.Journals.Projections;
 /// Both facts are exact if the projection's leased keys and offsets can be read in the journal's first cluster. Otherwise they come from
 /// the projection's last report, which does not reveal a crash.
 /// </remarks>
+/// <param name="IsRunning">Whether any replica runs the projection.</param>
+/// <param name="Slot">The projection's query and handled offsets, which show whether it still needs an event.</param>
 internal sealed record ProjectionProgress(bool IsRunning, ProjectionSlot Slot)
 {
     /// <summary>Whether the replicas are waiting for an operator to confirm the offsets, as after a restore.</summary>
@@ -29,6 +31,8 @@ internal sealed record ProjectionProgress(bool IsRunning, ProjectionSlot Slot)
             if (await ProjectionFolder.FindAsync(router.Links.Get(parts[0].Cluster).Store, stored, stop).AnyContext() is { } folder)
             {
                 var hasProcess = folder.Processes.Count > 0;
+
+                // An operator has ordered a new position, so the stored offsets are about to be replaced.
                 if (stored.HasOrder) return new(hasProcess, stored.Slot);
                 var cluster = parts.TakeWhile(part => part.Name != stored.Part.Name).Count();
                 var slot = stored.Slot with { Positions = folder.ReadPassed(cluster) };

@@ -21,7 +21,10 @@ internal sealed class ProjectionStatus(ProjectionPlan plan, ProjectionWorkerPool
     private bool _wasLate;
     private volatile bool _hasOlderReplica;
 
-    /// <summary>One registrar for each cluster of the journal.</summary>
+    /// <summary>
+    /// One registrar for each cluster of the journal. It polls the projection's registration, which is the state that the cluster stores
+    /// about it.
+    /// </summary>
     public IReadOnlyList<Registrar> Registrars { get; private set; } = [];
 
     public OffsetSource? Source => _reading?.Folder.Source;
@@ -60,10 +63,12 @@ internal sealed class ProjectionStatus(ProjectionPlan plan, ProjectionWorkerPool
     private IEnumerable<ProjectionRegistration> Registrations =>
         Registrars.Select(registrar => registrar.Latest).OfType<ProjectionRegistration>();
 
+    /// <summary>Whether an operator's command to resume or reposition the projection is pending.</summary>
     private bool HasOrder => Registrations.Any(stored => stored.HasOrder);
 
     private TimeSpan UnassignedDuration => _reading?.UnassignedSince is { } since ? Scheduler.Time.GetElapsedTime(since) : TimeSpan.Zero;
 
+    /// <summary>Why the projection must not run, or null.</summary>
     private ProjectionProblem? Halt
     {
         get
@@ -85,6 +90,7 @@ internal sealed class ProjectionStatus(ProjectionPlan plan, ProjectionWorkerPool
     private ProjectionProblem? OtherStoreProblem =>
         _reading?.Folder is { } folder && !Registrations.All(folder.Owns) ? new(plan.Remedies.OtherStore) : null;
 
+    /// <summary>Why the read model may be wrong although the projection keeps running, or null.</summary>
     private ProjectionProblem? Defect =>
         plan.Remedies.FindDefects([.. Registrations]) is { } text ? new(text) { NeedsDecision = true } : null;
 

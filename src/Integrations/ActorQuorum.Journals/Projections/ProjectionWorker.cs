@@ -60,6 +60,9 @@ internal sealed class ProjectionWorker(ProjectionPlan plan, string offsetPrefix,
             {
                 _batch = [];
                 _registrations.Clear();
+
+                // An erasure leaves a marker for each event that only a running batch still holds. Discarding that batch turns the marker
+                // into a reported defect.
                 await _batchRunner.Running.ResolveMarkersAsync(isDropping: true, abort).AnyContext();
                 await WorkAsync(stop, abort).AnyContext();
             }
@@ -115,8 +118,8 @@ internal sealed class ProjectionWorker(ProjectionPlan plan, string offsetPrefix,
                 List<FoundEvent> events = [.. page];
                 if (events.Count == 0) OnCaughtUp();
 
-                // Slices whose stored offset is ahead of the query skip events. Check those offsets once per cluster and restore, so that a
-                // lost offset does not hide the events written after the restore.
+                // Slices whose stored offset is ahead of the query skip events. Check those offsets once per cluster and era (the offsets
+                // between two restores), so that a lost offset does not hide the events written after a restore.
                 foreach (var found in offsets.Positions.Count > 1 ? events : [])
                 {
                     if (checkedEras.Add((found.Cluster, Epoch.GetMarker(found.Offset)))

@@ -77,7 +77,11 @@ internal sealed class Registrar(ProjectionPlan plan, int cluster)
         if (!folder.Owns(stored)) return;
         var passed = folder.ReadPassed(cluster);
         var next = stored with { IsIdle = folder.IsIdle, Problem = folder.Claims.Find(claim => claim.Problem.Length > 0)?.Problem ?? "" };
+
+        // An erased event that only a batch of a dead process still held has been missed.
         next = next.ResolveErasedEvents(erased => !folder.Claims.Exists(claim => claim.Lease == erased.Lease), isCommitted: false);
+
+        // False after a restore, until an operator has decided how to continue.
         var ownsOffsets = folder.Source?.RaftId == folder.RaftId;
         if (stored.Halt != Halt.Removed)
         {
@@ -121,6 +125,7 @@ internal sealed class Registrar(ProjectionPlan plan, int cluster)
         if (own.OrderedIn != own.RaftId || all.Any(other => other.Order != own.Order || !folder.Owns(other))) return;
         if (folder.Source?.Order != own.Order)
         {
+            // Only the first cluster with a pending order moves the offsets. The others merely mark their order as done.
             if (!folder.IsIdle || all.Take(cluster).Any(other => other.HasOrder)) return;
             if (own.Target is null)
             {

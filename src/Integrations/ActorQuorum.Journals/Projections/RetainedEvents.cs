@@ -126,6 +126,10 @@ internal sealed class RetainedEvents(JournalPart part, string name)
         }
     }
 
+    /// <summary>
+    /// Deletes the matching records up to the offset <paramref name="last"/>. Unless <paramref name="modifiedAt"/> is zero, the
+    /// registration must still have that revision.
+    /// </summary>
     private async Task ReleaseAsync(long last, Func<IndexEntry, bool> predicate, long modifiedAt, CancellationToken cancellationToken)
     {
         var request = StoreReader.Request(GetRange(after: -1, last), ReleaseRetainedEventsStep.MaxRecords);

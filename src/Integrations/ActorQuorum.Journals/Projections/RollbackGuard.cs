@@ -65,6 +65,9 @@ internal sealed class RollbackGuard(ProjectionPlan plan)
         foreach (var (cluster, offset) in ReadOffsets(folder)) Record(cluster, offset);
     }
 
+    /// <summary>
+    /// Checks whether the detected rollback has lost any progress, and if so marks the offsets as rolled back, which stops all replicas.
+    /// </summary>
     public async Task ResolveAsync(ProjectionFolder folder, CancellationToken stop)
     {
         var detectedAt = DetectedAt.GetValueOrDefault();

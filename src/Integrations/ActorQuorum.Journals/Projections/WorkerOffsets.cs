@@ -56,6 +56,8 @@ internal sealed class WorkerOffsets
             var overlapping = stored.Where(key => Restrict(key.Positions, slices.First, slices.Last).Count > 0).Take(KeysPerStep).ToList();
             List<JournalPosition> all = [.. overlapping.SelectMany(key => key.Positions)];
             var own = Restrict(all, slices.First, slices.Last);
+
+            // Rewrite the overlapping keys as up to three: the slices before this worker's, its own, and those after.
             var parts = new[] { Restrict(all, 0, slices.First - 1), own, Restrict(all, slices.Last + 1, SliceRange.Count) }
                 .Where(part => part.Count > 0).ToDictionary(part => (Bytes)GetKey(prefix, part[0].Slices.First));
 
@@ -84,6 +86,10 @@ internal sealed class WorkerOffsets
         writes.Request.Success.Add(Txn.Delete(StoreRange.StartingWith(prefix).Interval with { Start = ((Bytes)GetKey(prefix, 1)).Memory }));
     }
 
+    /// <summary>
+    /// Whether an earlier worker has handled the event. That is possible only with several positions, because the query starts at the
+    /// lowest.
+    /// </summary>
     public bool HasHandled(FoundEvent found)
     {
         if (Positions.Count == 1) return false;

@@ -79,6 +79,7 @@ internal sealed class IndexMerge(
 
     private bool AffectsQuery(SliceMove move) => move.Slices.Any(Position.Slices.Contains);
 
+    /// <summary>Whether the query has returned every event that the move left in its source cluster.</summary>
     private bool IsPassed(SliceMove move) => !move.LeavesData || !AffectsQuery(move) || _caughtUp.Contains(move.From);
 
     /// <summary>

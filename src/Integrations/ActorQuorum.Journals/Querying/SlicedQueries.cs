@@ -13,6 +13,7 @@ namespace ActorQuorum.Journals.Querying;
 /// </summary>
 internal sealed record SlicedQueries(JournalRouter Router, bool IsLive)
 {
+    /// <summary>The merger's key for the sequence that only signals a new map. The other keys are cluster numbers.</summary>
     private const int MapChangeKey = -1;
 
     /// <summary>The slices that are queried. The query for a single persistence ID ignores this.</summary>
@@ -147,6 +148,9 @@ internal sealed record SlicedQueries(JournalRouter Router, bool IsLive)
         }
     }
 
+    /// <summary>
+    /// Creates the queries for one cluster. A caller that overrides <paramref name="isLive"/> gets no empty pages for having caught up.
+    /// </summary>
     private JournalQueries Open(JournalView view, JournalPart part, bool? isLive = null) =>
         new(part.NonUrgent, Router.Keys, isLive ?? IsLive)
     {

@@ -88,6 +88,9 @@ internal static class DeleteMarkers
         if (await FindLossAsync(view, id, cancellationToken).AnyContext() is { } loss) return loss;
         var owner = view.GetOwner(id);
         var consulted = view.GetChain(id).ToList();
+
+        // Once all records have been copied to the owner (the slice is settled), the ID's record lists the clusters that hold its
+        // snapshots.
         if (consulted.Count > 1 && owner.Share?.IsSettled(Slices.Of(id)) == true)
         {
             var (stored, _) = await new StoreReader(owner.Urgent).GetAsync(owner.Keys.Head(id), cancellationToken).AnyContext();

@@ -137,7 +137,8 @@ internal sealed class JournalGrowth(JournalRouter router)
         }
         else
         {
-            // An interrupted run may have joined the cluster before the map's version leapt ahead. Update it, or it would look replaced.
+            // Replacing a cluster advances the map's version in large leaps. An interrupted run may have joined this cluster before such a
+            // leap, so update it, or it would look replaced.
             if (map.Version - share.Version >= ReplacementCheck.Leap)
                 await router.Open(newCluster with { Id = share.Id }).ChangeAsync(MapStep.Update, map, cancellationToken).AnyContext();
             await ProjectionRegistration.CopyAllAsync(View.Parts[0], router.Open(newCluster with { Id = share.Id }), cancellationToken)

@@ -27,6 +27,8 @@ internal static class JournalSeparation
         CancellationToken cancellationToken)
     {
         var part = new JournalRouter(new(new Dictionary<string, QuorumStore> { ["restored"] = store }), keys).Open(new(0, "restored", ""));
+
+        // A share is the cluster's identity and slices within a multi-cluster journal. Without one, there is nothing to detach.
         var share = part.FindShare((await part.ReadShareAsync(store, cancellationToken).AnyContext()).Found);
         if (share is null || await part.ReadMapAsync(cancellationToken).AnyContext() is not { } map) return true;
         var origin = $"{backup} {string.Join(' ', map.Clusters.Select(cluster => endpoints[cluster.Name]))}";
@@ -37,6 +39,7 @@ internal static class JournalSeparation
             ? throw new QuorumException(QuorumError.Refused, "the cluster is not freshly restored, so it stays in its journal")
             : result is not null;
 
+        // Setting the lowest bit keeps the ID from being zero.
         long NewId(JournalCluster cluster) =>
             BinaryPrimitives.ReadInt64BigEndian(SHA256.HashData(Encoding.UTF8.GetBytes($"{origin} {keys.Prefix} {cluster.Name}"))) | 1;
     }

@@ -40,6 +40,7 @@ internal static class JournalStatusPoll
 
     public static List<JournalClusterStatus> Describe(JournalView view, QuorumException?[]? failures = null)
     {
+        // A slice's chain lists its current owner first, and then its former owners.
         var chains = Enumerable.Range(0, Slices.Count).Select(slice => view.Map?.GetChain(slice) ?? [0]).ToList();
         var planned = view.Map?.Moves.Skip(view.Map.SealedMoves).ToList() ?? [];
         return

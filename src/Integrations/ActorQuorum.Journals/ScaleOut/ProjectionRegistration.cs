@@ -95,6 +95,10 @@ internal sealed record ProjectionRegistration(JournalPart Part, string Name, Pro
     /// </summary>
     public IReadOnlyList<ErasedInFlightEvent> ErasedInBatches { get; init; } = [];
 
+    /// <summary>
+    /// The counters that the cluster maintains itself: the retained bytes, the erasures, and the losses (deleted events that could not be
+    /// retained).
+    /// </summary>
     public SlotCounters Account { get; private init; }
 
     /// <summary>The revision at which the registration was last modified, or zero if the projection is not registered.</summary>
@@ -115,6 +119,7 @@ internal sealed record ProjectionRegistration(JournalPart Part, string Name, Pro
     /// </summary>
     public bool MayBeWorking => Exists && !IsIdle && !HasOrder && (Halt == Halt.None || Problem.Length > 0);
 
+    /// <summary>Whether the projection has missed deleted events since an operator last accepted such losses.</summary>
     public bool HasGap => Account.Losses > AcceptedLosses;
 
     /// <summary>
@@ -141,6 +146,7 @@ internal sealed record ProjectionRegistration(JournalPart Part, string Name, Pro
 
     public static async Task<List<string>> ListNamesAsync(JournalPart part, CancellationToken cancellationToken)
     {
+        // Each projection has two keys: its slot and its counters.
         var request = StoreReader.Request(SlotKeys.GetAll(part.Keys), 2 * ProjectionSlot.MaxPerJournal);
         request.KeysOnly = true;
         var (found, _) = await part.Unqueued.RangeAsync(request, cancellationToken).AnyContext();
@@ -233,6 +239,8 @@ internal sealed record ProjectionRegistration(JournalPart Part, string Name, Pro
         };
         var skipped = new long[reader.Count()];
         for (var i = 0; i < skipped.Length; i++) skipped[i] = reader.Number();
+
+        // A value from an older release lacks the following fields.
         if (!reader.IsAtEnd) registration = registration with { OffsetsIn = reader.Number(), CopyErasures = reader.Number() };
         if (!reader.IsAtEnd) registration = registration with { Defects = (Defects)reader.Number() };
         var erased = new ErasedInFlightEvent[reader.IsAtEnd ? 0 : reader.Count()];

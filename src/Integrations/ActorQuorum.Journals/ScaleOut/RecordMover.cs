@@ -112,13 +112,16 @@ internal sealed class RecordMover(JournalRouter router)
         {
             var owner = view.Parts[cluster];
             await router.SyncMapAsync(view, owner, cancellationToken).AnyContext();
+
+            // The share is the cluster's own record of its slices, and of which ones are settled.
             var share = (await router.VerifyAsync(owner, cancellationToken).AnyContext())!;
             if (share.Version != view.Version) throw new StaleRouteException();
             var slices = view.Map!.GetSlicesOf(cluster).Where(slice => !share.IsSettled(slice)).ToHashSet();
             if (slices.Count == 0 && share.Settled is not null) return true;
             var formers = slices.SelectMany(slice => view.Map.GetChain(slice).Skip(1)).Distinct().Order().ToList();
 
-            // Only the settlement keeps a delayed copy from reviving an erased ID, so none is sent while another cluster prevents it.
+            // Send no copies while an outdated cluster prevents the settlement, because only the settlement keeps a delayed copy from
+            // reviving an erased ID.
             foreach (var former in formers.Count > 1 ? formers : [])
                 if (await PreventsSettlementAsync(view, view.Parts[former], slices, cancellationToken).AnyContext())
                     return false;
@@ -136,7 +139,10 @@ internal sealed class RecordMover(JournalRouter router)
         },
         cancellationToken);
 
-    /// <summary>Whether a cluster has IDs to move, but is below the feature level of records. No map has the probe's version.</summary>
+    /// <summary>
+    /// Whether a cluster has IDs to move, but is too old to support records. It is probed with a command whose version matches no map, and
+    /// which therefore changes nothing.
+    /// </summary>
     private async Task<bool> PreventsSettlementAsync(
         JournalView view, JournalPart former, HashSet<int> slices, CancellationToken cancellationToken) =>
         await former.TryChangeAsync(new SettleSlicesStep(Version: -1, RaftId: 0), cancellationToken).AnyContext() is null
@@ -166,6 +172,8 @@ internal sealed class RecordMover(JournalRouter router)
     {
         await router.VerifyAsync(former, cancellationToken).AnyContext();
         var reader = (await ConfirmedReads.OpenAsync(router, view, former, isUrgent: false, cancellationToken).AnyContext()).Reader;
+
+        // The key kind 'h' holds one record per persistence ID.
         var heads = former.Keys.Key('h');
         var ids = reader.ReadPagesAsync(PersistenceKeys.WithPrefix(heads), PageIds, cancellationToken)
             .SelectMany(page => page.Select(head => new KeyName(head.Key.Memory[heads.Length..])))
@@ -182,6 +190,10 @@ internal sealed class RecordMover(JournalRouter router)
         yield return [.. chunk];
     }
 
+    /// <summary>
+    /// Returns the ID's newest record in a former owner, a bit mask of the clusters that hold its snapshots, and the newest snapshot's
+    /// sequence number.
+    /// </summary>
     private async Task<(IdLocation? Place, long SnapshotClusters, long NewestSnapshot)> FindInFormerOwnersAsync(
         JournalView view, KeyName id, CancellationToken cancellationToken)
     {

@@ -41,6 +41,8 @@ internal static class RestoredCopyGuard
     public static async Task<bool> IsServingAsync(JournalPart part, CancellationToken cancellationToken)
     {
         var (found, _) = await part.ReadShareAsync(part.Unqueued, cancellationToken).AnyContext();
+
+        // The share (the cluster's slice assignment) records the Raft cluster ID, which a restore changes.
         var share = part.FindShare(found);
         return share?.RaftId == part.GetRaftId(found) && !await part.Replacement.IsReplacedAsync(share, cancellationToken).AnyContext();
     }

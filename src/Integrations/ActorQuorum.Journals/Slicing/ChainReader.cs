@@ -112,8 +112,8 @@ internal sealed class ChainReader(JournalRouter router, bool isUrgent)
     }
 
     /// <summary>
-    /// Whether the ID's history is consistent with the event <paramref name="wanted"/>. It reads the stored event only if the record alone
-    /// cannot decide.
+    /// Whether the ID's history is consistent with the event <paramref name="wanted"/>, which is identified by its sequence number and
+    /// writer (a hash of the actor incarnation that wrote it). It reads the stored event only if the record alone cannot decide.
     /// </summary>
     public async Task<bool> HasAsync(IdLocation place, EventFingerprint wanted, CancellationToken cancellationToken)
     {
@@ -174,6 +174,7 @@ internal sealed class ChainReader(JournalRouter router, bool isUrgent)
         return !hasLostSome && latestRecord.Writer == before.Writer;
     }
 
+    /// <summary>Returns the chain's problem if events are lost, or if a recovery's snapshot does not cover the deleted ones.</summary>
     private QuorumException? FindBlockingProblem(EventChain chain) => chain.HasLoss || SnapshotAt < chain.LostTo ? chain.Problem : null;
 
     private EventReader GetReader(JournalPart part) => new(new(part.GetStore(isUrgent)), router.Keys);

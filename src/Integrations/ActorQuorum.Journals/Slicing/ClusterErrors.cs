@@ -8,6 +8,7 @@ namespace ActorQuorum.Journals.Slicing;
 /// </summary>
 internal static class ClusterErrors
 {
+    /// <summary>The cluster has no share, which is its stored identity and slice assignment in the journal.</summary>
     public static QuorumException NoShare(JournalPart part) => Reject(
         part, $"holds no part of the journal '{part.Keys.Prefix}'. It is another cluster, or was emptied, or was restored from a time "
         + $"before it joined. Check its endpoints. To continue without what it has lost, run {FormatAcceptCommand(part)}");
@@ -34,6 +35,7 @@ internal static class ClusterErrors
         part, $"has data with the key prefix '{part.Keys.Prefix}', but is not part of this journal. "
         + "Check that the clusters are not swapped");
 
+    /// <summary>One of <paramref name="suspects"/> lacks events on which later events of a persistence ID build.</summary>
     public static QuorumException Hole(IEnumerable<JournalPart> suspects, long from, long to) => new(
         QuorumError.Refused,
         $"cluster {FormatNames(suspects)} lacks the events {from} to {to}, which later ones "

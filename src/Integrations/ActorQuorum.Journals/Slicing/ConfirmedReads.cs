@@ -64,6 +64,8 @@ internal sealed class ConfirmedReads
     private async Task<(RangeResponse Response, long Revision)> SendAsync(RangeRequest request, CancellationToken cancellationToken)
     {
         var share = Share!;
+
+        // Only a cluster that checks tokens records settled slices. The token travels in the request's revision field.
         var isCheckedByCluster = share.Settled is not null;
         if (isCheckedByCluster) request.Revision = share.Token;
         var result = await _store.RangeAsync(request, cancellationToken).AnyContext();

@@ -68,6 +68,7 @@ internal sealed record EventChain(List<EventRange> Ranges, long LostTo = 0, Quor
 
         return chain;
 
+        // For a record without a link, the ID's entry in the list of IDs tells how many events precede this cluster.
         async Task<EarlierEvents?> ReadListedAsync()
         {
             var reads = await ConfirmedReads.OpenAsync(router, view, part, isUrgent, cancellationToken).AnyContext();
@@ -78,6 +79,7 @@ internal sealed record EventChain(List<EventRange> Ranges, long LostTo = 0, Quor
             return new(EarlierEvents.Anywhere, Head.DecodeEarlier(listed));
         }
 
+        // Moves "part" and "record" to the previous cluster of the chain, and returns the clusters that were searched.
         async Task<List<JournalPart>> ReadPreviousRecordAsync(EarlierEvents earlier)
         {
             List<JournalPart> consulted = [];

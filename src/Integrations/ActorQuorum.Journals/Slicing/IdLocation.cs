@@ -25,6 +25,8 @@ internal sealed record IdLocation(JournalView View, JournalPart Part, KeyName Id
             var reads = await ConfirmedReads.OpenAsync(router, view, part, isUrgent, cancellationToken).AnyContext();
             var record = await reads.ReadRecordAsync(id, cancellationToken).AnyContext();
             if (record.CreatedAt != 0) return new(view, part, id, record);
+
+            // This cluster has received all records of the former owners, so they cannot have this one.
             if (reads.IsSettled(id)) break;
         }
 

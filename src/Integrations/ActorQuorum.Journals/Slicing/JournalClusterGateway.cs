@@ -26,11 +26,13 @@ internal sealed class JournalClusterGateway(string name, bool isMapped, Func<ISt
 
     private IStoreGateway? _inner;
 
+    /// <summary>Makes reads fail quickly during an outage, or null.</summary>
     public OutageCircuitBreaker? Outage { get; init; }
 
     /// <summary>Called when the cluster does not respond.</summary>
     public Action? OnNoResponse { get; init; }
 
+    /// <summary>Rejects the responses of a cluster that was replaced while it was down, or null.</summary>
     public ReplacementCheck? Replacement { get; init; }
 
     public ulong ClusterId => Inner.ClusterId;

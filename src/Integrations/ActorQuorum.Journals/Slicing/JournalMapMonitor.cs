@@ -57,6 +57,9 @@ internal sealed class JournalMapMonitor(JournalRouter router)
         }
     }
 
+    /// <summary>
+    /// Adopts the cluster's map if it is newer, and then waits until the cluster's share (its slice assignment and map version) changes.
+    /// </summary>
     private async Task WaitForChangeAsync(JournalPart part, CancellationToken ended)
     {
         var (found, revision) = await part.ReadShareAsync(part.Unqueued, ended).AnyContext();

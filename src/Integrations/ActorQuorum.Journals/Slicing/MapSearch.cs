@@ -56,6 +56,8 @@ internal static class MapSearch
             var map = await part.ReadMapAsync(CancellationToken.None).AnyContext();
             if (map is null || acceptsAnyMap) return new(part, map, hasData, Failure: null);
             var (found, _) = await part.ReadShareAsync(part.Unqueued, CancellationToken.None).AnyContext();
+
+            // The share (the cluster's slice assignment) records the Raft cluster ID, which a restore changes.
             if (part.FindShare(found)?.RaftId != part.GetRaftId(found)) throw ClusterErrors.Restored(part);
             return new(part, map, hasData, Failure: null);
         }

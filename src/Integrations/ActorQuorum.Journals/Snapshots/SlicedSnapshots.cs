@@ -52,6 +52,8 @@ internal sealed class SlicedSnapshots(JournalRouter router, int chunkBytes, Func
         [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         var chain = view.GetChain(id);
+
+        // One bit per cluster to search. All are set until a record says which clusters hold the ID's snapshots.
         var clusterMask = -1L;
         foreach (var part in chain)
         {
@@ -98,6 +100,8 @@ internal sealed class SlicedSnapshots(JournalRouter router, int chunkBytes, Func
                 return null;
             if (await Open(part).ReadPayloadAsync(manifest, isUrgent: true, cancellationToken).AnyContext() is { } payload)
                 return (ToKnown(view.Parts.IndexOf(part), sequenceNr, createdAt, manifest), payload);
+
+            // Chunks can vanish because the snapshot was replaced, but not twice for the same upload.
             if (manifest.Upload == incomplete)
             {
                 throw new InvalidDataException(

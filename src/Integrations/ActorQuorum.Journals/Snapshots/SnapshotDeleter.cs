@@ -61,12 +61,16 @@ internal sealed class SnapshotDeleter(SlicedSnapshots snapshots, string persiste
         CancellationToken cancellationToken)
     {
         var owner = view.GetOwner(_id);
+
+        // The ID's slice (hash partition) is settled once the owner has received all records from the former owners.
         var isSettled = owner.Share?.IsSettled(Slices.Of(_id)) == true;
         var condition = surviving?.IsIn(part) == true
             ? Txn.CreatedAt(part.Keys.Snapshot(_id, surviving.SequenceNr), surviving.CreatedAt)
             : null;
         if (surviving is not null && condition is null) await surviving.RequireAsync(_id, cancellationToken).AnyContext();
         var hasOwnPrefix = actor?.Journal is { } journal && journal.Keys.Prefix != part.Keys.Prefix;
+
+        // A delete marker lets a recovery detect that a restore of the owner has lost the newer snapshot.
         if (part != owner && (!isSettled || hasOwnPrefix || await IsSnapshotBesideAsync(view, part, cancellationToken).AnyContext()))
             await DeleteMarkers.WriteAsync(view, part, _id, cancellationToken).AnyContext();
         foreach (var listed in toDelete)
@@ -79,6 +83,8 @@ internal sealed class SnapshotDeleter(SlicedSnapshots snapshots, string persiste
         var place = await IdLocation.FindAsync(_router, view, _id, isUrgent: false, cancellationToken).AnyContext();
         var reads = await ConfirmedReads.OpenAsync(_router, view, part, isUrgent: false, cancellationToken).AnyContext();
         if (await reads.Reader.FindFirstAsync(part.Keys.Snapshots(_id, 0), cancellationToken).AnyContext() is not null) return;
+
+        // The former owner has no snapshots left, so remove it from the clusters that the record lists.
         var release = new ReleaseDependenciesStep(_id, place.Record.CreatedAt) { EmptiedClusters = 1L << view.Parts.IndexOf(part) };
         await owner.TryChangeAsync(release, cancellationToken).AnyContext();
     }

@@ -77,6 +77,8 @@ internal sealed class SnapshotSaver(SlicedSnapshots snapshots)
         var head = part.Keys.Head(id);
         if (record.Head == 0)
             return previous?.IsIn(part) == true ? [Txn.CreatedAt(part.Keys.Snapshot(id, previous.SequenceNr), previous.CreatedAt)] : [];
+
+        // A record that is being erased compares above every sequence number, so the upper bound excludes it.
         return [Txn.CreatedAt(head, record.CreatedAt), Txn.HasHeadAtLeast(head, record.Head), Txn.HasHeadAtMost(head, long.MaxValue - 1)];
     }
 

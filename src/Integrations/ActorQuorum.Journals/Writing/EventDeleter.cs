@@ -23,8 +23,8 @@ internal sealed class EventDeleter(QuorumStore store, PersistenceKeys keys)
     private readonly StoreReader _reader = new(store);
 
     /// <summary>
-    /// Sends each command together with an update of the persistence ID's record. If it returns false because the cluster does not support
-    /// such records, the command is sent alone.
+    /// Sends each command, which deletes whole event records or trims the first events from one, together with an update of the persistence
+    /// ID's state. If it returns false because the cluster is too old for that, the command is sent alone.
     /// </summary>
     public Func<DeleteBatch?, RecordTrim?, Task<bool>>? TrySendWithRecord { get; init; }
 

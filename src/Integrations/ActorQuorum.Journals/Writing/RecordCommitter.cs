@@ -23,6 +23,10 @@ internal sealed class RecordCommitter(QuorumStore store, PersistenceKeys keys, S
     private readonly long[] _rejectedAt = new long[FeatureLevel.IdRecords - FeatureLevel.Appends + 1];
 
     /// <inheritdoc cref="AppendBatch.ShareId"/>
+    /// <summary>
+    /// The cluster's ID within a multi-cluster journal, which the cluster checks before it accepts a write. Null for a journal on one
+    /// cluster.
+    /// </summary>
     public long? ShareId { get; init; }
 
     /// <summary>Completes the task of each write. Returns the error if a whole request failed.</summary>
@@ -79,6 +83,7 @@ internal sealed class RecordCommitter(QuorumStore store, PersistenceKeys keys, S
     {
         for (var level = FeatureLevel.IdRecords; level >= FeatureLevel.Appends; level--)
         {
+            // A multi-cluster journal cannot fall back further, because older forms do not check which cluster owns a write.
             var isOldestUsableForm = ShareId is not null && level == FeatureLevel.JournalClusters;
             if (!isOldestUsableForm && IsRecent(ref _rejectedAt[level - FeatureLevel.Appends])) continue;
             if (await SendAsync(writes, level).AnyContext() is { } results) return results;

@@ -28,6 +28,7 @@ internal sealed class RecordWrite(string persistenceId, long knownHighest, Cance
 
     public int TagCount => _tags?.Count ?? 0;
 
+    /// <summary>The number of keys that this write stores.</summary>
     public int OperationCount => AppendRecord.UntaggedKeys + TagCount;
 
     /// <summary>An upper bound for the size of this write in a request.</summary>
@@ -37,12 +38,17 @@ internal sealed class RecordWrite(string persistenceId, long knownHighest, Cance
     public long? ConflictingHead { get; private set; }
 
     /// <inheritdoc cref="AppendRecord.IsContinuation"/>
+    /// <summary>
+    /// Whether the write continues a history whose last event was verified in the cluster that owned the persistence ID before.
+    /// </summary>
     public bool Continues { get; set; }
 
     /// <inheritdoc cref="AppendRecord.KnownWriter"/>
+    /// <summary>The writer fingerprint that the last stored event must have, or null to skip that check.</summary>
     public int? KnownWriter { get; set; }
 
     /// <inheritdoc cref="AppendRecord.Writer"/>
+    /// <summary>The fingerprint (a hash of the writer GUID) of the actor incarnation that makes this write.</summary>
     public int Writer
     {
         get => field != 0 ? field : field = _events[^1].Writer;
@@ -82,6 +88,10 @@ internal sealed class RecordWrite(string persistenceId, long knownHighest, Cance
         TrySetFromTask(attempt.Task);
     }
 
+    /// <summary>
+    /// Adds this write to an append command. The record's epoch (its section of the indexes) is left at zero, because the cluster chooses
+    /// it.
+    /// </summary>
     public void AddTo(PackedWriter append, PackedWriter scratch) => AppendBatch.Write(
         append, Id, knownHighest, _events[^1].SequenceNr, (IReadOnlyCollection<string>?)_tags ?? [],
         new EventRecord(0, Id.IsHashed ? persistenceId : "", _events).WriteTo(scratch.Reset()).Written);

@@ -61,6 +61,8 @@ internal sealed class TxnCommitter(QuorumStore store, PersistenceKeys keys)
             var epoch = _epoch;
             var (response, _) = await store.CommitAsync(Build(writes, epoch), CancellationToken.None).AnyContext();
             if (response.Succeeded) return true;
+
+            // The failure branch has read the current epoch and the journal's last write.
             var current = Epoch.Read(response.Responses[0].ResponseRange);
             if (response.Responses[1].ResponseRange.Kvs is [var lastWrite] && lastWrite.ModRevision >= current.End)
                 current = await StartEpochAfterAsync(current).AnyContext();

@@ -30,7 +30,7 @@ internal sealed class ConnectionBudget(MemoryBudget budget, int connectionBytes,
     /// Admits a new connection and returns its memory pool, or null if the budget is exhausted. Dispose the pool when the connection
     /// closes.
     /// </summary>
-    /// <param name="abort">Closes the connection.</param>
+    /// <param name="abort">Closes the connection when it is evicted, and receives the size of its buffers.</param>
     public ConnectionMemory? TryOpen(Action<long> abort)
     {
         // If the fixed costs alone reach the budget, admit the connection only in place of a stalled one.

@@ -25,6 +25,7 @@ internal sealed class ConnectionMemory(ConnectionBudget connectionBudget, Action
     /// <summary>The charge per group. Each block counts double, because it can keep a whole stream object alive.</summary>
     private const int StepBytes = 2 * StepBlocks * BlockBytes;
 
+    /// <summary>The value of the charged bytes once the connection has closed.</summary>
     private const long Closed = -1;
 
     /// <summary>A connection counts as fast if it has transferred this many blocks within a second.</summary>
@@ -56,6 +57,10 @@ internal sealed class ConnectionMemory(ConnectionBudget connectionBudget, Action
         ChargedBytes > 0 && connectionBudget.Time.GetElapsedTime(Volatile.Read(ref _progressAt)) >= StalledClientTracker.Grace;
 
     /// <inheritdoc cref="ClientCall.IsFast"/>
+    /// <summary>
+    /// Whether the connection may use large blocks, because it has recently transferred data quickly, buffers little, and the budget is
+    /// mostly free.
+    /// </summary>
     public bool IsFast =>
         _fastAt != 0 && connectionBudget.Time.GetElapsedTime(_fastAt) < s_ratePeriod && ChargedBytes <= MaxFastBytes
         && connectionBudget.Budget.ReservedBytes + MaxFastBytes < connectionBudget.Budget.LimitBytes / 4;

@@ -14,6 +14,7 @@ internal sealed class PingBatching(IDuplexPipe transport, TimeProvider time) : P
     /// <summary>The longest wait for another frame. Pings that arrive further apart than this are acknowledged immediately.</summary>
     public static readonly TimeSpan MaxDelay = TimeSpan.FromMilliseconds(10);
 
+    /// <summary>The size of a PING frame: a nine-byte header and eight bytes of data.</summary>
     private const int FrameBytes = 17;
 
     private readonly PipeWriter _output = transport.Output;

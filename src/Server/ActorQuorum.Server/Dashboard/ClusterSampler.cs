@@ -27,6 +27,8 @@ internal sealed class ClusterSampler
         var current = poll.Members.Where(each => each.Summary is not null).ToDictionary(each => each.Member.Id, each => each.Summary!);
         var (previous, period) = (_previous, now - _previousAt);
         (_previous, _previousAt) = (current, now);
+
+        // The period is null at the first poll, which also fails the comparison.
         if (!(period <= s_maxPeriod) || !current.TryGetValue(status.Self.Id, out var self)) return null;
         var sample = new HistorySample
         {

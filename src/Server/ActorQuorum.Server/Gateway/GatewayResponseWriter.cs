@@ -24,6 +24,7 @@ internal sealed class GatewayResponseWriter(HttpResponse response, SlowClientGua
 
     public WriteOptions? WriteOptions { get; set; }
 
+    /// <summary>Frames each line as one HTTP chunk, or null if the response does not need that.</summary>
     public ResponseChunks? Chunks { get; } = ResponseChunks.For(response.HttpContext);
 
     public async Task WriteAsync(IMessage message)
@@ -71,6 +72,7 @@ internal sealed class GatewayResponseWriter(HttpResponse response, SlowClientGua
 
     public async Task CompleteAsync()
     {
+        // Writing no further bytes flushes the final chunk.
         if (Chunks?.Complete() == true && !response.HttpContext.RequestAborted.IsCancellationRequested)
             await clients.WriteAsync(HttpCall.Of(response.HttpContext), rest: default);
     }

@@ -76,6 +76,7 @@ internal sealed class JsonGateway(
             return await FailAsync(context, new Status(StatusCode.InvalidArgument, $"invalid grpc-timeout: {header}"));
         }
 
+        // The client has asked for a node with a leader, and this node has none.
         if (node.Leader.ShouldReject(HttpCall.Of(context)))
         {
             return await FailAsync(context, ErrorTable.NoLeader);
@@ -215,6 +216,7 @@ internal sealed class JsonGateway(
         if (isLarge) await s_largeParsers.WaitAsync(cancellationToken);
         try
         {
+            // Report the parser's temporary arrays, so that many large ones trigger a garbage collection.
             budget.RecordArrays(body.Bytes.Length, count: 2);
             return GatewayJson.Read(body.Bytes, method.Descriptor.InputType, budget);
         }

@@ -61,6 +61,7 @@ internal sealed class KeepAliveFastPath(
     {
         try
         {
+            // A gRPC frame begins with a compression flag and a four-byte length, of which only the last byte may be set here.
             return bytes.FirstSpan is [0, 0, 0, 0, var length, ..] && length == bytes.Length - PrefixBytes
                 ? LeaseKeepAliveRequest.Parser.ParseFrom(bytes.Slice(PrefixBytes)).ID
                 : null;
@@ -115,6 +116,7 @@ internal sealed class KeepAliveFastPath(
                 return StatusCode.OK;
             }
 
+            // Flush the response.
             if (!await node.Clients.WriteAsync(call, rest: default)) return StatusCode.Cancelled;
             if (hasMore) return null;
 

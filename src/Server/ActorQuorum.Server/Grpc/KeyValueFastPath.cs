@@ -157,6 +157,8 @@ internal sealed class KeyValueFastPath(
         isComplete = read.IsCompleted;
         var bytes = read.Buffer;
         var length = bytes.Length - PrefixBytes;
+
+        // A gRPC frame begins with a compression flag and a four-byte length.
         if (length > MemoryBudget.SmallBytes || bytes.FirstSpan is not [0, _, _, _, _, ..] first
             || BinaryPrimitives.ReadInt32BigEndian(first[1..]) != length || !budget.TryReserveRequest(length + MemoryBudget.CallBytes))
         {

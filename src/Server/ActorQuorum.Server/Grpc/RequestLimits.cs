@@ -45,6 +45,8 @@ internal sealed class RequestLimits(int messageLimitBytes, MemoryBudget budget, 
                 // Once bytes are marked as examined, the next reader may not see them until the body ends. This is harmless, because
                 // gRPC waits for the end anyway.
                 body.AdvanceTo(bytes.Start, isExamined ? bytes.End : bytes.Start);
+
+                // The message's memory is reserved here, so do not charge it to the connection too.
                 if (!isSmall && call is not null && ConnectionMemory.Exempt(call, result.TakenBytes) is { } exemption)
                     call.Response.RegisterForDispose(exemption);
                 return read.IsCompleted || result.Refusal.StatusCode != StatusCode.OK || (isSmall && isComplete)
@@ -70,6 +72,7 @@ internal sealed class RequestLimits(int messageLimitBytes, MemoryBudget budget, 
         var bytes = read.Buffer;
         try
         {
+            // A gzip call can still send a message whose compression flag is clear.
             if (bytes.FirstSpan[0] == 0) return (0, Status.DefaultSuccess);
             var sizeBytes = new LimitedGzip(messageLimitBytes).Measure(bytes.Slice(FrameHeaderBytes));
             return budget.TryReserveRequest(sizeBytes)
@@ -98,6 +101,8 @@ internal sealed class RequestLimits(int messageLimitBytes, MemoryBudget budget, 
         try
         {
             var status = await ReadToEndAsync(body, memory, FrameBytes(reservedBytes), cancellationToken);
+
+            // The budget has taken the reservation back from this slow client.
             if (memory.SizeBytes == 0) status = RequestBodyTimeout.Reclaimed;
             isAdmitted = status.StatusCode == StatusCode.OK;
             return (isAdmitted ? reservedBytes : 0, status);

@@ -55,7 +55,10 @@ internal sealed class BrowserCheck(IQuorumNode node, ServerOptions server)
             || name.Equals(new HostString(node.Status.Self.ClientAddress).Host, StringComparison.OrdinalIgnoreCase);
     }
 
-    /// <summary>Browsers send the origin <c>null</c> for pages without a host, such as local files.</summary>
+    /// <summary>
+    /// Whether the page that sent the request is this node's own, or is allowed. Browsers send the origin <c>null</c> for pages without a
+    /// host, such as local files.
+    /// </summary>
     private bool IsOwnOrigin(string origin, HostString host) => Uri.TryCreate(origin, UriKind.Absolute, out var page)
         ? page.Authority.Equals(host.Value, StringComparison.OrdinalIgnoreCase) || IsAllowed(page.IdnHost)
         : _allowed.Contains(AnyHost);

@@ -78,6 +78,7 @@ internal sealed class CallDrain : IDisposable
 
     public void EndShortCall() => Interlocked.Decrement(ref _shortCalls);
 
+    /// <summary>Runs a long gRPC call, and cancels it with the status "server stopped" when <see cref="EndLongCalls"/> is called.</summary>
     public async Task RunLongGrpcCallAsync(HttpContext context, bool isStream, Func<Task> call)
     {
         var aborted = context.RequestAborted;

@@ -24,6 +24,7 @@ internal sealed class HealthProbes(IQuorumNode node, CallDrain drain)
     /// <summary>If one of these checks fails, clients should use another member.</summary>
     public static IReadOnlyList<string> Readiness { get; } = ["shutdown", "data_corruption", "member", "linearizable_read"];
 
+    /// <summary>The named conditions, such as a slow disk, that the node reports to its operator.</summary>
     public IReadOnlyList<MemberProblem> Problems => node.Status.Problems;
 
     /// <summary>

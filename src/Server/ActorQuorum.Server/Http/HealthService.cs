@@ -77,6 +77,8 @@ internal sealed class HealthService(HealthProbes probes, CallDrain drain, TimePr
             if (status != sent) await responses.WriteAsync(new() { Status = sent = status }, CancellationToken.None);
             if (isStopping && ended.IsCancellationRequested) return;
             var pause = Task.Delay(s_watchPeriod, time, ended);
+
+            // Wake up early when the shutdown begins, so that the client is told at once.
             await Task.WhenAny(pause, isStopping ? pause : drain.Begun);
             if (pause.IsCanceled && !drain.Begun.IsCompleted) return;
         }

@@ -44,6 +44,7 @@ internal sealed class HttpBody(int limitBytes, MemoryBudget budget, TimeProvider
             }
         }
 
+        // An empty reservation means that the budget has reclaimed the memory, because the client was too slow.
         return _text is { SizeBytes: 0 } ? RequestBodyTimeout.Reclaimed : status;
     }
 

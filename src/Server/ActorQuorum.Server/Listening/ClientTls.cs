@@ -106,12 +106,15 @@ internal sealed class ClientTls : IDisposable
         // allows.
         bool Accepts(X509Certificate? certificate, X509Chain? chain, SslPolicyErrors errors)
         {
+            // The chain is also valid if it ends at a configured CA that is not a root.
             if (errors != SslPolicyErrors.None && certificate is X509Certificate2 leaf && chain?.BuildToAnchor(leaf) == true)
                 errors &= ~SslPolicyErrors.RemoteCertificateChainErrors;
             validationError = Validate(certificate, chain, errors, files.Rules);
             if (certificate is not X509Certificate2 presented) return validationError is null;
             presentedChain = ChainLink.ListAll(presented, chain);
             if (validationError is null) return true;
+
+            // The certificate is not valid for a client. Unless it is revoked, accept it if it is this node's own or another member's.
             if (files.Rules.CheckRevocation(presentedChain) is not null) return false;
             if (presented.RawDataMemory.Span.SequenceEqual(files.Certificate.TargetCertificate.RawDataMemory.Span)) return true;
             if (Node?.Certificates?.Peers is not { } peers) return errors == SslPolicyErrors.None && HasMemberHost(presented);

@@ -84,6 +84,8 @@ internal sealed class GrpcFailover(IServedNode? node, RejectedConnectionLogger r
     private bool MustFailOver(HttpRequest request)
     {
         var (agent, method) = (request.Headers.UserAgent.ToString(), request.Path.Value ?? "");
+
+        // Only gRPC libraries other than Go's and .NET's are handled here.
         var isOtherGrpc = agent.Contains("grpc-", StringComparison.Ordinal)
             && !agent.Contains("grpc-go/", StringComparison.Ordinal) && !agent.Contains("grpc-dotnet/", StringComparison.Ordinal);
 

@@ -96,7 +96,10 @@ internal sealed record ListenAddress(string Kind, string Text, string Key)
         },
         cause);
 
-    /// <summary>Kestrel accepts IPv4 connections at <c>[::]</c> too.</summary>
+    /// <summary>
+    /// Whether a socket bound to <paramref name="wide"/> also receives the connections to <paramref name="narrow"/>. Kestrel accepts IPv4
+    /// connections at <c>[::]</c> too.
+    /// </summary>
     private static bool Covers(IPEndPoint wide, IPEndPoint narrow) => wide.Port == narrow.Port && wide.Port != 0
         && (wide.Address.Equals(narrow.Address) || wide.Address.Equals(IPAddress.IPv6Any)
             || (wide.Address.Equals(IPAddress.Any) && narrow.AddressFamily == AddressFamily.InterNetwork));

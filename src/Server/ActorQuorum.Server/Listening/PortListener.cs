@@ -90,6 +90,8 @@ internal sealed class PortListener : IDisposable
         where TContext : notnull
     {
         if (_addresses.Count == 0) return;
+
+        // A placeholder endpoint that receives the HTTP/1 connections of all addresses.
         _options.Listen(new Http1EndPoint(), listen =>
         {
             listen.Protocols = HttpProtocols.Http1;
@@ -144,6 +146,8 @@ internal sealed class PortListener : IDisposable
         }
 
         var isPlain = connection.Features.Get<ITlsConnectionFeature>() is null;
+
+        // Without TLS, replies to HTTP/2 pings can be batched with other output.
         using var pings = isPlain ? new PingBatching(connection.Transport, TimeProvider.System) : null;
         if (pings is not null) connection.Transport = pings;
         if (memory is not null)

@@ -90,6 +90,8 @@ internal sealed class SharedPort(
                 Descriptors.AddConnection();
                 Descriptors.Count();
                 var hasDescriptors = Descriptors.AvailableForClients >= 0 || Connections < ConnectionLimit.MinConnections;
+
+                // At the connection limit, DispatchAsync evicts a silent connection itself, which also frees a descriptor.
                 if (hasDescriptors || Connections >= maxConnections || _silent.TryCloseOldest())
                 {
                     _ = DispatchAsync(connection);
@@ -208,6 +210,7 @@ internal sealed class SharedPort(
                 return null;
             }
 
+            // The port supports the protocol: TLS if it is configured, and plaintext unless TLS is required.
             if (protocol == ClientProtocol.Tls ? tls is not null : tls is null or { AllowsPlain: true })
             {
                 return protocol == ClientProtocol.Tls

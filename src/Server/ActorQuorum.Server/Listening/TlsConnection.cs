@@ -29,9 +29,12 @@ internal sealed class TlsConnection : ConnectionWrapper, IDuplexPipe, ITlsConnec
         inner.Features.Set<ITlsConnectionFeature>(this);
         inner.Features.Set<ITlsApplicationProtocolFeature>(this);
         inner.Features.Set(limit);
+
+        // A cluster member that was accepted with restricted access has no user.
         inner.Features.Set(ClientCertificate is null || limit is not null ? null : CertificateUser.FromCertificate(ClientCertificate));
     }
 
+    /// <summary>The subscriptions that close this connection if its certificate is revoked later.</summary>
     public IDisposable?[] RevocationWatches { get; init; } = [];
 
     public PipeReader Input { get; }

@@ -24,6 +24,8 @@ internal static class WrongProtocol
 
     private static byte[] Http2(ReadOnlySpan<byte> reason)
     {
+        // A frame header has a 3-byte length followed by the type. GOAWAY's payload is a 4-byte stream ID, a 4-byte error code and the
+        // reason.
         var response = new byte[FrameHeaderBytes + FrameHeaderBytes + 8 + reason.Length];
         response[3] = Settings;
         var goAway = response.AsSpan(FrameHeaderBytes);

@@ -15,6 +15,7 @@ internal sealed record AuditEvent(string Action, string Subject)
     /// <summary>Returns the event for a request, or null if the request is audited only when it is denied.</summary>
     public static AuditEvent? Of(object? request, string method) => request switch
     {
+        // Requests of the KV service arrive as raw bytes.
         null or byte[] => null,
         AuthEnableRequest => new("auth-enable", "authentication"),
         AuthDisableRequest => new("auth-disable", "authentication"),
@@ -55,6 +56,7 @@ internal sealed record AuditEvent(string Action, string Subject)
     {
         nameof(CommandKind.ChangeJournal) when JournalChange.Read(request) is { Step: BeginErasureStep erasure } change =>
             new("journal-erase", $"journal {LogText.Quote(change.Keys.Prefix)}, {Describe(erasure.Id)}"),
+        // Only the first request of a purge, which names no revision yet, is audited.
         nameof(CommandKind.PurgeJournal) when JournalPurge.Read(request) is { Revision: 0 } =>
             new("journal-purge", LogText.DescribeKeys(CommandKind.PurgeJournal, request)),
         nameof(CommandKind.MapJournal) => new("journal-map", LogText.DescribeKeys(CommandKind.MapJournal, request)),
@@ -84,6 +86,7 @@ internal sealed record AuditEvent(string Action, string Subject)
 
     private static string Describe(AlarmRequest alarm) => $"{alarm.Alarm} of {Members([alarm.MemberID])}";
 
+    /// <summary>Describes a persistence ID. A long ID is stored only as a marker byte followed by its hash.</summary>
     private static string Describe(KeyName id) =>
         id.Text is { } text ? $"id {LogText.Quote(text)}" : $"id with the SHA-256 {Convert.ToHexStringLower(id.Span[1..])}";
 }

@@ -70,6 +70,8 @@ internal sealed class AuthService(IQuorumNode node, CallAccess access, PasswordQ
         if (AccessRules.CheckRoot(auth, caller) is { } rejection
             && (caller.User != request.Name || auth.FindUser(caller, out _) is not null))
             throw rejection.ToException();
+
+        // The caller is root, or a valid user who asks about itself.
         var user = auth.Users.GetValueOrDefault(request.Name) ?? throw AuthRejection.UserNotFound.ToException();
         return new() { Header = header, Roles = { user.Roles } };
     }
@@ -111,6 +113,8 @@ internal sealed class AuthService(IQuorumNode node, CallAccess access, PasswordQ
         if (AccessRules.CheckRoot(auth, caller) is { } rejection
             && (auth.FindUser(caller, out var user) is not null || !user.Roles.Contains(request.Role)))
             throw rejection.ToException();
+
+        // The caller is root, or a valid user who has this role. The root role is shown with access to all keys, as in etcd.
         var role = auth.Roles.GetValueOrDefault(request.Role) ?? throw AuthRejection.RoleNotFound.ToException();
         var permissions = role.Name == AuthRole.Root ? [new(KeyAccess.ReadWrite, new(default, new byte[1]))] : role.Permissions;
         return new() { Header = header, Perm = { permissions.Select(ToWire) } };
@@ -171,6 +175,7 @@ internal sealed class AuthService(IQuorumNode node, CallAccess access, PasswordQ
     {
         // If the node has no leader or is drained, use its local state, so that operators can still log in and repair the cluster. A node
         // that is still replaying its log cannot do this, because it has not loaded the users yet.
+        // Locked is the placeholder state of a node that has not loaded the users yet.
         var knowsUsers = access.State != AuthState.Locked;
         var isDrained = IServedNode.Of(node)?.View?.DrainReason is not null && access.State.IsEnabled;
         var isLocal = (node.Status.Leader.IsNone || isDrained) && knowsUsers;

@@ -43,6 +43,7 @@ internal sealed class StartupGate : IDisposable
     public bool IsReplaying => _served is { IsReplayingAuth: true };
 
     /// <inheritdoc cref="IServedNode.Starting"/>
+    /// <summary>A description of the startup work that is still in progress, such as replaying the log, or null if there is none.</summary>
     public string? Progress => _served?.Starting;
 
     /// <summary>

@@ -34,6 +34,7 @@ internal readonly record struct StartupRejections(AuthState? Users)
         && (error == AuthRejection.Denied.Error || error == AuthRejection.LoginFailed.Error || error == AuthRejection.BadToken.Error
             || error == AuthRejection.OldCredentials.Error
 
-            // If the node knows that authentication is enabled, "no user" stays final, so that root logs in and can repair the cluster.
+            // "No user" is provisional only if the node has not loaded the users yet (Locked), or believes that authentication is disabled.
+            // Otherwise it stays final, so that root logs in and can repair the cluster.
             || (error == AuthRejection.NoUser.Error && (Users == AuthState.Locked || !Users.IsEnabled)));
 }

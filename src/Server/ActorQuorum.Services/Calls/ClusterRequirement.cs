@@ -24,6 +24,9 @@ internal sealed class ClusterRequirement(IQuorumNode node)
         if (header.Count == 0 || header == ClusterFingerprint.Any || _served?.View is not { } view) return false;
         if (!ClusterFingerprint.TryParse(header.ToString(), out var wanted) || wanted.Id != view.ClusterId) return true;
         var core = view.Core;
+
+        // Founding is the bootstrap ID, which tells apart clusters that were started from the same configuration. A node that can vote but
+        // has none belongs to a cluster without such an ID.
         var hasNoBootstrapId = core is { CanVote: true, Founding: 0 };
         return wanted.BootstrapId != core.Founding && !hasNoBootstrapId;
     }

@@ -23,6 +23,9 @@ internal static class RequestBuffer
         return buffer;
     }
 
+    /// <summary>
+    /// Returns the message in an array from <see cref="Create"/>. The array's length shows which of the two headroom sizes it has.
+    /// </summary>
     public static ReadOnlyMemory<byte> GetMessage(byte[] buffer) =>
         buffer.AsMemory(buffer.Length < LargeHeadroomBytes + LargeBytes ? Command.PrefixBytes : LargeHeadroomBytes);
 }

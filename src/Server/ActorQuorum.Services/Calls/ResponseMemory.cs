@@ -74,6 +74,8 @@ internal sealed class ResponseMemory(MemoryBudget budget, TimeProvider time)
         var neededBytes = (long)sizeBytes * copies * (isJson ? JsonCopies : 1);
         var canFit = sizeBytes <= (isJson ? maxJsonBytes : maxBytes);
         if (canFit && budget.TryReserve(neededBytes)) return new(budget, neededBytes);
+
+        // ResponseLost is the error for a write that took effect, and must not be replaced by one that suggests otherwise.
         if (canFit || rejection == Rejection.ResponseLost) throw rejection.ToException();
         throw sizeBytes > maxBytes
             ? Rejection.NoMemoryFor(sizeBytes, maxBytes).ToException()

@@ -42,6 +42,8 @@ internal sealed class SlowClientGuard(TimeProvider time, ILogger log)
             await Task.WhenAny(flushing, expired.Task, wait?.Reclaimed ?? expired.Task);
         if (expired.Task.IsCompleted && !flushing.IsCompleted)
             throw new StalledClientException($"it read less than {ChunkBytes >> 10} KiB in {Timeout.TotalSeconds} s");
+
+        // An empty reservation means that the budget has reclaimed the memory.
         return memory is not { SizeBytes: 0 }
             ? await flushing
             : throw new StalledClientException("it had stopped reading, and other clients needed its memory (limits.client-memory)");

@@ -73,7 +73,8 @@ internal static class ErrorTable
 
     /// <summary>
     /// Rewords a temporary failure of a login or a new stream, so that etcd's Go client retries. That client would cancel its watches after
-    /// RESOURCE_EXHAUSTED, after a stream fails with "no leader", and after a login fails with any of etcd's own messages.
+    /// RESOURCE_EXHAUSTED, after a stream fails with "no leader", and after a login fails with any of etcd's own messages. The first word
+    /// of the cause, such as <c>etcdserver:</c>, is replaced.
     /// </summary>
     public static Status TryAgain(Status cause) =>
         new(StatusCode.Unavailable, $"actorquorum: try again: {cause.Detail[(cause.Detail.IndexOf(' ', StringComparison.Ordinal) + 1)..]}");

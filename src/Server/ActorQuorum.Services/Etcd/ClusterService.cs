@@ -35,7 +35,12 @@ internal sealed class ClusterService(IQuorumNode node, CallAccess access, bool? 
         // Omit ActorQuorum's extra fields from JSON, because some etcd clients reject unknown fields.
         if (ClientCall.Of(context).IsJson) return response;
         response.FeatureLevel = (uint)status.FeatureLevel;
+
+        // The bootstrap ID, which tells apart clusters that were started from the same configuration.
         response.Founding = IServedNode.Of(node)?.View?.Core.Founding ?? 0;
+
+        // Tell the client if a restore has lost the revision that the client last saw: it is beyond the store's, or in a range that the
+        // restore skipped.
         response.IsRevisionLost = request.Linearizable && IServedNode.Of(node)?.View?.State.View is { } store
             && (request.SeenRevision > store.Revision || store.Gaps.Contains(request.SeenRevision));
         return response;
@@ -80,6 +85,7 @@ internal sealed class ClusterService(IQuorumNode node, CallAccess access, bool? 
     private static MemberId[] Ids(ulong first, IEnumerable<ulong> others) =>
         [.. others.Prepend(first).Distinct().Select(id => new MemberId(id))];
 
+    /// <summary>Turns wildcard hosts such as 0.0.0.0 into addresses that others can connect to, or rejects the request.</summary>
     private MemberContact ReplaceWildcards(MemberContact contact, MemberId updated = default)
     {
         try

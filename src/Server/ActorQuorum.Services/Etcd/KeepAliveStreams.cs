@@ -77,6 +77,7 @@ internal sealed class KeepAliveStreams(MemoryBudget spare, int maxRenewals, Slow
             {
                 while (await requests.MoveNext(cancellationToken))
                 {
+                    // Use one of the stream's fixed slots if one is free. Otherwise use spare memory, and wait for a slot if there is none.
                     var needsSlot = slots.CurrentCount > 0 || !memory.TryReserveOptional(KeepAliveBytes);
                     if (needsSlot) await slots.WaitAsync(cancellationToken);
                     await _renewals.WaitAsync(cancellationToken);
@@ -95,6 +96,7 @@ internal sealed class KeepAliveStreams(MemoryBudget spare, int maxRenewals, Slow
         }
     }
 
+    /// <summary>Starts a renewal outside a stream. Returns null if the limit on concurrent renewals is reached.</summary>
     public Task<LeaseKeepAliveResponse>? TryRenew(Renew renew, long id, CancellationToken cancellationToken) =>
         _renewals.Wait(0, cancellationToken) ? RenewAsync(renew, id, cancellationToken) : null;
 

@@ -17,6 +17,7 @@ namespace ActorQuorum.Server.Etcd;
 /// <param name="IsJson">Whether the request came through the JSON gateway.</param>
 internal readonly record struct StoreRequest(ReadOnlyMemory<byte> Bytes, Consistency? Read, bool IsJson)
 {
+    /// <summary>The client, so that long reads can be scheduled fairly among connections.</summary>
     public Requester? Requester { get; init; }
 
     public AuditedRemoval? Removal { get; init; }
@@ -96,6 +97,10 @@ internal sealed class KeyValueService(IQuorumNode node, CallAccess access, int r
         return await CreateResponseAsync(request, await SendAsync(request, cancellationToken), call, cancellationToken);
     }
 
+    /// <summary>
+    /// Marks a transaction that exceeds the default operation limit as accepted, so that every member applies it regardless of its own
+    /// limit.
+    /// </summary>
     private static Memory<byte> MarkAsWide(ReadOnlyMemory<byte> txn)
     {
         var marked = Headroom.Extend(txn, TxnFields.WidePrefix.Length);
@@ -173,6 +178,8 @@ internal sealed class KeyValueService(IQuorumNode node, CallAccess access, int r
     private StoreResponse? TryCreateResponse(in StoreRequest request, CommandResult result, ClientCall call)
     {
         if (request.Read is not null && result.Error == Rejection.NoMemory.Error) return null;
+
+        // This node did not know yet that authentication is enabled, so let the client retry.
         if (StartupRejections.HasIgnoredCertificate(result.Error, call)) throw ErrorTable.NoLeader.ToException();
         var payload = result.OrThrow().Payload;
         call.Trace.ResponseBytes = payload.Length;

@@ -27,6 +27,8 @@ internal sealed class MaintenanceService(IQuorumNode node, CallAccess access, Ti
         var result = isQuery
             ? await node.QueryAsync(command, Consistency.Linearizable, context.CancellationToken)
             : await node.ProposeAsync(command, context.CancellationToken);
+
+        // Check again, because the linearizable read may have brought this node's users up to date.
         if (isQuery) access.Check(request, context);
         var response = AlarmResponse.Parser.ParseFrom(result.OrThrow().Payload.Span);
         response.Header = node.HeaderAt(result.Revision);

@@ -22,11 +22,13 @@ internal sealed class WriteService(IQuorumNode node, CallAccess access, Response
 {
     public override async Task<OpenSessionResponse> OpenSession(OpenSessionRequest request, ServerCallContext context)
     {
-        // A node that has just started may not know the cluster's feature level yet, so catch up before reporting that sessions are
-        // unsupported.
+        // The feature level is the cluster-wide version. A node that has just started may not know it yet, so catch up before reporting
+        // that sessions are unsupported.
         if (node.Status.FeatureLevel is >= FeatureLevel.Initial and < FeatureLevel.WriteSessions)
             await node.QueryAsync(ReadProbe.Query, Consistency.Linearizable, context.CancellationToken);
         var status = node.Status;
+
+        // Since is a log index that was committed before any write of the session. Zero means that sessions are unsupported.
         return new() { Since = status.FeatureLevel < FeatureLevel.WriteSessions ? 0 : status.AppliedIndex };
     }
 
@@ -57,6 +59,8 @@ internal sealed class WriteService(IQuorumNode node, CallAccess access, Response
         var command = WriteMetadata.Wrap(Command.Encode(kind, request.Batch.Span, access.GetCaller(context)), context);
         LogText.SaveInTrace(command, ClientCall.Of(context).Trace);
         var result = await node.ProposeAsync(command, context.CancellationToken);
+
+        // The payload lists the parts of the batch that the journal has rejected.
         return new() { Refused = UnsafeByteOperations.UnsafeWrap(result.OrThrow().Payload) };
     }
 

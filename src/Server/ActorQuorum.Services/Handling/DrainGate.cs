@@ -46,8 +46,8 @@ internal sealed class DrainGate(IQuorumNode node, TimeProvider time) : IDisposab
 
         if (!CallAccess.IsDataCall(call.Method) && !(isGo && NeedsOtherMember(call))) return;
 
-        // Close a Go client's connection only after a delay, because it reconnects immediately and would otherwise handshake for every
-        // third call.
+        // Close a Go client's connection only after a delay. That client reconnects immediately and keeps this endpoint in its rotation, so
+        // it would otherwise handshake again for each call that it sends here.
         call.CloseConnection(after: isGo ? s_period : TimeSpan.Zero);
         if (isGo) throw s_notSent.ToException();
         var status = ErrorTable.ToStatus(cause.Kind == ProblemKind.Removed ? QuorumError.NotAMember : QuorumError.NoLeader);

@@ -34,6 +34,8 @@ internal sealed class ElectionService(
         {
             Name = request.Name, Key = joined.Waiter.Key, Rev = joined.Waiter.CreateRevision, Lease = lease,
         };
+
+        // The client was already a candidate with this lease, so update its value.
         if (joined.HasOtherValue) await ChangeAsync(call.Store, leader, lease, request.Value, token);
         await call.WaitAsync(joined, s_notLeader, token);
         return new() { Header = node.HeaderAt(joined.Revision), Leader = leader };
@@ -98,6 +100,7 @@ internal sealed class ElectionService(
             if (key is null) return;
             foreach (var change in changes.Changes)
             {
+                // Read the leader again if the reported key is no longer a candidate's, or if a real candidate has appeared.
                 if (isCandidate != LockWaiterKey.Matches(name, change.Key.Span, change.Entry?.Lease ?? 0)) return;
                 if (!change.Key.Span.SequenceEqual(key.Span)) continue;
                 if (change.Entry is not { } entry) return;

@@ -24,6 +24,7 @@ internal sealed class LockWaiterCall(QuorumStore store, ClientCall call, Cancell
 
     public QuorumStore Store => store;
 
+    /// <summary>Returns the request's lease, or grants a new one if the request has none.</summary>
     public async Task<long> GetLeaseAsync(long lease, CancellationToken cancellationToken)
     {
         _hasGrantedLease = lease == 0;

@@ -18,6 +18,8 @@ internal sealed class LostKeyService(IQuorumNode node) : Wire.LostKeys.LostKeysB
         if (IServedNode.Of(node) is not QuorumNode { LostKeys: var lost })
             throw new Status(StatusCode.Unimplemented, "actorquorum: this kind of node has no value files").ToException();
         var names = request.Keys.ToHashSet(StringComparer.Ordinal);
+
+        // A request that selects no keys only lists them.
         var result = request.All || names.Count > 0
             ? await lost.DiscardAsync(request.All ? null : names, request.WithoutAbsent, context.CancellationToken)
             : ListFirst(lost);
@@ -25,6 +27,8 @@ internal sealed class LostKeyService(IQuorumNode node) : Wire.LostKeys.LostKeysB
         {
             More = result.HasMore, RefusedIndex = result.RejectedIndex, OldestRevision = lost.OldestRevision,
         };
+
+        // ChosenAs is the spelling with which the request selected the key: its display name or its raw text.
         response.Keys.AddRange(result.Keys.Select(key => new GiveUpResponse.Types.Key
         {
             Name = key.Name, Revision = key.Version.ModRevision, IsCurrent = key.IsCurrent,

@@ -40,6 +40,7 @@ internal sealed class CallService(
         responseStream.WriteOptions = s_bufferHint;
         try
         {
+            // The first batch is empty, and tells the client that the stream is ready.
             for (var batch = new AnswerBatch(); batch is not null; batch = await open.TakeResponsesAsync())
             {
                 foreach (var piece in Split(batch, SlowClientGuard.PieceBytes))

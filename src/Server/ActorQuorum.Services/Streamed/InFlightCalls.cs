@@ -71,7 +71,9 @@ internal sealed class InFlightCalls(StreamedCallExecutor calls, MemoryBudget bud
         lock (_gate) _running.GetValueOrDefault(id)?.Cancel();
     }
 
-    /// <summary>Tells the client that no further call will start.</summary>
+    /// <summary>
+    /// Tells the client that no further call will start. <c>IgnoresFrom</c> is the first call ID that the client must send again elsewhere.
+    /// </summary>
     public void Close()
     {
         lock (_gate)

@@ -89,8 +89,8 @@ internal sealed class EncodedBatch : IDisposable
         State = watch.ReadBatch(changes);
         Next = watch.Changes.NextRevision;
 
-        // End the batch before a very large revision, so that this revision starts a batch that all watches can share, whatever their
-        // earlier positions.
+        // A list of MaxListed changes stands for a single very large revision. End the batch before that revision, so that it starts a
+        // batch that all watches can share, whatever their earlier positions.
         if (changes.Count == StreamWatch.MaxListed && changes[0].ModRevision > first)
         {
             Next = changes[0].ModRevision;

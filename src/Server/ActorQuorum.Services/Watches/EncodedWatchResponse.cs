@@ -47,6 +47,7 @@ internal sealed record EncodedWatchResponse(ResponseHeaderValue Header, long Wat
         }
     }
 
+    /// <summary>The size of all fields but the events. A boolean that is true takes two bytes: its tag and its value.</summary>
     private int HeadBytes =>
         Header.FieldSize + WireWriter.NumberFieldSize((ulong)WatchId) + WireWriter.NumberFieldSize((ulong)CompactRevision)
         + (IsCreated ? 2 : 0) + (IsCanceled ? 2 : 0) + (IsFragment ? 2 : 0)

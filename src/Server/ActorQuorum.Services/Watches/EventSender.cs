@@ -45,6 +45,9 @@ internal sealed class EventSender(
         try
         {
             if (encoder.SuspectedCorrupt is { } suspects && !await TryCheckAsync(events, suspects)) return false;
+
+            // Each response is enumerated up to three times: to add up its size, to measure its JSON if an HTTP chunk needs that, and to
+            // write it.
             using var sizing = events.GetEnumerator();
             using var writing = events.GetEnumerator();
             using var measuring = output.Gateway?.Chunks is null ? null : events.GetEnumerator();
@@ -69,6 +72,7 @@ internal sealed class EventSender(
         }
         catch (ValueUnavailableException failure) when (!_hasBegun)
         {
+            // Corruption without a value is in the key index. A deleted value was compacted, which the next read reports.
             if (failure is { Problem: ValueProblem.Corrupt, Value: null }) throw ValueReader.IndexCorruptError(failure);
             return failure.Problem == ValueProblem.Deleted
                 ? false
@@ -167,6 +171,8 @@ internal sealed class EventSender(
             if (count == 0 && restBytes != 0) throw Compacted();
             if (!await WaitForLoadAsync()) return false;
             _hasBegun = true;
+
+            // A gRPC response that fits into one piece is written together with its events.
             var isWhole = isFirst && count == 0 && sizeBytes <= output.PieceBytes && output.Gateway is null;
             if (isFirst) await output.WriteAsync(isWhole ? response with { Events = _fields!, TrailingEventBytes = 0 } : response);
             if (sizeBytes > output.PieceBytes) await WriteLargeAsync(sizeBytes);

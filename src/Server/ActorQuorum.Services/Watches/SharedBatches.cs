@@ -74,6 +74,7 @@ internal sealed class SharedBatches(WatchServiceOptions options, TimeProvider ti
 
     private async Task ReadAsync(Entry entry, StreamWatch origin, ReadSchedulingOptions scheduling)
     {
+        // Skip the read if only its own reference is left, which means that no watch waits for it any more.
         EncodedBatch? Read(StreamWatch watch) =>
             Volatile.Read(ref entry.Users) == 1 ? null : EncodedBatch.TryRead(watch.Copy(), entry.Key.IsJson, options);
 
@@ -82,6 +83,8 @@ internal sealed class SharedBatches(WatchServiceOptions options, TimeProvider ti
             Interlocked.Increment(ref _readCount);
             var reader = entry.Key.Hub.Reader;
             var batch = await reader.RunOnThreadAsync(origin, Read, scheduling);
+
+            // The read may have lacked memory, so try again after freeing the cached batches.
             if (batch is null && DropIdle(TimeSpan.Zero)) batch = await reader.RunOnThreadAsync(origin, Read, scheduling);
             entry.Batch.SetResult(batch);
         }

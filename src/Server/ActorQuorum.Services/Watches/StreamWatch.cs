@@ -13,8 +13,8 @@ internal sealed class StreamWatch(long id)
     public const int MaxChanges = 1000;
 
     /// <summary>
-    /// The most changes that a batch lists. A full list marks a very large revision, which is read again while it is sent. An inline read
-    /// never reaches this count.
+    /// The most changes that a read puts into its list. A full list stands for a single very large revision, whose changes are read again
+    /// while they are sent. An inline read (one on the stream's own thread) never reaches this count.
     /// </summary>
     public const int MaxListed = ReadMeter.SharedSteps + 1;
 

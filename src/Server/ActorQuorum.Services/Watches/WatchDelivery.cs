@@ -57,6 +57,8 @@ internal sealed class WatchDelivery(
     private async ValueTask<WatchState> SendLongAsync(StreamWatch watch, bool isFarBehind)
     {
         var next = watch.Changes.NextRevision;
+
+        // A watch that was up to date has met a large revision. Delay compaction, so that the watch is not canceled while it catches up.
         if (watch.IsLive && !isFarBehind)
         {
             watch.IsLive = false;

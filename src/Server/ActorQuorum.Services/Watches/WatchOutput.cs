@@ -141,6 +141,8 @@ internal sealed class WatchOutput
         _body.Write(JsonEnd);
         Gateway!.Chunks?.End();
         _json = null;
+
+        // Make sure that the next flush is not skipped.
         _unflushedBytes++;
     }
 }

@@ -84,6 +84,9 @@ internal sealed class WatchStream : IDisposable
     {
         var slots = request.CalculateSize() > SmallRequestBytes ? MaxQueuedRequests : 1;
         for (var i = 0; i < slots; i++) await _requestSlots.WaitAsync(cancellationToken);
+
+        // ActorQuorum's client can send this special, invalid request as a ping, which fails with "no leader" if this node lags behind the
+        // cluster.
         var isBehind = request.CreateRequest is { StartRevision: ReadProbe.StrictPing } ping && ping.Key == ping.RangeEnd
             && !await ReadProbe.IsUpToDateAsync(_node, s_maxLag, _time, cancellationToken);
         _work.Writer.TryWrite(async () =>

@@ -17,6 +17,7 @@ internal sealed class ActorNetwork(Simulation simulation, Action<string> fail)
 
     public IEnumerable<SimulatedSystem> Systems => _systems.Values;
 
+    /// <summary>Fails the simulation with this message after the current step.</summary>
     public void Fail(string error) => fail(error);
 
     public void Add(SimulatedSystem system)
@@ -39,9 +40,13 @@ internal sealed class ActorNetwork(Simulation simulation, Action<string> fail)
     private static string Describe(object message) =>
         (message is ActorSelectionMessage selected ? selected.Message : message).GetType().Name;
 
+    /// <summary>
+    /// Puts a message that has arrived into the receiver's mailbox, with a sender reference that is valid in the target system.
+    /// </summary>
     private static void Deliver(SimulatedSystem target, ActorPath to, object message, IActorRef? sender) =>
         target.Resolve(to).Tell(message, sender is null or ReplyCollectorRef ? sender : target.Resolve(sender.Path));
 
+    /// <summary>Carries a message across the network, which can lose or delay it.</summary>
     private void Deliver(string source, SimulatedSystem target, ActorPath to, object message, IActorRef? sender)
     {
         var description = $"{sender?.Path.ToString() ?? source} → {to}: {Describe(message)}";
@@ -66,6 +71,7 @@ internal sealed class ActorNetwork(Simulation simulation, Action<string> fail)
     private object? Deserialize(object message, string description) =>
         TryConvert(() => message is SerializedMessage serialized ? serialized.Deserialize() : message, description);
 
+    /// <summary>Runs a serializer. If it throws, this fails the simulation and returns null.</summary>
     private object? TryConvert(Func<object> convert, string description)
     {
         try

@@ -8,6 +8,7 @@ namespace ActorQuorum.TestKit;
 // invariants hold. This part also builds the failure report.
 public sealed partial class ActorSimulation
 {
+    /// <summary>The mailboxes that were seen waiting for an async handler. The failure report lists those that still wait.</summary>
     private readonly List<Mailbox> _suspendedMailboxes = [];
     private int _thread = Environment.CurrentManagedThreadId;
     private Mailbox? _currentMailbox;
@@ -57,6 +58,7 @@ public sealed partial class ActorSimulation
         if (_error is { } error) throw CreateFailure(error);
     }
 
+    /// <summary>Runs until the condition is true, and returns false if the virtual time <paramref name="within"/> passes first.</summary>
     private bool Run(Func<bool> isReached, TimeSpan within)
     {
         if (SimulatedProcess.Running is not null) throw new InvalidOperationException("an actor cannot control its own simulation");

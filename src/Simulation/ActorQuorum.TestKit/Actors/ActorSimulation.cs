@@ -23,6 +23,9 @@ public sealed partial class ActorSimulation
     {
         Seed = seed;
         Random = new(unchecked((int)seed));
+
+        // Sorting runnable mailboxes by actor path makes the order reproducible. The step limit detects actors that loop without letting
+        // time pass.
         Core = new((ulong)seed) { Order = AkkaInternals.CompareByPath, MaxStepsPerMoment = 100_000 };
         Network = new(Core, Fail);
         Time = new SystemTime(Core);

@@ -16,6 +16,8 @@ internal sealed class SimulatedClient(
     private const int MaxPaddedLength = 80;
     private const double TimeoutSeconds = 3;
     private const double ShortTimeoutSeconds = 0.3;
+
+    /// <summary>The value last read from each key, which the next compare-and-set expects.</summary>
     private readonly string?[] _lastSeen = new string?[KeyCount];
     private int _valueCount;
 
@@ -34,6 +36,7 @@ internal sealed class SimulatedClient(
 
     public bool IsBusy { get; private set; }
 
+    /// <summary>Schedules the next request after a random pause.</summary>
     public void Start() => cluster.Simulation.After(random.Between(TimeSpan.Zero, meanPause * 2), SendNextRequest);
 
     private void SendNextRequest()

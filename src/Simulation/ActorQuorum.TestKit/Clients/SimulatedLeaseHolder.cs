@@ -13,6 +13,7 @@ internal sealed class SimulatedLeaseHolder(SimulatedCluster cluster, SplitMix64 
 {
     public const string KeyPrefix = "held by ";
 
+    /// <summary>Each holder starts at its own number and adds this step for each lease, so that holders never share a lease ID.</summary>
     private const int IdStep = 1000;
     private const int MinTtlSeconds = 2;
     private const int TtlChoices = 6;
@@ -23,6 +24,8 @@ internal sealed class SimulatedLeaseHolder(SimulatedCluster cluster, SplitMix64 
     private string _key = "";
     private long _ttlSeconds;
     private bool _isKeyWritten;
+
+    /// <summary>The earliest time at which the lease may expire, according to the last confirmed grant or keep-alive.</summary>
     private TimeSpan _validUntil;
 
     public override void Start() => After(Random.Between(TimeSpan.Zero, Pause * 2), () =>
@@ -55,6 +58,7 @@ internal sealed class SimulatedLeaseHolder(SimulatedCluster cluster, SplitMix64 
 
     private void ScheduleNextAction() => After(Random.Between(Pause / 10, TimeSpan.FromSeconds(_ttlSeconds) / 2), () =>
     {
+        // Out of 16 actions, one abandons the lease, one revokes it, three read the key, and the rest are keep-alives.
         switch (Random.Below(16))
         {
             case 0: Start(); break;
@@ -67,6 +71,8 @@ internal sealed class SimulatedLeaseHolder(SimulatedCluster cluster, SplitMix64 
     private void Renew()
     {
         var sentAt = Cluster.Now;
+
+        // Set when the keep-alive is sent. It verifies that the leader heard from a majority before it confirmed the keep-alive.
         Action? checkMajority = null;
         Send(KeepAlive, renewed =>
         {
@@ -83,6 +89,7 @@ internal sealed class SimulatedLeaseHolder(SimulatedCluster cluster, SplitMix64 
             }
             else
             {
+                // The cluster reports that the lease does not exist, so its TTL must have passed and its key must be deleted.
                 Require(Cluster.Now >= _validUntil, $"lease {_leaseId} does not exist, but lasts until {_validUntil.TotalSeconds:F3} s");
                 Send(node => Cluster.Get(node, _key, timeoutSeconds: TimeoutSeconds), read =>
                 {

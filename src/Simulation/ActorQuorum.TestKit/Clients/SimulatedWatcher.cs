@@ -21,6 +21,8 @@ internal sealed class SimulatedWatcher
     private static readonly TimeSpan s_checkInterval = TimeSpan.FromMilliseconds(200);
     private static readonly TimeSpan s_maxGap = TimeSpan.FromMilliseconds(20);
     private static readonly TimeSpan s_maxConnectionTime = TimeSpan.FromSeconds(6);
+
+    /// <summary>Key ranges as in etcd: an empty end means a single key, and <c>\0</c> means all keys from the start key on.</summary>
     private static readonly (string Key, string End)[] s_ranges = [("k1", ""), ("k", "l"), ("k1", "k4"), ("k2", "\0")];
     private readonly SimulatedCluster _cluster;
     private readonly SplitMix64 _random;
@@ -29,10 +31,14 @@ internal sealed class SimulatedWatcher
     private TimeSpan _maxDelay;
     private readonly List<KeyVersion> _changes = [];
     private SimulatedNode? _node;
+
+    /// <summary>The node's actors when the watch was opened. A restart replaces them, which reveals that the watch is dead.</summary>
     private RaftActors? _actors;
     private Watch? _watch;
     private TimeSpan _reconnectAt;
     private long _nextRevision = 1;
+
+    /// <summary>The position in the list of all committed changes up to which each change was delivered or skipped.</summary>
     private int _delivered;
     private bool _isCatchingUp;
 

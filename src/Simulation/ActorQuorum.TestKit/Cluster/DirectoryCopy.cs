@@ -6,4 +6,8 @@ namespace ActorQuorum.TestKit.Cluster;
 /// A copy of a simulated node's data directory, like a virtual machine snapshot. The simulator restores it later to test that a node which
 /// is rolled back to stale data cannot break Raft's guarantees.
 /// </summary>
+/// <param name="Files">The content of each file, by path.</param>
+/// <param name="Era">The number in the names of the data subdirectories, which each restore or reset increases.</param>
+/// <param name="Incarnation">The unique ID of the data directory.</param>
+/// <param name="State">The durable term and vote at the time of the copy.</param>
 internal sealed record DirectoryCopy(IReadOnlyDictionary<string, byte[]> Files, int Era, ulong Incarnation, HardState State);

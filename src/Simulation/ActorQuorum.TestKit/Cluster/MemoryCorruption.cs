@@ -14,6 +14,7 @@ internal static class MemoryCorruption
     /// <summary>The key whose value is corrupted by random faults. No client or watcher of a <see cref="SimulationRun"/> uses it.</summary>
     public const string Key = "damage";
 
+    /// <summary>The correct value of <see cref="Key"/>.</summary>
     public const string Intact = "intact";
 
     /// <summary>
@@ -23,6 +24,8 @@ internal static class MemoryCorruption
     public static void FlipBit(KeyValueStore store, string key)
     {
         var bytes = Encoding.UTF8.GetBytes(key);
+
+        // Descend the in-memory B+ tree to the leaf entry (slot) of the key.
         var node = store.Index.Current.Node;
         while (node is IndexBranch branch) node = branch.Children[branch.Search(bytes)].Node;
         ref var slot = ref ((IndexLeaf)node).Slots[((IndexLeaf)node).Search(bytes)];

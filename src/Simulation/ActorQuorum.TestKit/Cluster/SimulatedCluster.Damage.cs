@@ -57,10 +57,16 @@ public sealed partial class SimulatedCluster
         var actors = node.Actors;
         _simulation.After(TimeSpan.Zero, () =>
         {
+            // The node has crashed or restarted since it asked for the repair.
             if (node.Actors != actors) return;
+
+            // A repair needs a reason: either a flipped bit, or a stale data directory, in which case the leader has reported the ID
+            // (incarnation) of a newer one.
             if (!HasCorruption && node.Machine.KnownIncarnation == 0)
                 throw new GuaranteeViolationException("OnlyDamageIsRepaired", $"{node.Name} discarded an undamaged state");
             Crash(node, CrashMode.ProcessOnly);
+
+            // Lift any limit on the disk's free space.
             FillDisk(node, long.MaxValue);
             if (node.IsDurable) Reset(node);
             Coverage.Repairs++;

@@ -4,7 +4,7 @@ using ActorQuorum.StateMachine.Leases;
 namespace ActorQuorum.TestKit.Cluster;
 
 // Lease requests that a test sends directly to a simulated node. Each method returns at once, and the request completes as the simulation
-// runs.
+// runs. Passing Consistency.Serializable only turns off the simulator's check that the response has a current revision.
 public sealed partial class SimulatedCluster
 {
     /// <summary>Sends a request to grant a lease.</summary>

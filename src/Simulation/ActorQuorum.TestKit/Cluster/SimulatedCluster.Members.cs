@@ -110,6 +110,8 @@ public sealed partial class SimulatedCluster
             var hasChanged = Coverage.Changes > 0 && _nodes.Exists(node => node.Identity.IsJoining || node.IsOutOfService);
             if (HasCorruption || Members.Any(IsOutdated) || _nodes.Exists(node => node.HasLostFiles)) return false;
             if (!hasChanged) return _nodes.TrueForAll(node => node.IsRunning && node.CanVote);
+
+            // With fewer than three voters, the loss of one disk would leave no majority.
             return Leader is { } leader && IsSettled && leader.Core.Membership.Voters.Length > 2
                 && leader.Core.Membership.Members.All(
                     member => _nodes.Exists(node => node.Id == member.Id && node.IsRunning && node.CanVote));

@@ -11,7 +11,7 @@ public sealed partial class SimulatedCluster
     private readonly List<ClusterHistory> _clusterHistories;
     private readonly List<SimulatedNode> _soloNodes = [];
 
-    /// <summary>A restored node that has taken over the addresses of all nodes, or null.</summary>
+    /// <summary>A node that was restored from a backup and has taken over the client addresses of all nodes, or null.</summary>
     internal SimulatedNode? Successor { get; set; }
 
     /// <summary>

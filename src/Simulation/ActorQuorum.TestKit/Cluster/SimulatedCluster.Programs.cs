@@ -20,6 +20,7 @@ public sealed partial class SimulatedCluster
 
     internal SimulatedServers Servers => field ??= new(this);
 
+    /// <summary>The runtime that all programs share. It is created on first use.</summary>
     internal UserHost UserHost => _userHost ??= new(this);
 
     internal bool HasUserCode => _userHost is not null;
@@ -154,11 +155,16 @@ public sealed partial class SimulatedCluster
         if (duration.TotalDays is < 0 or > 365) throw new ArgumentOutOfRangeException(name, duration, "Use a time from zero to 365 days.");
     }
 
+    /// <summary>
+    /// In strict mode, reports an exception from a processor (a user's command handler), which the node would only return to the caller as
+    /// an error.
+    /// </summary>
     private void OnProcessorFailed(string name, Exception error)
     {
         if (_userHost is { IsStrict: true } host) host.OnSwallowedException(error, $"the processor '{name}'", isUserError: true);
     }
 
+    /// <summary>Validates the program and records the fault in the trace.</summary>
     private void BeginFault(SimulatedProgram program, string fault, string detail = "")
     {
         ArgumentNullException.ThrowIfNull(program);

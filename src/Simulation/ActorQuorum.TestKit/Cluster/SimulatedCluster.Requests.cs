@@ -14,6 +14,7 @@ public sealed partial class SimulatedCluster
     /// <summary>Delays reads of values from disk, or null if every read completes immediately.</summary>
     internal SlowReads? SlowReads { get; set; }
 
+    /// <summary>Counts the client-side situations that the run has exercised.</summary>
     internal ClientCounts ClientCoverage { get; } = new();
 
     /// <summary>Sends a request to set a key.</summary>
@@ -86,9 +87,9 @@ public sealed partial class SimulatedCluster
     {
         ArgumentNullException.ThrowIfNull(node);
 
-        // Everything that any node has applied is committed, so a linearizable response must have at least that revision. A solo node,
-        // which has left to form its own cluster, is compared only with its own revision, as is every node once a test allows forked
-        // histories.
+        // Everything that any node has applied is committed, so a linearizable response must have at least that revision. Two kinds of node
+        // are compared only with their own revision: a node that has left to form its own cluster (it has an OriginalNode), and any node in
+        // a test that lets the members' histories diverge.
         var minRevision = node.OriginalNode is null && !_invariants.AllowsForks ? LatestRevision : node.IsRunning ? node.Revision : 0;
         Request? sent = null;
         var request = new SimulatedRequest(node, payload, consistency == Consistency.Linearizable ? minRevision : 0)

@@ -65,6 +65,8 @@ public sealed partial class SimulatedCluster
             EncodesMessages = new SplitMix64(seed ^ 0xE4C0_DE55).Below(SeedsPerEncoding) == 0,
             IsCommitted = _invariants.Writes.IsCommitted,
         };
+
+        // One committed history per cluster. A node that leaves to run standalone (solo mode) starts a history of its own.
         _clusterHistories = [new(_invariants.Committed)];
         _invariants.Add(new ClustersStaySeparate(_clusterHistories, _clusterHistories[0]));
         MemberContact[] members = [.. founders ?? Enumerable.Range(1, nodes).Select(CreateContact)];
@@ -132,6 +134,7 @@ public sealed partial class SimulatedCluster
     /// <param name="writer">The writer; null to stop writing.</param>
     public void WriteTraceTo(TextWriter? writer) => _simulation.Trace.Writer = writer;
 
+    /// <summary>Starts recording the events within a time window, for later playback.</summary>
     internal RunRecorder Record(RecordingWindow window, CancellationToken cancellationToken = default) =>
         _invariants.Recorder = Network.Recorder = new(this, window, cancellationToken);
 
@@ -196,6 +199,7 @@ public sealed partial class SimulatedCluster
         _simulation.Timeline.Note(Now, TimelineEntryKind.Note, "test", text);
     }
 
+    /// <summary>Creates a member with placeholder peer and client addresses.</summary>
     private static MemberContact CreateContact(int number) => new($"n{number}", $"n{number}:1", $"n{number}:2");
 
     private static string Describe(SimulatedNode node) => node.IsRunning

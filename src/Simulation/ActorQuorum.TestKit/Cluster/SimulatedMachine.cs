@@ -58,12 +58,14 @@ internal sealed class SimulatedMachine(Simulation simulation)
 
     public void RecordIncarnation(ulong incarnation) => HighestIncarnation = Math.Max(HighestIncarnation, incarnation);
 
+    /// <summary>Stalls disk operations for some time: all of them, or only those of the write-ahead log.</summary>
     public void HangDisk(TimeSpan duration, bool isOnlyLog)
     {
         _logHangsUntil = simulation.Now + duration;
         if (!isOnlyLog) _diskHangsUntil = _logHangsUntil;
     }
 
+    /// <summary>Returns the latency of the next operation of the named disk thread, including what remains of a hang.</summary>
     public DiskLatency GetLatency(string thread, DiskLatency normal)
     {
         var latency = thread == MaintenanceThread ? MaintenanceLatency ?? normal : normal;

@@ -64,6 +64,7 @@ public sealed partial class SimulatedNode
 
     internal DirectoryCopy CopyDirectory() => new(Disk.Image(), _era, Incarnation, RecordedLog!.State);
 
+    /// <summary>Rolls the data directory back to a copy that <see cref="CopyDirectory"/> made earlier.</summary>
     internal void RestoreCopy(DirectoryCopy copy)
     {
         var lastIndex = DurableIndex;
@@ -107,6 +108,10 @@ public sealed partial class SimulatedNode
         return MoveToSoloCluster(Disk, _era + 1, [.. committed.Take((int)baseIndex), .. storedEntries.Select(entry => (entry, term))]);
     }
 
+    /// <summary>
+    /// Creates the node of a new single-node cluster on <paramref name="disk"/>, with <paramref name="history"/> as its committed entries,
+    /// and takes this node out of service.
+    /// </summary>
     private SimulatedNode MoveToSoloCluster(SimulatedDisk disk, int era, IReadOnlyList<(Entry Entry, long InTerm)> history)
     {
         List<SimulatedNode> soloCluster = [];

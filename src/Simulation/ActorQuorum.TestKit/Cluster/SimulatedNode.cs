@@ -163,8 +163,10 @@ public sealed partial class SimulatedNode
     /// <summary>The feature level that the node has applied. The node must be running.</summary>
     internal int Level => Store.Level;
 
+    /// <summary>Called when the node asks to be restarted with an empty data directory, because its data is unusable.</summary>
     internal Action<SimulatedNode>? RepairRequested { get; init; }
 
+    /// <summary>Called when the node asks to be restarted from the state on its disk.</summary>
     internal Action<SimulatedNode>? ReloadRequested { get; set; }
 
     /// <summary>Whether the node is out of service. Such a node is not restarted when the faults end.</summary>
@@ -173,6 +175,7 @@ public sealed partial class SimulatedNode
     /// <summary>The keys that faults have corrupted on this node, bypassing the log.</summary>
     internal HashSet<string> CorruptedKeys { get; } = [];
 
+    /// <summary>The node's position in its cluster, starting at 1.</summary>
     internal int Number { get; }
 
     internal SimulatedMachine Machine { get; }
@@ -264,10 +267,13 @@ public sealed partial class SimulatedNode
         Disk.MaxOpenFiles = StorageKeepsItsDescriptors.Limit;
         Identity = NodeIdentityResolver.Find(Disk, _options);
         var storage = LiveStorage.Open(Disk, _options, Identity, Machine.NewIncarnation, store);
+
+        // The invariants treat a file that the node discards like one that a fault has corrupted.
         storage.Values?.Files.Discarding += number => Values.RecordCorruption(storage.Values.Files.GetPath(number));
         SimulatedReleases.CloseIfNewer(storage, InstalledRelease);
         var log = new RecordedLog(storage.Log, storage.Durable, storage.ReadEntries(storage.Durable.Base.Index), () => _simulation.Now)
         {
+            // Verifies that the log can still be recovered each time old segments are deleted.
             CheckTrim = trim => TrimmedLogRecovers.Check(this, storage.ClusterId, trim),
         };
         var peers = new SimulatedPeers(
@@ -293,10 +299,14 @@ public sealed partial class SimulatedNode
         Actors.Core.Watcher = new InvariantCoreObserver(this, _invariants, _network.Subscriptions);
         process.Stepped = () =>
         {
+            // Once the Raft core no longer treats the data directory as a restored copy, later starts must not either.
             HasCopiedFiles = HasCopiedFiles && Actors?.Core.IsCopy != false;
             StorageKeepsItsDescriptors.Check(this);
             _invariants.Stepped(this);
         };
+
+        // The process ID is random and, because of the lowest bit, never zero. The contact's numbers are placeholders, because the
+        // simulated network has no ports.
         var identity = new PeerOptions
         {
             ClusterId = storage.ClusterId, Self = Id, Incarnation = storage.Incarnation, Process = _simulation.Random.Next() | 1,
@@ -342,6 +352,8 @@ public sealed partial class SimulatedNode
         _invariants.Wiped(this);
         Disk = new(_simulation.Random.Next());
         RecordedLog = null;
+
+        // The era is the number in the names of the data subdirectories, which starts again on an empty disk.
         (_era, _indexBeforeRollback, IsOnOldCopy) = (0, 0, false);
     }
 

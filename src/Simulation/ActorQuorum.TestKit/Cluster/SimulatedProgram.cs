@@ -27,6 +27,8 @@ public sealed partial class SimulatedProgram
             throw new ArgumentException($"'{name}' is not a valid program name: use up to 64 letters, digits and dashes", nameof(name));
         _host = host;
         _main = main;
+
+        // Check the code's assembly for static state, which all simulated processes would share.
         if (main is not null) host.Statics?.Include(main);
         Name = name;
         Link = new(host.Cluster.Simulation, host.Random);
@@ -46,6 +48,7 @@ public sealed partial class SimulatedProgram
 
     internal SimulatedProcess Process => _process.Process;
 
+    /// <summary>The program's current process, which each restart replaces. <see cref="Process"/> is its scheduler and clock.</summary>
     internal UserProcess Current => _process;
 
     /// <summary>Runs async code in this process, and advances virtual time until the code completes.</summary>
@@ -111,6 +114,8 @@ public sealed partial class SimulatedProgram
         // The outer task captures an exception that the delegate throws synchronously, before it returns its own task.
         Task<TTask>? started = null;
         var process = _process;
+
+        // Remember Akka.TestKit's implicit sender, if the test has one, while the code runs.
         process.TestActor = InternalCurrentActorCellKeeper.Current;
         process.Start(() => started = StartAsync());
         try

@@ -19,6 +19,10 @@ public sealed class SimulatedRequest
 
     private readonly ReadOnlyMemory<byte> _payload;
     private readonly SimulatedNode _node;
+
+    /// <summary>
+    /// The actors of the process that received the request, or null if the node was down. A restart replaces the node's actors.
+    /// </summary>
     private readonly RaftActors? _receiver;
     private CommandResult? _result;
 
@@ -100,7 +104,7 @@ public sealed class SimulatedRequest
 
     /// <summary>
     /// Executes a read like a real node: first from the cache, then from the disk, and with a new request if compaction has freed the value
-    /// in the meantime.
+    /// in the meantime. Unless <paramref name="mayWait"/> is true, a cache miss starts a simulated slow read.
     /// </summary>
     private void Read(KeyValueView view, bool mayWait)
     {

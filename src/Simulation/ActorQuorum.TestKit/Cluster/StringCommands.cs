@@ -60,6 +60,7 @@ internal static class StringCommands
 
     public static IReadOnlyDictionary<string, string> ReadContent(KeyValueStore store)
     {
+        // In etcd's API, a zero byte as both the key and the range end means all keys.
         var all = new RangeRequest { Key = ByteString.CopyFrom(0), RangeEnd = ByteString.CopyFrom(0) };
         var result = store.View.Query(Command.Encode(CommandKind.Range, all));
         return RangeResponse.Parser.ParseFrom(result.Payload.Span).Kvs.ToDictionary(

@@ -16,7 +16,9 @@ namespace ActorQuorum.TestKit.Cluster;
 /// </summary>
 internal sealed class ValueInspector(SimulatedNode node)
 {
-    /// <summary>One sixteenth of a file's size may remain as garbage, even in an empty store.</summary>
+    /// <summary>
+    /// The garbage allowance includes the size of one value file divided by this number, so that even an empty store may have some.
+    /// </summary>
     private const int FileDivisor = 16;
 
     private readonly HashSet<int> _corruptedFiles = [];
@@ -43,6 +45,7 @@ internal sealed class ValueInspector(SimulatedNode node)
 
     public void RecordCorruption(string path) => _corruptedFiles.Add(ValueFiles.ParseNumber(Path.GetFileName(path))!.Value);
 
+    /// <summary>Whether a fault has corrupted the file of this location, which combines a file number and an offset.</summary>
     public bool WasCorruptedAt(long location) => _corruptedFiles.Contains(ValueFiles.GetNumber(location));
 
     /// <summary>Opens the value files a second time. The caller must dispose the store.</summary>
@@ -84,6 +87,8 @@ internal sealed class ValueInspector(SimulatedNode node)
 
         // A compacted value that is retained for a slow watch cannot be repaired, so its file is allowed to remain.
         var kept = Unreadable.Select(version => store.Files.GetPath(ValueFiles.GetNumber(version.Reference!.Value.Location))).ToHashSet();
+
+        // The on-disk layers (sorted runs) of the key index.
         var runs = node.Actors!.View.State.View.Index.Older;
         if (runs.All.Length > MergePlanner.MaxLayers) return $"{node.Name} has {runs.All.Length} layers in its index";
         kept.UnionWith(runs.Files.Select(run => store.Files.GetPath(run.File.Number)));
@@ -94,6 +99,8 @@ internal sealed class ValueInspector(SimulatedNode node)
 
         // The node reclaims garbage only when the amount justifies rewriting the index, so the allowance grows with the index.
         var indexBytes = runs.IsEmpty ? node.Snapshot?.SizeBytes ?? 0 : runs.UsedBytes;
+
+        // Garbage may take as much space as the live values, plus the two allowances.
         return sizeBytes > (2 * usedBytes) + (indexBytes / ValueReclaimer.GarbageDivisor) + (store.Options.FileBytes / FileDivisor)
             ? $"{node.Name} has {sizeBytes} bytes of value files for {usedBytes} bytes of values"
             : null;
@@ -102,6 +109,10 @@ internal sealed class ValueInspector(SimulatedNode node)
     private static bool IsReadable(ValueStore store, ValueReference value) =>
         store.Files.Read(value.Location, value.Crc, new byte[value.Length]) is null;
 
+    /// <summary>
+    /// Lists the value references of a snapshot: first those in its SSTables, if it has any, and then those in the snapshot file. Data that
+    /// is stored inline gives null.
+    /// </summary>
     private static IEnumerable<ValueReference?> ReadReferences(ReferenceReader reader, SnapshotReferences references)
     {
         if (references.Keys is not null)
@@ -129,8 +140,13 @@ internal sealed class ValueInspector(SimulatedNode node)
         return Crc32C.Append(0, bytes.AsSpan(0, file.Read(0, bytes)));
     }
 
+    /// <summary>Returns the location of a value that the current state needs but cannot read, or null.</summary>
     private long? FindUnreadable() => Unreadable.FirstOrDefault(IsInUse)?.Reference!.Value.Location;
 
+    /// <summary>
+    /// Whether MVCC compaction has kept a version: it is newer than the compaction revision (the watermark), or was the key's current
+    /// version at that revision.
+    /// </summary>
     private bool IsInUse(KeyVersion version) => node.Actors!.View.State.View is var view
         && (version.ModRevision > view.Watermark.For(version.Key)
             || (view.Keys.TryFind(version.Key, view.Watermark.For(version.Key), out var oldest) && version.IsSame(oldest.Newest)));

@@ -90,6 +90,7 @@ internal sealed class DiskContent
                 MakeDurableUpTo(_durableLength + random.UpTo(Math.Max(0, Length - _durableLength)));
                 break;
             case CrashMode.Sectors:
+                // The file may keep its full length even though some of its sectors were never written.
                 int synced = _durableLength;
                 MakeDurableUpTo(random.NextBool() ? Length : synced + random.UpTo(Math.Max(0, Length - synced)));
                 LoseSectors(synced, random);

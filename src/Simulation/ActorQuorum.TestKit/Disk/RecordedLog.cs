@@ -15,6 +15,11 @@ internal sealed class RecordedLog(ILogStore inner, DurableState recovered, IEnum
 
     private readonly List<PersistRequest> _unflushed = [];
     private long _flushedBytes;
+
+    /// <summary>
+    /// The value that <see cref="MarkedBytes"/> will have after the next flush. Each batch also acts as a sync mark for what was flushed
+    /// before it.
+    /// </summary>
     private long _pendingMarkedBytes;
     private long _batchStart;
     private int _trimsToCheck;
@@ -27,6 +32,7 @@ internal sealed class RecordedLog(ILogStore inner, DurableState recovered, IEnum
     /// </summary>
     public Action<Action>? CheckTrim { get; init; }
 
+    /// <summary>The flushed term and vote.</summary>
     public HardState State { get; private set; } = recovered.State;
 
     public long LastIndex => _base.Index + _entries.Count;
@@ -45,6 +51,7 @@ internal sealed class RecordedLog(ILogStore inner, DurableState recovered, IEnum
     /// </summary>
     public long MarkedBytes { get; private set; }
 
+    /// <summary>The byte range of the last flushed batch in the log.</summary>
     public (long Start, long End) LastBatch { get; private set; }
 
     /// <summary>When the last batch was flushed. Null if this process has flushed none.</summary>
@@ -98,6 +105,7 @@ internal sealed class RecordedLog(ILogStore inner, DurableState recovered, IEnum
         inner.WriteSyncMark();
     }
 
+    /// <summary>Returns the job that deletes obsolete segments, or null if there are none.</summary>
     public Action? TakeTrimJob()
     {
         var before = inner.SizeBytes;

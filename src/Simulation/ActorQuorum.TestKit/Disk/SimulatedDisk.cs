@@ -30,6 +30,8 @@ internal sealed class SimulatedDisk(ulong seed, long capacityBytes = long.MaxVal
     private FileDescriptorBudget _descriptors = FileDescriptorBudget.Unlimited;
     private long _sizeBytes = capacityBytes;
     private bool _hasLinks;
+
+    /// <summary>The number of crashes so far. Handles and locks from before a crash are invalid.</summary>
     private int _boots;
     private string? _failingSuffix;
     private long _writableBytes = long.MaxValue;
@@ -152,6 +154,7 @@ internal sealed class SimulatedDisk(ulong seed, long capacityBytes = long.MaxVal
         return disk;
     }
 
+    /// <summary>Returns a copy of all files, including their unflushed bytes.</summary>
     public IReadOnlyDictionary<string, byte[]> Image() =>
         _names.ToDictionary(name => name.Key, name => name.Value.Live.ToArray(), DiskPaths.Comparer);
 
@@ -231,6 +234,7 @@ internal sealed class SimulatedDisk(ulong seed, long capacityBytes = long.MaxVal
         return true;
     }
 
+    /// <summary>Waits between two attempts to change a file that another process holds open.</summary>
     public void Pause(TimeSpan time) => Windows?.Wait(time);
 
     public void FlushDirectory(string directory)
@@ -269,6 +273,7 @@ internal sealed class SimulatedDisk(ulong seed, long capacityBytes = long.MaxVal
         _unsyncedNames.RemoveRange(0, count);
     }
 
+    /// <summary>Counts an operation that changes the disk, and throws if the power has failed.</summary>
     private void BeginOperation(string operation)
     {
         Steps++;
@@ -317,6 +322,7 @@ internal sealed class SimulatedDisk(ulong seed, long capacityBytes = long.MaxVal
 
         public long Length => content.Length;
 
+        /// <summary>Reports whether the file was deleted or replaced since it was opened. Returns null if it was not.</summary>
         public string? FindChange() => disk._names.GetValueOrDefault(path) == content ? null : FileChange.Missing;
 
         public void Append(ReadOnlySpan<byte> bytes)
@@ -345,6 +351,7 @@ internal sealed class SimulatedDisk(ulong seed, long capacityBytes = long.MaxVal
             if (disk.GetFreeBytes(path) > 4L * bytes) content.Preallocate(bytes);
         }
 
+        /// <summary>Removes the preallocated zeros.</summary>
         public void Trim()
         {
             ThrowIfNotWritable();
@@ -372,6 +379,8 @@ internal sealed class SimulatedDisk(ulong seed, long capacityBytes = long.MaxVal
             }
 
             content.Flush();
+
+            // On Windows, flushing a new file also makes its creation and all earlier directory changes durable.
             if (disk.Windows is not null)
                 disk.FlushNames(disk._unsyncedNames.FindLastIndex(change => change.From is null && change.Content == content) + 1);
         }

@@ -66,6 +66,8 @@ internal sealed partial class FaultActions
         {
             if (IsDown(node) || node.Values.Store != store) return;
             cluster.Coverage.Values.InterruptedReclaims++;
+
+            // Any of the four crash modes after ProcessOnly, which are the power failures.
             TakeDown(node, (CrashMode)(1 + random.Below(4)), duration / 2);
         });
     }
@@ -114,6 +116,8 @@ internal sealed partial class FaultActions
         if (segments.Count == 0) return;
         var (path, length) = segments[(int)random.Below(segments.Count)];
         if (length < MinLogBytesToCorrupt) return;
+
+        // An offset in the first quarter of the segment is usually durable.
         var (offset, bit) = (random.Below(length / 4), (int)random.Below(8));
 
         // All segments except the last are known to be durable.
@@ -186,6 +190,7 @@ internal sealed partial class FaultActions
         if (node.Identity is { IsJoining: false, Members.Count: 1 }) cluster.PrepareToJoin(node);
     }
 
+    /// <summary>Whether the node is running and the other members are healthy enough for a fault to destroy its data.</summary>
     public bool CanSurviveDiskLoss(SimulatedNode node) =>
         cluster.Members.Count > 2 && !IsDown(node) && node.IsRunning && !node.IsOutOfService && cluster.CanSurviveDiskLoss;
 }

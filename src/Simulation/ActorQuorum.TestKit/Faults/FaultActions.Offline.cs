@@ -35,6 +35,9 @@ internal sealed partial class FaultActions
         RunSolo(cluster.MakeSolo(node), duration);
     }
 
+    /// <summary>
+    /// Runs a node as its own cluster for twice <paramref name="duration"/>, and then returns it to its original cluster.
+    /// </summary>
     public void RunSolo(SimulatedNode soloNode, TimeSpan duration)
     {
         var soloRun = new SoloRun(cluster, random, after, soloNode);

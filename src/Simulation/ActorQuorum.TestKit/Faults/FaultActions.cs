@@ -15,6 +15,10 @@ namespace ActorQuorum.TestKit.Faults;
 /// <param name="after">Schedules an action after a virtual delay. The action is skipped if the fault phase has ended by then.</param>
 internal sealed partial class FaultActions(SimulatedCluster cluster, SplitMix64 random, Action<TimeSpan, Action> after)
 {
+    /// <summary>
+    /// A <c>Doublings</c> constant of N means that a minimum is doubled between 0 and N - 1 times, so that small values are as likely as
+    /// large ones.
+    /// </summary>
     private const int LatencyDoublings = 9;
     private const int MinTurnDelayMilliseconds = 10;
     private const int TurnDelayDoublings = 4;
@@ -39,6 +43,8 @@ internal sealed partial class FaultActions(SimulatedCluster cluster, SplitMix64 
         switch (fault)
         {
             case FaultKind.Crash: Kill(node, CrashMode.ProcessOnly, duration); break;
+
+            // Any of the four crash modes after ProcessOnly, which are the power failures.
             case FaultKind.PowerLoss: Kill(node, (CrashMode)(1 + random.Below(4)), duration); break;
             case FaultKind.Partition: PartitionNetwork(node, duration); break;
             case FaultKind.OneWayCut: CutOneWay(node, duration); break;
@@ -57,6 +63,8 @@ internal sealed partial class FaultActions(SimulatedCluster cluster, SplitMix64 
             case FaultKind.SlowDisk: SlowDown(node, duration * 2); break;
             case FaultKind.FlushFailure: if (node.IsRunning) FailFlush(node); break;
             case FaultKind.FullDisk: Fill(node, duration); break;
+
+            // Up to five percent in either direction.
             case FaultKind.ClockDrift: node.ClockDriftPerMillion = random.Below(100_001) - 50_000; break;
             case FaultKind.Wipe: Wipe(node); break;
             case FaultKind.DamageLog: CorruptLog(node, duration); break;
@@ -80,6 +88,7 @@ internal sealed partial class FaultActions(SimulatedCluster cluster, SplitMix64 
         }
     }
 
+    /// <summary>Ends all faults and restarts every stopped node that is still in service.</summary>
     public void EndAll()
     {
         cluster.Heal();
@@ -153,6 +162,7 @@ internal sealed partial class FaultActions(SimulatedCluster cluster, SplitMix64 
         });
     }
 
+    /// <summary>Restarts a node that a fault has taken down.</summary>
     public void StartNode(SimulatedNode node)
     {
         try
@@ -176,6 +186,8 @@ internal sealed partial class FaultActions(SimulatedCluster cluster, SplitMix64 
     private void PartitionNetwork(SimulatedNode node, TimeSpan duration)
     {
         var isMinority = random.Below(2) == 0;
+
+        // The number of other nodes that can join the node's side while it remains a minority.
         var minoritySlots = (cluster.Nodes.Count - 1) / 2 - 1;
         bool IsOnTargetSide(SimulatedNode other) =>
             other == node || (random.Below(2) == 0 && (!isMinority || minoritySlots-- > 0));

@@ -47,9 +47,7 @@ public enum FaultKind
     /// <summary>Durable bytes in a stopped node's log are corrupted. The node must fail to start, and its disk is then replaced.</summary>
     DamageLog,
 
-    /// <summary>
-    /// The former name of <see cref="CorruptValueLogger"/>. It is declared second, so that <c>ToString</c> returns the new name.
-    /// </summary>
+    /// <summary>The former name of <see cref="DamageLog"/>. It is declared second, so that <c>ToString</c> returns the new name.</summary>
     [Obsolete("Use DamageLog.", DiagnosticId = Obsoletion.Id)]
     Rot = DamageLog,
 

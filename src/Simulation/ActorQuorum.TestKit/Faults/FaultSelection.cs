@@ -31,6 +31,8 @@ internal static class FaultSelection
             return faults.RemoveAll(kind =>
                 kind is FaultKind.FlipBit or FaultKind.OldCopy or FaultKind.DamageValues or FaultKind.LoseFiles);
         if (!faults.Contains(FaultKind.FlipBit) || !faults.Any(LeavesCluster)) return faults;
+
+        // The two groups exclude each other, so one seed in three keeps the bit flips. The constant is an arbitrary salt.
         var flipsBits = new SplitMix64(options.Seed ^ 0xF11B_B175).Below(SeedsPerBitFlips) == 0;
         return flipsBits ? faults.RemoveAll(LeavesCluster) : faults.Remove(FaultKind.FlipBit);
     }

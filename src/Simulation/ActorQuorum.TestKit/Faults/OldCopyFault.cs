@@ -36,6 +36,7 @@ internal sealed class OldCopyFault(
 
     private void Restart(DirectoryCopy copy, TimeSpan duration)
     {
+        // A copy with another incarnation (directory ID) is always safe to restore, because the cluster can recognize it as replaced.
         if (!node.HasProcess && (copy.Incarnation != node.Incarnation || IsSafeToRollBack(copy))) cluster.RestoreCopy(node, copy);
         actions.StartNode(node);
 

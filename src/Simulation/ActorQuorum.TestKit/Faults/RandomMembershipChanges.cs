@@ -93,6 +93,9 @@ internal sealed class RandomMembershipChanges
         });
     }
 
+    /// <summary>
+    /// Requests a change that the cluster must reject: removing an unknown member, removing all members, or adding an existing voter.
+    /// </summary>
     private void RequestInvalidChange(Membership members) => SendToRandomNode(_random.Below(3) switch
     {
         0 => new DetachMembers([new(4711)]),
@@ -124,6 +127,8 @@ internal sealed class RandomMembershipChanges
         After(_random.Between(TimeSpan.Zero, MaxStartDelay), () =>
         {
             if (!node.IsOutOfService || node.SoloNode is not null) return;
+
+            // A node without an incarnation (data directory ID) has never run, so it has no old disk to keep.
             if (node.Incarnation == 0 || _random.Below(2) == 0)
             {
                 _cluster.Join(node);

@@ -17,6 +17,8 @@ internal sealed class RestoreFault(SimulatedCluster cluster, SplitMix64 random, 
     public void Begin(SimulatedNode source, TimeSpan duration)
     {
         if (!source.IsRunning) return;
+
+        // A restart replaces the actors. Only the first backup that can be read is restored, and failures to open one are ignored.
         var actors = source.Actors!;
         for (var reader = 0; reader < Readers; reader++)
         {

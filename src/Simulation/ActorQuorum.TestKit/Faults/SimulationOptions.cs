@@ -77,7 +77,10 @@ public sealed record SimulationOptions
     /// <summary>Whether reads, watches, hash computations and backups are delayed in runs with value files.</summary>
     internal bool SlowReaders { get; init; }
 
-    /// <summary>Whether runs with value files, but without index files, add enough data that snapshots are written in two pieces.</summary>
+    /// <summary>
+    /// Whether runs with value files, but without index files, add so much data that the rate limiter pauses in the middle of writing a
+    /// snapshot.
+    /// </summary>
     internal bool LargeSnapshots { get; init; }
 
     /// <summary>

@@ -43,6 +43,10 @@ internal sealed class StraySnapshotFault(
         });
     }
 
+    /// <summary>
+    /// Makes the leader send a snapshot: one that covers all it has applied if <paramref name="isFresh"/> is true, and otherwise whichever
+    /// one it has.
+    /// </summary>
     private void Send(SimulatedNode to, bool isFresh)
     {
         if (cluster.Leader is not { AppliedIndex: > 0 } leader) return;

@@ -68,6 +68,8 @@ internal sealed class ValueCorruptionFault(
         var isStopped = random.Below(2) == 0;
         var flipsBits = random.Below(2) == 0;
         if (flipsBits) FlipBits();
+
+        // If the key index has SSTables on disk, sometimes corrupt one of those too.
         if (node.Actors!.View.State.View.Index.Older.Files is [_, ..] indexes && random.Below(3) == 0)
             FlipBit(indexes[(int)random.Below(indexes.Length)].File);
         if (!isStopped)
@@ -85,6 +87,9 @@ internal sealed class ValueCorruptionFault(
     private List<(string Path, int Length)> ListFiles() =>
         [.. node.Disk.FilesUnder(node.ValueDirectory).Where(file => _includesIndex || Path.GetExtension(file.Path) == ValueFiles.Suffix)];
 
+    /// <summary>
+    /// Whether the node has finished writing a file. Without index files, only the last file can be open, and the caller skips that one.
+    /// </summary>
     private bool IsComplete((string Path, int Length) file) => !node.View.Index.HasFiles
         || node.Values.Store!.Files.Find(ValueFiles.ParseNumber(Path.GetFileName(file.Path))!.Value) is { AppendHandle: null };
 
@@ -112,6 +117,8 @@ internal sealed class ValueCorruptionFault(
     {
         var location = value.Reference!.Value.Location;
         var path = node.Values.Store!.Files.GetPath(ValueFiles.GetNumber(location));
+
+        // A location holds the file number in its upper half and the offset within the file in its lower 32 bits.
         var offset = (uint)location + random.Below(value.ValueLength);
         if (!ListFiles().Any(file => file.Path == path && offset < file.Length)) return;
         node.Disk.FlipBit(path, offset, (int)random.Below(8));

@@ -34,6 +34,7 @@ internal sealed class DriftingClock(Simulation simulation) : TimeProvider
 
     public override DateTimeOffset GetUtcNow() => Epoch + Local + WallClockError;
 
+    /// <summary>Converts a duration on this clock to the simulation's time.</summary>
     public TimeSpan ToVirtual(TimeSpan local) => Scale(local, Million, Million + _drift);
 
     public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period)

@@ -110,7 +110,10 @@ internal sealed class SimulatedProcess
     /// <summary>The end of the last pause.</summary>
     public TimeSpan PausedUntil => Host is { } host && host._pausedUntil > _pausedUntil ? host._pausedUntil : _pausedUntil;
 
-    /// <summary>How long the simulated thread pool has made no progress: zero while the backlog of <see cref="FloodPool"/> lasts.</summary>
+    /// <summary>
+    /// How long the simulated thread pool has made no progress: zero while the backlog of <see cref="FloodPool"/> lasts, and the maximum
+    /// value if the pool was never flooded.
+    /// </summary>
     public TimeSpan PoolStall => _busyUntil > _simulation.Now ? TimeSpan.Zero : (_simulation.Now - _busyUntil) ?? TimeSpan.MaxValue;
 
     /// <summary>Why the process stopped itself, or null.</summary>
@@ -119,6 +122,10 @@ internal sealed class SimulatedProcess
     public static string ExecutorName =>
         $"{typeof(SimulatedExecutorConfigurator).FullName}, {typeof(SimulatedExecutorConfigurator).Assembly.GetName().Name}";
 
+    /// <summary>
+    /// Creates the host of a node's actors. The size of each mailbox batch is random, up to <paramref name="turnLimit"/>, so that runs
+    /// cover different batch boundaries.
+    /// </summary>
     public ActorHost CreateContext(int turnLimit, Func<string, DiskLatency> latency) =>
         new(System, Clock, Lifetime, name => new SimulatedDiskThread(this, () => latency(name)))
         {

@@ -84,6 +84,8 @@ internal sealed class Simulation(ulong seed)
         {
             var index = (int)Random.Below(_ready.Count);
             var (process, mailbox) = _ready[index];
+
+            // If the list need not stay sorted, remove in constant time by moving the last element into the gap.
             if (Order is null)
             {
                 _ready[index] = _ready[^1];

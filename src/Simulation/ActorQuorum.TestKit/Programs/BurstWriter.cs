@@ -63,6 +63,8 @@ internal sealed class BurstWriter(SimulatedCluster cluster, SplitMix64 random, C
             return;
         }
 
+        // Number the put in a write session of this workload, so that the cluster deduplicates the retry. Results below the floor may be
+        // forgotten.
         var number = new WriteNumber(
             Session: long.MaxValue, _puts.Count, Floor: Math.Max(0, _puts.Count - MaxOutstandingPuts), node.AppliedIndex);
         var command = WriteEnvelope.AddNumber(StringCommands.Put(key, value).Span, number);

@@ -23,6 +23,8 @@ namespace ActorQuorum.TestKit.Programs;
 internal sealed class JournalWorkload(ProgramSet programs) : IWorkload
 {
     private const string Tag = "even";
+
+    /// <summary>The persistence IDs. The events of the first are never deleted, and the last tests a long ID.</summary>
     private static readonly string[] s_ids = ["kept", "trimmed", new('x', 70)];
     private static readonly PersistenceKeys s_keys = new("simulated");
     private static readonly TimeSpan s_maxPause = TimeSpan.FromMilliseconds(600);
@@ -40,6 +42,7 @@ internal sealed class JournalWorkload(ProgramSet programs) : IWorkload
 
     public void Start()
     {
+        // An older version of the journal plugin writes with ordinary transactions instead of the append command.
         var hasOlderPlugin = programs.Random.Below(3) == 0;
         Start("journal writer 1", (program, store) => WriteAsync(program, store, usesTransactions: false));
         Start("journal writer 2", (program, store) => WriteAsync(program, store, hasOlderPlugin));
@@ -92,6 +95,10 @@ internal sealed class JournalWorkload(ProgramSet programs) : IWorkload
         _serialsByOffset.TryAdd(found.Offset, found.Event.Timestamp) || _serialsByOffset[found.Offset] == found.Event.Timestamp,
         "OffsetsNeverRepeat", $"two events have offset {found.Offset}");
 
+    /// <summary>
+    /// Creates a write of one to three events after the sequence number <paramref name="highest"/>. Events with an even serial number are
+    /// tagged.
+    /// </summary>
     private RecordWrite CreateWrite(string id, long highest, out StoredEvent[] events)
     {
         events = new StoredEvent[1 + programs.Random.Below(3)];
@@ -126,6 +133,8 @@ internal sealed class JournalWorkload(ProgramSet programs) : IWorkload
         await program.DelayAsync(s_maxPause / 4);
         var batch = writes.ConvertAll(next => next.Write);
         if (batch.Count == 0) return;
+
+        // Sharing (Auto, On or Off) controls whether the committer packs the index entries of several writes together.
         if (usesTransactions) await new TxnCommitter(store, s_keys).CommitAsync(batch);
         else await new RecordCommitter(store, s_keys, (Sharing)programs.Random.Below(3)).CommitAsync(batch);
         foreach (var (write, events) in writes.Where(next => next.Write.Task.Exception is null))
@@ -152,6 +161,8 @@ internal sealed class JournalWorkload(ProgramSet programs) : IWorkload
                 Require(isInOrder && found.Offset > projection.Offset, "ProjectionsMissNothing", $"{key} is repeated, or out of order");
                 projection.Seen.Add(key);
                 projection.Offset = found.Offset;
+
+                // Occasionally stop the projection, so that it resumes from its offset.
                 if (!_isStopping && programs.Random.Below(16) == 0) return;
             }
         }
@@ -178,6 +189,10 @@ internal sealed class JournalWorkload(ProgramSet programs) : IWorkload
                 Require(next.SequenceNr == expected++, "JournalsHaveNoHoles", $"'{id}' lacks the event before {next.SequenceNr}");
     }
 
+    /// <summary>
+    /// If a node currently runs as its own cluster, writes new events there, and resumes a projection from an offset of the original
+    /// cluster. The projection must get those events, or the offset must be rejected as unknown.
+    /// </summary>
     private async Task CheckRestoredClusterAsync(ProgramProcess program)
     {
         var soloNode = programs.Cluster.Nodes.Select(node => node.SoloNode).FirstOrDefault(node => node is { IsRunning: true });

@@ -25,7 +25,8 @@ internal sealed class LockTenure(string name, ProgramProcess program, long token
     public QuorumLock? Lock { get; }
 
     /// <summary>
-    /// The end of the process's most recent pause at the time when this period began. A later change shows that the holder was paused.
+    /// The process's <c>PausedUntil</c> when this period began. If the process has another value when the period ends, it was paused while
+    /// it held the lock.
     /// </summary>
     public TimeSpan PausedUntil { get; } = program.Process.PausedUntil;
 

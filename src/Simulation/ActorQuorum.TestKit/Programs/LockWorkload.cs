@@ -10,6 +10,7 @@ namespace ActorQuorum.TestKit.Programs;
 /// </summary>
 internal sealed class LockWorkload(ProgramSet programs) : IWorkload
 {
+    /// <summary>The lock's keys have the prefix of the lease workload, so that the run checks that no key outlives its lease.</summary>
     public const string LockName = SimulatedLeaseHolder.KeyPrefix + "turns";
 
     private const int ProgramCount = 3;

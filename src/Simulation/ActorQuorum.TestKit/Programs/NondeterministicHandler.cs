@@ -64,6 +64,8 @@ internal sealed class NondeterministicHandler
         var value = FormattableString.Invariant($"{ReadCount(store.Get(Key)?.ToString()) + 1} {number} {time} {build.Calls}");
         store.Put(Key, value);
         if (build.LacksLibrary) throw new FileNotFoundException("an assembly is missing");
+
+        // Each version fails on a different seventh of the commands, and every eleventh command writes a long value.
         if (number % 7 == build.Version) throw new FormatException("this version cannot parse the payload");
         if (number % 11 == 0) store.Put($"{Key}/long", new string('x', LongValueLength));
         else store.Delete($"{Key}/long");

@@ -93,6 +93,7 @@ internal sealed class ProcessorWorkload(SimulatedCluster cluster, SplitMix64 ran
         var command = ProcessFields.Encode(NondeterministicHandler.Name, payload);
         return random.Below(8) switch
         {
+            // The session claims to have started at a log index that the cluster has not reached, which makes it invalid.
             0 => WriteEnvelope.AddNumber(command.Span, new(Session: 1, _commands.Count, Floor: 0, Since: int.MaxValue)),
             < 4 => WriteEnvelope.AddKey(command.Span, payload),
             _ => command,

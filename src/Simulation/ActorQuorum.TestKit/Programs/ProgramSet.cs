@@ -36,6 +36,7 @@ internal sealed class ProgramSet(SimulatedCluster cluster, SimulationOptions opt
 
     public ProgramHost Host { get; } = new(cluster) { Random = new(options.Seed ^ 0x10C4_5000) };
 
+    /// <summary>Whether some nodes may run the previous software version, because the run simulates a rolling upgrade.</summary>
     public bool HasOlderRelease => options.Upgrades;
 
     public SplitMix64 Random => Host.Random;

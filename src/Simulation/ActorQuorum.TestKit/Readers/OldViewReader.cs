@@ -44,6 +44,7 @@ internal sealed class OldViewReader(SimulatedCluster cluster, SlowReads slowRead
 
     public void Finish(double withinSeconds) => _isStopped = true;
 
+    /// <summary>Hashes all versions of one key that the view has kept since the last compaction (its watermark).</summary>
     private static byte[] Hash(KeyValueView view, IndexSlot slot)
     {
         using var hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
@@ -67,6 +68,7 @@ internal sealed class OldViewReader(SimulatedCluster cluster, SlowReads slowRead
 
     private void ReadRange(SimulatedNode node, KeyValueView view)
     {
+        // Half of the reads use the view's own revision.
         var revision = Math.Max(1, view.Revision - (slowReads.Random.Below(2) * slowReads.Random.Below(MaxRevisionsBack)));
         var request = new RangeRequest
         {

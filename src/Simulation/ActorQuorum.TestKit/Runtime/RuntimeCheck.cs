@@ -28,6 +28,7 @@ internal sealed class RuntimeCheck : IThreadObserver
     {
     }
 
+    /// <summary>Provokes each event, and returns the name of one that was not raised, or null if all were.</summary>
     private static string? FindMissing()
     {
         var check = new RuntimeCheck();

@@ -37,6 +37,10 @@ internal sealed class RuntimeEvents : EventListener
 {
     private const int SynchronousWait = 1;
 
+    /// <summary>
+    /// The event sources to enable, with their keyword masks: 0x12 selects thread pool and thread transfer events, 0x1 selects task
+    /// transfer events, and zero selects all.
+    /// </summary>
     private static readonly Dictionary<string, long> s_keywords = new()
     {
         ["System.Diagnostics.Eventing.FrameworkEventSource"] = 0x12,
@@ -95,6 +99,7 @@ internal sealed class RuntimeEvents : EventListener
 
     private static EscapeKind? Classify(EventWrittenEventArgs written) => written.EventName switch
     {
+        // .NET raises this event when a timer is started.
         "ThreadTransferSend" => EscapeKind.Timer,
         "TaskWaitBegin" when GetNumber(written, "Behavior") == SynchronousWait => EscapeKind.BlockingWait,
         "TaskScheduled" when (GetNumber(written, "TaskCreationOptions") & (int)TaskCreationOptions.LongRunning) != 0 =>

@@ -12,6 +12,8 @@ internal sealed class SeededRandoms
 {
     private static readonly Lazy<FieldInfo> s_shared = new(() => PrivateMembers.GetField(Random.Shared.GetType(), "t_random"));
     private static readonly Lazy<ThreadLocal<Random>?> s_polly = new(FindPollyGenerator);
+
+    /// <summary>The state of .NET's xoshiro generator, whose words are as wide as a pointer.</summary>
     private static readonly string[] s_stateFields = ["_s0", "_s1", "_s2", "_s3"];
 
     private readonly object _shared = Activator.CreateInstance(s_shared.Value.FieldType)!;

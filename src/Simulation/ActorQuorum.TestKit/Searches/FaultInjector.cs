@@ -129,6 +129,10 @@ internal sealed class FaultInjector
     private bool Partition(SimulatedNode node, string text, TimeSpan duration, params string[][] sides) =>
         Begin(node, text, duration, () => _actions.BeginNetworkFault(() => _cluster.Partition(sides), duration), occupied: this);
 
+    /// <summary>
+    /// Runs <paramref name="begin"/> and records the fault in the timeline. Returns false if <paramref name="occupied"/>, which defaults to
+    /// the target, already has a fault.
+    /// </summary>
     private bool Begin(object target, string text, TimeSpan duration, Action begin, object? occupied = null)
     {
         occupied ??= target;
@@ -146,6 +150,7 @@ internal sealed class FaultInjector
 
     private void After(TimeSpan delay, Action action) => _cluster.Simulation.After(delay, () => RunMuted(action));
 
+    /// <summary>Runs an action without timeline notes, because the fault already has its own entry.</summary>
     private void RunMuted(Action action)
     {
         Timeline.IsMuted = true;

@@ -92,6 +92,13 @@ internal sealed class FaultPlanner(SearchFaults allowed, TimeSpan duration, IRea
         _ => count - 1,
     };
 
+    /// <summary>Plans a seed with one effect.</summary>
+    /// <param name="effect">The effect.</param>
+    /// <param name="occurrence">The number of earlier seeds with this effect.</param>
+    /// <param name="defaultSeedsPerEffect">
+    /// How many of the default seeds have this effect, and must together cover one pass over the targets.
+    /// </param>
+    /// <param name="random">The seed's random numbers.</param>
     private List<PlannedFault> PlanSingleEffect(FaultEffect effect, int occurrence, int defaultSeedsPerEffect, SplitMix64 random)
     {
         var targets = new FaultTargets(effect, baseline);
@@ -117,6 +124,7 @@ internal sealed class FaultPlanner(SearchFaults allowed, TimeSpan duration, IRea
             plan.Add(plan[index] with { Seed = random.Next(), SkippedCalls = plan[index].SkippedCalls + gap });
         }
 
+        // A fault without a site targets a call that the baseline run never made, such as one in error handling.
         if (random.Below(2) == 0) plan.Add(plan[0] with { Seed = random.Next(), Site = null, SkippedCalls = 0 });
         return plan;
     }

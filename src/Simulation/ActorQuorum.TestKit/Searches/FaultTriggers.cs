@@ -51,6 +51,9 @@ internal sealed class FaultTriggers(SimulatedCluster cluster, SearchContext sear
         }
     }
 
+    /// <summary>
+    /// Starts a fault on the first program (simulated application process) that can have it, beginning the search at a random program.
+    /// </summary>
     public bool TryBeginAnywhere(PlannedFault fault)
     {
         var first = (int)(fault.Seed % (ulong)cluster.Programs.Count);
@@ -104,6 +107,8 @@ internal sealed class FaultTriggers(SimulatedCluster cluster, SearchContext sear
         // Faults delay the application, so a site may never reach the planned call number. In the second half of the period, any call
         // therefore triggers a pending fault.
         var isOverdue = Coverage.Faults.Count > 0 && _faultsEnd - cluster.Now < search.Options.Duration / 2;
+
+        // A fault without a site matches any site that the baseline run without faults did not reach.
         var due = _pending.Find(fault => (fault.Moment != CallMoment.Before) == hasSucceeded
             && (earlierCalls >= fault.SkippedCalls || isOverdue)
             && (fault.Site is null ? search.Planner?.IsInBaseline(site) == false : fault.Site == site));

@@ -63,6 +63,7 @@ public sealed class SeededFaults
             throw new InvalidOperationException("the programs made their first call after the faults: raise SearchOptions.Duration");
     }
 
+    /// <summary>Injects a fault if no call has triggered one so far, so that the seed is not wasted.</summary>
     private void EnsureFault()
     {
         if (_planner is null || Coverage.Faults.Count > 0) return;

@@ -66,6 +66,8 @@ internal static class TimelinePage
             index, lanes.IndexOf(entry.Lane), entry.Summary, 0, 0, Place(entry.Start), entry.End is { } end ? Place(end) + 1 : null))
             .ToList();
         var layout = new PictureLayout(bars, Enumerable.Range(0, lanes.Count));
+
+        // The column of names is about 7 pixels wide per character, plus a margin.
         Write(page, $"<div class='lanes'><svg class='names' width='{12 + (7 * lanes.Max(lane => lane.Length))}' height='{layout.Height}'>");
         DrawRows(page, layout, lane => lanes[lane]);
         Write(page, $"</svg><div class='scroll' tabindex='0'><svg width='{layout.Width}' height='{layout.Height}' role='img'>\n");

@@ -75,6 +75,8 @@ internal static partial class TimelineText
     {
         var isFault = entry.Kind == TimelineEntryKind.Fault;
         var prefix = isFault ? $"FAULT {entry.Lane} " : $"{entry.Lane}: ";
+
+        // An entry that ends quickly, with no other event in between, takes one line instead of two.
         var isBrief = entry.End?.Number == entry.Start.Number + 1 && entry.End?.Time - entry.Start.Time < s_maxBriefCall;
         if (!isFault && isBrief)
         {

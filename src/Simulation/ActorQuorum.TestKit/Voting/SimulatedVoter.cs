@@ -126,6 +126,7 @@ internal sealed class SimulatedVoter
 
     public void Pause(TimeSpan duration)
     {
+        // The new pause replaces the current one, so a zero duration ends it.
         _process?.EndPause();
         _process?.Pause(duration);
     }
@@ -142,7 +143,7 @@ internal sealed class SimulatedVoter
             + $"others [{string.Join(' ', Core.Others.Select(other => $"{other.Member.Name}:{other.State}"))}]";
 
     /// <summary>
-    /// Creates a context that also checks the invariants before each batch of messages, because one step can handle several
+    /// Creates a host for the actors that also checks the invariants before each batch of messages, because one step can handle several
     /// batches.
     /// </summary>
     private ActorHost CreateContext(SimulatedProcess process)

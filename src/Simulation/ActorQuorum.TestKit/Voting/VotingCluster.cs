@@ -60,6 +60,7 @@ internal sealed class VotingCluster
         return voter;
     }
 
+    /// <summary>Cuts the network between these machines and all others.</summary>
     public void Disconnect(IReadOnlyCollection<SimulatedVoter> side)
     {
         foreach (var one in side)
@@ -98,6 +99,8 @@ internal sealed class VotingCluster
     public bool IsAgreed()
     {
         if (Masters.ToArray() is not [var master]) return false;
+
+        // The roster is the member list, and its stamp is its version. An epoch is this election's counterpart of a Raft term.
         var roster = master.Core.Roster;
         return !roster.IsChanging && roster.Members.Length == Running.Count()
             && Running.All(voter => voter.Core.Master?.Id == master.Self!.Id && voter.Core.Epoch == master.Core.ActingEpoch
@@ -113,6 +116,7 @@ internal sealed class VotingCluster
         _stoppedMembers.Add(voter.Self!.Id);
         switch (voter.Stop!.Reason)
         {
+            // A dispatched node has left gracefully.
             case VotingStopReason.Dispatched: Coverage.Dispatches++; break;
             case VotingStopReason.MoreLostThanLive: Coverage.MinorityStops++; break;
             case VotingStopReason.NoMajority: Coverage.SplitStops++; break;

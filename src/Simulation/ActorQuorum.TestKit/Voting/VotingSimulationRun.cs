@@ -38,6 +38,7 @@ public sealed class VotingSimulationRun
     /// <exception cref="GuaranteeViolationException">A guarantee was violated.</exception>
     public VotingSimulationReport Execute()
     {
+        // The seed chooses how the master is selected, and whether a node in a minority stops or waits.
         var metric = (VotingMetric)_random.Below(2);
         var onMinority = (OnMinority)_random.Below(2);
         VotingOptions Configure(VotingOptions options) => options with { Metric = metric, OnMinority = onMinority };
@@ -76,6 +77,8 @@ public sealed class VotingSimulationRun
     {
         if (Cluster.Simulation.Steps < _nextCheckStep) return false;
         _nextCheckStep = Cluster.Simulation.Steps + 50;
+
+        // Exactly one node must be running for each name, because a fault can start a second machine with the same name.
         return Cluster.Running.Select(voter => voter.Name).Distinct().Count() == Cluster.Running.Count()
             && Cluster.Running.Count() == Cluster.Voters.Select(voter => voter.Name).Distinct().Count() && Cluster.IsAgreed();
     }

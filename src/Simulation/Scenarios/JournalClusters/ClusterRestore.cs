@@ -50,6 +50,9 @@ internal sealed class ClusterRestore(ClusterSet clusters, EventLedger ledger)
         clusters.Start("operator", program => () => IsDone ? Task.CompletedTask : CheckAsync(program));
     }
 
+    /// <summary>
+    /// Checks that requests fail until the restored cluster is accepted, accepts it, and then recovers every persistence ID.
+    /// </summary>
     private async Task CheckAsync(JournalProgram program)
     {
         var tool = program.CreateRouter(namesAll: true, isTolerant: true);
@@ -58,12 +61,16 @@ internal sealed class ClusterRestore(ClusterSet clusters, EventLedger ledger)
         {
             var reader = new ChainReader(tool, isUrgent: true);
             await RequireNamedErrorAsync(reader.ReadHighestAsync(id, default), $"a recovery of '{id}'");
+
+            // A write must fail whichever sequence number its writer believes to be the highest.
             for (var highest = 0; highest <= ledger.GetHighest(id); highest++)
                 await RequireNamedErrorAsync(new SlicedWriter(tool).WriteAsync(ledger.CreateWrite(id, highest, out _)), "a write");
         }
 
         var map = await new JournalGrowth(tool).AcceptAsync(Name, endpoints: null, default);
         var share = await tool.VerifyAsync(tool.Current!.Parts[map.Find(Name)], default);
+
+        // The accepted cluster must serve a version of the routing map that skips those that the restore may have lost.
         var expected = view.Version + ReplacementCheck.MissedVersions;
         Require(share!.Version == expected, "RestoresKeepTheSeals", $"cluster {Name} serves with version {share.Version} of the map");
         var router = program.CreateRouter(namesAll: true);

@@ -37,7 +37,8 @@ internal sealed class ErasureWorkload(ClusterSet clusters, EventLedger ledger)
         var highest = 0L;
         for (var round = 0; round < 3; round++)
         {
-            // Writing two persistence IDs together makes them share index keys. Some payloads are large enough to go to a value file.
+            // With Sharing.On, writing two persistence IDs together packs them into the same index keys. Some payloads are large enough to
+            // go to a value file.
             var payload = Encoding.ASCII.GetBytes(secret.PadRight((int)clusters.Random.Below(200)));
             var write = ledger.CreateWrite(id, highest, out var events, payload);
             await writer.WriteInOrderAsync([write, ledger.CreateWrite($"near {_number} {round}", 0, out _)]);

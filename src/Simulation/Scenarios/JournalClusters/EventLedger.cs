@@ -20,8 +20,8 @@ internal sealed class EventLedger(ClusterSet clusters)
     private long _serial;
 
     /// <summary>
-    /// The persistence IDs under test. They differ for each seed, so that they fall into different slices, and the last is so long that the
-    /// journal stores it as a hash.
+    /// The persistence IDs under test. They differ for each seed, so that they fall into different slices (hash partitions), and the last
+    /// is so long that the journal stores it as a hash.
     /// </summary>
     public string[] Ids { get; } = [.. Enumerable.Range(0, 8).Select(i => $"{i}-{clusters.Random.Below(9999)}".PadRight(i == 7 ? 70 : 0))];
 
@@ -42,6 +42,7 @@ internal sealed class EventLedger(ClusterSet clusters)
 
     public long GetHighest(string id) => _serials.Keys.Where(key => key.Id == id).Select(key => key.SequenceNr).DefaultIfEmpty().Max();
 
+    /// <summary>Creates a write of one to three events after the sequence number <paramref name="highest"/>.</summary>
     public RecordWrite CreateWrite(string id, long highest, out StoredEvent[] events, byte[]? payload = null)
     {
         events = new StoredEvent[1 + clusters.Random.Below(3)];
@@ -61,6 +62,10 @@ internal sealed class EventLedger(ClusterSet clusters)
         _serials.TryAdd((id, next.SequenceNr), next.Timestamp) || _serials[(id, next.SequenceNr)] == next.Timestamp,
         "OneEventPerSequenceNumber", $"'{id}' has two different events with number {next.SequenceNr}");
 
+    /// <summary>
+    /// Records that the events up to <paramref name="to"/> may be deleted from now on, by a writer whose highest sequence number is
+    /// <paramref name="head"/>.
+    /// </summary>
     public void BeginDelete(string id, long to, long head)
     {
         _deletedTo[id] = Math.Max(_deletedTo.GetValueOrDefault(id), to);

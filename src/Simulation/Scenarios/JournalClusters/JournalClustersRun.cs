@@ -82,6 +82,10 @@ internal sealed class JournalClustersRun
         _clusters.Programs.Host.ThrowIfRanOnOtherThread();
     }
 
+    /// <summary>
+    /// One step of an operator: adds a missing cluster, which sometimes takes its persistence IDs from a single source cluster. While
+    /// faults occur, the command may be cancelled.
+    /// </summary>
     private async Task GrowAsync(JournalProgram program, TimeSpan growsAt)
     {
         var missing = _clusters.Names.Skip(1).Except(_added).ToList();

@@ -39,7 +39,7 @@ internal sealed class SlicedProjections(ClusterSet clusters, EventLedger ledger)
         _all.AddRange(Enumerable.Range(0, 2).Select(i => new Projection($"worker {i}", Tag, SliceRange.ForWorker(i, 2), null)));
         foreach (var projection in _all)
         {
-            // A projection that starts late must catch up across many slice moves (seals) at once.
+            // A projection that starts late must catch up across many slice moves at once.
             var startsAt = clusters.Random.Below(2) == 0 ? TimeSpan.Zero : clusters.Random.Between(TimeSpan.Zero, TimeSpan.FromSeconds(10));
             clusters.Start(projection.Name, program =>
             {
@@ -51,6 +51,7 @@ internal sealed class SlicedProjections(ClusterSet clusters, EventLedger ledger)
         clusters.Start("list of ids", program => () => RequireServedAsync(ListAsync(program.CreateRouter(namesAll: false))));
     }
 
+    /// <summary>Checks that moving slices never causes a query to be rejected.</summary>
     private static async Task RequireServedAsync(Task query)
     {
         try

@@ -30,6 +30,8 @@ internal sealed class SlicedWriters(ClusterSet clusters, EventLedger ledger)
     private Func<Task> CreateWriterStep(JournalProgram program, bool canSwap)
     {
         var router = program.CreateRouter(namesAll: clusters.Random.Below(2) == 0);
+
+        // Sharing (Auto, On or Off) controls whether the writer packs the index entries of several writes together.
         var writer = new SlicedWriter(router, (Sharing)clusters.Random.Below(3));
         Dictionary<string, long> heads = [];
         return async () =>
@@ -75,6 +77,8 @@ internal sealed class SlicedWriters(ClusterSet clusters, EventLedger ledger)
         await (isInOrder ? writer.WriteInOrderAsync([write]) : writer.WriteAsync(write));
         if (isInOrder) await write.Task;
         heads[id] = Acknowledge(id, events);
+
+        // Occasionally delete old events, but only of half of the persistence IDs.
         if (Array.IndexOf(ledger.Ids, id) % 2 == 0 || clusters.Random.Below(6) > 0) return;
         var to = heads[id] - clusters.Random.Below(6);
         ledger.BeginDelete(id, to, heads[id]);

@@ -58,6 +58,8 @@ internal sealed class ClusterOperator(OperatorRunContext site)
     private async Task AcceptAsync(PersistenceKeys keys, string name)
     {
         var router = Network.Route(keys, site.Addresses, takesAnyMap: true);
+
+        // There is nothing to accept if this key prefix has no routing map, or the map does not list the cluster.
         if (!((await router.GetViewAsync(default)).Map?.Find(name) >= 0)) return;
         var endpoints = _moved.Contains(name) ? site.Addresses[name] : null;
         await site.RunInterruptiblyAsync(token => new JournalGrowth(router).AcceptAsync(name, endpoints, token));
@@ -95,10 +97,15 @@ internal sealed class ClusterOperator(OperatorRunContext site)
         var (name, log, versions) = site.Choose(_backups);
         var others = site.Addresses.Where(other => other.Key != name).Select(other => GetVersions(Network.Clusters[other.Value])).ToList();
         var current = GetVersions(Network.Clusters[site.Addresses[name]]);
+
+        // For each key prefix, the current version of the map must survive in the backup or on another cluster. A version of zero means no
+        // map.
         var keepsMap = current.Index().All(now => others.Append(versions).Max(next => next[now.Index]) >= now.Item);
         if (!keepsMap || (name == JournalMap.FirstName && versions.Zip(current).Any(pair => pair is (0, > 0)))) return;
 
         Network.Clusters.Remove(site.Addresses[name], out var former);
+
+        // Sometimes restore at a new address.
         if (name != JournalMap.FirstName && site.Random.Below(3) == 0 && _moved.Add(name)) site.Addresses[name] += "+";
         site.Trace($"restore {name} at {site.Addresses[name]}, from {log.Length} commands");
         var restored = Network.Clusters[site.Addresses[name]] = Network.Create(log);

@@ -29,6 +29,8 @@ internal sealed class FakeCluster
         RaftId = raftId;
         _store.RaiseLevel(1, FeatureLevel.Current);
         foreach (var command in backup ?? []) Apply(command);
+
+        // Like a real restore, jump to a revision above any that an earlier cluster has used.
         var skip = SkipRevisionsCommand.Encode(new(Target: (long)raftId * RevisionsPerRestore, Fallback: 2));
         if (backup is not null) QuorumStore.EnsureSuccess(Apply(skip));
     }
@@ -47,6 +49,7 @@ internal sealed class FakeCluster
     /// <summary>Returns the serial number of each stored event, with the revision at which it was stored.</summary>
     public IEnumerable<(int Serial, long Revision)> ListEvents(PersistenceKeys keys)
     {
+        // The keys of event records start with 'e'.
         var request = StoreReader.Request(PersistenceKeys.WithPrefix(keys.Key('e')), limit: 0);
         var records = RangeResponse.Parser.ParseFrom(Query(Command.Encode(CommandKind.Range, request)).Payload.Span).Kvs;
         return records.SelectMany(
@@ -54,6 +57,7 @@ internal sealed class FakeCluster
             (stored, next) => (BitConverter.ToInt32(next.Payload.Bytes), stored.CreateRevision));
     }
 
+    /// <summary>Applies a command. A journal append is first stamped with the cluster ID and the time, as a real leader would do.</summary>
     public CommandResult Propose(ReadOnlyMemory<byte> command, DateTimeOffset now) =>
         Apply(AppendBatch.NeedsStamp(command.Span) ? AppendBatch.Stamp(command, RaftId, now) : command);
 

@@ -49,6 +49,8 @@ internal sealed class JournalOperatorRun
     public void Execute()
     {
         _context.Network.HasFaults = false;
+
+        // Register the projection before any event is written, so that the journal keeps deleted events until it has handled them.
         _context.Start("registration", _projections.ReportAsync);
         RunToEnd();
         _context.Network.HasFaults = true;
@@ -96,6 +98,7 @@ internal sealed class JournalOperatorRun
             }
             else
             {
+                // The actor is set to null during the write, so that it recovers at its next step if the write fails.
                 var next = _context.Ledger.Extend(running.State);
                 if (_context.Random.Below(3) == 0) next = _context.Ledger.Extend(next);
                 actor = null;
@@ -107,6 +110,9 @@ internal sealed class JournalOperatorRun
         });
     }
 
+    /// <summary>
+    /// The final phase: finishes interrupted commands, erases each persistence ID that cannot recover, and waits for the projections.
+    /// </summary>
     private async Task EndAsync()
     {
         await _clusters.FinishAsync();

@@ -27,6 +27,8 @@ internal sealed class OperatorRunContext
         Network = new(Random);
         Network.Clusters[JournalMap.FirstName] = Network.Create();
         Keys = Random.Below(2) == 0 ? [new("events")] : [new("events"), new("snapshots")];
+
+        // The last persistence ID is so long that the journal stores it as a hash.
         Ids = [.. Enumerable.Range(0, 4).Select(i => $"{i}-{Random.Below(9999)}".PadRight(i == 3 ? 70 : 0))];
     }
 

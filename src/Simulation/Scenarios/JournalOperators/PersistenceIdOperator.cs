@@ -46,6 +46,7 @@ internal sealed class PersistenceIdOperator(OperatorRunContext site)
         Erasures++;
     }
 
+    /// <summary>Exports a persistence ID, erases it, and imports it again, with one retry.</summary>
     private async Task RepairAsync(string id)
     {
         site.Trace($"export '{id}'");

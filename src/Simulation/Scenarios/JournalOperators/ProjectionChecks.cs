@@ -43,6 +43,8 @@ internal sealed class ProjectionChecks
         var plan = CreatePlan();
         var admin = new ProjectionAdmin(plan.Journal);
         var all = await admin.ReadAsync(plan.Name, default);
+
+        // An order without a target tells a halted projection to continue.
         if (all.Any(stored => stored.Halt != Halt.None || stored.HasOrder)) await admin.OrderAsync(plan.Name, target: null, default);
         for (var cluster = 0; cluster < all.Length; cluster++)
         {
@@ -83,11 +85,13 @@ internal sealed class ProjectionChecks
         }
         catch (UnknownOffsetException unknown) when (!hasEvents)
         {
+            // A restore has invalidated the stored offset. Continue from the offset that the exception suggests, or rebuild from the start.
             _manualOffset = unknown.ResumeText ?? "0";
             if (unknown.ResumeText is null) _manualSeen.Clear();
         }
         catch (UnknownOffsetException unknown) when (unknown is { ResumeOffset: 0, ResumeText: { } text })
         {
+            // The query failed midway. The suggested offset must not skip an event of the partial batch, which is discarded.
             var resume = JournalPosition.Parse(text)!;
             var skipsEvent = batch.Exists(found => found.Offset <= resume.GetOffset(found.Cluster));
             Require(!skipsEvent, "ProjectionsMissNothing", $"the advice to continue from {text} skips an event that is not stored");

@@ -49,6 +49,7 @@ internal sealed class StateLedger
         if (IsUndisturbed(before) && state.Length > Get(before.Id).Acknowledged.Length) Get(before.Id).Acknowledged = state;
     }
 
+    /// <summary>Checks a recovered state against what was known when the recovery began.</summary>
     public void Check(Expectation before, int[] state, string reader)
     {
         Recoveries++;

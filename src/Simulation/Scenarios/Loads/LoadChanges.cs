@@ -72,6 +72,7 @@ internal sealed class LoadChanges(CommittedIsDurable committed)
                 Delete(DeleteRangeRequest.Parser.ParseFrom(request.Span));
                 break;
             case CommandKind.Txn:
+                // A transaction with many operations has a marker before its protobuf message.
                 ApplyTxn(request.Span.StartsWith(TxnFields.WidePrefix) ? request[TxnFields.WidePrefix.Length..] : request);
                 break;
             case CommandKind.LeaseRevoke:

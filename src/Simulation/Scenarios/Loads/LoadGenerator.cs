@@ -164,6 +164,9 @@ internal sealed class LoadGenerator(LoadShape shape, int writer)
 
     private string GetPersistenceId(int number) => $"writer-{writer}-{number}";
 
+    /// <summary>
+    /// Deletes the writer's keys, which are divided into 16 groups by prefix, from the group <paramref name="first"/> on.
+    /// </summary>
     private IEnumerable<LoadOperation> DeleteGroups(int first)
     {
         if (shape.Deletes is DeleteStyle.Prefix or DeleteStyle.Transaction)

@@ -37,6 +37,7 @@ internal sealed class DiskAccountingChecks(PressureContext context, PressureFaul
 
     private readonly SimulatedCluster _cluster = context.Cluster;
 
+    /// <summary>Reports a violation whenever a node fills its disk, unless another application shares that disk.</summary>
     public void WatchForOverflows()
     {
         foreach (var node in _cluster.Nodes)

@@ -145,6 +145,7 @@ internal sealed class LoadWriters(PressureContext context, PressureFaults faults
         context.RejectedAt = context.Now;
         if (FreesSpace(operation))
         {
+            // The rejection is allowed if another application had recently left a disk almost full while no majority was healthy.
             var isExcused = faults.LowSpaceAt >= sentAt - s_propagationDelay;
             if (!isExcused) context.Report("FreeingNeedsNoSpace", $"a request that frees space is refused: {LastFailure}");
             return;

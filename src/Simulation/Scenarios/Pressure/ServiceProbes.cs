@@ -65,6 +65,9 @@ internal sealed class ServiceProbes(PressureContext context, PressureFaults faul
             context.Report("HoldersKeepTheirLeases", $"a lease of {TtlSeconds} s has expired although it was renewed");
     }
 
+    /// <summary>
+    /// One kind of request. <c>GetExcusedAt</c> returns the last time at which a fault made its failure acceptable, or null.
+    /// </summary>
     private sealed record Probe(string Guarantee, string Name, Func<SimulatedNode, SimulatedRequest> Send, Func<TimeSpan?> GetExcusedAt)
     {
         public Action<CommandResult>? Check { get; init; }

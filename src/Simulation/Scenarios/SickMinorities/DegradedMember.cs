@@ -64,6 +64,8 @@ internal sealed class DegradedMember(SimulatedCluster cluster, SimulatedNode nod
         }
 
         if (Degradation == Degradation.FullDisk) node.Disk.Fill(Math.Min(_leftBytes, node.Disk.GetFreeBytes("")));
+
+        // This makes every operation that changes the disk fail, while reads still work.
         if (Degradation == Degradation.ReadOnlyDisk) node.Disk.LosePowerAfter(0);
         node.Disk.IsOutOfDescriptors = Degradation == Degradation.NoDescriptors;
         if (!node.HasProcess) TryRestart();

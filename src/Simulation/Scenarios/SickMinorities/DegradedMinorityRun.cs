@@ -100,6 +100,8 @@ internal sealed class DegradedMinorityRun
         var random = _programs.Random;
         var leader = Cluster.RunUntilLeader();
         var voters = Cluster.Nodes.OrderBy(node => node != leader).ToList();
+
+        // The leader comes first, so it is among the degraded members in half of the runs.
         var degraded = voters.Skip((int)random.Below(2)).Take(voters.Count / 2).ToList();
         if (random.Below(4) == 0)
         {
@@ -172,6 +174,7 @@ internal sealed class DegradedMinorityRun
         if (!mayServe && IsServing(member.Node)) throw Violation("UnfitMembersWithdraw", $"{member.Node.Name} is still ready");
     }
 
+    /// <summary>Waits until every member serves clients again.</summary>
     private void RequireReturn()
     {
         var deadline = Cluster.Now + TimeSpan.FromSeconds(SettleSeconds);

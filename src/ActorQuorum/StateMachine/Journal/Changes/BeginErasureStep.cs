@@ -26,6 +26,8 @@ internal sealed record BeginErasureStep(KeyName Id, bool RequiresOwnership) : IJ
     {
         if (RequiresOwnership && !scope.Owns(Id)) return ChangeResult.OtherCluster;
         var exists = scope.Find(scope.Keys.Head(Id)) is not null;
+
+        // Tell the journal's projections that an ID was erased, because its events could be imported and delivered again.
         if (exists) ProjectionRetention.CountErasure(scope);
         if (RequiresOwnership || exists) scope.Put(Id, IdRecord.None with { IsErasing = true });
         return ChangeResult.Done;

@@ -28,8 +28,8 @@ internal sealed record DeleteEventsStep(KeyName Id, long CreatedAt, long To) : I
     public int Writer { get; init; }
 
     /// <summary>
-    /// Whether this cluster must own the persistence ID. Without that check, the record may already have been copied to a new owner, which
-    /// would miss this delete.
+    /// Whether this cluster must own the persistence ID in a sharded journal. Without that check, the <see cref="IdRecord"/> may already
+    /// have been copied to a new owner, which would miss this delete.
     /// </summary>
     public bool RequiresOwnership { get; init; }
 
@@ -39,8 +39,12 @@ internal sealed record DeleteEventsStep(KeyName Id, long CreatedAt, long To) : I
     /// <summary>Whether the step must verify that the snapshot exists in this cluster and journal.</summary>
     public bool ChecksSnapshot { get; init; }
 
+    /// <summary>The event records (each the events of one atomic write) to delete entirely, or null.</summary>
     public DeleteBatch? Batch { get; init; }
 
+    /// <summary>
+    /// The event record from which only the first events are deleted, or null. A step cannot have both this and a <see cref="Batch"/>.
+    /// </summary>
     public RecordTrim? Trim { get; init; }
 
     public static DeleteEventsStep Read(ref PackedReader reader, ReadOnlyMemory<byte> request, string prefix)
@@ -74,6 +78,9 @@ internal sealed record DeleteEventsStep(KeyName Id, long CreatedAt, long To) : I
     public ChangeResult Apply(JournalChangeContext scope)
     {
         if (RequiresOwnership && !scope.Owns(Id)) return ChangeResult.OtherCluster;
+
+        // The ID's metadata must still be what the sender read. CreatedAt differs if the ID was erased and reused, and is zero if the ID
+        // does not exist.
         var record = scope.ReadRecord(Id);
         var isExpectedRecord = To == Erasing ? record.IsErasing : !record.IsErasing && record.CreatedAt == CreatedAt && record.Head >= To;
         if (!isExpectedRecord || record.CreatedAt == 0) return ChangeResult.Outdated;

@@ -19,6 +19,8 @@ internal sealed record DetachRestoredClusterStep(long FormerId, long Id, Journal
 
     public ChangeResult Apply(JournalChangeContext scope)
     {
+        // The share is this cluster's stored identity and assignment in the sharded journal. If it already has the new ID, this step is a
+        // retry.
         if (scope.Share is not { } share) return ChangeResult.Outdated;
         if (share.Id == Id && !scope.IsRestored) return ChangeResult.Done;
         if (share.Id != FormerId || !scope.IsRestored || share.Version != Map.Version) return ChangeResult.Outdated;

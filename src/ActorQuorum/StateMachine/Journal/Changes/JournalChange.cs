@@ -43,8 +43,9 @@ internal interface IJournalStep
 
 /// <summary>
 /// The request of <see cref="CommandKind.ChangeJournal"/>, which applies one idempotent step to the metadata of an Akka.Persistence
-/// journal: an <see cref="IdRecord"/>, the cluster's <see cref="JournalShare"/> or a <see cref="ProjectionSlot"/>. A transaction is not
-/// used, because it would conflict with concurrent appends, and a full store would reject it.
+/// journal: a persistence ID's metadata (<see cref="IdRecord"/>), the cluster's assignment in a sharded journal
+/// (<see cref="JournalShare"/>) or a projection's position (<see cref="ProjectionSlot"/>). A transaction is not used, because it would
+/// conflict with concurrent appends, and a full store would reject it.
 /// </summary>
 /// <param name="Keys">The journal.</param>
 /// <param name="ShareId">
@@ -78,6 +79,8 @@ internal sealed record JournalChange(PersistenceKeys Keys, long ShareId, IJourna
         {
             var reader = new PackedReader(default, request.Span);
             var raftId = reader.FixedNumber();
+
+            // See StampAvailableBytes. A field that is not negative sets no limit.
             var availableBytes = reader.FixedNumber() is < 0 and var inverted ? ~inverted : long.MaxValue;
             var prefix = reader.Text();
             var shareId = reader.FixedNumber();
@@ -104,8 +107,9 @@ internal sealed record JournalChange(PersistenceKeys Keys, long ShareId, IJourna
     }
 
     /// <summary>
-    /// Returns a copy of a command with <see cref="AvailableBytes"/> filled in. It overwrites the leader's time, which no step reads, and
-    /// is stored inverted so that it cannot be mistaken for a time.
+    /// Returns a copy of a command with <see cref="AvailableBytes"/> filled in. The request's second field normally holds the leader's
+    /// time, which no step reads. This method overwrites it with the bitwise complement of the size, which is negative and so cannot be
+    /// mistaken for a time.
     /// </summary>
     public static ReadOnlyMemory<byte> StampAvailableBytes(ReadOnlyMemory<byte> command, long availableBytes)
     {
@@ -118,6 +122,7 @@ internal sealed record JournalChange(PersistenceKeys Keys, long ShareId, IJourna
 
     public PackedWriter Encode()
     {
+        // The two zeros reserve space for RaftId and AvailableBytes, which the leader fills in.
         var request = new PackedWriter().FixedNumber(0).FixedNumber(0).Text(Keys.Prefix).FixedNumber(ShareId);
         Step.WriteTo(request);
         return request;

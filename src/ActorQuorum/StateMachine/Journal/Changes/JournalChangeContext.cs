@@ -20,8 +20,13 @@ internal sealed class JournalChangeContext(IKeyIndex index, PersistenceKeys keys
     /// <summary>The slices (groups of persistence IDs) assigned to this cluster, or null for a journal on one cluster.</summary>
     public JournalShare? Share => share;
 
+    /// <summary>The current Raft cluster ID.</summary>
     public long RaftId => raftId;
 
+    /// <summary>
+    /// Whether this cluster of a sharded journal was restored from a backup, which changes its Raft cluster ID, and has not been accepted
+    /// back yet.
+    /// </summary>
     public bool IsRestored => share is not null && share.RaftId != raftId;
 
     /// <summary>Whether the feature level permits projections.</summary>

@@ -5,8 +5,9 @@ using Google.Protobuf;
 namespace ActorQuorum.StateMachine.Journal.Changes;
 
 /// <summary>
-/// Retains deleted journal events for the projections that have not processed them yet, according to each <see cref="ProjectionSlot"/>.
-/// <see cref="DeleteEventsStep"/> calls it.
+/// Retains deleted journal events for the projections that have not processed them yet. Each projection has a slot
+/// (<see cref="ProjectionSlot"/>), which stores its position like a PostgreSQL replication slot. <see cref="DeleteEventsStep"/> calls this
+/// class.
 /// </summary>
 /// <remarks>
 /// Each such projection gets its own copy of the event record, up to the slot's size limit. The copy is written in the same revision as the
@@ -15,7 +16,8 @@ namespace ActorQuorum.StateMachine.Journal.Changes;
 internal static class ProjectionRetention
 {
     /// <summary>
-    /// Returns the copies and counters to write after a delete or a trim, or null if no slot retains events. It changes nothing.
+    /// Returns the copies and counters to write, or null if no slot retains events. It changes nothing. <paramref name="batch"/> deletes
+    /// whole event records, whereas <paramref name="trim"/> deletes only the first events of one record.
     /// </summary>
     public static OrderedDictionary<ByteString, byte[]>? Plan(JournalChangeContext scope, DeleteBatch? batch, RecordTrim? trim)
     {
@@ -75,6 +77,9 @@ internal static class ProjectionRetention
     public static SlotCounters ReadCounters(JournalChangeContext scope, SlotKeys keys) =>
         scope.Find(keys.Counters) is { } stored ? SlotCounters.Decode(stored.Key, stored.Value.Span) : default;
 
+    /// <summary>
+    /// Describes a trim as a delete of its whole record, so that both are handled alike. Returns null if there is no trim or no record.
+    /// </summary>
     private static DeleteBatch? ToDeleteBatch(JournalChangeContext scope, RecordTrim? trim, KeyName tag)
     {
         if (trim is null || scope.Find(scope.Keys.Record(trim.Id, trim.LastSequenceNr)) is not { } record) return null;
@@ -82,11 +87,14 @@ internal static class ProjectionRetention
         return new(scope.Keys, trim.Id, [new(tag, epoch, record.CreateRevision, trim.LastSequenceNr)]);
     }
 
-    private static List<(SlotKeys Keys, ProjectionSlot Slot, SlotCounters Account)>? ReadSlots(JournalChangeContext scope)
+    /// <summary>Returns the slots that retain events, or null if there are none.</summary>
+    private static List<(SlotKeys Keys, ProjectionSlot Slot, SlotCounters Counters)>? ReadSlots(JournalChangeContext scope)
     {
         if (!scope.HasProjections) return null;
         List<(SlotKeys, ProjectionSlot, SlotCounters)>? slots = null;
         using var scan = scope.Index.Scan(SlotKeys.GetAll(scope.Keys));
+
+        // Each projection has two keys in this range: its slot and its counters.
         for (var count = 0; count < 2 * ProjectionSlot.MaxPerJournal && scan.MoveNext(); count++)
         {
             var stored = scan.Current.Newest;

@@ -3,8 +3,8 @@ using ActorQuorum.Commands;
 namespace ActorQuorum.StateMachine.Journal;
 
 /// <summary>
-/// A journal step that clears dependencies from a persistence ID's <see cref="IdRecord"/>, so that recoveries no longer require a deleted
-/// snapshot or query earlier clusters that hold nothing for the ID.
+/// A journal step that updates a persistence ID's metadata (<see cref="IdRecord"/>) after data was deleted on purpose. Recoveries then no
+/// longer require a deleted snapshot, or query a cluster that owned the ID earlier but holds nothing for it any more.
 /// </summary>
 /// <param name="Id">The persistence ID.</param>
 /// <param name="CreatedAt">The <see cref="IdRecord.CreatedAt"/> that the sender has read.</param>
@@ -13,8 +13,8 @@ internal sealed record ReleaseDependenciesStep(KeyName Id, long CreatedAt) : IJo
     public const int Kind = 2;
 
     /// <summary>
-    /// Clears <see cref="IdRecord.NeedsSnapshot"/> if it equals <see cref="IdRecord.DeletedTo"/>. It is set when the actor deletes its last
-    /// snapshot on purpose, and is otherwise zero.
+    /// When an actor deletes its last snapshot on purpose, the <see cref="IdRecord.DeletedTo"/> that the sender has read, and otherwise
+    /// zero. The record stops requiring a snapshot only if it still has that value.
     /// </summary>
     public long SnapshotUnneededAt { get; init; }
 

@@ -9,7 +9,8 @@ namespace ActorQuorum.StateMachine.Journal.Changes;
 /// </summary>
 /// <param name="Name">The name of the projection.</param>
 /// <param name="ModifiedAt">
-/// The expected modification revision of the projection's slot, or zero to skip that check during an erasure.
+/// The expected modification revision of the projection's slot (the key that stores its position), or zero to skip that check during an
+/// erasure.
 /// </param>
 /// <param name="Records">The event records whose copies are deleted. Their revisions are ignored.</param>
 internal sealed record ReleaseRetainedEventsStep(KeyName Name, long ModifiedAt, List<IndexEntry> Records) : IJournalStep

@@ -26,7 +26,8 @@ internal sealed record StoreIdRecordStep(string PersistenceId, KeyName Id, IdRec
         var stored = scope.ReadRecord(Id);
         if (IsImport && (stored.Head > 0 || stored.IsErasing)) return ChangeResult.Outdated;
 
-        // Once all records of the slice have been copied (it is settled), a late copy could resurrect an ID that has since been erased.
+        // Once all records of the ID's slice (its group of persistence IDs) have been copied here, the slice is settled. A late copy is
+        // then ignored, because it could resurrect an ID that has since been erased.
         if (!IsImport && (stored.IsErasing || scope.Share?.IsSettled(Slices.Of(Id)) != false)) return ChangeResult.Done;
         if (stored.CreatedAt == 0 || IsImport) Create(scope, stored);
         else MergeInto(scope, stored);
@@ -53,6 +54,9 @@ internal sealed record StoreIdRecordStep(string PersistenceId, KeyName Id, IdRec
     {
         var listed = scope.Find(scope.Keys.Id(Id));
         var earlierHead = listed is null ? 0 : Head.DecodeEarlier(listed.Key, listed.Value.Span);
+
+        // If the writer here started from zero although the copied record has events, those events belong to a different incarnation of the
+        // ID.
         var isOtherIncarnation = earlierHead == 0 && Record.Head > 0;
         if (stored.Earlier is not null || isOtherIncarnation) return;
         var completed = stored with { SnapshotClusters = stored.SnapshotClusters | Record.SnapshotClusters };

@@ -19,8 +19,11 @@ internal sealed record ProjectionSlot(string? Tag, long MaxKeptBytes, List<Slice
 {
     public const int MaxPerJournal = 1024;
     public const int MaxValueBytes = 64 << 10;
+
+    /// <summary>The highest allowed <see cref="MaxKeptBytes"/>.</summary>
     public const long HighestLimitBytes = 1L << 30;
 
+    /// <summary>Returns positions that place all slices at the same offset.</summary>
     public static List<SliceRangeOffset> At(long offset) => [new(Slices.Count - 1, offset)];
 
     public static ProjectionSlot Read(ref PackedReader reader)
@@ -41,6 +44,7 @@ internal sealed record ProjectionSlot(string? Tag, long MaxKeptBytes, List<Slice
         return writer;
     }
 
+    /// <summary>Whether the projection has not yet processed the event of this persistence ID at this offset.</summary>
     public bool Needs(KeyName id, long offset)
     {
         var slice = Slices.Of(id);

@@ -16,6 +16,7 @@ internal readonly record struct SlotKeys(PersistenceKeys Journal, KeyName Name)
     /// </summary>
     public const char Letter = '~';
 
+    /// <summary>The letter that identifies the keys of retained copies.</summary>
     public const char KeptLetter = 'k';
 
     /// <summary>The key of the <see cref="ProjectionSlot"/>.</summary>
@@ -35,6 +36,10 @@ internal readonly record struct SlotKeys(PersistenceKeys Journal, KeyName Name)
     public static SlotKeys? FromKey(PersistenceKeys journal, ReadOnlySpan<byte> key) =>
         KeyName.FromKey(key[journal.Ids.Length..]) is { IsValid: true, IsHashed: false } name ? new(journal, name) : null;
 
+    /// <summary>
+    /// Returns the key of a retained copy: the projection's name, the offset of the record's last event, the persistence ID and the
+    /// sequence number.
+    /// </summary>
     public ByteString GetKept(long lastOffset, KeyName id = default, long lastSequenceNr = 0)
     {
         byte[] rest = [.. Name.Span, .. stackalloc byte[sizeof(long)], .. id.Span];
@@ -42,8 +47,10 @@ internal readonly record struct SlotKeys(PersistenceKeys Journal, KeyName Name)
         return Journal.Key(KeptLetter, rest, lastSequenceNr);
     }
 
+    /// <summary>Parses a key from <see cref="GetKept"/>.</summary>
     public IndexEntry ReadKept(ByteString key)
     {
+        // Journal.Ids is used only for its length, which is that of the journal's prefix and any one letter.
         var rest = key.Memory[(Journal.Ids.Length + Name.Span.Length)..];
         var id = new KeyName(rest[sizeof(long)..^sizeof(long)]);
         return new(id, PersistenceKeys.GetSequenceNr(key), BinaryPrimitives.ReadInt64BigEndian(rest.Span), Revision: 0);

@@ -49,6 +49,7 @@ internal sealed class MergePlanner(KeyIndexRoot index, ValueStore store)
     /// <summary>Runs smaller than <c>storage.index-memory</c> divided by this number count as equal in size.</summary>
     private const int SmallDivisor = 64;
 
+    /// <summary>The lowest memory limit for the cursors of a scan, which hold a few blocks of each run.</summary>
     private const int MinCursorBytes = 1 << 20;
 
     private readonly LayerStack _layers = index.Older;
@@ -70,7 +71,10 @@ internal sealed class MergePlanner(KeyIndexRoot index, ValueStore store)
     /// <summary>The space that the unfinished merges will need for individual tombstones.</summary>
     public long PendingRemovalBytes => Unfinished.Sum(GetRemovalBytes);
 
-    /// <summary>Whether a range tombstone at the compaction revision cannot be merged, because there is no space to expand it.</summary>
+    /// <summary>
+    /// Whether a range tombstone at exactly the MVCC compaction revision cannot be merged, because there is no space to expand it into
+    /// individual tombstones.
+    /// </summary>
     public bool KeepsCompactedRemoval => Enumerable.Range(0, _layers.All.Length)
         .Any(at => _layers.All[at] is RangeTombstone rangeTombstone && rangeTombstone.LastRevision == index.Oldest
             && !HasSpaceForTombstones(new(at, 1)));
@@ -116,6 +120,9 @@ internal sealed class MergePlanner(KeyIndexRoot index, ValueStore store)
         var isSmall = _layers.UsedBytes - IndexDiskUsage.Of(index).GarbageBytes <= (LayerStack.FilesPerStep - 1) * store.IndexFileBytes;
         isFinal = isSmall ? FitsMemory(all) : FitsStep(all);
         if (isFinal) return all.Count > 0 ? all : null;
+
+        // Reduce the number of layers: continue an unfinished merge, or else merge adjacent runs above the oldest layer, or else merge as
+        // many of the oldest layers as fit.
         foreach (var unfinished in Unfinished.Where(choice => choice.First >= first)) return unfinished;
         for (var start = first; start < end - 2; start++)
         {
@@ -128,7 +135,7 @@ internal sealed class MergePlanner(KeyIndexRoot index, ValueStore store)
         return all;
     }
 
-    /// <summary>Whether routine merging is behind, and could proceed if the disk had more free space.</summary>
+    /// <summary>Whether routine merging is behind, and a planner without disk space limits would find a merge.</summary>
     public bool LacksSpace() =>
         _layers.All.Length > GetLayerLimit(_layers, store.Options) && new MergePlanner(index, store).ChooseRoutine() is not null;
 
@@ -144,6 +151,10 @@ internal sealed class MergePlanner(KeyIndexRoot index, ValueStore store)
 
     private long GetCostPerLayer(MergeChoice choice) => GetLayers(choice).Sum(GetSize) / (choice.Count - 1);
 
+    /// <summary>
+    /// Returns the newest group of adjacent layers in which the newer ones together are at least <paramref name="sizeRatio"/> times the
+    /// size of the oldest, or null.
+    /// </summary>
     private MergeChoice? ChooseSimilar(double sizeRatio, Func<MergeChoice, bool> isAllowed)
     {
         var smallBytes = Math.Max(1, store.Options.IndexMemoryBytes / SmallDivisor);
@@ -164,7 +175,10 @@ internal sealed class MergePlanner(KeyIndexRoot index, ValueStore store)
         return null;
     }
 
-    /// <summary>The fallback when the limits of a step rule out all merges of similar runs. Two layers always fit.</summary>
+    /// <summary>
+    /// The fallback when the layer count nears its limit, but the limits of a step rule out all merges of similar runs. Two layers always
+    /// fit.
+    /// </summary>
     private MergeChoice? ChooseSmallestPair()
     {
         if (_layers.All.Length < GetLayerLimit(_layers, store.Options) * 3 / 4) return null;

@@ -78,8 +78,8 @@ internal sealed class MergeStep : IDisposable
     public ImmutableArray<ILayer>? Outputs { get; private set; }
 
     /// <summary>
-    /// Whether the step stops after one file. If false, it completes the whole merge, as is required for a memtable and below feature level
-    /// 9, where snapshots cannot list partial files.
+    /// Whether the step stops after one file. If false, it completes the whole merge. That is required for a memtable, and below feature
+    /// level 9, where snapshots cannot list partial files.
     /// </summary>
     public bool IsBounded { get; init; }
 
@@ -96,6 +96,9 @@ internal sealed class MergeStep : IDisposable
 
     private SortedRun? EarlierOutput => _isContinuation ? (SortedRun)Inputs[0] : null;
 
+    /// <summary>
+    /// The position of the first input that is read. A continued merge does not read its own earlier output, which is at position zero.
+    /// </summary>
     private int FirstSource => _isContinuation ? 1 : 0;
 
     /// <summary>Continues until the budget is spent, and returns the bytes spent. After an exception, the step cannot continue.</summary>
@@ -175,6 +178,8 @@ internal sealed class MergeStep : IDisposable
         }
 
         foreach (var rowBytes in writer.EndFile(next: null)) yield return rowBytes;
+
+        // An index that has had SSTables must keep at least one, so write an empty file if no other remains.
         if (!_hasOtherFiles) writer.RequireFile();
         writer.EndFileAtOnce(next: null);
         Complete(writer, rest: []);
@@ -182,6 +187,7 @@ internal sealed class MergeStep : IDisposable
 
     private IEnumerable<KeyVersion> Read(int at) => Inputs[at] is Memtable tree ? tree.KeptVersions(_watermark) : _layers.VersionsOf(at);
 
+    /// <summary>Returns the part of an input that remains to be merged after the position <paramref name="cut"/>.</summary>
     private ILayer CutInput(int at, CutPoint cut, StoredBytes copiedBytes)
     {
         if (Inputs[at] is not RangeTombstone rangeTombstone) return ((SortedRun)Inputs[at]).After(cut, copiedBytes);

@@ -87,6 +87,8 @@ internal sealed class RangeRepair : IDisposable
         var repaired = LayerStack.Empty;
         foreach (var layer in Inputs.Reverse()) repaired = repaired.WithNewest(Repair(layer, repaired));
         _received.EndFileAtOnce(next: null);
+
+        // An index that has had SSTables must keep at least one, so write an empty file if no other remains.
         if (repaired.Files.IsEmpty) _received.RequireFile();
         _received.EndFileAtOnce(next: null);
         _values.Complete();
@@ -161,8 +163,9 @@ internal sealed class RangeRepair : IDisposable
     }
 
     /// <summary>
-    /// Cutting keys out of a span of a <see cref="RangeTombstone"/> recounts the rest of that span in the layers below. Two corrupt ranges
-    /// under one span must therefore be repaired together, because the repair of each range would fail to read the other.
+    /// Whether a range tombstone above <paramref name="file"/> has a span (one of its key ranges) that overlaps both corrupt ranges. Such
+    /// ranges must be repaired together: cutting one out of the span recounts the rest of the span in the layers below, which would fail to
+    /// read the other.
     /// </summary>
     private bool IsReadToCutRemoval(KeyRange cut, SSTable file, KeyRange lost) => Inputs
         .TakeWhile(layer => layer is not SortedRun run || !run.Files.Contains(file))

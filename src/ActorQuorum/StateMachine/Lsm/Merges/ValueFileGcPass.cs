@@ -38,9 +38,16 @@ internal sealed class ValueFileGcPass(ValueStore values, long mergesBelowBytes)
 
     private readonly Dictionary<int, long> _usedBytes = [];
     private readonly List<(StoredValue Value, ReadOnlyMemory<byte> Bytes)> _batch = [];
+
+    /// <summary>The files that this pass may still empty, by number. Null before the first step.</summary>
     private Dictionary<int, ValueFile>? _files;
     private ValueScan _scan = new();
     private bool _isMoving;
+
+    /// <summary>
+    /// The value of <see cref="ValueFiles.HoldCount"/> when the pass began. It changes when a snapshot that is being received starts to
+    /// reuse a file.
+    /// </summary>
     private long _holdCount;
 
     /// <summary>The disk space to leave for the next snapshot, because the emptied files cannot be deleted without it.</summary>
@@ -49,7 +56,9 @@ internal sealed class ValueFileGcPass(ValueStore values, long mergesBelowBytes)
     /// <summary>Whether the disk is so full that even a little garbage is worth copying a file.</summary>
     public bool IsUrgent { get; init; }
 
-    /// <summary>The files up to this number are emptied even if they have no garbage.</summary>
+    /// <summary>
+    /// The files up to this number are emptied even if they have no garbage. A purge sets it in order to remove deleted data from the disk.
+    /// </summary>
     public int EmptiesUpTo { get; init; }
 
     public bool IsFinished { get; private set; }
@@ -82,6 +91,8 @@ internal sealed class ValueFileGcPass(ValueStore values, long mergesBelowBytes)
         IsFinished = index.HasFiles;
         if (IsFinished) return 0;
         var spentBytes = _scan.Advance(index, budgetBytes, _isMoving ? Collect : Measure);
+
+        // If the disk is full, end the pass.
         if (values.Writer.TryWrite(_batch)) MovedBytes += _batch.Sum(item => item.Bytes.Length);
         else _files.Clear();
         _batch.Clear();

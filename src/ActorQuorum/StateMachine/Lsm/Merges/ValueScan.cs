@@ -38,6 +38,10 @@ internal sealed class ValueScan
         return spent;
     }
 
+    /// <summary>
+    /// Resumes after the last visited version. With SSTables that takes a seek, whereas in memory the version links to its key's older
+    /// versions.
+    /// </summary>
     private IEnumerable<KeyVersion> ListRest(KeyIndexRoot index) => index.HasFiles && _last is not null
         ? index.Versions(_last.Key, _last.ModRevision - 1)
         : ListOlder(_last).Concat(index.Versions(NextKey));

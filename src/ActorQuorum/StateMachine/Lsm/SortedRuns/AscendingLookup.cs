@@ -11,6 +11,9 @@ internal sealed class AscendingLookup(LayerStack runs) : IDisposable
     /// <summary>Starting a scan costs as much as a few lookups, and is wasted if the keys are far apart.</summary>
     private const int SearchesBeforeScan = 32;
 
+    /// <summary>
+    /// If the scan does not find the next key within this many rows, the keys are too far apart and point lookups resume.
+    /// </summary>
     private const int MaxRowsPerKey = 8;
 
     /// <summary>With huge keys, a scan holds too much memory, and saves little.</summary>

@@ -19,7 +19,7 @@ internal interface ILayer
     /// <summary>The size of all versions, including compacted ones.</summary>
     StoredBytes Bytes { get; }
 
-    /// <summary>Sums <see cref="KeyChange.History"/> after a revision.</summary>
+    /// <summary>Returns the size that compacting this layer's changes after a revision would free.</summary>
     StoredBytes MeasureHistory(long afterRevision);
 }
 
@@ -40,7 +40,9 @@ internal interface IVersionLayer : ILayer
     /// <summary>Returns the newest version up to a revision, which can be a tombstone.</summary>
     KeyVersion? Find(ReadOnlySpan<byte> key, long revision);
 
-    /// <summary>Returns the part of <see cref="ILayer.NetKeys"/> below a key, without visiting those keys.</summary>
+    /// <summary>
+    /// Returns how many keys below <paramref name="key"/> this layer creates, minus how many it deletes, without visiting those keys.
+    /// </summary>
     int CountBelow(ReadOnlySpan<byte> key);
 
     /// <summary>Lists the heads in key order.</summary>

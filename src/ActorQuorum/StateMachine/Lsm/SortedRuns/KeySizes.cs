@@ -21,6 +21,7 @@ internal readonly record struct KeySizes(long TotalBytes, long LatestBytes)
     /// <summary>The overhead of a value in memory, beyond that of a reference to the disk.</summary>
     private const int ArrayBytes = 14;
 
+    /// <summary>The additional overhead of a version that has a lease.</summary>
     private const int LeasedKeyBytes = 70;
 
     /// <summary>A typical upper bound for the overhead of a version in a file or a transfer.</summary>
@@ -53,8 +54,8 @@ internal readonly record struct KeySizes(long TotalBytes, long LatestBytes)
 
     /// <summary>Returns what a change adds to <see cref="History"/>: the version that it replaces, and a tombstone with its key.</summary>
     /// <remarks>
-    /// Journal keys do not count, because their history is short and has its own compaction revision, whereas the sums in an SSTable can
-    /// serve only one.
+    /// The keys of Akka.Persistence journals do not count. They have their own compaction revision, and the sums stored in an SSTable can
+    /// serve only one compaction revision. Their history is short anyway.
     /// </remarks>
     public StoredBytes MeasureHistory(KeyVersion change, ReplacedVersionInfo replaced)
     {

@@ -25,6 +25,7 @@ internal static class LayerScans
     public static SortedMerge<KeyVersion> MergeHeads(ImmutableArray<ILayer> layers, byte[] from) =>
         new(layers.Select(layer => (layer as IVersionLayer)?.Heads(from) ?? []), SortedMerge.ByKey);
 
+    /// <summary>Lists the newest version of each live key in the range.</summary>
     public static IEnumerable<KeyVersion> ScanNewest(this LayerStack runs, KeyRange keys)
     {
         var maxDeleted = GetMaxDeleted(runs);
@@ -103,6 +104,8 @@ internal static class LayerScans
         {
             using var versions = runs.Versions(from, revision).GetEnumerator();
             byte[]? key = null;
+
+            // A key is decided once its version at the requested revision has been seen, so that its older versions can be skipped.
             var isDecided = false;
             for (var rows = 0; rows < MaxUselessRows; rows++)
             {
@@ -131,6 +134,8 @@ internal static class LayerScans
     {
         var before = runs.CountBelow(deleted);
         if (before == CountBelow(runs, keys.To)) return null;
+
+        // Find the longest prefix that the deleted key shares with the next live key, and then that key's next byte.
         var shared = FindLast(deleted.Length, length => CountBelow(runs, KeyRange.AfterPrefix(deleted.AsSpan(0, length))) > before);
         byte[] prefix = [.. deleted.AsSpan(0, shared), 0];
         prefix[shared] = (byte)FindLast(byte.MaxValue, next =>
@@ -147,6 +152,7 @@ internal static class LayerScans
     private static ImmutableArray<ILayer> ListAboveRangeTombstone(LayerStack runs, KeyRange keys) =>
         [.. runs.All.TakeWhile(layer => layer is not RangeTombstone { Lease: 0 } rangeTombstone || rangeTombstone.FindGaps(keys).Any())];
 
+    /// <summary>Returns the number of consecutive deleted keys after which a scan seeks.</summary>
     private static long GetMaxDeleted(LayerStack runs) => MaxUselessRows + (RowsPerCountedKey * runs.MaxCountedKeys);
 
     private static int CountBelow(LayerStack runs, byte[]? end) => end is null ? runs.NetKeys : runs.CountBelow(end);

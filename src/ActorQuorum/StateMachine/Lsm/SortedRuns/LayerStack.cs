@@ -64,6 +64,7 @@ internal sealed class LayerStack
     /// <summary>Whether any memtables are waiting to be flushed.</summary>
     public bool HasMemtables { get; }
 
+    /// <summary>The number of keys that the layers create, minus the number that they delete.</summary>
     public int NetKeys => All.Sum(layer => layer.NetKeys);
 
     /// <summary>The memory of the memtables that are waiting to be flushed.</summary>
@@ -191,7 +192,8 @@ internal sealed class LayerStack
             count -= rangeTombstone.CountSpansBelow(key, out var spanStart);
             if (spanStart is null) continue;
 
-            // If all keys of the span are deleted, the older layers count only up to its start.
+            // A span is one key range of a range tombstone, and the key lies inside this one. If the span deletes all its keys, the older
+            // layers count only up to its start. For a lease, the deleted keys must be listed.
             if (rangeTombstone.Lease == 0) key = spanStart;
             else count -= From(at + 1).ListLive(new(spanStart, key.ToArray()), rangeTombstone.Lease).Count();
         }
@@ -253,7 +255,10 @@ internal sealed class LayerStack
         return run.Versions(key, revision).TakeWhile(version => version.ModRevision == revision && version.HasKey(key));
     }
 
-    /// <summary>The changes of a range tombstone omit <see cref="KeyChange.History"/>, because its spans hold the totals.</summary>
+    /// <summary>
+    /// Lists the changes of one layer. Those of a range tombstone have no <see cref="KeyChange.History"/>, because the tombstone stores
+    /// only totals.
+    /// </summary>
     private IEnumerable<KeyChange> ChangesOf(int at, long fromRevision, KeyRange keys) => All[at] is RangeTombstone rangeTombstone
         ? rangeTombstone.Tombstones(From(at + 1), keys)
             .Select(tombstone => new KeyChange(tombstone.ModRevision, tombstone.Key, -1, default))

@@ -23,9 +23,12 @@ internal sealed class RowCache
     /// <summary>This cache adds at most an eighth to <c>storage.cache-size</c>.</summary>
     private const int CacheDivisor = 8;
 
+    /// <summary>The number of consecutive hash table slots in which a key can be stored.</summary>
     private const int Ways = 4;
 
     private readonly LayerStack _runs;
+
+    /// <summary>The number of keys that the cache can hold. Zero if it is disabled.</summary>
     private readonly int _keys;
     private KeyVersion?[]? _slots;
 
@@ -43,6 +46,8 @@ internal sealed class RowCache
     /// <summary>Gives the same result as <see cref="LayerStack.FindLive"/>.</summary>
     public KeyVersion? Find(ReadOnlySpan<byte> key)
     {
+        // HasMissed means that this thread may not read the disk and has already needed an uncached block, so its results must not be
+        // cached.
         if (_keys <= 0 || DiskReads.HasMissed) return _runs.FindLive(key);
 
         var slots = _slots ??= new KeyVersion?[BitOperations.RoundUpToPowerOf2(2 * (uint)_keys) + Ways];

@@ -7,7 +7,8 @@ namespace ActorQuorum.StateMachine.Lsm.SortedRuns;
 
 /// <summary>
 /// Re-sorts rows for <see cref="SSTableWriter"/>: it collects them in key order, and returns them ordered by a number (a revision or a
-/// lease ID) and then by key. As in a <see cref="Block"/>, each key omits the prefix that it shares with the first key of its chunk.
+/// lease ID) and then by key. Call <see cref="Add"/> for each row, then <see cref="Sort"/>, then <see cref="ReadNext"/> for each row. To
+/// save memory, each key omits the prefix that it shares with the first key of its chunk.
 /// </summary>
 /// <remarks>
 /// The rows are packed into small pooled chunks, which are sorted individually and then merged. An object for each row would live just long

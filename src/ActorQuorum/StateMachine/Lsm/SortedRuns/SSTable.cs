@@ -24,7 +24,8 @@ namespace ActorQuorum.StateMachine.Lsm.SortedRuns;
 /// </remarks>
 internal sealed class SSTable(ValueStore store, ValueFile file, SSTableMetadata summary)
 {
-    // The flags in a version's row.
+    // The flags in a version's row. ShadowsLive: the key is live in older layers. HasReference: the value is in a value file instead of the
+    // row. HasReplaced: the row ends with a description of the version that this one replaced.
     public const int IsLive = 1;
     public const int ShadowsLive = 2;
     public const int HasLease = 4;
@@ -178,6 +179,10 @@ internal sealed class SSTable(ValueStore store, ValueFile file, SSTableMetadata 
         return key;
     }
 
+    /// <summary>
+    /// Reads the number with which a row key begins. Keys are prefix-compressed, so the number can be split between the prefix and the
+    /// suffix.
+    /// </summary>
     private static long ReadRowNumber(Row row)
     {
         var shared = Math.Min(sizeof(long), row.Prefix.Length);
@@ -193,6 +198,9 @@ internal sealed class SSTable(ValueStore store, ValueFile file, SSTableMetadata 
         return [.. row.Prefix[shared..], .. row.Suffix[(sizeof(long) - shared)..]];
     }
 
+    /// <summary>
+    /// Decodes a row of the table of changes. <paramref name="before"/> is the running total of the history size of all earlier rows.
+    /// </summary>
     private static KeyChange DecodeChange(Row row, out StoredBytes before)
     {
         var fields = row.Fields;

@@ -53,10 +53,13 @@ internal sealed class SSTableMetadata
 
     public int LargestBlockBytes { get; set; }
 
+    /// <summary>The number of keys that this file creates, minus the number that it deletes from older layers.</summary>
     public int NetKeys { get; set; }
 
+    /// <summary>The logical size of all versions in the file.</summary>
     public StoredBytes Bytes { get; set; }
 
+    /// <summary>The logical size that compacting all changes in the file would free.</summary>
     public StoredBytes History { get; set; }
 
     /// <summary>For each value file, the size of the values that the versions refer to, and the end of the last one.</summary>
@@ -76,6 +79,7 @@ internal sealed class SSTableMetadata
             LastRevision = source.ReadNumber(),
             Bytes = source.ReadSizes(),
             History = source.ReadSizes(),
+            // ReadId reads any signed number, and this one can be negative.
             NetKeys = (int)source.ReadId(),
             LowKey = source.ReadKey(),
             HighKey = source.ReadKey(),

@@ -13,7 +13,7 @@ internal sealed class SSTableSlice
     /// <summary>The slice excludes the first key's versions above this revision.</summary>
     private readonly long _fromRevision;
 
-    /// <summary>The net number of keys in the part of the file that lies before the slice.</summary>
+    /// <summary>The net number of keys (created minus deleted) in the part of the file that lies before the slice.</summary>
     private readonly int _netBefore;
 
     private readonly bool _isWhole;
@@ -122,8 +122,13 @@ internal sealed class SSTableSlice
         return File.LeaseKeys(lease, Range.StartsAfter(from) ? Range.From : from).TakeWhile(key => !Range.EndsBefore(key));
     }
 
+    /// <summary>
+    /// Returns what a key's newest version (its head) adds to the net number of keys: 1 if it creates the key, and -1 if it deletes it from
+    /// older layers.
+    /// </summary>
     private static int CountHead(KeyVersion? head) => head is null ? 0 : (head.IsLive ? 1 : 0) - (head.ShadowsLive ? 1 : 0);
 
+    /// <summary>Whether this is the slice's first key and the slice excludes its newer versions.</summary>
     private bool IsCutKey(ReadOnlySpan<byte> key) => _fromRevision != IVersionLayer.Newest && key.SequenceEqual(Range.From);
 
     /// <summary>

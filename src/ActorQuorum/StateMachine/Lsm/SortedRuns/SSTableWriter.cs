@@ -119,6 +119,9 @@ internal sealed class SSTableWriter : IDisposable
     private void AddVersion(in PlacedVersion placed, bool isNewest, bool shadowsLive, ReplacedVersionInfo replaced)
     {
         var (version, reference) = placed;
+
+        // The table of heads has each key's newest version, unless that is a tombstone which hides nothing. Its rows begin with the running
+        // net key count, so that ranges can be counted without a scan.
         var isHead = isNewest && (version.IsLive || shadowsLive);
         var row = (isHead ? _heads : _otherVersions).Add(version.Key, version.ModRevision);
         if (isHead)
@@ -180,6 +183,7 @@ internal sealed class SSTableWriter : IDisposable
         }
     }
 
+    /// <summary>Writes the next sorted change, preceded by the running total of the history size. Returns the length of its key.</summary>
     private int CopyChange(TableWriter table)
     {
         var key = _changes.ReadNext(out var fields);
@@ -212,6 +216,8 @@ internal sealed class SSTableWriter : IDisposable
         var footer = new ArrayBufferWriter<byte>();
         _summary.WriteTo(new FooterSink(footer), hasFormat: true);
         var crc = Crc32C.Append(0, footer.WrittenSpan);
+
+        // Checksum writes any four-byte number, here the footer's length.
         footer.Checksum((uint)footer.WrittenCount);
         footer.Checksum(crc);
         footer.Raw(Magic);

@@ -164,6 +164,7 @@ internal sealed class SortedRun : IVersionLayer
         {
             while (waiting.TryDequeue(out var at, out var next))
             {
+                // An open cursor is already positioned at its next change, whereas a new one must first be advanced.
                 var hasChange = cursors[at] is not null;
                 var cursor = cursors[at] ??= Slices[at].Changes(next.Revision, keys).GetEnumerator();
                 if (!hasChange)

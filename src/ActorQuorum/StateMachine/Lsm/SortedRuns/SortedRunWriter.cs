@@ -35,6 +35,10 @@ internal sealed class SortedRunWriter(ValueStore store, CompactionWatermark wate
     private SSTableWriter? _file;
     private KeyVersion? _last;
     private long _keptBytes;
+
+    /// <summary>
+    /// Whether the current key's version at the compaction revision has been added, so that its older versions are dropped.
+    /// </summary>
     private bool _isKeyComplete;
 
     /// <summary>The largest size of a file. A single version can exceed it.</summary>
@@ -121,6 +125,7 @@ internal sealed class SortedRunWriter(ValueStore store, CompactionWatermark wate
         foreach (var file in _files) file.File.State = ValueFileState.Sealed;
     }
 
+    /// <summary>Whether the current key must continue in the next file. Versions of the same revision are never separated.</summary>
     private bool HasTooManyVersions(KeyVersion next) =>
         !_isKeyComplete && KeyDivisor * _keptBytes >= FileBytes && next.ModRevision < _last!.ModRevision;
 

@@ -50,7 +50,10 @@ internal sealed class PluginConnections
         }
     }
 
-    /// <summary>Runs the background task that completes moves of slices between clusters, until the actor system terminates.</summary>
+    /// <summary>
+    /// Runs the background task that completes the moves of slices (hash partitions of the persistence IDs) between clusters, until the
+    /// actor system terminates.
+    /// </summary>
     private async Task KeepSettledAsync(JournalRouter router)
     {
         using var stop = new CancellationTokenSource();

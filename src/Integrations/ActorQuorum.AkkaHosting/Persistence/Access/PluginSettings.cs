@@ -24,6 +24,7 @@ internal sealed class PluginSettings(Config config, string section)
             ? prefix
             : throw Invalid("key-prefix", PersistenceKeys.NameRule);
 
+    /// <summary>Whether the index entries of several writes may be stored in one key.</summary>
     public Sharing Sharing => _config.GetString("shared-index")?.ToUpperInvariant() switch
     {
         "AUTO" => Sharing.Auto,
@@ -36,6 +37,7 @@ internal sealed class PluginSettings(Config config, string section)
 
     public TimeSpan CallTimeout => _config.GetTimeSpan("circuit-breaker.call-timeout");
 
+    /// <summary>The time after which the chunks of an unfinished snapshot may be deleted.</summary>
     public TimeSpan AbandonedAfter => _config.GetTimeSpan("abandoned-after") is { TotalMilliseconds: >= 100, TotalDays: <= 1 } time
         ? time
         : throw Invalid("abandoned-after", "use a time from 100ms to 1d");

@@ -69,6 +69,7 @@ internal sealed class CopyRun
 
     private async Task<HashSet<string>> ListIdsAsync()
     {
+        // Read a dummy ID on both sides, so that both journals have started before any query runs.
         await _from.ReadHighestAsync(CopySide.ProbePersistenceId).ConfigureAwait(false);
         await _to.ReadHighestAsync(CopySide.ProbePersistenceId).ConfigureAwait(false);
         HashSet<string> ids = [.. _options.PersistenceIds ?? (_from.ListsAllIds ? [] : throw new ArgumentException(
@@ -77,6 +78,8 @@ internal sealed class CopyRun
         if (_from.Queries is ICurrentPersistenceIdsQuery query)
             await foreach (var id in Read(query.CurrentPersistenceIds()))
                 ids.Add(id);
+
+        // ActorQuorum's keys contain only the hash of a long ID, so such an ID must already be known by name.
         var hashes = ids.Select(KeyName.Of).Where(name => name.IsHashed).Select(name => Convert.ToHexString(name.Span)).ToHashSet();
         await foreach (var name in (_from.SnapshotIds ?? AsyncEnumerable.Empty<KeyName>()).ConfigureAwait(false))
         {
@@ -125,6 +128,8 @@ internal sealed class CopyRun
                 if (!_copied.ContainsKey(id)) await FindStartAsync(id).ConfigureAwait(false);
                 await foreach (var next in ReadAllAsync(id, _copied[id] + 1, to).ConfigureAwait(false)) found.Enqueue(next);
             }).ConfigureAwait(false);
+
+            // The events were read per ID, so interleave them again in the query's order.
             List<CopiedEvent> events = [];
             foreach (var (id, sequenceNr) in page)
                 while (pending[id].Events.TryPeek(out var next) && next.Event.SequenceNr <= sequenceNr)
@@ -178,6 +183,8 @@ internal sealed class CopyRun
             await _to.WriteAsync([new(new Persistent(Placeholder, highest, id, writerGuid: "copy"), [])], _copied).ConfigureAwait(false);
         var isLastEventSkipped = page.Count > 0 && _source.SkipsEvent(id, highest);
         var newestSnapshot = await CopySnapshotsAsync(id).ConfigureAwait(false);
+
+        // Everything before the source's first remaining event was deleted there.
         var deletedTo = page is [var first, ..] ? first.Event.SequenceNr - 1 : highest;
         if (deletedTo > 0) await _to.DeleteAsync(id, deletedTo).ConfigureAwait(false);
         if (deletedTo > Math.Max(0, newestSnapshot)) _counter.Count(counts => counts with { IncompleteIds = counts.IncompleteIds + 1 });

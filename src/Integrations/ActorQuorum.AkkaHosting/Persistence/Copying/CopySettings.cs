@@ -65,6 +65,10 @@ internal sealed class CopySettings(Config systemConfig, PersistencePlugins plugi
     private Type? FindClass(string? id) =>
         !string.IsNullOrEmpty(id) && systemConfig.GetString($"{id}.class") is { Length: > 0 } name ? Type.GetType(name) : null;
 
+    /// <summary>
+    /// Returns a plugin's class. Throws if it is missing or is one of <paramref name="otherKinds"/>, which means that the plugin IDs were
+    /// mixed up.
+    /// </summary>
     private Type GetClass(string id, string part, params Type[] otherKinds)
     {
         var type = FindClass(id) ?? throw new ArgumentException(

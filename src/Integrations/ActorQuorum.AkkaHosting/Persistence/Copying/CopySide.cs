@@ -30,6 +30,8 @@ internal sealed record CopiedEvent(IPersistentRepresentation Event, string[] Tag
 internal sealed class CopySide
 {
     public const int PageEvents = 500;
+
+    /// <summary>A dummy persistence ID, for reads that only test a plugin.</summary>
     public const string ProbePersistenceId = "JournalCopy";
     private static readonly TimeSpan s_timeout = TimeSpan.FromMinutes(5);
 
@@ -39,6 +41,8 @@ internal sealed class CopySide
     private readonly IActorRef? _snapshots;
     private readonly string? _readJournal;
     private readonly CancellationToken _cancellation;
+
+    /// <summary>The direct writer with its size limit and key prefix length, or null unless the journal is ActorQuorum's.</summary>
     private readonly (SlicedWriter Writer, int MaxBytes, int PrefixBytes)? _quorum;
 
     public CopySide(CopySystems systems, PersistencePlugins plugins, CancellationToken cancellation)
@@ -78,6 +82,7 @@ internal sealed class CopySide
 
     public bool ReadsTags => Queries is ICurrentEventsByPersistenceIdQuery;
 
+    /// <summary>Returns the highest sequence number, which a replay of the empty range from 1 to 0 reports.</summary>
     public async Task<long> ReadHighestAsync(string id) =>
         ((RecoverySuccess)(await ReplayWithDiagnosisAsync(id, 1, 0).ConfigureAwait(false))[^1]).HighestSequenceNr;
 
@@ -129,6 +134,8 @@ internal sealed class CopySide
                 .TakeWhile((next, i) => next.Event.PersistenceId == first.PersistenceId && next.Event.SequenceNr == first.SequenceNr + i)
                 .Select(IPersistentRepresentation (next) => new TimedEvent(next.ToWrite())).ToImmutableList();
             var item = new JournalItem(first.PersistenceId, first.SequenceNr);
+
+            // The journal responds once for the batch, and once for each event.
             var writing = AskAsync(_journal, self => new WriteMessages([new AtomicWrite(run)], self, 1), responses: run.Count + 1);
             await CopyErrors.AddContextAsync(writing, $"write {item}{(run.Count > 1 ? $" and the next {run.Count - 1}" : "")} to {Name}")
                 .ConfigureAwait(false);

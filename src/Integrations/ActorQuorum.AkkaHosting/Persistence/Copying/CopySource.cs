@@ -33,6 +33,8 @@ internal sealed class CopySource(CopySide side, IReadOnlyCollection<JournalItem>
         {
             var page = from <= end ? await side.ReadAsync(id, from, end).ConfigureAwait(false) : [];
             if (page.Count > 0) return page;
+
+            // Continue after the skipped event, which is end + 1.
             from = end + 2;
         }
 

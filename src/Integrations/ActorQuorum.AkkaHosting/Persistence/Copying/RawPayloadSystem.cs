@@ -85,6 +85,7 @@ internal static partial class RawPayloadSystem
         var type = typeof(object);
         foreach (var id in ids)
         {
+            // Akka selects a serializer by type, so nest the generic type once more to get a distinct type for each ID.
             type = typeof(StoredPayload.Of<>).MakeGenericType(type);
             yield return SerializerDetails.Create($"stored-{id}", new StoredPayload.PassThroughSerializer(system, id, type), [type]);
             foreach (var real in replaced.Where(details => details.Serializer.Identifier == id))

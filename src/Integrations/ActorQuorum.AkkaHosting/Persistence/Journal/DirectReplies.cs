@@ -45,6 +45,8 @@ internal sealed class DirectReplies(IActorRef journal)
             case WriteCompleted(var writer):
                 ReplyToCompleted(writer);
                 return true;
+
+            // The base class has responded to the marker from CreateLastQueuedWrite.
             case WriteMessagesSuccessful or WriteMessagesFailed:
                 _hasBaseFinished = true;
                 foreach (var writer in _pending.Keys.ToList()) ReplyToCompleted(writer);

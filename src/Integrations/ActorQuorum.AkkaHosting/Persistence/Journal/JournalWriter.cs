@@ -61,11 +61,13 @@ internal sealed class JournalWriter(
             }
         }
 
+        // A rejected last write has used up sequence numbers, so the actor's next write may leave that gap.
         if (rejections?[^1] is not null) Gaps.Add(id, writerGuid, writes[^1].HighestSequenceNr + 1, highest);
         var actor = Incarnations.Find(requester, id) is { } known && known.Journal == router ? known : null;
         return _queue.RunAsync(id, () => StoreAsync(records, rejections, actor, isImport));
     }
 
+    /// <summary>Whether a write fits into a record, within the size limit and with one transaction operation for each tag.</summary>
     private bool Fits(RecordWrite record, SerializedWrite write) =>
         record.SizeBytes + write.SizeBytes <= _maxSharedBytes && record.TagCount + (write.Tags?.Count ?? 0) <= Txn.MaxFlatOperations / 2;
 
@@ -82,6 +84,7 @@ internal sealed class JournalWriter(
                 }
                 catch (QuorumException) when (isImport && record == records[0] && record.ConflictingHead == 0)
                 {
+                    // The journal has no events for this ID, so an import may start at this sequence number.
                     await writer.WriteAsync(record.AsFirst()).ConfigureAwait(false);
                 }
             }

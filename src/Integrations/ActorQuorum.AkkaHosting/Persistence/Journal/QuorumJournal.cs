@@ -111,6 +111,8 @@ internal sealed class QuorumJournal : AsyncWriteJournal
         if (message is ReplayMessages replay) return BeginReplay(receive, replay);
         _requester = (message as WriteMessages)?.PersistentActor ?? (message as DeleteMessagesTo)?.PersistentActor;
         _isImport = !Incarnations.MayBePersistent(_requester);
+
+        // Only a journal with several clusters has a map. Without one, the base class handles the writes.
         if (message is not WriteMessages write || !_parts.IsValueCreated || _parts.Value.Router.Current?.Map is null)
             return _replies?.TryHandle(message) == true || base.AroundReceive(receive, message);
         if (_replies is null)
@@ -129,6 +131,7 @@ internal sealed class QuorumJournal : AsyncWriteJournal
 
     protected override async Task DeleteMessagesToAsync(string persistenceId, long toSequenceNr, CancellationToken cancellationToken)
     {
+        // A delete may go beyond the last stored event only for an import, for "delete all", or within a known gap.
         var mayBeAhead = _isImport || toSequenceNr == long.MaxValue;
         var actor = Incarnations.Find(_requester, persistenceId);
         try

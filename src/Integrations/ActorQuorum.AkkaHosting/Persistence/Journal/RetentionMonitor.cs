@@ -27,6 +27,7 @@ internal sealed class RetentionMonitor(ILoggingAdapter log)
 
     public void OnDeleted(JournalRouter router, string persistenceId)
     {
+        // Check each cluster that can hold events of this ID.
         foreach (var part in router.Current!.GetChain(KeyName.Of(persistenceId)))
             if (_pendingClusters.TryAdd(part.Name, true))
                 Scheduler.Detach(next => CheckAsync(router, next), part);

@@ -36,6 +36,8 @@ internal readonly record struct SerializedWrite(StoredEvent[] Events, HashSet<st
         HashSet<string>? tags = null;
         var (count, now, idBytes) = (0, Scheduler.UtcNow.Ticks, GetSize(write.PersistenceId));
         var keyBytes = KeyOverheadBytes + keyPrefixBytes + Math.Min(idBytes, KeyName.MaxBytes);
+
+        // Allow for the keys that any write can touch (such as its record, head and index entry), and for the ID's full text.
         var sizeBytes = (5 * keyBytes) + (2 * idBytes);
         foreach (var message in (IEnumerable<IPersistentRepresentation>)write.Payload)
         {

@@ -55,6 +55,8 @@ internal sealed class HostedProjection(
     public void Start(ActorSystem system)
     {
         var process = _process = new(CreatePlan(system), options.Workers, s_timeToLive);
+
+        // The first token lets the running batches finish, and the second cancels them.
         var stop = new CancellationTokenSource();
         var abort = new CancellationTokenSource();
         var running = Task.Run(() => RunAsync(system, process, stop.Token, abort.Token));
@@ -89,8 +91,8 @@ internal sealed class HostedProjection(
             await process.Started.WaitAsync(s_outageCheckPeriod, Scheduler.Time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             if (process.Started.IsCompleted) return;
 
-            // Return as soon as it is registered. Begun also waits for a crashed replica's lease to expire, which would use up the shared
-            // time limit.
+            // Return as soon as every cluster has the registration. The Started task also waits for a crashed replica's lease to expire,
+            // which would use up the shared time limit.
             if (process.Status.Registrars is [_, ..] registrars && registrars.All(next => next.Latest is { Exists: true })) return;
         }
 

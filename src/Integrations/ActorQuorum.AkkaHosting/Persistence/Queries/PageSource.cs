@@ -40,6 +40,8 @@ internal sealed class PageSource<TItem, T>(Func<IAsyncEnumerable<IEnumerable<TIt
 
         /// <summary>Positioned on the next item to expand. Null while a page is being read.</summary>
         private IEnumerator<TItem>? _items;
+
+        /// <summary>The read that found no more pages or failed, or null while the query continues.</summary>
         private Task<bool>? _end;
 
         public Logic(

@@ -129,6 +129,9 @@ public sealed class QuorumReadJournal
     private static long? GetTicks(Guid uuid)
     {
         var high = BinaryPrimitives.ReadUInt64BigEndian(uuid.ToByteArray(bigEndian: true));
+
+        // Version 1 counts ticks since 1582, stored as low (32 bits), middle (16) and high (12) parts. Version 7 begins with 48 bits of
+        // Unix milliseconds.
         return uuid.Version switch
         {
             1 => new DateTime(1582, 10, 15).Ticks + (long)(((high & 0xfff) << 48) | ((high & 0xffff0000) << 16) | (high >> 32)),

@@ -111,6 +111,8 @@ internal sealed class QuorumSnapshotStore : SnapshotStore
         return RunAsync(persistenceId, "delete snapshots", snapshots =>
         {
             var deleter = new SnapshotDeleter(snapshots, persistenceId, actor);
+
+            // Deleting the last snapshot must not overlap with a delete of events that relies on it.
             var keepsOne = deleter.FindSurvivingSnapshot(Convert(criteria)) is not null;
             return keepsOne ? DeleteAsync() : PluginConnections.Of(_system).Deletes.RunAsync(persistenceId, DeleteAsync);
 

@@ -95,6 +95,10 @@ internal sealed class ClientRouter(SimulatedCluster cluster, ClientRouterKind ki
 
     private static bool IsInHostName(char next) => char.IsAsciiLetterLower(next) || char.IsAsciiDigit(next) || next == '-';
 
+    /// <summary>
+    /// Returns the node that really listens at a member's address: a foreign cluster's node, a node restored from a backup, or the member
+    /// itself.
+    /// </summary>
     private SimulatedNode Redirect(SimulatedNode node) => ForeignNodes.GetValueOrDefault(node.Name)?.Node ?? cluster.Successor ?? node;
 
     private SimulatedNode? ChooseReady()

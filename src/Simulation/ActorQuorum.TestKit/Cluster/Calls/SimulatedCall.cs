@@ -18,6 +18,7 @@ internal sealed class SimulatedCall
     /// <summary>The time without traffic after which a client's keep-alive ping times out, or a proxy closes an idle stream.</summary>
     private static readonly TimeSpan s_maxSilence = TimeSpan.FromSeconds(10);
 
+    /// <summary>The methods that keep working during the faults that drop only reads and writes.</summary>
     private static readonly string[] s_controlMethods =
     [
         EtcdMethods.LeaseKeepAlive.FullName, EtcdMethods.Watch.FullName, EtcdMethods.Status.FullName, EtcdMethods.MemberList.FullName,
@@ -56,6 +57,9 @@ internal sealed class SimulatedCall
 
     private TimeSpan Now => _router.Cluster.Now;
 
+    /// <summary>
+    /// Starts the call on a server. <paramref name="onBroken"/> is called when the connection can no longer be used for new calls.
+    /// </summary>
     public void Open(SimulatedServer server, string method, Metadata headers, Action onBroken)
     {
         _lastReceivedAt = Now;
@@ -69,6 +73,9 @@ internal sealed class SimulatedCall
         CheckConnection(server, onBroken);
     }
 
+    /// <summary>
+    /// Sends a message or the end of the request stream. <paramref name="arrive"/> runs on the server with the call's inbox.
+    /// </summary>
     public void Send(Action<CallInbox> arrive)
     {
         if (_toServer is null) _pendingSends.Add(arrive);
@@ -80,6 +87,8 @@ internal sealed class SimulatedCall
         if (Responses.HasEnded) return;
         foreach (var cancellation in _cancellations) cancellation.Unregister();
         Responses.End(status.StatusCode == StatusCode.OK ? null : new(status, trailers ?? Metadata.Empty));
+
+        // A request that is still held back must not arrive after its call has ended.
         if (_toServer is { CarriesData: true } && _link.DropsRequests) _toServer.DropUndelivered();
         _toServer?.Send(() => _reset.SignalAsync());
         Ended?.Invoke();
@@ -100,6 +109,9 @@ internal sealed class SimulatedCall
         End(status, trailers);
     }
 
+    /// <summary>
+    /// Periodically simulates HTTP/2 keep-alive pings, and fails the call if the connection was reset or has been silent for too long.
+    /// </summary>
     private void CheckConnection(SimulatedServer server, Action onBroken)
     {
         if (Responses.HasEnded) return;

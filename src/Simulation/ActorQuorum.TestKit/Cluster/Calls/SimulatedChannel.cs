@@ -19,6 +19,8 @@ internal sealed class SimulatedChannel(
     private static readonly Task<Metadata> s_noHeaders = new TaskCompletionSource<Metadata>().Task;
 
     private readonly CancellationTokenSource _closed = new();
+
+    /// <summary>The server at the other end of the current connection, or null if there is no connection.</summary>
     private SimulatedServer? _server;
     private uint _connectionAttempts;
     private TimeSpan _openingDeadline;
@@ -27,6 +29,7 @@ internal sealed class SimulatedChannel(
 
     public bool HasEverConnected { get; private set; }
 
+    /// <summary>Whether the connection is new and has neither received a response nor reached the connect timeout.</summary>
     public bool IsOpening => _server is not null && router.Cluster.Now < _openingDeadline;
 
     public long ReceivedBytes => 0;
@@ -108,6 +111,8 @@ internal sealed class SimulatedChannel(
             if (call.Responses.HasEnded) return;
             var server = await ConnectAsync().AnyContext();
             if (call.Responses.HasEnded) return;
+
+            // Both callbacks do nothing if the channel has connected to another server in the meantime.
             call.ResponseReceived = _ => _openingDeadline = _server == server ? default : _openingDeadline;
             call.Open(server, method, headers, onBroken: () => _server = _server == server ? null : _server);
         }
@@ -124,6 +129,8 @@ internal sealed class SimulatedChannel(
     private async Task<SimulatedServer> ConnectAsync()
     {
         var isProxy = router.Kind == ClientRouterKind.Proxy;
+
+        // The client notices that the server has stopped only if the connection reset can reach it. A proxy chooses a node for every call.
         var isNew = _server is null || (_server.Process.IsStopped && link.Reaches(_server.Node));
         if (!isNew && !isProxy) return _server!;
 

@@ -22,6 +22,8 @@ namespace ActorQuorum.TestKit.Cluster.Calls;
 internal sealed class SimulatedNodeAdapter(SimulatedCluster cluster, SimulatedNode node) : IQuorumNode, IServedNode
 {
     private readonly ReplicaView _view = node.Actors!.View;
+
+    /// <summary>Scans the node's log, so that a starting node does not serve clients with outdated users and permissions.</summary>
     private readonly StartupAuthGuard _auth =
         new(cluster.Servers.HasUsers ? node.LogTerms.Select((_, offset) => node.GetEntry(node.LogBaseIndex + 1 + offset)) : []);
 

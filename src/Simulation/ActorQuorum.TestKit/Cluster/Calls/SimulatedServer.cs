@@ -25,6 +25,8 @@ internal sealed class SimulatedServer : ServiceBinderBase, IServiceRegistry, ILo
     {
         var simulation = host.Cluster.Simulation;
         Node = node;
+
+        // The services run in a simulated process of their own, which pauses and ends with the node's process.
         _program = new(host, $"the server of {node.Name}", new(simulation, new(simulation)) { Host = node.Process });
 
         // Dispose the instruments at once, because their meter would otherwise stay registered in the test process. Disposed instruments
@@ -40,6 +42,9 @@ internal sealed class SimulatedServer : ServiceBinderBase, IServiceRegistry, ILo
 
     public SimulatedProcess Process => _program.Process;
 
+    /// <summary>
+    /// Runs the gRPC method at <paramref name="path"/>, and then calls <paramref name="end"/> with the status and the trailers.
+    /// </summary>
     public void Serve(string path, SimulatedServerCall call, Action<Status, Metadata> end) => _program.Start(async () =>
     {
         try
@@ -50,9 +55,12 @@ internal sealed class SimulatedServer : ServiceBinderBase, IServiceRegistry, ILo
                 : Status.DefaultSuccess;
             if (rejection.StatusCode != StatusCode.OK) throw rejection.ToException();
 
+            // Ends a stream that requires a leader when the node loses its leader.
             await using var supervision = method.Type == MethodType.Unary ? null : _services.Leader.Supervise(call);
             call.Begin(path, DateTime.MaxValue, call.Aborted);
             await handleAsync(call);
+
+            // A handler may have left the bulk of a large response to be written directly to the body.
             await _services.Clients.WriteAsync(call, call.LargeResponse ?? default);
             end(Status.DefaultSuccess, Metadata.Empty);
         }

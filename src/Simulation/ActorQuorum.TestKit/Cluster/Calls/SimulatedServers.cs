@@ -9,6 +9,7 @@ namespace ActorQuorum.TestKit.Cluster.Calls;
 /// </summary>
 internal sealed class SimulatedServers(SimulatedCluster cluster)
 {
+    // The constant is an arbitrary salt that gives the servers their own random stream.
     private readonly ProgramHost _host = new(cluster) { Random = new(cluster.Seed ^ 0x5E7E_7000) };
     private readonly Dictionary<SimulatedNode, SimulatedServer> _servers = [];
 

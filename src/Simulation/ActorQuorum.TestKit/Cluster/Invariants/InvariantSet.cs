@@ -32,6 +32,8 @@ internal sealed class InvariantSet
     /// hot path.
     /// </summary>
     private readonly List<ClusterInvariant> _perStep;
+
+    /// <summary>The Raft state of each node after its previous step, by node number.</summary>
     private readonly SortedDictionary<int, CoreView> _lastViews = [];
 
     /// <summary>
@@ -80,6 +82,7 @@ internal sealed class InvariantSet
 
     public FeaturesWaitForAll Features { get; }
 
+    /// <summary>Counts the situations that the run has exercised.</summary>
     public CoverageCounts Coverage { get; } = new();
 
     public RunRecorder? Recorder { get; set; }
@@ -102,6 +105,7 @@ internal sealed class InvariantSet
 
     public void Add(ClusterInvariant invariant) => _all.Add(invariant);
 
+    /// <summary>Called after each simulation step of a node.</summary>
     public void Stepped(SimulatedNode node)
     {
         Recorder?.Stepped(node);
@@ -138,6 +142,8 @@ internal sealed class InvariantSet
     public void Sent(SimulatedNode node, PeerMessage message)
     {
         _requestNumbers.Sent(node, message);
+
+        // Count the transfers of snapshots that refer to value files, whose values must be inlined (expanded) for the follower.
         if (message is SnapshotChunk { Offset: 0 } && node.Snapshot?.References is not null) Coverage.Values.ExpandedTransfers++;
         if (message is not Consensus(var raft)) return;
         foreach (var invariant in _all) invariant.Sent(node, raft);

@@ -159,10 +159,13 @@ internal sealed partial class SimulatedNetwork(Simulation simulation, CoverageCo
     private bool Chance(int perThousand) => _links.Chance(perThousand);
 
     /// <summary>
-    /// Later delivers a duplicate of a forwarded write, like an abandoned attempt on an old connection whose response nobody awaits. The
-    /// duplicate is dropped unless the write is committed by then, because a real node that has abandoned an attempt never reports the
-    /// write as having had no effect, whereas the simulated sender may have done so.
+    /// Delivers a duplicate of a forwarded write after a delay, like an abandoned attempt on an old connection. Its request ID is zero,
+    /// because nobody awaits the response.
     /// </summary>
+    /// <remarks>
+    /// The duplicate is dropped unless the write is committed by then. The simulated sender does not know about the duplicate, so it may
+    /// have told its client that the write had no effect, which a real node never does after abandoning an attempt.
+    /// </remarks>
     private void DuplicateLater((MemberId From, MemberId To) link, Forward forward) =>
         simulation.After(MaxDuplicateDelay / (1 << (int)simulation.Random.Below(10)), () =>
         {
@@ -174,6 +177,7 @@ internal sealed partial class SimulatedNetwork(Simulation simulation, CoverageCo
     private void DeliverInOrder((MemberId From, MemberId To) link, PeerMessage message, NetworkEndpoint receiver, TimeSpan delay) =>
         Deliver(link, message, receiver, _links.RandomDelay(link.From, link.To, delay, GetSlowTransmission(link, message)));
 
+    /// <summary>Returns the time to transmit a message on a link of <see cref="SlowMember"/>, and zero on other links.</summary>
     private TimeSpan GetSlowTransmission((MemberId From, MemberId To) link, PeerMessage message)
     {
         if (SlowMember is not { } slow || (slow.Member != link.From && slow.Member != link.To)) return TimeSpan.Zero;

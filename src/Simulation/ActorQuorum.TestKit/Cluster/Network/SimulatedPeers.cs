@@ -24,6 +24,9 @@ internal sealed class SimulatedPeers(
 
     public bool Send(RaftMessage message) => Send(message.To, new Consensus(message));
 
+    /// <summary>
+    /// Sends a message, after showing it to the simulator's invariants. Returns false if there is no connection to the member.
+    /// </summary>
     public bool Send(MemberId to, PeerMessage message)
     {
         if (!_peers.Contains(to)) return false;

@@ -19,6 +19,7 @@ internal sealed class SimulationThread(Simulation simulation)
     // The value flows into every task and continuation, and the handler runs on the thread that executes them.
     private static readonly AsyncLocal<SimulationThread?> s_owner = new(static change =>
     {
+        // Without a marker, the thread has left the program's code, which a pool thread that was lent to the simulation must report.
         if (change.CurrentValue is not { } owner) PoolGuest.OnContextLeft();
         else if (!owner.IsCurrent && !IsHarmless()) owner.CheckCurrent();
     });
@@ -33,8 +34,9 @@ internal sealed class SimulationThread(Simulation simulation)
     public string? ForeignStack => _foreignStack;
 
     /// <summary>
-    /// Whether a real timer may fire without failing the run. A fault search already fails when the application starts a real timer, so any
-    /// timer that fires is a library's watchdog. An example is Akka's circuit breaker around a call that a killed program left unfinished.
+    /// Whether a real timer may fire without failing the run. A fault search (a randomized test) already fails when the application starts
+    /// a real timer, so any timer that fires is a library's watchdog. An example is Akka's circuit breaker around a call that a killed
+    /// program left unfinished.
     /// </summary>
     public bool IgnoresRealTimers { get; set; }
 

@@ -20,6 +20,7 @@ internal sealed class RecordingBuffer(RecordingWindow window, Func<object> captu
         return _current;
     }
 
+    /// <summary>Returns the slices to show after the run has ended.</summary>
     public IReadOnlyCollection<RecordedSlice> Choose(bool isFailed) => isFailed && window.From is null ? _last : _first;
 
     private void BeginSlice(TimeSpan start)

@@ -45,6 +45,7 @@ internal sealed class RunRecorder
         Mark("fail", node.Name);
     }
 
+    /// <summary>Records what a node's Raft core has changed in one batch of inputs.</summary>
     public void TurnEnded(SimulatedNode node, Effects effects)
     {
         var (name, core) = (node.Name, node.Core);
@@ -139,6 +140,7 @@ internal sealed class RunRecorder
 
     private void Add(string node, PersistRequest persist)
     {
+        // Skip a write that changes only the term or the vote. Base is the new start of the log after a snapshot.
         var from = persist.Entries.IsEmpty ? persist.TruncateFrom : persist.Entries[0].Index;
         if (from == 0 && persist.Base is null) return;
         Add(new
@@ -159,6 +161,7 @@ internal sealed class RunRecorder
 
     private object CaptureState() => RecordedJson.PreserveProperties(new
     {
+        // A node without an incarnation (data directory ID) has never started.
         nodes = _cluster.Nodes.Where(node => node.Incarnation != 0).Select(node => RecordedNode.Of(node, GetName) with
         {
             PausedUntil = _pausedUntil.TryGetValue(node.Name, out var until) && until > _cluster.Now ? ToMicroseconds(until) : null,

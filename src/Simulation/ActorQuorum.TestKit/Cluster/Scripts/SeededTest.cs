@@ -59,8 +59,8 @@ internal static class SeededTest
     }
 
     /// <summary>
-    /// Compares the stores of running nodes that have applied the same entries, and describes the first difference, or returns null.
-    /// Outside strict mode, a store that cannot be read because of corrupt values is described too, instead of throwing.
+    /// Compares the stores of running nodes that have applied the same entries, and describes the first difference, or returns null. If a
+    /// store cannot be read because of corrupt values, this throws in a fault search (strict mode), and otherwise describes the error.
     /// </summary>
     public static string? FindDisagreement(SimulatedCluster cluster)
     {
@@ -100,6 +100,7 @@ internal static class SeededTest
                 Console.Error.WriteLine($"ActorQuorum.TestKit warning: {warning}");
     }
 
+    /// <summary>Reports an exception of the user's code that nothing has observed, such as one in a task that was never awaited.</summary>
     private static void WarnOfLostException(SimulatedCluster cluster)
     {
         if (cluster.HasUserCode && cluster.UserHost.Exceptions.FindFirst() is { } lost)

@@ -77,6 +77,8 @@ internal sealed class CallSiteRegistry
     {
         var stack = ListFrames(withLines: false).ToList();
         var frames = stack.Where(IsApplicationFrame).Select(Identify).OfType<Frame>().Take(FramesPerSite).ToList();
+
+        // Locks and journal appends are always made on the application's behalf, even if the stack shows only a library.
         var isForApplication = frames.Count > 0 || kind == CallKind.Lock || operation == nameof(CommandKind.Append);
         var library = frames.Count > 0 ? null : stack.Select(frame => frame.GetMethod()!.DeclaringType!).FirstOrDefault(IsLibraryMethod);
 

@@ -44,6 +44,7 @@ internal sealed class LibraryContext(UserProcess process, ClientLink link, Simul
 
     public QuorumClient CreateClient() => new(Redirect(Router.Options), Open, Decorate);
 
+    /// <summary>Points a client's options at the simulated nodes, and removes the credentials and certificates.</summary>
     public QuorumClientOptions Redirect(QuorumClientOptions options)
     {
         if (options.RequestTimeout > process.Host.RequestTimeout) process.Host.RequestTimeout = options.RequestTimeout;

@@ -28,6 +28,9 @@ internal sealed partial class ProgramCallTracker(UserProcess process) : ILockObs
 
     public void Note(string text) => Simulation.Timeline.Note(Simulation.Now, TimelineEntryKind.Note, process.Name, text);
 
+    /// <summary>
+    /// Sends a read or write with <paramref name="send"/> and records it. The library's own lease and lock requests are not recorded.
+    /// </summary>
     public Task<CommandResult> Track(ReadOnlyMemory<byte> command, CallKind kind, Func<Task<CommandResult>> send)
     {
         WriteEnvelope.Open(command, out var inner);
@@ -78,6 +81,7 @@ internal sealed partial class ProgramCallTracker(UserProcess process) : ILockObs
         });
     }
 
+    /// <summary>Records the start of a wait for a lock. The caller passes the task of the acquisition to the returned action.</summary>
     public Action<Task<QuorumLock?>> OnRequested(string name)
     {
         _lockNames.Add(name);
@@ -110,6 +114,9 @@ internal sealed partial class ProgramCallTracker(UserProcess process) : ILockObs
     private static void WhenCompleted(Task task, Action ended) =>
         _ = task.ContinueWith(_ => ended(), default, TaskContinuationOptions.ExecuteSynchronously, TaskScheduler.Default);
 
+    /// <summary>
+    /// Matches the key of a lock's waiter: the lock's name (group 1), a slash, and optionally a hexadecimal lease ID with a suffix.
+    /// </summary>
     [GeneratedRegex(@"^(.*)/([0-9a-f]{8,}(-[^/]*)?)?\z")]
     private static partial Regex LockKey();
 
@@ -121,6 +128,7 @@ internal sealed partial class ProgramCallTracker(UserProcess process) : ILockObs
 
     private TimelineEntry Begin(TimelineEntryKind kind, string text)
     {
+        // A program that still makes calls after its main function has returned is a long-running service.
         process.IsService |= process.IsCompleted;
         _open.Add(Simulation.Timeline.Begin(Simulation.Now, kind, process.Name, text));
         Simulation.Trace.Writer?.WriteLine(TimelineText.Format(Simulation.Now, $"{process.Name}: {text}"));
@@ -152,6 +160,8 @@ internal sealed partial class ProgramCallTracker(UserProcess process) : ILockObs
     {
         if (process.Host.Observer is not { } observer || process.Process.IsStopped) return null;
         process.IsService |= process.IsCompleted;
+
+        // Look for changes to static fields, which all simulated processes share.
         process.Host.Statics?.Sample();
 
         // A watch or a wait for a lock can last into the next period of faults.

@@ -80,6 +80,8 @@ internal sealed class UserActors(UserProcess process)
     {
         var simulation = process.Host.Cluster.Simulation;
         simulation.Order = AkkaInternals.CompareByPath;
+
+        // Actors keep working after the program's main function has returned.
         process.IsService = true;
         ActorSystem system = null!;
         process.Process.Run(() => system = create());
@@ -109,11 +111,13 @@ internal sealed class UserActors(UserProcess process)
     /// </summary>
     public void ReportFailedChildren(IRunnable mailbox)
     {
+        // Only a fault search (a randomized test) is strict about swallowed exceptions.
         if (!process.Host.IsStrict) return;
         foreach (var error in AkkaInternals.FindFailuresOfChildren(mailbox))
             process.OnSwallowedException(error, isUserError: error is ActorInitializationException);
     }
 
+    /// <summary>Searches a HOCON tree for the paths of all dispatcher sections.</summary>
     private static IEnumerable<string> FindDispatchers(string path, HoconValue value)
     {
         if (value.GetObject() is not { Items: var items }) return [];

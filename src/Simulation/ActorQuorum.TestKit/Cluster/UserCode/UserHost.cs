@@ -31,6 +31,8 @@ internal sealed class UserHost
         RuntimeCheck.Require();
         Cluster = cluster;
         Thread = new(cluster.Simulation);
+
+        // The constants are arbitrary salts that keep the random streams apart.
         Random = new(cluster.Seed ^ 0x10C4_5000);
         TaskOrder = new(unchecked((int)new SplitMix64(~cluster.Seed).Next()));
         Randoms = new(new(cluster.Seed ^ 0x5A4E_D000));
@@ -46,8 +48,10 @@ internal sealed class UserHost
     /// <summary>Chooses the order of ready tasks, and replaces Akka's own random number generator.</summary>
     public Random TaskOrder { get; }
 
+    /// <summary>Makes .NET's shared random generators deterministic while a program runs.</summary>
     public SeededRandoms Randoms { get; }
 
+    /// <summary>Detects a program that blocks the simulation's thread.</summary>
     public BlockedStepMonitor Blocked { get; } = new();
 
     public UnobservedExceptionTracker Exceptions { get; } = new();
@@ -83,6 +87,7 @@ internal sealed class UserHost
     /// <inheritdoc cref="Simulation.RunUntil"/>
     public bool RunUntil(Func<bool> isReached, TimeSpan within)
     {
+        // In a nested call, the checks are already active.
         if (_isRunning) return Cluster.Simulation.RunUntil(isReached, within);
         _isRunning = true;
         RuntimeEvents.Enable();

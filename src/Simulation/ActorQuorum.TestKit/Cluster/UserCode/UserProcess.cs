@@ -30,6 +30,8 @@ internal sealed class UserProcess
         Calls = new(this);
         _main = new(this);
         Process = CreateProcess(within: null);
+
+        // The child process represents the client's dedicated threads, which keep running when the thread pool is starved.
         Library = new(this, link, urgent: CreateProcess(within: Process));
     }
 
@@ -47,6 +49,7 @@ internal sealed class UserProcess
 
     public LibraryContext Library { get; }
 
+    /// <summary>Whether the calling code runs in this process.</summary>
     public bool IsCurrent => SchedulingContext.Ambient == Library;
 
     /// <summary>Whether the main function has returned.</summary>
@@ -78,6 +81,7 @@ internal sealed class UserProcess
     /// <summary>Runs the user's code within the current step.</summary>
     public void RunAsMain(Action work) => Run(_main, work);
 
+    /// <summary>Runs an action in this process now. An exception from the action is treated as unhandled.</summary>
     public void Run(SynchronizationContext? context, Action action)
     {
         if (Process.IsStopped) return;
@@ -100,11 +104,16 @@ internal sealed class UserProcess
         SynchronizationContext.SetSynchronizationContext(previous);
     }
 
+    /// <summary>Runs an action in a later step, after a small random delay.</summary>
     public void RunLater(Action action)
     {
         if (Host.Thread.CheckCurrent()) Process.After(Host.Random.Between(TimeSpan.Zero, s_maxTaskDelay), action);
     }
 
+    /// <summary>
+    /// Kills the process. Unlike <see cref="Exit"/>, this tells the tracker of unobserved exceptions that the process could not finish its
+    /// work.
+    /// </summary>
     public void Crash()
     {
         Threads.HasCrashed.Value = true;
@@ -144,6 +153,10 @@ internal sealed class UserProcess
         Host.ThrowIfFailed();
     }
 
+    /// <summary>
+    /// Returns whether a mailbox, or a timer if <paramref name="mailbox"/> is null, may be scheduled now. Mailboxes that the test activates
+    /// from another thread are deferred, and any other work from another thread fails the run.
+    /// </summary>
     private bool Accepts(IRunnable? mailbox)
     {
         if (mailbox is null) return Host.Thread.CheckCurrent();

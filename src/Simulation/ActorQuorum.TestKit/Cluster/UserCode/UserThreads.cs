@@ -33,6 +33,9 @@ internal sealed class UserThreads(UserProcess owner) : IThreadObserver
     private readonly PoolCapture _pool = new();
     private int _inspections;
 
+    /// <summary>
+    /// Whether the process has crashed. It is boxed, so that recorded exceptions can refer to it without referring to the process.
+    /// </summary>
     public StrongBox<bool> HasCrashed { get; } = new();
 
     /// <summary>The code location at which the program is blocked while an Akka stream starts, or null.</summary>
@@ -87,6 +90,8 @@ internal sealed class UserThreads(UserProcess owner) : IThreadObserver
         if (!Host.Thread.IsInProgram || (!isWait && !Host.IsStrict && ++_inspections > MaxInspections)) return;
         if (kind == EscapeKind.Timer && EscapeGuard.IsWatchdog(UserSite.Here(withLines: false))) return;
         var site = UserSite.Here();
+
+        // Akka.Streams blocks until its own actor replies, so run the ready actors instead of reporting the wait.
         if (isWait && EscapeGuard.IsStartOfStream(site))
         {
             BlockedAt = site;
@@ -141,6 +146,8 @@ internal sealed class UserThreads(UserProcess owner) : IThreadObserver
         RuntimeEvents.Observer = null;
         Host.Blocked.EndStep();
         _pool.Collect();
+
+        // An empty step makes the process run the pool work that it queued before it blocked.
         owner.Process.After(TimeSpan.Zero, static () => { });
         other.UnsafeStart();
         other.Join();

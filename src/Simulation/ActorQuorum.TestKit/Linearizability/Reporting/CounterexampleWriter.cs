@@ -13,6 +13,8 @@ internal static class CounterexampleWriter
         where TInput : notnull
     {
         var operations = prefix.Timeline.Operations;
+
+        // Call and Return are ranks: positions among the events of the whole history. The index in this array is the new number.
         var ranks = operations.SelectMany(o => o.HasUnknownOutcome ? [o.Call] : new[] { o.Call, o.Return }).Order().ToArray();
         var shown = operations.Select((o, at) => (o.Call, Shown: Show(o, at + 1))).ToDictionary(o => o.Call, o => o.Shown);
         return new()

@@ -51,6 +51,7 @@ internal sealed class PictureLayout
     /// </summary>
     public IEnumerable<(ShownOperation Operation, double X)> Points(PartialLinearization order)
     {
+        // A slot is the gap after an event, identified by that event's position.
         var slot = 0;
         var slots = order.Steps.Select(s => (s.Operation, Slot: slot = Math.Max(slot, s.Operation.CallEvent)));
         foreach (var slotGroup in slots.Where(p => Shows(p.Operation)).GroupBy(p => p.Slot))
@@ -64,6 +65,8 @@ internal sealed class PictureLayout
     private void AddClient(int client, List<ShownOperation> operations)
     {
         Clients.Add((client, RowCount));
+
+        // For each of the client's rows, the event from which the row is free again.
         var freeFrom = new List<int>();
         for (var i = 0; i < operations.Count; i++)
         {

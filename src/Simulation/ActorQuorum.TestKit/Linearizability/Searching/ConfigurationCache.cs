@@ -10,6 +10,7 @@ namespace ActorQuorum.TestKit.Linearizability.Searching;
 /// </remarks>
 internal sealed class ConfigurationCache<TState>(IEqualityComparer<TState> states)
 {
+    /// <summary>The one-based index of each bucket's first entry, or zero if the bucket is empty.</summary>
     private int[] _buckets = new int[64];
     private Entry[] _entries = new Entry[64];
     private ulong[] _words = new ulong[256];
@@ -70,5 +71,16 @@ internal sealed class ConfigurationCache<TState>(IEqualityComparer<TState> state
         }
     }
 
+    /// <summary>A visited configuration.</summary>
+    /// <param name="Hash">The hash of the completed operations and the state.</param>
+    /// <param name="Next">The one-based index of the next entry in the bucket, or zero.</param>
+    /// <param name="Words">
+    /// Where the entry's bits start in the shared array: first the window, then the operations with an unknown outcome.
+    /// </param>
+    /// <param name="WindowBegin">
+    /// The first word of the window: the part of the completed operations' bit set between the leading ones and the trailing zeros.
+    /// </param>
+    /// <param name="WindowLength">The number of words in the window.</param>
+    /// <param name="State">The model state.</param>
     private record struct Entry(ulong Hash, int Next, int Words, int WindowBegin, int WindowLength, TState State);
 }

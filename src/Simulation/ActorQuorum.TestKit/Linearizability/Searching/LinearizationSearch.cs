@@ -20,6 +20,10 @@ internal sealed class LinearizationSearch<TState, TInput, TOutput>
 {
     private readonly Model<TState, TInput, TOutput> _model;
     private readonly long _maxSteps;
+
+    /// <summary>
+    /// The completed operations, followed by those with an unknown outcome. An event's rank is its position in time order.
+    /// </summary>
     private readonly RankedOperation<TInput, TOutput>[] _operations;
     private readonly int _completedCount;
     private readonly bool[] _readOnly;
@@ -30,7 +34,11 @@ internal sealed class LinearizationSearch<TState, TInput, TOutput>
     private readonly Stack<(int Operation, TState Before)> _order = new();
     private readonly DeadEnds<TState> _deadEnds;
     private TState _state;
+
+    /// <summary>The position in the event list from which to look for the next completed operation to place.</summary>
     private int _event;
+
+    /// <summary>The next operation with an unknown outcome to try, counted from the first such operation.</summary>
     private int _nextUnknown;
     private long _steps;
 
@@ -105,6 +113,8 @@ internal sealed class LinearizationSearch<TState, TInput, TOutput>
         Place(operation, next);
         PlaceReads();
         (_event, _nextUnknown) = (_events.First, 0);
+
+        // If this configuration was visited before, undo the placement. That always succeeds, so the result is then false.
         return _visited.Add(_placed, _state) || !Backtrack();
     }
 

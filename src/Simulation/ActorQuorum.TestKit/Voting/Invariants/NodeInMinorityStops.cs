@@ -34,11 +34,14 @@ internal sealed class NodeInMinorityStops(VotingCluster cluster) : VotingInvaria
 
     private static bool IsMinority(VotingCore core)
     {
+        // A node without an epoch has not joined a group yet, so it has no member list (roster).
         if (core.Epoch.IsNone) return false;
         var (live, lost) = (1, 0);
         foreach (var other in core.Others)
         {
             if (!other.IsInRoster) continue;
+
+            // A member also counts as live if it has restarted under a new ID, and that new process is live.
             var hasReturned = other.State == MemberState.Known
                 && core.Others.Any(candidate => candidate.State == MemberState.Live && candidate.Member.IsRestartOf(other.Member));
             if (other.State == MemberState.Live || hasReturned) live++;

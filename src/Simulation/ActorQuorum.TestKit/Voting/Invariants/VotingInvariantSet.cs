@@ -26,6 +26,8 @@ internal sealed class VotingInvariantSet(VotingCluster cluster)
         if (!voter.IsRunning || voter.Actors is null) return;
         var before = _lastViews.GetValueOrDefault(voter.Number);
         var now = VoterView.Of(voter);
+
+        // The node has restarted, which gives it a new member ID, so compare with an empty state.
         if (before.Id != now.Id) before = new(now.Id, default, default, default, default);
         if (_storedEpochs.GetValueOrDefault(voter.Number) != voter.StoredEpoch) _forMajority.RecordStoredEpoch(voter);
         _storedEpochs[voter.Number] = voter.StoredEpoch;
@@ -41,6 +43,10 @@ internal sealed class VotingInvariantSet(VotingCluster cluster)
         UpdateCoverage(voter, before, now);
     }
 
+    /// <summary>
+    /// Counts the transitions. <c>Acting</c> is the epoch (term) in which the node acts as master, and a formation is an independently
+    /// bootstrapped group of nodes.
+    /// </summary>
     private void UpdateCoverage(SimulatedVoter voter, VoterView before, VoterView now)
     {
         if (now.Acting != before.Acting && !now.Acting.IsNone) Coverage.Masterships++;

@@ -25,6 +25,7 @@ internal sealed class CommittedChanges(CommittedIsDurable committed, AppliedOnce
     /// </summary>
     private const int MaxWatchedKeyBytes = 64 << 10;
 
+    /// <summary>All keys, in etcd's notation.</summary>
     private static readonly KeyInterval s_all = new(new byte[] { 0 }, new byte[] { 0 });
     private readonly KeyValueStore _store = new(processors: processors);
     private readonly List<CommittedChange> _all = [];
@@ -49,7 +50,7 @@ internal sealed class CommittedChanges(CommittedIsDurable committed, AppliedOnce
         if (entry.Kind == EntryKind.FeatureLevel) _store.RaiseLevel(entry.Index, FeatureLevel.Decode(entry.Payload.Span));
         if (_store.Revision == before) return;
 
-        // Each command of a batch has its own revision.
+        // An entry that contains several commands creates one revision for each, so record the intermediate revisions too.
         if (PutBatch.Is(entry.Payload.Span) || OutcomeParts.Is(entry.Payload.Span))
             for (var revision = before + 1; revision < _store.Revision; revision++)
                 RecordDifferences(revision, _store.View.Keys.Scan(s_all, revision));
@@ -59,6 +60,8 @@ internal sealed class CommittedChanges(CommittedIsDurable committed, AppliedOnce
     private void RecordDifferences(long revision, LiveKeys keys)
     {
         var content = new SortedDictionary<string, (long, string)>(StringComparer.Ordinal);
+
+        // The keys of the Akka.Persistence journal are skipped, because no simulated watcher covers them.
         foreach (var slot in keys)
             if (!CompactionWatermark.IsJournal(slot.Key) && slot.Key.Length <= MaxWatchedKeyBytes)
                 content.Add(ToText(slot.Key), (slot.Newest.ModRevision, ToText(slot.Newest.Value.Span)));

@@ -20,7 +20,9 @@ internal sealed class LeaseDecisionsStayInTheirTerm(CoverageCounts coverage) : C
         if (core.Role != Role.Leader) return;
         if (!_leaderships.TryGetValue(node.Number, out var leadership) || leadership.Term != core.Term)
             _leaderships[node.Number] = leadership = new(core.Term, now);
+        // A negative request ID marks a proposal of the node itself, as opposed to a client's.
         if (input is not Propose { RequestId: < 0 } propose || ReadRemainingTtls(propose.Payload) is not { } times) return;
+        // If the core did not append the proposal, there is nothing to check.
         if (core.Log.LastIndex == core.Log.BaseIndex || !node.GetEntry(core.Log.LastIndex).Payload.Equals(propose.Payload))
         {
             if (propose.OnlyInTerm != core.Term) coverage.StaleLeaseDecisions++;

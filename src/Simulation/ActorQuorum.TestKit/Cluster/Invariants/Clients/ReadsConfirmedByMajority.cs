@@ -19,12 +19,15 @@ internal sealed class ReadsConfirmedByMajority : ClusterInvariant
         {
             case Read read:
                 var leadership = GetLeadership(node);
+
+                // Heartbeats are numbered in rounds, and only the next round is sent after the read has arrived.
                 leadership.Reads[read.RequestId] = (leadership.Round + 1, read.Witness);
                 break;
             case Received(HeartbeatReply reply) when reply.Term == node.Core.Term:
                 GetLeadership(node).RecordReply(reply, reply.CanVote, reply.Round);
                 break;
             case Received(AppendEntriesReply reply) when reply.Term == node.Core.Term:
+                // This reply confirms no heartbeat round, but it can show that the follower may vote.
                 GetLeadership(node).RecordReply(reply, reply.CanVote, round: 0);
                 break;
         }
@@ -79,16 +82,17 @@ internal sealed class ReadsConfirmedByMajority : ClusterInvariant
 
         public long Term => term;
 
+        /// <summary>The number of the latest heartbeat round that the leader has sent.</summary>
         public long Round { get; set; }
 
-        /// <summary>The last index after the previous turn.</summary>
+        /// <summary>The last log index after the previous turn (batch of inputs).</summary>
         public long LastIndex { get; set; }
 
         public Dictionary<long, (long Round, ReadWitness? Witness)> Reads { get; } = [];
 
         /// <summary>
-        /// Records a reply. The heartbeat round and the right to vote are tracked separately, because a member with a new data
-        /// directory can acknowledge a round before it learns that it can vote.
+        /// Records a reply under the sender's incarnation (data directory ID). The heartbeat round and the right to vote are tracked
+        /// separately, because a member with a new data directory can acknowledge a round before it learns that it can vote.
         /// </summary>
         public void RecordReply(RaftMessage reply, bool canVote, long round)
         {

@@ -16,8 +16,9 @@ internal sealed class DurableBeforeAcknowledged : ClusterInvariant
             $"{node.Name} sends {message.GetType().Name} of term {message.Term}, but term {disk.State.Term} is on its disk");
         switch (message)
         {
-            // Replies from an older term are not checked, because a later write in the same batch may have truncated the
-            // acknowledged entries. This is safe because the node's vote in the newer term took those entries into account.
+            // An acknowledgement from an older term is not checked. For example, a node appends entries in term 4, and in the same disk
+            // write moves to term 5, whose leader truncates them. That is safe: the node still had the entries in its log when it decided
+            // whom to vote for in term 5.
             case AppendEntriesReply { IsSuccess: true } reply when reply.Term == disk.State.Term:
                 Require(
                     reply.MatchIndex <= node.DurableIndex,

@@ -13,6 +13,8 @@ internal sealed class DurableIndexIsOnDisk(CoverageCounts coverage) : ClusterInv
     {
         if (input is not Persisted persisted) return;
         var log = node.Core.Log;
+
+        // The log's generation increases whenever entries are truncated or replaced.
         if (persisted.Generation != log.Generation) coverage.LateAcknowledgements++;
         var index = log.DurableIndex;
         if (index != log.BaseIndex && (index > log.LastIndex || !node.RecordedLog!.Contains(index, log.TermAt(index))))

@@ -20,6 +20,8 @@ internal sealed class DurableStateSurvivesCrash : ClusterInvariant
 
         // Skip the log checks if the log conflicted with a snapshot that was being installed. Recovery discards such a log.
         if (!before.Contains(recovered.Snapshot.Index, recovered.Snapshot.Term)) return;
+
+        // The last entry that was flushed and that no pending write could have truncated.
         var last = before.GuaranteedIndex;
         var lastFound = recovered.Base.Index + recovered.Entries.Count;
         Require(lastFound >= last, $"{node.Name} made {last} entries durable, but starts with {lastFound}");

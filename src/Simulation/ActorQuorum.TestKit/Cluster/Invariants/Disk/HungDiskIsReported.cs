@@ -23,6 +23,7 @@ internal sealed class HungDiskIsReported(CoverageCounts coverage) : ClusterInvar
         }
         else if (wait.RequestedSequence > wait.CompletedSequence)
         {
+            // A longer gap between two clock ticks means that the process was paused.
             if (now - wait.LastTick is { } gap && gap <= node.ElectionTimeout / 2) wait.Duration += gap;
             wait.LastTick = now;
             if (wait.Duration > node.ElectionTimeout * MaxTimeouts && node.Core.Trouble == MemberTrouble.None)
@@ -39,6 +40,7 @@ internal sealed class HungDiskIsReported(CoverageCounts coverage) : ClusterInvar
 
     public override void Crashed(SimulatedNode node) => _waits.Remove(node.Number);
 
+    /// <summary>A node's log writes, which are numbered in sequence, and how long the oldest pending one has waited.</summary>
     private sealed class PendingWrites
     {
         public long RequestedSequence { get; set; }

@@ -9,7 +9,7 @@ namespace ActorQuorum.TestKit.Cluster.Invariants.Disk;
 /// </summary>
 internal sealed class OnlyFaultsDamageValues(ValueCounts coverage) : ClusterInvariant
 {
-    private readonly Dictionary<int, (long Healed, bool LacksRoom)> _lastSeen = [];
+    private readonly Dictionary<int, (long Repaired, bool IsDiskFull)> _lastSeen = [];
 
     public void Check(SimulatedNode node)
     {
@@ -17,9 +17,11 @@ internal sealed class OnlyFaultsDamageValues(ValueCounts coverage) : ClusterInva
         var ((found, repaired), before) = (store.RepairQueue.Totals, _lastSeen.GetValueOrDefault(node.Number));
         if (found > 0 && !node.Values.WasCorrupted) Require(false, $"{node.Name} has found a damaged value, but no fault has damaged one");
         if (node.Actors!.Replica.IsIndexCorrupt && !node.Values.WasCorrupted) Require(false, $"{node.Name} has a damaged index file");
+
+        // The rest only updates the coverage counters.
         if (before == (repaired, store.WriteBuffer.IsDiskFull)) return;
-        coverage.Repaired += repaired - before.Healed;
-        if (store.WriteBuffer.IsDiskFull && !before.LacksRoom) coverage.FullDisks++;
+        coverage.Repaired += repaired - before.Repaired;
+        if (store.WriteBuffer.IsDiskFull && !before.IsDiskFull) coverage.FullDisks++;
         _lastSeen[node.Number] = (repaired, store.WriteBuffer.IsDiskFull);
     }
 

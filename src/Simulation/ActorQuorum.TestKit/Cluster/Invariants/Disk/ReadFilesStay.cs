@@ -16,6 +16,8 @@ internal sealed class ReadFilesStay : ClusterInvariant
     {
         if (!_nodes.TryGetValue(node.Number, out var tracked)) _nodes[node.Number] = tracked = new();
         if (node.Snapshot is { } newest) tracked.Snapshots[newest.Path] = newest;
+
+        // Nothing can have changed unless the disk has performed an operation since the last check.
         if (tracked.DiskSteps == node.Disk.Steps) return;
         tracked.DiskSteps = node.Disk.Steps;
         foreach (var snapshot in tracked.Snapshots.Values)

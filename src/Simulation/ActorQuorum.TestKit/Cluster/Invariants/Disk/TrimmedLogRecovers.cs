@@ -9,6 +9,9 @@ namespace ActorQuorum.TestKit.Cluster.Invariants.Disk;
 /// </summary>
 internal static class TrimmedLogRecovers
 {
+    /// <summary>
+    /// Runs <paramref name="trim"/>, which deletes the old segments, and fails if the log was recoverable before but is not afterwards.
+    /// </summary>
     public static void Check(SimulatedNode node, ulong clusterId, Action trim)
     {
         var wasCorrupt = FindRecoveryError(node, clusterId) is not null;

@@ -14,7 +14,8 @@ namespace ActorQuorum.TestKit.Cluster.Invariants.Elections;
 internal sealed class BestMemberLeads(SimulatedCluster cluster, Func<string, int> priorityOf)
 {
     /// <summary>
-    /// The time limit. It exceeds the hold period after a leadership transfer, and the longest backoff after a failed transfer.
+    /// The time limit. It exceeds both the time for which a new leader keeps a transferred leadership, and the longest backoff after a
+    /// failed transfer.
     /// </summary>
     private const double WithinSeconds = 300;
 

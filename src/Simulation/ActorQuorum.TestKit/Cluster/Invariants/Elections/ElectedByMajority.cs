@@ -25,6 +25,9 @@ internal sealed class ElectedByMajority(CoverageCounts coverage) : ClusterInvari
         var voters = GetVoters(term, node.Id);
         var disk = node.RecordedLog!.State;
         if (disk.Term == term && disk.Vote == node.Id) voters.Add((node.Id, node.Incarnation));
+
+        // Use the configuration from before this step, because the new leader may already have appended another. There is no previous state
+        // right after a start.
         var membership = node.Core.MembershipAt(before == default ? node.Core.Log.LastIndex : before.LastIndex);
         if (membership.IsJoint) coverage.JointElections++;
         Require(

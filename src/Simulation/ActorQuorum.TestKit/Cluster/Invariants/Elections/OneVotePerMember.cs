@@ -13,6 +13,9 @@ namespace ActorQuorum.TestKit.Cluster.Invariants.Elections;
 /// </remarks>
 internal sealed class OneVotePerMember : ClusterInvariant
 {
+    /// <summary>
+    /// The numbers of the nodes that have lost a registered directory, and whose new directory the cluster has not accepted yet.
+    /// </summary>
     private readonly SortedSet<int> _awaitingAcceptance = [];
 
     public override void Wiped(SimulatedNode node)
@@ -22,13 +25,16 @@ internal sealed class OneVotePerMember : ClusterInvariant
 
     public override void Started(SimulatedNode node, DurableState recovered)
     {
-        // A restored stale copy does not count as a new directory, even if it was copied before the cluster was bootstrapped.
+        // Proven means that the cluster has registered the directory. A restored stale copy does not count as a new directory, even if it
+        // was copied before it was registered.
         if (recovered.State.Proven || node.IsOnOldCopy) _awaitingAcceptance.Remove(node.Number);
     }
 
     public override void Handled(SimulatedNode node, TimeSpan now, RaftInput input)
     {
         var core = node.Core;
+
+        // At the moment of acceptance, the node's vote for the current term must already be marked as used.
         if (_awaitingAcceptance.Count > 0 && core.CanVote && _awaitingAcceptance.Remove(node.Number))
             Require(!core.Vote.IsNone || core.Term == 0, $"{node.Name} has a new directory, and could vote again in term {core.Term}");
     }

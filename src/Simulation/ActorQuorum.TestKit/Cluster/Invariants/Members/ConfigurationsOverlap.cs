@@ -34,6 +34,8 @@ internal sealed class ConfigurationsOverlap(CommittedIsDurable committed, Covera
         Require(
             entersJoint || isSame,
             $"the configuration at {index} ({Majority.Describe(next)}) follows ({Majority.Describe(last)}) without a joint step");
+
+        // Check each member that becomes a voter. An incarnation (data directory ID) of zero means that no directory is registered.
         foreach (var member in next.Members)
         {
             if (member.IsLearner || last.Find(member.Id) is { IsLearner: false }) continue;

@@ -23,6 +23,8 @@ internal sealed class LatestConfigurationIsUsed : ClusterInvariant
             Require(
                 node.GetEntry(index) is { Kind: EntryKind.Configuration } used && used.Payload.Span.SequenceEqual(core.Membership.Encode()),
                 $"{node.Name} uses a configuration at {index} ({Majority.Describe(core.Membership)}) that is not in its log");
+
+        // Scan only the new entries, unless the log's generation has changed, which means that it was truncated.
         var checkedIndex = now.Generation == last.Generation ? last.LastIndex : log.BaseIndex;
         for (var later = Math.Max(index, checkedIndex) + 1; later <= log.LastIndex; later++)
             Require(

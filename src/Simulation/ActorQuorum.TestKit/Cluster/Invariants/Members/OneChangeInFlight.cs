@@ -8,6 +8,7 @@ namespace ActorQuorum.TestKit.Cluster.Invariants.Members;
 /// </summary>
 internal sealed class OneChangeInFlight(CoverageCounts coverage) : ClusterInvariant
 {
+    /// <summary>The log index of each node's latest configuration at the previous check, by node number.</summary>
     private readonly SortedDictionary<int, long> _seen = [];
 
     public override void Changed(SimulatedNode node, CoreView before)

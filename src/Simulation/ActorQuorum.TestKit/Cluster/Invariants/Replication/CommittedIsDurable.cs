@@ -52,6 +52,8 @@ internal sealed class CommittedIsDurable(IReadOnlyList<SimulatedNode> nodes, IRe
     private bool Holds(SimulatedNode node, Entry entry)
     {
         if (node.RecordedLog?.Contains(entry.Index, entry.Term) == true) return true;
+
+        // Proven means that the cluster has registered the node's current data directory.
         var canVote = node.RecordedLog?.State.Proven == true && !node.IsOnOldCopy;
         return !canVote && _lostDisks.TryGetValue(node.Number, out var disk) && disk.Contains(entry.Index, entry.Term);
     }

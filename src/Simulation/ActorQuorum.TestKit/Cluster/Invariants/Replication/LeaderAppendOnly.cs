@@ -9,6 +9,8 @@ internal sealed class LeaderAppendOnly : ClusterInvariant
     {
         var core = node.Core;
         if (core.Role != Role.Leader || before.Role != Role.Leader || before.Term != core.Term) return;
+
+        // The log's generation increases with each truncation.
         Require(
             core.Log.Generation == before.Generation && core.Log.LastIndex >= before.LastIndex,
             $"leader {node.Name} truncated its log in term {core.Term} (last index {before.LastIndex}, now {core.Log.LastIndex})");

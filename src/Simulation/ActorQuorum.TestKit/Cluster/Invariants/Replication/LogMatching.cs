@@ -14,6 +14,8 @@ internal sealed class LogMatching : ClusterInvariant
     {
         var log = node.Core.Log;
         if (log.LastIndex == before.LastIndex && log.Generation == before.Generation) return;
+
+        // A new generation means that the log was truncated, so check all uncommitted entries again.
         var from = log.Generation == before.Generation ? before.LastIndex : before.CommitIndex;
         for (var index = Math.Max(from + 1, log.FirstIndex); index <= log.LastIndex; index++)
         {

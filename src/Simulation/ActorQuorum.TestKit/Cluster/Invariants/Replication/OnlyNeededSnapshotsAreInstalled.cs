@@ -21,6 +21,8 @@ internal sealed class OnlyNeededSnapshotsAreInstalled(CoverageCounts coverage) :
         var log = node.Core.Log;
         var hasEntry = snapshot.Index <= log.BaseIndex || (snapshot.Index <= log.LastIndex && log.TermAt(snapshot.Index) == snapshot.Term);
         if (!hasEntry && term >= node.Core.Term) return;
+
+        // The snapshot is stale or the log has its last entry, so only the three exceptions can justify it. First: a corrupt value.
         var isNeeded = arrived.IsStateDamaged || (arrived.IsNeededToApply && snapshot.Index > node.AppliedIndex);
         if (isNeeded && node.Values.WasCorrupted && term >= node.Core.Term)
         {
@@ -28,6 +30,7 @@ internal sealed class OnlyNeededSnapshotsAreInstalled(CoverageCounts coverage) :
             return;
         }
 
+        // Second and third: a diverged state, or a processor's command that is still to be applied.
         var replica = node.Actors!.Replica;
         var cannotUseOwnLog = replica.View.NeedsReplacementState || replica.Storage.LastProcessIndex > node.AppliedIndex;
         if (isNeeded && cannotUseOwnLog && term >= node.Core.Term) return;

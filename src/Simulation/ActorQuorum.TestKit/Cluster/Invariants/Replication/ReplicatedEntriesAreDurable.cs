@@ -15,6 +15,8 @@ internal sealed class ReplicatedEntriesAreDurable(IReadOnlyList<SimulatedNode> n
         {
             if (follower.MatchIndex == 0 || nodes.FirstOrDefault(other => other.Id == follower.Id) is not { RecordedLog: { } disk } other)
                 continue;
+
+            // A different incarnation (data directory ID) means that the follower has lost its disk.
             if (other.Incarnation != follower.Incarnation || disk.State.Term > node.Core.Term || other.HasLostEntriesInRollback) continue;
             var log = node.Core.Log;
             if (follower.MatchIndex <= Math.Max(log.BaseIndex, other.SnapshotIndex))

@@ -103,6 +103,7 @@ internal sealed class SnapshotEqualsLog(CommittedIsDurable committed, CoverageCo
             $"{node.Name} has a snapshot up to entry {metadata.Index} with metadata {actual}, but the log gives {expected.Metadata}");
     }
 
+    /// <summary>Returns a hash of the snapshot's state for each form in which the snapshot can be read.</summary>
     private string[] ReadDigests(SimulatedNode node, SnapshotFile snapshot)
     {
         if (snapshot.References is null) return [ReadDigest(node, node.Disk.OpenRead(snapshot.Path), values: null)];

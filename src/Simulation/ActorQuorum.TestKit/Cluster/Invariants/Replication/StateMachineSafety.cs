@@ -6,6 +6,7 @@ namespace ActorQuorum.TestKit.Cluster.Invariants.Replication;
 /// <summary>State machine safety (Raft figure 3): two nodes never commit or apply different entries at the same index.</summary>
 internal sealed class StateMachineSafety(CommittedIsDurable committed) : ClusterInvariant
 {
+    /// <summary>For each index, the entry of the first node that committed that index.</summary>
     private readonly List<Entry> _first = [.. committed.Entries.Select(known => known.Entry)];
 
     public override void Changed(SimulatedNode node, CoreView before)
