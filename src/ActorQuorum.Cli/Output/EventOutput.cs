@@ -12,7 +12,7 @@ namespace ActorQuorum.Cli.Output;
 
 /// <summary>
 /// Writes Akka.Persistence events one per line, as text or JSON, for <c>aq journal show</c> and <c>aq journal export</c>.
-/// <see cref="EventFile"/> reads the JSON form.
+/// <c>EventFile</c> reads the JSON form.
 /// </summary>
 /// <param name="output">A buffered stream.</param>
 /// <param name="format">The output format. The table format prints the plain lines with truncated payloads.</param>

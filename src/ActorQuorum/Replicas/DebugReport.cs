@@ -4,7 +4,7 @@ namespace ActorQuorum.Replicas;
 
 /// <summary>
 /// A dump of a node's internal state for diagnostics: its Raft state, replication progress, connections and queue lengths.
-/// <see cref="RaftActors.Inspect"/> collects it from the actors.
+/// <c>RaftActors.Inspect</c> collects it from the actors.
 /// </summary>
 internal sealed record DebugReport
 {

@@ -6,7 +6,7 @@ using ActorQuorum.Platform.Metrics;
 namespace ActorQuorum.Replicas;
 
 /// <summary>
-/// The counters and histograms of a node, which <see cref="RaftInstruments"/> publishes as metrics. Unless noted, each counter is written
+/// The counters and histograms of a node, which <c>RaftInstruments</c> publishes as metrics. Unless noted, each counter is written
 /// only by the actor that owns it, so counting needs no lock, and readers may see a slightly stale value. A <see cref="DurationHistogram"/>
 /// always records, whereas the other histograms record only while metrics are collected.
 /// </summary>

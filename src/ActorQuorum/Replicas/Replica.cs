@@ -15,7 +15,7 @@ namespace ActorQuorum.Replicas;
 
 /// <summary>
 /// Everything that the actors and background tasks of one Raft member share: its settings and identity, storage, state machine, peer
-/// connections, published status (<see cref="View"/>), metrics and loggers. <see cref="RaftInstance"/> creates it in production, and the
+/// connections, published status (<see cref="View"/>), metrics and loggers. <c>RaftInstance</c> creates it in production, and the
 /// simulator creates it with simulated parts.
 /// </summary>
 internal sealed class Replica(

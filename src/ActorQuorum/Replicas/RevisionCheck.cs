@@ -12,7 +12,7 @@ namespace ActorQuorum.Replicas;
 /// <item>The StorageActor records each entry's mark before it publishes the entry's effect. The latest 1,024 marks are kept in a ring
 /// buffer.</item>
 /// <item>Another member's mark is compared once this node has applied that index. A mismatch with the leader sets <see cref="IsInDoubt"/>,
-/// and <see cref="StateRepair"/> then consults the other members.</item>
+/// and <c>StateRepair</c> then consults the other members.</item>
 /// <item>Some marks are saved in a hint file. If the replay after a restart yields another revision for one of them, the node stops.</item>
 /// </list>
 /// This class is thread-safe. See docs/internals/state-machine.md, "Diverged members".
@@ -59,7 +59,7 @@ internal sealed class RevisionCheck
     }
 
     /// <summary>
-    /// Whether this node's state may have diverged. A mismatch with the leader sets this at once, and <see cref="StateRepair"/> then
+    /// Whether this node's state may have diverged. A mismatch with the leader sets this at once, and <c>StateRepair</c> then
     /// consults the other members.
     /// </summary>
     public bool IsInDoubt

@@ -19,7 +19,7 @@ internal static class RecoveredEntries
 /// <summary>
 /// Tracks a node from the opening of its ports until it serves reads, and reports the progress of a slow start as a problem and in the log.
 /// The commit index is not persisted, so a node replays its log only once it has a leader, and then catches up with the entries that it has
-/// missed. <see cref="StartupMonitor"/> updates it.
+/// missed. <c>StartupMonitor</c> updates it.
 /// </summary>
 internal sealed class StartProgress(Replica node, bool isLongReplay)
 {

@@ -74,11 +74,11 @@ internal sealed record SeededRun(string Kind, string Name, string Property, stri
             () => new LoggedRevocationTests().A_replaying_node_allows_only_what_every_later_state_allows),
         Create("command-model", 16, () => new CommandModelTests().Members_agree_and_each_command_does_what_it_says),
         Create("file-corruption", 4, () => new CorruptionTests().Corruption_is_never_taken_for_data),
-        Create("disks", 40, () => new DiskRollbackTests().A_rollback_heals_or_waits_for_an_operator),
+        Create("disk-rollbacks", 40, () => new DiskRollbackTests().A_rollback_heals_or_waits_for_an_operator),
         CreateAsync("journal-model", 48, () => new JournalModelTests().The_journal_equals_its_model),
         .. from type in typeof(SeededRun).Assembly.GetTypes()
            from method in type.GetMethods()
-           from kind in method.GetCustomAttributes<SearchKindAttribute>()
+           from kind in method.GetCustomAttributes<PropertyTestAttribute>()
            select new TestKind(kind.Name, kind.Seeds, method.Name, method.CreateDelegate<Action<ulong>>()),
     ];
 

@@ -59,7 +59,7 @@ internal sealed class Membership
     public ulong GetIncarnation(MemberId id) => Find(id)?.Incarnation ?? 0;
 
     /// <summary>
-    /// Whether this configuration, stored at <paramref name="index"/>, starts a new cluster (<see cref="ClusterOfOne"/>). That is the only
+    /// Whether this configuration, stored at <paramref name="index"/>, starts a new cluster (<c>ClusterOfOne</c>). That is the only
     /// case in which an entry adds a member directly as a voter. Normal changes add it as a learner first.
     /// </summary>
     public bool IsFoundedAt(long index) => Members.Any(member => member.IsVoter && member.Session == index);

@@ -1,4 +1,3 @@
-using ActorQuorum.Actors.Shared;
 using ActorQuorum.Platform.Metrics;
 
 namespace ActorQuorum.Actors.Election;

@@ -1,4 +1,3 @@
-using ActorQuorum.Actors.Shared;
 using ActorQuorum.Core.Raft.Messages;
 using Microsoft.Extensions.Logging;
 

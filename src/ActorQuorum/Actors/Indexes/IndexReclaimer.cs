@@ -51,7 +51,7 @@ internal sealed class IndexReclaimer(
     private TimeSpan _endedAt;
     private TimeSpan _pause;
 
-    /// <summary>Returns whether <see cref="FilePurger"/> needs a sweep regardless of the amount of garbage.</summary>
+    /// <summary>Returns whether <c>FilePurger</c> needs a sweep regardless of the amount of garbage.</summary>
     public Func<bool> IsSweepNeeded { get; set; } = static () => false;
 
     /// <summary>The revision up to which sweeps have removed the deleted events of Akka.Persistence journals from the index.</summary>

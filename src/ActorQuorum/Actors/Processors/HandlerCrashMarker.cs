@@ -1,5 +1,4 @@
 using System.Buffers.Binary;
-using ActorQuorum.Actors.Shared;
 using ActorQuorum.Platform.Files;
 
 namespace ActorQuorum.Actors.Processors;

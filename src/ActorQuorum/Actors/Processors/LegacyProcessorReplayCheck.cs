@@ -1,4 +1,3 @@
-using ActorQuorum.Actors.Shared;
 using ActorQuorum.Commands;
 using ActorQuorum.Core.Raft.Log;
 using ActorQuorum.Durability.Values;
@@ -9,7 +8,7 @@ using ActorQuorum.StateMachine.Processors;
 namespace ActorQuorum.Actors.Processors;
 
 /// <summary>
-/// Detects, while <see cref="EntryApplier"/> replays the log at startup, that a processor (a user's command handler) has changed since it
+/// Detects, while <c>EntryApplier</c> replays the log at startup, that a processor (a user's command handler) has changed since it
 /// first ran.
 /// </summary>
 /// <remarks>

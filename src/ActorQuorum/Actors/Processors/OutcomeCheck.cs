@@ -12,7 +12,7 @@ namespace ActorQuorum.Actors.Processors;
 
 /// <summary>
 /// Detects non-deterministic or mismatched processors (users' command handlers). The leader runs each handler and replicates its outcome.
-/// This class reruns the handler on another member, for <see cref="EntryApplier"/>, and reports a problem if the outcomes differ.
+/// This class reruns the handler on another member, for <c>EntryApplier</c>, and reports a problem if the outcomes differ.
 /// </summary>
 /// <remarks>
 /// The comparison is only diagnostic, so it runs in the background on a view of the state before the entry, and applying never waits for

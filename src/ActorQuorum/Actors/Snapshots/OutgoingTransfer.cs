@@ -1,4 +1,3 @@
-using ActorQuorum.Actors.Shared;
 using ActorQuorum.Durability.Snapshots;
 using ActorQuorum.Platform.Files;
 

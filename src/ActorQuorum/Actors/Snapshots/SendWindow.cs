@@ -1,4 +1,3 @@
-using ActorQuorum.Actors.Shared;
 using ActorQuorum.Platform;
 
 namespace ActorQuorum.Actors.Snapshots;

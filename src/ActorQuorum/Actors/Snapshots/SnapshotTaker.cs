@@ -12,7 +12,7 @@ using Microsoft.Extensions.Logging;
 namespace ActorQuorum.Actors.Snapshots;
 
 /// <summary>
-/// Writes snapshots of this node's state to disk. It runs in the <see cref="MaintenanceActor"/>, when <see cref="SnapshotTrigger"/> has
+/// Writes snapshots of this node's state to disk. It runs in the <see cref="MaintenanceActor"/>, when <c>SnapshotTrigger</c> has
 /// captured a state.
 /// </summary>
 /// <remarks>

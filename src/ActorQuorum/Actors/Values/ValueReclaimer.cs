@@ -18,7 +18,7 @@ namespace ActorQuorum.Actors.Values;
 /// <list type="number">
 /// <item>It decides when MVCC compaction has left enough obsolete values to be worth reclaiming.</item>
 /// <item>A rate-limited <see cref="ValueFileGcPass"/> copies the live values out of the affected files. If the index is in SSTables,
-/// <see cref="IndexReclaimer"/> moves them during a merge instead.</item>
+/// <c>IndexReclaimer</c> moves them during a merge instead.</item>
 /// <item>It deletes the emptied files once no snapshot refers to them.</item>
 /// </list>
 /// </remarks>
@@ -58,7 +58,7 @@ internal sealed class ValueReclaimer(ActorHost host, Replica replica, Maintenanc
     public bool IsLowOnSpace => replica.View.DiskSpace != DiskSpace.Enough || replica.Disk is { LacksSpaceForLogCopy: true };
 
     /// <summary>
-    /// The pass that is due if the index is in SSTables, or null. <see cref="IndexReclaimer"/> carries it out during a merge.
+    /// The pass that is due if the index is in SSTables, or null. <c>IndexReclaimer</c> carries it out during a merge.
     /// </summary>
     public ValueFileGcPass? RequestedPass { get; private set; }
 

@@ -68,7 +68,7 @@ internal sealed class WriteAdmission : IBackgroundTask
     private TimeSpan? _behindSince;
     private TimeSpan _lastBehindAt;
 
-    /// <summary>The estimated tombstone bytes of the lease expiry command that <see cref="LeaseManager"/> is building.</summary>
+    /// <summary>The estimated tombstone bytes of the lease expiry command that <c>LeaseManager</c> is building.</summary>
     private long _expiryBytes;
 
     public WriteAdmission(BackgroundTaskContext context)

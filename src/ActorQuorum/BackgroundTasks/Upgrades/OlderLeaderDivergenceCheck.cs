@@ -21,7 +21,7 @@ namespace ActorQuorum.BackgroundTasks.Upgrades;
 /// <item>After it has applied a processor command, the follower forwards a read-only transaction for the most recently changed keys to the
 /// leader.</item>
 /// <item>The response carries the leader's applied index, its revision, and the values.</item>
-/// <item>If the revision or a value differs, the follower's state is marked as in doubt, and <see cref="StateRepair"/> takes over.</item>
+/// <item>If the revision or a value differs, the follower's state is marked as in doubt, and <c>StateRepair</c> takes over.</item>
 /// </list>
 /// </remarks>
 internal sealed class OlderLeaderDivergenceCheck(BackgroundTaskContext context) : IBackgroundTask

@@ -5,7 +5,7 @@ using Akka.Remote.Transport;
 namespace ActorQuorum.Compatibility.Frames;
 
 /// <summary>
-/// Adapts the obsolete <see cref="IFrameTransport"/> extension point, with which an application carries the members' messages itself, to
+/// Adapts the obsolete <c>IFrameTransport</c> extension point, with which an application carries the members' messages itself, to
 /// Akka.Remote. Akka creates this transport from <see cref="Settings"/>, and it delegates to the node's <see cref="FrameNetwork"/>.
 /// </summary>
 internal sealed class FrameAkkaTransport : Akka.Remote.Transport.Transport

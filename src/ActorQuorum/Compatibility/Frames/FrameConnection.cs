@@ -7,7 +7,7 @@ namespace ActorQuorum.Compatibility.Frames;
 
 /// <summary>
 /// One end of an Akka.Remote association that <see cref="FrameNetwork"/> emulates over an application's datagram-like
-/// <see cref="IFrameTransport"/>.
+/// <c>IFrameTransport</c>.
 /// </summary>
 /// <remarks>
 /// Delivery is at most once, because a duplicated request could be applied twice. Data frames have sequence numbers, and a frame that

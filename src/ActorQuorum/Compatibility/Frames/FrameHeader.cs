@@ -3,7 +3,7 @@ using System.Buffers.Binary;
 namespace ActorQuorum.Compatibility.Frames;
 
 /// <summary>
-/// The message types of the connection protocol that <see cref="FrameNetwork"/> runs over an application's <see cref="IFrameTransport"/>.
+/// The message types of the connection protocol that <see cref="FrameNetwork"/> runs over an application's <c>IFrameTransport</c>.
 /// </summary>
 internal enum FrameKind : byte
 {

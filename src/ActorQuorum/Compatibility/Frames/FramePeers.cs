@@ -7,7 +7,7 @@ using ActorQuorum.Remoting.Sockets;
 namespace ActorQuorum.Compatibility.Frames;
 
 /// <summary>
-/// A decorator for the node's <see cref="IPeers"/>, used when the application supplies an <see cref="IFrameTransport"/>. It forwards every
+/// A decorator for the node's <see cref="IPeers"/>, used when the application supplies an <c>IFrameTransport</c>. It forwards every
 /// call, and also reports added and removed members to the <see cref="FrameNetwork"/>.
 /// </summary>
 internal sealed class FramePeers(IPeers peers, FrameNetwork network) : IPeers

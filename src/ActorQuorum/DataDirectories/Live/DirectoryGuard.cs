@@ -7,7 +7,7 @@ namespace ActorQuorum.DataDirectories.Live;
 /// <summary>
 /// Checks that the lock file, the identity files and the log segments of a running node have not been deleted or replaced. Open file
 /// handles would hide such a loss, and the node would keep acknowledging writes that a restart cannot recover.
-/// <see cref="DataFileMonitor"/> calls it once a second.
+/// <c>DataFileMonitor</c> calls it once a second.
 /// </summary>
 internal sealed class DirectoryGuard(IFileSystem files, DataDirectory directory, WriteAheadLog log)
 {

@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using ActorQuorum.Actors;
 using ActorQuorum.Actors.Processors;
 using ActorQuorum.Actors.Shared;
 using ActorQuorum.Compatibility.Frames;

@@ -1,10 +1,6 @@
 using ActorQuorum.Actors;
-using ActorQuorum.Actors.Election;
-using ActorQuorum.Actors.Maintenance;
 using ActorQuorum.Actors.Processors;
-using ActorQuorum.Actors.Routing;
 using ActorQuorum.Actors.Shared;
-using ActorQuorum.Actors.Storage;
 using ActorQuorum.BackgroundTasks.Members;
 using ActorQuorum.Core.Raft;
 using ActorQuorum.Core.Raft.Messages;

@@ -8,7 +8,7 @@ namespace ActorQuorum.Node.Instances;
 /// or <see cref="Limit"/> has passed. An idle process therefore adds no delay. Inside a <see cref="ThreadBatch"/>, the actor is woken at
 /// the end of the batch instead.
 /// </remarks>
-/// <param name="send">Sends the <see cref="RequestInbox"/> to the NodeActor. The next delay can begin only after that.</param>
+/// <param name="send">Sends the <c>RequestInbox</c> to the NodeActor. The next delay can begin only after that.</param>
 /// <param name="time">Measures the delay.</param>
 /// <param name="isPoolBusy">Whether the thread pool has queued work.</param>
 internal sealed class RequestBatchingDelay(Action send, TimeProvider time, Func<bool> isPoolBusy) : IThreadPoolWorkItem

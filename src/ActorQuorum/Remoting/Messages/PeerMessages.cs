@@ -5,7 +5,7 @@ using ActorQuorum.Core.Voting;
 namespace ActorQuorum.Remoting.Messages;
 
 /// <summary>
-/// The base type of all messages between nodes, which <see cref="MessageEncoding"/> serializes. The messages for snapshot transfer and for
+/// The base type of all messages between nodes, which <c>MessageEncoding</c> serializes. The messages for snapshot transfer and for
 /// repair are in SnapshotMessages.cs and ValueMessages.cs.
 /// </summary>
 internal abstract record PeerMessage;

@@ -16,7 +16,7 @@ internal sealed class PeerTraffic
     /// <summary>The number of messages that were sent without a connection to the member, or were too large.</summary>
     public long SendFailures => Interlocked.Read(ref _sendFailures);
 
-    /// <summary>The number of messages that used the fast path (see <see cref="PeerLanes"/>).</summary>
+    /// <summary>The number of messages that used the fast path (see <c>PeerLanes</c>).</summary>
     public long LaneMessages => Interlocked.Read(ref _laneMessages);
 
     /// <summary>The number of messages that went through Akka.Remote's endpoint actors.</summary>

@@ -6,7 +6,7 @@ namespace ActorQuorum.Remoting.Sockets;
 
 /// <summary>
 /// The read loop of one peer connection. It splits the stream into frames, and delivers each directly to its actor through the fast path
-/// (<see cref="PeerLanes"/>) or else to Akka.Remote. It pauses while the actors' mailboxes are full (<see cref="InboundLoad"/>), and sends
+/// (<c>PeerLanes</c>) or else to Akka.Remote. It pauses while the actors' mailboxes are full (<see cref="InboundLoad"/>), and sends
 /// progress receipts and membership announcements to the peer.
 /// </summary>
 internal sealed class SocketReader(

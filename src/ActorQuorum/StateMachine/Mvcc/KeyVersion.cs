@@ -76,7 +76,7 @@ internal sealed class KeyVersion : StoredValue
     }
 
     /// <summary>
-    /// The position of this key in a series of ascending inserts with one prefix, up to a limit. <see cref="TreeEdit"/> uses it to avoid
+    /// The position of this key in a series of ascending inserts with one prefix, up to a limit. <c>TreeEdit</c> uses it to avoid
     /// searching older layers.
     /// </summary>
     public byte SeriesLength { get; set; }

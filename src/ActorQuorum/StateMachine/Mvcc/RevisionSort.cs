@@ -4,7 +4,7 @@ using System.Runtime.InteropServices;
 namespace ActorQuorum.StateMachine.Mvcc;
 
 /// <summary>
-/// Sorts the key versions from a snapshot by revision, so that <see cref="KeyIndexBuilder"/> can rebuild the <see cref="KeyHistory"/>. A
+/// Sorts the key versions from a snapshot by revision, so that <c>KeyIndexBuilder</c> can rebuild the <see cref="KeyHistory"/>. A
 /// restart sorts millions of them, so this is an LSD radix sort, which takes linear time and keeps the order of the keys within a revision.
 /// </summary>
 internal static class RevisionSort

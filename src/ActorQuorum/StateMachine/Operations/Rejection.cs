@@ -29,7 +29,7 @@ internal sealed record Rejection(int Code, string Error)
 
     public static Rejection LeaseExists { get; } = new(FailedPrecondition, "etcdserver: lease already exists");
 
-    /// <summary>The time to live is longer than <see cref="Index.LeaseTable.MaxTtlSeconds"/>.</summary>
+    /// <summary>The time to live is longer than <c>Index.LeaseTable.MaxTtlSeconds</c>.</summary>
     public static Rejection LeaseTooLong { get; } = new(OutOfRange, "etcdserver: too large lease TTL");
 
     /// <summary>A put sets <c>ignore_value</c> but also specifies a value.</summary>

@@ -20,7 +20,7 @@ internal interface IStateCapture : IDisposable
     /// </summary>
     long IndexBytes => 0;
 
-    /// <summary>Called in the <see cref="MaintenanceActor"/> when this state has been committed as the node's newest snapshot.</summary>
+    /// <summary>Called in the <c>MaintenanceActor</c> when this state has been committed as the node's newest snapshot.</summary>
     void OnCommitted(SnapshotReferences references)
     {
     }

@@ -1,7 +1,7 @@
 namespace ActorQuorum.Durability.Values;
 
 /// <summary>
-/// The corrupt values that no member could supply, and whether they block the state machine. <see cref="ValueRepairer"/> maintains the set,
+/// The corrupt values that no member could supply, and whether they block the state machine. <c>ValueRepairer</c> maintains the set,
 /// which is reported to the operator. It has at most one item for each version in the store. This class is thread-safe.
 /// </summary>
 internal sealed class LostValues

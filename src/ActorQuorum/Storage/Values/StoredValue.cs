@@ -28,7 +28,7 @@ internal abstract class ValueSource
 /// garbage collection can move it again, but its bytes never change.
 /// </summary>
 /// <remarks>
-/// One thread moves a value, and any thread can read it. This is a base class of <see cref="KeyVersion"/> rather than a field, because a
+/// One thread moves a value, and any thread can read it. This is a base class of <c>KeyVersion</c> rather than a field, because a
 /// separate object for each value would cost a quarter more memory.
 /// </remarks>
 internal abstract class StoredValue

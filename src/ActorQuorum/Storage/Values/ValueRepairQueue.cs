@@ -2,7 +2,7 @@ namespace ActorQuorum.Durability.Values;
 
 /// <summary>
 /// The repair queue of a <see cref="ValueStore"/>: corrupt values that wait for a copy from another member, and files that should be
-/// checked for more corruption. Readers and the scrubber add to it, and <see cref="ValueRepairer"/> completes the repairs. This class is
+/// checked for more corruption. Readers and the scrubber add to it, and <c>ValueRepairer</c> completes the repairs. This class is
 /// thread-safe.
 /// </summary>
 internal sealed class ValueRepairQueue

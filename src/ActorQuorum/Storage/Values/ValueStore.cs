@@ -8,7 +8,7 @@ namespace ActorQuorum.Durability.Values;
 /// </summary>
 /// <remarks>
 /// The write-ahead log remains the source of truth, so a value needs to be durable here only before a snapshot refers to it. Any thread can
-/// read. Each file has one writer, which runs on the disk thread of the <see cref="MaintenanceActor"/> once the node has started
+/// read. Each file has one writer, which runs on the disk thread of the <c>MaintenanceActor</c> once the node has started
 /// (docs/internals/storage.md).
 /// </remarks>
 internal sealed class ValueStore : ValueSource, IDisposable

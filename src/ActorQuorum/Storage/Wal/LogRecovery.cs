@@ -165,7 +165,7 @@ internal sealed class LogRecovery(IFileSystem files, string directory, WriteAhea
     /// <summary>
     /// Returns whether this is the oldest remaining segment, but lacks the record that says where the log starts. That happens if the node
     /// crashed just after creating the segment, and later crashed again while deleting old segments, so that this one became the oldest.
-    /// Recovery skips it, and <see cref="LogSnapshotReconciler"/> checks that a snapshot covers its entries.
+    /// Recovery skips it, and <c>LogSnapshotReconciler</c> checks that a snapshot covers its entries.
     /// </summary>
     private bool IsLeftOver(SegmentWindow bytes)
     {

@@ -13,7 +13,7 @@ internal enum WatchKind
     Lock,
 
     /// <summary>
-    /// A watch that fails instead of resuming when its connection breaks or its node has no leader, so that a <see cref="LocalCopy"/> knows
+    /// A watch that fails instead of resuming when its connection breaks or its node has no leader, so that a <c>LocalCopy</c> knows
     /// that it is stale.
     /// </summary>
     FailFast,

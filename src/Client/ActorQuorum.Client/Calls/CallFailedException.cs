@@ -33,7 +33,7 @@ internal enum CallFailure
 }
 
 /// <summary>
-/// The failure of a gRPC call to one endpoint or to all of them, classified so that <see cref="Failover"/> can decide whether a retry is
+/// The failure of a gRPC call to one endpoint or to all of them, classified so that <c>Failover</c> can decide whether a retry is
 /// safe. <see cref="ClientGateway"/> converts it to a public exception.
 /// </summary>
 internal sealed class CallFailedException(CallFailure failure, string message, Exception? innerException = null)

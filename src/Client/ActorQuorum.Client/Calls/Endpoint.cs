@@ -11,7 +11,7 @@ namespace ActorQuorum.Client.Calls;
 /// <summary>
 /// One address of a cluster, behind which is a single node or a load balancer. It owns the gRPC connections to that address, makes single
 /// attempts of calls, and classifies their errors as a <see cref="CallFailure"/>. Retries and the choice of endpoint are left to the
-/// <see cref="Session"/>.
+/// <c>Session</c>.
 /// </summary>
 internal sealed class Endpoint : IDisposable
 {

@@ -10,7 +10,7 @@ namespace ActorQuorum.Client.Calls;
 /// host or CLI command share an instance.
 /// </summary>
 /// <remarks>
-/// The class does no I/O. <see cref="ClusterSurvey"/> asks every endpoint which cluster it belongs to, and passes the results to
+/// The class does no I/O. <c>ClusterSurvey</c> asks every endpoint which cluster it belongs to, and passes the results to
 /// <see cref="OnSurveyed"/>:
 /// <list type="number">
 /// <item>A new client adopts the cluster that <see cref="SeenCluster.Choose"/> selects.</item>

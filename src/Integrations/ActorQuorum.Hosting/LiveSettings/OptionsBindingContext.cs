@@ -4,7 +4,7 @@ using System.Diagnostics.CodeAnalysis;
 namespace ActorQuorum.Hosting.LiveSettings;
 
 /// <summary>
-/// Detects which configuration section the current thread is binding options to, so that <see cref="QuorumConfigurationProvider"/> can
+/// Detects which configuration section the current thread is binding options to, so that <c>QuorumConfigurationProvider</c> can
 /// reject a section of the wrong shape. The options API does not expose the section, but binding begins by listing its child keys, so the
 /// first path that is listed during <see cref="Bind"/> is taken to be that section.
 /// </summary>

@@ -12,7 +12,7 @@ namespace ActorQuorum.Journals.PersistenceIds;
 /// <remarks>
 /// An erasure, a restore from backup or an unfinished import can leave a snapshot and events that do not belong together. The recovery
 /// therefore fails if the snapshot that replaced deleted events is missing, if the snapshot's last event differs from the stored one, or if
-/// the ID's <see cref="IdRecord"/> shows that its history changed during the replay.
+/// the ID's <c>IdRecord</c> shows that its history changed during the replay.
 /// </remarks>
 internal sealed class IdRecovery
 {

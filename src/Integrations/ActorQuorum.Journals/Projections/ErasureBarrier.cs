@@ -5,7 +5,7 @@ using ActorQuorum.Scheduling;
 
 namespace ActorQuorum.Journals.Projections;
 
-/// <summary>Keeps <see cref="IdEraser"/> from silently erasing events that a projection has not handled yet.</summary>
+/// <summary>Keeps <c>IdEraser</c> from silently erasing events that a projection has not handled yet.</summary>
 /// <remarks>
 /// <list type="number">
 /// <item><see cref="WaitAsync"/> gives the running projections up to 15 seconds to catch up. The persistence ID is still usable then, so

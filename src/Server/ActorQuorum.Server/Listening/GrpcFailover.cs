@@ -20,7 +20,7 @@ namespace ActorQuorum.Server.Listening;
 /// connect.
 /// </summary>
 /// <remarks>
-/// Go and .NET clients get an error from <see cref="DrainGate"/> instead, because they share their libraries with etcdctl, the
+/// Go and .NET clients get an error from <c>DrainGate</c> instead, because they share their libraries with etcdctl, the
 /// kubelet's probes and aq. An empty SETTINGS frame is not used as a fingerprint, because Go sends one too.
 /// </remarks>
 internal sealed class GrpcFailover(IServedNode? node, RejectedConnectionLogger rejectionLogger, TimeProvider time)

@@ -4,7 +4,7 @@ namespace ActorQuorum.Server.Calls;
 
 /// <summary>
 /// The user name of a connection that authenticated with a TLS client certificate, which is the certificate's common name, as in etcd.
-/// <see cref="CallAccess"/> uses it for calls without a token.
+/// <c>CallAccess</c> uses it for calls without a token.
 /// </summary>
 internal sealed record CertificateUser(string Name)
 {

@@ -17,7 +17,7 @@ internal sealed class LeaderRequirement(IQuorumNode node, TimeProvider time)
     private static readonly TimeSpan s_period = TimeSpan.FromSeconds(1);
 
     /// <summary>
-    /// Whether the node is drained (unhealthy, and no longer serving data), in which case <see cref="DrainGate"/> rejects the call with an
+    /// Whether the node is drained (unhealthy, and no longer serving data), in which case <c>DrainGate</c> rejects the call with an
     /// error that more clients retry.
     /// </summary>
     private bool IsDrained => IServedNode.Of(node)?.View?.DrainReason is not null;

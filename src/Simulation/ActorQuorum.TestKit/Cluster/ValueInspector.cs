@@ -1,4 +1,3 @@
-using ActorQuorum.Actors.Shared;
 using ActorQuorum.Actors.Values;
 using ActorQuorum.Durability.Snapshots;
 using ActorQuorum.Durability.Values;

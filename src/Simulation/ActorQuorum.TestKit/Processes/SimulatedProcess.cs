@@ -1,5 +1,4 @@
 using System.Runtime.Loader;
-using ActorQuorum.Actors;
 using ActorQuorum.Actors.Shared;
 using ActorQuorum.Platform.Threads;
 using Akka.Actor;

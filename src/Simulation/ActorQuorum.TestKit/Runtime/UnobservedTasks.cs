@@ -1,5 +1,4 @@
 using System.Runtime.ExceptionServices;
-using ActorQuorum.Actors.Shared;
 
 namespace ActorQuorum.TestKit.Runtime;
 

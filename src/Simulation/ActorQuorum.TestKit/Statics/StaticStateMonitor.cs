@@ -3,7 +3,7 @@ using ActorQuorum.TestKit.Runtime;
 namespace ActorQuorum.TestKit.Statics;
 
 /// <summary>
-/// Detects the static fields that <i>programs</i> (simulated application processes) change during a <see cref="FaultSearch"/>, so that the
+/// Detects the static fields that <i>programs</i> (simulated application processes) change during a <c>FaultSearch</c>, so that the
 /// search can warn about them. All programs run in one real process, so they share these fields, and the values survive a simulated crash
 /// and even the end of a seed. That can hide a lost update, or make correct code fail.
 /// </summary>

@@ -1,5 +1,4 @@
 using System.Globalization;
-using ActorQuorum.Actors;
 using ActorQuorum.Actors.Shared;
 using ActorQuorum.Core.Voting;
 using ActorQuorum.Core.Voting.Members;

@@ -1,7 +1,6 @@
 using System.Collections.Concurrent;
 using ActorQuorum;
 using ActorQuorum.Akka;
-using ActorQuorum.Core.Raft;
 using Akka.Actor;
 using Akka.Event;
 

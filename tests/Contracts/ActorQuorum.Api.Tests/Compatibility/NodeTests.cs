@@ -1,6 +1,5 @@
 using ActorQuorum;
 using ActorQuorum.Configuration;
-using ActorQuorum.Core.Raft;
 using ActorQuorum.Server;
 using ActorQuorum.StateMachines.Processors;
 using ActorQuorum.Storage;

@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
 using System.Threading.Channels;
-using ActorQuorum.Core.Raft;
 using ActorQuorum.Transport;
 
 namespace OldPrograms;

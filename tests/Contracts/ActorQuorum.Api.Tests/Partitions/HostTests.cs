@@ -1,7 +1,5 @@
 using ActorQuorum.AkkaHosting;
 using ActorQuorum.Stores;
-using ActorQuorum.TestKit;
-using ActorQuorum.TestKit.Cluster;
 using ActorQuorum.TestKit.Hosting;
 using ActorQuorum.TestKit.Searches;
 using Akka.Actor;

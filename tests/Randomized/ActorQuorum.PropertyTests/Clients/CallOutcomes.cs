@@ -42,7 +42,7 @@ internal sealed class CallOutcomes
 
     private Random Random => _cluster.Random;
 
-    [SearchKind("call-outcomes", seeds: 16)]
+    [PropertyTest("call-outcomes", seeds: 16)]
     public static void After_one_fault_a_call_ends_with_the_documented_result_in_time(ulong seed) => new CallOutcomes(seed).Run();
 
     private void Run()

@@ -40,7 +40,7 @@ internal sealed class CallRetries(Random random, SessionFixture client, CallRule
 
     private bool IsNumbered => rules.RetryMode == RetryMode.Deduplicated && client.Cluster.Since > 0;
 
-    [SearchKind("call-retries", seeds: 4)]
+    [PropertyTest("call-retries", seeds: 4)]
     public static void A_call_is_retried_exactly_while_that_is_safe_and_useful(ulong seed) => SessionFixture.Simulate(seed, async program =>
     {
         var random = program.Random;

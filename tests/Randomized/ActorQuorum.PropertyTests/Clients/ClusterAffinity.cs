@@ -14,7 +14,7 @@ internal sealed class ClusterAffinity(Random random)
     private readonly RetryMode _kind = random.Pick(Enum.GetValues<RetryMode>());
     private readonly FakeClusterState _stranger = new(7) { Founding = random.Pick(0ul, 7ul) };
 
-    [SearchKind("cluster-affinity", seeds: 8)]
+    [PropertyTest("cluster-affinity", seeds: 8)]
     public static void A_client_stays_with_its_own_cluster(ulong seed) => SessionFixture.Simulate(seed, async program =>
     {
         for (var round = 0; round < 60; round++)

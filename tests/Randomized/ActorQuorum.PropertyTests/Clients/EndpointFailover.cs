@@ -16,7 +16,7 @@ internal sealed class EndpointFailover(Random random)
 {
     private readonly RetryMode _kind = random.Pick(Enum.GetValues<RetryMode>());
 
-    [SearchKind("endpoint-failover", seeds: 8)]
+    [PropertyTest("endpoint-failover", seeds: 8)]
     public static void A_call_finds_a_healthy_node_in_time_or_reports_that_there_is_none(ulong seed) =>
         SessionFixture.Simulate(seed, async program =>
         {

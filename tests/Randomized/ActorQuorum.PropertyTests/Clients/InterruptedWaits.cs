@@ -28,7 +28,7 @@ internal sealed class InterruptedWaits(Random random, QuorumStore store, string 
 
     private enum Expiry { None, OfHolder, OfWaiter }
 
-    [SearchKind("interrupted-waits", seeds: 2)]
+    [PropertyTest("interrupted-waits", seeds: 2)]
     public static void A_waiter_is_admitted_exactly_when_the_holder_is_gone_despite_compaction_and_expiry(ulong seed) =>
         Simulate(seed, async program =>
         {

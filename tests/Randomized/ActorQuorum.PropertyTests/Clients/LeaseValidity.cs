@@ -27,7 +27,7 @@ internal sealed class LeaseValidity(Random random, QuorumStore store)
 
     private double UsedShare => _clock.GetElapsedTime(_acknowledgedAt) / _ttl;
 
-    [SearchKind("lease-validity", seeds: 4)]
+    [PropertyTest("lease-validity", seeds: 4)]
     public static void A_holder_never_trusts_its_lease_beyond_the_last_acknowledged_renewal(ulong seed) => Simulate(seed, async program =>
     {
         for (var round = 0; round < 20; round++)

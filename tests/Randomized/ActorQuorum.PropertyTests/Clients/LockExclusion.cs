@@ -24,7 +24,7 @@ internal sealed class LockExclusion(Random random, QuorumStore store, string nam
     private int _racesLeft;
     private bool _wasFull;
 
-    [SearchKind("lock-exclusion", seeds: 4)]
+    [PropertyTest("lock-exclusion", seeds: 4)]
     public static void A_caller_gets_the_lock_exactly_when_the_rivals_before_it_allow(ulong seed) => Simulate(seed, async program =>
     {
         long[] leases = [26, -27, 300, 0x1234_5678_9abc_def0];

@@ -34,7 +34,7 @@ internal sealed class LockLossSignals
 
     private Random Random => _cluster.Random;
 
-    [SearchKind("lock-loss", seeds: 4)]
+    [PropertyTest("lock-loss", seeds: 4)]
     public static void A_holder_learns_of_a_lost_lock_before_another_can_take_it(ulong seed)
     {
         var test = new LockLossSignals(seed);

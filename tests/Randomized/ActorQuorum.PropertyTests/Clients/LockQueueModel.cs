@@ -31,7 +31,7 @@ internal sealed class LockQueueModel
 
     private Random Random => _program.Random;
 
-    [SearchKind("lock-queue", seeds: 8)]
+    [PropertyTest("lock-queue", seeds: 8)]
     public static void Holders_and_waiters_match_a_plain_queue(ulong seed)
     {
         var cluster = new SimulatedCluster(1, seed);

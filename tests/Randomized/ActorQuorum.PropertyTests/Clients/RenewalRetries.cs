@@ -21,7 +21,7 @@ internal sealed class RenewalRetries(SimulatedCluster cluster, SimulatedProgram 
     private int _failuresLeft = cluster.Random.Next(7);
     private int _keyChecks;
 
-    [SearchKind("renewal-retries", seeds: 2)]
+    [PropertyTest("renewal-retries", seeds: 2)]
     public static void Renewals_are_retried_quickly_and_bypass_only_a_blocked_thread_pool(ulong seed)
     {
         var cluster = new SimulatedCluster(1, seed);

@@ -38,7 +38,7 @@ internal sealed class RepeatedFaults
 
     private Random Random => _cluster.Random;
 
-    [SearchKind("repeated-faults", seeds: 4)]
+    [PropertyTest("repeated-faults", seeds: 4)]
     public static void Watches_writes_and_lock_waits_survive_a_fault_during_their_recovery(ulong seed) => new RepeatedFaults(seed).Run();
 
     private void Run()

@@ -21,7 +21,7 @@ internal sealed class RequestHedging(Random random, SessionFixture client)
     private readonly List<FakeCall> _attempts = [];
     private readonly List<FakeCall> _open = [];
 
-    [SearchKind("request-hedging", seeds: 4)]
+    [PropertyTest("request-hedging", seeds: 4)]
     public static void Hedged_calls_help_stay_within_limits_and_never_falsify_a_result(ulong seed) =>
         SessionFixture.Simulate(seed, async program =>
         {

@@ -20,7 +20,7 @@ internal sealed class StreamedCalls(Random random, SessionFixture client)
 
     private bool _hasSession;
 
-    [SearchKind("streamed-calls", seeds: 4)]
+    [PropertyTest("streamed-calls", seeds: 4)]
     public static void A_call_on_a_shared_stream_has_the_guarantees_of_a_unary_call(ulong seed) =>
         SessionFixture.Simulate(seed, async program =>
         {

@@ -20,7 +20,7 @@ internal sealed class WatchProgress(Random random, QuorumStore store, CallInvoke
 
     private readonly List<(string Key, long Revision)> _writes = [];
 
-    [SearchKind("watch-progress", seeds: 2)]
+    [PropertyTest("watch-progress", seeds: 2)]
     public static void A_progress_notification_never_overtakes_an_event(ulong seed)
     {
         var cluster = new SimulatedCluster(1, seed);

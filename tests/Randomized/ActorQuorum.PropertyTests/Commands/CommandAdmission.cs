@@ -17,7 +17,7 @@ namespace ActorQuorum.PropertyTests.Commands;
 /// <summary>The checks that a node makes before it proposes a command must agree with the effect that the command then has.</summary>
 internal sealed class CommandAdmission(Random random)
 {
-    [SearchKind("command-admission", seeds: 2)]
+    [PropertyTest("command-admission", seeds: 2)]
     public static void Checks_before_a_command_agree_with_its_effect(ulong seed)
     {
         var test = new CommandAdmission(new((int)seed));

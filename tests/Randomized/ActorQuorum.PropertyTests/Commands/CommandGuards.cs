@@ -22,7 +22,7 @@ namespace ActorQuorum.PropertyTests.Commands;
 /// </summary>
 internal sealed class CommandGuards(Random random)
 {
-    [SearchKind("command-guards", seeds: 2)]
+    [PropertyTest("command-guards", seeds: 2)]
     public static void Guards_accept_exactly_the_valid_inputs(ulong seed) => new CommandGuards(new((int)seed)).Run();
 
     private void Run()

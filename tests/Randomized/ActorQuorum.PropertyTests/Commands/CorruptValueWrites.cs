@@ -26,7 +26,7 @@ internal sealed class CorruptValueWrites(Random random, bool hasIndexFiles)
 
     private KeyValueStore Store => _fixture.Store;
 
-    [SearchKind("corrupt-value-writes", seeds: 6)]
+    [PropertyTest("corrupt-value-writes", seeds: 6)]
     public static void Members_agree_after_a_write_meets_a_corrupt_value(ulong seed) =>
         new CorruptValueWrites(new((int)seed), seed % 2 == 0).Run();
 

@@ -23,7 +23,7 @@ internal sealed class HandlerOutcomes(Random random)
     private readonly KeyValueStore _plain = new KeyValueStore(processors: s_handlers).Load();
     private readonly List<ReadOnlyMemory<byte>> _sent = [];
 
-    [SearchKind("handler-outcomes", seeds: 4)]
+    [PropertyTest("handler-outcomes", seeds: 4)]
     public static void Replicated_outcomes_equal_running_the_commands_one_by_one(ulong seed) => new HandlerOutcomes(new((int)seed)).Run();
 
     /// <summary>A small letter puts its key, and a capital deletes it.</summary>

@@ -25,7 +25,7 @@ internal sealed class HandlerTransactions(Random random)
     private int _reports;
     private string? _error;
 
-    [SearchKind("handler-transactions", seeds: 3)]
+    [PropertyTest("handler-transactions", seeds: 3)]
     public static void A_handlers_transaction_matches_a_dictionary_and_enforces_its_limits(ulong seed) =>
         new HandlerTransactions(new((int)seed)).Run();
 

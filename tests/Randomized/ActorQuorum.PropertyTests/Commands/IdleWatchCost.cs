@@ -16,7 +16,7 @@ internal sealed class IdleWatchCost(Random random)
 {
     private static readonly string[] s_keys = ["a", "aa", "ab", "abc", "b", "ba"];
 
-    [SearchKind("idle-watch-cost", seeds: 2)]
+    [PropertyTest("idle-watch-cost", seeds: 2)]
     public static void Changes_of_other_keys_cost_a_watch_little(ulong seed)
     {
         var test = new IdleWatchCost(new((int)seed));

@@ -30,7 +30,7 @@ internal sealed class InterruptedHandlers
 
     private SimulatedNode AnyNode => Random.Pick(_cluster.Nodes);
 
-    [SearchKind("interrupted-handlers", seeds: 4)]
+    [PropertyTest("interrupted-handlers", seeds: 4)]
     public static void A_handler_is_atomic_although_a_lease_expires_while_it_runs(ulong seed)
     {
         var test = new InterruptedHandlers(seed);

@@ -20,7 +20,7 @@ internal sealed class LargeCommandAtomicity(Random random)
     private readonly HashSet<long> _timed = [];
     private readonly HashSet<long> _postponed = [];
 
-    [SearchKind("large-commands", seeds: 2)]
+    [PropertyTest("large-commands", seeds: 2)]
     public static void Readers_see_all_of_a_large_command_or_none_of_it(ulong seed) => new LargeCommandAtomicity(new((int)seed)).Run();
 
     private void Run()

@@ -21,7 +21,7 @@ internal sealed class LongReads(Random random)
 {
     private const string Journal = "akka-persistence/";
 
-    [SearchKind("long-reads", seeds: 2)]
+    [PropertyTest("long-reads", seeds: 2)]
     public static void A_long_read_respects_the_budget_and_is_unchanged_by_a_compaction(ulong seed)
     {
         var test = new LongReads(new((int)seed));

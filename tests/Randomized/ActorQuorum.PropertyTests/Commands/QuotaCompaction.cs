@@ -44,7 +44,7 @@ internal sealed class QuotaCompaction(Random random)
         _ => Store.Index.Sizes.TotalBytes + _fixture.UsedBytes,
     };
 
-    [SearchKind("quota-compaction", seeds: 4)]
+    [PropertyTest("quota-compaction", seeds: 4)]
     public static void Compaction_keeps_the_store_within_its_quota_without_discarding_early(ulong seed)
     {
         var random = new Random((int)seed);

@@ -17,7 +17,7 @@ internal sealed class ResponseLimits(Random random)
 {
     private readonly int _keys = random.Pick(4, 12, 40, 1200);
 
-    [SearchKind("response-limits", seeds: 4)]
+    [PropertyTest("response-limits", seeds: 4)]
     public static void A_members_memory_budget_never_changes_the_effect_of_a_command(ulong seed)
     {
         var random = new Random((int)seed);

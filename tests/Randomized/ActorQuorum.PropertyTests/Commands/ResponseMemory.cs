@@ -20,7 +20,7 @@ internal sealed class ResponseMemory(Random random)
     private const int AmpleBytes = 32 << 20;
     private const int ManyKeys = 2500;
 
-    [SearchKind("response-memory", seeds: 2)]
+    [PropertyTest("response-memory", seeds: 2)]
     public static void The_memory_for_building_a_response_is_small_or_charged_to_the_budget(ulong seed)
     {
         var test = new ResponseMemory(new((int)seed));

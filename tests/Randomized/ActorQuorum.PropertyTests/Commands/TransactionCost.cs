@@ -26,7 +26,7 @@ internal sealed class TransactionCost(Random random)
     private readonly KeyValueStore _store = new();
     private readonly int _smallKeys = random.Next(4200, 6000);
 
-    [SearchKind("transaction-cost", seeds: 3)]
+    [PropertyTest("transaction-cost", seeds: 3)]
     public static void Only_expensive_transactions_leave_the_shared_thread_or_are_rejected(ulong seed) =>
         new TransactionCost(new((int)seed)).Run();
 

@@ -33,7 +33,7 @@ internal sealed class WatchCatchUp(Random random, bool hasIndexFiles)
 
     private WatchHub Hub => Store.Watches;
 
-    [SearchKind("watch-catch-up", seeds: 4)]
+    [PropertyTest("watch-catch-up", seeds: 4)]
     public static void A_lagging_watch_gets_each_event_once_with_its_previous_value(ulong seed) =>
         new WatchCatchUp(new((int)seed), seed % 2 == 0).Run();
 

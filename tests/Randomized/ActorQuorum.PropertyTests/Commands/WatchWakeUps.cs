@@ -34,7 +34,7 @@ internal sealed class WatchWakeUps(Random random, bool hasIndexFiles, bool keeps
 
     private WatchHub Hub => Store.Watches;
 
-    [SearchKind("watch-wake-ups", seeds: 8)]
+    [PropertyTest("watch-wake-ups", seeds: 8)]
     public static void A_watch_gets_exactly_its_changes_and_never_sleeps_through_one(ulong seed) =>
         new WatchWakeUps(new((int)seed), seed % 2 == 0, seed % 4 < 2).Run();
 

@@ -21,7 +21,7 @@ internal sealed class WriteDeduplication(Random random)
 {
     private readonly KeyValueStore _store = new KeyValueStore().Load();
 
-    [SearchKind("write-deduplication", seeds: 5)]
+    [PropertyTest("write-deduplication", seeds: 5)]
     public static void No_write_is_applied_twice_and_none_is_forgotten_within_the_limits(ulong seed)
     {
         var test = new WriteDeduplication(new((int)seed));

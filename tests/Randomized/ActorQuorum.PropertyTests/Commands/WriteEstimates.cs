@@ -18,7 +18,7 @@ internal sealed class WriteEstimates(Random random)
 {
     private const int Keys = 6000;
 
-    [SearchKind("write-estimates", seeds: 2)]
+    [PropertyTest("write-estimates", seeds: 2)]
     public static void Estimates_of_a_write_cover_its_cost_and_are_cheap(ulong seed)
     {
         var test = new WriteEstimates(new((int)seed));

@@ -12,7 +12,7 @@ namespace ActorQuorum.PropertyTests.Consensus;
 /// </summary>
 internal static class ClusterBootstrap
 {
-    [SearchKind("bootstrap", seeds: 4)]
+    [PropertyTest("bootstrap", seeds: 4)]
     public static void Initial_members_form_one_cluster_and_elect_only_with_a_quorum(ulong seed)
     {
         var random = new Random((int)seed);

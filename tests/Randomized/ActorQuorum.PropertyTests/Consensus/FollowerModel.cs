@@ -49,7 +49,7 @@ internal sealed class FollowerModel
     private bool IsBound => _recorded.Incarnation == Incarnation;
     private bool CanLead => IsBound && _recorded.IsVoter && !_hasLost && _installing is null;
 
-    [SearchKind("raft-follower", seeds: 4)]
+    [PropertyTest("raft-follower", seeds: 4)]
     public static void A_followers_replies_votes_and_elections_follow_the_protocol(ulong seed)
     {
         var random = new Random((int)seed);

@@ -38,7 +38,7 @@ internal sealed class LeaderModel
     private RaftCore Core => _term.Core;
     private bool HasAnsweredAll => _reads.OpenCount + _changes.OpenCount == 0;
 
-    [SearchKind("raft-leader", seeds: 16)]
+    [PropertyTest("raft-leader", seeds: 16)]
     public static void Each_decision_of_a_leader_follows_from_the_messages_it_received(ulong seed)
     {
         var random = new Random((int)seed);

@@ -37,7 +37,7 @@ internal sealed class LogCrashConsistency : IDisposable
 
     private PersistRequest Nothing => new(0, null, 0, [], _last, 0, 0, []);
 
-    [SearchKind("wal-crashes", seeds: 2)]
+    [PropertyTest("wal-crashes", seeds: 2)]
     public static void The_log_recovers_from_reordered_deletes_and_failed_flushes(ulong seed)
     {
         var random = new Random((int)seed);
@@ -127,7 +127,7 @@ internal sealed class LogCrashConsistency : IDisposable
     /// <summary>The first release must read commands, and refuse a feature level. It looks only at the kind of a record.</summary>
     private void RaiseLevel()
     {
-        const int BytesFromKind = Durability.Log.Record.HeaderBytes + RecordPayload.EntryHeaderBytes;
+        const int BytesFromKind = Durability.Wal.Record.HeaderBytes + RecordPayload.EntryHeaderBytes;
         var kind = _random.Pick(Enum.GetValues<EntryKind>());
         Append(1, 0, kind);
         var stored = (RecordKind)_disk.Bytes(_disk.Paths[^1])[^BytesFromKind];

@@ -46,7 +46,7 @@ internal sealed class LogDurability : IDisposable
 
     private long LastSegmentBytes => _log.SizeBytes - _log.ClosedSegments.Sum(segment => segment.SizeBytes);
 
-    [SearchKind("wal-durability", seeds: 4)]
+    [PropertyTest("wal-durability", seeds: 4)]
     public static void The_log_keeps_each_flushed_entry_or_refuses_to_open(ulong seed)
     {
         var random = new Random((int)seed);

@@ -14,7 +14,7 @@ internal sealed class LogValidation(LogHistory history, Random random)
 {
     private WriteAheadLog Log => history.Log;
 
-    [SearchKind("wal-validation", seeds: 12)]
+    [PropertyTest("wal-validation", seeds: 12)]
     public static void The_log_matches_a_list_and_rejects_invalid_writes_and_files(ulong seed)
     {
         var random = new Random((int)seed);

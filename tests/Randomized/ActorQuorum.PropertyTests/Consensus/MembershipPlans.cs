@@ -10,7 +10,7 @@ namespace ActorQuorum.PropertyTests.Consensus;
 /// </summary>
 internal static class MembershipPlans
 {
-    [SearchKind("membership-plans", seeds: 4)]
+    [PropertyTest("membership-plans", seeds: 4)]
     public static void Exactly_the_valid_membership_changes_are_accepted(ulong seed)
     {
         var random = new Random((int)seed);

@@ -12,7 +12,7 @@ namespace ActorQuorum.PropertyTests.Consensus;
 /// </summary>
 internal static class MembershipRecords
 {
-    [SearchKind("membership-records", seeds: 2)]
+    [PropertyTest("membership-records", seeds: 2)]
     public static void Stored_and_sent_memberships_read_back_unchanged(ulong seed)
     {
         var random = new Random((int)seed);

@@ -28,7 +28,7 @@ internal sealed class RaftLogModel(Random random)
 
     private int Last => _all.Count - 1;
 
-    [SearchKind("raft-log", seeds: 2)]
+    [PropertyTest("raft-log", seeds: 2)]
     public static void The_log_in_memory_matches_a_list(ulong seed)
     {
         var random = new Random((int)seed);

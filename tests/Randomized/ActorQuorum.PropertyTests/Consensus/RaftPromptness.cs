@@ -29,7 +29,7 @@ internal sealed class RaftPromptness
 
     private CoreNode Leader => _cluster.Nodes.Where(node => node.Role == Role.Leader).MaxBy(node => node.Term)!;
 
-    [SearchKind("raft-promptness", seeds: 4)]
+    [PropertyTest("raft-promptness", seeds: 4)]
     public static void Raft_recovers_from_one_fault_promptly_and_with_few_messages(ulong seed) => new RaftPromptness(new((int)seed)).Run();
 
     private void Run()

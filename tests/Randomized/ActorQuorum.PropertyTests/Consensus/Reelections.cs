@@ -32,7 +32,7 @@ internal sealed class Reelections
 
     private RaftCore Core => _node.Core;
 
-    [SearchKind("reelections", seeds: 2)]
+    [PropertyTest("reelections", seeds: 2)]
     public static void A_leader_decides_nothing_before_its_first_commit_or_after_its_term(ulong seed)
     {
         var random = new Random((int)seed);

@@ -12,7 +12,7 @@ namespace ActorQuorum.PropertyTests.Consensus;
 /// <summary>A member must not act on information that a later snapshot, pre-vote round, term or pause has made stale.</summary>
 internal static class StaleInputs
 {
-    [SearchKind("stale-inputs", seeds: 2)]
+    [PropertyTest("stale-inputs", seeds: 2)]
     public static void A_member_ignores_what_a_later_snapshot_round_or_term_has_outdated(ulong seed)
     {
         var random = new Random((int)seed);

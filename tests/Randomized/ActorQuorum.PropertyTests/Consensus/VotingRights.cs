@@ -16,7 +16,7 @@ internal static class VotingRights
 {
     private static readonly Voter s_self = new(new(1), CoreCluster.GetIncarnation(1));
 
-    [SearchKind("voting-rights", seeds: 2)]
+    [PropertyTest("voting-rights", seeds: 2)]
     public static void A_member_votes_only_once_its_identity_is_confirmed(ulong seed)
     {
         var random = new Random((int)seed);

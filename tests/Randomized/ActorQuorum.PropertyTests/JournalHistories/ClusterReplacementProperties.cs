@@ -34,7 +34,7 @@ internal sealed class ClusterReplacementProperties(Random random)
 
     private string Address => _original == Original.IsOverwritten ? _name : "new";
 
-    [SearchKind("journal-cluster-replacement", seeds: 2)]
+    [PropertyTest("journal-cluster-replacement", seeds: 2)]
     public static void A_cluster_and_its_restored_copy_never_both_serve(ulong seed) =>
         FakeJournal.Run(seed, rounds: 40, random => new ClusterReplacementProperties(random).RunAsync());
 

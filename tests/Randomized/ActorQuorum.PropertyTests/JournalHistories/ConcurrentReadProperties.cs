@@ -24,7 +24,7 @@ internal sealed class ConcurrentReadProperties(Random random)
 
     private bool IsErased => _history.Erasures > 0;
 
-    [SearchKind("journal-read-interleavings", seeds: 4)]
+    [PropertyTest("journal-read-interleavings", seeds: 4)]
     public static void A_reader_returns_a_state_that_existed_during_its_read(ulong seed) =>
         FakeJournal.Run(seed, rounds: 40, random => new ConcurrentReadProperties(random).RunAsync());
 

@@ -60,7 +60,7 @@ internal sealed class ConcurrentWriteProperties(
 
     private string Id => _history.Id;
 
-    [SearchKind("journal-write-interleavings", seeds: 1)]
+    [PropertyTest("journal-write-interleavings", seeds: 1)]
     public static void A_disturbed_operation_takes_full_effect_or_does_no_harm(ulong seed) => FakeJournal.Run(
         seed, rounds: 1, async random =>
     {

@@ -22,7 +22,7 @@ internal sealed class ContinuedIdProperties(Random random, FakeJournal site, Plu
     private readonly string _former = random.Pick("first", "c1");
     private readonly int _head = random.Next(4);
 
-    [SearchKind("journal-writes-after-move", seeds: 1)]
+    [PropertyTest("journal-writes-after-move", seeds: 1)]
     public static void A_write_after_a_move_succeeds_exactly_when_it_continues_the_stored_events(ulong seed) => FakeJournal.Run(
         seed, rounds: 1, async random =>
     {

@@ -36,7 +36,7 @@ internal sealed class EventChainProperties(Random random, FakeJournal site, Jour
     private string Description =>
         $"head {Last}, moved {string.Join(' ', _hasMoved)}, deleted {(_deletedTo, _isDeleteKnown, _needsSnapshot)}, lost to {_lostTo}";
 
-    [SearchKind("journal-lost-events", seeds: 2)]
+    [PropertyTest("journal-lost-events", seeds: 2)]
     public static void A_reader_fails_exactly_when_it_needs_a_lost_event(ulong seed) => FakeJournal.Run(seed, rounds: 1, async random =>
     {
         var site = await PlantedId.CreateChainAsync(random, new PersistenceKeys("j"));

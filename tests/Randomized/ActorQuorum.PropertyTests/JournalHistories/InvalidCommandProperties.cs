@@ -21,7 +21,7 @@ internal sealed class InvalidCommandProperties(Random random)
 
     private PersistenceKeys Keys => Site.Keys[0];
 
-    [SearchKind("journal-invalid-commands", seeds: 2)]
+    [PropertyTest("journal-invalid-commands", seeds: 2)]
     public static void An_outdated_or_malformed_command_changes_nothing(ulong seed) =>
         FakeJournal.Run(seed, rounds: 12, random => new InvalidCommandProperties(random).RunAsync());
 

@@ -29,7 +29,7 @@ internal sealed class JournalRestoreProperties(Random random)
 
     private string Id => _history.Id;
 
-    [SearchKind("journal-restore-consistency", seeds: 3)]
+    [PropertyTest("journal-restore-consistency", seeds: 3)]
     public static void Recoveries_and_exports_after_a_restore_return_a_state_that_has_existed(ulong seed) =>
         FakeJournal.Run(seed, rounds: 40, random => new JournalRestoreProperties(random).RunAsync());
 

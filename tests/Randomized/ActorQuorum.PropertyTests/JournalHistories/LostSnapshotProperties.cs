@@ -16,7 +16,7 @@ internal sealed class LostSnapshotProperties(Random random)
 
     private FakeJournal Site => _history.Site;
 
-    [SearchKind("journal-lost-snapshots", seeds: 1)]
+    [PropertyTest("journal-lost-snapshots", seeds: 1)]
     public static void No_delete_relies_on_a_lost_snapshot(ulong seed) =>
         FakeJournal.Run(seed, rounds: 12, random => new LostSnapshotProperties(random).RunAsync());
 

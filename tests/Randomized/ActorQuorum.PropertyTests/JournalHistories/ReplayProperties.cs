@@ -22,7 +22,7 @@ internal sealed class ReplayProperties(Random random, FakeJournal site, JournalR
 
     private static int Mark => PlantedId.GetMark(Writer);
 
-    [SearchKind("journal-replay-races", seeds: 1)]
+    [PropertyTest("journal-replay-races", seeds: 1)]
     public static void A_replay_succeeds_exactly_when_it_gives_the_recorded_state(ulong seed) => FakeJournal.Run(
         seed, rounds: 1, async random =>
     {

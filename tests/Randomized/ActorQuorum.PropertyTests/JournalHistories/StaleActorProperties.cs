@@ -23,7 +23,7 @@ internal sealed class StaleActorProperties(Random random, FakeJournal site, Plug
     private readonly bool _hasDeletedMark = !random.OneIn(3);
     private readonly bool _isErasing = random.OneIn(8);
 
-    [SearchKind("journal-stale-actors", seeds: 1)]
+    [PropertyTest("journal-stale-actors", seeds: 1)]
     public static void A_stale_actor_changes_only_its_own_data(ulong seed) => FakeJournal.Run(seed, rounds: 1, async random =>
     {
         var site = new FakeJournal(random) { Keys = [new("j")] };

@@ -25,7 +25,7 @@ internal sealed class AppendLimitProperties(Random random)
 
     private PersistenceKeys Keys => _site.Keys[0];
 
-    [SearchKind("journal-append-limits", seeds: 2)]
+    [PropertyTest("journal-append-limits", seeds: 2)]
     public static void Exactly_the_valid_appends_are_stored_in_order(ulong seed) =>
         FakeJournal.Run(seed, rounds: 10, random => new AppendLimitProperties(random).RunAsync());
 

@@ -18,11 +18,11 @@ internal sealed class ErasureProperties(Random random)
 
     private readonly FakeJournal _site = new(random, random.Next(FeatureLevel.Appends, FeatureLevel.Current)) { Keys = [new("j")] };
 
-    [SearchKind("journal-erasure", seeds: 1)]
+    [PropertyTest("journal-erasure", seeds: 1)]
     public static void An_erasure_succeeds_only_when_no_data_is_left(ulong seed) =>
         FakeJournal.Run(seed, rounds: 40, random => new ErasureProperties(random).RunAsync());
 
-    [SearchKind("journal-concurrent-erasures", seeds: 2)]
+    [PropertyTest("journal-concurrent-erasures", seeds: 2)]
     public static void A_slow_erasure_removes_no_part_of_the_next_incarnation(ulong seed) =>
         FakeJournal.Run(seed, rounds: 1, random => OvertakeAsync(random, seed % 2 == 0 ? [new("j")] : [new("j"), new("states")]));
 

@@ -16,7 +16,7 @@ internal sealed class ImportProperties(Random random)
     private readonly string _id = $"id-{random.Next()}";
     private int _serial;
 
-    [SearchKind("journal-import", seeds: 3)]
+    [PropertyTest("journal-import", seeds: 3)]
     public static void An_import_stores_exactly_what_continues_the_journal(ulong seed) =>
         FakeJournal.Run(seed, rounds: 150, random => new ImportProperties(random).RunAsync());
 

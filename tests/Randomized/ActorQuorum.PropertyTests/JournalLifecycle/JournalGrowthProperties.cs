@@ -21,7 +21,7 @@ internal sealed class JournalGrowthProperties(Random random)
     private readonly List<string> _names = ["first"];
     private readonly string[] _ids = [.. Enumerable.Range(0, random.OneIn(8) ? 150 : 4).Select(i => $"{i}-{random.Next()}")];
 
-    [SearchKind("journal-growth", seeds: 2)]
+    [PropertyTest("journal-growth", seeds: 2)]
     public static void Adding_clusters_loses_no_event_despite_mistakes_and_interruptions(ulong seed) =>
         FakeJournal.Run(seed, rounds: 15, random => new JournalGrowthProperties(random).RunAsync());
 

@@ -24,7 +24,7 @@ internal sealed class JournalLifecycleProperties(Random random)
     /// <summary>Interrupted deletes and those of earlier releases leave index keys, which only an erasure from the files finds.</summary>
     private bool _mayHaveStrayEntries;
 
-    [SearchKind("journal-lifecycle-model", seeds: 4)]
+    [PropertyTest("journal-lifecycle-model", seeds: 4)]
     public static void The_journal_equals_its_model_despite_retries_moves_and_upgrades(ulong seed) =>
         FakeJournal.Run(seed, rounds: 20, random => new JournalLifecycleProperties(random).RunAsync());
 

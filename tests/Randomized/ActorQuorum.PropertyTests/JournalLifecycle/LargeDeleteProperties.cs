@@ -23,7 +23,7 @@ internal sealed class LargeDeleteProperties(Random random)
 
     private readonly FakeJournal _site = new(random, random.Next(FeatureLevel.Appends - 1, FeatureLevel.Current)) { Keys = [new("j")] };
 
-    [SearchKind("journal-large-deletes", seeds: 1)]
+    [PropertyTest("journal-large-deletes", seeds: 1)]
     public static void Deletes_use_small_commands_and_spare_later_events(ulong seed) =>
         FakeJournal.Run(seed, rounds: 40, random => new LargeDeleteProperties(random).RunAsync());
 

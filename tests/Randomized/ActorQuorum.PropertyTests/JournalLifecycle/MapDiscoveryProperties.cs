@@ -26,7 +26,7 @@ internal sealed class MapDiscoveryProperties(Random random)
         Foreign,
     }
 
-    [SearchKind("journal-map-discovery", seeds: 1)]
+    [PropertyTest("journal-map-discovery", seeds: 1)]
     public static void A_starting_application_adopts_the_newest_map_or_fails(ulong seed) =>
         FakeJournal.Run(seed, rounds: 100, random => new MapDiscoveryProperties(random).RunAsync());
 

@@ -17,7 +17,7 @@ internal sealed class MapWatchProperties(Random random)
     private int _watches;
     private int _requests;
 
-    [SearchKind("journal-map-watches", seeds: 1)]
+    [PropertyTest("journal-map-watches", seeds: 1)]
     public static void Live_queries_share_one_watch_and_learn_each_map(ulong seed) =>
         FakeJournal.Run(seed, rounds: 3, random => new MapWatchProperties(random).RunAsync());
 

@@ -14,7 +14,7 @@ internal sealed class SnapshotUploadProperties(Random random)
     private readonly FakeJournal _site = new(random);
     private int[] _saved = [];
 
-    [SearchKind("journal-snapshot-uploads", seeds: 2)]
+    [PropertyTest("journal-snapshot-uploads", seeds: 2)]
     public static void A_snapshot_loads_whole_and_no_chunk_leaks(ulong seed) =>
         FakeJournal.Run(seed, rounds: 30, random => new SnapshotUploadProperties(random).RunAsync());
 

@@ -37,7 +37,7 @@ internal sealed class WriteQueueProperties
         _batcher = new(_committer);
     }
 
-    [SearchKind("journal-write-batching", seeds: 3)]
+    [PropertyTest("journal-write-batching", seeds: 3)]
     public static void Exactly_the_acknowledged_writes_of_a_batch_are_stored(ulong seed) =>
         FakeJournal.Run(seed, rounds: 8, random => new WriteQueueProperties(random).RunAsync());
 

@@ -11,7 +11,7 @@ namespace ActorQuorum.PropertyTests.JournalReaders;
 /// </summary>
 internal static class EventEncodingProperties
 {
-    [SearchKind("event-encodings", seeds: 1)]
+    [PropertyTest("event-encodings", seeds: 1)]
     public static void Event_records_and_positions_round_trip(ulong seed)
     {
         var random = new Random((int)seed);

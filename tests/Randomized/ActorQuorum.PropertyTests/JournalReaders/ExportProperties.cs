@@ -22,11 +22,11 @@ internal sealed class ExportProperties(Random random)
     private readonly List<string> _steps = [];
     private int _serial;
 
-    [SearchKind("journal-export-consistency", seeds: 2)]
+    [PropertyTest("journal-export-consistency", seeds: 2)]
     public static void An_export_gives_a_state_that_has_existed(ulong seed) =>
         FakeJournal.Run(seed, rounds: 80, random => new ExportProperties(random).RunAsync());
 
-    [SearchKind("journal-export-comparison", seeds: 1)]
+    [PropertyTest("journal-export-comparison", seeds: 1)]
     public static void A_comparison_finds_each_line_that_an_export_lacks(ulong seed) =>
         FakeJournal.Run(seed, rounds: 60, random => new ExportProperties(random).CompareAsync());
 

@@ -18,7 +18,7 @@ internal sealed class LiveQueryProperties(Random random)
 
     private JournalRouter Shared => field ??= _journal.Connect();
 
-    [SearchKind("live-query-model", seeds: 6)]
+    [PropertyTest("live-query-model", seeds: 6)]
     public static void A_live_query_returns_each_event_once_and_in_order(ulong seed) =>
         Simulate(seed, program => new LiveQueryProperties(program.Random).RunAsync());
 

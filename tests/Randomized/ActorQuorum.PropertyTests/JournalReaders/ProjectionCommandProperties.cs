@@ -16,7 +16,7 @@ internal sealed class ProjectionCommandProperties(Random random, QuorumStore sto
 
     private readonly ProjectionFleet _fleet = new(random, store, journal);
 
-    [SearchKind("projection-operator-commands", seeds: 5)]
+    [PropertyTest("projection-operator-commands", seeds: 5)]
     public static void A_doubtful_projection_waits_for_an_operator_and_then_obeys(ulong seed) =>
         Simulate(seed, program => new ProjectionCommandProperties(program.Random, program.Store, new(program.Random)).RunAsync());
 

@@ -15,7 +15,7 @@ internal sealed class ProjectionHealthProperties(Random random, QuorumStore stor
 
     private readonly ProjectionFleet _fleet = new(random, store, journal);
 
-    [SearchKind("projection-health", seeds: 5)]
+    [PropertyTest("projection-health", seeds: 5)]
     public static void Each_fault_is_reported_while_it_lasts_and_each_event_is_handled_once(ulong seed) =>
         Simulate(seed, program => new ProjectionHealthProperties(program.Random, program.Store, new(program.Random)).RunAsync());
 

@@ -18,7 +18,7 @@ internal sealed class ProjectionRebalanceProperties(Random random, QuorumStore s
     private readonly ModelJournal _journal = new(random);
     private int _lostClaims;
 
-    [SearchKind("projection-rebalancing", seeds: 3)]
+    [PropertyTest("projection-rebalancing", seeds: 3)]
     public static void Slices_are_reassigned_promptly_when_replicas_start_and_stop(ulong seed) =>
         Simulate(seed, program => new ProjectionRebalanceProperties(program.Random, program.Store).RunAsync());
 

@@ -40,7 +40,7 @@ internal sealed class ProjectionStatusProperties(Random random)
 
     private JournalPart Part => Plan.Journal.Current!.Parts[0];
 
-    [SearchKind("projection-status", seeds: 1)]
+    [PropertyTest("projection-status", seeds: 1)]
     public static void The_status_names_exactly_the_problems_of_a_projection(ulong seed) =>
         FakeJournal.Run(seed, rounds: 700, random => new ProjectionStatusProperties(random).RunAsync());
 

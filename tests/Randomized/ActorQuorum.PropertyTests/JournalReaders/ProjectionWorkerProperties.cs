@@ -29,7 +29,7 @@ internal sealed class ProjectionWorkerProperties(Random random, CancellationToke
         BatchSize = 1, Failed = _log.Add, ContinuesAfterRestore = random.OneIn(2), MaxBackoff = TimeSpan.FromSeconds(2),
     };
 
-    [SearchKind("projection-worker-fencing", seeds: 2)]
+    [PropertyTest("projection-worker-fencing", seeds: 2)]
     public static void A_worker_handles_only_the_events_that_it_may(ulong seed) => FakeJournal.Run(seed, rounds: 35, async random =>
     {
         using var stop = new CancellationTokenSource();

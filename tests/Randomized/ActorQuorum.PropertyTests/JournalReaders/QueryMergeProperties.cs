@@ -14,7 +14,7 @@ namespace ActorQuorum.PropertyTests.JournalReaders;
 /// </summary>
 internal static class QueryMergeProperties
 {
-    [SearchKind("query-cluster-order", seeds: 1)]
+    [PropertyTest("query-cluster-order", seeds: 1)]
     public static void A_query_reads_the_former_owners_of_a_slice_first(ulong seed) => FakeJournal.Run(seed, rounds: 20, async random =>
     {
         var site = new FakeJournal(random) { Keys = [new("j")] };

@@ -26,7 +26,7 @@ internal sealed class QueryModelProperties(Random random)
     private DateTimeOffset _now = new(2026, 1, 1, 0, 0, 0, TimeSpan.Zero);
     private int _serial;
 
-    [SearchKind("query-model", seeds: 2)]
+    [PropertyTest("query-model", seeds: 2)]
     public static void A_query_returns_the_events_of_the_model_from_any_start(ulong seed) =>
         FakeJournal.Run(seed, rounds: 12, random => new QueryModelProperties(random).RunAsync());
 

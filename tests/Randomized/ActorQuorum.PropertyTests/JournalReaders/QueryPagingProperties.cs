@@ -15,7 +15,7 @@ internal static class QueryPagingProperties
 {
     private static readonly PersistenceKeys s_keys = new("j");
 
-    [SearchKind("query-paging", seeds: 4)]
+    [PropertyTest("query-paging", seeds: 4)]
     public static void Paging_returns_each_index_entry_once_and_in_order(ulong seed) => RunAsync(new((int)seed)).GetAwaiter().GetResult();
 
     private static async Task RunAsync(Random random)

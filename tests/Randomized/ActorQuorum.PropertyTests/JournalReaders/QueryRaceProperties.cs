@@ -13,7 +13,7 @@ internal sealed class QueryRaceProperties(Random random)
 {
     private FakeJournalCluster _node = new DiskJournalCluster();
 
-    [SearchKind("query-restore-races", seeds: 1)]
+    [PropertyTest("query-restore-races", seeds: 1)]
     public static void A_query_fails_exactly_when_it_has_returned_a_lost_event(ulong seed) =>
         FakeJournal.Run(seed, rounds: 60, random => new QueryRaceProperties(random).RunAsync());
 

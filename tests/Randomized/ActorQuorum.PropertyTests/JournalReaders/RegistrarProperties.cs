@@ -28,11 +28,11 @@ internal sealed class RegistrarProperties(Random random)
     private ProjectionPlan Plan =>
         field ??= new(Name, _site.Connect().Journal, Store, Tag: null, (_, _, _, _) => Task.CompletedTask) { MaxKeptBytes = 1 };
 
-    [SearchKind("projection-registrars", seeds: 2)]
+    [PropertyTest("projection-registrars", seeds: 2)]
     public static void An_operator_command_is_carried_out_once_and_only_without_workers(ulong seed) =>
         FakeJournal.Run(seed, rounds: 40, random => new RegistrarProperties(random).RunAsync());
 
-    [SearchKind("projection-restores", seeds: 1)]
+    [PropertyTest("projection-restores", seeds: 1)]
     public static void A_restored_projection_waits_for_a_decision(ulong seed) =>
         FakeJournal.Run(seed, rounds: 40, random => new RegistrarProperties(random).RestoreAsync());
 
@@ -78,7 +78,7 @@ internal sealed class RegistrarProperties(Random random)
         }
     }
 
-    [SearchKind("projection-rollback-guard", seeds: 1)]
+    [PropertyTest("projection-rollback-guard", seeds: 1)]
     public static void A_missing_event_counts_as_lost_unless_its_offset_proves_a_delete(ulong seed) =>
         FakeJournal.Run(seed, rounds: 80, random => new RegistrarProperties(random).GuardAsync());
 

@@ -24,7 +24,7 @@ internal sealed class RequestQueueProperties(Random random)
 
     private List<Request> Waiting => _open.FindAll(request => !request.IsSent);
 
-    [SearchKind("journal-request-queue", seeds: 3)]
+    [PropertyTest("journal-request-queue", seeds: 3)]
     public static void The_request_queue_keeps_and_uses_its_limits(ulong seed) =>
         Simulate(seed, program => new RequestQueueProperties(program.Random).RunAsync());
 

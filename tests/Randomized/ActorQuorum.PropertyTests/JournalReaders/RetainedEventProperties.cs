@@ -21,7 +21,7 @@ internal sealed class RetainedEventProperties(Random random)
 
     private JournalPart Part => field ??= _journal.Connect().Current!.Parts[0];
 
-    [SearchKind("projection-retained-events", seeds: 4)]
+    [PropertyTest("projection-retained-events", seeds: 4)]
     public static void Exactly_the_deleted_events_that_a_projection_needs_are_retained(ulong seed) =>
         Simulate(seed, program => new RetainedEventProperties(program.Random).RunAsync(fills: seed % 6 == 1));
 

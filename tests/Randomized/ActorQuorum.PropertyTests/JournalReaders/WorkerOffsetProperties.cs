@@ -20,7 +20,7 @@ internal sealed class WorkerOffsetProperties(Random random)
     private readonly List<WorkerOffsets> _workers = [];
     private int _end = 3;
 
-    [SearchKind("projection-offsets", seeds: 2)]
+    [PropertyTest("projection-offsets", seeds: 2)]
     public static void Only_the_owner_of_a_slice_commits_its_offset(ulong seed) =>
         FakeJournal.Run(seed, rounds: 1, random => new WorkerOffsetProperties(random).RunAsync());
 

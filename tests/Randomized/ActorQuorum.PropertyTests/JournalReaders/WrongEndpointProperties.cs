@@ -20,7 +20,7 @@ internal static class WrongEndpointProperties
         OtherJournal,
     }
 
-    [SearchKind("journal-wrong-endpoints", seeds: 2)]
+    [PropertyTest("journal-wrong-endpoints", seeds: 2)]
     public static void A_wrong_endpoint_gives_an_error_and_never_wrong_events(ulong seed) => Simulate(seed, async program =>
     {
         for (var round = 0; round < 40; round++) await MisleadAsync(program.Random);

@@ -11,7 +11,7 @@ namespace ActorQuorum.PropertyTests.JournalState;
 /// </summary>
 internal sealed class JournalEncodingProperties(Random random)
 {
-    [SearchKind("journal-encodings", seeds: 1)]
+    [PropertyTest("journal-encodings", seeds: 1)]
     public static void Journal_values_round_trip_and_malformed_ones_are_rejected(ulong seed)
     {
         var test = new JournalEncodingProperties(new((int)seed));

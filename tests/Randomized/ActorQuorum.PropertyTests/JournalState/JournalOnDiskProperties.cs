@@ -13,7 +13,7 @@ namespace ActorQuorum.PropertyTests.JournalState;
 /// </summary>
 internal static class JournalOnDiskProperties
 {
-    [SearchKind("journal-disk-equivalence", seeds: 1)]
+    [PropertyTest("journal-disk-equivalence", seeds: 1)]
     public static void Journal_commands_have_the_same_effect_on_disk_and_in_memory(ulong seed)
     {
         var random = new Random((int)seed);

@@ -27,7 +27,7 @@ internal sealed class ProjectionSlotProperties(Random random)
 
     private IEnumerable<Projection> Keepers => _projections.Where(projection => HasProjections && projection.Slot?.MaxKeptBytes > 0);
 
-    [SearchKind("projection-slot-model", seeds: 2)]
+    [PropertyTest("projection-slot-model", seeds: 2)]
     public static void A_projection_slot_keeps_each_needed_deleted_record_or_counts_a_loss(ulong seed)
     {
         var random = new Random((int)seed);

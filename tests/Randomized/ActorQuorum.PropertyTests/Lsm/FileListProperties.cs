@@ -17,7 +17,7 @@ internal sealed class FileListProperties(Random random, IndexDisk disk)
 {
     private readonly Workload _work = new(random, disk.Node);
 
-    [SearchKind("index-file-lists", seeds: 10)]
+    [PropertyTest("index-file-lists", seeds: 10)]
     public static void An_invalid_file_list_is_rejected(ulong seed)
     {
         var random = new Random((int)seed);

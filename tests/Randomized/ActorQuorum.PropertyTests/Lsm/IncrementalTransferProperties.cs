@@ -9,7 +9,7 @@ namespace ActorQuorum.PropertyTests.Lsm;
 /// <summary>A follower that gets only the newer versions, whenever the leader allows that, must end with the leader's state.</summary>
 internal static class IncrementalTransferProperties
 {
-    [SearchKind("snapshot-incremental-transfer", seeds: 30)]
+    [PropertyTest("snapshot-incremental-transfer", seeds: 30)]
     public static void An_incremental_transfer_gives_the_state_of_the_leader(ulong seed)
     {
         var random = new Random((int)seed);

@@ -20,7 +20,7 @@ internal sealed class IndexBufferProperties(Random random)
 
     private KeyIndexRoot Index => _node.Store.View.Index;
 
-    [SearchKind("index-buffers", seeds: 2)]
+    [PropertyTest("index-buffers", seeds: 2)]
     public static void Index_buffers_are_bounded_and_released(ulong seed) => new IndexBufferProperties(new((int)seed)).Run();
 
     private void Run()

@@ -19,7 +19,7 @@ internal sealed class IndexMaintenanceProperties(Random random, IndexDisk disk)
 {
     private readonly Workload _work = new(random, disk.Node);
 
-    [SearchKind("index-model", seeds: 40)]
+    [PropertyTest("index-model", seeds: 40)]
     public static void Flushes_and_merges_change_no_read_and_free_all_garbage(ulong seed)
     {
         var random = new Random((int)seed);

@@ -16,7 +16,7 @@ internal sealed class IndexRepairProperties(Random random, IndexDisk disk)
 {
     private readonly Workload _work = new(random, disk.Node);
 
-    [SearchKind("index-repair", seeds: 40)]
+    [PropertyTest("index-repair", seeds: 40)]
     public static void Corrupt_index_files_give_no_wrong_result_and_are_repaired(ulong seed)
     {
         var random = new Random((int)seed);

@@ -13,7 +13,7 @@ internal sealed class MemtableProperties(Random random)
     private readonly KeyModel _model = new();
     private readonly int[] _lengths = new int[random.Pick(1, 3, 9)];
 
-    [SearchKind("memtable-isolation", seeds: 12)]
+    [PropertyTest("memtable-isolation", seeds: 12)]
     public static void A_frozen_root_keeps_its_content(ulong seed) => new MemtableProperties(new((int)seed)).Run();
 
     private void Run()

@@ -31,7 +31,7 @@ internal sealed class QueueWorkloadProperties(Random random, bool hasFiles)
 
     private KeyIndexRoot Index => _node.Store.View.Index;
 
-    [SearchKind("index-queue-workload", seeds: 12)]
+    [PropertyTest("index-queue-workload", seeds: 12)]
     public static void A_consumed_queue_does_not_slow_reads_or_merges(ulong seed) =>
         new QueueWorkloadProperties(new((int)seed), hasFiles: seed % 3 != 0).Run();
 

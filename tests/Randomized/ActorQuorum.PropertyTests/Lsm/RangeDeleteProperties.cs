@@ -19,7 +19,7 @@ internal sealed class RangeDeleteProperties(Random random, int keyBytes)
 
     private readonly KeyIndex _index = new() { Leases = LeaseTable.Empty.With(LeaseId, 60) };
 
-    [SearchKind("index-range-deletes", seeds: 2)]
+    [PropertyTest("index-range-deletes", seeds: 2)]
     public static void A_large_delete_needs_bounded_memory(ulong seed) =>
         new RangeDeleteProperties(new((int)seed), seed % 2 == 0 ? 10 : 4200).Run();
 

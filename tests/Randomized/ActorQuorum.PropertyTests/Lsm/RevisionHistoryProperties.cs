@@ -13,7 +13,7 @@ namespace ActorQuorum.PropertyTests.Lsm;
 /// </summary>
 internal static class RevisionHistoryProperties
 {
-    [SearchKind("revision-history", seeds: 8)]
+    [PropertyTest("revision-history", seeds: 8)]
     public static void Retained_and_skipped_revisions_equal_their_model(ulong seed)
     {
         var random = new Random((int)seed);

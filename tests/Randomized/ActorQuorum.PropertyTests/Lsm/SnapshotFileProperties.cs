@@ -19,7 +19,7 @@ internal sealed class SnapshotFileProperties(Random random, IndexDisk disk)
 
     private ValueFiles Files => disk.Node.Values.Files;
 
-    [SearchKind("snapshot-file-ownership", seeds: 24)]
+    [PropertyTest("snapshot-file-ownership", seeds: 24)]
     public static void A_snapshot_neither_frees_a_used_file_nor_leaks_one(ulong seed)
     {
         var random = new Random((int)seed);

@@ -29,7 +29,7 @@ internal sealed class SnapshotInstallProperties(Random random)
 
     private List<ModelVersion> Sent => [.. _sender.View.Keys.Versions().Select(ModelVersion.Of)];
 
-    [SearchKind("snapshot-install", seeds: 6)]
+    [PropertyTest("snapshot-install", seeds: 6)]
     public static void An_installed_snapshot_is_exact_and_durable(ulong seed)
     {
         var random = new Random((int)seed);

@@ -15,7 +15,7 @@ internal sealed class ValueReclaimProperties(Random random, IndexDisk disk)
 
     private ValueStore Values => disk.Node.Values;
 
-    [SearchKind("value-garbage-collection", seeds: 24)]
+    [PropertyTest("value-garbage-collection", seeds: 24)]
     public static void Garbage_collection_frees_all_garbage_and_nothing_else(ulong seed)
     {
         var random = new Random((int)seed);

@@ -16,15 +16,15 @@ internal sealed class ReleaseEquivalenceProperties(int seed)
     private readonly Func<string, long, byte[], string> _released = ReleasedCode.CreateStore();
     private readonly Func<string, long, byte[], string> _current = ComparedStore.Create();
 
-    [SearchKind("release-equivalence", seeds: 12)]
+    [PropertyTest("release-equivalence", seeds: 12)]
     public static void The_last_release_applies_each_command_like_the_current_code(ulong seed) =>
         new ReleaseEquivalenceProperties((int)seed).Run();
 
-    [SearchKind("release-unusual-commands", seeds: 3)]
+    [PropertyTest("release-unusual-commands", seeds: 3)]
     public static void The_last_release_applies_unusual_commands_like_the_current_code(ulong seed) =>
         new ReleaseEquivalenceProperties((int)seed).SendOddCommands();
 
-    [SearchKind("release-journal-commands", seeds: 6)]
+    [PropertyTest("release-journal-commands", seeds: 6)]
     public static void The_last_release_applies_journal_commands_like_the_current_code(ulong seed)
     {
         var random = new Random((int)seed);

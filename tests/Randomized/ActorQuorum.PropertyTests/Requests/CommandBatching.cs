@@ -1,5 +1,4 @@
 using ActorQuorum.Actors;
-using ActorQuorum.Actors.Routing;
 using ActorQuorum.Actors.Shared;
 using ActorQuorum.Commands;
 using ActorQuorum.Configuration;
@@ -52,7 +51,7 @@ internal sealed class CommandBatching
         Post(new ElectionTurn([], [], [], node.View.Core));
     }
 
-    [SearchKind("command-batching", seeds: 24)]
+    [PropertyTest("command-batching", seeds: 24)]
     public static void Commands_leave_a_node_once_in_order_and_in_valid_batches(ulong seed) =>
         new CommandBatching(new((int)seed)).Execute();
 

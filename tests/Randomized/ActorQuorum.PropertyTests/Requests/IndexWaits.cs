@@ -11,7 +11,7 @@ internal static class IndexWaits
 {
     private const int MaxReads = 1 << 20;
 
-    [SearchKind("index-waits", seeds: 4)]
+    [PropertyTest("index-waits", seeds: 4)]
     public static void A_wait_for_a_log_index_ends_once_and_with_its_own_result(ulong seed)
     {
         var random = new Random((int)seed);

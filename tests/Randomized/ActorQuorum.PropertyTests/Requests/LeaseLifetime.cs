@@ -31,7 +31,7 @@ internal sealed class LeaseLifetime(Random random)
 
     private bool MayRecord => _fixture.HasRoom && _fixture.Node.Store.Level >= FeatureLevel.LeaseTimes;
 
-    [SearchKind("lease-lifetime", seeds: 24)]
+    [PropertyTest("lease-lifetime", seeds: 24)]
     public static void A_lease_lasts_as_long_as_promised_and_then_expires(ulong seed)
     {
         var test = new LeaseLifetime(new((int)seed));

@@ -29,7 +29,7 @@ internal sealed class ReplyDelivery(Random random)
 
     private RequestOutbox Outbox => field ??= new(_peers, _memory, MaxAnswerBytes);
 
-    [SearchKind("reply-delivery", seeds: 12)]
+    [PropertyTest("reply-delivery", seeds: 12)]
     public static void Each_reply_or_an_error_reaches_its_follower_once_within_the_limits(ulong seed) =>
         new ReplyDelivery(new((int)seed)).Execute();
 

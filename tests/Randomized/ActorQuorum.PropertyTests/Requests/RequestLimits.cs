@@ -25,7 +25,7 @@ internal static class RequestLimits
     private static readonly MemberId s_peer = new(2);
     private static readonly CommandResult s_success = new(0, null, 1, default);
 
-    [SearchKind("request-limits", seeds: 8)]
+    [PropertyTest("request-limits", seeds: 8)]
     public static void Pending_requests_stay_within_their_limits_and_none_waits_needlessly(ulong seed)
     {
         var random = new Random((int)seed);

@@ -32,7 +32,7 @@ internal sealed class RequestRouting
         _hasLinkFaults = random.OneIn(2);
     }
 
-    [SearchKind("request-routing", seeds: 24)]
+    [PropertyTest("request-routing", seeds: 24)]
     public static void Each_request_gets_one_true_response_and_is_resent_only_when_safe(ulong seed)
     {
         var test = new RequestRouting(new((int)seed));

@@ -40,7 +40,7 @@ internal sealed class RollbackProperties(SimulatedCluster cluster, RollbackPrope
 
     private Observers.Reader[] Readers => [_observers.Watch, _observers.TagQuery, _observers.IdQuery];
 
-    [SearchKind("rollbacks", 24)]
+    [PropertyTest("rollbacks", 24)]
     public static void Run(ulong seed)
     {
         var nodes = seed % 5 == 0 ? 1 : seed % 7 == 0 ? 5 : 3;
@@ -48,7 +48,7 @@ internal sealed class RollbackProperties(SimulatedCluster cluster, RollbackPrope
     }
 
     /// <summary>The last handled event is deleted. The projection stops only if the backup is older than that event.</summary>
-    [SearchKind("viewrollbacks", 8)]
+    [PropertyTest("projection-rollbacks", 8)]
     public static void RunWithDelete(ulong seed) => new RollbackProperties(new(1, seed), Scenario.AllFromFiles).RunWithDelete();
 
     private void RunWithDelete()

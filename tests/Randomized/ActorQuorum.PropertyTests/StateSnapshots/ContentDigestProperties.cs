@@ -15,7 +15,7 @@ namespace ActorQuorum.PropertyTests.StateSnapshots;
 /// </summary>
 internal static class ContentDigestProperties
 {
-    [SearchKind("digest-sensitivity", seeds: 2)]
+    [PropertyTest("digest-sensitivity", seeds: 2)]
     public static void Each_field_of_the_state_changes_its_digest(ulong seed)
     {
         var random = new Random((int)seed);

@@ -25,7 +25,7 @@ internal sealed class DivergenceCheckProperties(Random random)
         variant => WriteEnvelope.AddNumber(StringCommands.Put("d", "").Span, new(1, variant, 0, 0)),
     ];
 
-    [SearchKind("divergence-detection", seeds: 2)]
+    [PropertyTest("divergence-detection", seeds: 2)]
     public static void Hashes_differ_exactly_when_the_members_do(ulong seed)
     {
         var test = new DivergenceCheckProperties(new((int)seed));

@@ -14,7 +14,7 @@ namespace ActorQuorum.PropertyTests.StateSnapshots;
 /// </summary>
 internal static class SnapshotFormatProperties
 {
-    [SearchKind("snapshot-formats", seeds: 3)]
+    [PropertyTest("snapshot-formats", seeds: 3)]
     public static void Exactly_the_documented_snapshot_formats_are_loaded(ulong seed)
     {
         var random = new Random((int)seed);

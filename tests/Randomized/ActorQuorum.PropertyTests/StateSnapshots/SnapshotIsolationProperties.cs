@@ -19,7 +19,7 @@ namespace ActorQuorum.PropertyTests.StateSnapshots;
 /// </summary>
 internal sealed class SnapshotIsolationProperties(Random random)
 {
-    [SearchKind("snapshot-isolation", seeds: 2)]
+    [PropertyTest("snapshot-isolation", seeds: 2)]
     public static void A_snapshot_has_the_state_of_its_start(ulong seed)
     {
         var test = new SnapshotIsolationProperties(new((int)seed));

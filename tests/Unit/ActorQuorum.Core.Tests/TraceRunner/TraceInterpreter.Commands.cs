@@ -199,7 +199,7 @@ internal sealed partial class TraceInterpreter
     {
         var node = NextLiveNode(command);
         _report.Cause($"{Name(node)} is asked to hand over");
-        Turn(node, Core.Raft.Turns.HandOver.Instance);
+        Turn(node, Core.Raft.Messages.HandOver.Instance);
     }
 
     private void Crash(TraceCommand command)
@@ -265,7 +265,7 @@ internal sealed partial class TraceInterpreter
         for (var end = Cluster.Now + limit; Cluster.Now < end && isWaiting();)
         {
             Cluster.Now += CoreCluster.TickTime;
-            Turn(node, Core.Raft.Turns.Tick.Instance);
+            Turn(node, Core.Raft.Messages.Tick.Instance);
         }
     }
 

@@ -171,7 +171,7 @@ internal sealed partial class TraceInterpreter
             foreach (var node in nodes.Where(n => n.IsUp))
             {
                 _report.CauseOfEffects($"{Name(node)} after {(Cluster.Now - begin).TotalMilliseconds:0}ms");
-                Turn(node, Core.Raft.Turns.Tick.Instance);
+                Turn(node, Core.Raft.Messages.Tick.Instance);
             }
 
             if (afterTick is not null && !afterTick()) return;

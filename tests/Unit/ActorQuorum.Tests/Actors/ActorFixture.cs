@@ -1,5 +1,4 @@
 using System.Runtime.ExceptionServices;
-using ActorQuorum.Actors;
 using ActorQuorum.Actors.Shared;
 using ActorQuorum.Platform.Threads;
 using ActorQuorum.TestKit.Processes;

@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
 using ActorQuorum.Actors;
 using ActorQuorum.Actors.Shared;
-using ActorQuorum.Actors.Storage;
 using ActorQuorum.BackgroundTasks;
 using ActorQuorum.Commands;
 using ActorQuorum.Core.Raft.Log;
@@ -12,7 +11,6 @@ using ActorQuorum.Replicas;
 using ActorQuorum.Requests;
 using ActorQuorum.StateMachine;
 using ActorQuorum.StateMachine.Views;
-using ActorQuorum.Tests.Durability;
 using ActorQuorum.Tests.Replicas;
 using ActorQuorum.Tests.StateMachine.Transactions;
 using Akka.Actor;

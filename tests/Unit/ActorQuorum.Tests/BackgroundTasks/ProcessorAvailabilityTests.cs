@@ -1,5 +1,4 @@
 using ActorQuorum.BackgroundTasks.Upgrades;
-using ActorQuorum.Tests.ActorSystems;
 
 namespace ActorQuorum.Tests.BackgroundTasks;
 

@@ -2,7 +2,6 @@ using System.Diagnostics;
 using System.Runtime.Versioning;
 using System.Text.RegularExpressions;
 using ActorQuorum.Configuration;
-using ActorQuorum.Tests.ActorSystems;
 
 namespace ActorQuorum.Tests.Cluster;
 

@@ -1,6 +1,5 @@
 using ActorQuorum.Configuration;
 using ActorQuorum.TestKit.Cluster;
-using ActorQuorum.Tests.ActorSystems;
 
 namespace ActorQuorum.Tests.Cluster;
 

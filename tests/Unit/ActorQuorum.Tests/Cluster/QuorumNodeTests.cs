@@ -3,7 +3,6 @@ using System.Net.Sockets;
 using ActorQuorum.Commands;
 using ActorQuorum.Configuration;
 using ActorQuorum.Etcd;
-using ActorQuorum.Tests.Node;
 using Google.Protobuf;
 using Microsoft.Extensions.Logging.Abstractions;
 

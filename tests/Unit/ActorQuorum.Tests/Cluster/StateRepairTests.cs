@@ -1,5 +1,4 @@
 using ActorQuorum.Actors.Maintenance;
-using ActorQuorum.Actors.Shared;
 using ActorQuorum.DataDirectories;
 using ActorQuorum.Replicas;
 using ActorQuorum.TestKit.Cluster;

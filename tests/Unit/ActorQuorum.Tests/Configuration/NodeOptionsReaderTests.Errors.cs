@@ -1,6 +1,5 @@
 using ActorQuorum.Configuration;
 using ActorQuorum.Configuration.Reading;
-using ActorQuorum.Tests.ActorSystems;
 
 namespace ActorQuorum.Tests.Configuration;
 

@@ -10,7 +10,6 @@ using ActorQuorum.Platform.Files;
 using ActorQuorum.StateMachine;
 using ActorQuorum.TestKit.Disk;
 using ActorQuorum.Tests.Configuration;
-using ActorQuorum.Tests.Durability;
 
 namespace ActorQuorum.Tests.DataDirectories;
 

@@ -2,7 +2,6 @@ using ActorQuorum.Core.Raft.Log;
 using ActorQuorum.Durability.Snapshots;
 using ActorQuorum.Platform.Files;
 using ActorQuorum.TestKit.Disk;
-using ActorQuorum.Tests.Durability;
 
 namespace ActorQuorum.Tests.DataDirectories;
 

@@ -11,7 +11,6 @@ using ActorQuorum.Processors;
 using ActorQuorum.StateMachine;
 using ActorQuorum.StateMachine.Processors;
 using ActorQuorum.TestKit.Disk;
-using ActorQuorum.Tests.Durability;
 
 namespace ActorQuorum.Tests.DataDirectories;
 

@@ -8,7 +8,6 @@ using ActorQuorum.Platform;
 using ActorQuorum.Platform.Files;
 using ActorQuorum.StateMachine;
 using ActorQuorum.TestKit.Disk;
-using ActorQuorum.Tests.Durability;
 using ActorQuorum.Tests.StateMachine;
 
 namespace ActorQuorum.Tests.DataDirectories;

@@ -8,7 +8,6 @@ using ActorQuorum.Platform.LocalFiles;
 using ActorQuorum.StateMachine;
 using ActorQuorum.StateMachine.Operations;
 using ActorQuorum.TestKit.Disk;
-using ActorQuorum.Tests.Durability;
 using ActorQuorum.Tests.Node;
 
 namespace ActorQuorum.Tests.DataDirectories;

@@ -5,7 +5,6 @@ using ActorQuorum.DataDirectories.Offline;
 using ActorQuorum.Platform;
 using ActorQuorum.StateMachine;
 using ActorQuorum.TestKit.Disk;
-using ActorQuorum.Tests.Durability;
 
 namespace ActorQuorum.Tests.DataDirectories;
 

@@ -1,4 +1,3 @@
-using ActorQuorum.Tests.ActorSystems;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Logging;

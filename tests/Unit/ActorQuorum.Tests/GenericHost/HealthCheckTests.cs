@@ -1,6 +1,5 @@
 using ActorQuorum.Node;
 using ActorQuorum.Replicas;
-using ActorQuorum.Tests.Node;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 

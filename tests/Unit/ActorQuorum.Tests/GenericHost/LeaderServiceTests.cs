@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
 using ActorQuorum.Configuration;
-using ActorQuorum.Tests.ActorSystems;
 using ActorQuorum.Tests.Node;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;

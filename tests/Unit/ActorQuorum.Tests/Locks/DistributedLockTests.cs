@@ -1,6 +1,5 @@
 using ActorQuorum.DistributedLock;
 using ActorQuorum.Locks;
-using ActorQuorum.Tests.Node;
 using Medallion.Threading;
 using Microsoft.Extensions.DependencyInjection;
 

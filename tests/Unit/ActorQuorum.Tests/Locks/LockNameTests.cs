@@ -1,7 +1,6 @@
 using ActorQuorum.DistributedLock;
 using ActorQuorum.Locks;
 using ActorQuorum.Stores;
-using ActorQuorum.Tests.Node;
 
 namespace ActorQuorum.Tests.Locks;
 

@@ -1,6 +1,5 @@
 using ActorQuorum.Locks;
 using ActorQuorum.Stores;
-using ActorQuorum.Tests.Node;
 
 namespace ActorQuorum.Tests.Locks;
 

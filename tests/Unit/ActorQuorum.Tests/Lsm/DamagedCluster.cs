@@ -6,7 +6,6 @@ using ActorQuorum.Replicas;
 using ActorQuorum.StateMachine.Lsm.SortedRuns;
 using ActorQuorum.StateMachine.Views;
 using ActorQuorum.TestKit.Cluster;
-using ActorQuorum.Tests.ActorSystems;
 
 namespace ActorQuorum.Tests.Lsm;
 

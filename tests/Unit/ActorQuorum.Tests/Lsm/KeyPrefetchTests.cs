@@ -1,4 +1,3 @@
-using ActorQuorum.Actors.Shared;
 using ActorQuorum.Actors.Storage;
 using ActorQuorum.Commands;
 using ActorQuorum.Core.Raft.Log;

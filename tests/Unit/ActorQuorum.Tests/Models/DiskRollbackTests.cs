@@ -1,6 +1,5 @@
 using System.Text;
 using ActorQuorum.Actors.Maintenance;
-using ActorQuorum.Actors.Shared;
 using ActorQuorum.Configuration;
 using ActorQuorum.TestKit.Cluster;
 using ActorQuorum.TestKit.Disk;

@@ -4,7 +4,6 @@ using ActorQuorum.Node.Backups;
 using ActorQuorum.Platform.Files;
 using ActorQuorum.Replicas;
 using ActorQuorum.Requests;
-using ActorQuorum.Tests.ActorSystems;
 
 namespace ActorQuorum.Tests.Node;
 

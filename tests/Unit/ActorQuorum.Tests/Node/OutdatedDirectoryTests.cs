@@ -2,7 +2,6 @@ using ActorQuorum.Configuration;
 using ActorQuorum.DataDirectories;
 using ActorQuorum.DataDirectories.Offline;
 using ActorQuorum.Platform.LocalFiles;
-using ActorQuorum.Tests.ActorSystems;
 
 namespace ActorQuorum.Tests.Node;
 

@@ -1,5 +1,4 @@
 using ActorQuorum.Configuration;
-using ActorQuorum.Tests.Configuration;
 using Microsoft.Extensions.Configuration;
 
 namespace ActorQuorum.Tests.Node;

@@ -1,5 +1,4 @@
 using ActorQuorum.Configuration;
-using ActorQuorum.Tests.ActorSystems;
 
 namespace ActorQuorum.Tests.Node;
 

@@ -1,5 +1,4 @@
 using ActorQuorum.Actors.Processors;
-using ActorQuorum.Actors.Shared;
 using ActorQuorum.Platform.LocalFiles;
 
 namespace ActorQuorum.Tests.Node;

@@ -1,6 +1,5 @@
 using ActorQuorum.Replicas;
 using ActorQuorum.Tests.Actors;
-using ActorQuorum.Tests.ActorSystems;
 
 namespace ActorQuorum.Tests.Replicas;
 

@@ -9,7 +9,6 @@ using ActorQuorum.StateMachine.Auth;
 using ActorQuorum.StateMachine.Auth.Stored;
 using ActorQuorum.StateMachine.Views;
 using ActorQuorum.TestKit.Disk;
-using ActorQuorum.Tests.Durability;
 using ActorQuorum.Tests.Values;
 
 namespace ActorQuorum.Tests.RetainedLog;

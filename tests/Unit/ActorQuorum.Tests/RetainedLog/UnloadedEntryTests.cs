@@ -6,7 +6,6 @@ using ActorQuorum.Platform.Files;
 using ActorQuorum.StateMachine;
 using ActorQuorum.StateMachine.Processors;
 using ActorQuorum.TestKit.Disk;
-using ActorQuorum.Tests.Durability;
 
 namespace ActorQuorum.Tests.RetainedLog;
 

@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
 using ActorQuorum.RoleScripting;
-using ActorQuorum.Tests.ActorSystems;
 
 namespace ActorQuorum.Tests.RoleScripting;
 

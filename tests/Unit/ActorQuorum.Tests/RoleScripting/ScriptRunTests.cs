@@ -1,7 +1,6 @@
 using System.Diagnostics;
 using System.Globalization;
 using ActorQuorum.RoleScripting;
-using ActorQuorum.Tests.ActorSystems;
 
 namespace ActorQuorum.Tests.RoleScripting;
 

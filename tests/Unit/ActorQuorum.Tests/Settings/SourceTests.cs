@@ -1,7 +1,6 @@
 using ActorQuorum.Configuration;
 using ActorQuorum.Configuration.Loading;
 using ActorQuorum.Configuration.Sources;
-using ActorQuorum.Tests.Configuration;
 using Microsoft.Extensions.Configuration;
 
 namespace ActorQuorum.Tests.Settings;

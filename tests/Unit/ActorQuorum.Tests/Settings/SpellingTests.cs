@@ -1,5 +1,4 @@
 using ActorQuorum.Configuration;
-using ActorQuorum.Tests.Configuration;
 
 namespace ActorQuorum.Tests.Settings;
 

@@ -1,6 +1,5 @@
 using System.Text;
 using ActorQuorum.Configuration;
-using ActorQuorum.Tests.Configuration;
 using ActorQuorum.TextFiles;
 
 namespace ActorQuorum.Tests.Settings;

@@ -8,7 +8,6 @@ using ActorQuorum.StateMachine.Mvcc;
 using ActorQuorum.StateMachine.Operations;
 using ActorQuorum.StateMachine.Snapshots;
 using ActorQuorum.StateMachine.Watches;
-using ActorQuorum.Tests.Durability;
 using Google.Protobuf;
 using static ActorQuorum.Tests.StateMachine.StoreHelpers;
 

@@ -1,6 +1,5 @@
 using ActorQuorum.Configuration;
 using ActorQuorum.Stores;
-using ActorQuorum.Tests.Node;
 
 namespace ActorQuorum.Tests.Values;
 

@@ -2,8 +2,6 @@ using ActorQuorum.Durability.Snapshots;
 using ActorQuorum.Durability.Values;
 using ActorQuorum.Platform.Files;
 using ActorQuorum.TestKit.Disk;
-using ActorQuorum.Tests.Durability;
-using ActorQuorum.Tests.StateMachine;
 
 namespace ActorQuorum.Tests.Values;
 

@@ -6,7 +6,6 @@ using ActorQuorum.Platform;
 using ActorQuorum.Processors;
 using ActorQuorum.Replicas;
 using ActorQuorum.Stores;
-using ActorQuorum.Tests.ActorSystems;
 using ActorQuorum.Tests.Node;
 
 namespace ActorQuorum.Tests.Values;

@@ -1,5 +1,4 @@
 using ActorQuorum.Actors;
-using ActorQuorum.Actors.Maintenance;
 using ActorQuorum.Actors.Shared;
 using ActorQuorum.Configuration;
 using ActorQuorum.Core.Raft.Messages;
@@ -10,8 +9,6 @@ using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Remoting.Sockets;
 using ActorQuorum.Replicas;
 using ActorQuorum.Tests.Actors;
-using ActorQuorum.Tests.ActorSystems;
-using ActorQuorum.Tests.Durability;
 using ActorQuorum.Tests.Replicas;
 
 namespace ActorQuorum.Tests.Values;

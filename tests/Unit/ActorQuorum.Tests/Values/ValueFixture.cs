@@ -9,7 +9,6 @@ using ActorQuorum.StateMachine.Processors;
 using ActorQuorum.StateMachine.Views;
 using ActorQuorum.TestKit.Cluster;
 using ActorQuorum.TestKit.Disk;
-using ActorQuorum.Tests.Durability;
 
 namespace ActorQuorum.Tests.Values;
 

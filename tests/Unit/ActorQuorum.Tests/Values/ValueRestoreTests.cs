@@ -1,7 +1,6 @@
 using ActorQuorum.Durability.Values;
 using ActorQuorum.Platform.Files;
 using ActorQuorum.StateMachine;
-using ActorQuorum.Tests.StateMachine;
 
 namespace ActorQuorum.Tests.Values;
 

@@ -1,5 +1,4 @@
 using System.Text;
-using ActorQuorum.Actors;
 using ActorQuorum.Actors.Shared;
 using ActorQuorum.DataDirectories.Live;
 using ActorQuorum.Durability.Values;

@@ -10,7 +10,7 @@ namespace ActorQuorum.StateMachine.Journal;
 
 /// <summary>
 /// Decodes and dispatches the state machine commands of the Akka.Persistence journal, such as appending and deleting events.
-/// <see cref="KeyWrites"/> applies them through this class, and <see cref="AccessRules"/> uses it to find the keys that they affect.
+/// <see cref="KeyWrites"/> applies them through this class, and <c>AccessRules</c> uses it to find the keys that they affect.
 /// </summary>
 internal static class JournalCommands
 {

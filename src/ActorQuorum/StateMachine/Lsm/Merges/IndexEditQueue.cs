@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using ActorQuorum.StateMachine.Lsm;
 
 namespace ActorQuorum.StateMachine.Lsm.Merges;
 

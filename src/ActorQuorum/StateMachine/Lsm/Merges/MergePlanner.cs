@@ -1,5 +1,4 @@
 using ActorQuorum.Durability.Values;
-using ActorQuorum.StateMachine.Lsm;
 using ActorQuorum.StateMachine.Lsm.SortedRuns;
 
 namespace ActorQuorum.StateMachine.Lsm.Merges;

@@ -6,7 +6,7 @@ using ActorQuorum.Durability.Values;
 namespace ActorQuorum.StateMachine.Lsm.SortedRuns;
 
 /// <summary>
-/// Serializes the layers of the LSM tree (sorted runs of SSTables, and range tombstones) for the <see cref="SSTableManifest"/> in a
+/// Serializes the layers of the LSM tree (sorted runs of SSTables, and range tombstones) for the <c>SSTableManifest</c> in a
 /// snapshot. Reading also opens the files.
 /// </summary>
 internal static class LayerSerializer

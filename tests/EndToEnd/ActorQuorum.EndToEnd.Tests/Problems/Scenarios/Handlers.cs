@@ -1,7 +1,6 @@
 using ActorQuorum.Chaos.Member;
 using ActorQuorum.EndToEnd.Tests.Harness;
 using ActorQuorum.EndToEnd.Tests.Problems.Fixtures;
-using ActorQuorum.EndToEnd.Tests.Releases;
 using ActorQuorum.Processors;
 
 namespace ActorQuorum.EndToEnd.Tests.Problems.Scenarios;

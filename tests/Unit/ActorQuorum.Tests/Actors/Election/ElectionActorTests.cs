@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using ActorQuorum.Actors;
-using ActorQuorum.Actors.Election;
 using ActorQuorum.Actors.Shared;
 using ActorQuorum.Core.Raft;
 using ActorQuorum.Core.Raft.Log;

@@ -1,5 +1,4 @@
 using ActorQuorum.TestKit.Cluster;
-using ActorQuorum.Tests.ActorSystems;
 
 namespace ActorQuorum.Tests.Actors.Election;
 

@@ -1,5 +1,4 @@
 using ActorQuorum.Actors.Election;
-using ActorQuorum.Actors.Shared;
 using ActorQuorum.Tests.Replicas;
 
 namespace ActorQuorum.Tests.Actors.Election;

@@ -1,8 +1,6 @@
 using ActorQuorum.Actors.Election;
-using ActorQuorum.Actors.Shared;
 using ActorQuorum.Core.Raft.Messages;
 using ActorQuorum.Platform.Metrics;
-using ActorQuorum.Tests.ActorSystems;
 
 namespace ActorQuorum.Tests.Actors.Election;
 

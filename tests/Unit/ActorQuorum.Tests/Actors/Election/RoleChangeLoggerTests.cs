@@ -1,7 +1,5 @@
 using ActorQuorum.Actors.Election;
-using ActorQuorum.Actors.Shared;
 using ActorQuorum.Core.Raft.Messages;
-using ActorQuorum.Tests.ActorSystems;
 
 namespace ActorQuorum.Tests.Actors.Election;
 

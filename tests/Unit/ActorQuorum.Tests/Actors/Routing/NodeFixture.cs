@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using ActorQuorum.Actors;
-using ActorQuorum.Actors.Routing;
 using ActorQuorum.Actors.Shared;
 using ActorQuorum.BackgroundTasks;
 using ActorQuorum.Commands;

@@ -1,5 +1,4 @@
 using ActorQuorum.Actors;
-using ActorQuorum.Actors.Maintenance;
 using ActorQuorum.Actors.Shared;
 using ActorQuorum.Actors.Snapshots;
 using ActorQuorum.Durability.Snapshots;
@@ -8,8 +7,6 @@ using ActorQuorum.Platform.Threads;
 using ActorQuorum.Remoting;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.TestKit.Disk;
-using ActorQuorum.Tests.ActorSystems;
-using ActorQuorum.Tests.Durability;
 using ActorQuorum.Tests.Replicas;
 
 namespace ActorQuorum.Tests.Actors.Snapshots;

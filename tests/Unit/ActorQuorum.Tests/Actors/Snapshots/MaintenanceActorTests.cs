@@ -1,7 +1,5 @@
-using ActorQuorum.Actors;
 using ActorQuorum.Actors.Shared;
 using ActorQuorum.Remoting.Messages;
-using ActorQuorum.Tests.Durability;
 
 namespace ActorQuorum.Tests.Actors.Snapshots;
 

@@ -1,4 +1,3 @@
-using ActorQuorum.Actors.Shared;
 using ActorQuorum.Actors.Snapshots;
 
 namespace ActorQuorum.Tests.Actors.Snapshots;

@@ -1,11 +1,9 @@
-using ActorQuorum.Actors;
 using ActorQuorum.Actors.Shared;
 using ActorQuorum.Durability.Snapshots;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.StateMachine;
 using ActorQuorum.StateMachine.Snapshots;
 using ActorQuorum.TestKit.Disk;
-using ActorQuorum.Tests.Durability;
 using static ActorQuorum.Tests.Actors.Snapshots.MaintenanceActorFixture;
 
 namespace ActorQuorum.Tests.Actors.Snapshots;

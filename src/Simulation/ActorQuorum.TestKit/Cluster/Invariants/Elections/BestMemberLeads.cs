@@ -1,5 +1,4 @@
 using ActorQuorum.Actors.Election;
-using ActorQuorum.Actors.Shared;
 using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
 using ActorQuorum.Platform.Files;

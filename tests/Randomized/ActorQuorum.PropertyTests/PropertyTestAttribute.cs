@@ -5,7 +5,7 @@ namespace ActorQuorum.PropertyTests;
 /// <param name="name">The kind's name on the command line.</param>
 /// <param name="seeds">The number of its seeds in the standard set.</param>
 [AttributeUsage(AttributeTargets.Method)]
-internal sealed class SearchKindAttribute(string name, int seeds) : Attribute
+internal sealed class PropertyTestAttribute(string name, int seeds) : Attribute
 {
     public string Name => name;
 
