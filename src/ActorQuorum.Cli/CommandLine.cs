@@ -125,7 +125,7 @@ internal static class CommandLine
             && (MisspelledOptions.Find(parsed)
                 ?? (hasParseError ? MisspelledCommands.Find(parsed) ?? JoinErrors(parsed.Errors) : null)) is { } usageError)
         {
-            ErrorLine.Write($"{usageError} Try: {Usage(parsed)}");
+            ErrorLine.Write($"{usageError} Try: {GetHelpCommand(parsed)}");
             return ExitCode.Usage;
         }
 
@@ -152,7 +152,7 @@ internal static class CommandLine
 
     private static string JoinErrors(IEnumerable<ParseError> errors) => string.Join(" ", errors.Select(error => error.Message));
 
-    private static string Usage(ParseResult parsed)
+    private static string GetHelpCommand(ParseResult parsed)
     {
         var words = "--help";
         for (var command = parsed.CommandResult;

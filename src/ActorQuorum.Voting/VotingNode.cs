@@ -29,10 +29,10 @@ public sealed partial class VotingNode : IAsyncDisposable
     private readonly IEpochStore _epochs;
     private readonly VotingInstruments _instruments;
     private readonly RoleScripts _roles;
-    private readonly NodeLoggerFactory _log;
+    private readonly NodeLoggerFactory _loggers;
     private readonly TaskCompletionSource<VotingStop?> _stopSignal;
     private readonly TaskCompletionSource _completion = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private readonly Task _closed;
+    private readonly Task _shutdown;
 
     private VotingNode(
         ProductionEnvironment environment, VotingActors actors, PeerDiscovery discovery, IEpochStore epochs,
@@ -44,9 +44,9 @@ public sealed partial class VotingNode : IAsyncDisposable
         _epochs = epochs;
         _stopSignal = stopSignal;
         _roles = roles;
-        _log = log;
+        _loggers = log;
         _instruments = new(this, actors.View, discovery.Counters);
-        _closed = Task.Run(ShutDownWhenStoppedAsync);
+        _shutdown = Task.Run(ShutDownWhenStoppedAsync);
     }
 
     /// <summary>The node's current state and its view of the other nodes.</summary>
@@ -114,7 +114,7 @@ public sealed partial class VotingNode : IAsyncDisposable
     public Task LeaveAsync()
     {
         _actors.Leave();
-        return _closed;
+        return _shutdown;
     }
 
     /// <summary>Stops immediately without notifying the other nodes, which then count this node as lost.</summary>
@@ -122,7 +122,7 @@ public sealed partial class VotingNode : IAsyncDisposable
     public Task StopAsync()
     {
         _stopSignal.TrySetResult(null);
-        return _closed;
+        return _shutdown;
     }
 
     /// <inheritdoc/>
@@ -177,7 +177,7 @@ public sealed partial class VotingNode : IAsyncDisposable
         await Task.WhenAny(_stopSignal.Task, _environment.Lifetime.Completion).ConfigureAwait(false);
         var stop = _stopSignal.Task.IsCompletedSuccessfully ? await _stopSignal.Task.ConfigureAwait(false) : null;
         if (_environment.Lifetime.Failure is { } cause)
-            _log.CreateLogger("ActorQuorum.Node").LogCritical(cause, "{Node} is stopping: {Cause}", Status.Name, cause.Message);
+            _loggers.CreateLogger("ActorQuorum.Node").LogCritical(cause, "{Node} is stopping: {Cause}", Status.Name, cause.Message);
         _actors.StopClock();
         _actors.View.Close();
 
@@ -195,7 +195,7 @@ public sealed partial class VotingNode : IAsyncDisposable
             _epochs.Dispose();
             Complete(stop, _environment.Lifetime.Failure);
             await scripts.ConfigureAwait(false);
-            await _log.DisposeAsync().ConfigureAwait(false);
+            await _loggers.DisposeAsync().ConfigureAwait(false);
         }
     }
 

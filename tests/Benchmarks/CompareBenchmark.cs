@@ -44,7 +44,7 @@ internal static class CompareBenchmark
         Duration = TimeSpan.FromMilliseconds(400),
         ValueBytes = 100,
         Keys = 10_000,
-        ReadShare = kind == "get" ? 1 : 0,
+        ReadFraction = kind == "get" ? 1 : 0,
         IsSerializable = false,
     };
 

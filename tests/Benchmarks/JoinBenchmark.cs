@@ -74,7 +74,7 @@ internal static class JoinBenchmark
         var plan = new LoadPlan
         {
             Kind = "put", Endpoints = endpoints, Keyspace = Keyspace.Default, Clients = Fillers, Connections = FillConnections,
-            Warmup = default, Duration = default, ValueBytes = 100, Keys = entries, ReadShare = 0, IsSerializable = false,
+            Warmup = default, Duration = default, ValueBytes = 100, Keys = entries, ReadFraction = 0, IsSerializable = false,
         };
         LoadTarget[] targets = [.. endpoints.Select(address => new LoadTarget(address, plan))];
         var load = new FillLoad(entries);

@@ -38,7 +38,7 @@ internal sealed partial class LoadConnection
             case FrameKind.Data:
                 _receivedBytes += payload.Length;
                 if (!_callerByStream.TryGetValue(stream, out var callerIndex)) break;
-                _callers[callerIndex].Received += payload.Length;
+                _callers[callerIndex].ReceivedBytes += payload.Length;
 
                 // A stream that ends without trailers has no gRPC status (-1), and counts as failed.
                 if ((flags & EndStream) != 0) CompleteRequest(stream, -1, null, load, measureFrom);

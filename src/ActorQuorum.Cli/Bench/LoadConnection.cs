@@ -80,7 +80,7 @@ internal sealed partial class LoadConnection
             }
             catch (OperationCanceledException)
             {
-                Counts.Unanswered += _callerByStream.Count;
+                Counts.PendingAtEnd += _callerByStream.Count;
                 Close();
                 return;
             }
@@ -179,16 +179,16 @@ internal sealed partial class LoadConnection
     {
         ref var caller = ref _callers[index];
         var template = _target.Template(caller.Kind);
-        while (caller.Sent < template.MessageBytes)
+        while (caller.SentBytes < template.MessageBytes)
         {
-            var left = template.MessageBytes - caller.Sent;
+            var left = template.MessageBytes - caller.SentBytes;
             var piece = (int)Math.Min(Math.Min(left, FrameLimitBytes), Math.Min(_connectionWindow, caller.Window));
 
             // Wait for a larger window rather than split the start of the message, which contains the key.
             if (piece < left && piece < template.HeadBytes) return false;
             var flags = piece == left ? EndStream : (byte)0;
-            template.CopyTo(_output.WriteFrame(FrameKind.Data, flags, caller.Stream, piece), caller.Sent, caller.Key);
-            caller.Sent += piece;
+            template.CopyTo(_output.WriteFrame(FrameKind.Data, flags, caller.Stream, piece), caller.SentBytes, caller.Key);
+            caller.SentBytes += piece;
             caller.Window -= piece;
             _connectionWindow -= piece;
         }
@@ -238,7 +238,7 @@ internal sealed partial class LoadConnection
         }
 
         // A response that is shorter than a value means that the key was not found.
-        else if (caller.Kind == LoadKind.Get && caller.Received < _target.ValueBytes)
+        else if (caller.Kind == LoadKind.Get && caller.ReceivedBytes < _target.ValueBytes)
         {
             Counts.NotFound++;
         }
@@ -257,8 +257,8 @@ internal sealed partial class LoadConnection
         public LoadKind Kind;
         public int Key;
         public long Started;
-        public int Sent;
+        public int SentBytes;
         public long Window;
-        public int Received;
+        public int ReceivedBytes;
     }
 }

@@ -15,7 +15,7 @@ internal sealed class LoadCounts
     public long NotFound { get; set; }
 
     /// <summary>The number of requests that were still in flight when the run ended.</summary>
-    public long Unanswered { get; set; }
+    public long PendingAtEnd { get; set; }
 
     /// <summary>The error messages with their counts, most frequent first.</summary>
     public IReadOnlyList<KeyValuePair<string, long>> Reasons
@@ -45,7 +45,7 @@ internal sealed class LoadCounts
     {
         for (var kind = 0; kind < _latencies.Length; kind++) _latencies[kind].Add(other._latencies[kind]);
         NotFound += other.NotFound;
-        Unanswered += other.Unanswered;
+        PendingAtEnd += other.PendingAtEnd;
         Interlocked.Add(ref _errors, other.Errors);
         foreach (var (reason, count) in other.Reasons) AddReason(reason, count);
     }

@@ -31,7 +31,7 @@ internal sealed record LoadPlan
     public required int Keys { get; init; }
 
     /// <summary>The fraction of requests that are gets, from 0 to 1. The rest are puts.</summary>
-    public required double ReadShare { get; init; }
+    public required double ReadFraction { get; init; }
 
     public required bool IsSerializable { get; init; }
 

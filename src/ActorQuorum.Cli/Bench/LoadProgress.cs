@@ -34,5 +34,5 @@ internal sealed class LoadProgress(TextWriter terminal, bool isShown)
         if (isShown) terminal.Write(EraseLine);
     }
 
-    private static string Show(LatencyHistogram latencies, double share) => LoadReport.FormatTime(latencies.Percentile(share));
+    private static string Show(LatencyHistogram latencies, double fraction) => LoadReport.FormatTime(latencies.Percentile(fraction));
 }

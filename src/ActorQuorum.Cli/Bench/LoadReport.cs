@@ -32,9 +32,9 @@ internal static class LoadReport
     private static IEnumerable<(string Name, LatencyHistogram Latencies)> Rows(LoadResult result)
     {
         var (puts, gets) = (result.Counts.GetLatencies(LoadKind.Put), result.Counts.GetLatencies(LoadKind.Get));
-        if (result.Plan.ReadShare < 1) yield return ("put", puts);
-        if (result.Plan.ReadShare > 0) yield return ("get", gets);
-        if (result.Plan.ReadShare is > 0 and < 1) yield return ("both", result.Counts.GetAllLatencies());
+        if (result.Plan.ReadFraction < 1) yield return ("put", puts);
+        if (result.Plan.ReadFraction > 0) yield return ("get", gets);
+        if (result.Plan.ReadFraction is > 0 and < 1) yield return ("both", result.Counts.GetAllLatencies());
     }
 
     private static void PrintTable(LoadResult result)
@@ -66,7 +66,7 @@ internal static class LoadReport
         Console.WriteLine(
             $"{Show.Count(counts.Errors)} errors"
             + (counts.NotFound > 0 ? $", {Show.Count(counts.NotFound)} keys not found" : "")
-            + (counts.Unanswered > 0 ? $", {Show.Count(counts.Unanswered)} requests still pending at the end" : ""));
+            + (counts.PendingAtEnd > 0 ? $", {Show.Count(counts.PendingAtEnd)} requests still pending at the end" : ""));
         foreach (var (reason, count) in counts.Reasons) Console.WriteLine($"  {Show.Count(count)} x {reason}");
     }
 
@@ -76,14 +76,15 @@ internal static class LoadReport
         {
             Line($"{name}.requests: {latencies.Count}");
             Line($"{name}.per-second: {Rate(latencies, result):0.0}");
-            foreach (var (percentile, share) in Percentiles) Line($"{name}.{percentile}-ms: {latencies.Percentile(share) / 1e3:0.000}");
+            foreach (var (percentile, fraction) in Percentiles)
+                Line($"{name}.{percentile}-ms: {latencies.Percentile(fraction) / 1e3:0.000}");
             Line($"{name}.max-ms: {latencies.MaxMicroseconds / 1e3:0.000}");
             Line($"{name}.mean-ms: {latencies.MeanMicroseconds / 1e3:0.000}");
         }
 
         Line($"errors: {result.Counts.Errors}");
         Line($"not-found: {result.Counts.NotFound}");
-        Line($"unanswered: {result.Counts.Unanswered}");
+        Line($"unanswered: {result.Counts.PendingAtEnd}");
         Line($"connections: {result.OpenConnections}");
     }
 
@@ -102,7 +103,7 @@ internal static class LoadReport
         json.WriteNumber("seconds", Math.Round(result.Elapsed.TotalSeconds, 3));
         json.WriteNumber("errors", result.Counts.Errors);
         json.WriteNumber("not_found", result.Counts.NotFound);
-        json.WriteNumber("unanswered", result.Counts.Unanswered);
+        json.WriteNumber("unanswered", result.Counts.PendingAtEnd);
         foreach (var (name, latencies) in Rows(result))
         {
             json.WritePropertyName(name);
@@ -121,7 +122,8 @@ internal static class LoadReport
     {
         json.WriteNumber("requests", latencies.Count);
         json.WriteNumber("per_second", Math.Round(rate, 1));
-        foreach (var (name, share) in Percentiles) json.WriteNumber(name.Replace('.', '_') + "_ms", latencies.Percentile(share) / 1e3);
+        foreach (var (name, fraction) in Percentiles)
+            json.WriteNumber(name.Replace('.', '_') + "_ms", latencies.Percentile(fraction) / 1e3);
         json.WriteNumber("max_ms", latencies.MaxMicroseconds / 1e3);
         json.WriteNumber("mean_ms", Math.Round(latencies.MeanMicroseconds / 1e3, 3));
     }

@@ -37,7 +37,7 @@ internal sealed class LoadRun
     {
         try
         {
-            if (_plan.ReadShare > 0 && !_plan.DoKeysExist) await FillAsync(cancellationToken);
+            if (_plan.ReadFraction > 0 && !_plan.DoKeysExist) await FillAsync(cancellationToken);
             return await MeasureAsync(cancellationToken);
         }
         finally
@@ -77,7 +77,7 @@ internal sealed class LoadRun
     private async Task<LoadResult> MeasureAsync(CancellationToken cancellationToken)
     {
         using var end = new CancellationTokenSource();
-        var load = new RandomLoad(_plan.Keys, _plan.ReadShare);
+        var load = new RandomLoad(_plan.Keys, _plan.ReadFraction);
         var hasWarmup = _plan.Warmup > TimeSpan.Zero;
         if (!hasWarmup) StartMeasuring();
         var running = Task.WhenAll(_connections.Select(

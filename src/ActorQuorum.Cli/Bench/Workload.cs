@@ -31,11 +31,11 @@ internal abstract class Workload
 }
 
 /// <summary>An endless workload on random keys, with the given fraction of gets (from 0 to 1).</summary>
-internal sealed class RandomLoad(int keys, double readShare) : Workload
+internal sealed class RandomLoad(int keys, double readFraction) : Workload
 {
     public override bool TryNext(Random random, out LoadKind kind, out int key)
     {
-        kind = readShare > 0 && random.NextDouble() < readShare ? LoadKind.Get : LoadKind.Put;
+        kind = readFraction > 0 && random.NextDouble() < readFraction ? LoadKind.Get : LoadKind.Put;
         key = random.Next(keys);
         return !IsFinished;
     }

@@ -91,7 +91,7 @@ internal sealed partial class EtcdClient
     private Task<T> StreamAsync<T>(Func<StreamAttempt, Task<T>> runAttempt, TimeSpan retryTimeout, CancellationToken cancellationToken)
     {
         // The affinity ends when the session switches to a cluster with another ID, where the stream cannot be resumed.
-        var clusterAffinity = _session.Home.Stay;
+        var clusterAffinity = _session.Home.Epoch;
         var rules = new CallRules(RetryMode.Stream, new(Time.GetTimestamp(), retryTimeout));
         return TranslateAsync(_session.Runner.StreamAsync(AttemptAsync, rules, Time, cancellationToken));
 

@@ -70,7 +70,7 @@ internal sealed class JournalChecks(
         List<Task<IEnumerable<Check>>> others = [];
         foreach (var cluster in clusters)
         {
-            var isReachable = cluster.Endpoints.Count > 0 || connection.Router.Links.IsConfigured(cluster.Name);
+            var isReachable = cluster.Endpoints.Count > 0 || connection.Router.Connections.IsConfigured(cluster.Name);
             var lacksLogin = EtcdErrors.Mentions(cluster.Problem?.Message, ErrorCode.NoUser);
             if (cluster.Problem is { } problem && isReachable && !lacksLogin)
                 check.Fail($"{problem.Message.TrimEnd('.')}.", $"Until then, only this cluster's slices of '{prefix}' are unavailable.");
@@ -96,7 +96,7 @@ internal sealed class JournalChecks(
             List<Check> checks = [.. cluster.Name == connection.EntryName ? [] : runClusterChecks(client, members)];
 
             // Applications find the first cluster through their own settings, and only the others through the endpoints in the map.
-            var isFoundByMap = cluster.Name != JournalMap.FirstName && members.Length > 1;
+            var isFoundByMap = cluster.Name != JournalMap.FirstClusterName && members.Length > 1;
             if (isFoundByMap && cluster.Endpoints is [var only] && Array.Exists(members, member => member.Address == only))
             {
                 checks.Add(new("endpoints"));

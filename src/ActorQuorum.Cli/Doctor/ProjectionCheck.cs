@@ -19,18 +19,18 @@ internal static class ProjectionCheck
         var check = new Check("projections");
 
         // A projection has one registration (its stored offset and state) in each cluster of the journal.
-        foreach (var clusters in registrations.SelectMany(own => own).GroupBy(stored => stored.Name))
+        foreach (var perCluster in registrations.SelectMany(own => own).GroupBy(stored => stored.Name))
         {
-            var subject = $"The projection '{clusters.Key}' of journal '{router.Keys.Prefix}'";
-            var remedies = new Remedies(clusters.Key, router.Keys.Prefix);
-            var isRunning = (await ProjectionProgress.ReadAsync(router, clusters.First(), default)).IsRunning;
-            check.Facts.Add(isRunning ? clusters.Key : $"{clusters.Key} (not running)");
-            if (!isRunning && clusters.Sum(stored => stored.Account.KeptBytes) is > 0 and var keptBytes)
+            var subject = $"The projection '{perCluster.Key}' of journal '{router.Keys.Prefix}'";
+            var remedies = new Remedies(perCluster.Key, router.Keys.Prefix);
+            var isRunning = (await ProjectionProgress.ReadAsync(router, perCluster.First(), default)).IsRunning;
+            check.Facts.Add(isRunning ? perCluster.Key : $"{perCluster.Key} (not running)");
+            if (!isRunning && perCluster.Sum(stored => stored.Counters.KeptBytes) is > 0 and var keptBytes)
                 check.Fail($"{subject} holds {Show.Size(keptBytes)}.", remedies.Abandoned);
-            if (remedies.FindDefects([.. clusters]) is { } defects) check.Fail($"{subject} may have a wrong read model.", defects);
+            if (remedies.FindDefects([.. perCluster]) is { } defects) check.Fail($"{subject} may have a wrong read model.", defects);
 
             // A halt is a stop that waits for an operator. Starting and catching up are not problems.
-            var problem = clusters.Select(stored => remedies.FindHalt(stored) ?? stored.Problem)
+            var problem = perCluster.Select(stored => remedies.FindHalt(stored) ?? stored.Problem)
                 .FirstOrDefault(text => text is not ("" or ProjectionStatus.Starting or ProjectionStatus.CatchingUp));
             if (problem is not null) check.Fail($"{subject} does not keep up.", problem);
         }

@@ -56,7 +56,7 @@ internal static class BitnamiScripts
             try
             {
                 if (StoredIdentity.Find(options) is not { } stored) continue;
-                var list = await ClusterJoiner.ListMembersAsync(options, TlsClient.Load(), isFirst: true, CancellationToken.None);
+                var list = await ClusterJoiner.ListMembersAsync(options, TlsClient.Load(), isFirstJoin: true, CancellationToken.None);
                 ErrorLine.Write(
                     list.Header.ClusterId != stored.ClusterId ? "the other members belong to another cluster. See `aq reset`."
                     : list.Members.Any(member => member.ID == stored.Member.Value)

@@ -92,6 +92,6 @@ internal static class FlagCatalog
 
     private static IEnumerable<Flag> Ignored(string why, string names) => Used(names).Select(flag => flag with { IgnoredBecause = why });
 
-    private static IEnumerable<Flag> Rejected(string why, string names, params string[] harmless) =>
-        Used(names).Select(flag => flag with { RejectedBecause = why, AcceptedValues = harmless });
+    private static IEnumerable<Flag> Rejected(string why, string names, params string[] acceptedValues) =>
+        Used(names).Select(flag => flag with { RejectedBecause = why, AcceptedValues = acceptedValues });
 }

@@ -55,7 +55,8 @@ internal sealed class NetworkFlags(FlagTranslation translation)
         if (EtcdUrl.RequireOneScheme([.. listen, .. advertised], "clients"))
             TranslateClientTls(listen[0].From);
         else
-            IgnoreAll("the client URLs are http", ["cert-file", "key-file", "trusted-ca-file", "client-cert-auth", .. ListRules("client")]);
+            IgnoreAll("the client URLs are http",
+                ["cert-file", "key-file", "trusted-ca-file", "client-cert-auth", .. ListTlsRestrictionFlags("client")]);
 
         if (EtcdUrl.ReadAll(_flags["listen-metrics-urls"]) is [var first, ..] metrics)
         {
@@ -74,7 +75,7 @@ internal sealed class NetworkFlags(FlagTranslation translation)
         translation.Copy("cert-file", "server.tls.certificate");
         translation.Copy("key-file", "server.tls.key");
         translation.Copy("trusted-ca-file", "server.tls.authority");
-        TranslateRules("client", "server.tls");
+        TranslateTlsRestrictions("client", "server.tls");
         if (_flags["client-cert-auth"] is { IsOn: true } check)
         {
             if (_flags["trusted-ca-file"] is null)
@@ -131,7 +132,7 @@ internal sealed class NetworkFlags(FlagTranslation translation)
         if (!EtcdUrl.RequireOneScheme([.. all, .. members], "peers"))
         {
             IgnoreAll("the peer URLs are http", "peer-cert-file", "peer-key-file", "peer-trusted-ca-file", "peer-client-cert-auth");
-            IgnoreAll("the peer URLs are http", ListRules("peer"));
+            IgnoreAll("the peer URLs are http", ListTlsRestrictionFlags("peer"));
             if (!listen.IsLoopback) translation.Set("peers.insecure", true, listen.From);
             return;
         }
@@ -143,15 +144,16 @@ internal sealed class NetworkFlags(FlagTranslation translation)
         translation.Copy("peer-cert-file", $"{Tls}.certificate.path");
         translation.Copy("peer-key-file", $"{Tls}.certificate.key");
         translation.Copy("peer-trusted-ca-file", $"{Tls}.authority.path");
-        TranslateRules("peer", Tls);
+        TranslateTlsRestrictions("peer", Tls);
     }
 
-    private static string[] ListRules(string side) => [$"{side}-crl-file", $"{side}-cert-allowed-cn", $"{side}-cert-allowed-hostname"];
+    private static string[] ListTlsRestrictionFlags(string side) =>
+        [$"{side}-crl-file", $"{side}-cert-allowed-cn", $"{side}-cert-allowed-hostname"];
 
     /// <summary>
     /// Translates the TLS restrictions for clients or for peers. The minimum version and the cipher suites apply to both.
     /// </summary>
-    private void TranslateRules(string side, string section)
+    private void TranslateTlsRestrictions(string side, string section)
     {
         _hasTls = true;
         translation.Copy("tls-min-version", $"{section}.min-version");

@@ -72,7 +72,7 @@ internal static class EventFile
     {
         "snapshot" => new ExportedSnapshot(id, GetCount(json, "sequence_nr"), ParseSnapshot(json)),
         "record" => new ExportedRecord(
-            id, GetMark(json, "deleted_to"), Get(json, "needs_snapshot", "true or false", value => value.GetBoolean()),
+            id, GetFingerprint(json, "deleted_to"), Get(json, "needs_snapshot", "true or false", value => value.GetBoolean()),
             Get(json, "checksum", "16 hexadecimal digits", value => ParseChecksum(ToText(value)))),
         "loss" => new ExportedLoss(id, GetText(json, "error")),
         _ => throw new FormatException("\"kind\" must be snapshot, record or loss. Use the newest aq"),
@@ -85,7 +85,7 @@ internal static class EventFile
             value => DateTime.Parse(ToText(value), CultureInfo.InvariantCulture, DateTimeStyles.RoundtripKind));
         var payload = new Payload(
             Get(json, "serializer_id", "a number", value => value.GetInt32()), GetText(json, "serializer_manifest"), GetPayload(json));
-        return new(timestamp, payload) { Basis = json.TryGetProperty("last_event", out _) ? GetMark(json, "last_event") : null };
+        return new(timestamp, payload) { Basis = json.TryGetProperty("last_event", out _) ? GetFingerprint(json, "last_event") : null };
     }
 
     private static long ParseChecksum(string text) =>
@@ -95,7 +95,7 @@ internal static class EventFile
     /// Reads the fingerprint that identifies an event: its sequence number in the property <paramref name="name"/>, and the number that
     /// identifies its writer.
     /// </summary>
-    private static EventFingerprint GetMark(JsonElement json, string name) =>
+    private static EventFingerprint GetFingerprint(JsonElement json, string name) =>
         new(GetCount(json, name), Get(json, "last_writer", "a whole number", value => value.GetInt32()));
 
     private static long GetCount(JsonElement json, string name) =>

@@ -7,7 +7,7 @@ using ActorQuorum.StateMachine.Snapshots;
 namespace ActorQuorum.Cli.Offline;
 
 /// <summary>A summary of a verified snapshot file. The hash is SHA-256 in hexadecimal.</summary>
-internal sealed record SnapshotContent(SnapshotHeader Head, long Revision, long Keys, long SizeBytes, string Hash)
+internal sealed record SnapshotContent(SnapshotHeader Header, long Revision, long Keys, long SizeBytes, string Hash)
 {
     /// <summary>The directory of the value files. Null if the file contains all its values.</summary>
     public string? ValueDirectory { get; private init; }

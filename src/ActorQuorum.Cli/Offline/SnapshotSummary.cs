@@ -21,14 +21,14 @@ internal sealed class SnapshotSummary
             _warnings = [$"This file is not a complete backup, because its large values are in {values}. Use `aq snapshot save`."];
         _fields =
         [
-            new("index", content.Head.Index),
-            new("term", content.Head.Term),
+            new("index", content.Header.Index),
+            new("term", content.Header.Term),
             new("revision", content.Revision),
             new("keys", content.Keys, "totalKey"),
             new("size", content.SizeBytes, "totalSize"),
             new("hash", content.Hash),
-            new("cluster", content.Head.ClusterId.ToString("x16", CultureInfo.InvariantCulture)),
-            new("created", content.Head.Created),
+            new("cluster", content.Header.ClusterId.ToString("x16", CultureInfo.InvariantCulture)),
+            new("created", content.Header.Created),
         ];
     }
 

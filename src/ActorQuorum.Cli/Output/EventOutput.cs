@@ -70,7 +70,7 @@ internal sealed class EventOutput(Stream output, OutputFormat format, bool hasOf
 
                 // The basis identifies the last event that the snapshot includes.
                 if (snapshot.Basis is { } basis) json.WriteNumber("last_event", basis.SequenceNr);
-                if (snapshot.Basis is { } mark) json.WriteNumber("last_writer", mark.Writer);
+                if (snapshot.Basis is { } fingerprint) json.WriteNumber("last_writer", fingerprint.Writer);
                 json.WriteNumber("serializer_id", snapshot.Payload.SerializerId);
                 json.WriteString("serializer_manifest", snapshot.Payload.Manifest);
                 json.WriteBase64String("payload_base64", snapshot.Payload.Bytes);

@@ -79,7 +79,7 @@ internal static class ProjectionOutput
         var offsets = Array.ConvertAll(all, stored => stored.Slot.Positions.Min(slices => slices.Offset));
         var offset = offsets is [var only] ? $"{only}" : $"{new JournalPosition(SliceRange.All, 0, [.. offsets])}";
         var lag = report.Next is { } next ? Math.Max(0, DateTime.UtcNow.Ticks - next.Event.Timestamp) / TimeSpan.TicksPerSecond : 0;
-        return new(first.Name, first.Slot.Tag, state, offset, lag, all.Sum(stored => stored.Account.KeptBytes), problem);
+        return new(first.Name, first.Slot.Tag, state, offset, lag, all.Sum(stored => stored.Counters.KeptBytes), problem);
     }
 
     private sealed record Row(string Name, string? Tag, string State, string Offset, long LagSeconds, long KeptBytes, string? Problem);

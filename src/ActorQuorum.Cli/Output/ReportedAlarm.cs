@@ -10,17 +10,17 @@ namespace ActorQuorum.Cli.Output;
 /// <param name="MemberId">The member with the problem, or zero.</param>
 internal sealed record ReportedAlarm(string Name, ulong MemberId)
 {
-    private const string NameMark = "alarm:";
-    private const string MemberMark = "memberID:";
+    private const string NamePrefix = "alarm:";
+    private const string MemberPrefix = "memberID:";
 
     /// <summary>Parses an entry of the status errors. Returns null if it is not an alarm.</summary>
     public static ReportedAlarm? Parse(string error)
     {
-        var start = error.IndexOf(NameMark, StringComparison.Ordinal);
+        var start = error.IndexOf(NamePrefix, StringComparison.Ordinal);
         if (start < 0 || error.StartsWith("actorquorum:", StringComparison.Ordinal)) return null;
-        var member = error[..start].Replace(MemberMark, "", StringComparison.Ordinal);
+        var member = error[..start].Replace(MemberPrefix, "", StringComparison.Ordinal);
         var memberId = ulong.TryParse(member, CultureInfo.InvariantCulture, out var number) ? number : 0;
-        return new(error[(start + NameMark.Length)..].Trim(), memberId);
+        return new(error[(start + NamePrefix.Length)..].Trim(), memberId);
     }
 
     public string Describe(Func<ulong, string> getName) =>

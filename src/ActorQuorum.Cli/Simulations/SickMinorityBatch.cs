@@ -28,7 +28,7 @@ internal sealed class SickMinorityBatch(TextWriter? trace, SeedRange seeds) : Se
         run.Execute();
         lock (Gate)
         {
-            foreach (var sickness in run.Degradations) _counts[sickness] = _counts.GetValueOrDefault(sickness) + 1;
+            foreach (var degradation in run.Degradations) _counts[degradation] = _counts.GetValueOrDefault(degradation) + 1;
         }
     }
 }

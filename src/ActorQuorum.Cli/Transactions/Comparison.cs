@@ -14,11 +14,11 @@ internal static class Comparison
     {
         var open = line.IndexOf('(', StringComparison.Ordinal);
         if (open < 0) throw Malformed();
-        var (key, close) = Operand(line, open + 1, ')');
+        var (key, close) = ReadOperand(line, open + 1, ')');
         if (close >= line.Length || line[close] != ')') throw Malformed();
         var rest = line[(close + 1)..].TrimStart();
         var sign = rest.StartsWith("!=", StringComparison.Ordinal) ? "!=" : rest.Length > 0 ? rest[..1] : "";
-        var (operand, end) = Operand(rest, sign.Length, '\0');
+        var (operand, end) = ReadOperand(rest, sign.Length, '\0');
         if (rest[end..].Trim().Length > 0) throw Malformed();
         if (key.Length == 0) throw new FormatException("KEY is empty");
         var compare = new Compare { Key = keys.Range(key, null, false, false).First, Result = Result(sign) };
@@ -75,7 +75,7 @@ internal static class Comparison
     /// <summary>
     /// Reads a quoted text, or a word that ends at a space or at <paramref name="stop"/>. Also returns the position after it.
     /// </summary>
-    private static (string Text, int End) Operand(string line, int start, char stop)
+    private static (string Text, int End) ReadOperand(string line, int start, char stop)
     {
         while (start < line.Length && line[start] == ' ') start++;
         if (start >= line.Length) throw Malformed();

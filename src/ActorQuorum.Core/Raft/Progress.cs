@@ -103,7 +103,7 @@ internal sealed class Progress(MemberId id, long session, long nextIndex, TimeSp
     public HeartbeatReply? LastReply { get; set; }
 
     /// <summary>The leader priority that the follower has reported, or -1 if it has not replied yet or is too unhealthy to lead.</summary>
-    public int Priority => LastReply is { Trouble: MemberTrouble.None, Candidacy: null or { IsFit: true } } reply
+    public int Priority => LastReply is { HealthIssue: MemberHealthIssue.None, Candidacy: null or { IsFit: true } } reply
         ? reply.Candidacy?.Priority ?? Candidacy.DefaultPriority
         : -1;
 

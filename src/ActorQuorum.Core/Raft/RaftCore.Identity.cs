@@ -115,7 +115,7 @@ internal sealed partial class RaftCore
     /// bootstraps a new cluster after losing its disk, even if the original cluster has grown since. The two logs may then hold different
     /// entries with the same index and term, so the node must ignore the original cluster's leader.
     /// </summary>
-    private bool HasOtherFounders(ulong founding) => CanVote && founding != 0 && Fingerprint != 0 && founding != Fingerprint;
+    private bool HasOtherInitialMembers(ulong founding) => CanVote && founding != 0 && Fingerprint != 0 && founding != Fingerprint;
 
     /// <summary>Whether a message proves that a different cluster uses the same cluster ID.</summary>
     /// <remarks>
@@ -125,7 +125,7 @@ internal sealed partial class RaftCore
     /// </remarks>
     public bool IsFromOtherCluster(RaftMessage message) => message switch
     {
-        Heartbeat heartbeat => HasOtherFounders(heartbeat.Founding),
+        Heartbeat heartbeat => HasOtherInitialMembers(heartbeat.Founding),
         RequestVote request => !IsKnown(request.From)
             && (Role == Role.Leader || (FoundingView.Length == 1 && _log.LastIndex == 0))
             && _log.IsUpToDate(request.LastLogIndex - 1, request.LastLogTerm),

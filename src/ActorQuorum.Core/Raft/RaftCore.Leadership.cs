@@ -101,7 +101,7 @@ internal sealed partial class RaftCore
 
     private void OnHeartbeat(Heartbeat heartbeat)
     {
-        if (HasOtherFounders(heartbeat.Founding)) return;
+        if (HasOtherInitialMembers(heartbeat.Founding)) return;
         if (heartbeat.Term < Term)
         {
             // Reply with the current term, so that the stale leader steps down.
@@ -129,7 +129,7 @@ internal sealed partial class RaftCore
         Send(new HeartbeatReply(_options.Group, Self, heartbeat.From, Term, _options.Incarnation, round, CanVote && !_hasLostEntries)
         {
             Session = heartbeat.Session,
-            Trouble = Trouble,
+            HealthIssue = HealthIssue,
             Candidacy = _candidacy.Describe(heartbeat, IsFitToLead, isSlow: SlowDisk is not null, _now),
         });
 

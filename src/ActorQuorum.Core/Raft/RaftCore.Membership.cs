@@ -34,13 +34,13 @@ internal sealed partial class RaftCore
     {
         if (Role != Role.Leader || !_transferTo.IsNone)
         {
-            RejectChange(request, MembershipRefusal.NotLeader, "this member is not the leader");
+            RejectChange(request, MembershipRejection.NotLeader, "this member is not the leader");
             return;
         }
 
         if (!HasCommittedInTerm)
         {
-            RejectChange(request, MembershipRefusal.NotReady, "the leader has just been elected");
+            RejectChange(request, MembershipRejection.NotReady, "the leader has just been elected");
             return;
         }
 
@@ -48,7 +48,7 @@ internal sealed partial class RaftCore
         {
             // If the change in progress is the leader's own, such as an automatic promotion, NotReady lets the request be retried, because
             // the caller could not foresee it.
-            var refusal = _changeRequest is null ? MembershipRefusal.NotReady : MembershipRefusal.ChangeInProgress;
+            var refusal = _changeRequest is null ? MembershipRejection.NotReady : MembershipRejection.ChangeInProgress;
             RejectChange(request, refusal, "another membership change is in progress");
             return;
         }
@@ -75,10 +75,11 @@ internal sealed partial class RaftCore
 
         // A new leader has not heard from most members yet.
         if (_now - _leaderSince < _options.ElectionTimeout)
-            return new(null, MembershipRefusal.NotReady, "the leader has just been elected");
-        if (WasRecentlyPaused) return new(null, MembershipRefusal.NotReady, "the leader was paused");
+            return new(null, MembershipRejection.NotReady, "the leader has just been elected");
+        if (WasRecentlyPaused) return new(null, MembershipRejection.NotReady, "the leader was paused");
         return new(
-            null, MembershipRefusal.NoMajority, "the leader cannot reach a majority of the new voters, so the change could never complete");
+            null, MembershipRejection.NoMajority,
+            "the leader cannot reach a majority of the new voters, so the change could never complete");
     }
 
     private void HandOverBefore(ChangeMembers request, Membership next)
@@ -166,18 +167,18 @@ internal sealed partial class RaftCore
     private void RejectPendingChanges()
     {
         if (_deferredChange is { } request)
-            RejectChange(request, MembershipRefusal.NotLeader, "this member has transferred its leadership");
+            RejectChange(request, MembershipRejection.NotLeader, "this member has transferred its leadership");
         if (_changeRequest is { } requestId)
         {
             _effects.ChangesRefused.Add(
-                new(requestId, MembershipRefusal.OutcomeUnknown, "the leader lost its leadership during the membership change"));
+                new(requestId, MembershipRejection.OutcomeUnknown, "the leader lost its leadership during the membership change"));
         }
 
         _deferredChange = null;
         _changeRequest = null;
     }
 
-    private void RejectChange(ChangeMembers request, MembershipRefusal refusal, string text) =>
+    private void RejectChange(ChangeMembers request, MembershipRejection refusal, string text) =>
         _effects.ChangesRefused.Add(new(request.RequestId, refusal, text));
 
     /// <summary>

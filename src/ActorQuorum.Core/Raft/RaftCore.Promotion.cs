@@ -72,7 +72,7 @@ internal sealed partial class RaftCore
             var state = FindProgress(id) is not { Incarnation: > 0 } follower ? "has never responded"
                 : !IsReachable(follower) ? "does not respond"
                 : $"has only {follower.MatchIndex} of {_log.LastIndex} log entries";
-            return new(null, MembershipRefusal.LearnerNotReady, $"the learner {id} cannot become a voter yet: it {state}");
+            return new(null, MembershipRejection.LearnerNotReady, $"the learner {id} cannot become a voter yet: it {state}");
         }
 
         return null;

@@ -95,7 +95,7 @@ internal sealed partial class RaftCore
 
     private void OnAppendEntries(AppendEntries append)
     {
-        if (HasOtherFounders(append.Founding)) return;
+        if (HasOtherInitialMembers(append.Founding)) return;
         if (append.Term < Term)
         {
             // Raft §5.1: reject a stale term. The reply carries the current term, so the sender steps down.

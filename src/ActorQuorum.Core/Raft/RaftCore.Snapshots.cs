@@ -134,7 +134,7 @@ internal sealed partial class RaftCore
     /// </summary>
     private void OnSnapshotArrived(SnapshotArrived arrived)
     {
-        if (arrived.Term < Term || HasOtherFounders(HardState.ComputeFingerprint(arrived.Metadata.Founding))) return;
+        if (arrived.Term < Term || HasOtherInitialMembers(HardState.ComputeFingerprint(arrived.Metadata.Founding))) return;
         Follow(arrived.Term, arrived.From);
         var metadata = arrived.Metadata;
         if (_installing is not null || _hasLostEntries) return;

@@ -33,16 +33,16 @@ internal sealed partial class RaftCore
     /// Whether this member's term can help confirm a linearizable read (<see cref="ReadWitness"/>). A heartbeat of this term must have
     /// validated the data directory first, because an old copy may have an old term.
     /// </summary>
-    public bool CanWitness => _checkedTerm == Term && CanVote && Trouble == MemberTrouble.None;
+    public bool CanWitness => _checkedTerm == Term && CanVote && HealthIssue == MemberHealthIssue.None;
 
     /// <summary>Whether the member runs on a copy of its data directory, and has not caught up with a leader since.</summary>
     public bool IsCopy { get; private set; }
 
-    public MemberTrouble Trouble =>
-        _hasLostEntries ? MemberTrouble.LostEntries
-        : IsIgnoredByLeader ? MemberTrouble.Superseded
-        : IsDiskHung ? MemberTrouble.DiskHung
-        : MemberTrouble.None;
+    public MemberHealthIssue HealthIssue =>
+        _hasLostEntries ? MemberHealthIssue.LostEntries
+        : IsIgnoredByLeader ? MemberHealthIssue.Superseded
+        : IsDiskHung ? MemberHealthIssue.DiskHung
+        : MemberHealthIssue.None;
 
     /// <summary>
     /// The slow write with which this member delayed its clients as the leader, or null if its disk is fast or has recovered.

@@ -45,7 +45,7 @@ internal sealed partial class VotingCore
     {
         if (_now - _fullReportedAt < s_rejectionInterval) return;
         _fullReportedAt = _now;
-        Report(new MemberRefused(member, RefusalReason.Full, null));
+        Report(new MemberRefused(member, RejectionReason.Full, null));
     }
 
     /// <summary>

@@ -13,7 +13,7 @@ internal sealed partial class VotingCore
         {
             if (peer.IsLive && peer.Member.Name == Self.Name && !_departed.ContainsKey(peer.Id)
                 && HasPriority(Self, AnnouncedClaim.Epoch, AnnouncedStamp, peer.Member, peer.Last!))
-                Reject(peer, RefusalReason.NameTaken, Self);
+                Reject(peer, RejectionReason.NameTaken, Self);
         }
     }
 
@@ -51,7 +51,7 @@ internal sealed partial class VotingCore
     private bool HasBeenHeardSince(VotingMember holder, Peer newcomer) =>
         holder.Id == Self.Id || _peers[holder.Id].HeardAt >= newcomer.DiscoveredAt + (_options.LostAfter / 2);
 
-    private void Reject(Peer peer, RefusalReason reason, VotingMember? holder)
+    private void Reject(Peer peer, RejectionReason reason, VotingMember? holder)
     {
         if (_now - peer.RejectedAt < s_rejectionInterval) return;
         peer.RejectedAt = _now;
@@ -63,8 +63,8 @@ internal sealed partial class VotingCore
     {
         // The rejection may be stale if this node has accepted another epoch since, for example by joining a formation.
         if (rejection.SeenEpoch != AnnouncedClaim.Epoch) return;
-        if (rejection.Why == RefusalReason.Full) Report(new MemberRefused(Self, RefusalReason.Full, null));
-        if (rejection is not { Why: RefusalReason.NameTaken, Holder: { } holder } || holder.Id == Self.Id) return;
+        if (rejection.Why == RejectionReason.Full) Report(new MemberRefused(Self, RejectionReason.Full, null));
+        if (rejection is not { Why: RejectionReason.NameTaken, Holder: { } holder } || holder.Id == Self.Id) return;
         BeginLeaving(
             VotingStopReason.NameTaken,
             $"{peer.Member} rejected it, because a live node has the name {Self.Name}: {holder.Host}:{holder.Port}. "

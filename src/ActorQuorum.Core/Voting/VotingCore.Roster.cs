@@ -111,13 +111,13 @@ internal sealed partial class VotingCore
         {
             // Reject the peer only if the node that has its name is still sending, because that node may be the peer itself before a
             // restart.
-            if (HasBeenHeardSince(holder, peer)) Reject(peer, RefusalReason.NameTaken, holder);
+            if (HasBeenHeardSince(holder, peer)) Reject(peer, RejectionReason.NameTaken, holder);
             return false;
         }
 
         if (members.Exists(entry => entry.Member.Name == peer.Member.Name && !_roster.Contains(entry.Id))) return false;
         if (members.Count < _options.MaxMembers) return true;
-        Reject(peer, RefusalReason.Full, null);
+        Reject(peer, RejectionReason.Full, null);
         return false;
     }
 

@@ -30,7 +30,7 @@ internal sealed record RosterSettled(int Members) : VotingEvent;
 internal sealed record MemberLeft(VotingMember Member, FormationId Formation) : VotingEvent;
 
 /// <summary>A node was not allowed to join. In a name conflict, <paramref name="Holder"/> is the node that keeps the name.</summary>
-internal sealed record MemberRefused(VotingMember Member, RefusalReason Why, VotingMember? Holder) : VotingEvent;
+internal sealed record MemberRefused(VotingMember Member, RejectionReason Why, VotingMember? Holder) : VotingEvent;
 
 /// <summary>This node joins the older of two formations that have met.</summary>
 internal sealed record FormationJoined(FormationId From, FormationId To, VotingMember Master) : VotingEvent;

@@ -98,10 +98,10 @@ internal sealed record GoodbyeAcknowledged(MemberId From, MemberId To) : VotingM
 /// <param name="Why">The reason.</param>
 /// <param name="Holder">The node that already has the receiver's name; null for other reasons.</param>
 /// <param name="SeenEpoch">The receiver's epoch as known to the sender. If it has changed since, the rejection is stale.</param>
-internal sealed record Refusal(MemberId From, MemberId To, RefusalReason Why, VotingMember? Holder, VotingEpoch SeenEpoch)
+internal sealed record Refusal(MemberId From, MemberId To, RejectionReason Why, VotingMember? Holder, VotingEpoch SeenEpoch)
     : VotingMessage(From, To);
 
-internal enum RefusalReason
+internal enum RejectionReason
 {
     /// <summary>A live member has the same name.</summary>
     NameTaken = 1,

@@ -11,10 +11,10 @@ namespace ActorQuorum.Voting.Actors;
 /// disk, and reports to the election actor when it is durable. If several epochs arrive during a write, only the newest is written next,
 /// because it supersedes the others. Writes start in <see cref="EndTurn"/>, which runs after each batch of messages.
 /// </summary>
-internal sealed class EpochActor(ActorHost context, IEpochStore epochs, IDiskThread disk, int turnLimit)
-    : TurnActor(context, turnLimit)
+internal sealed class EpochActor(ActorHost host, IEpochStore epochs, IDiskThread disk, int turnLimit)
+    : TurnActor(host, turnLimit)
 {
-    private readonly ActorHost _context = context;
+    private readonly ActorHost _host = host;
     private PersistEpoch? _pendingWrite;
     private bool _isDiskBusy;
     private Action? _onStopped;
@@ -47,12 +47,12 @@ internal sealed class EpochActor(ActorHost context, IEpochStore epochs, IDiskThr
     private void Write(PersistEpoch persist)
     {
         (_pendingWrite, _isDiskBusy) = (null, true);
-        disk.Run(() => epochs.Save(persist.Epoch), static () => { }, () => _context.Storage.Tell(new EpochSaved(persist.Sequence)));
+        disk.Run(() => epochs.Save(persist.Epoch), static () => { }, () => _host.Storage.Tell(new EpochSaved(persist.Sequence)));
     }
 
     private void OnSaved(long sequence)
     {
         _isDiskBusy = false;
-        _context.Election.Tell(new EpochDurable(sequence));
+        _host.Election.Tell(new EpochDurable(sequence));
     }
 }

@@ -17,12 +17,12 @@ namespace ActorQuorum.Voting.Actors;
 /// </summary>
 internal sealed class VotingActors
 {
-    private readonly ActorHost _context;
+    private readonly ActorHost _host;
     private readonly ITimer _timer;
 
-    private VotingActors(ActorHost context, VotingView view, ITimer timer)
+    private VotingActors(ActorHost host, VotingView view, ITimer timer)
     {
-        _context = context;
+        _host = host;
         _timer = timer;
         View = view;
     }
@@ -32,44 +32,44 @@ internal sealed class VotingActors
     /// <summary>The election's state machine. It is not thread-safe, so only the single-threaded simulator may use it.</summary>
     public required VotingCore Core { get; init; }
 
-    public IActorRef Node => _context.Node;
+    public IActorRef Node => _host.Node;
 
     /// <summary>The VotingElectionActor, which also receives connection events.</summary>
-    public IActorRef Election => _context.Election;
+    public IActorRef Election => _host.Election;
 
     /// <summary>Starts the actors. The caller starts the discovery and the connections afterwards.</summary>
-    public static VotingActors Start(ActorHost context, VotingSetup setup)
+    public static VotingActors Start(ActorHost host, VotingSetup setup)
     {
         var options = setup.Options.Validate();
-        var core = new VotingCore(options, setup.Epochs.Current, context.Now);
+        var core = new VotingCore(options, setup.Epochs.Current, host.Now);
         var view = new VotingView(options.Self);
         var votingScripts = new VotingScripts();
         if (setup.Roles is { } scripts) view.RoleChanged += change => scripts.ReportRole(votingScripts.ToScriptRole(change));
         var schedule = new AnnouncementSchedule(setup.FirstPause, setup.MaxPause, options.Seed);
-        var log = new VotingLogger(setup.Logger, options.Self.Name, new(context.Time, VotingPeers.WarningPeriod));
-        var disk = context.StartDiskThread("disk");
+        var log = new VotingLogger(setup.Logger, options.Self.Name, new(host.Time, VotingPeers.WarningPeriod));
+        var disk = host.StartDiskThread("disk");
         var turnLimit = setup.TurnMessages;
-        context.Node = context.Start("node", () => new VotingNodeActor(context, view, setup.Discovery, schedule, setup.Stopped, turnLimit));
-        context.Storage = context.Start("storage", () => new EpochActor(context, setup.Epochs, disk, turnLimit));
-        context.Election = context.Start("election", () => new VotingElectionActor(context, core, setup.Peers, view, log, turnLimit));
-        context.Clock = context.Start("clock", () => new ClockActor(context));
+        host.Node = host.Start("node", () => new VotingNodeActor(host, view, setup.Discovery, schedule, setup.Stopped, turnLimit));
+        host.Storage = host.Start("storage", () => new EpochActor(host, setup.Epochs, disk, turnLimit));
+        host.Election = host.Start("election", () => new VotingElectionActor(host, core, setup.Peers, view, log, turnLimit));
+        host.Clock = host.Start("clock", () => new ClockActor(host));
 
         // No actor sends a message before the first tick, so start the timer only after all actor references are set.
-        var timer = context.Time.CreateTimer(_ => context.Clock.Tell(ClockMessage.TimerFired), null, options.Tick, options.Tick);
-        return new(context, view, timer) { Core = core };
+        var timer = host.Time.CreateTimer(_ => host.Clock.Tell(ClockMessage.TimerFired), null, options.Tick, options.Tick);
+        return new(host, view, timer) { Core = core };
     }
 
     /// <summary>Reports that another node has announced itself by broadcast.</summary>
-    public void OnDiscovered(VotingMember member) => _context.Node.Tell(new NodeFound(member));
+    public void OnDiscovered(VotingMember member) => _host.Node.Tell(new NodeFound(member));
 
     /// <summary>Leaves the election after telling the other nodes. Then calls <see cref="VotingSetup.Stopped"/>.</summary>
-    public void Leave() => _context.Election.Tell(Dispatch.Instance);
+    public void Leave() => _host.Election.Tell(Dispatch.Instance);
 
     /// <summary>Stops the clock. The node sends no more heartbeats.</summary>
     public void StopClock() => _timer.Dispose();
 
     /// <summary>Stops accepting epochs, and calls <paramref name="stopped"/> once the latest epoch is durable.</summary>
-    public void StopEpochs(Action stopped) => _context.Storage.Tell(new StopEpochs(stopped));
+    public void StopEpochs(Action stopped) => _host.Storage.Tell(new StopEpochs(stopped));
 }
 
 /// <summary>The settings and dependencies of a voting node's actors, supplied by the real host or the simulator.</summary>

@@ -19,10 +19,10 @@ namespace ActorQuorum.Voting.Actors;
 /// Connection events go directly to this actor, because the state machine must learn of a peer before it handles that peer's first message.
 /// </remarks>
 internal sealed class VotingElectionActor(
-    ActorHost context, VotingCore core, IPeers peers, VotingView view, VotingLogger log, int turnLimit)
-    : TurnActor(context, turnLimit)
+    ActorHost host, VotingCore core, IPeers peers, VotingView view, VotingLogger log, int turnLimit)
+    : TurnActor(host, turnLimit)
 {
-    private readonly ActorHost _context = context;
+    private readonly ActorHost _host = host;
     private ElectionSnapshot _snapshot = ElectionSnapshot.Capture(core, default);
 
     protected override void Handle(object message)
@@ -41,7 +41,7 @@ internal sealed class VotingElectionActor(
     protected override void EndTurn()
     {
         var effects = core.EndTurn();
-        if (effects.Persist is { } persist) _context.Storage.Tell(new SaveEpoch(persist));
+        if (effects.Persist is { } persist) _host.Storage.Tell(new SaveEpoch(persist));
 
         // Publish role changes before sending, because the next master may take over as soon as it learns that this node has resigned.
         Publish(effects);
@@ -50,7 +50,7 @@ internal sealed class VotingElectionActor(
         if (effects.Stop is { } stop)
         {
             log.Write(stop);
-            _context.Node.Tell(new ElectionEnded(stop));
+            _host.Node.Tell(new ElectionEnded(stop));
         }
 
         core.BeginTurn();
@@ -62,11 +62,11 @@ internal sealed class VotingElectionActor(
         return new(unknown.Peer, unknown.Address.Name, hostName, port, unknown.BirthMs);
     }
 
-    private void Step(VotingInput input) => core.Step(_context.Now, input);
+    private void Step(VotingInput input) => core.Step(_host.Now, input);
 
     private void OnTick()
     {
-        _context.Clock.Tell(ClockMessage.ElectionTicked);
+        _host.Clock.Tell(ClockMessage.ElectionTicked);
         Step(VotingTick.Instance);
     }
 
@@ -92,6 +92,6 @@ internal sealed class VotingElectionActor(
     {
         view.Update(votingEvent);
         log.Write(votingEvent);
-        if (votingEvent is MemberLost) _context.Node.Tell(AnnounceSoon.Instance);
+        if (votingEvent is MemberLost) _host.Node.Tell(AnnounceSoon.Instance);
     }
 }

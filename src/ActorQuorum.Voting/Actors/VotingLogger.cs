@@ -55,7 +55,7 @@ internal sealed class VotingLogger(ILogger logger, string self, LogThrottle thro
                 break;
             case MemberRefused rejected when !throttle.Allows(GetThrottleKey(rejected)):
                 break;
-            case MemberRefused { Why: RefusalReason.Full } rejected when rejected.Member.Name == self:
+            case MemberRefused { Why: RejectionReason.Full } rejected when rejected.Member.Name == self:
                 logger.LogWarning("{Node} cannot join: {Reason}", self, GetReason(rejected));
                 break;
             case MemberRefused rejected:
@@ -89,7 +89,7 @@ internal sealed class VotingLogger(ILogger logger, string self, LogThrottle thro
 
     /// <summary>Returns the key for rate limiting: name conflicts are limited per name, and other rejections per reason.</summary>
     private static string GetThrottleKey(MemberRefused rejected) =>
-        rejected.Why == RefusalReason.NameTaken ? $"name {rejected.Member.Name}" : $"{rejected.Why}";
+        rejected.Why == RejectionReason.NameTaken ? $"name {rejected.Member.Name}" : $"{rejected.Why}";
 
     private static string GetReason(MemberRefused rejected) => rejected.Holder is { } holder
         ? $"the live node at {GetAddress(holder)} has the same name"

@@ -12,11 +12,11 @@ namespace ActorQuorum.Voting.Actors;
 /// discovered nodes to the election actor. It also stops the node when the node leaves the election.
 /// </summary>
 internal sealed class VotingNodeActor(
-    ActorHost context, VotingView view, PeerDiscovery? discovery, AnnouncementSchedule schedule,
+    ActorHost host, VotingView view, PeerDiscovery? discovery, AnnouncementSchedule schedule,
     Action<VotingStop> stopped, int turnLimit)
-    : TurnActor(context, turnLimit)
+    : TurnActor(host, turnLimit)
 {
-    private readonly ActorHost _context = context;
+    private readonly ActorHost _host = host;
 
     protected override void Handle(object message)
     {
@@ -24,7 +24,7 @@ internal sealed class VotingNodeActor(
         {
             case NodeTick: OnTick(); break;
             case NodeFound(var member): OnFound(member); break;
-            case AnnounceSoon: schedule.ResetBackoff(_context.Now); break;
+            case AnnounceSoon: schedule.ResetBackoff(_host.Now); break;
             case ElectionEnded(var stop): stopped(stop); break;
             default: Unhandled(message); break;
         }
@@ -32,13 +32,13 @@ internal sealed class VotingNodeActor(
 
     private void OnTick()
     {
-        _context.Clock.Tell(ClockMessage.NodeTicked);
-        if (discovery is not null && schedule.IsDue(_context.Now, view.IsConnected)) discovery.Announce();
+        _host.Clock.Tell(ClockMessage.NodeTicked);
+        if (discovery is not null && schedule.IsDue(_host.Now, view.IsConnected)) discovery.Announce();
     }
 
     private void OnFound(VotingMember member)
     {
         discovery?.MarkHandled();
-        _context.Election.Tell(new PeerFound(member));
+        _host.Election.Tell(new PeerFound(member));
     }
 }

@@ -20,7 +20,7 @@ internal sealed class VotingView
     private readonly Lock _gate = new();
     private readonly List<Channel<VotingRoleChange>> _listeners = [];
     private ImmutableArray<MemberView> _others = [];
-    private ImmutableArray<VotingMember> _dispatched = [];
+    private ImmutableArray<VotingMember> _departed = [];
     private volatile VotingStatus _status;
     private VotingRoleChange _current = new(VotingRole.None, null, 0, 0, VotingRole.None);
     private bool _isClosed;
@@ -64,16 +64,16 @@ internal sealed class VotingView
     /// </summary>
     public void Update(VotingEvent votingEvent)
     {
-        var dispatched = votingEvent switch
+        var departed = votingEvent switch
         {
             MemberDispatched(var member) => [.. Without(member).TakeLast(MaxItems - 1), member],
             MemberAdded(var member, _) => Without(member),
             MemberReturned(var member, _) => Without(member),
-            _ => _dispatched,
+            _ => _departed,
         };
-        if (dispatched == _dispatched) return;
-        _dispatched = dispatched;
-        lock (_gate) _status = _status with { Dispatched = [.. _dispatched.Select(member => member.Name).Order(StringComparer.Ordinal)] };
+        if (departed == _departed) return;
+        _departed = departed;
+        lock (_gate) _status = _status with { Dispatched = [.. _departed.Select(member => member.Name).Order(StringComparer.Ordinal)] };
     }
 
     public void PublishRoleChange(CoreChange change)
@@ -143,7 +143,7 @@ internal sealed class VotingView
     };
 
     private ImmutableArray<VotingMember> Without(VotingMember member) =>
-        _dispatched.RemoveAll(former => former.Id == member.Id || member.IsRestartOf(former));
+        _departed.RemoveAll(former => former.Id == member.Id || member.IsRestartOf(former));
 
     private IReadOnlyList<string> GetNames(MemberState state) =>
         [.. _others.Where(other => other.State == state).Select(other => other.Member.Name).Order(StringComparer.Ordinal)];

@@ -34,7 +34,7 @@ internal static class AkkaSettings
     ];
 
     private static readonly string[] Actors = ["node", "election", "storage", "snapshots", "clock", "remote"];
-    private static readonly string[] Dispatchers = [.. Actors.Select(GetDispatcher)];
+    private static readonly string[] DispatcherPaths = [.. Actors.Select(GetDispatcher)];
 
     /// <summary>Returns the path of an actor's dispatcher in <c>NodeSystem.conf</c>.</summary>
     public static string GetDispatcher(string actor) => $"akka.actorquorum.{actor}";
@@ -161,13 +161,13 @@ internal static class AkkaSettings
     {
         if (options.Runtime == NodeRuntime.Pool)
         {
-            foreach (var dispatcher in Dispatchers.Append("akka.actor.default-dispatcher").Append("akka.actor.internal-dispatcher"))
+            foreach (var dispatcher in DispatcherPaths.Append("akka.actor.default-dispatcher").Append("akka.actor.internal-dispatcher"))
                 text.AppendLine(CultureInfo.InvariantCulture, $"{dispatcher}.executor = thread-pool-executor");
             return;
         }
 
         if (options.Runtime != NodeRuntime.Threads) return;
-        foreach (var dispatcher in Dispatchers)
+        foreach (var dispatcher in DispatcherPaths)
             text.AppendLine(
                 CultureInfo.InvariantCulture, $"{dispatcher}.executor = \"{typeof(ActorThreadExecutor).FullName}, ActorQuorum\"");
     }

@@ -102,7 +102,7 @@ internal sealed class ElectionActor(ActorHost host, Replica replica, RaftCore co
             case Propose propose when Gate is { } gate: gate.Add(propose); break;
             case Propose propose: Append(propose); break;
             case ProcessorEvaluation evaluation: Gate!.OnEvaluated(evaluation); break;
-            case ProcessorBatchLinger callers: callers.OnTimer(); break;
+            case ProcessorBatchLinger linger: linger.OnTimer(); break;
             case RaftInput input: Step(input); break;
             case RepairMember repair: Repair(repair); break;
             case Inspection inspection: inspection.AddElection(core, _host.Now); break;
@@ -143,7 +143,7 @@ internal sealed class ElectionActor(ActorHost host, Replica replica, RaftCore co
             _hasHadLeader |= !change.Leader.IsNone;
             _priorities.OnRoleChange(change);
             replica.Metrics.RecordRoleChange(change);
-            replica.View.Announce(change);
+            replica.View.NotifyRoleChanged(change);
         }
 
         core.BeginTurn();
@@ -167,7 +167,7 @@ internal sealed class ElectionActor(ActorHost host, Replica replica, RaftCore co
         {
             replica.Metrics.FindPeer(reply.From)?.HeartbeatAcknowledged(reply.Round, _host.Now, replica.Metrics.RoundTripSeconds);
             if (core.Role == Role.Leader && !replica.Store.Processors.IsEmpty) _host.Node.Tell(new MemberResponded(reply.From));
-            _health.OnFollowerStatus(reply.From, reply.Trouble);
+            _health.OnFollowerStatus(reply.From, reply.HealthIssue);
         }
 
         // A commit notice is an extra heartbeat that only announces a new commit index.
@@ -180,8 +180,8 @@ internal sealed class ElectionActor(ActorHost host, Replica replica, RaftCore co
         Step(input);
 
         // Detect divergence: at the same log index, this node must have the same store revision as the leader.
-        if (input.Message is Heartbeat { Applied: { } mark, From: var from } && from == core.Leader)
-            replica.Revisions.Compare(from, mark.Index, mark.Revision, isLeader: true);
+        if (input.Message is Heartbeat { Applied: { } applied, From: var from } && from == core.Leader)
+            replica.Revisions.Compare(from, applied.Index, applied.Revision, isLeader: true);
     }
 
     private void OnTick(Tick tick)

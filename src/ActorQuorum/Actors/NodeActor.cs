@@ -148,7 +148,7 @@ internal sealed class NodeActor : TurnActor
     private void OnReply(MemberId from, ForwardReply reply)
     {
         // The first request ID is reserved for requests that background tasks send directly to a peer.
-        if (reply.RequestId == _taskContext.Node.FirstRequestId) NotifyBackgroundTasks(new FromPeer(from, reply));
+        if (reply.RequestId == _taskContext.Replica.FirstRequestId) NotifyBackgroundTasks(new FromPeer(from, reply));
         else _router.OnReply(from, reply);
     }
 

@@ -17,7 +17,7 @@ namespace ActorQuorum.Actors;
 /// </summary>
 internal sealed class StorageActor : TurnActor
 {
-    private static readonly TimeSpan s_idleBeforeMark = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan s_idleBeforeSyncMarker = TimeSpan.FromSeconds(1);
 
     private readonly ActorHost _host;
     private readonly Replica _replica;
@@ -118,7 +118,8 @@ internal sealed class StorageActor : TurnActor
         if (_replica.View.State.IsFreeing) _applier.FreeMemory();
         if (_applier.IsBlocked) _applier.Continue();
         _applier.ThrottleLongReads();
-        if (_host.Now - _unmarkedSince >= s_idleBeforeMark && _replica.View.DiskSpace == DiskSpace.Enough && _writer.TryWriteSyncMarker())
+        if (_host.Now - _unmarkedSince >= s_idleBeforeSyncMarker && _replica.View.DiskSpace == DiskSpace.Enough
+            && _writer.TryWriteSyncMarker())
             _unmarkedSince = null;
     }
 }

@@ -14,10 +14,10 @@ internal sealed record AwaitIndexes(ImmutableArray<(long RequestId, long Index)>
 /// What a node's background tasks (see <see cref="IBackgroundTask"/>) work with: the node's published state, the time, and a way to propose
 /// log entries and continue once they are applied. Only the NodeActor calls it, so it needs no locks.
 /// </summary>
-/// <param name="node">The node.</param>
+/// <param name="replica">The node.</param>
 /// <param name="now">Returns the monotonic time.</param>
 /// <param name="tell">Sends a message to the actor that handles its type.</param>
-internal sealed class BackgroundTaskContext(Replica node, Func<TimeSpan> now, Action<object> tell)
+internal sealed class BackgroundTaskContext(Replica replica, Func<TimeSpan> now, Action<object> tell)
 {
     /// <summary>
     /// The callbacks of pending proposals and index waits, by request ID. The IDs are negative, so that they cannot collide with those of
@@ -28,14 +28,14 @@ internal sealed class BackgroundTaskContext(Replica node, Func<TimeSpan> now, Ac
     private bool _isCaughtUp;
 
     /// <summary>This node's shared state: its settings, store, peers and published status.</summary>
-    public Replica Node => node;
+    public Replica Replica => replica;
 
     public TimeSpan Now => now();
 
     /// <summary>The wall clock. Use it only for what must outlast the process.</summary>
     public TimeProvider Clock { get; init; } = TimeProvider.System;
 
-    public PublishedState State => node.View.State;
+    public PublishedState State => replica.View.State;
 
     /// <summary>
     /// The role, term and leader as last reported to the background tasks. Tasks use this instead of the published status, which can be
@@ -53,7 +53,7 @@ internal sealed class BackgroundTaskContext(Replica node, Func<TimeSpan> now, Ac
 
     /// <summary>The members of the latest configuration. Until there is one, they come from the node's settings.</summary>
     public IEnumerable<MemberId> MemberIds => Membership.Members.IsEmpty
-        ? node.View.FirstMembers.Select(member => member.Id)
+        ? replica.View.FirstMembers.Select(member => member.Id)
         : Membership.Members.Select(member => member.Id);
 
     /// <summary>

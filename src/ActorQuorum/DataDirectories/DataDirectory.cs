@@ -182,12 +182,12 @@ internal sealed class DataDirectory : IDisposable
         if (!files.List(path).Contains(IdentityFile.Name))
         {
             EraDirectories.ThrowIfDataExists(files, path);
-            string first = GetLogDirectory(path, 0);
-            files.CreateDirectory(first);
+            string firstLogDirectory = GetLogDirectory(path, 0);
+            files.CreateDirectory(firstLogDirectory);
 
             // If an earlier start crashed before writing the identity file, it may have left an empty first segment.
-            files.Delete(Path.Combine(first, SegmentHeader.GetFileName(1)));
-            files.FlushDirectory(first);
+            files.Delete(Path.Combine(firstLogDirectory, SegmentHeader.GetFileName(1)));
+            files.FlushDirectory(firstLogDirectory);
             return Initialize(files, path, clusterId, member, memberName, newIncarnation);
         }
 

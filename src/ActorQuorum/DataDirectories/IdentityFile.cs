@@ -44,7 +44,7 @@ internal sealed record IdentityFile(ulong ClusterId, MemberId Member, string Mem
     public bool IsRebuilt => ClusterId != ConfiguredClusterId;
 
     private const int MaxFileBytes = 4096;
-    private const int Format = 1;
+    private const int InitialFormat = 1;
     private const int EraFormat = 2;
     private const int ResetFormat = 3;
     private const string ResetLine = "reset";
@@ -70,7 +70,7 @@ internal sealed record IdentityFile(ulong ClusterId, MemberId Member, string Mem
     {
         string text = string.Create(
             CultureInfo.InvariantCulture,
-            $"{Title} {(IsReset ? ResetFormat : Era == 0 ? Format : EraFormat)}\n"
+            $"{Title} {(IsReset ? ResetFormat : Era == 0 ? InitialFormat : EraFormat)}\n"
             + $"cluster {ClusterId:x16}\nmember {Member.Value:x16}\nname {MemberName}\nincarnation {Incarnation:x16}\n");
         if (Era != 0)
             text += string.Create(CultureInfo.InvariantCulture, $"era {Era:x16}\nconfigured {ConfiguredClusterId:x16}\n");
@@ -94,7 +94,7 @@ internal sealed record IdentityFile(ulong ClusterId, MemberId Member, string Mem
             && ParseHex(lines[4], "incarnation ") is { } incarnation && incarnation != 0)
         {
             var identity = new IdentityFile(cluster, new MemberId(member), lines[3]["name ".Length..], incarnation);
-            if (format == Format && lines.Length == 7)
+            if (format == InitialFormat && lines.Length == 7)
                 return identity;
             bool isReset = format == ResetFormat && lines.Length == 10 && lines[7] == ResetLine;
             if (((format == EraFormat && lines.Length == 9) || isReset)

@@ -16,19 +16,19 @@ internal sealed class Incarnations(TimeProvider time, Func<int, int>? randomBelo
 {
     private const int RandomBits = 22;
 
-    private ulong _floor;
+    private ulong _highestKnown;
 
     /// <summary>Returns how long ago a data directory was created, if the clock was right.</summary>
     public static TimeSpan GetAge(ulong incarnation, TimeProvider time) =>
         time.GetUtcNow() - DateTimeOffset.FromUnixTimeMilliseconds((long)(incarnation >> RandomBits));
 
     /// <summary>Makes all later incarnations higher than <paramref name="known"/>.</summary>
-    public void Exceed(ulong known) => Volatile.Write(ref _floor, Math.Max(known, Volatile.Read(ref _floor)));
+    public void Exceed(ulong known) => Volatile.Write(ref _highestKnown, Math.Max(known, Volatile.Read(ref _highestKnown)));
 
     public ulong Next()
     {
         var now = (ulong)Math.Max(0, time.GetUtcNow().ToUnixTimeMilliseconds());
-        var milliseconds = Math.Max(now, (Volatile.Read(ref _floor) >> RandomBits) + 1);
+        var milliseconds = Math.Max(now, (Volatile.Read(ref _highestKnown) >> RandomBits) + 1);
         return (milliseconds << RandomBits) | (uint)(randomBelow ?? RandomNumberGenerator.GetInt32)(1 << RandomBits);
     }
 }

@@ -44,7 +44,8 @@ internal sealed class OriginStamp
         if (hasMismatch && !isMarked) HintFile.TryWrite(_files, _markerPath, _prefix, isDurable: true);
         IsCopy = hasMismatch || isMarked;
         IsCopyConfirmed = isMarked && !hasMismatch;
-        if (ReadLines() is [_, var closer] && ulong.TryParse(closer, CultureInfo.InvariantCulture, out var process) && process != 0)
+        if (ReadLines() is [_, var processText] && ulong.TryParse(processText, CultureInfo.InvariantCulture, out var process)
+            && process != 0)
             ClosedByProcess = process;
         if (!IsCopy) Renew();
     }

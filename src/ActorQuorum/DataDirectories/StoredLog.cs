@@ -16,7 +16,7 @@ namespace ActorQuorum.DataDirectories;
 internal static class StoredLog
 {
     /// <summary>The log format allows several Raft groups, but a node has only one.</summary>
-    private const int Group = 0;
+    private const int RaftGroup = 0;
     private const int ReadBytes = 1 << 20;
 
     public static WriteAheadLog Open(
@@ -36,7 +36,7 @@ internal static class StoredLog
                 command is [_, (byte)CommandKind.Auth or (byte)CommandKind.Process or (byte)CommandKind.GiveUpValues, ..],
         }, out var recovered);
         notes.AddRange(recovered.Notes);
-        group = recovered.Groups.GetValueOrDefault(Group) ?? new(HardState.Initial, []);
+        group = recovered.Groups.GetValueOrDefault(RaftGroup) ?? new(HardState.Initial, []);
         return log;
     }
 
@@ -55,7 +55,7 @@ internal static class StoredLog
         {
             if (entry.UnloadedBytes > 0 && (read.IsEmpty || entry.Index > read[^1].Index))
             {
-                read = log.Read(Group, entry.Index, long.MaxValue, ReadBytes);
+                read = log.Read(RaftGroup, entry.Index, long.MaxValue, ReadBytes);
                 Invariant.Check(!read.IsEmpty, $"the recovered entry {entry.Index} is not in the log");
             }
 

@@ -52,11 +52,11 @@ internal static class ClusterJoiner
         {
             var previousJoin = NodeIdentityResolver.FindPreviousJoin(new LocalFileSystem(), options);
             stored = rejectsInitialMember && previousJoin is null ? null : StoredIdentity.Find(options);
-            response = await ListMembersAsync(options, tls, isFirst: stored is null, cancellationToken).ConfigureAwait(false);
+            response = await ListMembersAsync(options, tls, isFirstJoin: stored is null, cancellationToken).ConfigureAwait(false);
             if (stored is not null && response.Header.ClusterId != stored.ClusterId && StoredIdentity.IsUnused(options))
             {
                 // Only a response confirmed by a quorum shows that the other cluster exists and is not itself waiting to be bootstrapped.
-                response = await ListMembersAsync(options, tls, isFirst: true, cancellationToken).ConfigureAwait(false);
+                response = await ListMembersAsync(options, tls, isFirstJoin: true, cancellationToken).ConfigureAwait(false);
                 stored = null;
             }
         }
@@ -102,8 +102,8 @@ internal static class ClusterJoiner
     /// Fetches the member list. A first join uses a linearizable read and retries, whereas a restart makes a single attempt.
     /// </summary>
     public static Task<MemberListResponse> ListMembersAsync(
-        NodeOptions options, TlsClient? tls, bool isFirst, CancellationToken cancellationToken) =>
-        ListMembersAsync(options, tls, needsQuorum: isFirst, triesOnce: !isFirst, cancellationToken);
+        NodeOptions options, TlsClient? tls, bool isFirstJoin, CancellationToken cancellationToken) =>
+        ListMembersAsync(options, tls, needsQuorum: isFirstJoin, triesOnce: !isFirstJoin, cancellationToken);
 
     public static async Task<MemberListResponse> ListMembersAsync(
         NodeOptions options, TlsClient? tls, bool needsQuorum, bool triesOnce, CancellationToken cancellationToken)

@@ -54,14 +54,14 @@ public sealed class LocalCluster : IAsyncDisposable
     public async Task<QuorumNode> LeaderAsync(CancellationToken cancellationToken = default)
     {
         using var cancellation = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        var searches = Nodes.Select(node => WaitForLeadershipAsync(node, cancellation.Token)).ToList();
+        var waits = Nodes.Select(node => WaitForLeadershipAsync(node, cancellation.Token)).ToList();
         try
         {
-            while (searches.Count > 0)
+            while (waits.Count > 0)
             {
-                var completed = await Task.WhenAny(searches).ConfigureAwait(false);
+                var completed = await Task.WhenAny(waits).ConfigureAwait(false);
                 if (await completed.ConfigureAwait(false) is { } leader) return leader;
-                searches.Remove(completed);
+                waits.Remove(completed);
             }
 
             throw new InvalidOperationException("There is no leader, because all nodes have stopped.");

@@ -33,9 +33,9 @@ public sealed partial class QuorumNode
         {
             if (steps is null)
                 return await reader.RetryAsync(() => HashAsync(view, query, cancellationToken), cancellationToken).ConfigureAwait(false);
-            var turn = new ReadSchedulingOptions(
+            var scheduling = new ReadSchedulingOptions(
                 call.Requester, cancellationToken) { Steps = steps.Value, MaxWait = _options.Limits.RequestTimeout };
-            return await reader.RunOnThreadAsync(view, state => state.RejectIfExcessive(query) ?? state.Query(query), turn)
+            return await reader.RunOnThreadAsync(view, state => state.RejectIfExcessive(query) ?? state.Query(query), scheduling)
                 .ConfigureAwait(false);
         }
         catch (TimeoutException)

@@ -17,7 +17,7 @@ public sealed partial class QuorumNode : IUrgentQueryHandler
 {
     private const int MaxQueryAttempts = 3;
 
-    private readonly CompletionBatcher _batches = new();
+    private readonly CompletionBatcher _batcher = new();
 
     /// <summary>The delegate for <c>ReadAsync</c>, cached to avoid an allocation for each query.</summary>
     private Func<KeyValueView, LocalCall, ValueTask<CommandResult>> ReadView => field ??= ReadAsync;
@@ -29,17 +29,17 @@ public sealed partial class QuorumNode : IUrgentQueryHandler
     /// <inheritdoc/>
     public async Task<CommandResult> QueryAsync(
         ReadOnlyMemory<byte> query, Consistency consistency, CancellationToken cancellationToken = default) =>
-        await QueryAsync(Copy(query, headerBytes: 0), consistency, batches: null, requester: null, cancellationToken).ConfigureAwait(false);
+        await QueryAsync(Copy(query, headerBytes: 0), consistency, batcher: null, requester: null, cancellationToken).ConfigureAwait(false);
 
     void IUrgentQueryHandler.QueryWithoutPool(UrgentQuery query) =>
         _instance.AskWithoutPool(query);
 
     ValueTask<CommandResult> IServedNode.ProposeInBatchAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken) =>
-        ProposeAsync(command, _batches, cancellationToken);
+        ProposeAsync(command, _batcher, cancellationToken);
 
     ValueTask<CommandResult> IServedNode.QueryInBatchAsync(
         ReadOnlyMemory<byte> query, Consistency consistency, Requester? requester, CancellationToken cancellationToken) =>
-        QueryAsync(query, consistency, _batches, requester, cancellationToken);
+        QueryAsync(query, consistency, _batcher, requester, cancellationToken);
 
     /// <summary>
     /// Copies a payload, because the application may reuse its array at once. The copy has <see cref="Headroom"/> in front, so that the
@@ -52,9 +52,9 @@ public sealed partial class QuorumNode : IUrgentQueryHandler
     }
 
     private ValueTask<CommandResult> ProposeAsync(
-        ReadOnlyMemory<byte> command, CompletionBatcher? batches, CancellationToken cancellationToken)
+        ReadOnlyMemory<byte> command, CompletionBatcher? batcher, CancellationToken cancellationToken)
     {
-        var call = new LocalCall(RequestKind.Command, command, cancellationToken) { Batches = batches };
+        var call = new LocalCall(RequestKind.Command, command, cancellationToken) { Batches = batcher };
         return RequestCost.NeedsEstimate(command)
             ? EstimateAndProposeAsync(call)
             : _instance.AskAsync(call, Admit(command, cancellationToken));
@@ -80,12 +80,12 @@ public sealed partial class QuorumNode : IUrgentQueryHandler
     }
 
     private ValueTask<CommandResult> QueryAsync(
-        ReadOnlyMemory<byte> query, Consistency consistency, CompletionBatcher? batches, Requester? requester,
+        ReadOnlyMemory<byte> query, Consistency consistency, CompletionBatcher? batcher, Requester? requester,
         CancellationToken cancellationToken)
     {
         var call = new LocalCall(Command.IsForLeader(query) ? RequestKind.Lease : RequestKind.Query, query, cancellationToken)
         {
-            Consistency = consistency, Batches = batches, Read = ReadView, Requester = requester,
+            Consistency = consistency, Batches = batcher, Read = ReadView, Requester = requester,
         };
         return call is { Kind: RequestKind.Query, Consistency: Consistency.Serializable }
             ? QueryLocallyAsync(call)
@@ -98,7 +98,7 @@ public sealed partial class QuorumNode : IUrgentQueryHandler
 
         // Yield, because an application that reads in a loop would otherwise never return to its caller.
         if (call.Batches is null) await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
-        _services.Tally.RecordSerializableRead();
+        _services.Metrics.RecordSerializableRead();
         var instance = _instance;
         return instance.TryRead() is { } view
             ? await ReadAsync(view, call with { Reader = instance.Reader }).ConfigureAwait(false)

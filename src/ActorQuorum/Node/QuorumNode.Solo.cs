@@ -173,7 +173,7 @@ public sealed partial class QuorumNode : ISoloNode
     {
         var before = store.Identity.ClusterId;
         store.Reset(NewIncarnation);
-        _services.Tally.ResetCommitIndex();
+        _services.Metrics.ResetCommitIndex();
         _services.Logger.LogWarning(
             "{Node} was reset: its data from cluster {Before:x16} has been deleted. "
             + "It belongs to cluster {Cluster:x16} again, and cannot vote until that cluster accepts its new data directory",
@@ -183,7 +183,7 @@ public sealed partial class QuorumNode : ISoloNode
     private void Repair(OfflineNodeStore store)
     {
         store.Repair(NewIncarnation);
-        _services.Tally.ResetCommitIndex();
+        _services.Metrics.ResetCommitIndex();
         _services.Logger.LogWarning(
             "{Node} deleted its data. It cannot vote until cluster {Cluster:x16} accepts its new data directory",
             _options.Name, store.Identity.ClusterId);

@@ -32,7 +32,7 @@ namespace ActorQuorum;
 public sealed partial class QuorumNode : IQuorumNode, IEmbeddedNode, IAsyncDisposable, IDisposable
 {
     private readonly NodeLifetimeServices _services;
-    private readonly NodeLoggerFactory _log;
+    private readonly NodeLoggerFactory _loggers;
     private readonly NodeOptions _options;
     private readonly PendingRequestLimiter _admission;
     private readonly AutomaticBackups? _backups;
@@ -49,7 +49,7 @@ public sealed partial class QuorumNode : IQuorumNode, IEmbeddedNode, IAsyncDispo
 
     private QuorumNode(NodeLifetimeServices services, NodeLoggerFactory log)
     {
-        _log = log;
+        _loggers = log;
         _services = services with { Origin = this };
         _options = services.Options;
         _admission = new(_options.Limits.PendingRequests, _options.Limits.PendingSizeBytes);
@@ -146,7 +146,7 @@ public sealed partial class QuorumNode : IQuorumNode, IEmbeddedNode, IAsyncDispo
         }
 
         node._instruments =
-            new(node, options.Name, services.Tally, () => node._instance.Actors, node._backups, () => node._certificates.Expirations);
+            new(node, options.Name, services.Metrics, () => node._instance.Actors, node._backups, () => node._certificates.Expirations);
         node._backupCoverageTimer = new BackupCoverageMonitor(options, () => node.Replica).Start();
         node._backups?.Start(node.ExportCurrentAsync, () => node.Replica);
         if (options.ReportsClientAddress)
@@ -223,7 +223,7 @@ public sealed partial class QuorumNode : IQuorumNode, IEmbeddedNode, IAsyncDispo
 
     private QuorumException CreateRejection(QuorumError error, string message)
     {
-        _services.Tally.RecordFailure(error);
+        _services.Metrics.RecordFailure(error);
         return new QuorumException(error, message);
     }
 
@@ -248,7 +248,7 @@ public sealed partial class QuorumNode : IQuorumNode, IEmbeddedNode, IAsyncDispo
         if (instance.Completion.Exception?.InnerException is { } cause) _completion.TrySetException(cause);
         else _completion.TrySetResult();
         await scripts.ConfigureAwait(false);
-        await _log.DisposeAsync().ConfigureAwait(false);
+        await _loggers.DisposeAsync().ConfigureAwait(false);
     }
 
     private async Task StartInstanceAsync(CancellationToken cancellationToken)
@@ -263,14 +263,14 @@ public sealed partial class QuorumNode : IQuorumNode, IEmbeddedNode, IAsyncDispo
         Replayed = new StartupMonitor(instance, _services.Time).Replayed;
         _instance = instance;
         _certificates.Peers = instance.Actors.Replica.Peers.Tls;
-        _ = WatchAsync(instance);
+        _ = MonitorInstanceAsync(instance);
 
         // Notify RoleChanges readers again, because they may have read the role of the previous instance.
         NotifyRoleReaders();
     }
 
     /// <summary>Stops the node and faults <see cref="Completion"/> if the instance fails.</summary>
-    private async Task WatchAsync(RaftInstance instance)
+    private async Task MonitorInstanceAsync(RaftInstance instance)
     {
         try
         {

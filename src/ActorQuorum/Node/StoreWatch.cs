@@ -37,7 +37,7 @@ internal static class StoreWatch
         {
             cancellationToken.ThrowIfCancellationRequested();
             var state = await watch.ReadAsync(changes, new(MaxChanges, MaxBytes), new(null, cancellationToken)).AsTask().AnyContext();
-            if (state == WatchState.Compacted) throw Compacted(watch);
+            if (state == WatchState.Compacted) throw CompactedError(watch);
             if (state == WatchState.Closed)
                 throw new QuorumException(QuorumError.Stopped, "the node has stopped; resume the watch on another node");
             for (var first = 0; first < changes.Count;)
@@ -106,7 +106,7 @@ internal static class StoreWatch
             revision.Changes[0].ModRevision,
             [.. revision.Changes.TakeWhile(_ => !DiskReads.HasMissed).Select(change => ToChange(change, revision.Watch))]);
 
-    private static CompactedException Compacted(Watch watch)
+    private static CompactedException CompactedError(Watch watch)
     {
         var compacted = watch.CompactedRevision;
         return new(

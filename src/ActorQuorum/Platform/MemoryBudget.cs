@@ -59,7 +59,7 @@ internal sealed class MemoryBudget(long limitBytes, MemoryBudget? parent = null)
     public HeapBudget? Heap { get; init; }
 
     /// <summary>The reservations that are waiting for clients, shared by a budget and all its children.</summary>
-    public StalledClientTracker Waits { get; } = parent?.Waits ?? new();
+    public StalledClientTracker StalledClients { get; } = parent?.StalledClients ?? new();
 
     /// <summary>
     /// A view of this budget for partial results that are later copied into the final response. Each part is charged twice its size, to
@@ -164,7 +164,7 @@ internal sealed class MemoryBudget(long limitBytes, MemoryBudget? parent = null)
             var reserved = ReservedBytes;
             if (reserved + sizeBytes > limit)
             {
-                if (!reclaims || !Waits.TryReclaim(this, reserved + sizeBytes - limit)) return false;
+                if (!reclaims || !StalledClients.TryReclaim(this, reserved + sizeBytes - limit)) return false;
             }
             else if (Interlocked.CompareExchange(ref _reservedBytes, reserved + sizeBytes, reserved) == reserved)
             {

@@ -45,13 +45,13 @@ internal sealed class PeerMessageReceiver(ExtendedActorSystem system) : IExtensi
     public void Close() => _peers = null;
 
     /// <summary>Decodes and validates a message.</summary>
-    /// <param name="kind">The manifest, a two-letter code from <see cref="MessageEncoding.GetManifest"/>.</param>
+    /// <param name="manifest">The manifest, a two-letter code from <see cref="MessageEncoding.GetManifest"/>.</param>
     /// <param name="bytes">The header and the message.</param>
     /// <param name="isBorrowed">
     /// Whether the bytes are in the transport's buffer, and so must be copied if they are needed after this call.
     /// </param>
     /// <returns>The message for the receiving actor, or else <see cref="FromForeignNode"/> or <see cref="IgnoredMessage"/>.</returns>
-    public object Receive(string kind, ReadOnlyMemory<byte> bytes, bool isBorrowed = false)
+    public object Receive(string manifest, ReadOnlyMemory<byte> bytes, bool isBorrowed = false)
     {
         MemoryBudget.RecordMessage(bytes.Length);
         if (_peers is { } peers)
@@ -62,22 +62,24 @@ internal sealed class PeerMessageReceiver(ExtendedActorSystem system) : IExtensi
                 header = DecodeHeader(bytes, out var body);
 
                 // Only a leader sends AppendEntries, Heartbeat and SnapshotOffer.
-                if (peers.Accept(header, isFromLeader: kind is "AE" or "HB" or "SO"))
+                if (peers.Accept(header, isFromLeader: manifest is "AE" or "HB" or "SO"))
                 {
                     var traffic = peers.GetTraffic(header.From);
                     traffic?.RecordReceived(bytes.Length);
 
                     // Only the fast path passes the transport's own buffer.
                     traffic?.RecordPath(isOnLane: isBorrowed);
-                    var message = isBorrowed ? MessageEncoding.DecodeCopy(kind, header, body) : MessageEncoding.Decode(kind, header, body);
+                    var message = isBorrowed
+                        ? MessageEncoding.DecodeCopy(manifest, header, body)
+                        : MessageEncoding.Decode(manifest, header, body);
 
                     // A Greeting only opens the connection.
                     return message is Greeting ? IgnoredMessage.Instance : PeerRouting.ToActorMessage(header.From, message, bytes.Length);
                 }
 
                 // Pass on a foreign node's Heartbeat or RequestVote, which shows that its cluster expects a member here.
-                if (kind is "HB" or "RV" && peers.IsForeignNode(header)
-                    && MessageEncoding.Decode(kind, header, body) is Consensus(var raftMessage))
+                if (manifest is "HB" or "RV" && peers.IsForeignNode(header)
+                    && MessageEncoding.Decode(manifest, header, body) is Consensus(var raftMessage))
                 {
                     Interlocked.Increment(ref _rejectedCount);
                     return new FromForeignNode(header, raftMessage) { SizeBytes = bytes.Length };

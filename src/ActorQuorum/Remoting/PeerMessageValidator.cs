@@ -99,7 +99,7 @@ internal static class PeerMessageValidator
                 + $"Upgrade {(header.ProtocolVersion > newest ? NameOf(self) : "that node")}.");
         }
 
-        return self.ClusterLevel() is var level && header.SupportedLevel < level
+        return self.GetClusterLevel() is var level && header.SupportedLevel < level
             ? new(PeerRejectionKind.FeatureLevel,
                 $"the cluster is at feature level {level}, but {NameOf(header)} supports only level {header.SupportedLevel}. "
                 + "Upgrade that node.")
@@ -136,7 +136,7 @@ internal static class PeerMessageValidator
             return new(PeerRejectionKind.NoContact, $"{NameOf(header)} does not report its address.");
         }
 
-        var error = self.IsVoting
+        var error = self.IsBroadcastElection
             ? PeerContact.Validate(new VotingMember(header.From, contact.Name, contact.Host, contact.Port, contact.BirthMs))
             : null;
         if (error is null && !(HostAndPort.IsHost(contact.Host) && contact.Port is > 0 and <= ushort.MaxValue))

@@ -40,7 +40,7 @@ internal sealed record PeerOptions
     public Func<MemberId> GetLeader { get; init; } = static () => MemberId.None;
 
     /// <summary>Returns the committed membership that this node announces on incoming connections, or null.</summary>
-    public Func<MembershipAnnouncement?> GetNotice { get; init; } = static () => null;
+    public Func<MembershipAnnouncement?> GetAnnouncement { get; init; } = static () => null;
 
     /// <summary>The highest feature level that this node supports.</summary>
     public int SupportedLevel { get; init; } = FeatureLevel.Current;
@@ -48,9 +48,9 @@ internal sealed record PeerOptions
     public bool TakesBackups { get; init; }
 
     /// <summary>
-    /// Returns the log position of this node's latest change to users and roles, for <see cref="MessageHeader.UsersEntry"/>.
+    /// Returns the log position of this node's latest change to users and roles, for <see cref="MessageHeader.LastAuthPosition"/>.
     /// </summary>
-    public Func<LogPosition> FindUsersEntry { get; init; } = static () => default;
+    public Func<LogPosition> GetLastAuthPosition { get; init; } = static () => default;
 
     /// <summary>
     /// Called for each accepted message, before the actors receive it, with the log position of the sender's latest change to users and
@@ -61,7 +61,7 @@ internal sealed record PeerOptions
     /// <summary>
     /// Returns the feature level that this node has applied. The broadcast election has no log, so its level never rises.
     /// </summary>
-    public Func<int> ClusterLevel { get; init; } = static () => FeatureLevel.Initial;
+    public Func<int> GetClusterLevel { get; init; } = static () => FeatureLevel.Initial;
 
     /// <summary>The maximum size of a message without its header (<c>limits.frame-size</c>).</summary>
     public int FrameSizeBytes { get; init; } = 8 << 20;
@@ -74,14 +74,14 @@ internal sealed record PeerOptions
     public TimeProvider Time { get; init; } = TimeProvider.System;
 
     /// <summary>Whether this node takes part in the broadcast election (<c>aq vote</c>) instead of Raft.</summary>
-    public bool IsVoting => Contact.BirthMs > 0;
+    public bool IsBroadcastElection => Contact.BirthMs > 0;
 
     /// <summary>The version of the protocol that this node sends now.</summary>
-    public uint ProtocolVersion => PeerProtocol.ForLevel(ClusterLevel());
+    public uint ProtocolVersion => PeerProtocol.ForLevel(GetClusterLevel());
 
     public MessageHeader CreateHeader(MemberId to) => new(ClusterId, Self, to, Incarnation, Process)
     {
         ProtocolVersion = ProtocolVersion, SupportedLevel = SupportedLevel, Contact = Contact, TakesBackups = TakesBackups,
-        UsersEntry = FindUsersEntry(),
+        LastAuthPosition = GetLastAuthPosition(),
     };
 }

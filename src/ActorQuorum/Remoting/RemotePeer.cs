@@ -114,7 +114,7 @@ internal sealed class RemotePeer
             _ => _node,
         };
         var headers = _headers;
-        if (headers.ProtocolVersion != _self.ProtocolVersion || headers.UsersEntry != _self.FindUsersEntry())
+        if (headers.ProtocolVersion != _self.ProtocolVersion || headers.LastAuthPosition != _self.GetLastAuthPosition())
             _headers = headers = new(_self.CreateHeader(Id));
         var header = PeerRouting.IncludesContact(message) ? headers.Full : headers.Short;
         Lane.Send(receiver, header, message);
@@ -125,7 +125,7 @@ internal sealed class RemotePeer
     {
         public uint ProtocolVersion { get; } = header.ProtocolVersion;
 
-        public LogPosition UsersEntry { get; } = header.UsersEntry;
+        public LogPosition LastAuthPosition { get; } = header.LastAuthPosition;
 
         public byte[] Full { get; } = MessageEncoding.EncodeHeader(header);
 

@@ -35,7 +35,7 @@ internal sealed partial class RemotePeers
         if (peer!.Process != header.Process) OnProcessChanged(peer, header.Process);
         peer.HeardAt = _options.Time.GetTimestamp();
         peer.TakesBackups = header.SupportedLevel >= FeatureLevel.BackupNotices ? header.TakesBackups : null;
-        _options.OnHeaderAccepted?.Invoke(header.UsersEntry, isFromLeader);
+        _options.OnHeaderAccepted?.Invoke(header.LastAuthPosition, isFromLeader);
         if (!peer.IsConnected && peer.LoggedAsConnected == false && header.Contact is { } contact) CompareAddresses(peer, contact);
         return true;
     }
@@ -44,13 +44,15 @@ internal sealed partial class RemotePeers
     /// Whether the sender of a rejected message has included its name and address, and is not a member of this Raft cluster.
     /// </summary>
     public bool IsForeignNode(in MessageHeader header) =>
-        !_options.IsVoting && header.Contact is not null && (header.ClusterId != _options.ClusterId || !_peers.ContainsKey(header.From));
+        !_options.IsBroadcastElection && header.Contact is not null
+            && (header.ClusterId != _options.ClusterId || !_peers.ContainsKey(header.From));
 
     /// <summary>Logs why a message was rejected, at most once per sender and reason in each warning period.</summary>
     public void LogRejection(in MessageHeader header, PeerRejection rejection)
     {
         // A node of the broadcast election gets a new ID when it restarts. Peers may still use the old ID, so do not log WrongReceiver.
-        if (rejection.Reason == PeerRejectionKind.NoContact || (rejection.Reason == PeerRejectionKind.WrongReceiver && _options.IsVoting))
+        if (rejection.Reason == PeerRejectionKind.NoContact
+            || (rejection.Reason == PeerRejectionKind.WrongReceiver && _options.IsBroadcastElection))
             return;
         var periods = rejection.Reason == PeerRejectionKind.Cluster ? LogThrottle.ForeignPeriods : 1;
 
@@ -66,7 +68,7 @@ internal sealed partial class RemotePeers
     private void CompareAddresses(RemotePeer peer, SenderContact contact)
     {
         var (reported, dialled) = (new HostAndPort(contact.Host, contact.Port).ToString(), Format(peer.Address));
-        if (_options.IsVoting || HostAndPort.Matches(reported, dialled) || _options.DialAddresses.ContainsKey(peer.Name)) return;
+        if (_options.IsBroadcastElection || HostAndPort.Matches(reported, dialled) || _options.DialAddresses.ContainsKey(peer.Name)) return;
         if (!_throttle.Allows($"moved {peer.Id}", LogThrottle.ForeignPeriods)) return;
         _logger.LogWarning(
             "Member {Peer} reports the peer address {Reported}, but this node connects to {Dialled}. "
@@ -95,7 +97,7 @@ internal sealed partial class RemotePeers
             var added = CreatePeer(header.From, address);
             added.IsUnknown = true;
             Add(added);
-            _node.Tell(new UnknownPeerConnected(header.From, address) { BirthMs = contact.BirthMs }, ActorRefs.NoSender);
+            _nodeActor.Tell(new UnknownPeerConnected(header.From, address) { BirthMs = contact.BirthMs }, ActorRefs.NoSender);
             return (added, null);
         }
     }
@@ -115,7 +117,7 @@ internal sealed partial class RemotePeers
         }
     }
 
-    private void ReportLost(RemotePeer peer) => _node.Tell(new PeerLost(peer.Id), ActorRefs.NoSender);
+    private void ReportLost(RemotePeer peer) => _nodeActor.Tell(new PeerLost(peer.Id), ActorRefs.NoSender);
 
     private void OnEvent(AssociationEvent change)
     {

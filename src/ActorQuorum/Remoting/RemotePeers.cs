@@ -37,8 +37,8 @@ internal sealed partial class RemotePeers : IPeers
     // All addresses that Akka.Remote has reported as connected, including addresses that do not belong to a member yet.
     private readonly HashSet<Address> _connected = [];
 
-    private readonly IActorRef _listener;
-    private IActorRef _node = ActorRefs.Nobody;
+    private readonly IActorRef _connectionActor;
+    private IActorRef _nodeActor = ActorRefs.Nobody;
     private volatile bool _isStarted;
     private volatile bool _isStopped;
 
@@ -52,7 +52,7 @@ internal sealed partial class RemotePeers : IPeers
         var dialHosts = options.DialAddresses.Values.Select(address => HostAndPort.TryParse(address)?.Host).OfType<string>();
         var members = _peers.Select(each => each.Value).Where(peer => !peer.IsUnknown);
         admission.MemberHosts = members.Select(peer => peer.Address.Host).Concat(dialHosts);
-        admission.GetNotice = options.GetNotice;
+        admission.GetAnnouncement = options.GetAnnouncement;
         admission.GetLeaderHost = () => _peers.GetValueOrDefault(options.GetLeader())?.Address.Host;
 
         // A node without peers admits unknown hosts: it must notice another cluster that counts it as a member, and it has no member that a
@@ -60,9 +60,9 @@ internal sealed partial class RemotePeers : IPeers
         admission.AdmitsUnknownHosts = () => !_isStarted || !members.Any() || options.AcceptsUnknownPeers?.Invoke() == true;
 
         // Subscribe now: Akka reports a new connection only once, and the node's actors may open one before Start is called.
-        _listener = _system.SystemActorOf(Props.Create(() => new ConnectionActor(this)), "peers");
-        _system.EventStream.Subscribe(_listener, typeof(AssociationEvent));
-        _listener.Tell(Greeting.Instance, ActorRefs.NoSender);
+        _connectionActor = _system.SystemActorOf(Props.Create(() => new ConnectionActor(this)), "peers");
+        _system.EventStream.Subscribe(_connectionActor, typeof(AssociationEvent));
+        _connectionActor.Tell(Greeting.Instance, ActorRefs.NoSender);
     }
 
     public int PeerCount => _peers.Count;
@@ -75,7 +75,7 @@ internal sealed partial class RemotePeers : IPeers
     /// <param name="node">The NodeActor. Receives <see cref="PeerLost"/> and <see cref="UnknownPeerConnected"/>.</param>
     public void Start(IActorRef node)
     {
-        _node = node;
+        _nodeActor = node;
         _isStarted = true;
         PeerMessageReceiver.Get(_system).Open(this);
     }
@@ -88,7 +88,7 @@ internal sealed partial class RemotePeers : IPeers
     {
         _isStopped = true;
         PeerMessageReceiver.Get(_system).Close();
-        _system.Stop(_listener);
+        _system.Stop(_connectionActor);
     }
 
     public bool Send(RaftMessage message) => Send(message.To, new Consensus(message));
@@ -116,7 +116,7 @@ internal sealed partial class RemotePeers : IPeers
     public void Connect(MemberId member, PeerAddress address)
     {
         // A Greeting makes the listener connect to all disconnected members.
-        if (Add(member, address)) _listener.Tell(Greeting.Instance, ActorRefs.NoSender);
+        if (Add(member, address)) _connectionActor.Tell(Greeting.Instance, ActorRefs.NoSender);
     }
 
     public void Disconnect(MemberId member)
@@ -128,7 +128,7 @@ internal sealed partial class RemotePeers : IPeers
     }
 
     public PeerConnection GetConnectionStatus(MemberId member) => _peers.TryGetValue(member, out var peer)
-        ? new(member, peer.IsConnected) { Notice = PeerSocketRegistry.Get(_system).FindNotice(peer.Address) }
+        ? new(member, peer.IsConnected) { Announcement = PeerSocketRegistry.Get(_system).FindAnnouncement(peer.Address) }
         : new(member, IsConnected: false);
 
     public string? GetDialledAddress(MemberId member) => _peers.TryGetValue(member, out var peer) ? Format(peer.Address) : null;
@@ -160,7 +160,7 @@ internal sealed partial class RemotePeers : IPeers
     public PeerTraffic? GetTraffic(MemberId member) => _peers.TryGetValue(member, out var peer) ? peer.Traffic : null;
 
     public PeerQueue MeasureQueue(MemberId member) =>
-        _peers.TryGetValue(member, out var peer) ? PeerSocketRegistry.Get(_system).Measure(peer.Address) : default;
+        _peers.TryGetValue(member, out var peer) ? PeerSocketRegistry.Get(_system).MeasureQueue(peer.Address) : default;
 
     public TimeSpan? GetReceiptAge(MemberId member) =>
         _peers.TryGetValue(member, out var peer) ? PeerSocketRegistry.Get(_system).GetReceiptAge(peer.Address) : null;

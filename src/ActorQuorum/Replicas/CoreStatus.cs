@@ -12,7 +12,7 @@ internal sealed record CoreStatus(Role Role, long Term, MemberId Leader, long La
     public static CoreStatus Initial { get; } = new(Role.Follower, 0, MemberId.None, 0, 0, CanVote: false);
 
     /// <summary>This member's storage fault, such as a hung disk, if it has one.</summary>
-    public MemberTrouble Trouble { get; init; }
+    public MemberHealthIssue HealthIssue { get; init; }
 
     /// <summary>Whether this follower's forwarded reads can count as its confirmation of the leader for ReadIndex.</summary>
     public bool CanWitness { get; init; }
@@ -21,7 +21,7 @@ internal sealed record CoreStatus(Role Role, long Term, MemberId Leader, long La
 
     /// <inheritdoc cref="RaftCore.ProvenFounding"/>
     /// <summary>A hash of the cluster's initial members, which identifies its bootstrap. Zero until this member can vote.</summary>
-    public ulong Founding { get; init; }
+    public ulong BootstrapId { get; init; }
 
     /// <summary>
     /// Returns a copy of the core's current state, or this instance if nothing has changed, which is the case after about half of the
@@ -30,13 +30,13 @@ internal sealed record CoreStatus(Role Role, long Term, MemberId Leader, long La
     public CoreStatus Update(RaftCore core) =>
         LastIndex == core.Log.LastIndex && CommitIndex == core.CommitIndex && LastTerm == core.Log.LastTerm
         && Role == core.Role && Term == core.Term && Leader == core.Leader
-        && CanVote == core.CanVote && CanWitness == core.CanWitness && Trouble == core.Trouble
+        && CanVote == core.CanVote && CanWitness == core.CanWitness && HealthIssue == core.HealthIssue
             ? this
             : From(core);
 
     public static CoreStatus From(RaftCore core) =>
         new(core.Role, core.Term, core.Leader, core.Log.LastIndex, core.CommitIndex, core.CanVote)
         {
-            Trouble = core.Trouble, LastTerm = core.Log.LastTerm, CanWitness = core.CanWitness, Founding = core.ProvenFounding,
+            HealthIssue = core.HealthIssue, LastTerm = core.Log.LastTerm, CanWitness = core.CanWitness, BootstrapId = core.ProvenFounding,
         };
 }

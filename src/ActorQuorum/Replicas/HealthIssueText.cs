@@ -3,32 +3,32 @@ using ActorQuorum.Core.Raft.Messages;
 namespace ActorQuorum.Replicas;
 
 /// <summary>
-/// The descriptions and remedies for a member's health issue (<see cref="MemberTrouble"/>), shared by logs, health probes, <c>aq status</c>
-/// and the web page.
+/// The descriptions and remedies for a member's health issue (<see cref="MemberHealthIssue"/>), shared by logs, health probes, <c>aq
+/// status</c> and the web page.
 /// </summary>
 internal static class HealthIssueText
 {
-    public static string Describe(this MemberTrouble issue, string member) => issue switch
+    public static string Describe(this MemberHealthIssue issue, string member) => issue switch
     {
-        MemberTrouble.DiskHung => $"The disk of {member} is not completing writes, so the member's data is stale.",
-        MemberTrouble.LostEntries => $"{member} has lost entries that it had acknowledged: its data directory is an older copy.",
-        MemberTrouble.Superseded => $"The cluster ignores the data directory of {member}, "
+        MemberHealthIssue.DiskHung => $"The disk of {member} is not completing writes, so the member's data is stale.",
+        MemberHealthIssue.LostEntries => $"{member} has lost entries that it had acknowledged: its data directory is an older copy.",
+        MemberHealthIssue.Superseded => $"The cluster ignores the data directory of {member}, "
             + "because it knows of a data directory for this member that seems to be newer.",
         _ => "",
     };
 
-    public static string Advise(this MemberTrouble issue) => issue switch
+    public static string Advise(this MemberHealthIssue issue) => issue switch
     {
-        MemberTrouble.DiskHung => "Check that disk. The member resumes when the disk responds.",
-        MemberTrouble.LostEntries =>
+        MemberHealthIssue.DiskHung => "Check that disk. The member resumes when the disk responds.",
+        MemberHealthIssue.LostEntries =>
             "The member will copy the leader's data automatically, if the others have a majority (docs/reference/recovery.md).",
-        MemberTrouble.Superseded => "The member will copy the leader's data automatically.",
+        MemberHealthIssue.Superseded => "The member will copy the leader's data automatically.",
         _ => "",
     };
 
     /// <summary>Returns why a node is not ready, and what to do. Null if it is ready, even if it has lost some values.</summary>
     public static string? GetProblem(this NodeStatus status) =>
-        status.Trouble != MemberTrouble.None ? $"{status.Trouble.Describe(status.Self.Name)} {status.Trouble.Advise()}"
+        status.HealthIssue != MemberHealthIssue.None ? $"{status.HealthIssue.Describe(status.Self.Name)} {status.HealthIssue.Advise()}"
         : status.GetOwnProblems().FirstOrDefault(problem => problem.GetKind().GetSeverity() == Severity.NotReady) is { } problem
             ? problem.ToString()
         : status.CanVote ? null

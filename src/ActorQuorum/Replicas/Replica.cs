@@ -119,10 +119,10 @@ internal sealed class Replica(
     public Action? Reload { get; init; }
 
     /// <summary>Detects whether the data directory is a copy. Null unless the node has a real data directory.</summary>
-    public OriginStamp? Origin { get; init; }
+    public OriginStamp? OriginStamp { get; init; }
 
     /// <summary>Whether the data directory is a copy. Only the simulator sets it, because its files have no creation time.</summary>
-    public bool IsCopy { get => field || Origin is { IsCopy: true }; init; }
+    public bool IsCopy { get => field || OriginStamp is { IsCopy: true }; init; }
 
     public MemoryBudget Memory { get; init; } = MemoryBudget.Unlimited;
 
@@ -169,9 +169,9 @@ internal sealed class Replica(
         Members = identity.IsJoining ? [] : [.. identity.Members.Select(member => member.Id).Order()],
         IsJoining = identity.IsJoining || storage.IsReset,
         IsCopy = IsCopy,
-        IsCopyConfirmed = Origin is { IsCopyConfirmed: true },
+        IsCopyConfirmed = OriginStamp is { IsCopyConfirmed: true },
         // A peer that computes the same XOR proves that no other process ran since the directory was closed.
-        RestartId = Origin?.ClosedByProcess ^ peers.Process,
+        RestartId = OriginStamp?.ClosedByProcess ^ peers.Process,
         // Setting peers.dial signals that the operator is moving the whole cluster to copied directories.
         IsMoving = options.PeerDialAddresses.Count > 0,
 

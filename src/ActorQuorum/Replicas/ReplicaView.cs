@@ -17,7 +17,7 @@ namespace ActorQuorum.Replicas;
 /// <see cref="Status"/> assembles the public <see cref="NodeStatus"/> from it.
 /// </summary>
 internal sealed class ReplicaView(
-    ulong clusterId, MemberInfo self, IReadOnlyList<MemberInfo> firstMembers, PublishedState first, ILogger? logger = null)
+    ulong clusterId, MemberInfo self, IReadOnlyList<MemberInfo> firstMembers, PublishedState initialState, ILogger? logger = null)
 {
     private readonly AdvertisedAddresses _addresses = new(self, firstMembers);
     private readonly bool _hasWildcard = HostAndPort.IsWildcard(self.PeerAddress) || HostAndPort.IsWildcard(self.ClientAddress);
@@ -31,10 +31,10 @@ internal sealed class ReplicaView(
     private volatile int _maxMemberCount;
     private bool _wasMember;
     private volatile CoreStatus _core = CoreStatus.Initial;
-    private volatile PublishedState _state = first;
+    private volatile PublishedState _state = initialState;
     private volatile DiskSpace _diskSpace;
-    private readonly Lock _announceLock = new();
-    private bool _isSilent;
+    private readonly Lock _notificationLock = new();
+    private bool _areNotificationsSuppressed;
 
     /// <summary>Raised by the ElectionActor when the role, term or leader changes.</summary>
     public event Action<RoleChange>? RoleChanged;
@@ -197,8 +197,8 @@ internal sealed class ReplicaView(
                 StoreSizeBytes = state.StoreBytes,
                 DiskQuotaBytes = state.DiskQuotaBytes == long.MaxValue ? null : state.DiskQuotaBytes,
                 ValueFilesSizeBytes = ValueFilesBytes,
-                CanVote = core.CanVote && core.Trouble is not (MemberTrouble.LostEntries or MemberTrouble.Superseded),
-                Trouble = core.Trouble,
+                CanVote = core.CanVote && core.HealthIssue is not (MemberHealthIssue.LostEntries or MemberHealthIssue.Superseded),
+                HealthIssue = core.HealthIssue,
                 Problems = Problems.Published,
                 SpareVoters = SpareVoters,
                 Origin = Origin,
@@ -236,15 +236,15 @@ internal sealed class ReplicaView(
     public bool IsReportedRemoved { get; set; }
 
     /// <summary>The last configuration that this process has seen committed, which it announces on incoming connections.</summary>
-    public MembershipAnnouncement? Notice { get; private set; }
+    public MembershipAnnouncement? Announcement { get; private set; }
 
     /// <summary>
     /// Whether a peer's announced membership shows that this node was removed: it omits this node and is newer than this node's whole log.
     /// An older membership could predate this node's addition.
     /// </summary>
-    public bool IsRemovedBy(MembershipAnnouncement? notice) =>
-        notice?.ClusterId == clusterId && !notice.Members.Contains(self.Id) && !_isUnlisted
-        && Core is { LastIndex: > 0 } core && (notice.Term, notice.Index).CompareTo((core.LastTerm, core.LastIndex)) > 0;
+    public bool IsRemovedBy(MembershipAnnouncement? announcement) =>
+        announcement?.ClusterId == clusterId && !announcement.Members.Contains(self.Id) && !_isUnlisted
+        && Core is { LastIndex: > 0 } core && (announcement.Term, announcement.Index).CompareTo((core.LastTerm, core.LastIndex)) > 0;
 
     /// <summary>Records the configuration in use. <see cref="Members"/> changes only once a configuration is committed.</summary>
     public void ApplyConfiguration(ConfigurationInUse configuration)
@@ -253,7 +253,7 @@ internal sealed class ReplicaView(
         _isUnlisted = OmitsSelf(configuration.Latest);
         if (!configuration.IsCommitted || configuration.Latest.Members.IsEmpty) return;
         _members = ToMemberInfos(configuration.Latest);
-        Notice = new(clusterId, Core.LastTerm, Core.LastIndex, [.. configuration.Latest.Members.Select(member => member.Id)]);
+        Announcement = new(clusterId, Core.LastTerm, Core.LastIndex, [.. configuration.Latest.Members.Select(member => member.Id)]);
         CommittedClientAddress = configuration.Latest.Find(self.Id)?.Contact.ClientAddress;
 
         // A joining node may replay a configuration from before it was added. That is not a removal.
@@ -283,17 +283,17 @@ internal sealed class ReplicaView(
         new(change.To == Role.Leader, change.Leader.IsNone ? "" : NameOf(change.Leader), Fence.FromTerm(change.Term));
 
     /// <summary>Notifies the listeners, unless <see cref="SuppressNotifications"/> was called.</summary>
-    public void Announce(RoleChange change)
+    public void NotifyRoleChanged(RoleChange change)
     {
-        lock (_announceLock)
+        lock (_notificationLock)
         {
-            if (!_isSilent) RoleChanged?.Invoke(change);
+            if (!_areNotificationsSuppressed) RoleChanged?.Invoke(change);
         }
     }
 
     /// <summary>Suppresses role notifications from now on, so that listeners do not act on an election won during shutdown.</summary>
     public void SuppressNotifications()
     {
-        lock (_announceLock) _isSilent = true;
+        lock (_notificationLock) _areNotificationsSuppressed = true;
     }
 }

@@ -27,7 +27,7 @@ internal sealed class RollbackFence(TimeProvider time, ILogger logger) : IRollba
     /// <summary>Keeps a copied cluster's clock-based term below <see cref="MinRestoredTerm"/>.</summary>
     private const long MaxSeconds = 900_000_000;
 
-    private static readonly DateTimeOffset s_epoch = new(2020, 1, 1, 0, 0, 0, TimeSpan.Zero);
+    private static readonly DateTimeOffset s_clockStart = new(2020, 1, 1, 0, 0, 0, TimeSpan.Zero);
 
     public static long MinRestoredTerm => FreshNumbers.WithoutClock.Term.Fallback;
 
@@ -36,7 +36,7 @@ internal sealed class RollbackFence(TimeProvider time, ILogger logger) : IRollba
         var now = time.GetUtcNow();
         var clockTerm = currentTerm >= MinRestoredTerm
             ? new FreshNumbers(now).Term.Target
-            : Math.Min((long)(now - s_epoch).TotalSeconds, MaxSeconds);
+            : Math.Min((long)(now - s_clockStart).TotalSeconds, MaxSeconds);
 
         // After a split vote, the term can be slightly ahead of the clock, and has already been skipped.
         return currentTerm - clockTerm < TermsWithoutClock ? Math.Max(clockTerm, currentTerm + 1) : currentTerm + TermsWithoutClock;

@@ -21,7 +21,7 @@ internal static class RecoveredEntries
 /// The commit index is not persisted, so a node replays its log only once it has a leader, and then catches up with the entries that it has
 /// missed. <c>StartupMonitor</c> updates it.
 /// </summary>
-internal sealed class StartProgress(Replica node, bool isLongReplay)
+internal sealed class StartProgress(Replica replica, bool isLongReplay)
 {
     public static readonly TimeSpan LogPeriod = TimeSpan.FromSeconds(3);
 
@@ -36,12 +36,12 @@ internal sealed class StartProgress(Replica node, bool isLongReplay)
     /// <summary>
     /// How long a replay may lack a leader, or be blocked, before startup stops waiting for it. It allows for an election.
     /// </summary>
-    private readonly TimeSpan _gracePeriod = TimeSpan.FromSeconds(1) + (3 * node.Options.Election.Timeout);
-    private readonly long _firstIndex = node.Storage.Durable.Snapshot.Index;
+    private readonly TimeSpan _gracePeriod = TimeSpan.FromSeconds(1) + (3 * replica.Options.Election.Timeout);
+    private readonly long _firstIndex = replica.Storage.Durable.Snapshot.Index;
     private long _appliedIndex;
     private TimeSpan _advancedAt;
     private TimeSpan _leaderSeenAt;
-    private TimeSpan _leaderMissedAt;
+    private TimeSpan _lastLeaderlessAt;
     private TimeSpan _unblockedAt;
     private TimeSpan _nextLogAt = LogPeriod;
 
@@ -59,11 +59,11 @@ internal sealed class StartProgress(Replica node, bool isLongReplay)
     /// <param name="now">The time since the first call.</param>
     public void Update(TimeSpan now)
     {
-        var (view, applied) = (node.View, node.View.State.AppliedIndex);
-        var (hasLeader, replayEnd) = (!view.Core.Leader.IsNone, node.ReplayEnd);
+        var (view, applied) = (replica.View, replica.View.State.AppliedIndex);
+        var (hasLeader, replayEnd) = (!view.Core.Leader.IsNone, replica.ReplayEnd);
         if (applied != _appliedIndex) (_appliedIndex, _advancedAt) = (applied, now);
         if (hasLeader) _leaderSeenAt = now;
-        else _leaderMissedAt = now;
+        else _lastLeaderlessAt = now;
 
         // Blocking is an unreadable value that keeps the next entry from being applied.
         if (view.Values?.Blocking is null && view.Problems.Find(ProblemKind.CannotCatchUp) is null) _unblockedAt = now;
@@ -75,15 +75,15 @@ internal sealed class StartProgress(Replica node, bool isLongReplay)
         view.IsCatchingUp = !HasStarted;
         IsWorthWaiting = isLongReplay && isReplaying && !isBlocked && now - _leaderSeenAt <= _gracePeriod
             && now - _advancedAt <= s_maxStall;
-        var isSlow = (isLongReplay && isReplaying) || (now - _leaderMissedAt > s_quietTime && (isReplaying || applied < LeaderIndex));
+        var isSlow = (isLongReplay && isReplaying) || (now - _lastLeaderlessAt > s_quietTime && (isReplaying || applied < LeaderIndex));
         if (!isSlow || isBlocked)
         {
             view.Problems.Clear(ProblemKind.Starting);
-            if (HasStarted) node.Logger.LogInformation("{Node} has started and is serving reads", node.Name);
+            if (HasStarted) replica.Logger.LogInformation("{Node} has started and is serving reads", replica.Name);
             return;
         }
 
-        var progress = $"{node.Name}{EtcdErrors.Starting}{Describe(hasLeader, applied, replayEnd)}.";
+        var progress = $"{replica.Name}{EtcdErrors.Starting}{Describe(hasLeader, applied, replayEnd)}.";
         view.Problems.Set(new(
             ProblemKind.Starting, progress,
             hasLeader ? "Wait, or use another member." : "Check that a majority of the members is running and connected."));
@@ -91,7 +91,7 @@ internal sealed class StartProgress(Replica node, bool isLongReplay)
         // A missing leader is reported as a separate problem.
         if (!hasLeader || now < _nextLogAt) return;
         _nextLogAt = now + LogPeriod;
-        node.Logger.LogInformation("{Progress}", progress.TrimEnd('.'));
+        replica.Logger.LogInformation("{Progress}", progress.TrimEnd('.'));
     }
 
     private string Describe(bool hasLeader, long applied, long replayEnd)

@@ -12,12 +12,12 @@ namespace ActorQuorum.Requests;
 /// machine detects duplicates, so that the node can safely retry the command after a leader change. Each command also carries the *floor*,
 /// the lowest number that is still pending, so that older results can be discarded.
 /// </summary>
-internal sealed class NodeWriteSession(Replica node, PendingRequests pending)
+internal sealed class NodeWriteSession(Replica replica, PendingRequests pending)
 {
     private static readonly TimeSpan s_maxReplayWait = TimeSpan.FromSeconds(1);
 
     /// <summary>The index of the entry in the recovered log that raises the feature level to one with write sessions, or zero.</summary>
-    private readonly long _levelIndex = node.Storage.Durable.Entries.FirstOrDefault(entry =>
+    private readonly long _levelIndex = replica.Storage.Durable.Entries.FirstOrDefault(entry =>
         entry.Kind == EntryKind.FeatureLevel && FeatureLevel.Decode(entry.Payload.Span) >= FeatureLevel.WriteSessions)?.Index ?? 0;
 
     /// <summary>The request ID for each sequence number from the floor upwards.</summary>
@@ -35,7 +35,7 @@ internal sealed class NodeWriteSession(Replica node, PendingRequests pending)
     public bool TryAssignSequenceNumber(Request request, TimeSpan now)
     {
         if (request is not { Kind: RequestKind.Command, IsForwarded: false, SequencedPayload.IsEmpty: true }) return true;
-        var state = node.View.State;
+        var state = replica.View.State;
 
         // Discarding lost values is idempotent, so that command can be retried without a number.
         if (WriteEnvelope.Open(request.Payload, out _).Number is not null || DiscardValuesCommand.Is(request.Payload.Span))
@@ -45,7 +45,7 @@ internal sealed class NodeWriteSession(Replica node, PendingRequests pending)
         else if (state.View.Level >= FeatureLevel.WriteSessions)
         {
             while (_floor < _nextNumber && Find(_floor) is null) _requestIds.Remove(_floor++);
-            var number = new WriteNumber((long)node.Seed, _nextNumber, _floor, state.AppliedIndex) { IsFromNode = true };
+            var number = new WriteNumber((long)replica.Seed, _nextNumber, _floor, state.AppliedIndex) { IsFromNode = true };
             request.SequencedPayload = request.OwnsHeadroom
                 ? WriteEnvelope.PrependNumber(request.Payload, number)
                 : WriteEnvelope.AddNumber(request.Payload.Span, number);

@@ -13,13 +13,13 @@ namespace ActorQuorum.Requests;
 /// for a leader, and decides whether a failed attempt can be retried. Each request completes exactly once: with a result, with an error or
 /// by cancellation.
 /// </summary>
-internal sealed class PendingRequests(Replica node)
+internal sealed class PendingRequests(Replica replica)
 {
-    private static readonly Hold s_windowFull = new(
+    private static readonly Hold s_tooManyLargeRequests = new(
         QuorumError.Overloaded,
         "overloaded: earlier large requests are using the available memory; retry, or send fewer at a time", CanWait: true);
 
-    private readonly LimitOptions _limits = node.Options.Limits;
+    private readonly LimitOptions _limits = replica.Options.Limits;
     private readonly Dictionary<long, Request> _byId = [];
     private readonly SortedDictionary<long, Request> _waiting = [];
 
@@ -28,7 +28,7 @@ internal sealed class PendingRequests(Replica node)
     /// </summary>
     private readonly Dictionary<long, MemberId> _lostLeaders = [];
 
-    private long _lastId = node.FirstRequestId;
+    private long _lastId = replica.FirstRequestId;
     private long _sizeBytes;
     private long _largeRequestBytes;
 
@@ -36,7 +36,7 @@ internal sealed class PendingRequests(Replica node)
     private TimeSpan _firstDeadline = TimeSpan.MaxValue;
 
     /// <summary>The cluster size. The limits scale with it, because every member can forward its requests to this node.</summary>
-    public int MemberCount { get; set; } = node.View.Members.Count;
+    public int MemberCount { get; set; } = replica.View.Members.Count;
 
     public long MaxRequests => (long)_limits.PendingRequests * MemberCount;
 
@@ -57,15 +57,16 @@ internal sealed class PendingRequests(Replica node)
     public long FailedCommandCount { get; private set; }
 
     /// <summary>The budget for large results. Its parent outlives the node, so release all of it when the node has stopped.</summary>
-    public MemoryBudget Memory { get; } = node.Memory.CreateShare(divisor: 1);
+    public MemoryBudget Memory { get; } = replica.Memory.CreateShare(divisor: 1);
 
     /// <summary>Limits the large requests in progress, because each is copied several times. The first is always admitted.</summary>
     public Hold? Admit(Request request)
     {
         var sizeBytes = request.Payload.Length;
-        if (sizeBytes <= MemoryBudget.SmallBytes || request.IsInWindow) return null;
-        if (_largeRequestBytes > 0 && _largeRequestBytes + sizeBytes > node.Memory.Heap?.RequestWindowBytes) return s_windowFull;
-        (request.IsInWindow, _largeRequestBytes) = (true, _largeRequestBytes + sizeBytes);
+        if (sizeBytes <= MemoryBudget.SmallBytes || request.IsCountedAsLarge) return null;
+        if (_largeRequestBytes > 0 && _largeRequestBytes + sizeBytes > replica.Memory.Heap?.RequestWindowBytes)
+            return s_tooManyLargeRequests;
+        (request.IsCountedAsLarge, _largeRequestBytes) = (true, _largeRequestBytes + sizeBytes);
         return null;
     }
 
@@ -104,7 +105,7 @@ internal sealed class PendingRequests(Replica node)
     /// </summary>
     public void OnLeaderLost(Request request, string reason)
     {
-        var mayHaveCrashedLeader = request.Processor is not null && request.SentTo != node.Self;
+        var mayHaveCrashedLeader = request.Processor is not null && request.SentTo != replica.Self;
         if (!mayHaveCrashedLeader || _lostLeaders.TryAdd(request.Id, request.SentTo) || _lostLeaders[request.Id] == request.SentTo)
         {
             Abandon(request, reason);
@@ -205,7 +206,7 @@ internal sealed class PendingRequests(Replica node)
         // Remove a deferred request right away. Otherwise, abandoned requests would pile up for as long as there is no leader.
         if (request.Stage == RequestStage.Waiting) _waiting.Remove(request.Id);
         if (request.Result?.Payload.Length is > MemoryBudget.SmallBytes and var sizeBytes) Memory.Return(sizeBytes);
-        if (request.IsInWindow) _largeRequestBytes -= request.Payload.Length;
+        if (request.IsCountedAsLarge) _largeRequestBytes -= request.Payload.Length;
         _sizeBytes -= request.Payload.Length;
         CommandCount -= request.LocalCallerCount;
         return true;
@@ -216,7 +217,7 @@ internal sealed class PendingRequests(Replica node)
         if (!Remove(request)) return;
         if (request.MayBeApplied && error != QuorumError.OutcomeUnknown)
             (error, message) = (QuorumError.OutcomeUnknown, $"the command may or may not take effect, and its retry failed: {message}");
-        node.Metrics.RecordFailure(error);
+        replica.Metrics.RecordFailure(error);
         FailedCommandCount += request.LocalCallerCount;
         request.ReplyTo.Fail(error, message);
     }
@@ -263,19 +264,19 @@ internal sealed class PendingRequests(Replica node)
     public ImmutableArray<Request> All() => [.. _byId.Values];
 
     /// <summary>Returns the startup problem of this node or of its leader, if startup is what delays the requests.</summary>
-    private MemberProblem? FindStartupProblem(MemberId leader) => leader.IsNone ? null : node.View.Problems.Published
-        .FirstOrDefault(problem => (problem.Member == node.Self || problem.Member == leader) && problem.Is(ProblemKind.Starting));
+    private MemberProblem? FindStartupProblem(MemberId leader) => leader.IsNone ? null : replica.View.Problems.Published
+        .FirstOrDefault(problem => (problem.Member == replica.Self || problem.Member == leader) && problem.Is(ProblemKind.Starting));
 
     private (QuorumError, string) ExplainTimeout(Request request, MemberId leader, string timeout) => request switch
     {
         { Stage: RequestStage.Waiting, Hold: { Reason: { } reason } hold } when !leader.IsNone => (hold.Error, reason),
-        { Stage: RequestStage.Waiting } when !leader.IsNone && leader != node.Self => (QuorumError.LeaderUnreachable,
-            $"the leader {node.NameOf(leader)} could not be reached within {timeout}; check the network between this node and the leader"),
+        { Stage: RequestStage.Waiting } when !leader.IsNone && leader != replica.Self => (QuorumError.LeaderUnreachable,
+            $"the leader {replica.NameOf(leader)} could not be reached within {timeout}; check the network between this node and the leader"),
         { Stage: RequestStage.Waiting } => (QuorumError.NoLeader,
             $"no leader could be reached within {timeout}; check that a majority of the members is running and connected"),
         { IsQuery: true } => (QuorumError.TimedOut, $"no response within {timeout}; you can safely retry the request"),
         { Result: not null } => (QuorumError.OutcomeUnknown,
-            $"the leader has applied the command, but {node.Name} has not caught up within {timeout}; read the data on another member"),
+            $"the leader has applied the command, but {replica.Name} has not caught up within {timeout}; read the data on another member"),
         _ => (QuorumError.OutcomeUnknown,
             $"no response within {timeout}; the command may or may not take effect: read the data before you retry"),
     };

@@ -106,7 +106,7 @@ internal sealed class Request(RequestKind kind, Consistency consistency, ReadOnl
     public long? GrowthBytes { get; set; }
 
     /// <summary>Whether the request is large and counts toward the limit of <see cref="PendingRequests.Admit"/>.</summary>
-    public bool IsInWindow { get; set; }
+    public bool IsCountedAsLarge { get; set; }
 
     public TimeSpan Deadline { get; set; }
 

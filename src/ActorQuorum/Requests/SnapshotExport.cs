@@ -28,7 +28,7 @@ internal sealed class SnapshotExport(SnapshotFile snapshot, IFile file, Action<S
 
     public SnapshotFile Snapshot => snapshot;
 
-    public SnapshotHeader Head => snapshot.Header;
+    public SnapshotHeader Header => snapshot.Header;
 
     public long SizeBytes { get; } = file.Length;
 

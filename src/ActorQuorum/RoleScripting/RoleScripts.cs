@@ -24,7 +24,7 @@ internal sealed class RoleScripts
     private ScriptRole? _latestRole;
     private ScriptRole? _lastRunRole;
     private Task _work = Task.CompletedTask;
-    private CancellationTokenSource _leadership = new();
+    private CancellationTokenSource _leadershipEnded = new();
     private int _skippedChanges;
     private bool _isWorking;
     private bool _isStopped;
@@ -101,24 +101,24 @@ internal sealed class RoleScripts
         // Stop a running on-leader script when its leadership ends, unless the only member is stopping, because no other leader then
         // follows.
         if (_isWorking && _lastRunRole is { IsLeader: true } leader && role.IsChangeFrom(leader) && !(_isStopped && leader.IsOnlyMember))
-            _ = _leadership.CancelAsync();
+            _ = _leadershipEnded.CancelAsync();
         if (_isWorking || !role.IsChangeFrom(_lastRunRole)) return;
 
         // This role is handled even if the role changes again before the task starts.
-        (_isWorking, _lastRunRole, _leadership) = (true, role, new());
+        (_isWorking, _lastRunRole, _leadershipEnded) = (true, role, new());
         _work = Task.Run(() => RunPendingAsync(role));
     }
 
     private async Task RunPendingAsync(ScriptRole first)
     {
-        for (ScriptRole? role = first; role is not null; role = Next())
+        for (ScriptRole? role = first; role is not null; role = TakeNextRole())
         {
             // Run on-follower before terminating the processes of on-leader, because it may stop them more gracefully.
             if (!role.IsLeader && _onFollower is not null)
                 await TryAsync(_onFollower, () => _run(_onFollower, role, CancellationToken.None)).ConfigureAwait(false);
             if (_onLeader is null) continue;
             await TryAsync(_onLeader, TerminateLeaderProcesses).ConfigureAwait(false);
-            if (role.IsLeader) await TryAsync(_onLeader, () => LeadAsync(_onLeader, role, _leadership.Token)).ConfigureAwait(false);
+            if (role.IsLeader) await TryAsync(_onLeader, () => LeadAsync(_onLeader, role, _leadershipEnded.Token)).ConfigureAwait(false);
         }
     }
 
@@ -131,16 +131,16 @@ internal sealed class RoleScripts
     /// <summary>
     /// Returns the role for which scripts must run next, or null if none must. A cancelled on-leader script counts as not run.
     /// </summary>
-    private ScriptRole? Next()
+    private ScriptRole? TakeNextRole()
     {
         int skippedChanges;
         ScriptRole? next;
         lock (_gate)
         {
             (skippedChanges, _skippedChanges) = (_skippedChanges, 0);
-            _isWorking = _latestRole is not null && (_latestRole.IsChangeFrom(_lastRunRole) || _leadership.IsCancellationRequested);
+            _isWorking = _latestRole is not null && (_latestRole.IsChangeFrom(_lastRunRole) || _leadershipEnded.IsCancellationRequested);
             next = _isWorking ? _lastRunRole = _latestRole : null;
-            _leadership = new();
+            _leadershipEnded = new();
         }
 
         if (skippedChanges > 0)

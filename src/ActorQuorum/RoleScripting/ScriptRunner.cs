@@ -45,7 +45,7 @@ internal sealed class ScriptRunner(string node, string cluster, TimeSpan timeout
     public Task<bool> RunAsync(RoleScript script, string file, Dictionary<string, string?> variables, CancellationToken stopping) =>
         RunAsync(script, new ScriptInput(file, "the node stopped") { Arguments = [file], EnvironmentVariables = variables }, stopping);
 
-    private async Task<bool> RunAsync(RoleScript script, ScriptInput input, CancellationToken stop)
+    private async Task<bool> RunAsync(RoleScript script, ScriptInput input, CancellationToken interrupt)
     {
         var (startedAt, processes) = (time.GetTimestamp(), new ScriptProcesses());
         using var process = await TryStartAsync(script, input, processes).ConfigureAwait(false);
@@ -56,7 +56,7 @@ internal sealed class ScriptRunner(string node, string cluster, TimeSpan timeout
         var output = Task.WhenAll(
             ReadAsync(process.StandardOutput.BaseStream, script.Name, LogLevel.Information, outputEnd.Token),
             ReadAsync(process.StandardError.BaseStream, script.Name, LogLevel.Warning, outputEnd.Token));
-        var hasExited = await WaitOrKillAsync(process, script, processes, input.StopCause, stop).ConfigureAwait(false);
+        var hasExited = await WaitOrKillAsync(process, script, processes, input.StopCause, interrupt).ConfigureAwait(false);
         await Task.WhenAny(output, Task.Delay(OutputTimeout, CancellationToken.None)).ConfigureAwait(false);
         await outputEnd.CancelAsync().ConfigureAwait(false);
         await output.ConfigureAwait(false);
@@ -123,8 +123,8 @@ internal sealed class ScriptRunner(string node, string cluster, TimeSpan timeout
         Process process, RoleScript script, ScriptProcesses processes, string stopCause, CancellationToken cancellationToken)
     {
         using var deadline = new CancellationTokenSource(timeout, time);
-        using var stop = CancellationTokenSource.CreateLinkedTokenSource(deadline.Token, cancellationToken);
-        await process.WaitForExitAsync(stop.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        using var interrupt = CancellationTokenSource.CreateLinkedTokenSource(deadline.Token, cancellationToken);
+        await process.WaitForExitAsync(interrupt.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         if (process.HasExited) return true;
 
         var hasTimedOut = deadline.IsCancellationRequested;

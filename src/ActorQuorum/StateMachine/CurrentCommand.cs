@@ -58,7 +58,7 @@ internal sealed class CurrentCommand(StoreState state, StoreLimits limits)
     public bool HasChangedKeys => _continuation is { HasChangedKeys: true };
 
     /// <summary>The revision, compaction watermark and response limits against which a write is applied.</summary>
-    public WriteContext Prepared => new(state.Revision, state.Compacted.Watermark, state.Gaps, limits.MaxResponseBytes, UsableMemory);
+    public WriteContext Context => new(state.Revision, state.Compacted.Watermark, state.Gaps, limits.MaxResponseBytes, UsableMemory);
 
     private MemoryBudget? UsableMemory => IsResponseOmitted ? null : ResponseMemory;
 
@@ -84,7 +84,7 @@ internal sealed class CurrentCommand(StoreState state, StoreLimits limits)
     {
         state.PinView();
         var fork = state.Index.Fork(state.Values?.Options);
-        var prepared = Prepared;
+        var context = Context;
         Func<CommandResult?> next = () => throw new InvalidOperationException("The background work of the command has not run.");
         _continuation = new(() => next()) { BackgroundWork = Run };
         return null;
@@ -93,7 +93,7 @@ internal sealed class CurrentCommand(StoreState state, StoreLimits limits)
         {
             try
             {
-                var result = work(prepared, fork);
+                var result = work(context, fork);
                 next = () => then(result);
             }
             catch (ValueUnavailableException failure)
@@ -105,9 +105,9 @@ internal sealed class CurrentCommand(StoreState state, StoreLimits limits)
 
     /// <summary>Like <see cref="RunOnFork"/>, but the store afterwards adopts the edits that were made to the fork.</summary>
     public CommandResult? WriteOnFork(Func<WriteContext, KeyIndex, WriteOutcome> write) => RunOnFork(
-        (prepared, fork) =>
+        (context, fork) =>
         {
-            var outcome = write(prepared, fork);
+            var outcome = write(context, fork);
             fork.CompleteFork();
             return (Fork: fork, Outcome: outcome);
         },

@@ -56,10 +56,10 @@ internal sealed class KeyValueRestore(KeyValueStore store, ValueImport values) :
         }
 
         // Newer formats have a flag for the deduplication tables. In older ones, the format number itself says whether they follow.
-        var hasWrites = header.Format < StateHeader.FormatWithBcrypt
+        var hasDeduplicationTables = header.Format < StateHeader.FormatWithBcrypt
             ? header.Format == StateHeader.FormatWithWrites
             : source.ReadNumber() != 0;
-        if (hasWrites) _writes = DeduplicationTables.ReadFrom(source);
+        if (hasDeduplicationTables) _writes = DeduplicationTables.ReadFrom(source);
         values.Complete();
         index.Unwritten.AddRange(values.Unwritten);
         index.Journals = header.Journals;
@@ -103,7 +103,7 @@ internal sealed class KeyValueRestore(KeyValueStore store, ValueImport values) :
             builder.Add(newest.Key, newest);
         }
 
-        CheckCount(source, builder.Live);
+        CheckLiveKeyCount(source, builder.Live);
         return builder.Build(_header.Revision, _header.Compacted, _header.Gaps, ReadLeases(source, builder.CountKeysByLease()));
     }
 
@@ -115,13 +115,13 @@ internal sealed class KeyValueRestore(KeyValueStore store, ValueImport values) :
 
     private KeyIndex ToIndex(ISnapshotSource source, SSTableManifest files)
     {
-        CheckCount(source, files.Runs.NetKeys);
+        CheckLiveKeyCount(source, files.Runs.NetKeys);
         _agreedIndex = files.AgreedIndex;
         var history = new KeyHistory([], _header.Revision, _header.Compacted) { Start = _header.Revision, Gaps = _header.Gaps };
         return new(files.Runs, files.Sizes, files.MeasuredAt, history, LeaseTable.Restored(ReadLeases(source, files.KeysByLease), []));
     }
 
-    private void CheckCount(ISnapshotSource source, int live)
+    private void CheckLiveKeyCount(ISnapshotSource source, int live)
     {
         if (live != _header.LiveKeyCount) throw source.CorruptionError($"{live} keys are live, but the header says {_header.LiveKeyCount}");
     }

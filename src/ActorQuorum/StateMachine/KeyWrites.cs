@@ -94,13 +94,13 @@ internal sealed class KeyWrites(StoreState state, CurrentCommand current, Proces
 
     private CommandResult Put(ReadOnlyMemory<byte> request) => PutFields.Read(request, out var fields) is { } rejection
         ? state.Reject(rejection)
-        : current.Complete(current.Prepared.Apply(Index, fields, isFinal: true));
+        : current.Complete(current.Context.Apply(Index, fields, isFinal: true));
 
     private CommandResult PutAll(long index, PutBatch batch, KeyVersion?[] replaced)
     {
-        var run = new PutBatchApplier(Index, state.Auth, state.Alarms, state.Writes, state.Revision);
-        var result = run.Execute(index, batch, replaced);
-        state.SetRevision(run.Revision);
+        var applier = new PutBatchApplier(Index, state.Auth, state.Alarms, state.Writes, state.Revision);
+        var result = applier.Execute(index, batch, replaced);
+        state.SetRevision(applier.Revision);
         return result;
     }
 
@@ -111,7 +111,7 @@ internal sealed class KeyWrites(StoreState state, CurrentCommand current, Proces
         if (count == 0) return state.Succeed();
         var keys = TryListSmallDelete(KeyValueEdits.FindKeys(Index, fields.Interval), count);
         if (keys is null) return WriteOnFork(CommandKind.DeleteRange, request);
-        var prepared = current.Prepared;
+        var prepared = current.Context;
         return KeyValueResponseEncoder.DeleteRange(Index, fields, count, prepared.ResponseLimitBytes, prepared.Memory) is { } response
             ? Delete(keys, response)
             : state.Reject(Rejection.ResponseTooLarge);
@@ -123,7 +123,7 @@ internal sealed class KeyWrites(StoreState state, CurrentCommand current, Proces
         if (CheckJournalRouting(Index, request) is { } misrouted) return state.Reject(misrouted);
         return RequestCost.IsExpensiveWrite(fields, Index)
             ? WriteOnFork(CommandKind.Txn, request)
-            : current.Complete(current.Prepared.Apply(Index, fields));
+            : current.Complete(current.Context.Apply(Index, fields));
     }
 
     /// <summary>

@@ -141,12 +141,12 @@ internal sealed class LeaseCommands(StoreState state, CurrentCommand current, Ke
             return keys.Delete(fewKeys, response: default);
         }
 
-        return current.WriteOnFork((prepared, fork) =>
+        return current.WriteOnFork((context, fork) =>
         {
             // A lease with many keys gets one range tombstone. The keys of the other leases are deleted one by one.
-            foreach (var lease in leases.Where(lease => !fork.TryDeleteRange(lease, prepared.Revision + 1)))
+            foreach (var lease in leases.Where(lease => !fork.TryDeleteRange(lease, context.Revision + 1)))
                 foreach (var key in ListKeys(fork, [lease]))
-                    fork.Delete(key, prepared.Revision + 1);
+                    fork.Delete(key, context.Revision + 1);
             fork.Leases = Remove(fork.Leases, leases);
             return new(null, HasChanged: true);
         });

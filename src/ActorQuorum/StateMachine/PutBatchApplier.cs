@@ -16,7 +16,7 @@ namespace ActorQuorum.StateMachine;
 /// A snapshot cannot be taken in the middle of an entry, so the puts must not be interrupted by a disk read. All reads therefore happen
 /// beforehand, in <see cref="FindReplaced"/>. The response lists only the puts that failed or were duplicates.
 /// </remarks>
-internal struct PutBatchApplier(KeyIndex keys, AuthState auth, AlarmSet alarms, DeduplicationTables writes, long revision)
+internal struct PutBatchApplier(KeyIndex keys, AuthState auth, AlarmSet alarms, DeduplicationTables deduplication, long revision)
 {
     /// <summary>The results of the puts that failed or were duplicates, by position in the batch.</summary>
     private List<(int Position, CommandResult Result)>? _explicitResults;
@@ -71,10 +71,11 @@ internal struct PutBatchApplier(KeyIndex keys, AuthState auth, AlarmSet alarms, 
         // A put without a session sequence number cannot be deduplicated.
         if (put.Number is null) return Put(put, replaced);
         var attempt = new WriteAttempt(put.Caller.User ?? "", put.Number, Keyed: null);
-        if (writes.Find(attempt, isAuthenticated: false) is { } earlier) return earlier;
-        if ((writes.Check(attempt, index) ?? AccessRules.CheckUser(auth, put.Caller)) is { } rejection) return rejection.At(Revision);
+        if (deduplication.Find(attempt, isAuthenticated: false) is { } earlier) return earlier;
+        if ((deduplication.Check(attempt, index) ?? AccessRules.CheckUser(auth, put.Caller)) is { } rejection)
+            return rejection.At(Revision);
         var failure = Put(put, replaced);
-        writes.Add(attempt, index, failure ?? new(0, null, Revision, default));
+        deduplication.Add(attempt, index, failure ?? new(0, null, Revision, default));
         return failure;
     }
 

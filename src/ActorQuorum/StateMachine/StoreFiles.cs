@@ -35,14 +35,14 @@ internal sealed class StoreFiles(StoreState state, CurrentCommand current, Compa
     private KeyIndex Index => state.Index;
 
     /// <summary>Captures the current state with all its keys, without copying it. Commands can still be applied in the meantime.</summary>
-    public IStateCapture Capture() => Capture(head => new KeyCapture(head, state.View.Keys.Versions()));
+    public IStateCapture Capture() => Capture(header => new KeyCapture(header, state.View.Keys.Versions()));
 
     /// <summary>
     /// Captures the state for a snapshot that stays on this node, and that can therefore list local SSTables instead of containing the
     /// keys. If the index has SSTables, call <see cref="SealIndex"/> first.
     /// </summary>
     public IStateCapture CaptureOwn() => Index.HasFiles
-        ? Capture(head => new ManifestCapture(head, state.View.Index, state.AgreedIndex, state.Values, IndexChanges))
+        ? Capture(header => new ManifestCapture(header, state.View.Index, state.AgreedIndex, state.Values, IndexChanges))
         : Capture();
 
     /// <summary>
@@ -56,14 +56,14 @@ internal sealed class StoreFiles(StoreState state, CurrentCommand current, Compa
     {
         IndexChanges.ApplyTo(Index);
         Index.Seal();
-        OnRunsChanged();
+        OnLayersChanged();
     }
 
     public void ApplyIndexChanges()
     {
         if (IndexChanges.IsEmpty || !current.IsIndexIdle) return;
         IndexChanges.ApplyTo(Index);
-        OnRunsChanged();
+        OnLayersChanged();
     }
 
     /// <summary>
@@ -78,7 +78,7 @@ internal sealed class StoreFiles(StoreState state, CurrentCommand current, Compa
         Index.Unwritten.Clear();
     }
 
-    private void OnRunsChanged()
+    private void OnLayersChanged()
     {
         state.UpdateWatchSource();
         state.MarkChanged();

@@ -81,9 +81,9 @@ internal sealed class StoreSpace(StoreState state, StoreLimits limits)
 
             // A disk that is less than half full gives no reason to compact.
             if (freeBytes > sizeBytes) return null;
-            var use = IndexDiskUsage.Of(index);
-            var historyBytes = Math.Max(use.HistoryBytes, index.Sizes.History.Keys) + index.Sizes.History.Values;
-            var keptBytes = sizeBytes - use.GarbageBytes;
+            var usage = IndexDiskUsage.Of(index);
+            var historyBytes = Math.Max(usage.HistoryBytes, index.Sizes.History.Keys) + index.Sizes.History.Values;
+            var keptBytes = sizeBytes - usage.GarbageBytes;
 
             // Garbage is the compacted data that a merge of SSTables would free. It counts as free space only while the disk is not full,
             // because on a full disk the next merge must free history too.

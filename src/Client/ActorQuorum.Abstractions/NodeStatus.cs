@@ -72,10 +72,10 @@ public sealed partial record NodeStatus
     public IReadOnlyList<MemberProblem> Problems { get; init; } = [];
 
     /// <summary>The health issues that currently affect this node.</summary>
-    internal MemberTrouble Trouble { get; init; }
+    internal MemberHealthIssue HealthIssue { get; init; }
 
     /// <summary>Whether the node has no leader, or is an unhealthy follower. In both cases its watches fall behind.</summary>
-    internal bool IsCutOff => Leader.IsNone || (Trouble != MemberTrouble.None && Leader != Self.Id);
+    internal bool IsCutOff => Leader.IsNone || (HealthIssue != MemberHealthIssue.None && Leader != Self.Id);
 
     /// <summary>The number of additional voters that can fail before the cluster loses its quorum.</summary>
     internal int SpareVoters { get; init; }

@@ -20,7 +20,7 @@ namespace ActorQuorum.Client;
 internal sealed class ClientGateway : IStoreGateway
 {
     /// <summary>The largest write that may be hedged, which means sent again while its first attempt is still pending.</summary>
-    private const int MaxCopiedBytes = 64 << 10;
+    private const int MaxHedgedWriteBytes = 64 << 10;
 
     private static readonly Method<ByteString, ByteString> s_put = EtcdMethods.Encoded("KV", "Put");
     private static readonly Method<ByteString, ByteString> s_deleteRange = EtcdMethods.Encoded("KV", "DeleteRange");
@@ -63,7 +63,7 @@ internal sealed class ClientGateway : IStoreGateway
     public long Term => Volatile.Read(ref _term);
 
     /// <summary>The current period in which the client follows one history of one cluster. A restore or rollback ends it.</summary>
-    public ClusterEpoch Epoch => _session.Home.Stay;
+    public ClusterEpoch Epoch => _session.Home.Epoch;
 
     public QuorumException? Outage => _session.Outage is { } failure
         ? new(QuorumError.NoLeader, FormatMessage(QuorumError.NoLeader, failure)) { Cause = GetCause(QuorumError.NoLeader, failure) }
@@ -77,7 +77,7 @@ internal sealed class ClientGateway : IStoreGateway
         TimeSpan.FromSeconds(_session.State == QuorumClientState.CutOff ? 0.2 : Math.Clamp(_timeout.TotalSeconds / 5, 2, 10));
 
     /// <summary>Sends a lease query without using the thread pool, so that it works while the pool is starved.</summary>
-    public void QueryWithoutPool(UrgentQuery query) => _urgent.Ask(query);
+    public void QueryWithoutPool(UrgentQuery query) => _urgent.Start(query);
 
     public Task<CommandResult> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken) =>
         _startRevisions.HasWaiting ? WriteAfterWatchesAsync(command, cancellationToken) : WriteAsync(command, cancellationToken);
@@ -137,15 +137,15 @@ internal sealed class ClientGateway : IStoreGateway
             CommandKind.LeaseRevoke => s_revoke,
             _ => throw new NotSupportedException($"a client cannot send a command of the kind {kind}; use a node in this process"),
         };
-        var rules = CallRules.Write(_timeout, message.Length <= MaxCopiedBytes ? Supervision.Hedges : Supervision.FailsOver) with
+        var rules = CallRules.Write(_timeout, message.Length <= MaxHedgedWriteBytes ? Supervision.Hedges : Supervision.FailsOver) with
         {
             IsNewMethod = isJournal, HasEncodedHeader = !isJournal && kind != CommandKind.Process,
             IdempotencyKey = isJournal || key.IsEmpty ? null : key.ToArray(),
         };
         var floor = _session.Rollbacks.GetFloor();
         var writing = _session.Runner.CallAsync(new RawCall(kind, method, message), rules, cancellationToken);
-        var read = isJournal ? ParseJournalResponse : kind == CommandKind.Process ? ParseProcessResponse : _parseResponse;
-        return CompleteCallAsync(writing, read, command, isWrite: true, floor);
+        var parse = isJournal ? ParseJournalResponse : kind == CommandKind.Process ? ParseProcessResponse : _parseResponse;
+        return CompleteCallAsync(writing, parse, command, isWrite: true, floor);
     }
 
     /// <summary>Despite its name, the field <c>Refused</c> holds the result of any journal command.</summary>
@@ -208,7 +208,7 @@ internal sealed class ClientGateway : IStoreGateway
         Method<ByteString, ByteString> method, ReadOnlyMemory<byte> query, ReadOnlyMemory<byte> request,
         CancellationToken cancellationToken) =>
         CallAsync(
-            (node, options) => node.Calls.AsyncUnaryCall(method, null, options, UnsafeByteOperations.UnsafeWrap(request)),
+            (endpoint, options) => endpoint.Calls.AsyncUnaryCall(method, null, options, UnsafeByteOperations.UnsafeWrap(request)),
             _parseResponse, query, cancellationToken);
 
     private Task<CommandResult> RangeAsync(
@@ -231,7 +231,7 @@ internal sealed class ClientGateway : IStoreGateway
     {
         var id = LeaseKeepAliveRequest.Parser.ParseFrom(request.Span).ID;
         return CallAsync(
-            (node, options) => EtcdMethods.KeepAlive(node.Calls, id, options),
+            (endpoint, options) => EtcdMethods.KeepAlive(endpoint.Calls, id, options),
             renewed => renewed.TTL > 0
                 ? new(0, null, renewed.Header.Revision, renewed.ToByteArray())
                 : NoSuchLease(renewed.Header.Revision),
@@ -246,13 +246,13 @@ internal sealed class ClientGateway : IStoreGateway
     }
 
     private Task<CommandResult> CallAsync<T>(
-        Func<Endpoint, CallOptions, AsyncUnaryCall<T>> start, Func<T, CommandResult> read, ReadOnlyMemory<byte> query,
+        Func<Endpoint, CallOptions, AsyncUnaryCall<T>> start, Func<T, CommandResult> parse, ReadOnlyMemory<byte> query,
         CancellationToken cancellationToken)
     {
         var rules = CallRules.Read(_timeout, Supervision.Hedges) with { HasEncodedHeader = true };
         var floor = _session.Rollbacks.GetFloor();
         var call = _session.Runner.CallAsync(start, rules, cancellationToken);
-        return CompleteCallAsync(call, read, query, isWrite: false, floor);
+        return CompleteCallAsync(call, parse, query, isWrite: false, floor);
     }
 
     /// <summary>Awaits a call, and translates its response or failure.</summary>
@@ -262,14 +262,14 @@ internal sealed class ClientGateway : IStoreGateway
     /// caller never mistakes data from after a rollback for a continuation of the lost history.
     /// </remarks>
     private async Task<CommandResult> CompleteCallAsync<T>(
-        Task<T> call, Func<T, CommandResult> read, ReadOnlyMemory<byte> command, bool isWrite, RevisionFloor floor,
+        Task<T> call, Func<T, CommandResult> parse, ReadOnlyMemory<byte> command, bool isWrite, RevisionFloor floor,
         (Deadline Deadline, CancellationToken Token)? checkLimits = null)
     {
         try
         {
-            var result = read(await call.AnyContext());
-            if (checkLimits is var (deadline, token) && RollbackDetector.MayFollowSkip(floor.Stay, result.Revision))
-                await _session.Rollbacks.CheckAsync(floor.Stay, result.Revision, deadline, token).AnyContext();
+            var result = parse(await call.AnyContext());
+            if (checkLimits is var (deadline, token) && RollbackDetector.MayFollowSkip(floor.Epoch, result.Revision))
+                await _session.Rollbacks.CheckAsync(floor.Epoch, result.Revision, deadline, token).AnyContext();
             _session.Rollbacks.OnResult(floor, command, result);
             return result;
         }

@@ -12,7 +12,7 @@ internal interface IClientNetwork
     /// <summary>Returns options with the simulated cluster's addresses, and without certificates or credentials.</summary>
     QuorumClientOptions Redirect(QuorumClientOptions options);
 
-    IChannel Open(string address, TokenSource? tokens, ClusterHeaderSource marks);
+    IChannel Open(string address, TokenSource? tokens, ClusterHeaderSource clusterHeader);
 
     IStoreGateway Decorate(IStoreGateway gateway);
 }

@@ -21,17 +21,17 @@ internal sealed class UrgentQueries(Session session)
     /// </summary>
     private uint _failures;
 
-    public void Ask(UrgentQuery query)
+    public void Start(UrgentQuery query)
     {
         Command.TryDecode(query.Query, out var kind, out var request);
         var failures = Volatile.Read(ref _failures);
         var endpoints = session.Endpoints;
         var (dialNumber, endpointIndex) = Math.DivRem(failures, (uint)endpoints.Count);
         var endpoint = endpoints[(int)endpointIndex];
-        var cluster = session.Home.Current?.Mark;
-        Send(OnFirstResponse);
+        var cluster = session.Home.Current?.Fingerprint;
+        Transmit(OnFirstResponse);
 
-        void Send(Action<byte[]?> done) => Call(
+        void Transmit(Action<byte[]?> done) => Call(
             kind == CommandKind.LeaseKeepAlive ? EtcdMethods.LeaseKeepAlive.FullName : TimeToLive,
             request.ToArray(), endpoint.Login?.Token, done);
 
@@ -53,8 +53,8 @@ internal sealed class UrgentQueries(Session session)
                 return;
             }
 
-            endpoint.Login!.Adopt(issued.Token);
-            Send(Finish);
+            endpoint.Login!.CacheToken(issued.Token);
+            Transmit(Finish);
         }
 
         // Keep-alive and time-to-live responses begin with the same fields, so one parser reads both.

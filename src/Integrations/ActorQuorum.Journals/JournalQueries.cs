@@ -45,7 +45,7 @@ internal sealed class JournalQueries(QuorumStore store, PersistenceKeys keys, bo
     /// Validates each response for the <see cref="GetMetadataRange"/> range, which includes the slices that are assigned to the cluster. It
     /// throws if the query must not continue.
     /// </summary>
-    public Func<RangeResponse, CancellationToken, Task>? CheckShare { get; init; }
+    public Func<RangeResponse, CancellationToken, Task>? CheckSliceAssignment { get; init; }
 
     /// <summary>Whether an index query returns an empty page each time it has caught up with the stored events.</summary>
     public bool ReportsCatchingUp { get; init; }
@@ -170,8 +170,8 @@ internal sealed class JournalQueries(QuorumStore store, PersistenceKeys keys, bo
             // A rollback happened during the read, so the events may be from before or after it. Check the offset and read them again.
             if (knownRollback != RolledBackAt) return [];
             if (ReadRetainedEvents is { } read && last > scannedOffset && await read(scannedOffset, last, cancellationToken)
-                .AnyContext() is { Count: > 0 } kept)
-                events = [.. kept.UnionBy(events, found => found.Offset).OrderBy(found => found.Offset)];
+                .AnyContext() is { Count: > 0 } retained)
+                events = [.. retained.UnionBy(events, found => found.Offset).OrderBy(found => found.Offset)];
             events.RemoveAll(found => found.Offset <= offset || !HasTag(found, tag));
             scannedOffset = Math.Max(scannedOffset, last);
             if (events.Count > 0) offset = events[^1].Offset;
@@ -299,7 +299,7 @@ internal sealed class JournalQueries(QuorumStore store, PersistenceKeys keys, bo
     {
         var reader = SharedMetadataRead is { } shared ? new(store, isLive) { Send = (_, token) => shared.ReadAsync(token) } : _reader;
         var (found, revision) = await reader.RangeAsync(StoreReader.Request(GetMetadataRange(keys), 0), cancellationToken).AnyContext();
-        if (CheckShare is { } check) await check(found, cancellationToken).AnyContext();
+        if (CheckSliceAssignment is { } check) await check(found, cancellationToken).AnyContext();
         return (found, revision);
     }
 
@@ -326,7 +326,7 @@ internal sealed class JournalQueries(QuorumStore store, PersistenceKeys keys, bo
     private void ThrowIfNotIssued(IssuedOffsets issued, long offset)
     {
         if (issued.Contains(offset)) return;
-        var end = issued.FindEndBefore(offset);
+        var end = issued.FindEndOfEra(offset);
         var advice = end > 0
             ? "If the cluster was restored or recovered, the reader has seen events that are lost. "
                 + $"Rebuild the read model from the start, or continue from offset {end} to get the events since then."

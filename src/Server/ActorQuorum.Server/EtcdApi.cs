@@ -33,8 +33,8 @@ internal sealed class EtcdApi : IServiceProvidersFeature, IDisposable
     private readonly MetricExport _metrics;
     private readonly GrpcRoutes _routes;
     private readonly GrpcMiddleware _grpc;
-    private readonly KeyValueFastPath _direct;
-    private readonly KeepAliveFastPath _renewals;
+    private readonly KeyValueFastPath _keyValueFastPath;
+    private readonly KeepAliveFastPath _keepAliveFastPath;
     private readonly JsonGateway _gateway;
     private readonly MonitorPages _pages;
 
@@ -64,8 +64,8 @@ internal sealed class EtcdApi : IServiceProvidersFeature, IDisposable
         RequestServices = _services.Provider;
         _routes = _services.BuildRoutes();
         _grpc = new(_node, new(messageLimitBytes, Budget, time), Budget, Instruments, time);
-        _direct = new(_node, _grpc, Calls, admin, Budget, Instruments);
-        _renewals = new(_node, _direct, _grpc, Calls, Instruments);
+        _keyValueFastPath = new(_node, _grpc, Calls, admin, Budget, Instruments);
+        _keepAliveFastPath = new(_node, _keyValueFastPath, _grpc, Calls, Instruments);
         _gateway = new(_services.Methods, _node, messageLimitBytes, Budget, Instruments, time);
         _pages = new(new(node, Calls), _metrics.Reader, admin);
         _monitoringPages = new(new(node, Calls), _metrics.Reader, admin: null);
@@ -91,8 +91,8 @@ internal sealed class EtcdApi : IServiceProvidersFeature, IDisposable
 
         // Only browsers send an Origin header. Check their gRPC calls too, because the host's CORS policy may allow them.
         if (route is not null && (request.Headers.Origin.Count == 0 || _browsers.Validate(request) is null))
-            return route.StoreKind is not null ? _direct.HandleAsync(context, route)
-                : route.IsKeepAlive ? _renewals.HandleAsync(context, route)
+            return route.StoreKind is not null ? _keyValueFastPath.HandleAsync(context, route)
+                : route.IsKeepAlive ? _keepAliveFastPath.HandleAsync(context, route)
                 : IsShort(route.Method) ? HandleShortCallAsync(context, route)
                 : HandleLongCallAsync(context, route);
         return IsLongJsonCall(request.Path.Value!) ? HandleLongCallAsync(context, route: null) : HandleShortCallAsync(context, route: null);

@@ -15,7 +15,8 @@ namespace ActorQuorum.TestKit.Hosting;
 internal sealed class SimulatedLoggerFactory(UserProcess process) : ILoggerFactory
 {
     /// <summary>The logger categories of the ActorQuorum components that catch and log exceptions from the application's code.</summary>
-    private static readonly string[] s_supervisors = [typeof(LeaderScope).Namespace!, typeof(QuorumConfigurationProvider).Namespace!];
+    private static readonly string[] s_supervisorCategories =
+        [typeof(LeaderScope).Namespace!, typeof(QuorumConfigurationProvider).Namespace!];
 
     public ILogger CreateLogger(string categoryName) => new Logger(process, categoryName);
 
@@ -49,7 +50,7 @@ internal sealed class SimulatedLoggerFactory(UserProcess process) : ILoggerFacto
             var isHost = category.StartsWith("Microsoft.Extensions.Hosting.", StringComparison.Ordinal)
                 || category == "Akka.Hosting.AkkaHostedService";
             if (isHost && logLevel == LogLevel.Critical) process.Fail(exception);
-            else if (isHost || s_supervisors.Any(own => category.StartsWith(own, StringComparison.Ordinal)))
+            else if (isHost || s_supervisorCategories.Any(own => category.StartsWith(own, StringComparison.Ordinal)))
                 process.OnSwallowedException(exception, isUserError: true);
             else if (logLevel >= LogLevel.Error) process.Host.OnLoggedError(exception);
         }

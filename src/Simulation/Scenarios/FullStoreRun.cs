@@ -67,7 +67,7 @@ internal sealed class FullStoreRun
             WipeAndRejoin(smallest);
             ReplaceKeys(every: 5);
             Converge();
-            ContinueAlone(smallest);
+            ContinueSolo(smallest);
         }
         catch (Exception failure) when (failure is TimeoutException or IOException)
         {
@@ -147,14 +147,15 @@ internal sealed class FullStoreRun
         Converge();
     }
 
-    private void ContinueAlone(SimulatedNode node)
+    private void ContinueSolo(SimulatedNode node)
     {
         var content = node.Content;
         Cluster.Crash(node, CrashMode.KeepAll);
-        var alone = Cluster.MakeSolo(node);
-        Cluster.Restart(alone);
-        Cluster.RunUntil(() => alone.Role == Role.Leader && alone.AppliedIndex == alone.Core.Log.LastIndex, "it leads", SettleSeconds);
-        Require(alone.Content.ToHashSet().SetEquals(content), $"{node.Name} has other keys or values after solo");
+        var soloNode = Cluster.MakeSolo(node);
+        Cluster.Restart(soloNode);
+        Cluster.RunUntil(() => soloNode.Role == Role.Leader && soloNode.AppliedIndex == soloNode.Core.Log.LastIndex, "it leads",
+            SettleSeconds);
+        Require(soloNode.Content.ToHashSet().SetEquals(content), $"{node.Name} has other keys or values after solo");
     }
 
     /// <summary>Restarts a node that has asked to reload its state from its disk.</summary>

@@ -22,12 +22,12 @@ public sealed class ProjectionExampleTests
         var next = (await admin.DescribeAsync("view", default)).Next.ShouldNotBeNull();
 
         (next.PersistenceId, next.Event.SequenceNr, $"{new Bytes(next.Event.Payload.Bytes)}").ShouldBe(("a", 1, "hi"));
-        (await admin.ReadAsync("view", default)).Single().Account.KeptBytes.ShouldBeInRange(256, 511);
+        (await admin.ReadAsync("view", default)).Single().Counters.KeptBytes.ShouldBeInRange(256, 511);
 
         // The example lacks the optional fields of a registration.
         var slot = (await admin.ReadAsync("view", default)).Single().Keys.Slot.Memory;
         await node.Store.PutAsync(slot, (byte[])[.. (await node.Store.GetAsync(slot))!.Value.Span, 7, 2]);
-        (await admin.ReadAsync("view", default)).Select(stored => (stored.OffsetsIn, stored.CopyErasures)).ShouldBe([(7, 2)]);
+        (await admin.ReadAsync("view", default)).Select(stored => (stored.OffsetsIn, stored.RetainedErasures)).ShouldBe([(7, 2)]);
 
         // The defects, and one erased event with lease 9 and offset 300. Both are appended, because release 0.12 ignores further bytes.
         byte[] known = [.. (await node.Store.GetAsync(slot))!.Value.Span];

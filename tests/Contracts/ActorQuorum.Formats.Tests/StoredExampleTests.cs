@@ -138,8 +138,8 @@ public sealed class StoredExampleTests
         string[] fields = ["index", "term", "revision", "totalKey", "totalSize", "hash", "cluster", "created"];
         string[] actual =
         [
-            $"{content.Head.Index}", $"{content.Head.Term}", $"{content.Revision}", $"{content.Keys}", $"{content.SizeBytes}",
-            content.Hash, $"{content.Head.ClusterId:x16}", $"{content.Head.Created:O}",
+            $"{content.Header.Index}", $"{content.Header.Term}", $"{content.Revision}", $"{content.Keys}", $"{content.SizeBytes}",
+            content.Hash, $"{content.Header.ClusterId:x16}", $"{content.Header.Created:O}",
         ];
         actual.ShouldBe(fields.Select(field => $"{expected[field]}"));
     }

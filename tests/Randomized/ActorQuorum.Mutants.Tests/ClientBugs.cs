@@ -15,7 +15,7 @@ public sealed class ClientBugs(ITestOutputHelper output) : KnownBugs(output)
     private static readonly (string Guarantee, Mutant Bug)[] Cases =
     [
         Bug("client repeats a write without its number", "WritesHappenOnce", 28,
-            new(Client + "Sessions/CallRunner.cs", "start(node, options.WithHeaders(metadata))", "start(node, options)")),
+            new(Client + "Sessions/CallRunner.cs", "start(target, options.WithHeaders(metadata))", "start(target, options)")),
         Bug("resumed watch repeats its last revision", "WatchesMissNothing", 1,
             new(Client + "Calls/WatchProtocol.cs", "1 + (response", "(response")),
         Bug("resumed watch skips a revision", "WatchesMissNothing", 4,
@@ -54,9 +54,10 @@ public sealed class ClientBugs(ITestOutputHelper output) : KnownBugs(output)
         Bug("short wait ends behind a candidate that is leaving", "FreeLocksAreTaken", 6,
             new(Locks + "Candidate.cs", "CreatedAt(all.Key, CreateRevision - 1)", "CreatedAt(all.Key, CreateRevision)")),
         Bug("client follows any cluster during an outage", "ClientsStayWithTheirCluster", 6,
-            new(Client + "Calls/HomeCluster.cs", "other.HasMostOf(addresses.Length) && home.IsLostMemberOf(other)", "own is null")),
+            new(Client + "Calls/HomeCluster.cs", "other.RespondsAtMajorityOf(addresses.Length) && home.IsLostMemberOf(other)",
+                "homeAsSeen is null")),
         Bug("node accepts the calls for its twin", "ClientsStayWithTheirCluster", 11,
-            new("src/Server/ActorQuorum.Services/Calls/ClusterRequirement.cs", "wanted.BootstrapId != core.Founding",
+            new("src/Server/ActorQuorum.Services/Calls/ClusterRequirement.cs", "wanted.BootstrapId != core.BootstrapId",
                 "wanted.BootstrapId == 0")),
     ];
 

@@ -22,7 +22,7 @@ public sealed class IndexBugs(ITestOutputHelper output) : KnownBugs(output)
                 "in _sealedValueFiles.Concat(store.Files.All).Where(")),
         Bug("transfer leaves out compacted deletes", ["Partition", "Crash"],
             new Edit(State + "Captures/SSTableManifest.cs", "&& revision >= Header.Compacted", ""),
-            new Edit(State + "KeyValueRestore.cs", "CheckCount(source, files.Runs.NetKeys);", "")),
+            new Edit(State + "KeyValueRestore.cs", "CheckLiveKeyCount(source, files.Runs.NetKeys);", "")),
         Bug("damaged index is not replaced", ["DamageValues"],
             new Edit(Node + "Actors/Snapshots/SnapshotReceiver.cs", "IsStateDamaged = replica.IsStateUnusable,", "")),
         Bug("merge step loses a version when it cuts within a key", ["Crash"],

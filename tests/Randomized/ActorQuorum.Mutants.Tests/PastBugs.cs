@@ -28,7 +28,7 @@ public sealed class PastBugs(ITestOutputHelper output) : KnownBugs(output)
             FirstSeed = 30, Nodes = 3, Seconds = 15, Snapshots = true, Faults = ["FlipBit"],
         },
         new("request numbers reused after a restart",
-            new Edit("src/ActorQuorum/Requests/PendingRequests.cs", "node.FirstRequestId", "0"))
+            new Edit("src/ActorQuorum/Requests/PendingRequests.cs", "replica.FirstRequestId", "0"))
         {
             Nodes = 3, Seconds = 15, Faults = ["Crash"],
         },

@@ -49,7 +49,7 @@ internal class FakeNode : IQuorumNode, IMembershipNode, IServedNode
 
     public bool CanVote { get; set; } = true;
 
-    public MemberTrouble Trouble { get; set; }
+    public MemberHealthIssue Trouble { get; set; }
 
     public string ClientAddress { get; set; } = "127.0.0.1:2391";
 
@@ -120,7 +120,7 @@ internal class FakeNode : IQuorumNode, IMembershipNode, IServedNode
                     AppliedIndex = _index,
                     Revision = _store.View.Revision,
                     LogSizeBytes = 12_345, StateSizeBytes = 12_345,
-                    CanVote = CanVote, Trouble = Trouble, Problems = Problems,
+                    CanVote = CanVote, HealthIssue = Trouble, Problems = Problems,
                 };
             }
         }

@@ -111,7 +111,7 @@ internal static class SnapshotExportCommand
     {
         var (view, runs) = (backup.Store.View, 0);
         using var file = new AtomicFile(path, Path.Combine(temporaryFolder, "db"));
-        using (var sort = new ChangeSort(() => Create(Path.Combine(temporaryFolder, $"{runs++}")), MemoryBytes))
+        using (var sort = new ChangeSort(() => CreateTemporaryFile(Path.Combine(temporaryFolder, $"{runs++}")), MemoryBytes))
         {
             var output = new BufferedStream(file.Stream, BufferBytes);
             foreach (var warning in new EtcdSnapshotWriter(view, passwords).Write(output, sort)) ErrorLine.Write($"WARNING. {warning}");
@@ -126,7 +126,7 @@ internal static class SnapshotExportCommand
             """);
     }
 
-    private static FileStream Create(string path)
+    private static FileStream CreateTemporaryFile(string path)
     {
         PrivateFiles.Open(path, FileMode.CreateNew, FileShare.None).Dispose();
         return new(path, FileMode.Open, FileAccess.ReadWrite, FileShare.None, BufferBytes, FileOptions.DeleteOnClose);

@@ -68,7 +68,7 @@ internal static class JournalClusterCommands
         var options = new JournalOptions(OutputFormat.Table)
         {
             WarnsIfEmpty = true,
-            FindCluster = parsed => parsed.GetRequiredValue(name) is not JournalMap.FirstName and var added
+            FindCluster = parsed => parsed.GetRequiredValue(name) is not JournalMap.FirstClusterName and var added
                 ? (added, GetEndpoints(parsed))
                 : null,
         };
@@ -131,7 +131,7 @@ internal static class JournalClusterCommands
     private static async Task WarnIfLoginRequiredAsync(OpenJournal journal, string name)
     {
         var added = journal.Connection.Connect(name, []);
-        if (journal.Router.Current?.Map?.Find(name) >= 0 || name == JournalMap.FirstName) return;
+        if (journal.Router.Current?.Map?.Find(name) >= 0 || name == JournalMap.FirstClusterName) return;
 
         // First read the cluster's journal record (its "share") with the command's credentials, so that an unreachable cluster is not
         // mistaken for one that needs a login.

@@ -37,7 +37,7 @@ internal static class RunCommand
             },
         };
         var debug = new Option<bool>("--debug", "-d") { Description = "Also log debug messages." };
-        var follow = new Option<bool>(ChildNode.FollowInput) { Hidden = true };
+        var isChildProcess = new Option<bool>(ChildNode.FollowInput) { Hidden = true };
         var command = new DocumentedCommand(
             "run",
             "Runs one node from a configuration file. To stop the node gracefully, press Ctrl-C, send SIGTERM, or type q and press Enter: "
@@ -47,10 +47,10 @@ internal static class RunCommand
             "aq run -c n4.conf --join 127.0.0.1:2391",
             "aq run -c appsettings.json --set election.timeout=1s");
         configuration.AddTo(command);
-        foreach (var option in (Option[])[runtime, join, debug, follow]) command.Add(option);
+        foreach (var option in (Option[])[runtime, join, debug, isChildProcess]) command.Add(option);
         command.SetAction((parsed, _) =>
         {
-            var isChild = parsed.GetValue(follow);
+            var isChild = parsed.GetValue(isChildProcess);
             if (isChild) ParentDeath.KillOnParentExit();
             var options = isChild ? LoadChild(configuration.GetSources(parsed)) : configuration.Load(parsed);
             return RunAsync(options, parsed.GetValue(runtime), parsed.GetValue(join), parsed.GetValue(debug), isChild);
@@ -71,7 +71,7 @@ internal static class RunCommand
         return options with { Warnings = [.. options.Warnings, .. ignored] };
     }
 
-    private static async Task<int> RunAsync(NodeOptions options, string? runtime, string? join, bool debug, bool follow)
+    private static async Task<int> RunAsync(NodeOptions options, string? runtime, string? join, bool debug, bool isChildProcess)
     {
         if (runtime is not null && LegacyRuntimeNames.Find(runtime) is { } chosen)
             options = options with { Runtime = chosen };
@@ -81,12 +81,13 @@ internal static class RunCommand
         if (options.Election.Protocol == ElectionProtocol.Constant)
         {
             foreach (var warning in options.Warnings) ErrorLine.Write(warning);
-            return await VotingProcess.RunAsync(VotingNodeOptions.From(options), options.Logging, debug, follow);
+            return await VotingProcess.RunAsync(VotingNodeOptions.From(options), options.Logging, debug, isChildProcess);
         }
 
         SocketThreads.HandleInline();
         if (join is not null)
             options = options with { JoinAddresses = [join] };
-        return await RaftRun.RunAsync(await ClusterJoinCheck.PrepareAsync(options, rejectsInitialMember: join is not null), debug, follow);
+        return await RaftRun.RunAsync(
+            await ClusterJoinCheck.PrepareAsync(options, rejectsInitialMember: join is not null), debug, isChildProcess);
     }
 }

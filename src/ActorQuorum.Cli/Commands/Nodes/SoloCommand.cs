@@ -20,7 +20,7 @@ internal static class SoloCommand
 {
     public static Command Build()
     {
-        var (node, discardOptions) = (new OfflineNode(), new GiveUpOptions());
+        var (node, discardOptions) = (new OfflineNode(), new DiscardOptions());
         var command = new DocumentedCommand(
             "solo",
             "Detaches a node from its cluster, and makes it a single-node cluster. The node can be stopped or running, and does not need "
@@ -49,7 +49,7 @@ internal static class SoloCommand
 
     public static Command BuildRecover()
     {
-        var (node, discardOptions) = (new OfflineNode(), new GiveUpOptions());
+        var (node, discardOptions) = (new OfflineNode(), new DiscardOptions());
         var command = new DocumentedCommand(
             "recover",
             "Rebuilds a cluster from one node after the PERMANENT loss of a majority. The surviving node must be stopped. Writes that "
@@ -73,7 +73,7 @@ internal static class SoloCommand
     }
 
     private static int MakeSolo(
-        OfflineNode node, GiveUpOptions discardOptions, ParseResult parsed, NodeOptions options,
+        OfflineNode node, DiscardOptions discardOptions, ParseResult parsed, NodeOptions options,
         Func<OfflineNodeStore.StoredState, string> warning,
         bool isRecovery = false)
     {

@@ -86,7 +86,7 @@ internal static class VoteCommand
     private static readonly DurationOption DiscoveryWindow =
         new("--discovery-window", "How long a new node looks for peers before it can become the master", Defaults.Election.DiscoveryWindow);
 
-    private static readonly DurationOption Lost = new(
+    private static readonly DurationOption LostTimeout = new(
         "--lost",
         "How long a node can be silent before it is considered lost. If the master has a longer value, its followers use that value",
         Defaults.Election.Lost,
@@ -137,7 +137,7 @@ internal static class VoteCommand
             "aq vote --cacert certs/ca.crt --cert certs/db1.crt --key certs/db1.key -n db1")
         {
             Address, Port, BroadcastAddress, BroadcastPort, Name, Cluster, Debug, MasterScript, SlaveScript, ScriptTimeout,
-            ByPort, Minority, DiscoveryWindow, Lost, Advertise, DataDirectory, CaCertificate, Certificate, Key,
+            ByPort, Minority, DiscoveryWindow, LostTimeout, Advertise, DataDirectory, CaCertificate, Certificate, Key,
             MasterScriptAlias, SlaveScriptAlias, ByPortAlias,
         };
         command.SetAction((parsed, _) =>
@@ -170,10 +170,10 @@ internal static class VoteCommand
             Metric = parsed.GetValue(ByPort) || parsed.GetValue(ByPortAlias) ? VotingMetric.Port : VotingMetric.BirthTime,
             OnMinority = parsed.GetValue(Minority) == "wait" ? OnMinority.Wait : OnMinority.Exit,
             DiscoveryWindow = DiscoveryWindow.GetValue(parsed),
-            Lost = Lost.GetValue(parsed),
+            Lost = LostTimeout.GetValue(parsed),
 
             // Scale with --lost, so that an isolated master always steps down before the other nodes can replace it.
-            StopActing = Defaults.Election.StopActing * (Lost.GetValue(parsed) / Defaults.Election.Lost),
+            StopActing = Defaults.Election.StopActing * (LostTimeout.GetValue(parsed) / Defaults.Election.Lost),
         },
     };
 

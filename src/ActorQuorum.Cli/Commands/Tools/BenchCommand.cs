@@ -123,7 +123,7 @@ internal static class BenchCommand
             Duration = Duration.GetValue(parsed),
             ValueBytes = InRange(parsed, ValueBytes, 0, 1 << 20),
             Keys = InRange(parsed, Keys, 1, 10_000_000),
-            ReadShare = kind switch { "put" => 0, "get" => 1, _ => InRange(parsed, Reads, 1, 99) / 100.0 },
+            ReadFraction = kind switch { "put" => 0, "get" => 1, _ => InRange(parsed, Reads, 1, 99) / 100.0 },
             IsSerializable = parsed.GetValue(Serializable),
         };
     }

@@ -9,7 +9,7 @@ namespace ActorQuorum.Core.Raft.Log;
 internal sealed class MembershipHistory(Membership founding)
 {
     private readonly List<(long Index, Membership Membership)> _configurations = [(0, founding)];
-    private ImmutableArray<Voter> _compactedFounders = [];
+    private ImmutableArray<Voter> _compactedInitialMembers = [];
 
     /// <summary>The latest configuration in the log, committed or not.</summary>
     public Membership Latest => _configurations[^1].Membership;
@@ -28,7 +28,7 @@ internal sealed class MembershipHistory(Membership founding)
             for (var i = _configurations.Count - 1; i > 0; i--)
                 if (_configurations[i].Membership.IsFoundedAt(_configurations[i].Index))
                     return _configurations[i].Membership.Voters;
-            if (!_compactedFounders.IsEmpty) return _compactedFounders;
+            if (!_compactedInitialMembers.IsEmpty) return _compactedInitialMembers;
             return _configurations.Count > 1 ? _configurations[1].Membership.Voters : [];
         }
     }
@@ -76,7 +76,7 @@ internal sealed class MembershipHistory(Membership founding)
         var membership = hasNone ? _configurations[0].Membership : metadata.Membership;
         _configurations.Clear();
         _configurations.Add((metadata.IsSeed ? 0 : metadata.Index, membership));
-        _compactedFounders = metadata.Founding;
+        _compactedInitialMembers = metadata.Founding;
     }
 
     /// <summary>
@@ -84,7 +84,7 @@ internal sealed class MembershipHistory(Membership founding)
     /// </summary>
     public void CompactedTo(long index)
     {
-        _compactedFounders = Founders;
+        _compactedInitialMembers = Founders;
         var latest = _configurations.FindLastIndex(c => c.Index <= index);
         if (latest > 0) _configurations.RemoveRange(0, latest);
     }

@@ -38,7 +38,7 @@ internal sealed record DetachMembers(ImmutableArray<MemberId> Members) : Members
 internal sealed record UpdateContact(MemberId Member, MemberContact Contact) : MembershipChange;
 
 /// <summary>Why a membership change was rejected or failed.</summary>
-internal enum MembershipRefusal
+internal enum MembershipRejection
 {
     /// <summary>
     /// This node is not the leader, or is transferring leadership before its own removal. Nothing was changed. Retry on the leader.

@@ -6,7 +6,7 @@ namespace ActorQuorum.Core.Raft.Members;
 /// <param name="Next">The configuration to append; joint if the voters change (Raft §6). Null if the change is rejected.</param>
 /// <param name="Refusal">Why the change is rejected.</param>
 /// <param name="Text">The error message for the caller.</param>
-internal readonly record struct MembershipPlan(Membership? Next, MembershipRefusal Refusal, string Text)
+internal readonly record struct MembershipPlan(Membership? Next, MembershipRejection Refusal, string Text)
 {
     /// <summary>Plans a change to <paramref name="current"/>. The new configuration will be appended at <paramref name="index"/>.</summary>
     public static MembershipPlan For(Membership current, MembershipChange change, long index) => change switch
@@ -33,20 +33,20 @@ internal readonly record struct MembershipPlan(Membership? Next, MembershipRefus
 
     private static MembershipPlan Add(Membership current, ImmutableArray<Newcomer> newcomers, TimeSpan timeout, long index)
     {
-        if (newcomers.IsEmpty) return Reject(MembershipRefusal.NoSuchMember, "the request contains no members");
+        if (newcomers.IsEmpty) return Reject(MembershipRejection.NoSuchMember, "the request contains no members");
         if (current.Members.Length + newcomers.Length > Membership.MaxMembers)
-            return Reject(MembershipRefusal.TooMany, $"a cluster has at most {Membership.MaxMembers} members");
+            return Reject(MembershipRejection.TooMany, $"a cluster has at most {Membership.MaxMembers} members");
         var added = new List<ClusterMember>();
         foreach (var newcomer in newcomers)
         {
-            if (newcomer.Id.IsNone) return Reject(MembershipRefusal.Malformed, "a member's ID cannot be zero");
+            if (newcomer.Id.IsNone) return Reject(MembershipRejection.Malformed, "a member's ID cannot be zero");
             if (!newcomer.Contact.IsWithinBounds) return TooLong();
             foreach (var member in current.Members.Concat(added))
             {
-                if (member.Id == newcomer.Id) return Reject(MembershipRefusal.AlreadyMember, $"{GetName(member)} is already a member");
+                if (member.Id == newcomer.Id) return Reject(MembershipRejection.AlreadyMember, $"{GetName(member)} is already a member");
                 if (newcomer.Contact.PeerAddress.Length > 0 && member.Contact.PeerAddress == newcomer.Contact.PeerAddress)
                     return Reject(
-                        MembershipRefusal.AlreadyMember, $"{newcomer.Contact.PeerAddress} is already the address of {GetName(member)}");
+                        MembershipRejection.AlreadyMember, $"{newcomer.Contact.PeerAddress} is already the address of {GetName(member)}");
             }
 
             // The member's data directory is not known yet (zero). Session is the index of the entry that adds it.
@@ -61,11 +61,11 @@ internal readonly record struct MembershipPlan(Membership? Next, MembershipRefus
         foreach (var id in ids)
         {
             if (current.Find(id) is not { } member) return NoSuchMember(id);
-            if (!member.IsLearner) return Reject(MembershipRefusal.NotLearner, $"{GetName(member)} is already a voter");
+            if (!member.IsLearner) return Reject(MembershipRejection.NotLearner, $"{GetName(member)} is already a voter");
         }
 
         return ids.IsEmpty
-            ? Reject(MembershipRefusal.NoSuchMember, "the request contains no members")
+            ? Reject(MembershipRejection.NoSuchMember, "the request contains no members")
             : Accept(Joint(current, member => member.IsVoter || ids.Contains(member.Id)));
     }
 
@@ -74,8 +74,8 @@ internal readonly record struct MembershipPlan(Membership? Next, MembershipRefus
         foreach (var id in ids)
             if (current.Find(id) is null)
                 return NoSuchMember(id);
-        if (ids.IsEmpty) return Reject(MembershipRefusal.NoSuchMember, "the request contains no members");
-        if (current.Voters.All(voter => ids.Contains(voter.Id))) return Reject(MembershipRefusal.LastVoter, "no voter would remain");
+        if (ids.IsEmpty) return Reject(MembershipRejection.NoSuchMember, "the request contains no members");
+        if (current.Voters.All(voter => ids.Contains(voter.Id))) return Reject(MembershipRejection.LastVoter, "no voter would remain");
         var withoutLearners = current.Select(member => member.IsLearner && ids.Contains(member.Id) ? null : member);
         var areLearners = withoutLearners.Members.All(member => !ids.Contains(member.Id));
         return Accept(areLearners ? withoutLearners : Joint(withoutLearners, member => member.IsVoter && !ids.Contains(member.Id)));
@@ -87,7 +87,8 @@ internal readonly record struct MembershipPlan(Membership? Next, MembershipRefus
         if (!update.Contact.IsWithinBounds) return TooLong();
         foreach (var other in current.Members)
             if (other.Id != member.Id && update.Contact.PeerAddress.Length > 0 && other.Contact.PeerAddress == update.Contact.PeerAddress)
-                return Reject(MembershipRefusal.AlreadyMember, $"{update.Contact.PeerAddress} is already the address of {GetName(other)}");
+                return Reject(
+                    MembershipRejection.AlreadyMember, $"{update.Contact.PeerAddress} is already the address of {GetName(other)}");
         return Accept(current.Select(each => each.Id == member.Id ? each with { Contact = update.Contact.Or(each.Contact) } : each));
     }
 
@@ -95,10 +96,10 @@ internal readonly record struct MembershipPlan(Membership? Next, MembershipRefus
 
     private static MembershipPlan Accept(Membership next) => new(next, default, "");
 
-    private static MembershipPlan NoSuchMember(MemberId id) => Reject(MembershipRefusal.NoSuchMember, $"no member has the ID {id}");
+    private static MembershipPlan NoSuchMember(MemberId id) => Reject(MembershipRejection.NoSuchMember, $"no member has the ID {id}");
 
     private static MembershipPlan TooLong() =>
-        Reject(MembershipRefusal.Malformed, $"a member's name and addresses can have at most {MemberContact.MaxTextBytes} bytes each");
+        Reject(MembershipRejection.Malformed, $"a member's name and addresses can have at most {MemberContact.MaxTextBytes} bytes each");
 
-    private static MembershipPlan Reject(MembershipRefusal refusal, string text) => new(null, refusal, text);
+    private static MembershipPlan Reject(MembershipRejection refusal, string text) => new(null, refusal, text);
 }

@@ -24,9 +24,9 @@ internal readonly record struct ReadReady(long Index, ImmutableArray<long> Reque
 internal readonly record struct ChangeDone(long RequestId, Membership Membership);
 
 /// <summary>
-/// A membership change failed. It may still take effect only if the reason is <see cref="MembershipRefusal.OutcomeUnknown"/>.
+/// A membership change failed. It may still take effect only if the reason is <see cref="MembershipRejection.OutcomeUnknown"/>.
 /// </summary>
-internal readonly record struct ChangeRefused(long RequestId, MembershipRefusal Refusal, string Text);
+internal readonly record struct ChangeRefused(long RequestId, MembershipRejection Refusal, string Text);
 
 /// <summary>Reports that the cluster configuration has changed or has been committed.</summary>
 /// <param name="Latest">The latest configuration in the log, which is in force.</param>

@@ -125,7 +125,7 @@ internal sealed record HeartbeatReply(
 {
     public long Session { get; init; }
 
-    public MemberTrouble Trouble { get; init; }
+    public MemberHealthIssue HealthIssue { get; init; }
 
     /// <summary>
     /// The follower's suitability as the next leader. Null if both members have the default priority and the follower's disk is not slow,

@@ -90,8 +90,8 @@ internal sealed class ForeignClusterMonitor(ActorHost host, Replica replica, Raf
 
         // An incarnation identifies a data directory, and increases with its creation time. This node is the accident only if its directory
         // is newer than the one that the other cluster knows.
-        var earlier = claim is Heartbeat { KnownIncarnation: > 0 } heartbeat ? heartbeat.KnownIncarnation : claim.Incarnation;
-        if (replica.Storage.Incarnation <= earlier) return false;
+        var claimedIncarnation = claim is Heartbeat { KnownIncarnation: > 0 } heartbeat ? heartbeat.KnownIncarnation : claim.Incarnation;
+        if (replica.Storage.Incarnation <= claimedIncarnation) return false;
         var isYoung = Incarnations.GetAge(replica.Storage.Incarnation, host.Time) < s_maxAccidentAge;
 
         // Only a leader's heartbeat proves that the other cluster has a quorum. A single leftover member must not stop several nodes that

@@ -25,7 +25,7 @@ internal sealed class FullDiskResync(Replica replica)
     /// <summary>How long to wait for each commit after the first. The cluster may be idle, or may have lost a member.</summary>
     private static readonly TimeSpan s_maxSilence = TimeSpan.FromSeconds(8);
 
-    private static readonly TimeSpan s_pause = TimeSpan.FromSeconds(15);
+    private static readonly TimeSpan s_retryDelay = TimeSpan.FromSeconds(15);
     private static readonly TimeSpan s_initialBackoff = TimeSpan.FromSeconds(1);
 
     private Attempt? _attempt;
@@ -36,12 +36,12 @@ internal sealed class FullDiskResync(Replica replica)
     /// </summary>
     private TimeSpan FirstCommitTimeout => replica.Options.Election.Timeout;
 
-    private bool IsBlocked => replica.View.Problems.Find(ProblemKind.UpkeepBlocked) is not null;
+    private bool IsMaintenanceBlocked => replica.View.Problems.Find(ProblemKind.UpkeepBlocked) is not null;
 
     /// <summary>Returns whether to drop the leader's entries.</summary>
     public bool ShouldDrop(AppendEntries append, long lastIndex, TimeSpan now)
     {
-        if (_attempt is null && now >= _nextAttempt && IsBlocked) BeginIfWorthIt(lastIndex, now);
+        if (_attempt is null && now >= _nextAttempt && IsMaintenanceBlocked) BeginIfWorthIt(lastIndex, now);
         if (_attempt is not { } attempt) return false;
         if (append.CommitIndex > attempt.CommitIndex)
         {
@@ -49,10 +49,10 @@ internal sealed class FullDiskResync(Replica replica)
             attempt.EndsAt = now + s_maxSilence;
         }
 
-        if (now >= attempt.EndsAt || lastIndex != attempt.LastIndex || !IsBlocked)
+        if (now >= attempt.EndsAt || lastIndex != attempt.LastIndex || !IsMaintenanceBlocked)
         {
             _attempt = null;
-            _nextAttempt = now + s_pause;
+            _nextAttempt = now + s_retryDelay;
             return false;
         }
 
@@ -80,7 +80,7 @@ internal sealed class FullDiskResync(Replica replica)
                 replica.Name);
         replica.Peers.Send(leader, new SnapshotWanted(attempt.LastIndex + 1));
         attempt.NextRequestAt = now + attempt.RequestBackoff;
-        if (attempt.RequestBackoff < s_pause) attempt.RequestBackoff *= 2;
+        if (attempt.RequestBackoff < s_retryDelay) attempt.RequestBackoff *= 2;
     }
 
     private sealed class Attempt(long lastIndex)

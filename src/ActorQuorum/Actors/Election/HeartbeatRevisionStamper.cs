@@ -20,12 +20,12 @@ internal sealed class HeartbeatRevisionStamper(Replica replica, RaftCore core)
             return heartbeat;
         if (replica.Store.Commands.SupportedLevel < FeatureLevel.Outcomes) return heartbeat;
         _dueAt[heartbeat.To] = now + (replica.Options.Election.Heartbeat / 2);
-        var mark = replica.Revisions.Newest;
+        var applied = replica.Revisions.Newest;
 
         // The heartbeat's commit index is zero until the follower has acknowledged an entry, so the follower cannot compare logs. Add the
         // entry's term, so that its ForkGuard can distinguish a forked log from a diverged state.
-        if (heartbeat.CommitIndex == 0 && mark is not null && mark.Index >= core.Log.BaseIndex && mark.Index <= core.Log.LastIndex)
-            mark = mark with { Term = core.Log.TermAt(mark.Index) };
-        return heartbeat with { Applied = mark };
+        if (heartbeat.CommitIndex == 0 && applied is not null && applied.Index >= core.Log.BaseIndex && applied.Index <= core.Log.LastIndex)
+            applied = applied with { Term = core.Log.TermAt(applied.Index) };
+        return heartbeat with { Applied = applied };
     }
 }

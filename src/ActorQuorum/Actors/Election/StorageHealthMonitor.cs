@@ -20,29 +20,29 @@ internal sealed class StorageHealthMonitor(Replica replica)
     /// <summary>How long to wait before requesting a new data directory again, because the restart that replaces it can fail.</summary>
     private static readonly TimeSpan s_retryPause = TimeSpan.FromSeconds(10);
 
-    private readonly Dictionary<MemberId, MemberTrouble> _logged = [];
+    private readonly Dictionary<MemberId, MemberHealthIssue> _logged = [];
     private TimeSpan _nextReplacement;
-    private MemberTrouble _reportedFault;
+    private MemberHealthIssue _reportedFault;
     private TimeSpan? _nextStamp;
     private Task _stamping = Task.CompletedTask;
 
     public void Check(RaftCore core, TimeSpan now)
     {
         ReportSlowDisk(core.SlowDisk, now);
-        if (core.Trouble != _reportedFault) ReportOwnFault(core.Trouble);
-        if (replica.Origin is { } stamp) CheckOrigin(core, stamp, now);
+        if (core.HealthIssue != _reportedFault) ReportOwnFault(core.HealthIssue);
+        if (replica.OriginStamp is { } stamp) CheckOrigin(core, stamp, now);
         if (!core.NeedsNewDirectory || now < _nextReplacement) return;
         _nextReplacement = now + s_retryPause;
         replica.ReplaceDirectory?.Invoke(core.KnownIncarnation);
     }
 
-    public void OnFollowerStatus(MemberId member, MemberTrouble fault)
+    public void OnFollowerStatus(MemberId member, MemberHealthIssue fault)
     {
         if (_logged.GetValueOrDefault(member) == fault) return;
-        if (fault == MemberTrouble.None)
+        if (fault == MemberHealthIssue.None)
         {
             _logged.Remove(member, out var ended);
-            if (ended == MemberTrouble.DiskHung)
+            if (ended == MemberHealthIssue.DiskHung)
                 replica.Logger.LogInformation("The disk of {Member} responds again", replica.NameOf(member));
             return;
         }
@@ -80,15 +80,15 @@ internal sealed class StorageHealthMonitor(Replica replica)
 
     private void RenewStamp()
     {
-        replica.Origin!.Renew();
+        replica.OriginStamp!.Renew();
         replica.View.Problems.Clear(ProblemKind.CopiedDirectory);
     }
 
-    private void ReportOwnFault(MemberTrouble fault)
+    private void ReportOwnFault(MemberHealthIssue fault)
     {
         _reportedFault = fault;
-        var description = fault == MemberTrouble.None ? null : fault.Describe(replica.Name);
-        var isHung = fault == MemberTrouble.DiskHung;
+        var description = fault == MemberHealthIssue.None ? null : fault.Describe(replica.Name);
+        var isHung = fault == MemberHealthIssue.DiskHung;
         replica.View.Problems.SetOrClear(ProblemKind.DiskHung, isHung ? description : null, fault.Advise());
         replica.View.Problems.SetOrClear(ProblemKind.OutdatedDirectory, isHung ? null : description, fault.Advise());
     }

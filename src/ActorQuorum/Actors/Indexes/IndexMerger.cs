@@ -69,7 +69,7 @@ internal sealed class IndexMerger(
     private readonly ByteRateLimiter _rate = new(replica.Options.Log.MaintenanceRateBytes);
 
     /// <summary>The layers for which planning last found no work, and the time until which they are not examined again.</summary>
-    private (object? Layers, TimeSpan Until) _idle;
+    private (object? Layers, TimeSpan Until) _nothingToMerge;
     private (long Revision, TimeSpan At) _lastWrites = (0, host.Now);
     private MergeStep? _step;
     private bool _beginsSweep;
@@ -92,7 +92,7 @@ internal sealed class IndexMerger(
         get
         {
             var planner = CreatePlanner(Index);
-            return planner.Unfinished.Any(planner.ReachesOldest);
+            return planner.Unfinished.Any(planner.IncludesOldestLayer);
         }
     }
 
@@ -119,7 +119,7 @@ internal sealed class IndexMerger(
     {
         _beginsSweep = false;
         _sweep = sweep;
-        _idle = default;
+        _nothingToMerge = default;
     }
 
     /// <summary>Starts or advances a step, unless a disk job is running.</summary>
@@ -147,10 +147,10 @@ internal sealed class IndexMerger(
     private void Plan()
     {
         var index = Index;
-        if (index.Older.IsEmpty || (index.Older == _idle.Layers && host.Now < _idle.Until)) return;
+        if (index.Older.IsEmpty || (index.Older == _nothingToMerge.Layers && host.Now < _nothingToMerge.Until)) return;
 
         // Drop the reference to the old layers, because they can include a memtable that must not stay in memory while merges run.
-        _idle = default;
+        _nothingToMerge = default;
 
         // Postpone merging while the node replays its log at startup, because a merge would slow down the replay.
         if (replica.View.State.AppliedIndex < replica.ReplayEnd && index.Older.All.Length < MaxLayersAtStart)
@@ -162,7 +162,7 @@ internal sealed class IndexMerger(
         var planner = CreatePlanner(index);
         if (Choose(planner) is not { } choice)
         {
-            _idle = (index.Older, host.Now + s_retryPause);
+            _nothingToMerge = (index.Older, host.Now + s_retryPause);
             if (planner.LacksSpace()) ReportDiskFull();
             else if (!IsDiskFull || HasSpaceForStep) blocked.Clear(MaintenanceWork.Merge);
             EndMover();
@@ -188,7 +188,7 @@ internal sealed class IndexMerger(
     private MergeChoice? Choose(MergePlanner planner)
     {
         _beginsSweep = false;
-        var oldest = planner.Unfinished.Where(planner.ReachesOldest).Cast<MergeChoice?>().FirstOrDefault();
+        var oldest = planner.Unfinished.Where(planner.IncludesOldestLayer).Cast<MergeChoice?>().FirstOrDefault();
         if (_sweep is { HasBegun: true } && oldest is null) EndSweep(hasSucceeded: true);
         if (_sweep is null or { HasBegun: true })
         {

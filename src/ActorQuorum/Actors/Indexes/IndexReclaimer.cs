@@ -168,7 +168,7 @@ internal sealed class IndexReclaimer(
     private HashSet<int> FindRepairedFiles(KeyIndexRoot index) =>
     [
         .. _values.Files.Repaired.List().Select(ValueFiles.GetNumber).Distinct()
-            .Where(number => index.Older.Files.Any(file => file.Summary.ValueFiles.ContainsKey(number))),
+            .Where(number => index.Older.Files.Any(file => file.Metadata.ValueFiles.ContainsKey(number))),
     ];
 
     private sealed class ReclaimCycle(long compaction, ValueFileGcPass? pass)

@@ -33,7 +33,7 @@ internal sealed class IndexScrubber(ActorHost host, Replica replica, Maintenance
     private TimeSpan _nextSnapshotRequest;
     private ValueFile? _reportedFile;
     private string? _reportedRemedy;
-    private int _handOvers;
+    private int _leadershipTransfers;
     private bool _isBusy;
 
     private string Description => $"The key index of {replica.Name} is corrupt. Requests that need the corrupt part fail.";
@@ -91,7 +91,7 @@ internal sealed class IndexScrubber(ActorHost host, Replica replica, Maintenance
 
         var intact = replica.View.Members.Where(member => !member.IsLearner).Select(member => member.Id)
             .Where(id => replica.GetSupportedLevel(id) is not null && !replica.ReportsCorruptIndex(id)).ToList();
-        if (intact.Count > 0) host.Election.Tell(new HandOver(intact[_handOvers++ % intact.Count]));
+        if (intact.Count > 0) host.Election.Tell(new HandOver(intact[_leadershipTransfers++ % intact.Count]));
     }
 
     /// <summary>

@@ -87,11 +87,11 @@ internal sealed class IndexSpaceManager(ActorHost host, Replica replica, Mainten
     /// <summary>Returns whether the oldest readable revision deleted so many keys that its tombstones take significant space.</summary>
     private bool HasLargeDelete(KeyIndexRoot index)
     {
-        var missingBytes = Math.Min(_values.Options.StepBytes, _values.Options.RemovalBytes);
-        foreach (var change in index.Runs.Changes(index.Oldest, KeyRange.All).TakeWhile(change => change.Revision == index.Oldest))
+        var bytesUntilLarge = Math.Min(_values.Options.StepBytes, _values.Options.RangeTombstoneThresholdBytes);
+        foreach (var change in index.AllLayers.Changes(index.Oldest, KeyRange.All).TakeWhile(change => change.Revision == index.Oldest))
         {
-            if (change.NetKeys < 0) missingBytes -= KeySizes.MeasureTombstone(change.Key);
-            if (missingBytes <= 0) return true;
+            if (change.NetKeys < 0) bytesUntilLarge -= KeySizes.MeasureTombstone(change.Key);
+            if (bytesUntilLarge <= 0) return true;
         }
 
         return false;
@@ -113,14 +113,14 @@ internal sealed class IndexSpaceManager(ActorHost host, Replica replica, Mainten
     /// <summary>Reserves space for the next merge step, minus what running merges have already written or not yet deleted.</summary>
     private void ReserveMergeSpace(KeyIndexRoot index, long fileBytes)
     {
-        if (replica.Disk is not { } gauge) return;
-        _values.IndexFileBytes = _values.Options.GetIndexFileBytes(gauge.CapacityBytes);
+        if (replica.Disk is not { } diskBudget) return;
+        _values.IndexFileBytes = _values.Options.GetIndexFileBytes(diskBudget.CapacityBytes);
         var layers = index.Older;
         var neededBytes = replica.View.State.View.Level >= FeatureLevel.BoundedSteps ? layers.StepBytes : layers.UsedBytes;
         var stepBytes = Math.Max(0, neededBytes - Math.Max(0, fileBytes - layers.UsedBytes));
         var planner = merger.CreatePlanner(index);
-        gauge.MergeBytes = layers.IsEmpty ? 0 : stepBytes + index.UnwrittenBytes + planner.PendingRemovalBytes;
-        replica.View.UnmergeableDelete = planner.KeepsCompactedRemoval ? index.Oldest : 0;
+        diskBudget.MergeBytes = layers.IsEmpty ? 0 : stepBytes + index.UnwrittenBytes + planner.PendingTombstoneBytes;
+        replica.View.UnmergeableDelete = planner.HasUnmergeableRangeTombstone ? index.Oldest : 0;
     }
 
     private void RequestSnapshotIfDue(KeyIndexRoot index, List<ValueFile> unused)

@@ -51,7 +51,7 @@ internal sealed class DataFileMonitor
     public DataFileMonitor(ActorHost host, Replica replica, MaintenanceDiskQueue disk, SnapshotTaker taker, DirectoryGuard guard)
     {
         (_host, _replica, _disk, _taker, _guard, _valueFiles) = (host, replica, disk, taker, guard, new(disk.Snapshots.Files));
-        host.Lifetime.Explain = failure => guard.Explain(failure, isAlone: replica.View.Members.Count == 1);
+        host.Lifetime.Explain = failure => guard.Explain(failure, isOnlyMember: replica.View.Members.Count == 1);
         host.MaintenanceDueAt = TimeSpan.Zero;
 
         // Log an empty start of a single member, because the node cannot distinguish its first start from a start after someone emptied its

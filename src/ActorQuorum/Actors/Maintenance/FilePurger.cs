@@ -34,8 +34,8 @@ internal sealed class FilePurger
     private long _wantedRevision;
 
     /// <summary>The revision of the purge in progress, or of the last one.</summary>
-    private long _revision;
-    private OldFiles? _old;
+    private long _purgingRevision;
+    private OldFiles? _oldFiles;
     private long _trimmedIndex;
     private bool _isWaitingForDisk;
     private TimeSpan _nextCheck;
@@ -52,10 +52,10 @@ internal sealed class FilePurger
 
     public bool IsBusy => _wantedRevision > _replica.View.PurgedRevision;
 
-    private bool IsPurging => _revision > _replica.View.PurgedRevision;
+    private bool IsPurging => _purgingRevision > _replica.View.PurgedRevision;
 
     private bool HasDroppedVersions =>
-        _replica.View.State.View.Index.HasFiles ? _index!.SweptJournals >= _revision : !_replica.View.State.IsFreeing;
+        _replica.View.State.View.Index.HasFiles ? _index!.SweptJournals >= _purgingRevision : !_replica.View.State.IsFreeing;
 
     /// <summary>Requests a purge up to a revision. A running purge completes first, so that frequent requests cannot starve it.</summary>
     public void Request(long revision) => _wantedRevision = revision;
@@ -64,16 +64,16 @@ internal sealed class FilePurger
     {
         if (!IsBusy || _isWaitingForDisk || _host.Now < _nextCheck) return;
         _nextCheck = _host.Now + s_period;
-        if (!IsPurging) _revision = _wantedRevision;
+        if (!IsPurging) _purgingRevision = _wantedRevision;
         if (_replica.Storage.Log is not WriteAheadLog log) End();
-        else if (_old is { } old) CheckProgress(log, old);
+        else if (_oldFiles is { } old) CheckProgress(log, old);
         else if (HasDroppedVersions) MarkOldFiles(log);
     }
 
     private bool IsSweepNeeded()
     {
         if (!IsPurging) return false;
-        if (_old is not { } old) return !HasDroppedVersions;
+        if (_oldFiles is not { } old) return !HasDroppedVersions;
         return _replica.View.State.View.Index.Older.Files.Any(file => file.File.Number <= old.LastNumber);
     }
 
@@ -94,7 +94,7 @@ internal sealed class FilePurger
             },
             () =>
             {
-                _old = old;
+                _oldFiles = old;
                 _values?.EmptiesUpTo = old?.LastNumber ?? 0;
             });
     }
@@ -161,11 +161,11 @@ internal sealed class FilePurger
 
     private void End()
     {
-        _old = null;
+        _oldFiles = null;
         _values?.EmptiesUpTo = 0;
-        _replica.View.PurgedRevision = _revision;
+        _replica.View.PurgedRevision = _purgingRevision;
         _replica.StorageLogger.LogInformation(
-            "{Node} has purged its files of the events that were deleted before revision {Revision}.", _replica.Name, _revision);
+            "{Node} has purged its files of the events that were deleted before revision {Revision}.", _replica.Name, _purgingRevision);
     }
 
     private void Run(Action work, Action then)

@@ -48,7 +48,7 @@ internal sealed class ProcessorEvaluation(
 
     private readonly IDisposable? _files = state.View.Index.Older.Pin();
     private readonly OutcomeBatch _batch = new();
-    private readonly HashSet<(long Session, long Number)> _numbers = [];
+    private readonly HashSet<(long Session, long Number)> _writeNumbers = [];
     private readonly HashSet<Bytes> _idempotencyKeys = [];
 
     /// <summary>How many of the commands have an outcome. Zero if the first one needs data that cannot be read now.</summary>
@@ -144,7 +144,7 @@ internal sealed class ProcessorEvaluation(
     private bool IsDecidedByStore(ReadOnlyMemory<byte> command)
     {
         var envelope = WriteEnvelope.Open(command, out _);
-        if (envelope.Number is { } write && !_numbers.Add((write.Session, write.Number))) return true;
+        if (envelope.Number is { } write && !_writeNumbers.Add((write.Session, write.Number))) return true;
         if (!envelope.Key.IsEmpty && !_idempotencyKeys.Add(envelope.Key)) return true;
         return replica.Store.Retries.FindEarlierResult(command) is not null
             || !Command.TryDecode(command, out var kind, out var request, out var caller)

@@ -88,7 +88,7 @@ internal sealed class ProcessorGate(ActorHost host, Replica replica, RaftCore co
         }
         else if (isForProcessor)
         {
-            _sizeBytes += Measure(proposal);
+            _sizeBytes += GetSizeBytes(proposal);
             _commands.Enqueue((proposal, host.Now));
         }
         else
@@ -107,12 +107,12 @@ internal sealed class ProcessorGate(ActorHost host, Replica replica, RaftCore co
         // Reject the commands when disk space is low too, because an outcome can be much larger than the command that was admitted.
         if (!MayAppend || replica.View.DiskSpace != DiskSpace.Enough)
         {
-            while (_commands.Count > 0) _rejected.Add(new(Take().RequestId));
+            while (_commands.Count > 0) _rejected.Add(new(DequeueCommand().RequestId));
         }
         else if (!_isEvaluating)
         {
             while (_commands.TryPeek(out var oldest) && host.Now - oldest.AddedAt > replica.Options.Limits.RequestTimeout)
-                _rejected.Add(new(Take().RequestId, IsOverloaded: true));
+                _rejected.Add(new(DequeueCommand().RequestId, IsOverloaded: true));
             if (_commands.Count > 0 && isReady) Evaluate();
         }
 
@@ -125,7 +125,7 @@ internal sealed class ProcessorGate(ActorHost host, Replica replica, RaftCore co
         if (!_isCurrent || !MayAppend) return;
 
         // The first command needs data that cannot be read now. Reject it, so that it does not block the others.
-        if (evaluation.Count == 0) _rejected.Add(new(Take().RequestId));
+        if (evaluation.Count == 0) _rejected.Add(new(DequeueCommand().RequestId));
         else AppendOutcomes(evaluation);
         AppendHeld();
     }
@@ -137,7 +137,7 @@ internal sealed class ProcessorGate(ActorHost host, Replica replica, RaftCore co
         _rejected.Clear();
     }
 
-    private static int Measure(Propose proposal) => Entry.OverheadBytes + proposal.Payload.Length;
+    private static int GetSizeBytes(Propose proposal) => Entry.OverheadBytes + proposal.Payload.Length;
 
     private void Evaluate()
     {
@@ -145,7 +145,7 @@ internal sealed class ProcessorGate(ActorHost host, Replica replica, RaftCore co
         if (state.View.Level < FeatureLevel.Outcomes)
         {
             // Append the commands themselves, because a member of an older release cannot apply outcomes.
-            while (_commands.Count > 0) append(Take());
+            while (_commands.Count > 0) append(DequeueCommand());
             return;
         }
 
@@ -159,14 +159,14 @@ internal sealed class ProcessorGate(ActorHost host, Replica replica, RaftCore co
     {
         foreach (var part in evaluation.Parts) append(new(NoRequest, part) { IsExemptFromLimit = true });
         var requestIds = new long[evaluation.Count];
-        for (var position = 0; position < requestIds.Length; position++) requestIds[position] = Take().RequestId;
+        for (var position = 0; position < requestIds.Length; position++) requestIds[position] = DequeueCommand().RequestId;
         host.Storage.Tell(new OutcomesAppended(core.Log.LastIndex, core.Term, requestIds));
         _linger.OnAppended(requestIds.Length);
     }
 
     private void Hold(Propose proposal)
     {
-        _sizeBytes += Measure(proposal);
+        _sizeBytes += GetSizeBytes(proposal);
         _held.Add(proposal);
     }
 
@@ -174,7 +174,7 @@ internal sealed class ProcessorGate(ActorHost host, Replica replica, RaftCore co
     {
         foreach (var proposal in _held)
         {
-            _sizeBytes -= Measure(proposal);
+            _sizeBytes -= GetSizeBytes(proposal);
             append(proposal);
         }
 
@@ -183,10 +183,10 @@ internal sealed class ProcessorGate(ActorHost host, Replica replica, RaftCore co
         _isCurrent = false;
     }
 
-    private Propose Take()
+    private Propose DequeueCommand()
     {
         var proposal = _commands.Dequeue().Proposal;
-        _sizeBytes -= Measure(proposal);
+        _sizeBytes -= GetSizeBytes(proposal);
         return proposal;
     }
 }

@@ -18,22 +18,22 @@ internal static class MembershipResponder
         foreach (var rejected in turn.Rejected)
         {
             if (pending.Find(rejected.RequestId) is not { } request) continue;
-            if (rejected.Refusal == MembershipRefusal.NotLeader) pending.Requeue(request);
-            else if (rejected.Refusal == MembershipRefusal.NotReady) pending.Defer(request);
+            if (rejected.Refusal == MembershipRejection.NotLeader) pending.Requeue(request);
+            else if (rejected.Refusal == MembershipRejection.NotReady) pending.Defer(request);
             else pending.Fail(request, ToError(rejected.Refusal), rejected.Text);
         }
     }
 
-    private static QuorumError ToError(MembershipRefusal rejection) => rejection switch
+    private static QuorumError ToError(MembershipRejection rejection) => rejection switch
     {
-        MembershipRefusal.ChangeInProgress => QuorumError.ChangeInProgress,
-        MembershipRefusal.AlreadyMember => QuorumError.AlreadyAMember,
-        MembershipRefusal.NoSuchMember => QuorumError.NoSuchMember,
-        MembershipRefusal.LearnerNotReady => QuorumError.LearnerBehind,
-        MembershipRefusal.NotLearner => QuorumError.NotALearner,
-        MembershipRefusal.LastVoter or MembershipRefusal.NoMajority => QuorumError.TooFewVoters,
-        MembershipRefusal.TooMany => QuorumError.TooManyMembers,
-        MembershipRefusal.Malformed => QuorumError.Refused,
+        MembershipRejection.ChangeInProgress => QuorumError.ChangeInProgress,
+        MembershipRejection.AlreadyMember => QuorumError.AlreadyAMember,
+        MembershipRejection.NoSuchMember => QuorumError.NoSuchMember,
+        MembershipRejection.LearnerNotReady => QuorumError.LearnerBehind,
+        MembershipRejection.NotLearner => QuorumError.NotALearner,
+        MembershipRejection.LastVoter or MembershipRejection.NoMajority => QuorumError.TooFewVoters,
+        MembershipRejection.TooMany => QuorumError.TooManyMembers,
+        MembershipRejection.Malformed => QuorumError.Refused,
         _ => QuorumError.OutcomeUnknown,
     };
 }

@@ -81,9 +81,9 @@ internal sealed class RequestResponder(ActorHost host, Replica replica, PendingR
     public void Respond(Request request)
     {
         // The leader has already returned the result, which only waited for this node to apply the entry.
-        if (request.Result is { } kept)
+        if (request.Result is { } leaderResult)
         {
-            if (!pending.HandleSessionExpiry(request, kept) && pending.Remove(request)) request.ReplyTo.Respond(kept);
+            if (!pending.HandleSessionExpiry(request, leaderResult) && pending.Remove(request)) request.ReplyTo.Respond(leaderResult);
             return;
         }
 

@@ -59,12 +59,12 @@ internal sealed class ReceivedSnapshot(Replica replica, MaintenanceDiskQueue dis
     public string? Prepare()
     {
         using var reader = new SnapshotReader(incoming.File!, incoming.Path, withHash: true);
-        var (head, offer, current) = (reader.Header, incoming.Offer, replica.View.State);
-        if (head.ClusterId != disk.Snapshots.ClusterId)
-            return $"it belongs to cluster {head.ClusterId:x16}, but this node belongs to cluster {disk.Snapshots.ClusterId:x16}";
-        if (head.Index != offer.Index || head.Term != offer.EntryTerm)
-            throw reader.CorruptionError($"it ends at entry {head.Index}, but was offered with entry {offer.Index}");
-        if (head.HasReferences) throw reader.CorruptionError("it refers to the value files of a data directory");
+        var (header, offer, current) = (reader.Header, incoming.Offer, replica.View.State);
+        if (header.ClusterId != disk.Snapshots.ClusterId)
+            return $"it belongs to cluster {header.ClusterId:x16}, but this node belongs to cluster {disk.Snapshots.ClusterId:x16}";
+        if (header.Index != offer.Index || header.Term != offer.EntryTerm)
+            throw reader.CorruptionError($"it ends at entry {header.Index}, but was offered with entry {offer.Index}");
+        if (header.HasReferences) throw reader.CorruptionError("it refers to the value files of a data directory");
 
         // Seal the open value file, because the new state can reuse only complete and durable files.
         replica.Store.Values?.Writer.Seal();
@@ -75,7 +75,7 @@ internal sealed class ReceivedSnapshot(Replica replica, MaintenanceDiskQueue dis
         // Since is the base revision of an incremental transfer, or zero for a full transfer of keys that the leader keeps on disk.
         if (state.Since > 0 || (state.Since == 0 && _values is not null)) return ImportKeys(reader, state);
         var import = new SnapshotImport(reader, state, current.View.Index, _values, replica.Store.Values?.Options.InlineBytes ?? 0);
-        Header = head with { HasReferences = import.HasReferences };
+        Header = header with { HasReferences = import.HasReferences };
         Write(import.CopyTo);
 
         // Load the state now if it fits in memory next to the current one. Otherwise the node restarts to load it, unless it cannot

@@ -29,14 +29,14 @@ internal sealed class SnapshotExporter(ActorHost host, Replica replica, Maintena
 
     private static readonly TimeSpan s_startTimeout = TimeSpan.FromSeconds(10);
 
-    private readonly List<ExportRequest> _waiting = [];
+    private readonly List<ExportRequest> _awaitingStart = [];
     private readonly List<ExportRequest> _awaitingWrite = [];
     private readonly List<ExportRequest> _awaitingSize = [];
     private readonly List<SnapshotExport> _exports = [];
     private TimeSpan _waitingSince;
     private TimeSpan _nextSpaceCheck;
 
-    public bool HasWaiting => _waiting.Count > 0;
+    public bool HasWaiting => _awaitingStart.Count > 0;
 
     public bool IsBusy => HasWaiting || _exports.Count > 0;
 
@@ -45,7 +45,7 @@ internal sealed class SnapshotExporter(ActorHost host, Replica replica, Maintena
 
     public void OnExport(ExportRequest request)
     {
-        var callers = _waiting.Count + _awaitingWrite.Count + _awaitingSize.Count + _exports.Count;
+        var callers = _awaitingStart.Count + _awaitingWrite.Count + _awaitingSize.Count + _exports.Count;
         if (callers >= MaxExports)
         {
             request.Failed(QuorumError.Overloaded,
@@ -53,7 +53,7 @@ internal sealed class SnapshotExporter(ActorHost host, Replica replica, Maintena
             return;
         }
 
-        if (_waiting.Count == 0 && ExportedSnapshotCount >= MaxExportedSnapshots)
+        if (_awaitingStart.Count == 0 && ExportedSnapshotCount >= MaxExportedSnapshots)
         {
             request.Failed(
                 QuorumError.Overloaded, $"overloaded: {MaxExportedSnapshots} snapshots of {replica.Name} are being read; retry later");
@@ -61,21 +61,21 @@ internal sealed class SnapshotExporter(ActorHost host, Replica replica, Maintena
         }
 
         // All waiting callers get the same snapshot, which is started after their requests arrived.
-        if (_waiting.Count == 0) _waitingSince = host.Now;
-        _waiting.Add(request);
+        if (_awaitingStart.Count == 0) _waitingSince = host.Now;
+        _awaitingStart.Add(request);
         host.Storage.Tell(SnapshotRequested.Instance);
     }
 
     public void OnExportCancelled(ExportRequest request)
     {
-        if (!_waiting.Remove(request) && !_awaitingWrite.Remove(request)) _awaitingSize.Remove(request);
+        if (!_awaitingStart.Remove(request) && !_awaitingWrite.Remove(request)) _awaitingSize.Remove(request);
     }
 
     /// <summary>Assigns the waiting callers to the snapshot that has just been started.</summary>
     public void OnSnapshotStarted()
     {
-        _awaitingWrite.AddRange(_waiting);
-        _waiting.Clear();
+        _awaitingWrite.AddRange(_awaitingStart);
+        _awaitingStart.Clear();
     }
 
     public void OnSnapshotCommitted(SnapshotFile snapshot)
@@ -86,14 +86,14 @@ internal sealed class SnapshotExporter(ActorHost host, Replica replica, Maintena
             Measure(request, snapshot, disk.Snapshots.Open(snapshot));
         }
 
-        EndDraft();
+        OnSnapshotEnded();
     }
 
     public void OnAbandoned(string why)
     {
         foreach (var request in _awaitingWrite) request.Failed(QuorumError.NoSpace, why);
         CancelSupersededExports();
-        EndDraft();
+        OnSnapshotEnded();
     }
 
     public void OnExportEnded(SnapshotExport export)
@@ -106,7 +106,7 @@ internal sealed class SnapshotExporter(ActorHost host, Replica replica, Maintena
     public void Continue()
     {
         // A requested snapshot normally starts immediately, so a timeout means that the node has not applied any entries yet.
-        if (_waiting.Count > 0 && taker.InProgressIndex is null && host.Now - _waitingSince > s_startTimeout) FailWaiting();
+        if (_awaitingStart.Count > 0 && taker.InProgressIndex is null && host.Now - _waitingSince > s_startTimeout) FailWaiting();
         if (!HasSupersededExports || host.Now < _nextSpaceCheck) return;
         _nextSpaceCheck = host.Now + SpaceCheckPeriod;
         var hasSpace = true;
@@ -141,7 +141,7 @@ internal sealed class SnapshotExporter(ActorHost host, Replica replica, Maintena
         }
     }
 
-    private void EndDraft()
+    private void OnSnapshotEnded()
     {
         _awaitingWrite.Clear();
         _waitingSince = host.Now;
@@ -149,10 +149,10 @@ internal sealed class SnapshotExporter(ActorHost host, Replica replica, Maintena
 
     private void FailWaiting()
     {
-        foreach (var request in _waiting)
+        foreach (var request in _awaitingStart)
             request.Failed(QuorumError.TimedOut,
                 $"{replica.Name} has not applied any entries yet; use another member, or wait until this one has caught up");
-        _waiting.Clear();
+        _awaitingStart.Clear();
     }
 
     private bool HasSupersededExports => _exports.Exists(IsSuperseded);
@@ -168,7 +168,7 @@ internal sealed class SnapshotExporter(ActorHost host, Replica replica, Maintena
             replica.StorageLogger.LogWarning(
                 "{Node} is cancelling the export of its snapshot up to entry {Index}, because the disk cannot hold both this snapshot "
                 + "and a newer one. Free some space, and save the snapshot again.",
-                replica.Name, export.Head.Index);
+                replica.Name, export.Header.Index);
             export.Abort(
                 $"the disk of {replica.Name} has too little free space for both this snapshot and a newer one; "
                 + "free some space, and save the snapshot again");

@@ -162,7 +162,7 @@ internal sealed class SnapshotReceiver(ActorHost host, Replica replica, Maintena
 
         incoming.IsOpen = true;
         incoming.NextOffset = incoming.WrittenBytes = incoming.File!.Length;
-        if (incoming.WrittenBytes == incoming.Offer.SizeBytes) Check(incoming);
+        if (incoming.WrittenBytes == incoming.Offer.SizeBytes) BeginVerification(incoming);
         else Reply(incoming, SnapshotReceipt.Wanted);
     }
 
@@ -237,18 +237,18 @@ internal sealed class SnapshotReceiver(ActorHost host, Replica replica, Maintena
         }
 
         incoming.WrittenBytes = chunk.Offset + chunk.Bytes.Length;
-        if (incoming.WrittenBytes == incoming.Offer.SizeBytes) Check(incoming);
+        if (incoming.WrittenBytes == incoming.Offer.SizeBytes) BeginVerification(incoming);
         else Reply(incoming, SnapshotReceipt.Wanted);
     }
 
-    private void Check(IncomingTransfer incoming)
+    private void BeginVerification(IncomingTransfer incoming)
     {
         incoming.IsComplete = true;
-        disk.Run(() => Read(incoming), () => OnChecked(incoming));
+        disk.Run(() => Verify(incoming), () => OnVerified(incoming));
     }
 
     /// <summary>Runs on the disk thread. Checks all checksums and restores the state, before the core learns about the snapshot.</summary>
-    private void Read(IncomingTransfer incoming)
+    private void Verify(IncomingTransfer incoming)
     {
         var received = new ReceivedSnapshot(replica, disk, _space, incoming);
 
@@ -263,9 +263,9 @@ internal sealed class SnapshotReceiver(ActorHost host, Replica replica, Maintena
             // If this were reported as corruption, the leader would discard its intact snapshot.
             incoming.RejectionReason = newer.Message;
         }
-        catch (ValueUnavailableException own)
+        catch (ValueUnavailableException localCorruption)
         {
-            incoming.RejectionReason = own.Message;
+            incoming.RejectionReason = localCorruption.Message;
         }
         catch (SnapshotDamagedException corruption)
         {
@@ -279,7 +279,7 @@ internal sealed class SnapshotReceiver(ActorHost host, Replica replica, Maintena
         if (incoming.Received is null) received.Abandon();
     }
 
-    private void OnChecked(IncomingTransfer incoming)
+    private void OnVerified(IncomingTransfer incoming)
     {
         if (incoming.RejectionReason is { } rejection)
         {

@@ -44,24 +44,24 @@ internal sealed class SnapshotTaker(ActorHost host, Replica replica, Maintenance
     public BlockedMaintenanceReporter Blocked { get; } = new(host, replica);
 
     /// <summary>The last entry of the snapshot that is being written. Null if there is none.</summary>
-    public long? InProgressIndex => _draft?.Head.Index;
+    public long? InProgressIndex => _draft?.Header.Index;
 
     public void Begin(IStateCapture capture, SnapshotMetadata metadata)
     {
         Invariant.Check(_draft is null, "a second snapshot was started before the first was complete");
 
         // The zero is the Raft group, of which there is only one.
-        var head = new SnapshotHeader(disk.Snapshots.ClusterId, 0, metadata, host.Time.GetUtcNow())
+        var header = new SnapshotHeader(disk.Snapshots.ClusterId, 0, metadata, host.Time.GetUtcNow())
         {
             HasReferences = capture.AllowsReferences,
         };
-        _draft = new(capture, head, host.Now);
+        _draft = new(capture, header, host.Now);
     }
 
     public void Continue()
     {
         if (_draft is not { IsBusy: false } draft) return;
-        if (!draft.HasMore && !disk.Snapshots.WouldReplaceOpenFile(draft.Head.Index)) Commit(draft);
+        if (!draft.HasMore && !disk.Snapshots.WouldReplaceOpenFile(draft.Header.Index)) Commit(draft);
         if (!draft.HasMore || !_writeRate.HasCapacity(host.Now)) return;
         draft.IsBusy = true;
         disk.Run(
@@ -80,7 +80,7 @@ internal sealed class SnapshotTaker(ActorHost host, Replica replica, Maintenance
         }
         catch (DiskFullException)
         {
-            draft.Failure = disk.DescribeDiskFull(disk.Snapshots.GetTempPath(draft.Head.Index));
+            draft.Failure = disk.DescribeDiskFull(disk.Snapshots.GetTempPath(draft.Header.Index));
             draft.IsDiskFull = true;
         }
         catch (Exception e) when (e is ValueUnavailableException or FileHeldException)
@@ -93,11 +93,11 @@ internal sealed class SnapshotTaker(ActorHost host, Replica replica, Maintenance
     {
         if (draft.Writer is null)
         {
-            if (draft.Head.HasReferences) replica.Store.Values!.WriteBuffer.WriteAll();
+            if (draft.Header.HasReferences) replica.Store.Values!.WriteBuffer.WriteAll();
             RequireFreeSpace(draft, 0);
-            draft.Writer = disk.Snapshots.Begin(draft.Head);
+            draft.Writer = disk.Snapshots.Begin(draft.Header);
             draft.Writer.RequireFreeSpace = bytes => RequireFreeSpace(draft, bytes);
-            draft.References = draft.Head.HasReferences ? new(draft.Writer) : null;
+            draft.References = draft.Header.HasReferences ? new(draft.Writer) : null;
         }
 
         var before = draft.Writer.FileBytes + draft.Capture.IndexBytes;
@@ -119,8 +119,8 @@ internal sealed class SnapshotTaker(ActorHost host, Replica replica, Maintenance
     private void RequireFreeSpace(SnapshotDraft draft, long bytes)
     {
         var listsFiles = replica.View.State.View.Index.HasFiles;
-        var keptBytes = listsFiles ? replica.Store.Values!.Options.ListReserveBytes : replica.Options.Log.ReserveBytes / 2;
-        if (!disk.LeavesFree(bytes, keptBytes)) throw new DiskFullException(disk.Snapshots.GetTempPath(draft.Head.Index));
+        var keptBytes = listsFiles ? replica.Store.Values!.Options.ManifestReserveBytes : replica.Options.Log.ReserveBytes / 2;
+        if (!disk.LeavesFree(bytes, keptBytes)) throw new DiskFullException(disk.Snapshots.GetTempPath(draft.Header.Index));
     }
 
     private void FlushPiece(SnapshotDraft draft)
@@ -128,7 +128,7 @@ internal sealed class SnapshotTaker(ActorHost host, Replica replica, Maintenance
         if (draft.HasMore && draft.UnflushedBytes < MaintenanceDiskQueue.FlushBytes) return;
 
         // The values must be durable before a snapshot that refers to them replaces the log.
-        if (!draft.HasMore && draft.Head.HasReferences) replica.Store.Values!.Writer.Flush();
+        if (!draft.HasMore && draft.Header.HasReferences) replica.Store.Values!.Writer.Flush();
         draft.Writer!.Flush();
         draft.UnflushedBytes = 0;
     }
@@ -156,8 +156,8 @@ internal sealed class SnapshotTaker(ActorHost host, Replica replica, Maintenance
         draft.Writer.Dispose();
         disk.Run(
             () => RunGuarded(draft, () => draft.Committed = disk.Snapshots.Commit(
-                draft.Head, disk.Snapshots.GetTempPath(
-                    draft.Head.Index), sizeBytes, draft.References?.References, LockedFileRetry.ShortWait)),
+                draft.Header, disk.Snapshots.GetTempPath(
+                    draft.Header.Index), sizeBytes, draft.References?.References, LockedFileRetry.ShortWait)),
             () =>
             {
                 if (draft.Failure is { } why) AbandonDraft(draft, why);
@@ -172,12 +172,12 @@ internal sealed class SnapshotTaker(ActorHost host, Replica replica, Maintenance
         var elapsed = host.Now - draft.StartedAt;
         replica.StorageLogger.LogInformation(
             "{Node} took a snapshot up to entry {Index}: {Bytes} bytes in {Seconds:0.0} s.",
-            replica.Name, draft.Head.Metadata.Index, sizeBytes, elapsed.TotalSeconds);
-        if (replica.Snapshots is not null) host.Election.Tell(new SnapshotTaken(draft.Head.Metadata.Index));
+            replica.Name, draft.Header.Metadata.Index, sizeBytes, elapsed.TotalSeconds);
+        if (replica.Snapshots is not null) host.Election.Tell(new SnapshotTaken(draft.Header.Metadata.Index));
 
         // Trim the log only up to the previous snapshot, so that followers that keep up still find the entries they need.
-        if (replica.Disk?.MustTrim(replica.View.LogSizeBytes) == true) host.Election.Tell(new EntryUnusable(_previousIndex));
-        _previousIndex = draft.Head.Index;
+        if (replica.Disk?.MustTruncateLog(replica.View.LogSizeBytes) == true) host.Election.Tell(new EntryUnusable(_previousIndex));
+        _previousIndex = draft.Header.Index;
         host.Storage.Tell(new SnapshotEnded(elapsed));
         if (draft.References?.References is { } own && own == draft.Committed!.References) draft.Capture.OnCommitted(own);
         Blocked.Clear(MaintenanceWork.Snapshot);
@@ -190,7 +190,7 @@ internal sealed class SnapshotTaker(ActorHost host, Replica replica, Maintenance
         _draft = null;
         draft.Capture.Dispose();
         draft.Writer?.Dispose();
-        disk.Run(() => disk.Snapshots.Leftovers.Delete(disk.Snapshots.GetTempPath(draft.Head.Metadata.Index)));
+        disk.Run(() => disk.Snapshots.Leftovers.Delete(disk.Snapshots.GetTempPath(draft.Header.Metadata.Index)));
         if (host.Now >= _nextWarning)
         {
             _nextWarning = host.Now + s_warningPause;
@@ -206,11 +206,11 @@ internal sealed class SnapshotTaker(ActorHost host, Replica replica, Maintenance
     }
 
     /// <summary>The progress of the snapshot that is being written.</summary>
-    private sealed class SnapshotDraft(IStateCapture capture, SnapshotHeader head, TimeSpan startedAt)
+    private sealed class SnapshotDraft(IStateCapture capture, SnapshotHeader header, TimeSpan startedAt)
     {
         public IStateCapture Capture { get; } = capture;
 
-        public SnapshotHeader Head { get; } = head;
+        public SnapshotHeader Header { get; } = header;
 
         public TimeSpan StartedAt { get; } = startedAt;
 

@@ -20,7 +20,7 @@ internal sealed class TransferSpaceReclaimer(Replica replica, MaintenanceDiskQue
     /// blocks the state machine, because the state is then useless.
     /// </summary>
     public bool MayDiscard(MemberId from, SnapshotOffer offer) =>
-        replica.View.Core is { Trouble: not (MemberTrouble.LostEntries or MemberTrouble.Superseded) } core
+        replica.View.Core is { HealthIssue: not (MemberHealthIssue.LostEntries or MemberHealthIssue.Superseded) } core
         && (core.Leader, core.Term) == (from, offer.Term)
         && (core.LastIndex < offer.Index || core.LastTerm < offer.EntryTerm
             || (replica.Store.Values is { Blocking: not null } && replica.View.State.AppliedIndex < offer.Index));

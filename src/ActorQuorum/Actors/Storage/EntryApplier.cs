@@ -28,7 +28,8 @@ namespace ActorQuorum.Actors.Storage;
 /// leader's snapshot (<see cref="LeaderStateResync"/>), and while a command needs a corrupt value. If no member can supply that value, the
 /// command stays blocked until an operator discards the value (<see cref="DiscardCommandExecutor"/>).</para>
 /// </remarks>
-internal sealed class EntryApplier(ActorHost host, Replica replica, IndexWaiters waiters, SnapshotTrigger snapshots, OutcomeCheck? handlers)
+internal sealed class EntryApplier(
+    ActorHost host, Replica replica, IndexWaiters waiters, SnapshotTrigger snapshots, OutcomeCheck? outcomeCheck)
 {
     private const long ResultBytesPerSlice = 4 << 20;
     private const int MaxPauseMilliseconds = 250;
@@ -43,12 +44,12 @@ internal sealed class EntryApplier(ActorHost host, Replica replica, IndexWaiters
     private static readonly TimeSpan s_maxLag = TimeSpan.FromMilliseconds(100);
 
     private readonly KeyValueStore _store = replica.Store;
-    private readonly long _session = (long)replica.Seed;
+    private readonly long _writeSessionId = (long)replica.Seed;
     private readonly Queue<(ImmutableArray<Entry> Entries, TimeSpan AddedAt)> _toApply = new();
     private readonly DiscardCommandExecutor _discards = new(host, replica, snapshots);
     private readonly WriteStall _stall = new(host, replica, snapshots);
     private readonly LeaderStateResync _resync = new(host, replica, snapshots);
-    private readonly LegacyProcessorReplayCheck _replay = new(replica, handlers?.Problems);
+    private readonly LegacyProcessorReplayCheck _replay = new(replica, outcomeCheck?.Problems);
     private readonly KeyPrefetch _prefetch = new(replica);
 
     /// <summary>The results of puts that this node forwarded to the leader, which it can return from its own state machine.</summary>
@@ -81,7 +82,7 @@ internal sealed class EntryApplier(ActorHost host, Replica replica, IndexWaiters
     /// </summary>
     private long _rejectedIndex;
 
-    public bool IsBlocked => _repair is not null || _rejectedIndex > 0 || _isStalled || IsHeld;
+    public bool IsBlocked => _repair is not null || _rejectedIndex > 0 || _isStalled || IsAwaitingCluster;
 
     /// <summary>
     /// Whether a snapshot may be taken. It may after a local rejection, which happens only in a single-member cluster where no other member
@@ -89,13 +90,13 @@ internal sealed class EntryApplier(ActorHost host, Replica replica, IndexWaiters
     /// </summary>
     public bool AllowsSnapshot => _discards.AllowsSnapshot || _rejectedIndex > 0;
 
-    private IEnumerable<Entry> Waiting => _toApply.SelectMany(added => added.Entries);
+    private IEnumerable<Entry> UnappliedEntries => _toApply.SelectMany(added => added.Entries);
 
     private bool MustWait => (_repair is { IsCompleted: false } && _discards.Find(_appliedIndex + 1) is null)
-        || _store.Values?.WriteBuffer.IsFull == true || IsHeld;
+        || _store.Values?.WriteBuffer.IsFull == true || IsAwaitingCluster;
 
     /// <summary>Whether applying waits for the leader's snapshot, or for a discard command to be committed or overwritten.</summary>
-    private bool IsHeld => _discards.MustWait(_appliedIndex) || _resync.IsWaiting;
+    private bool IsAwaitingCluster => _discards.MustWait(_appliedIndex) || _resync.IsWaiting;
 
     public void SetDiscardCommands(ImmutableArray<LoggedDiscard> logged)
     {
@@ -143,7 +144,7 @@ internal sealed class EntryApplier(ActorHost host, Replica replica, IndexWaiters
         // The ElectionActor reads the published index with its next message anyway. Wake it only if it may be waiting for capacity in the
         // apply window, or if it is a leader whose processors wait for the log to be applied.
         if (2 * (_appliedIndex - _reportedIndex) >= replica.Options.Limits.ApplyWindow || _unreportedBytes >= replica.LogMemoryBytes / 2
-            || (handlers is not null && replica.View.Core.Leader == replica.Self))
+            || (outcomeCheck is not null && replica.View.Core.Leader == replica.Self))
         {
             (_reportedIndex, _unreportedBytes) = (_appliedIndex, 0);
             host.Election.Tell(new Applied(_appliedIndex));
@@ -159,7 +160,7 @@ internal sealed class EntryApplier(ActorHost host, Replica replica, IndexWaiters
         _isWorkerBusy = true;
         _worker ??= host.StartDiskThread("worker");
         var done = new BackgroundWorkDone(host.Now);
-        background = _prefetch.AddFetching(background, Waiting);
+        background = _prefetch.AddFetching(background, UnappliedEntries);
         _worker.Run(background, static () => { }, () => host.Storage.Tell(done));
     }
 
@@ -186,7 +187,7 @@ internal sealed class EntryApplier(ActorHost host, Replica replica, IndexWaiters
         if (metadata.Index > _appliedIndex || (metadata.Index == _appliedIndex && replica.IsStateUnusable))
         {
             install.Restore.Install();
-            ImmutableArray<Entry> later = [.. Waiting.Where(entry => entry.Index > metadata.Index)];
+            ImmutableArray<Entry> later = [.. UnappliedEntries.Where(entry => entry.Index > metadata.Index)];
             _toApply.Clear();
             if (!later.IsEmpty) _toApply.Enqueue((later, host.Now));
             _nextEntryOffset = 0;
@@ -342,7 +343,7 @@ internal sealed class EntryApplier(ActorHost host, Replica replica, IndexWaiters
         if (entry.Kind == EntryKind.Command)
         {
             if (!_isCommandUnfinished && _resync.TryRequestSnapshotInsteadOf(entry)) return false;
-            if (handlers is not null && !_isCommandUnfinished && !waiters.IsOwn(entry)) handlers.Schedule(entry);
+            if (outcomeCheck is not null && !_isCommandUnfinished && !waiters.IsOwn(entry)) outcomeCheck.Schedule(entry);
             result = _discards.Take(entry.Index) is { } discard ? Reject(entry, discard.Values)
                 : _isCommandUnfinished ? ContinueCommand(entry)
                 : _store.Begin(entry.Index, entry.Payload, waiters.IsAwaited(entry.Index));
@@ -354,7 +355,7 @@ internal sealed class EntryApplier(ActorHost host, Replica replica, IndexWaiters
             _discards.OnApplied(entry);
             _resync.OnCommandApplied(entry);
             _replay.OnCommandApplied(entry);
-            if (result.IsSuccess && !waiters.IsOwn(entry) && WriteEnvelope.FindPutNumber(entry.Payload.Span, _session) is { } number)
+            if (result.IsSuccess && !waiters.IsOwn(entry) && WriteEnvelope.FindPutNumber(entry.Payload.Span, _writeSessionId) is { } number)
                 _ownWrites.Add(new(number, result));
         }
         else if (entry.Kind == EntryKind.FeatureLevel)

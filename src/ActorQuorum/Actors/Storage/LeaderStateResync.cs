@@ -28,7 +28,7 @@ internal sealed class LeaderStateResync(ActorHost host, Replica replica, Snapsho
     private bool _isWaiting;
 
     /// <summary>Whether the leader has a state that this node can install.</summary>
-    private bool CanCopy => replica.View.Core.Leader is var leader && leader != replica.Self
+    private bool CanGetLeaderSnapshot => replica.View.Core.Leader is var leader && leader != replica.Self
         && !(replica.GetSupportedLevel(leader) < FeatureLevel.ValueFiles) && replica.View.Problems.Find(ProblemKind.CannotCatchUp) is null;
 
     /// <summary>Whether applying must pause, so that the member does not advance beyond the snapshot that it has requested.</summary>
@@ -39,7 +39,7 @@ internal sealed class LeaderStateResync(ActorHost host, Replica replica, Snapsho
     /// </summary>
     public void StopWaitingIfFutile()
     {
-        if (_isWaiting && !replica.View.NeedsReplacementState && !CanCopy) WaitForSnapshot(0);
+        if (_isWaiting && !replica.View.NeedsReplacementState && !CanGetLeaderSnapshot) WaitForSnapshot(0);
     }
 
     /// <summary>Pauses applying until the leader's snapshot has replaced this member's diverged state.</summary>
@@ -52,7 +52,8 @@ internal sealed class LeaderStateResync(ActorHost host, Replica replica, Snapsho
     /// <summary>Returns true, and requests a snapshot, if the entry is a legacy command that this follower is about to replay.</summary>
     public bool TryRequestSnapshotInsteadOf(Entry command)
     {
-        if (command.Index > replica.Storage.RecoveredIndex || !ProcessFields.Is(command.Payload.Span) || !CanCopy) return false;
+        if (command.Index > replica.Storage.RecoveredIndex || !ProcessFields.Is(command.Payload.Span) || !CanGetLeaderSnapshot)
+            return false;
         replica.StorageLogger.LogInformation(
             "{Node} is copying the leader's state, to avoid running old processor commands again with handlers that may have changed",
             replica.Name);

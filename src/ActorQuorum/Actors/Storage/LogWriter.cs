@@ -21,7 +21,7 @@ internal sealed class LogWriter(ActorHost host, Replica replica)
     private List<PersistRequest> _next = [];
     private List<PersistRequest> _writing = [];
     private (Action Write, Action Flush, Action Done)? _job;
-    private Action? _closed;
+    private Action? _onClosed;
     private TimeSpan _writeBeganAt;
 
     /// <summary>Only the thread that set this flag, or its disk job, may use the log and <see cref="_writing"/>.</summary>
@@ -37,7 +37,7 @@ internal sealed class LogWriter(ActorHost host, Replica replica)
         replica.Disk?.ChargeWrite(GetSize(persist));
         lock (_gate)
         {
-            if (_closed is null) _next.Add(persist);
+            if (_onClosed is null) _next.Add(persist);
         }
     }
 
@@ -57,10 +57,10 @@ internal sealed class LogWriter(ActorHost host, Replica replica)
         return true;
     }
 
-    /// <summary>Writes what was added, closes the log cleanly, and then calls <paramref name="closed"/>.</summary>
-    public void Close(Action closed)
+    /// <summary>Writes what was added, closes the log cleanly, and then calls <paramref name="onClosed"/>.</summary>
+    public void Close(Action onClosed)
     {
-        lock (_gate) _closed ??= closed;
+        lock (_gate) _onClosed ??= onClosed;
         Start();
     }
 
@@ -87,13 +87,13 @@ internal sealed class LogWriter(ActorHost host, Replica replica)
     {
         lock (_gate)
         {
-            _isBusy = _next.Count > 0 || _closed is not null;
+            _isBusy = _next.Count > 0 || _onClosed is not null;
             if (!_isBusy) return;
             (_writing, _next) = (_next, _writing);
         }
 
         // An empty batch means that the log is closing. A batch without changes is durable at once, because all earlier batches are.
-        if (_writing.Count == 0) _disk.Run(replica.Log.Close, replica.Log.Dispose, _closed!);
+        if (_writing.Count == 0) _disk.Run(replica.Log.Close, replica.Log.Dispose, _onClosed!);
         else if (_writing.TrueForAll(IsEmpty)) OnDurable();
         else WriteBatch();
     }

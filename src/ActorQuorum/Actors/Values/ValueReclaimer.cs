@@ -29,7 +29,7 @@ internal sealed class ValueReclaimer(ActorHost host, Replica replica, Maintenanc
 
     // Rewriting the index is worthwhile when the garbage reaches the index's size divided by this number.
     public const int GarbageDivisor = 3;
-    private const int GarbageDivisorIfShort = 16;
+    private const int GarbageDivisorIfLowOnSpace = 16;
 
     private static readonly TimeSpan s_period = TimeSpan.FromMilliseconds(250);
     private static readonly TimeSpan s_pauseAfterFailure = TimeSpan.FromSeconds(10);
@@ -72,7 +72,7 @@ internal sealed class ValueReclaimer(ActorHost host, Replica replica, Maintenanc
     public long GetMinGarbageBytes(long indexBytes)
     {
         if (replica.View.DiskSpace != DiskSpace.Enough || replica.Disk is { IsAtLimit: true }) return 0;
-        return indexBytes / (replica.Disk is { IsLowOnSpace: true } ? GarbageDivisorIfShort : GarbageDivisor);
+        return indexBytes / (replica.Disk is { IsLowOnSpace: true } ? GarbageDivisorIfLowOnSpace : GarbageDivisor);
     }
 
     public void Continue()

@@ -39,10 +39,10 @@ internal sealed class ValueRepairer(ActorHost host, Replica replica, Maintenance
     private readonly Dictionary<StoredValue, Attempt> _attempts = new(StoredValue.Identity);
 
     /// <summary>The files to check again after a failed repair: each file's number, and a corrupt location in it.</summary>
-    private readonly Dictionary<int, long> _givenUp = [];
+    private readonly Dictionary<int, long> _failedFiles = [];
     private (MemberId To, List<Attempt> Attempts, TimeSpan SentAt)? _request;
     private long _requestNumber = replica.FirstRequestId;
-    private (KeyVersion? Version, long Term) _handOver;
+    private (KeyVersion? Version, long Term) _leadershipTransfer;
     private bool _isWriting;
     private TimeSpan _nextRetry;
     private TimeSpan _nextUnblockAttempt;
@@ -51,10 +51,10 @@ internal sealed class ValueRepairer(ActorHost host, Replica replica, Maintenance
     {
         if (values.RepairQueue.Lost.WantedSnapshotIndex is > 0 and var wanted && MayTryUnblocking())
             RequestSnapshot(wanted, successor: default);
-        if (_givenUp.Count > 0 && host.Now >= _nextRetry)
+        if (_failedFiles.Count > 0 && host.Now >= _nextRetry)
         {
-            foreach (var location in _givenUp.Values) values.RepairQueue.Suspect(location);
-            _givenUp.Clear();
+            foreach (var location in _failedFiles.Values) values.RepairQueue.Suspect(location);
+            _failedFiles.Clear();
         }
 
         // Extend the timeout while a message is slowly arriving, because it may be the reply. A retry would discard it and queue a copy
@@ -128,7 +128,7 @@ internal sealed class ValueRepairer(ActorHost host, Replica replica, Maintenance
             _isWriting = false;
             foreach (var attempt in attempts) End(attempt, isWritten);
             if (!isWritten) return;
-            _log.Healed();
+            _log.Repaired();
             host.Storage.Tell(ValuesMoved.Instance);
         });
     }
@@ -170,7 +170,7 @@ internal sealed class ValueRepairer(ActorHost host, Replica replica, Maintenance
         }
 
         End(attempt, isRepaired: false);
-        if (isStuck && attempt.CompactedBy.IsNone && attempt.RejectedBy.Count > 0) HandOverOnce(attempt.Version);
+        if (isStuck && attempt.CompactedBy.IsNone && attempt.RejectedBy.Count > 0) TransferLeadershipOnce(attempt.Version);
         if (!isBlocking || attempt.CompactedBy.IsNone || !MayTryUnblocking()) return;
 
         // Another member is past the entry that needs the value, so its state can replace this one.
@@ -189,12 +189,12 @@ internal sealed class ValueRepairer(ActorHost host, Replica replica, Maintenance
     /// Transfers leadership, because the others may have applied the blocked entry before they lost the value too. It does so in only one
     /// term per value, so that members that are all blocked do not pass the leadership around forever.
     /// </summary>
-    private void HandOverOnce(KeyVersion blocking)
+    private void TransferLeadershipOnce(KeyVersion blocking)
     {
         var core = replica.View.Core;
         if (core.Leader != replica.Self) return;
-        if (!blocking.IsSame(_handOver.Version)) _handOver = (blocking, core.Term);
-        if (_handOver.Term == core.Term && MayTryUnblocking()) host.Election.Tell(HandOver.Instance);
+        if (!blocking.IsSame(_leadershipTransfer.Version)) _leadershipTransfer = (blocking, core.Term);
+        if (_leadershipTransfer.Term == core.Term && MayTryUnblocking()) host.Election.Tell(HandOver.Instance);
     }
 
     /// <summary>
@@ -213,9 +213,9 @@ internal sealed class ValueRepairer(ActorHost host, Replica replica, Maintenance
         if (isRepaired) values.RepairQueue.Lost.Remove(attempt.Version);
         values.RepairQueue.End(attempt.Version, isRepaired);
         if (isRepaired) return;
-        if (_givenUp.Count == 0) _nextRetry = host.Now + s_retryPause;
+        if (_failedFiles.Count == 0) _nextRetry = host.Now + s_retryPause;
         var location = values.Files.Repaired.Resolve(attempt.Version.Reference!.Value.Location);
-        _givenUp[ValueFiles.GetNumber(location)] = location;
+        _failedFiles[ValueFiles.GetNumber(location)] = location;
     }
 
     /// <summary>The progress of repairing one value. A large value arrives in pieces.</summary>
@@ -370,9 +370,9 @@ internal sealed class CorruptValueLogger(ActorHost host, Replica replica, ValueS
             replica.Name, values.Files.Describe(version.Reference!.Value.Location), Describe(version), version.ModRevision);
     }
 
-    public void Healed()
+    public void Repaired()
     {
-        if (values.RepairQueue.Count > 0 || !_throttle.Allows(nameof(Healed))) return;
+        if (values.RepairQueue.Count > 0 || !_throttle.Allows(nameof(Repaired))) return;
         replica.StorageLogger.LogInformation(
             "{Node} has repaired {Count} corrupt values so far.", replica.Name, values.RepairQueue.Totals.Repaired);
     }

@@ -36,17 +36,17 @@ internal readonly record struct IndexMaintenanceBacklog(int ExcessLayers, double
     public double Size => ExcessLayers + (LayersPerMemtable * ExcessMemtables);
 
     /// <summary>Measures the backlog of a member's index, and derives its rate limits in bytes per second.</summary>
-    public static IndexMaintenanceBacklog Of(Replica node)
+    public static IndexMaintenanceBacklog Of(Replica replica)
     {
-        var index = node.View.State.View.Index;
-        if (!index.HasFiles || node.Store.Values is not { Options: var options }) return s_none;
+        var index = replica.View.State.View.Index;
+        if (!index.HasFiles || replica.Store.Values is not { Options: var options }) return s_none;
         var layers = Math.Max(0, index.Older.All.Length - MergePlanner.GetLayerLimit(index.Older, options));
         var memtables = Math.Max(0, ((double)index.WaitingBytes / options.IndexMemoryBytes) - 1);
-        var bytesLeftForDeletes = node.Disk?.BytesAvailableForDeletes;
+        var bytesLeftForDeletes = replica.Disk?.BytesAvailableForDeletes;
         if (layers == 0 && memtables == 0 && bytesLeftForDeletes is null) return s_none;
 
         var backlog = new IndexMaintenanceBacklog(layers, memtables, WriteRateLimits.Unlimited);
-        var rate = node.Options.Log.MaintenanceRateBytes;
+        var rate = replica.Options.Log.MaintenanceRateBytes;
         var writeRate = backlog.Size > 0 ? Math.Max(1, (long)(rate / Math.Pow(2, backlog.Size))) : long.MaxValue;
 
         // Tombstones use memory until they are flushed, and disk space until they are merged. A large range delete adds a whole layer.
@@ -55,7 +55,7 @@ internal readonly record struct IndexMaintenanceBacklog(int ExcessLayers, double
         if (bytesLeftForDeletes is { } bytesLeft) deleteRate = Math.Min(deleteRate, Math.Max(1, bytesLeft / SecondsToFillDisk));
 
         // The memtables are full and cannot be flushed, so a delete rate of zero stops further tombstones.
-        var isStuck = index.WaitingBytes >= node.MaxMemtableBytes && node.View.Problems.Find(ProblemKind.UpkeepBlocked) is not null;
+        var isStuck = index.WaitingBytes >= replica.MaxMemtableBytes && replica.View.Problems.Find(ProblemKind.UpkeepBlocked) is not null;
         return backlog with { RateLimits = new(writeRate, isStuck ? 0 : deleteRate) };
     }
 }

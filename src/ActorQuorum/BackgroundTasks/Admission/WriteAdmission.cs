@@ -29,7 +29,7 @@ internal sealed class WriteAdmission : IBackgroundTask
     private const long MinLockRateBytes = 64 << 10;
 
     /// <summary>The fixed cost of a lock command, which is added to its length.</summary>
-    private const int LockBytes = 250;
+    private const int LockOverheadBytes = 250;
 
     private const string Remedy = "Raise storage.maintenance-rate or storage.index-memory, use a faster disk, or reduce the write load.";
 
@@ -56,7 +56,7 @@ internal sealed class WriteAdmission : IBackgroundTask
         "a disk has no free space to record earlier deletes; free some space on it, and see `aq doctor`", CanWait: false);
 
     private readonly BackgroundTaskContext _context;
-    private readonly Replica _node;
+    private readonly Replica _replica;
     private readonly WriteRateLimiter _writes;
     private readonly WriteRateLimiter _locks;
     private readonly WriteRateLimiter _deletes;
@@ -74,9 +74,9 @@ internal sealed class WriteAdmission : IBackgroundTask
     public WriteAdmission(BackgroundTaskContext context)
     {
         _context = context;
-        _node = context.Node;
-        var burst = 2 * _node.Options.Election.Heartbeat;
-        var maxWaiting = Math.Max(1, _node.Options.Limits.PendingRequests / 4);
+        _replica = context.Replica;
+        var burst = 2 * _replica.Options.Election.Heartbeat;
+        var maxWaiting = Math.Max(1, _replica.Options.Limits.PendingRequests / 4);
         _writes = new(burst, maxWaiting, s_maxWritePause);
         _locks = new(burst, maxWaiting, s_maxDeletePause);
         _deletes = new(burst, maxWaiting, s_maxDeletePause);
@@ -90,14 +90,14 @@ internal sealed class WriteAdmission : IBackgroundTask
     /// The size above which a delete is recorded as one range tombstone instead of a tombstone for each key, so that it needs almost no
     /// space.
     /// </summary>
-    private long RangeTombstoneThresholdBytes => _node.Store.Values?.Options.RemovalBytes ?? long.MaxValue;
+    private long RangeTombstoneThresholdBytes => _replica.Store.Values?.Options.RangeTombstoneThresholdBytes ?? long.MaxValue;
 
     private IndexMaintenanceBacklog OwnBacklog
     {
         get
         {
             if (!ReferenceEquals(_cachedBacklog.State, _context.State))
-                _cachedBacklog = (_context.State, IndexMaintenanceBacklog.Of(_node));
+                _cachedBacklog = (_context.State, IndexMaintenanceBacklog.Of(_replica));
             return _cachedBacklog.Backlog;
         }
     }
@@ -112,7 +112,7 @@ internal sealed class WriteAdmission : IBackgroundTask
         foreach (var limiter in (ReadOnlySpan<WriteRateLimiter>)[_writes, _locks, _deletes]) limiter.RemoveExpired(_context.Now);
         if (_reports.Count > 0 || _followerLimits != WriteRateLimits.Unlimited) UpdateFollowerLimits();
         ReportToLeader(OwnBacklog.RateLimits);
-        UpdateProblem(OwnBacklog);
+        UpdateBacklogProblem(OwnBacklog);
     }
 
     public void Handle(object message)
@@ -140,7 +140,7 @@ internal sealed class WriteAdmission : IBackgroundTask
                 if (request is { ReplyTo: BatchReply, MayBeApplied: false } && !_writes.IsFree(_context.Now)) return s_wait;
                 return Throttle(_writes, request, request.GrowthBytes ?? CommandGrowth.GetMaxBytes(request.Payload), limits.WriteBytes);
             case WriteClass.Lock when limits.WriteBytes < long.MaxValue:
-                return Throttle(_locks, request, LockBytes + message.Length, Math.Max(MinLockRateBytes, limits.WriteBytes));
+                return Throttle(_locks, request, LockOverheadBytes + message.Length, Math.Max(MinLockRateBytes, limits.WriteBytes));
             case WriteClass.Delete when limits.DeleteBytes < long.MaxValue:
                 return AdmitDelete(request, WriteClassifier.EstimateDelete(kind, message, index), limits.DeleteBytes);
             default:
@@ -155,7 +155,7 @@ internal sealed class WriteAdmission : IBackgroundTask
     public bool AddToExpiry(long lease)
     {
         var index = _context.State.View.Keys;
-        _expiryBytes += WriteClassifier.EstimateKeys(index.Leases.Find(lease)?.KeyCount ?? 0, index);
+        _expiryBytes += WriteClassifier.EstimateTombstoneBytes(index.Leases.Find(lease)?.KeyCount ?? 0, index);
         return _expiryBytes >= RangeTombstoneThresholdBytes;
     }
 
@@ -181,7 +181,7 @@ internal sealed class WriteAdmission : IBackgroundTask
     {
         var admitAt = limiter.ScheduleAdmission(request, costBytes, bytesPerSecond, _context.Now);
         if (admitAt <= _context.Now) return null;
-        _node.Metrics.ThrottledWrites++;
+        _replica.Metrics.ThrottledWrites++;
         return admitAt is null ? s_rejection : s_wait;
     }
 
@@ -191,12 +191,12 @@ internal sealed class WriteAdmission : IBackgroundTask
     /// </summary>
     private void UpdateFollowerLimits()
     {
-        var lifetime = _node.Options.Election.Timeout;
+        var lifetime = _replica.Options.Election.Timeout;
         foreach (var (member, _) in _reports.Where(report => _context.Now - report.Value.At > lifetime).ToList()) _reports.Remove(member);
         var voters = _context.Membership.Members.Where(member => member.IsVoter).Select(member => member.Id).ToList();
 
         // The supported level is null for a member that is not connected.
-        var followerLimits = voters.Where(id => id != _node.Self && _node.GetSupportedLevel(id) is not null)
+        var followerLimits = voters.Where(id => id != _replica.Self && _replica.GetSupportedLevel(id) is not null)
             .Select(id => _reports.TryGetValue(id, out var report) ? report.RateLimits : WriteRateLimits.Unlimited)
             .OrderByDescending(limits => (limits.WriteBytes, limits.DeleteBytes));
         var slowest = followerLimits.Take(voters.Count / 2).Aggregate(WriteRateLimits.Unlimited, (all, limits) => all.Min(limits));
@@ -209,24 +209,25 @@ internal sealed class WriteAdmission : IBackgroundTask
     {
         var leader = _context.Core.Leader;
         var needsReport = limits != WriteRateLimits.Unlimited || _lastReportedLimits != WriteRateLimits.Unlimited;
-        if (!needsReport || leader.IsNone || leader == _node.Self) return;
-        if (_node.GetSupportedLevel(leader) >= FeatureLevel.BoundedSteps && _node.Peers.Send(leader, limits)) _lastReportedLimits = limits;
+        if (!needsReport || leader.IsNone || leader == _replica.Self) return;
+        if (_replica.GetSupportedLevel(leader) >= FeatureLevel.BoundedSteps && _replica.Peers.Send(leader, limits))
+            _lastReportedLimits = limits;
     }
 
     /// <summary>
     /// Publishes the backlog and raises or clears its problem. A backlog comes and goes with each merge, so the problem is cleared only
     /// after a while without any.
     /// </summary>
-    private void UpdateProblem(IndexMaintenanceBacklog backlog)
+    private void UpdateBacklogProblem(IndexMaintenanceBacklog backlog)
     {
         var now = _context.Now;
-        _node.View.IndexBacklog = backlog.Size;
-        var isShown = _node.View.Problems.Find(ProblemKind.IndexBacklog) is not null;
+        _replica.View.IndexBacklog = backlog.Size;
+        var isShown = _replica.View.Problems.Find(ProblemKind.IndexBacklog) is not null;
         if (backlog.Size == 0)
         {
             if (_behindSince is null || now - _lastBehindAt < 3 * s_problemDelay) return;
             _behindSince = null;
-            _node.View.Problems.Clear(ProblemKind.IndexBacklog);
+            _replica.View.Problems.Clear(ProblemKind.IndexBacklog);
             return;
         }
 
@@ -234,8 +235,8 @@ internal sealed class WriteAdmission : IBackgroundTask
         _behindSince ??= now;
         if (isShown || now - _behindSince < s_problemDelay) return;
         var work = backlog.ExcessLayers > 0 ? "merges its index files" : "writes its recent changes to index files";
-        var description = $"{_node.Name} {work} more slowly than clients write. "
+        var description = $"{_replica.Name} {work} more slowly than clients write. "
             + "The leader throttles writes (backpressure) unless a majority of the members keeps up.";
-        _node.View.Problems.Set(new(ProblemKind.IndexBacklog, description, Remedy));
+        _replica.View.Problems.Set(new(ProblemKind.IndexBacklog, description, Remedy));
     }
 }

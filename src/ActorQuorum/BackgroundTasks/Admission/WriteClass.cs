@@ -59,16 +59,16 @@ internal static class WriteClassifier
     {
         // The Read and Parse methods return an error, so null means that the request is well formed.
         if (kind == CommandKind.LeaseRevoke && LeaseFields.Read(request, out var fields) is null)
-            return new(EstimateKeys(index.Leases.Find(fields.Id)?.KeyCount ?? 0, index));
+            return new(EstimateTombstoneBytes(index.Leases.Find(fields.Id)?.KeyCount ?? 0, index));
         if (kind != CommandKind.DeleteRange || DeleteRangeFields.Read(request, out var delete) is not null)
             return new((long)TombstoneFactor * request.Length);
         if (delete.Interval.IsSingle) return new(KeySizes.MeasureTombstone([]) + ((TombstoneCopies + 1) * request.Length), IsOneKey: true);
         var count = DiskReads.TryReadFromCache(delete.Interval, keys => Tuple.Create(index.Count(keys)));
-        return new(EstimateKeys(count?.Item1 ?? index.Live, index));
+        return new(EstimateTombstoneBytes(count?.Item1 ?? index.Live, index));
     }
 
     /// <summary>Estimates the tombstone bytes for deleting <paramref name="count"/> keys of average size.</summary>
-    public static long EstimateKeys(long count, IKeyReader index) =>
+    public static long EstimateTombstoneBytes(long count, IKeyReader index) =>
         count * TombstoneCopies * (index.Sizes.LatestBytes / Math.Max(1, index.Live));
 
     private static bool IsLock(CommandKind kind, ReadOnlyMemory<byte> request, LeaseTable leases)

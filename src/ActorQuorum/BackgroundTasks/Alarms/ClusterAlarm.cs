@@ -9,10 +9,10 @@ namespace ActorQuorum.BackgroundTasks.Alarms;
 /// </summary>
 internal sealed class ClusterAlarm(BackgroundTaskContext context, AlarmType type)
 {
-    private readonly SingleFlightProposer _command = new(context);
+    private readonly SingleFlightProposer _proposer = new(context);
 
     /// <summary>Whether <see cref="Change"/> may be called now.</summary>
-    public bool IsReady => _command.IsReady;
+    public bool IsReady => _proposer.IsReady;
 
     /// <summary>The members that have the alarm. <see cref="MemberId.None"/> stands for the whole cluster.</summary>
     public IEnumerable<MemberId> Members =>
@@ -22,6 +22,6 @@ internal sealed class ClusterAlarm(BackgroundTaskContext context, AlarmType type
     {
         var action = isActive ? AlarmRequest.Types.AlarmAction.Activate : AlarmRequest.Types.AlarmAction.Deactivate;
         var request = new AlarmRequest { Action = action, MemberID = member.Value, Alarm = type };
-        _command.Send(Command.Encode(CommandKind.ClusterAlarm, request, Caller.Process));
+        _proposer.Send(Command.Encode(CommandKind.ClusterAlarm, request, Caller.Process));
     }
 }

@@ -40,7 +40,7 @@ internal sealed class CorruptionChecker(BackgroundTaskContext context, StateRepa
     /// </summary>
     private const int ChecksPerTermBits = 20;
 
-    private readonly Replica _node = context.Node;
+    private readonly Replica _replica = context.Replica;
     private readonly ClusterAlarm _alarm = new(context, AlarmType.Corrupt);
     private readonly Queue<(MemberId Member, bool IsActive)> _alarmChanges = new();
     private CorruptionCheck? _check;
@@ -55,7 +55,7 @@ internal sealed class CorruptionChecker(BackgroundTaskContext context, StateRepa
     /// Whether this node started with an empty log or was repaired, and has not been hashed since. An alarm that names the node then refers
     /// to its former state.
     /// </summary>
-    private bool _isStateNew = context.Node.Storage.RecoveredIndex == 0;
+    private bool _isStateNew = context.Replica.Storage.RecoveredIndex == 0;
 
     /// <summary>When this leader first checks for an alarm that it inherited from an earlier leader. Null after its first check.</summary>
     private TimeSpan? _firstCheckAt;
@@ -67,13 +67,14 @@ internal sealed class CorruptionChecker(BackgroundTaskContext context, StateRepa
     /// (user-defined command handlers) itself, so differing handlers could write different values at the same revisions. The last condition
     /// tests whether this node's log has held such commands.
     /// </summary>
-    private bool IsUpgradeUnchecked => !_hasCheckedUpgrade && !_node.Store.Processors.IsEmpty && context.IsCaughtUp
-        && context.State.View.Level >= FeatureLevel.Outcomes && (_node.Storage.LastProcessIndex > 0 || _node.View.LastConditionIndex > 0);
+    private bool IsUpgradeUnchecked => !_hasCheckedUpgrade && !_replica.Store.Processors.IsEmpty && context.IsCaughtUp
+        && context.State.View.Level >= FeatureLevel.Outcomes
+        && (_replica.Storage.LastProcessIndex > 0 || _replica.View.LastConditionIndex > 0);
 
     public void Tick()
     {
         TrackOwnAlarm();
-        if (!context.IsLeading || _node.Options.Log.CheckInterval is not { } interval) return;
+        if (!context.IsLeading || _replica.Options.Log.CheckInterval is not { } interval) return;
         if (_alarm.IsReady && _alarmChanges.TryDequeue(out var change)) _alarm.Change(change.Member, change.IsActive);
         if (_check is { } check)
         {
@@ -96,7 +97,7 @@ internal sealed class CorruptionChecker(BackgroundTaskContext context, StateRepa
             case Elected:
                 (_check, _lastCheck, _lastCheckFoundMismatch) = (null, context.Now - GetAgeAtElection(), false);
                 _alarmChanges.Clear();
-                _firstCheckAt = context.Now + _node.Options.Election.Timeout;
+                _firstCheckAt = context.Now + _replica.Options.Election.Timeout;
                 break;
 
             // A former leader must not interrupt this leader's check.
@@ -117,7 +118,7 @@ internal sealed class CorruptionChecker(BackgroundTaskContext context, StateRepa
     /// </summary>
     private void TrackOwnAlarm()
     {
-        var hasAlarm = context.State.View.Alarms.Raised.Contains(new(AlarmType.Corrupt, _node.Self.Value));
+        var hasAlarm = context.State.View.Alarms.Raised.Contains(new(AlarmType.Corrupt, _replica.Self.Value));
         if (hasAlarm == _hasOwnAlarm) return;
         _hasOwnAlarm = hasAlarm;
         repair.SetHashMismatch(hasAlarm && !_isStateNew);
@@ -129,9 +130,9 @@ internal sealed class CorruptionChecker(BackgroundTaskContext context, StateRepa
     /// </summary>
     private TimeSpan GetAgeAtElection()
     {
-        var age = _node.Storage.Checks.GetStateAge(context.Clock.GetUtcNow());
-        var interval = _node.Options.Log.CheckInterval ?? TimeSpan.Zero;
-        return TimeSpan.FromTicks(Math.Clamp((interval - _node.Options.Election.Timeout).Ticks, 0, age.Ticks));
+        var age = _replica.Storage.Checks.GetStateAge(context.Clock.GetUtcNow());
+        var interval = _replica.Options.Log.CheckInterval ?? TimeSpan.Zero;
+        return TimeSpan.FromTicks(Math.Clamp((interval - _replica.Options.Election.Timeout).Ticks, 0, age.Ticks));
     }
 
     private void Begin(TimeSpan interval)
@@ -146,13 +147,13 @@ internal sealed class CorruptionChecker(BackgroundTaskContext context, StateRepa
         var (number, state) = ((context.Core.Term << ChecksPerTermBits) + ++_checkCount, context.State);
         var request = new DigestRequest(number, state.AppliedIndex, state.View.Revision, state.View.Compacted, state.View.Auth.Version)
         {
-            SealIndex = state.View.Writes.CheckpointIndex, JournalsCompacted = state.View.Watermark.Journals,
+            DeduplicationCheckpointIndex = state.View.Writes.CheckpointIndex, JournalsCompacted = state.View.Watermark.Journals,
         };
-        _check = new(number, _node.Self, voters, context.Now, interval / 2);
-        Hash(_node.Self, request);
+        _check = new(number, _replica.Self, voters, context.Now, interval / 2);
+        Hash(_replica.Self, request);
         foreach (var voter in voters)
-            if (voter != _node.Self)
-                _node.Peers.Send(voter, request);
+            if (voter != _replica.Self)
+                _replica.Peers.Send(voter, request);
     }
 
     /// <summary>Hashes the state once it has reached the requested index, unless a newer request has arrived by then.</summary>
@@ -169,7 +170,8 @@ internal sealed class CorruptionChecker(BackgroundTaskContext context, StateRepa
             var view = context.State.View;
             if (request.Revision >= request.Compacted && view.Revision >= request.Revision && view.Compacted == request.Compacted
                 && view.Watermark.Journals == request.JournalsCompacted
-                && view.Auth.Version == request.AuthVersion && view.Writes.CheckpointIndex == request.SealIndex && _node.View.Core.CanVote)
+                && view.Auth.Version == request.AuthVersion && view.Writes.CheckpointIndex == request.DeduplicationCheckpointIndex
+                && _replica.View.Core.CanVote)
                 context.Tell(new HashState(view, request, from));
             else
                 OnHashed(new(from, request.Number, null));
@@ -180,9 +182,9 @@ internal sealed class CorruptionChecker(BackgroundTaskContext context, StateRepa
     {
         _lastHashedCheckNumber = hashed.Number;
         if (hashed.Hash is not null) _isStateNew = false;
-        if (hashed.Hash is not null) _node.Storage.Checks.OnStateChecked(context.Clock.GetUtcNow());
-        if (hashed.Requester == _node.Self) OnReply(_node.Self, new(hashed.Number, hashed.Hash));
-        else _node.Peers.Send(hashed.Requester, new DigestReply(hashed.Number, hashed.Hash));
+        if (hashed.Hash is not null) _replica.Storage.Checks.OnStateChecked(context.Clock.GetUtcNow());
+        if (hashed.Requester == _replica.Self) OnReply(_replica.Self, new(hashed.Number, hashed.Hash));
+        else _replica.Peers.Send(hashed.Requester, new DigestReply(hashed.Number, hashed.Hash));
     }
 
     private void OnReply(MemberId from, DigestReply reply)
@@ -192,41 +194,41 @@ internal sealed class CorruptionChecker(BackgroundTaskContext context, StateRepa
 
     private void Complete(CorruptionCheck check)
     {
-        var verdict = check.Evaluate(context.Membership);
+        var result = check.Evaluate(context.Membership);
         _lastCheck = context.Now;
-        _lastCheckFoundMismatch = verdict.IsUndecided || !verdict.Corrupt.IsEmpty;
+        _lastCheckFoundMismatch = result.IsUndecided || !result.Corrupt.IsEmpty;
 
         // This also clears the alarms of removed members.
         foreach (var member in _alarm.Members)
-            if (!verdict.Agreeing.IsEmpty && (verdict.Agreeing.Contains(member) || !context.Membership.IsVoter(member)))
+            if (!result.Agreeing.IsEmpty && (result.Agreeing.Contains(member) || !context.Membership.IsVoter(member)))
                 _alarmChanges.Enqueue((member, false));
-        if (verdict.IsDisputed)
+        if (result.IsDisputed)
         {
-            _node.StorageLogger.LogCritical(
+            _replica.StorageLogger.LogCritical(
                 "Alarm CORRUPT: the keys of the members differ, and no majority agrees. The cluster rejects reads and puts. "
                 + "Save a backup from each member, and restore the best one (docs/operate/corruption.md)");
             Raise(MemberId.None);
         }
 
-        foreach (var member in verdict.Corrupt)
+        foreach (var member in result.Corrupt)
         {
-            _node.StorageLogger.LogError(
+            _replica.StorageLogger.LogError(
                 "Alarm CORRUPT: the keys of {Member} differ from those of the majority. The member will repair its state from a snapshot. "
                 + "Check its memory and disk",
-                _node.NameOf(member));
+                _replica.NameOf(member));
             Raise(member);
         }
 
-        if (verdict.Corrupt.Contains(_node.Self))
+        if (result.Corrupt.Contains(_replica.Self))
         {
             // A corrupt leader transfers its leadership so that it does not spread its state. It first waits for its own CORRUPT alarm to
             // be raised, because the alarm makes the next leader repeat the check sooner.
-            if (_alarm.Members.Contains(_node.Self)) repair.SetHashMismatch(true);
+            if (_alarm.Members.Contains(_replica.Self)) repair.SetHashMismatch(true);
             return;
         }
 
         // A member without a disk, or of an older release, loses its log in a repair, so repair only when every voter has reported a hash.
-        if (verdict is { IsComplete: true, Corrupt: [var corrupt, ..] }) context.Tell(new RepairMember(corrupt, check.Number));
+        if (result is { IsComplete: true, Corrupt: [var corrupt, ..] }) context.Tell(new RepairMember(corrupt, check.Number));
     }
 
     private void Raise(MemberId member)

@@ -21,11 +21,11 @@ internal sealed class CorruptionProblem(BackgroundTaskContext context) : IBackgr
     public void Tick()
     {
         var alarms = context.State.View.Alarms;
-        var board = context.Node.View.Problems;
+        var problems = context.Replica.View.Problems;
 
         // Member ID 0 stands for the whole cluster. Raised holds the leader's alarms, and Activated holds those of clients.
-        if (alarms.Raised.Contains(new(AlarmType.Corrupt, 0))) board.Set(s_noMajority);
-        else if (!alarms.IsEmpty && alarms.Activated.Any(alarm => alarm.Type == AlarmType.Corrupt)) board.Set(s_activatedByClient);
-        else board.Clear(ProblemKind.Corrupt);
+        if (alarms.Raised.Contains(new(AlarmType.Corrupt, 0))) problems.Set(s_noMajority);
+        else if (!alarms.IsEmpty && alarms.Activated.Any(alarm => alarm.Type == AlarmType.Corrupt)) problems.Set(s_activatedByClient);
+        else problems.Clear(ProblemKind.Corrupt);
     }
 }

@@ -38,10 +38,10 @@ internal sealed class DiskLimits(BackgroundTaskContext context)
         "overloaded: a disk is nearly full, so the leader applies earlier writes first; retry, or send fewer at a time",
         CanWait: true);
 
-    private readonly Replica _node = context.Node;
+    private readonly Replica _replica = context.Replica;
     private readonly Dictionary<MemberId, Report> _reports = [];
     private readonly Dictionary<MemberId, TimeSpan> _nextReports = [];
-    private (MemberId Member, long Bytes, bool IsSilent) _smallestPeerLimit = (MemberId.None, long.MaxValue, false);
+    private (MemberId Member, long Bytes, bool IsDown) _smallestPeerLimit = (MemberId.None, long.MaxValue, false);
     private TimeSpan _nextMeasurement;
 
     /// <summary>
@@ -60,7 +60,7 @@ internal sealed class DiskLimits(BackgroundTaskContext context)
     public long LimitBytes => Math.Min(OwnEffectiveLimitBytes, _smallestPeerLimit.Bytes);
 
     /// <summary>The member whose disk sets <see cref="LimitBytes"/>.</summary>
-    public MemberId LimitingMember => OwnEffectiveLimitBytes <= _smallestPeerLimit.Bytes ? _node.Self : _smallestPeerLimit.Member;
+    public MemberId LimitingMember => OwnEffectiveLimitBytes <= _smallestPeerLimit.Bytes ? _replica.Self : _smallestPeerLimit.Member;
 
     public MemberQuotas Quotas { get; } = new(context);
 
@@ -75,9 +75,9 @@ internal sealed class DiskLimits(BackgroundTaskContext context)
     /// </summary>
     public long FootprintBytes => context.State is var state ? state.FootprintBytes - (2 * state.PinnedBytes) : 0;
 
-    private long OwnLimitBytes => _node.Disk?.LimitBytes ?? long.MaxValue;
+    private long OwnLimitBytes => _replica.Disk?.LimitBytes ?? long.MaxValue;
 
-    private long WholeDiskBytes => _node.Disk?.WholeDiskLimitBytes ?? long.MaxValue;
+    private long WholeDiskBytes => _replica.Disk?.WholeDiskLimitBytes ?? long.MaxValue;
 
     /// <summary>The limit that this node's disk sets for the cluster.</summary>
     private long OwnEffectiveLimitBytes => _isQuorumBottleneck ? OwnLimitBytes : WholeDiskBytes;
@@ -88,7 +88,7 @@ internal sealed class DiskLimits(BackgroundTaskContext context)
     /// </summary>
     public Hold? HoldForMeasurement(int commandBytes)
     {
-        if (_node.Disk?.IsOutdated(commandBytes) != true) return null;
+        if (_replica.Disk?.IsOutdated(commandBytes) != true) return null;
         context.Tell(new MeasureSpace());
         return s_wait;
     }
@@ -105,11 +105,11 @@ internal sealed class DiskLimits(BackgroundTaskContext context)
 
         // A command is written twice, to the log and to the store. It may use half of storage.reserve, because the disk is measured again
         // before the next command.
-        if (_node.Disk is { FreeBytes: { } freeBytes })
-            availableBytes = Math.Min(availableBytes, (freeBytes - (_node.Options.Log.ReserveBytes / 2)) / 2);
+        if (_replica.Disk is { FreeBytes: { } freeBytes })
+            availableBytes = Math.Min(availableBytes, (freeBytes - (_replica.Options.Log.ReserveBytes / 2)) / 2);
         if (pendingBytes > 0 && pendingBytes + command.Length > availableBytes && RequestCost.NeedsSpace(command)) return s_wait;
         _newerReservation =
-            (_newerReservation.Bytes + command.Length, Math.Max(_newerReservation.LastIndex, _node.View.Core.LastIndex) + 1);
+            (_newerReservation.Bytes + command.Length, Math.Max(_newerReservation.LastIndex, _replica.View.Core.LastIndex) + 1);
         return null;
     }
 
@@ -119,7 +119,7 @@ internal sealed class DiskLimits(BackgroundTaskContext context)
     /// </summary>
     public void ReleaseUnusedReservations()
     {
-        if (context.State.AppliedIndex >= _node.View.Core.LastIndex) (_olderReservation, _newerReservation) = (default, default);
+        if (context.State.AppliedIndex >= _replica.View.Core.LastIndex) (_olderReservation, _newerReservation) = (default, default);
     }
 
     /// <summary>
@@ -140,7 +140,7 @@ internal sealed class DiskLimits(BackgroundTaskContext context)
     {
         RemoveStaleReports();
         RecomputeLimit();
-        if (_node.Disk is { } disk) UpdateProblem(disk);
+        if (_replica.Disk is { } disk) UpdateProblem(disk);
         if (Quotas.CreateReport(OwnLimitBytes) is not { } report) return;
         if (OwnLimitBytes < long.MaxValue && context.Now >= _nextMeasurement)
         {
@@ -156,19 +156,19 @@ internal sealed class DiskLimits(BackgroundTaskContext context)
         };
         foreach (var member in context.MemberIds)
         {
-            var isDue = member != _node.Self && context.Now >= _nextReports.GetValueOrDefault(member);
-            if (isDue && _node.GetSupportedLevel(member) >= FeatureLevel.LostValues && _node.Peers.Send(member, report))
+            var isDue = member != _replica.Self && context.Now >= _nextReports.GetValueOrDefault(member);
+            if (isDue && _replica.GetSupportedLevel(member) >= FeatureLevel.LostValues && _replica.Peers.Send(member, report))
                 _nextReports[member] = context.Now + s_reportPeriod;
         }
     }
 
     public string DescribeReached()
     {
-        var (member, bytes, isSilent) = OwnEffectiveLimitBytes <= _smallestPeerLimit.Bytes
-            ? (_node.Self, OwnEffectiveLimitBytes, false)
+        var (member, bytes, isDown) = OwnEffectiveLimitBytes <= _smallestPeerLimit.Bytes
+            ? (_replica.Self, OwnEffectiveLimitBytes, false)
             : _smallestPeerLimit;
-        return $"the store needs {FootprintBytes} bytes of disk space, and the disk of {_node.NameOf(member)} can hold only {bytes}; "
-            + $"delete keys and compact, or enlarge that disk{(isSilent ? ", or remove that member, which is down" : "")}";
+        return $"the store needs {FootprintBytes} bytes of disk space, and the disk of {_replica.NameOf(member)} can hold only {bytes}; "
+            + $"delete keys and compact, or enlarge that disk{(isDown ? ", or remove that member, which is down" : "")}";
     }
 
     /// <summary>
@@ -178,7 +178,7 @@ internal sealed class DiskLimits(BackgroundTaskContext context)
     {
         foreach (var (member, report) in _reports.ToList())
         {
-            if (_node.GetSupportedLevel(member) is null) _reports[member] = report with { DownAt = context.Now };
+            if (_replica.GetSupportedLevel(member) is null) _reports[member] = report with { DownAt = context.Now };
             else if (context.Now - report.ReceivedAt > s_reportLifetime && context.Now - report.DownAt > s_reportLifetime)
                 _reports.Remove(member);
         }
@@ -189,42 +189,42 @@ internal sealed class DiskLimits(BackgroundTaskContext context)
         _smallestPeerLimit = (MemberId.None, long.MaxValue, false);
         foreach (var (member, report) in _reports.OrderBy(report => report.Key).ToList())
         {
-            var isSilent = context.Now - report.ReceivedAt > s_reportLifetime;
+            var isDown = context.Now - report.ReceivedAt > s_reportLifetime;
 
             // A member that is silent, or whose disk is full while a majority can continue without it, counts as down.
-            var limit = isSilent || _node.IsFullAndDispensable(member) ? report.HighestBytes : report.WholeDiskBytes;
+            var limit = isDown || _replica.IsFullAndDispensable(member) ? report.HighestBytes : report.WholeDiskBytes;
             if (!context.MemberIds.Contains(member)) _ = _reports.Remove(member) | _nextReports.Remove(member);
             else if (limit is { } bytes && bytes < _smallestPeerLimit.Bytes)
-                _smallestPeerLimit = (member, bytes, isSilent);
+                _smallestPeerLimit = (member, bytes, isDown);
         }
 
         LimitToQuorum();
         Quotas.KeepOnly(_reports.Keys);
-        _node.Disk?.ClusterLimitBytes = LimitBytes;
+        _replica.Disk?.ClusterLimitBytes = LimitBytes;
     }
 
     /// <summary>Lowers the limit to the smallest current limit within the quorum that has the most space.</summary>
     private void LimitToQuorum()
     {
-        var bottleneck = _node.GetVoters().Where(_node.Reaches).OrderByDescending(GetCurrentLimit).Take(_node.GetQuorumSize())
+        var bottleneck = _replica.GetVoters().Where(_replica.Reaches).OrderByDescending(GetCurrentLimit).Take(_replica.GetQuorumSize())
             .LastOrDefault();
-        _isQuorumBottleneck = bottleneck == _node.Self;
+        _isQuorumBottleneck = bottleneck == _replica.Self;
         if (!_isQuorumBottleneck && GetCurrentLimit(bottleneck) < _smallestPeerLimit.Bytes)
             _smallestPeerLimit = (bottleneck, GetCurrentLimit(bottleneck), false);
     }
 
     private long GetCurrentLimit(MemberId member) =>
-        member == _node.Self ? OwnLimitBytes : _reports.TryGetValue(member, out var report) ? report.Bytes : long.MaxValue;
+        member == _replica.Self ? OwnLimitBytes : _reports.TryGetValue(member, out var report) ? report.Bytes : long.MaxValue;
 
     private void UpdateProblem(DiskSpaceMonitor disk)
     {
         var percent = 100.0 * FootprintBytes / Math.Max(1, disk.LimitBytes);
-        var description = disk.IsNearReserve ? $"The disk of {_node.Name} has only {disk.FreeBytes >> 20} MiB free."
-            : percent >= WarningPercent ? $"The store uses {percent:0} % of the space available to it on the disk of {_node.Name}."
+        var description = disk.IsNearReserve ? $"The disk of {_replica.Name} has only {disk.FreeBytes >> 20} MiB free."
+            : percent >= WarningPercent ? $"The store uses {percent:0} % of the space available to it on the disk of {_replica.Name}."
             : null;
-        if (description is null) _node.View.Problems.Clear(ProblemKind.DiskNearlyFull);
+        if (description is null) _replica.View.Problems.Clear(ProblemKind.DiskNearlyFull);
         else
-            _node.View.Problems.Set(new(
+            _replica.View.Problems.Set(new(
                 ProblemKind.DiskNearlyFull,
                 $"{description} When the disk is full, the member is drained or the cluster rejects puts.",
                 "Delete keys and compact, remove other files from the disk, or enlarge it."));

@@ -28,13 +28,13 @@ internal sealed class FileDescriptorMonitor(BackgroundTaskContext context, FileD
         _reportedUse = used;
         if (used is null)
         {
-            context.Node.View.Problems.Clear(ProblemKind.DescriptorsNearlyUsed);
+            context.Replica.View.Problems.Clear(ProblemKind.DescriptorsNearlyUsed);
             return;
         }
 
-        context.Node.View.Problems.Set(new(
+        context.Replica.View.Problems.Set(new(
             ProblemKind.DescriptorsNearlyUsed,
-            $"{context.Node.Name} uses {used} of its {descriptors.Limit} file descriptors, "
+            $"{context.Replica.Name} uses {used} of its {descriptors.Limit} file descriptors, "
             + "and will reject new client connections before the descriptors run out.",
             "Close unused client connections, or raise the limit (ulimit -n, or LimitNOFILE for systemd) and restart the member."));
     }

@@ -22,7 +22,7 @@ internal sealed class MachineProblems(BackgroundTaskContext context) : IBackgrou
 
     private static readonly TimeSpan s_period = TimeSpan.FromSeconds(1);
 
-    private readonly Replica _node = context.Node;
+    private readonly Replica _replica = context.Replica;
     private TimeSpan _nextCheck;
 
     public static NodeProblem? CheckFlushes(string member, long count, double medianMs, double p99Ms) =>
@@ -46,19 +46,19 @@ internal sealed class MachineProblems(BackgroundTaskContext context) : IBackgrou
     {
         if (context.Now < _nextCheck) return;
         _nextCheck = context.Now + s_period;
-        var flushes = _node.View.RecentFlushes.GetCounts(_node.Metrics.FsyncSeconds);
+        var flushes = _replica.View.RecentFlushes.GetCounts(_replica.Metrics.FsyncSeconds);
         var medianMs = 1000 * (DurationBuckets.Quantile(flushes, 0.5) ?? 0);
         var p99Ms = 1000 * (DurationBuckets.Quantile(flushes, 0.99) ?? 0);
-        SetOrClear(ProblemKind.SlowFlushes, CheckFlushes(_node.Name, flushes.Sum(), medianMs, p99Ms));
+        SetOrClear(ProblemKind.SlowFlushes, CheckFlushes(_replica.Name, flushes.Sum(), medianMs, p99Ms));
 
         // Skip the size checks in a simulation (which does not use the process's descriptor budget), because its machines are a thousand
         // times smaller than real ones.
-        if (_node.Descriptors != FileDescriptorBudget.Process) return;
-        var isNearlyFull = _node.View.Problems.Find(ProblemKind.DiskNearlyFull) is not null;
-        SetOrClear(ProblemKind.SmallDisk, isNearlyFull ? null : CheckFreeSpace(_node.Name, _node.Disk?.FreeBytes));
-        SetOrClear(ProblemKind.FewDescriptors, CheckDescriptors(_node.Name, _node.Descriptors.Limit));
+        if (_replica.Descriptors != FileDescriptorBudget.Process) return;
+        var isNearlyFull = _replica.View.Problems.Find(ProblemKind.DiskNearlyFull) is not null;
+        SetOrClear(ProblemKind.SmallDisk, isNearlyFull ? null : CheckFreeSpace(_replica.Name, _replica.Disk?.FreeBytes));
+        SetOrClear(ProblemKind.FewDescriptors, CheckDescriptors(_replica.Name, _replica.Descriptors.Limit));
     }
 
     private void SetOrClear(ProblemKind kind, NodeProblem? problem) =>
-        _node.View.Problems.SetOrClear(kind, problem?.Description, problem?.Remedy ?? "");
+        _replica.View.Problems.SetOrClear(kind, problem?.Description, problem?.Remedy ?? "");
 }

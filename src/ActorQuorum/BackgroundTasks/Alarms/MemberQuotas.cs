@@ -15,23 +15,23 @@ internal sealed class MemberQuotas(BackgroundTaskContext context)
     private static readonly MemberLimit s_none = new(MemberId.None, long.MaxValue);
 
     private readonly SortedDictionary<MemberId, DiskLimit> _reports = [];
-    private MemberLimit _othersKeys = s_none;
-    private MemberLimit _othersStore = s_none;
+    private MemberLimit _smallestPeerKeyQuota = s_none;
+    private MemberLimit _smallestPeerStoreQuota = s_none;
 
     /// <summary>
     /// The smallest <c>storage.quota</c> that counts all keys. A default quota does not qualify on a member with a disk, because it ignores
     /// keys in index files.
     /// </summary>
-    public MemberLimit Keys => PickSmaller(context.State.CountsAllKeys ? context.State.QuotaBytes : long.MaxValue, _othersKeys);
+    public MemberLimit Keys => PickSmaller(context.State.CountsAllKeys ? context.State.QuotaBytes : long.MaxValue, _smallestPeerKeyQuota);
 
     /// <summary>The smallest <c>storage.disk-quota</c>.</summary>
-    public MemberLimit Store => PickSmaller(context.State.DiskQuotaBytes, _othersStore);
+    public MemberLimit Store => PickSmaller(context.State.DiskQuotaBytes, _smallestPeerStoreQuota);
 
     /// <summary>Returns the limits that this member reports to the others, or null if it has none.</summary>
     public DiskLimit? CreateReport(long diskLimitBytes)
     {
         // The default quota of a member with a disk stops counting the keys when they move to index files.
-        var hasKeyQuota = context.Node.Options.Log.QuotaBytes is not null || context.Node.Disk is null;
+        var hasKeyQuota = context.Replica.Options.Log.QuotaBytes is not null || context.Replica.Disk is null;
         var keyQuotaBytes = hasKeyQuota ? ToReported(context.State.QuotaBytes) : 0;
         var storeQuotaBytes = ToReported(context.State.DiskQuotaBytes);
         if (diskLimitBytes == long.MaxValue && keyQuotaBytes == 0 && storeQuotaBytes == 0) return null;
@@ -44,15 +44,15 @@ internal sealed class MemberQuotas(BackgroundTaskContext context)
     public void KeepOnly(IEnumerable<MemberId> members)
     {
         foreach (var member in _reports.Keys.Except(members).ToList()) _reports.Remove(member);
-        _othersKeys = FindSmallest(static report => report.KeyQuotaBytes);
-        _othersStore = FindSmallest(static report => report.StoreQuotaBytes);
+        _smallestPeerKeyQuota = FindSmallest(static report => report.KeyQuotaBytes);
+        _smallestPeerStoreQuota = FindSmallest(static report => report.StoreQuotaBytes);
     }
 
     /// <summary>A report uses zero for "no quota".</summary>
     private static long ToReported(long quotaBytes) => quotaBytes < DiskLimit.Unlimited ? quotaBytes : 0;
 
     private MemberLimit PickSmaller(long ownBytes, MemberLimit others) =>
-        ownBytes <= others.Bytes ? new(context.Node.Self, ownBytes) : others;
+        ownBytes <= others.Bytes ? new(context.Replica.Self, ownBytes) : others;
 
     private MemberLimit FindSmallest(Func<DiskLimit, long> getQuota)
     {

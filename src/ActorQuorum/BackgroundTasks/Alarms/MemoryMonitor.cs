@@ -19,9 +19,9 @@ internal sealed class MemoryMonitor : IBackgroundTask
     private const string MoreMemory = "give the process more memory (its container's limit, or DOTNET_GCHeapHardLimit)";
 
     private readonly BackgroundTaskContext _context;
-    private readonly Replica _node;
+    private readonly Replica _replica;
     private readonly ActorLifetime _lifetime;
-    private TimeSpan? _differsSince;
+    private TimeSpan? _changePendingSince;
     private bool _isRaised;
 
     /// <summary>
@@ -30,8 +30,8 @@ internal sealed class MemoryMonitor : IBackgroundTask
     /// </summary>
     public MemoryMonitor(BackgroundTaskContext context, ActorLifetime lifetime, MemoryBudget pending)
     {
-        (_context, _node, _lifetime) = (context, context.Node, lifetime);
-        if (_node.Memory.Heap is not { } heap) return;
+        (_context, _replica, _lifetime) = (context, context.Replica, lifetime);
+        if (_replica.Memory.Heap is not { } heap) return;
         lifetime.Completion.ContinueWith(
             _ =>
             {
@@ -43,28 +43,29 @@ internal sealed class MemoryMonitor : IBackgroundTask
 
     public void Tick()
     {
-        var values = _node.View.Values;
+        var values = _replica.View.Values;
         values?.Cache.FitTo(_context.State.StoreBytes);
-        if (_node.Memory.Heap is not { } heap) return;
+        if (_replica.Memory.Heap is not { } heap) return;
 
         // The long-lived memory: the state, the value cache, maintenance buffers, the log's tail, the row cache and deferred index data.
         var heldBytes = _context.State.MemoryBytes + (values is null ? 0 : values.Cache.UsedBytes + values.MaintenanceMemoryBytes)
-            + Math.Min(_node.View.LogSizeBytes, _node.LogMemoryBytes) + _context.State.View.Index.Older.RowCache.MaxBytes
-            + _node.Store.Index.DeferredBytes;
+            + Math.Min(_replica.View.LogSizeBytes, _replica.LogMemoryBytes) + _context.State.View.Index.Older.RowCache.MaxBytes
+            + _replica.Store.Index.DeferredBytes;
         var (nodes, othersBytes) = heap.Report(this, heldBytes);
 
         // The node can fail on another thread during this tick.
         if (_lifetime.HasEnded) heap.Remove(this);
-        if (_node.Options.Log.QuotaBytes is null)
-            _node.Store.Limits.QuotaBytes = ShareQuota(_node.Options.Log.GetQuotaBytes(_node.Options.Storage), nodes, othersBytes);
-        Update(FindProblem(heap));
+        if (_replica.Options.Log.QuotaBytes is null)
+            _replica.Store.Limits.QuotaBytes = GetQuotaShare(
+                _replica.Options.Log.GetQuotaBytes(_replica.Options.Storage), nodes, othersBytes);
+        UpdateDebouncedProblem(FindProblem(heap));
     }
 
     /// <summary>
     /// Returns one node's share of the default quota, which applies to the whole process: whatever the other nodes do not use, but at least
     /// half of an equal share.
     /// </summary>
-    public static long ShareQuota(long quotaBytes, int nodes, long othersBytes) =>
+    public static long GetQuotaShare(long quotaBytes, int nodes, long othersBytes) =>
         Math.Max(quotaBytes - othersBytes, quotaBytes / (2 * nodes));
 
     /// <summary>The threshold is two thirds, so that the warning comes before large reservations are rejected at three quarters.</summary>
@@ -79,7 +80,7 @@ internal sealed class MemoryMonitor : IBackgroundTask
             return Describe(
                 "connections", heap.Connections.ReservedBytes, heap.Connections.LimitBytes,
                 $"Let clients share connections, or {MoreMemory}.");
-        var clients = IsNearlyFull(heap.Clients) ? heap.Clients : _node.Memory;
+        var clients = IsNearlyFull(heap.Clients) ? heap.Clients : _replica.Memory;
         return IsNearlyFull(clients)
             ? Describe(
                 "requests and responses", clients.ReservedBytes, clients.LimitBytes,
@@ -89,17 +90,17 @@ internal sealed class MemoryMonitor : IBackgroundTask
 
     private NodeProblem Describe(string users, long usedBytes, long limitBytes, string remedy) => new(
         ProblemKind.MemoryNearlyFull,
-        $"The memory of {_node.Name} is nearly full: {users} use {usedBytes >> 20} of {limitBytes >> 20} MiB.", remedy);
+        $"The memory of {_replica.Name} is nearly full: {users} use {usedBytes >> 20} of {limitBytes >> 20} MiB.", remedy);
 
-    private void Update(NodeProblem? problem)
+    private void UpdateDebouncedProblem(NodeProblem? problem)
     {
-        _differsSince = (problem is not null) == _isRaised ? null : _differsSince ?? _context.Now;
-        if (_context.Now - _differsSince >= DebounceTime)
+        _changePendingSince = (problem is not null) == _isRaised ? null : _changePendingSince ?? _context.Now;
+        if (_context.Now - _changePendingSince >= DebounceTime)
         {
-            (_isRaised, _differsSince) = (!_isRaised, null);
-            if (!_isRaised) _node.View.Problems.Clear(ProblemKind.MemoryNearlyFull);
+            (_isRaised, _changePendingSince) = (!_isRaised, null);
+            if (!_isRaised) _replica.View.Problems.Clear(ProblemKind.MemoryNearlyFull);
         }
 
-        if (_isRaised && problem is not null) _node.View.Problems.Set(problem);
+        if (_isRaised && problem is not null) _replica.View.Problems.Set(problem);
     }
 }

@@ -20,7 +20,7 @@ internal sealed class PersistenceQuota(BackgroundTaskContext context, DiskLimits
     /// The percentage of each quota that live data may reach. It is below the 75 % at which early compaction starts, so that compaction has
     /// some headroom.
     /// </summary>
-    private const int SharePercent = 70;
+    private const int LiveDataPercent = 70;
 
     /// <summary>A tenth of the disk limit is reserved. Members warn at 80 %, so the warning comes before journal writes stop.</summary>
     private const int ReservedDiskDivisor = 10;
@@ -35,10 +35,10 @@ internal sealed class PersistenceQuota(BackgroundTaskContext context, DiskLimits
 
     /// <summary>
     /// The percentage of each quota up to which deleted events are retained as copies for projections (event readers) that have not read
-    /// them yet. It is slightly higher than <see cref="SharePercent"/>, so that projections that keep up do not block deletes in a full
+    /// them yet. It is slightly higher than <see cref="LiveDataPercent"/>, so that projections that keep up do not block deletes in a full
     /// journal.
     /// </summary>
-    private const int CopiesPercent = SharePercent + 2;
+    private const int CopiesPercent = LiveDataPercent + 2;
 
     /// <summary>
     /// The log index expected for the last command that <see cref="Stamp"/> has completed. It is used to count the commands that are not
@@ -74,8 +74,8 @@ internal sealed class PersistenceQuota(BackgroundTaskContext context, DiskLimits
         var reason = Describe(cause);
         var canWait = cause == Cause.DiskWithHistory && isFreeing;
         if (!canWait)
-            context.Node.View.Problems.Set(new(
-                ProblemKind.JournalFull, $"The leader {context.Node.Name} rejects events and snapshots, because {reason}.",
+            context.Replica.View.Problems.Set(new(
+                ProblemKind.JournalFull, $"The leader {context.Replica.Name} rejects events and snapshots, because {reason}.",
                 "Delete events or snapshots, raise the quota that is full, or enlarge the disk. "
                 + "If deletes free nothing, `aq journal projections` shows which projection retains the events."));
         return new(QuorumError.NoSpace, reason, canWait);
@@ -89,7 +89,7 @@ internal sealed class PersistenceQuota(BackgroundTaskContext context, DiskLimits
     {
         // The second byte of an encoded command is its kind.
         if (command.Span is not [_, (byte)CommandKind.ChangeJournal, ..]) return command;
-        _lastIndex = Math.Max(_lastIndex, context.Node.View.Core.LastIndex) + 1;
+        _lastIndex = Math.Max(_lastIndex, context.Replica.View.Core.LastIndex) + 1;
         var pending = Math.Max(1, _lastIndex - context.State.AppliedIndex);
         return JournalChange.StampAvailableBytes(command, Math.Max(0, GetBytesAvailableForCopies()) / pending);
     }
@@ -97,18 +97,18 @@ internal sealed class PersistenceQuota(BackgroundTaskContext context, DiskLimits
     /// <summary>Clears the journal-full problem once its cause has ended.</summary>
     public void Update()
     {
-        if (context.State.AppliedIndex >= context.Node.View.Core.LastIndex) _lastIndex = 0;
-        if (!context.IsLeading || FindCause() == Cause.None) context.Node.View.Problems.Clear(ProblemKind.JournalFull);
+        if (context.State.AppliedIndex >= context.Replica.View.Core.LastIndex) _lastIndex = 0;
+        if (!context.IsLeading || FindCause() == Cause.None) context.Replica.View.Problems.Clear(ProblemKind.JournalFull);
     }
 
-    private static long GetShare(MemberLimit quota, int percent = SharePercent) => quota.Bytes / 100 * percent;
+    private static long GetPercentOf(MemberLimit quota, int percent = LiveDataPercent) => quota.Bytes / 100 * percent;
 
     private long GetBytesAvailableForCopies()
     {
         if (FindCause() is Cause.LowDisk or Cause.KeyCount) return 0;
         var sizes = context.State.View.Keys.Sizes;
         var quotaBytes = Math.Min(
-            GetShare(disks.Quotas.Keys, CopiesPercent), GetShare(disks.Quotas.Store, CopiesPercent) - sizes.LatestDiskBytes);
+            GetPercentOf(disks.Quotas.Keys, CopiesPercent), GetPercentOf(disks.Quotas.Store, CopiesPercent) - sizes.LatestDiskBytes);
 
         // Copies may use a quarter of the reserved space. History is not counted, because compaction frees it.
         var diskBytes = disks.LimitBytes - (ReservedDiskBytes / 4 * 3) - (context.State.FootprintBytes - sizes.History.Sum);
@@ -118,9 +118,9 @@ internal sealed class PersistenceQuota(BackgroundTaskContext context, DiskLimits
     private Cause FindCause()
     {
         var index = context.State.View.Keys;
-        if (context.Node.Disk is { IsNearReserve: true }) return Cause.LowDisk;
-        if (index.Sizes.LatestBytes >= GetShare(disks.Quotas.Keys)) return Cause.KeyQuota;
-        if (index.Sizes.LatestBytes + index.Sizes.LatestDiskBytes >= GetShare(disks.Quotas.Store)) return Cause.StoreQuota;
+        if (context.Replica.Disk is { IsNearReserve: true }) return Cause.LowDisk;
+        if (index.Sizes.LatestBytes >= GetPercentOf(disks.Quotas.Keys)) return Cause.KeyQuota;
+        if (index.Sizes.LatestBytes + index.Sizes.LatestDiskBytes >= GetPercentOf(disks.Quotas.Store)) return Cause.StoreQuota;
         if (index.Live >= MaxKeys) return Cause.KeyCount;
         var reservedBytes = ReservedDiskBytes;
         if (context.State.FootprintBytes - index.Sizes.History.Sum >= disks.LimitBytes - reservedBytes) return Cause.Disk;
@@ -131,22 +131,22 @@ internal sealed class PersistenceQuota(BackgroundTaskContext context, DiskLimits
 
     private string Describe(Cause cause)
     {
-        const string Kept = "is reserved for leases and locks";
+        const string IsReserved = "is reserved for leases and locks";
         var sizes = context.State.View.Keys.Sizes;
-        var disk = $"the space on the disk of {context.Node.NameOf(disks.LimitingMember)}";
+        var disk = $"the space on the disk of {context.Replica.NameOf(disks.LimitingMember)}";
         return cause switch
         {
-            Cause.LowDisk => $"the disk of {context.Node.Name} has less than twice storage.reserve free, which {Kept}",
+            Cause.LowDisk => $"the disk of {context.Replica.Name} has less than twice storage.reserve free, which {IsReserved}",
             Cause.KeyQuota => DescribeQuota(sizes.LatestBytes, "storage.quota", disks.Quotas.Keys),
             Cause.StoreQuota => DescribeQuota(sizes.LatestBytes + sizes.LatestDiskBytes, "storage.disk-quota", disks.Quotas.Store),
-            Cause.KeyCount => $"the store has {MaxKeys} keys, and the remaining capacity {Kept}",
+            Cause.KeyCount => $"the store has {MaxKeys} keys, and the remaining capacity {IsReserved}",
             Cause.Disk => $"the store needs {context.State.FootprintBytes - sizes.History.Sum} bytes without its history, "
-                + $"and {disk} above {disks.LimitBytes - ReservedDiskBytes} {Kept}",
-            _ => $"the store needs {disks.FootprintBytes} bytes until its history is compacted, and the rest of {disk} {Kept}",
+                + $"and {disk} above {disks.LimitBytes - ReservedDiskBytes} {IsReserved}",
+            _ => $"the store needs {disks.FootprintBytes} bytes until its history is compacted, and the rest of {disk} {IsReserved}",
         };
 
         string DescribeQuota(long liveBytes, string setting, MemberLimit quota) => $"the store has {liveBytes} bytes of live data, "
-            + $"and {setting} of {context.Node.NameOf(quota.Member)} above {GetShare(quota)} {Kept}";
+            + $"and {setting} of {context.Replica.NameOf(quota.Member)} above {GetPercentOf(quota)} {IsReserved}";
     }
 
     private static bool GrowsJournal(ReadOnlyMemory<byte> command, IKeyReader index) =>

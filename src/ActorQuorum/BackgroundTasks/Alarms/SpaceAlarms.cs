@@ -45,7 +45,7 @@ internal sealed class SpaceAlarms(BackgroundTaskContext context) : IBackgroundTa
     private static readonly Hold s_awaitsSuccessor =
         new(QuorumError.NoSpace, "the leader's disk is nearly full, and no other member has taken over yet", CanWait: true);
 
-    private readonly Replica _node = context.Node;
+    private readonly Replica _replica = context.Replica;
     private readonly DiskLimits _limits = new(context);
     private readonly ClusterAlarm _alarm = new(context, AlarmType.Nospace);
     private readonly SortedDictionary<MemberId, (Shortage Kind, TimeSpan ReportedAt)> _shortages = [];
@@ -54,7 +54,7 @@ internal sealed class SpaceAlarms(BackgroundTaskContext context) : IBackgroundTa
     private bool _wasQuotaReached;
 
     /// <summary>Whether this node's disk has enough free space, no member reports a shortage, and no NOSPACE alarm is active.</summary>
-    public bool HasSpace => _node.View.DiskSpace == DiskSpace.Enough && _shortages.Count == 0 && !context.State.View.Alarms.HasNoSpace;
+    public bool HasSpace => _replica.View.DiskSpace == DiskSpace.Enough && _shortages.Count == 0 && !context.State.View.Alarms.HasNoSpace;
 
     public PersistenceQuota Journals => field ??= new(context, _limits);
 
@@ -85,7 +85,7 @@ internal sealed class SpaceAlarms(BackgroundTaskContext context) : IBackgroundTa
 
         // Ignore a brief shortage, because a compaction may resolve it.
         var isQuotaReached = IsQuotaReached && !IsFreeingMemory;
-        Report(isQuotaReached && _wasQuotaReached);
+        ReportShortage(isQuotaReached && _wasQuotaReached);
         _wasQuotaReached = isQuotaReached;
         if (context.IsLeading && _shortages.Count > 0 && context.Now - _leaderSince > s_reportLifetime)
             FollowerRecovery.TriggerIfDue([.. _shortages.Keys.Where(member => _shortages[member].Kind == Shortage.Disk)]);
@@ -97,10 +97,10 @@ internal sealed class SpaceAlarms(BackgroundTaskContext context) : IBackgroundTa
         {
             case Elected: _shortages.Clear(); _leaderSince = context.Now; break;
             case FromPeer(var from, DiskLimit report): _limits.OnReport(from, report); break;
-            case DiskSpaceChanged: Report(isOverQuota: false); break;
+            case DiskSpaceChanged: ReportShortage(isOverQuota: false); break;
 
             // A full member is "dispensable" if the cluster can continue without it. It then counts as down, and raises no alarm.
-            case FromPeer(var from, SpaceShortage(var kind)) when context.IsLeading && !_node.IsFullAndDispensable(from):
+            case FromPeer(var from, SpaceShortage(var kind)) when context.IsLeading && !_replica.IsFullAndDispensable(from):
                 _shortages[from] = (kind, context.Now);
                 break;
         }
@@ -114,7 +114,7 @@ internal sealed class SpaceAlarms(BackgroundTaskContext context) : IBackgroundTa
     {
         if (request.Kind != RequestKind.Command || !context.IsLeading) return null;
         if (_limits.HoldForMeasurement(request.Payload.Length) is { } unmeasured) return unmeasured;
-        var (disk, state) = (_node.View.DiskSpace, context.State);
+        var (disk, state) = (_replica.View.DiskSpace, context.State);
         if (Journals.Admit(request.Payload, IsFreeingMemory) is { } hold) return hold;
         if (state.View.Keys.Live >= MaxKeys && RequestCost.NeedsSpace(request.Payload))
             return new(QuorumError.NoSpace, $"the store has reached its limit of {MaxKeys} keys; delete keys", CanWait: false);
@@ -128,7 +128,7 @@ internal sealed class SpaceAlarms(BackgroundTaskContext context) : IBackgroundTa
         if (disk != DiskSpace.Enough && WouldSuccessorAccept(request.Payload)) return s_awaitsSuccessor;
         FollowerRecovery.OnWriteRejected();
         var reason = disk != DiskSpace.Enough
-                ? $"the leader's disk is nearly full; free some space on {_node.Name}, and writes will resume automatically"
+                ? $"the leader's disk is nearly full; free some space on {_replica.Name}, and writes will resume automatically"
             : ReachedQuota == Shortage.MemoryQuota
                 ? $"the store has {state.SizeBytes} bytes in memory, and its quota is {state.QuotaBytes}; "
                     + "delete keys, or raise storage.quota"
@@ -140,7 +140,7 @@ internal sealed class SpaceAlarms(BackgroundTaskContext context) : IBackgroundTa
             : "the NOSPACE alarm is active; free space on the disks of the affected members, or delete keys and compact";
 
         // The node's own background maintenance can briefly use the last free space, so let the command wait.
-        if (disk == DiskSpace.VeryLow && _node.Disk is { IsShared: false } && !RequestCost.NeedsSpace(request.Payload))
+        if (disk == DiskSpace.VeryLow && _replica.Disk is { HasForeignFiles: false } && !RequestCost.NeedsSpace(request.Payload))
             return new(QuorumError.NoSpace, reason, CanWait: true);
 
         // If only a quota or the disk limit is in the way, wait while a compaction is freeing space.
@@ -151,8 +151,8 @@ internal sealed class SpaceAlarms(BackgroundTaskContext context) : IBackgroundTa
     /// Whether another leader could accept the command. A put needs a majority with free space, but a delete needs free space only on the
     /// leader.
     /// </summary>
-    private bool WouldSuccessorAccept(ReadOnlyMemory<byte> command) => _node.IsFullAndDispensable(_node.Self)
-        || (!RequestCost.NeedsSpace(command) && _node.GetVoters().Any(voter => voter != _node.Self && _node.IsHealthy(voter)));
+    private bool WouldSuccessorAccept(ReadOnlyMemory<byte> command) => _replica.IsFullAndDispensable(_replica.Self)
+        || (!RequestCost.NeedsSpace(command) && _replica.GetVoters().Any(voter => voter != _replica.Self && _replica.IsHealthy(voter)));
 
     /// <summary>
     /// Whether a command fits into the disk reserve (<c>storage.reserve</c>). A delete can be as long as its key. From
@@ -162,8 +162,8 @@ internal sealed class SpaceAlarms(BackgroundTaskContext context) : IBackgroundTa
     {
         if (commandBytes <= SmallCommandBytes) return true;
         if (context.State.View.Level < FeatureLevel.BoundedSteps) return false;
-        var halfBytes = _node.Options.Log.ReserveBytes / 2;
-        return commandBytes <= halfBytes && (_node.Disk?.EstimatedFreeBytes ?? long.MaxValue) - commandBytes >= halfBytes;
+        var halfBytes = _replica.Options.Log.ReserveBytes / 2;
+        return commandBytes <= halfBytes && (_replica.Disk?.EstimatedFreeBytes ?? long.MaxValue) - commandBytes >= halfBytes;
     }
 
     /// <summary>
@@ -175,26 +175,26 @@ internal sealed class SpaceAlarms(BackgroundTaskContext context) : IBackgroundTa
         if (!Command.TryDecode(command, out var kind, out var request) || kind != CommandKind.DeleteRange) return null;
         if (DeleteRangeFields.Read(request, out var delete) is not null) return null;
         var index = context.State.View.Keys;
-        var log = _node.Options.Log;
+        var log = _replica.Options.Log;
         var count = DiskReads.TryReadFromCache(delete.Interval, keys => new StrongBox<long>(index.Count(keys)))?.Value;
         var sizeBytes = count * (index.Sizes.LatestBytes / Math.Max(1, index.Live));
-        return sizeBytes > log.GetIndexMemoryBytes() && sizeBytes / 2 > _node.Disk?.FreeBytes - (log.ReserveBytes / 2)
+        return sizeBytes > log.GetIndexMemoryBytes() && sizeBytes / 2 > _replica.Disk?.FreeBytes - (log.ReserveBytes / 2)
             ? new(QuorumError.NoSpace,
                 $"the disk has no free space to record {count} deletes; delete fewer keys, and compact", CanWait: false)
             : null;
     }
 
-    private void Report(bool isOverQuota)
+    private void ReportShortage(bool isOverQuota)
     {
-        var isFull = _node.View.DiskSpace != DiskSpace.Enough;
-        _node.View.Problems.SetOrClear(
-            ProblemKind.DiskFull, isFull ? $"The disk of {_node.Name} has less than storage.reserve of free space." : null,
+        var isFull = _replica.View.DiskSpace != DiskSpace.Enough;
+        _replica.View.Problems.SetOrClear(
+            ProblemKind.DiskFull, isFull ? $"The disk of {_replica.Name} has less than storage.reserve of free space." : null,
             "Remove other files from that disk, or enlarge it. Never delete files in the data directory.");
         var shortage = isFull ? Shortage.Disk : isOverQuota ? ReachedQuota : null;
-        if (_node.IsFullAndDispensable(_node.Self)) shortage = null;
-        if (shortage is not { } kind) _shortages.Remove(_node.Self);
-        else if (context.IsLeading) _shortages[_node.Self] = (kind, context.Now);
-        else if (!context.Core.Leader.IsNone) _node.Peers.Send(context.Core.Leader, new SpaceShortage(kind));
+        if (_replica.IsFullAndDispensable(_replica.Self)) shortage = null;
+        if (shortage is not { } kind) _shortages.Remove(_replica.Self);
+        else if (context.IsLeading) _shortages[_replica.Self] = (kind, context.Now);
+        else if (!context.Core.Leader.IsNone) _replica.Peers.Send(context.Core.Leader, new SpaceShortage(kind));
         if (context.IsLeading) UpdateAlarms();
         SpaceProblem.Update(
             context, shortage, _shortages.Count == 0 && _limits.IsReached && !IsFreeingMemory ? _limits.LimitingMember : null);
@@ -202,32 +202,32 @@ internal sealed class SpaceAlarms(BackgroundTaskContext context) : IBackgroundTa
 
     private string Describe(MemberId member) => _shortages[member].Kind switch
     {
-        Shortage.Disk => $"the disk of {_node.NameOf(member)} is nearly full; free space on it, or delete keys and compact",
+        Shortage.Disk => $"the disk of {_replica.NameOf(member)} is nearly full; free space on it, or delete keys and compact",
         Shortage.MemoryQuota =>
-            $"the memory of the store on {_node.NameOf(member)} has reached storage.quota; delete keys, or raise the quota",
-        Shortage.DiskQuota => $"the store on {_node.NameOf(member)} has reached storage.disk-quota; delete keys, or raise the quota",
-        _ => $"the disk of {_node.NameOf(member)} is nearly full, or its store has reached storage.quota",
+            $"the memory of the store on {_replica.NameOf(member)} has reached storage.quota; delete keys, or raise the quota",
+        Shortage.DiskQuota => $"the store on {_replica.NameOf(member)} has reached storage.disk-quota; delete keys, or raise the quota",
+        _ => $"the disk of {_replica.NameOf(member)} is nearly full, or its store has reached storage.quota",
     };
 
     /// <summary>Proposes the next change needed to bring the stored alarms in line with the members' reports.</summary>
     private void UpdateAlarms()
     {
         foreach (var (member, (_, reportedAt)) in _shortages.ToList())
-            if (context.Now - reportedAt > s_reportLifetime || _node.IsFullAndDispensable(member))
+            if (context.Now - reportedAt > s_reportLifetime || _replica.IsFullAndDispensable(member))
                 _shortages.Remove(member);
         if (!_alarm.IsReady) return;
         foreach (var member in _shortages.Keys.Except(_alarm.Members))
         {
-            _node.StorageLogger.LogWarning("Alarm NOSPACE: {Reason}. The cluster rejects puts until there is space", Describe(member));
+            _replica.StorageLogger.LogWarning("Alarm NOSPACE: {Reason}. The cluster rejects puts until there is space", Describe(member));
             _alarm.Change(member, isActive: true);
             return;
         }
 
         // A new leader gives the other members time to report before it clears their alarms.
         var hasWaitedForReports = context.Now - _leaderSince > s_reportLifetime;
-        foreach (var member in _alarm.Members.Except(_shortages.Keys).Where(member => hasWaitedForReports || member == _node.Self))
+        foreach (var member in _alarm.Members.Except(_shortages.Keys).Where(member => hasWaitedForReports || member == _replica.Self))
         {
-            _node.StorageLogger.LogInformation("Alarm NOSPACE cleared for {Member}", _node.NameOf(member));
+            _replica.StorageLogger.LogInformation("Alarm NOSPACE cleared for {Member}", _replica.NameOf(member));
             _alarm.Change(member, isActive: false);
             return;
         }

@@ -17,13 +17,13 @@ internal static class SpaceProblem
     /// <param name="fullMember">A member whose disk limit is reached, although it has reported no shortage.</param>
     public static void Update(BackgroundTaskContext context, Shortage? ownShortage, MemberId? fullMember)
     {
-        var problem = ownShortage is { } shortage ? Describe(shortage, context.Node.Name)
+        var problem = ownShortage is { } shortage ? Describe(shortage, context.Replica.Name)
             : context.IsLeading ? FindAtLeader(context, fullMember)
             : null;
-        if (ownShortage is not null && !HasSpaceForDeletes(context.Node.View))
+        if (ownShortage is not null && !HasSpaceForDeletes(context.Replica.View))
             problem = problem! with { Remedy = "Remove other files from that disk, or enlarge it. Start any member that is down." };
-        if (problem is null) context.Node.View.Problems.Clear(ProblemKind.NoSpace);
-        else context.Node.View.Problems.Set(problem);
+        if (problem is null) context.Replica.View.Problems.Clear(ProblemKind.NoSpace);
+        else context.Replica.View.Problems.Set(problem);
     }
 
     private static bool HasSpaceForDeletes(ReplicaView view) =>
@@ -47,15 +47,15 @@ internal static class SpaceProblem
         if (fullMember is not { } member)
         {
             // If another member reports its own shortage, the leader has nothing to add.
-            var isExplained = context.Node.View.Problems.Published.Any(
-                problem => problem.Member != context.Node.Self && problem.Is(ProblemKind.NoSpace));
+            var isExplained = context.Replica.View.Problems.Published.Any(
+                problem => problem.Member != context.Replica.Self && problem.Is(ProblemKind.NoSpace));
             return view.Alarms.HasNoSpace && !isExplained
                 ? Create("the NOSPACE alarm has not been cleared yet", "Wait a few seconds.")
                 : null;
         }
 
         return Create(
-            $"the store has used all the space available to it on the disk of {context.Node.NameOf(member)}",
+            $"the store has used all the space available to it on the disk of {context.Replica.NameOf(member)}",
             "Delete keys and compact, or enlarge that disk. If that member is permanently lost, remove it.");
     }
 

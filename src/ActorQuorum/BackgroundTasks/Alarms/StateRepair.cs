@@ -41,8 +41,8 @@ internal sealed class StateRepair(BackgroundTaskContext context) : IBackgroundTa
     /// </summary>
     private static readonly TimeSpan s_responseLifetime = TimeSpan.FromSeconds(2);
 
-    private readonly Replica _node = context.Node;
-    private readonly RevisionCheck _revisions = context.Node.Revisions;
+    private readonly Replica _replica = context.Replica;
+    private readonly RevisionCheck _revisions = context.Replica.Revisions;
     private readonly Dictionary<MemberId, (bool IsServing, TimeSpan At)> _responses = [];
     private TimeSpan _nextPollAt;
 
@@ -70,16 +70,16 @@ internal sealed class StateRepair(BackgroundTaskContext context) : IBackgroundTa
         if (_isRepairing) return;
         _isRepairing = true;
         PublishStatus();
-        _node.StorageLogger.LogError("{Node} is replacing its corrupt state with the leader's state", _node.Name);
+        _replica.StorageLogger.LogError("{Node} is replacing its corrupt state with the leader's state", _replica.Name);
 
         // A node without a snapshot store has no files to save first.
-        if (_node.Snapshots is null) _node.Repair?.Invoke();
+        if (_replica.Snapshots is null) _replica.Repair?.Invoke();
         else context.Tell(new SetStateAside());
     }
 
     public void Tick()
     {
-        if (!_node.IsDivergent && !_revisions.HasDisagreement()) return;
+        if (!_replica.IsDivergent && !_revisions.HasDisagreement()) return;
         foreach (var (member, response) in _responses)
             if (context.Now - response.At > s_responseLifetime)
                 _responses.Remove(member);
@@ -90,9 +90,10 @@ internal sealed class StateRepair(BackgroundTaskContext context) : IBackgroundTa
         _nextPollAt = context.Now + s_pollPeriod;
 
         // The request number is 0, because replies are not matched to requests.
-        foreach (var member in context.MemberIds.Where(member => member != _node.Self)) _node.Peers.Send(member, new SummaryRequest(0));
+        foreach (var member in context.MemberIds.Where(member => member != _replica.Self))
+            _replica.Peers.Send(member, new SummaryRequest(0));
         var successor = context.MemberIds.FirstOrDefault(member => IsServing(member) && context.Membership.IsVoter(member));
-        if (_node.IsDivergent && context.IsLeading && !successor.IsNone) context.Tell(new HandOver(successor));
+        if (_replica.IsDivergent && context.IsLeading && !successor.IsNone) context.Tell(new HandOver(successor));
     }
 
     public void Handle(object message)
@@ -113,15 +114,16 @@ internal sealed class StateRepair(BackgroundTaskContext context) : IBackgroundTa
     }
 
     /// <summary>Rejects commands while the state has diverged. Queries are checked later, just before they read the state.</summary>
-    public Hold? Admit(Request request) => request.Kind == RequestKind.Command ? FindRejection(_node, request) : null;
+    public Hold? Admit(Request request) => request.Kind == RequestKind.Command ? FindRejection(_replica, request) : null;
 
     /// <summary>
     /// Returns the rejection for a request on a diverged node, or null. The alarm query (the second byte of a payload is its kind) is still
     /// served, because logins and membership changes send it.
     /// </summary>
-    public static Hold? FindRejection(Replica node, Request request) =>
-        node.IsDivergent && request.Payload.Span is not [_, (byte)CommandKind.Alarm, ..]
-            ? new(QuorumError.NoLeader, $"the state of {node.Name} differs from that of other members; use another member", CanWait: false)
+    public static Hold? FindRejection(Replica replica, Request request) =>
+        replica.IsDivergent && request.Payload.Span is not [_, (byte)CommandKind.Alarm, ..]
+            ? new(QuorumError.NoLeader, $"the state of {replica.Name} differs from that of other members; use another member",
+                CanWait: false)
             : null;
 
     private bool IsServing(MemberId member) => _responses.GetValueOrDefault(member).IsServing;
@@ -133,12 +135,12 @@ internal sealed class StateRepair(BackgroundTaskContext context) : IBackgroundTa
         if (members.Members.IsEmpty) return;
 
         // Members of an older release cannot be polled, so trust their leader, whose responses clients have already seen.
-        if (_revisions.IsInDoubt && _node.HasOlderLeader) Repair();
+        if (_revisions.IsInDoubt && _replica.HasOlderLeader) Repair();
 
         // AgreesWith returns null for a member whose revision is not known.
         if (members.IsQuorum(member => _revisions.AgreesWith(member) == false)) _outvotedAt ??= context.Now;
         var mayBeRight = _outvotedAt is null && members.IsQuorum(member => _revisions.AgreesWith(member) != false);
-        var isConfirmed = members.IsQuorum(member => member == _node.Self || _revisions.AgreesWith(member) == true);
+        var isConfirmed = members.IsQuorum(member => member == _replica.Self || _revisions.AgreesWith(member) == true);
 
         // Contradicting the leader is enough to stop serving, because the problem that this node then reports is the leader's only way to
         // learn that it may be wrong itself.
@@ -150,20 +152,20 @@ internal sealed class StateRepair(BackgroundTaskContext context) : IBackgroundTa
 
     private void PublishStatus()
     {
-        _node.View.HasDivergedState = _hasHashMismatch || _isRepairing;
-        if (_node.IsDivergent == _isProblemReported) return;
+        _replica.View.HasDivergedState = _hasHashMismatch || _isRepairing;
+        if (_replica.IsDivergent == _isProblemReported) return;
         _isProblemReported = !_isProblemReported;
-        _node.Store.Watches.SetSuspended(_isProblemReported);
+        _replica.Store.Watches.SetSuspended(_isProblemReported);
         if (!_isProblemReported)
         {
-            _node.View.Problems.Clear(ProblemKind.StateDiffers);
+            _replica.View.Problems.Clear(ProblemKind.StateDiffers);
             return;
         }
 
         var problem = new NodeProblem(
-            ProblemKind.StateDiffers, $"The state of {_node.Name} differs from that of other members, so it does not serve clients.",
+            ProblemKind.StateDiffers, $"The state of {_replica.Name} differs from that of other members, so it does not serve clients.",
             "Start any member that is down. If a majority agrees, the repair is automatic. "
             + "Otherwise save a backup from each member, and restore the best one (docs/operate/corruption.md).");
-        _node.View.Problems.Set(problem);
+        _replica.View.Problems.Set(problem);
     }
 }

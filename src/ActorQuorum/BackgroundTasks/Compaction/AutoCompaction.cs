@@ -24,8 +24,8 @@ internal sealed class AutoCompaction(BackgroundTaskContext context) : IBackgroun
 
     private static readonly TimeSpan s_period = TimeSpan.FromSeconds(1);
 
-    private readonly CompactionSchedule _schedule = new(context.Node.Options.Compaction, () => context.Node.Store.Gaps);
-    private readonly SingleFlightProposer _command = new(context);
+    private readonly CompactionSchedule _schedule = new(context.Replica.Options.Compaction, () => context.Replica.Store.Gaps);
+    private readonly SingleFlightProposer _proposer = new(context);
     private TimeSpan _nextCheckAt;
 
     /// <summary>
@@ -37,8 +37,9 @@ internal sealed class AutoCompaction(BackgroundTaskContext context) : IBackgroun
     /// The revision up to which history must be compacted to free space, or zero. A leader whose disk is filled by other applications'
     /// files returns zero, because it is about to transfer its leadership and must not discard the whole cluster's history.
     /// </summary>
-    private long SurplusRevision =>
-        context.Node.Disk is { IsShared: true, IsNearReserve: true } && context.Node.GetVoters().Any(context.Node.IsPeerWithFreeSpace)
+    private long RevisionToFreeSpace =>
+        context.Replica.Disk is { HasForeignFiles: true, IsNearReserve: true } && context.Replica.GetVoters()
+            .Any(context.Replica.IsPeerWithFreeSpace)
             ? 0
             : context.State.RevisionToCompact;
 
@@ -47,14 +48,14 @@ internal sealed class AutoCompaction(BackgroundTaskContext context) : IBackgroun
         if (context.Now < _nextCheckAt) return;
         _nextCheckAt = context.Now + s_period;
         var view = context.State.View;
-        Compact(Math.Max(_schedule.Find(context.Now, view.Revision, view.Compacted) ?? 0, SurplusRevision));
+        Compact(Math.Max(_schedule.FindDueRevision(context.Now, view.Revision, view.Compacted) ?? 0, RevisionToFreeSpace));
         if (view.Level >= FeatureLevel.BoundedSteps) CompactPastLargeDelete(view);
         if (view.Level >= FeatureLevel.Appends) CompactJournals(view.Index.Journals, view.Keys.Live);
     }
 
     public void Handle(object message)
     {
-        if (message is StateApplied) Compact(SurplusRevision);
+        if (message is StateApplied) Compact(RevisionToFreeSpace);
     }
 
     /// <summary>
@@ -64,10 +65,10 @@ internal sealed class AutoCompaction(BackgroundTaskContext context) : IBackgroun
     /// </summary>
     private void CompactPastLargeDelete(KeyValueView view)
     {
-        var isLowOnSpace = view.Alarms.HasNoSpace || context.Node.Disk is { IsAtLimit: true };
-        var revision = isLowOnSpace ? context.Node.View.CompactedLargeDelete : context.Node.View.UnmergeableDelete;
-        if (view.Compacted <= 0 || view.Compacted != revision || !_command.IsReady) return;
-        _command.Send(Command.Encode(CommandKind.CompactPast, new CompactionRequest { Revision = view.Compacted }, Caller.Process));
+        var isLowOnSpace = view.Alarms.HasNoSpace || context.Replica.Disk is { IsAtLimit: true };
+        var revision = isLowOnSpace ? context.Replica.View.CompactedLargeDelete : context.Replica.View.UnmergeableDelete;
+        if (view.Compacted <= 0 || view.Compacted != revision || !_proposer.IsReady) return;
+        _proposer.Send(Command.Encode(CommandKind.CompactPast, new CompactionRequest { Revision = view.Compacted }, Caller.Process));
     }
 
     /// <summary>
@@ -78,11 +79,11 @@ internal sealed class AutoCompaction(BackgroundTaskContext context) : IBackgroun
     {
         if (_pendingJournalChange.Revision > journals.Compacted)
         {
-            var isOld = context.Now - _pendingJournalChange.SeenAt >= context.Node.Options.Compaction.JournalAge;
-            var isUrgent = keys - _pendingJournalChange.Keys >= MaxNewerKeys || context.Node.Disk is { IsLowOnSpace: true };
-            if (!(isOld || isUrgent) || !_command.IsReady) return;
+            var isOld = context.Now - _pendingJournalChange.SeenAt >= context.Replica.Options.Compaction.JournalAge;
+            var isUrgent = keys - _pendingJournalChange.Keys >= MaxNewerKeys || context.Replica.Disk is { IsLowOnSpace: true };
+            if (!(isOld || isUrgent) || !_proposer.IsReady) return;
             var request = new CompactionRequest { Revision = _pendingJournalChange.Revision };
-            _command.Send(Command.Encode(CommandKind.CompactJournals, request, Caller.Process));
+            _proposer.Send(Command.Encode(CommandKind.CompactJournals, request, Caller.Process));
         }
 
         _pendingJournalChange = (journals.LastChange, context.Now, keys);
@@ -90,8 +91,8 @@ internal sealed class AutoCompaction(BackgroundTaskContext context) : IBackgroun
 
     private void Compact(long revision)
     {
-        if (revision > Math.Max(0, context.State.View.Compacted) && _command.IsReady)
-            _command.Send(Command.Encode(CommandKind.Compact, new CompactionRequest { Revision = revision }, Caller.Process));
+        if (revision > Math.Max(0, context.State.View.Compacted) && _proposer.IsReady)
+            _proposer.Send(Command.Encode(CommandKind.Compact, new CompactionRequest { Revision = revision }, Caller.Process));
     }
 }
 
@@ -118,7 +119,7 @@ internal sealed class CompactionSchedule(CompactionOptions options, Func<Revisio
     private long _expiredRevision = FirstRevision;
 
     /// <summary>Returns the revision to compact, or null. Call this method periodically on every node, including followers.</summary>
-    public long? Find(TimeSpan now, long revision, long compacted)
+    public long? FindDueRevision(TimeSpan now, long revision, long compacted)
     {
         if (options.MaxAge is { } maxAge) UpdateSamples(now, revision, maxAge);
         var due = _expiredRevision;

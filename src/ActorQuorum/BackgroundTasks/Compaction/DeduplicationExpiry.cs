@@ -16,8 +16,8 @@ internal sealed class DeduplicationExpiry(BackgroundTaskContext context) : IBack
 {
     private const int SamplesPerSessionTime = 10;
 
-    private readonly LimitOptions _limits = context.Node.Options.Limits;
-    private readonly SingleFlightProposer _command = new(context);
+    private readonly LimitOptions _limits = context.Replica.Options.Limits;
+    private readonly SingleFlightProposer _proposer = new(context);
     private readonly List<(TimeSpan Time, long Index)> _samples = [];
 
     public void Tick()
@@ -36,8 +36,8 @@ internal sealed class DeduplicationExpiry(BackgroundTaskContext context) : IBack
         var isDue = writes.Checksum != writes.CheckpointChecksum
             || (writes.OldestSessionUse > 0 && writes.OldestSessionUse <= sessionsUpTo)
             || (writes.OldestKey > 0 && writes.OldestKey <= keysUpTo);
-        if (isDue && _command.IsReady && context.Node.View.DiskSpace != DiskSpace.VeryLow)
-            _command.Send(DeduplicationTables.EncodeForget(sessionsUpTo, keysUpTo));
+        if (isDue && _proposer.IsReady && context.Replica.View.DiskSpace != DiskSpace.VeryLow)
+            _proposer.Send(DeduplicationTables.EncodeForget(sessionsUpTo, keysUpTo));
     }
 
     /// <summary>Returns the position of the last sample taken at or before a time, or -1.</summary>

@@ -19,7 +19,7 @@ internal sealed class DuplicateJournalWriteFilter(BackgroundTaskContext context)
         if (request.Kind != RequestKind.Command || !context.IsLeading || !IsJournalWrite(request.Payload)) return null;
 
         // A new leader holds all journal writes until it has caught up, because it may not have applied the original yet.
-        return context.IsCaughtUp && context.Node.Store.Retries.FindEarlierResult(request.Outgoing) is null ? null : s_wait;
+        return context.IsCaughtUp && context.Replica.Store.Retries.FindEarlierResult(request.Outgoing) is null ? null : s_wait;
     }
 
     /// <summary>Whether a command writes to a journal. Akka.Persistence snapshots are written in transactions.</summary>

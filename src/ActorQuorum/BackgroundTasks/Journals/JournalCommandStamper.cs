@@ -66,7 +66,7 @@ internal sealed class JournalCommandStamper(BackgroundTaskContext context, Persi
     public ReadOnlyMemory<byte> Stamp(ReadOnlyMemory<byte> command)
     {
         if (AppendBatch.NeedsStamp(command.Span))
-            return quota.Stamp(AppendBatch.Stamp(command, context.Node.View.ClusterId, context.Clock.GetUtcNow()));
+            return quota.Stamp(AppendBatch.Stamp(command, context.Replica.View.ClusterId, context.Clock.GetUtcNow()));
         if (command.Span is not [_, (byte)CommandKind.PurgeJournal, ..] || !Command.TryDecode(command, out _, out var request))
             return command;
         return JournalPurge.Read(request) is { Revision: > 0 } purge
@@ -80,7 +80,7 @@ internal sealed class JournalCommandStamper(BackgroundTaskContext context, Persi
     /// </summary>
     private List<string> PollUnfinishedMembers(JournalPurge purge)
     {
-        var node = context.Node;
+        var node = context.Replica;
         _purgedRevisions[node.Self] = node.View.PurgedRevision;
         var unfinished = context.MemberIds.Where(member => _purgedRevisions.GetValueOrDefault(member) < purge.Revision).ToList();
         if (context.Now < _nextPollAt) return unfinished.ConvertAll(node.NameOf);

@@ -49,10 +49,10 @@ internal sealed class LeaseCheckpointer
     /// </summary>
     /// <param name="clock">The deadlines of the leases.</param>
     /// <param name="now">The monotonic time.</param>
-    /// <param name="mayRecord">Whether new checkpoints may be written. Erasures are always allowed.</param>
-    public ReadOnlyMemory<byte>? TakeCommand(LeaseClock clock, TimeSpan now, bool mayRecord)
+    /// <param name="mayCheckpoint">Whether new checkpoints may be written. Erasures are always allowed.</param>
+    public ReadOnlyMemory<byte>? TakeCommand(LeaseClock clock, TimeSpan now, bool mayCheckpoint)
     {
-        if (!mayRecord) _idle.Clear();
+        if (!mayCheckpoint) _idle.Clear();
         else if (_idle.Count == 0) ScanForIdleLeases(clock, now);
         if (_renewed.Count == 0 && _idle.Count == 0) return null;
 
@@ -62,7 +62,7 @@ internal sealed class LeaseCheckpointer
         // One command never erases and writes the checkpoint of the same lease, because a keep-alive could be acknowledged between the two
         // changes.
         if (times.Count > 0) _renewed.ExceptWith(times.Select(time => time.Id));
-        else RecordIdle(clock, times, now);
+        else AddIdleCheckpoints(clock, times, now);
         return times.Count > 0 ? LeaseRequests.RecordTimes(times) : default(ReadOnlyMemory<byte>?);
     }
 
@@ -72,7 +72,7 @@ internal sealed class LeaseCheckpointer
         foreach (var time in _proposed) clock.CancelRecording(time.Id);
     }
 
-    private void RecordIdle(LeaseClock clock, List<LeaseTime> times, TimeSpan now)
+    private void AddIdleCheckpoints(LeaseClock clock, List<LeaseTime> times, TimeSpan now)
     {
         for (var count = 0; count < LeasesPerCommand && _idle.TryDequeue(out var id); count++)
             if (clock.BeginRecording(id, now) is { } time)

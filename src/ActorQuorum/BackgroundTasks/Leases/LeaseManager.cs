@@ -38,7 +38,7 @@ internal sealed class LeaseManager(BackgroundTaskContext context, Func<bool> has
     private readonly LeaseClock _leases = new();
     private readonly LeaseCheckpointer _checkpointer = new();
     private readonly SingleFlightProposer _checkpointProposer = new(context);
-    private readonly Predicate<long> _fillsExpiry = admission.AddToExpiry;
+    private readonly Predicate<long> _addToExpiryAndCheckFull = admission.AddToExpiry;
 
     /// <summary>The lease IDs of the revokes that this leader has proposed but not yet applied, by request ID.</summary>
     private readonly Dictionary<long, long> _pendingRevokes = [];
@@ -53,13 +53,13 @@ internal sealed class LeaseManager(BackgroundTaskContext context, Func<bool> has
         if (!AreTimersRunning) return;
         for (var i = 0; i < ExpiriesPerTick && admission.AllowsExpiry; i++)
         {
-            if (_leases.TakeExpired(context.Now, LeasesPerExpiry, _fillsExpiry) is not { IsEmpty: false } expired) continue;
+            if (_leases.TakeExpired(context.Now, LeasesPerExpiry, _addToExpiryAndCheckFull) is not { IsEmpty: false } expired) continue;
             admission.EndExpiry();
             Expire(expired);
         }
 
         if (context.State.View.Level >= FeatureLevel.LeaseTimes && _checkpointProposer.IsReady
-            && _checkpointer.TakeCommand(_leases, context.Now, mayRecord: _leases.Count > 0 && hasSpace()) is { } command)
+            && _checkpointer.TakeCommand(_leases, context.Now, mayCheckpoint: _leases.Count > 0 && hasSpace()) is { } command)
         {
             _checkpointProposer.Send(command, onRejected: () => _checkpointer.OnRejected(_leases));
         }
@@ -75,7 +75,7 @@ internal sealed class LeaseManager(BackgroundTaskContext context, Func<bool> has
             case StateApplied { Leases: { } changes }:
                 _leases.Apply(changes, context.Now);
                 _checkpointer.Apply(changes);
-                context.Node.Metrics.Leases = _leases.Count;
+                context.Replica.Metrics.Leases = _leases.Count;
                 break;
         }
     }
@@ -89,7 +89,7 @@ internal sealed class LeaseManager(BackgroundTaskContext context, Func<bool> has
         if (ReadId(request, out var kind) is not { } id) return null;
 
         // A routine keep-alive is confirmed by the next regular heartbeat, instead of causing an extra one.
-        request.IsRoutine = kind == CommandKind.LeaseKeepAlive && _leases.Count >= context.Node.Options.Limits.ManyLeases
+        request.IsRoutine = kind == CommandKind.LeaseKeepAlive && _leases.Count >= context.Replica.Options.Limits.ManyLeases
             && _leases.IsRenewalRegular(id, context.Now);
 
         // Wait while the lease's expiry is in the log (Expiring), or until its checkpoint has been erased (Recorded).
@@ -133,7 +133,7 @@ internal sealed class LeaseManager(BackgroundTaskContext context, Func<bool> has
         if (ReadId(request, out var kind) is not { } id) return Rejection.UnknownCommand.At(revision);
         var state = RenewOrFind(kind, id, out var ttlSeconds, out var grantedTtlSeconds);
         if (state is LeaseState.Expiring or LeaseState.Recorded) return null;
-        if (kind == CommandKind.LeaseKeepAlive) context.Node.Metrics.KeepAlives++;
+        if (kind == CommandKind.LeaseKeepAlive) context.Replica.Metrics.KeepAlives++;
         return state == LeaseState.Unknown
             ? Rejection.NoSuchLease.At(revision)
             : new(0, null, revision, LeaseResponses.Encode(id, ttlSeconds, grantedTtlSeconds));
@@ -165,7 +165,7 @@ internal sealed class LeaseManager(BackgroundTaskContext context, Func<bool> has
     private void Expire(ImmutableArray<long> expired) => context.Propose(LeaseRequests.Expire(expired.AsSpan()), isRejected =>
     {
         if (isRejected) _leases.CancelExpiry(expired);
-        else context.Node.Metrics.LeasesExpired += expired.Length;
+        else context.Replica.Metrics.LeasesExpired += expired.Length;
     });
 
     /// <summary>Renews the lease for a keep-alive, and only looks it up for a time-to-live request.</summary>

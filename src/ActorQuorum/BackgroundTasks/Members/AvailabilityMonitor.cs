@@ -25,8 +25,8 @@ internal sealed class AvailabilityMonitor(BackgroundTaskContext context) : IBack
 
     private static readonly TimeSpan s_period = TimeSpan.FromSeconds(1);
 
-    private readonly Replica _node = context.Node;
-    private readonly ProblemRegistry _board = context.Node.View.Problems;
+    private readonly Replica _replica = context.Replica;
+    private readonly ProblemRegistry _problems = context.Replica.View.Problems;
     private readonly TimeSpan _startedAt = context.Now;
     private TimeSpan _leaderSeenAt = context.Now;
     private TimeSpan _nextCheck;
@@ -39,10 +39,10 @@ internal sealed class AvailabilityMonitor(BackgroundTaskContext context) : IBack
         if (!context.Core.Leader.IsNone) _leaderSeenAt = context.Now;
 
         // While any problem is published, check on every tick: scripts wait for a cause to end, and then expect its problem to be gone.
-        if (context.Now < _nextCheck && IsPastGracePeriod && _board.Published.Count == 0) return;
+        if (context.Now < _nextCheck && IsPastGracePeriod && _problems.Published.Count == 0) return;
         _nextCheck = context.Now + s_period;
         var leaderlessTime = context.Now - _leaderSeenAt;
-        var isLeaderless = leaderlessTime >= s_gracePeriod && leaderlessTime >= 3 * _node.Options.Election.Timeout;
+        var isLeaderless = leaderlessTime >= s_gracePeriod && leaderlessTime >= 3 * _replica.Options.Election.Timeout;
         var isMember = !CheckRemoval(isLeaderless);
         CheckVote();
         CheckLeader(isMember && isLeaderless);
@@ -57,12 +57,12 @@ internal sealed class AvailabilityMonitor(BackgroundTaskContext context) : IBack
     }
 
     /// <summary>Whether a member is connected, but has not sent any message. <c>Reaches</c> requires both.</summary>
-    private bool IsSilent(MemberId member) => _node.Peers.GetConnectionStatus(member).IsConnected && !_node.Reaches(member);
+    private bool IsSilent(MemberId member) => _replica.Peers.GetConnectionStatus(member).IsConnected && !_replica.Reaches(member);
 
-    private bool ReportsRemoval(MemberInfo member) => _node.View.IsRemovedBy(_node.Peers.GetConnectionStatus(member.Id).Notice);
+    private bool ReportsRemoval(MemberInfo member) => _replica.View.IsRemovedBy(_replica.Peers.GetConnectionStatus(member.Id).Announcement);
 
     private string Describe(MemberInfo member) =>
-        $"{(member.Name.Length > 0 ? member.Name : member.Id)} ({_node.Peers.GetDialledAddress(member.Id) ?? member.PeerAddress})";
+        $"{(member.Name.Length > 0 ? member.Name : member.Id)} ({_replica.Peers.GetDialledAddress(member.Id) ?? member.PeerAddress})";
 
     /// <summary>
     /// Returns whether this node was, or may have been, removed from the cluster, and reports that. Peers of older releases do not announce
@@ -70,82 +70,83 @@ internal sealed class AvailabilityMonitor(BackgroundTaskContext context) : IBack
     /// </summary>
     private bool CheckRemoval(bool isLeaderless)
     {
-        _node.SetReportedRemoved(context.Core.Leader.IsNone && (_node.View.IsReportedRemoved || _node.View.Members.Any(ReportsRemoval)));
-        var isRemoved = _node.View.IsDetached || _node.View.IsReportedRemoved;
-        var isIgnored = isLeaderless && _node.View.Core.CanVote && _node.GetVoters().Count(IsSilent) >= _node.GetQuorumSize();
-        var description = isRemoved ? $"{_node.Name} was removed from the cluster."
-            : isIgnored ? $"A majority of the members ignores {_node.Name}: "
+        _replica.SetReportedRemoved(
+            context.Core.Leader.IsNone && (_replica.View.IsReportedRemoved || _replica.View.Members.Any(ReportsRemoval)));
+        var isRemoved = _replica.View.IsDetached || _replica.View.IsReportedRemoved;
+        var isIgnored = isLeaderless && _replica.View.Core.CanVote && _replica.GetVoters().Count(IsSilent) >= _replica.GetQuorumSize();
+        var description = isRemoved ? $"{_replica.Name} was removed from the cluster."
+            : isIgnored ? $"A majority of the members ignores {_replica.Name}: "
                 + "either it was removed while it was offline, or the other members cannot connect to it."
             : null;
         const string Remedy = "Stop the node, or add it to the cluster again (docs/operate/members.md).";
         const string UncertainRemedy =
             "Check the logs of the other members. If this node was removed, stop it. Otherwise repair the network or the certificates.";
-        _board.SetOrClear(ProblemKind.Removed, description, isRemoved ? Remedy : UncertainRemedy);
+        _problems.SetOrClear(ProblemKind.Removed, description, isRemoved ? Remedy : UncertainRemedy);
         return description is not null;
     }
 
-    private void CheckVote() => _board.SetOrClear(
+    private void CheckVote() => _problems.SetOrClear(
         ProblemKind.CannotVote,
-        IsPastGracePeriod && !_node.View.Core.CanVote ? $"{_node.Name} has a new data directory, and cannot vote yet." : null,
+        IsPastGracePeriod && !_replica.View.Core.CanVote ? $"{_replica.Name} has a new data directory, and cannot vote yet." : null,
         "Start the other members. A cluster's first start needs all members. After that, a majority must accept the new data directory.");
 
     private void CheckLeader(bool isLeaderless)
     {
         if (!isLeaderless)
         {
-            _board.Clear(ProblemKind.NoQuorum);
-            _board.Clear(ProblemKind.NoLeader);
+            _problems.Clear(ProblemKind.NoQuorum);
+            _problems.Clear(ProblemKind.NoLeader);
             return;
         }
 
         var time = context.Now - _leaderSeenAt;
-        var start = $"{_node.Name} has had no leader for {time.TotalSeconds:0} s";
-        var voters = _node.View.Members.Where(member => !member.IsLearner).ToList();
+        var start = $"{_replica.Name} has had no leader for {time.TotalSeconds:0} s";
+        var voters = _replica.View.Members.Where(member => !member.IsLearner).ToList();
         var missing = voters.FindAll(voter => !CanVote(voter.Id));
-        var needed = _node.GetQuorumSize();
+        var needed = _replica.GetQuorumSize();
         var hasQuorum = voters.Count - missing.Count >= needed;
-        _board.SetOrClear(
+        _problems.SetOrClear(
             ProblemKind.NoLeader, hasQuorum ? $"{start}, although a majority of the members is connected." : null,
             "Start all voters, and resolve any other problems that they report. "
             + "If the network or the disks are slow, raise election.timeout.");
 
         var names = string.Join(", ", missing.Select(Describe));
-        var lack = missing.Exists(voter => _node.Reaches(voter.Id)) ? "cannot vote" : "cannot be reached";
+        var lack = missing.Exists(voter => _replica.Reaches(voter.Id)) ? "cannot vote" : "cannot be reached";
         var recovery = time < s_recoveryDelay ? ""
             : " Only if they are permanently lost, recover the cluster (docs/operate/recovery.md), which can lose acknowledged writes.";
-        _board.SetOrClear(
+        _problems.SetOrClear(
             ProblemKind.NoQuorum, hasQuorum ? null : $"{start}: {needed} of {voters.Count} members are needed, but {names} {lack}.",
             $"Start the missing members, or repair the network. The cluster then resumes automatically.{recovery}");
     }
 
-    private bool CanVote(MemberId member) => _node.Reaches(member)
-        && !_board.KindsOf(member).Any(kind => kind is ProblemKind.CannotVote or ProblemKind.DiskHung or ProblemKind.OutdatedDirectory);
+    private bool CanVote(MemberId member) => _replica.Reaches(member)
+        && !_problems.KindsOf(member).Any(kind => kind is ProblemKind.CannotVote or ProblemKind.DiskHung or ProblemKind.OutdatedDirectory);
 
-    private void CheckMembers(bool isReported)
+    private void CheckMembers(bool mayReport)
     {
-        var missing = _node.View.Members.Where(member => !_node.Reaches(member.Id)).ToList();
-        _board.SetOrClear(
+        var missing = _replica.View.Members.Where(member => !_replica.Reaches(member.Id)).ToList();
+        _problems.SetOrClear(
             ProblemKind.MemberUnreachable,
-            isReported && missing.Count > 0 ? $"{_node.Name} has no connection to {string.Join(", ", missing.Select(Describe))}." : null,
+            mayReport && missing.Count > 0 ? $"{_replica.Name} has no connection to {string.Join(", ", missing.Select(Describe))}." : null,
             "Start that member, or remove it if it is permanently lost. If it is running, check the network and the certificates.");
 
         // Two followers may not have exchanged any message since they connected, so poll the silent members.
         if (missing.Count == 0 || context.Now < _nextPollAt || context.Core.Leader.IsNone) return;
         _nextPollAt = context.Now + s_period;
-        foreach (var member in missing.Where(member => IsSilent(member.Id))) _node.Peers.Send(member.Id, new SummaryRequest(0));
+        foreach (var member in missing.Where(member => IsSilent(member.Id))) _replica.Peers.Send(member.Id, new SummaryRequest(0));
     }
 
     /// <summary>
     /// Reports a cluster that cannot tolerate another failure, except one with a single voter or at most two members, which is not expected
     /// to.
     /// </summary>
-    private void CheckSpareVoters(bool isReported)
+    private void CheckSpareVoters(bool mayReport)
     {
-        var voters = _node.GetVoters().Count();
-        var healthy = _node.GetVoters().Count(_node.IsHealthy);
-        _node.View.SpareVoters = Math.Max(0, healthy - _node.GetQuorumSize());
-        var hasNoSpare = isReported && _node.View.SpareVoters == 0 && voters > 1 && _node.View.Members.Count > 2;
-        _board.SetOrClear(
+        var voters = _replica.GetVoters().Count();
+        var healthy = _replica.GetVoters().Count(_replica.IsHealthy);
+        _replica.View.SpareVoters = Math.Max(0, healthy - _replica.GetQuorumSize());
+        var hasNoSpare = mayReport && _replica.View.SpareVoters == 0 && voters > 1 && _replica.View.Members.Count > 2;
+        _problems.SetOrClear(
             ProblemKind.NoSpareVoter,
             hasNoSpare ? $"The cluster cannot tolerate another failure: {healthy} of {voters} voters are healthy, and it needs a majority."
                 : null,

@@ -11,7 +11,7 @@ namespace ActorQuorum.BackgroundTasks.Members;
 /// </summary>
 internal sealed class CatchUpProbe : IReplyTo
 {
-    private const int ElectionTimeouts = 3;
+    private const int TimeoutInElectionTimeouts = 3;
 
     /// <summary>Null while the read is pending.</summary>
     public bool? HasSucceeded { get; private set; }
@@ -19,7 +19,7 @@ internal sealed class CatchUpProbe : IReplyTo
     public static CatchUpProbe Start(BackgroundTaskContext context)
     {
         var probe = new CatchUpProbe();
-        var timeout = ElectionTimeouts * context.Node.Options.Election.Timeout;
+        var timeout = TimeoutInElectionTimeouts * context.Replica.Options.Election.Timeout;
         context.Tell(new Request(RequestKind.Query, Consistency.Linearizable, ReadOnlyMemory<byte>.Empty, timeout, probe));
         return probe;
     }

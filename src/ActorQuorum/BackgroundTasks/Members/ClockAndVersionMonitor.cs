@@ -21,9 +21,9 @@ internal sealed class ClockAndVersionMonitor(BackgroundTaskContext context) : IB
 
     private static readonly TimeSpan s_period = TimeSpan.FromSeconds(1);
 
-    private readonly Replica _node = context.Node;
+    private readonly Replica _replica = context.Replica;
     private readonly Dictionary<MemberId, (string Version, long AheadMs)> _reports = [];
-    private TimeSpan _leaderMissedAt = context.Now;
+    private TimeSpan _lastLeaderlessAt = context.Now;
     private TimeSpan _nextCheck;
 
     public void Handle(object message)
@@ -38,44 +38,44 @@ internal sealed class ClockAndVersionMonitor(BackgroundTaskContext context) : IB
 
     public void Tick()
     {
-        var board = _node.View.Problems;
-        if (context.Core.Leader.IsNone || _node.View.Starting is not null) _leaderMissedAt = context.Now;
-        if (context.Now < _nextCheck && board.Find(ProblemKind.UpgradeUnfinished) is null) return;
+        var problems = _replica.View.Problems;
+        if (context.Core.Leader.IsNone || _replica.View.Starting is not null) _lastLeaderlessAt = context.Now;
+        if (context.Now < _nextCheck && problems.Find(ProblemKind.UpgradeUnfinished) is null) return;
         _nextCheck = context.Now + s_period;
-        board.SetOrClear(ProblemKind.ClocksDiffer, CompareClocks(), ClockRemedy);
-        board.SetOrClear(
-            ProblemKind.UpgradeUnfinished, CompareReleases(),
+        problems.SetOrClear(ProblemKind.ClocksDiffer, DescribeClockSkew(), ClockRemedy);
+        problems.SetOrClear(
+            ProblemKind.UpgradeUnfinished, DescribeUnfinishedUpgrade(),
             "Finish the upgrade (docs/operate/upgrade.md). The feature level rises when all members run the new release.");
     }
 
-    private string? CompareClocks()
+    private string? DescribeClockSkew()
     {
         foreach (var (member, (_, aheadMs)) in _reports)
         {
             if (aheadMs <= MaxClockDifference.TotalMilliseconds) continue;
-            return $"The clock of {_node.NameOf(member)} is at least {aheadMs / 1000} s ahead of the clock of {_node.Name}.";
+            return $"The clock of {_replica.NameOf(member)} is at least {aheadMs / 1000} s ahead of the clock of {_replica.Name}.";
         }
 
         return null;
     }
 
-    private string? CompareReleases()
+    private string? DescribeUnfinishedUpgrade()
     {
         var level = context.State.View.Level;
-        var supported = _node.GetSupportedLevel(_node.Self);
-        foreach (var member in _node.View.Members)
+        var supported = _replica.GetSupportedLevel(_replica.Self);
+        foreach (var member in _replica.View.Members)
         {
-            var memberLevel = _node.GetSupportedLevel(member.Id);
+            var memberLevel = _replica.GetSupportedLevel(member.Id);
             if (memberLevel < level)
                 return $"{member.Name} runs a release that is too old for this cluster, which is at feature level {level}.";
             var version = _reports.TryGetValue(member.Id, out var report) ? report.Version : ProductVersion.Text;
             if (memberLevel < supported || version.Length == 0) version = "an earlier release";
             if (version != ProductVersion.Text)
-                return $"The versions differ: {ProductVersion.Text} on {_node.Name}, "
+                return $"The versions differ: {ProductVersion.Text} on {_replica.Name}, "
                     + $"and {PeerMessageValidator.Sanitize(version)} on {member.Name}.";
         }
 
-        return level < supported && context.Now - _leaderMissedAt > s_levelRiseTimeout
+        return level < supported && context.Now - _lastLeaderlessAt > s_levelRiseTimeout
             ? $"The cluster is still at feature level {level}."
             : null;
     }

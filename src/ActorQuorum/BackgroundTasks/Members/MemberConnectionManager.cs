@@ -13,10 +13,11 @@ internal sealed class MemberConnectionManager(BackgroundTaskContext context) : I
     /// <summary>How long the connection to a removed member stays open, so that it receives the last messages.</summary>
     private static readonly TimeSpan s_disconnectDelay = TimeSpan.FromSeconds(1);
 
-    private readonly Replica _node = context.Node;
-    private readonly MemberAddressLogger _addresses = new(context.Node.Logger, context.Node.Options, context.Node.Self, context.Node.View);
+    private readonly Replica _replica = context.Replica;
+    private readonly MemberAddressLogger _addresses =
+        new(context.Replica.Logger, context.Replica.Options, context.Replica.Self, context.Replica.View);
     private readonly SortedDictionary<MemberId, TimeSpan> _pendingDisconnects = [];
-    private SortedSet<MemberId> _connected = [.. context.MemberIds.Where(id => id != context.Node.Self)];
+    private SortedSet<MemberId> _connected = [.. context.MemberIds.Where(id => id != context.Replica.Self)];
 
     public void Tick()
     {
@@ -26,7 +27,7 @@ internal sealed class MemberConnectionManager(BackgroundTaskContext context) : I
             // A removed leader stays connected for as long as it still leads.
             if (context.Now < due || peer == context.Core.Leader) continue;
             _pendingDisconnects.Remove(peer);
-            _node.Peers.Disconnect(peer);
+            _replica.Peers.Disconnect(peer);
         }
     }
 
@@ -34,7 +35,7 @@ internal sealed class MemberConnectionManager(BackgroundTaskContext context) : I
     {
         if (message is ConfigurationInUse inUse) _addresses.Check(inUse);
         if (message is ConfigurationInUse { Latest.Members.IsEmpty: false } configuration) Connect(configuration);
-        else if (message is PeerLost(var peer) && _node.Metrics.FindPeer(peer) is { } metrics) metrics.ConnectionsLost++;
+        else if (message is PeerLost(var peer) && _replica.Metrics.FindPeer(peer) is { } metrics) metrics.ConnectionsLost++;
     }
 
     /// <summary>
@@ -46,11 +47,11 @@ internal sealed class MemberConnectionManager(BackgroundTaskContext context) : I
         var peersToKeep = new SortedSet<MemberId>();
         foreach (var member in configuration.Latest.Members.Concat(configuration.Departing))
         {
-            if (member.Id == _node.Self) continue;
+            if (member.Id == _replica.Self) continue;
             peersToKeep.Add(member.Id);
-            var known = _node.View.ToMemberInfo(member);
-            if (known.PeerAddress.Length > 0) _node.Peers.Connect(member.Id, new PeerAddress(known.Name, known.PeerAddress));
-            _node.Metrics.AddPeer(member.Id, known.Name);
+            var known = _replica.View.ToMemberInfo(member);
+            if (known.PeerAddress.Length > 0) _replica.Peers.Connect(member.Id, new PeerAddress(known.Name, known.PeerAddress));
+            _replica.Metrics.AddPeer(member.Id, known.Name);
             _pendingDisconnects.Remove(member.Id);
         }
 

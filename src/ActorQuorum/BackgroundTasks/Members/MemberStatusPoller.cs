@@ -32,10 +32,10 @@ internal sealed class MemberStatusPoller(BackgroundTaskContext context) : IBackg
     /// <summary>How long a member's problems are shown after its last report.</summary>
     private static readonly TimeSpan s_reportLifetime = TimeSpan.FromSeconds(5);
 
-    private readonly Replica _node = context.Node;
+    private readonly Replica _replica = context.Replica;
     private readonly List<PendingStatusPoll> _polls = [];
-    private readonly ElectionHistory _elections = new(context.Node.Self);
-    private readonly QuotaWarnings _quotas = new(context.Node);
+    private readonly ElectionHistory _elections = new(context.Replica.Self);
+    private readonly QuotaWarnings _quotas = new(context.Replica);
     private readonly Dictionary<MemberId, TimeSpan> _reportedAt = [];
     private long _lastPollNumber;
     private TimeSpan _nextReportAt;
@@ -45,15 +45,15 @@ internal sealed class MemberStatusPoller(BackgroundTaskContext context) : IBackg
     public void Tick()
     {
         CompletePolls();
-        if (context.Now < _nextReportAt && _node.View.Problems.ChangeCount == _reportedChanges) return;
-        _reportedChanges = _node.View.Problems.ChangeCount;
+        if (context.Now < _nextReportAt && _replica.View.Problems.ChangeCount == _reportedChanges) return;
+        _reportedChanges = _replica.View.Problems.ChangeCount;
         _nextReportAt = context.Now + s_reportPeriod;
-        _node.View.RecentFlushes.Advance(_node.Metrics.FsyncSeconds, context.Now);
+        _replica.View.RecentFlushes.Advance(_replica.Metrics.FsyncSeconds, context.Now);
         _quotas.Update();
         ReportProblems();
         foreach (var (member, reportedAt) in _reportedAt)
             if ((context.Now - reportedAt > s_reportLifetime || !context.MemberIds.Contains(member)) && _reportedAt.Remove(member))
-                _node.View.Problems.SetReported(member, []);
+                _replica.View.Problems.SetReported(member, []);
     }
 
     public void Handle(object message)
@@ -62,7 +62,7 @@ internal sealed class MemberStatusPoller(BackgroundTaskContext context) : IBackg
         {
             case RoleChange change: _elections.Add(change, context.Now); break;
             case PollMemberStatus(var onCompleted): Begin(onCompleted); break;
-            case FromPeer(var from, SummaryRequest(var number)): _node.Peers.Send(from, new SummaryReply(number, Summarize())); break;
+            case FromPeer(var from, SummaryRequest(var number)): _replica.Peers.Send(from, new SummaryReply(number, Summarize())); break;
             case FromPeer(var from, SummaryReply reply): OnReply(from, reply); break;
         }
     }
@@ -70,15 +70,15 @@ internal sealed class MemberStatusPoller(BackgroundTaskContext context) : IBackg
     private void Begin(Action<ClusterStatusPoll> onCompleted)
     {
         var poll = new PendingStatusPoll(++_lastPollNumber, context.Now + s_timeout, members => onCompleted(new(members)));
-        foreach (var member in _node.View.Members)
+        foreach (var member in _replica.View.Members)
         {
             // Do not query disconnected members. The transport reconnects to them on its own.
-            var isSelf = member.Id == _node.Self;
-            var isConnected = isSelf || _node.Peers.GetConnectionStatus(member.Id).IsConnected;
+            var isSelf = member.Id == _replica.Self;
+            var isConnected = isSelf || _replica.Peers.GetConnectionStatus(member.Id).IsConnected;
             var isPolled = !isSelf && isConnected && _polls.Count < MaxPolls
-                && _node.Peers.Send(member.Id, new SummaryRequest(poll.Number));
+                && _replica.Peers.Send(member.Id, new SummaryRequest(poll.Number));
             poll.Add(
-                new(member, isConnected, isSelf ? Summarize() : null) { SupportedLevel = _node.GetSupportedLevel(member.Id) }, isPolled);
+                new(member, isConnected, isSelf ? Summarize() : null) { SupportedLevel = _replica.GetSupportedLevel(member.Id) }, isPolled);
         }
 
         if (!poll.TryComplete(context.Now)) _polls.Add(poll);
@@ -89,7 +89,7 @@ internal sealed class MemberStatusPoller(BackgroundTaskContext context) : IBackg
         _polls.Find(poll => poll.Number == reply.Number)?.AddReply(from, reply.Summary);
         CompletePolls();
         if (!reply.Summary.Problems.IsEmpty) _reportedAt[from] = context.Now;
-        _node.View.Problems.SetReported(from, [.. reply.Summary.Problems.Select(problem => problem with { Member = from })]);
+        _replica.View.Problems.SetReported(from, [.. reply.Summary.Problems.Select(problem => problem with { Member = from })]);
 
         // Measure this node's disk too, because the same application may have filled both. The sender must learn that before it sends its
         // clients here.
@@ -107,22 +107,22 @@ internal sealed class MemberStatusPoller(BackgroundTaskContext context) : IBackg
     private void ReportProblems()
     {
         var hadProblems = _hadProblems;
-        _hadProblems = _node.View.Problems.KindsOf(_node.Self).Any();
-        if ((!hadProblems && !_hadProblems) || _node.View.IsDetached) return;
+        _hadProblems = _replica.View.Problems.KindsOf(_replica.Self).Any();
+        if ((!hadProblems && !_hadProblems) || _replica.View.IsDetached) return;
 
         // Number 0 matches no poll, so the reply counts as unsolicited.
         var report = new SummaryReply(0, Summarize());
-        foreach (var member in _node.View.Members)
-            if (member.Id != _node.Self && _node.Peers.GetConnectionStatus(member.Id).IsConnected)
-                _node.Peers.Send(member.Id, report);
+        foreach (var member in _replica.View.Members)
+            if (member.Id != _replica.Self && _replica.Peers.GetConnectionStatus(member.Id).IsConnected)
+                _replica.Peers.Send(member.Id, report);
     }
 
     private PeerSummary Summarize()
     {
         // An idle node does not measure its free space, so request a measurement for the next summary.
         context.Tell(new MeasureSpace());
-        var (state, core) = (context.State, _node.View.Core);
-        var (corrupt, repaired) = _node.View.Values?.RepairQueue.Totals ?? default;
+        var (state, core) = (context.State, _replica.View.Core);
+        var (corrupt, repaired) = _replica.View.Values?.RepairQueue.Totals ?? default;
         return new()
         {
             Version = ProductVersion.Text,
@@ -130,24 +130,24 @@ internal sealed class MemberStatusPoller(BackgroundTaskContext context) : IBackg
             Term = core.Term,
             Leader = core.Leader,
             CanVote = core.CanVote,
-            Trouble = core.Trouble,
+            HealthIssue = core.HealthIssue,
             CommitIndex = Math.Max(core.CommitIndex, state.AppliedIndex),
             AppliedIndex = state.AppliedIndex,
-            Revision = _node.Revisions.Find(state.AppliedIndex),
+            Revision = _replica.Revisions.Find(state.AppliedIndex),
             Uptime = context.Now,
-            FreeBytes = _node.Disk?.FreeBytes,
+            FreeBytes = _replica.Disk?.FreeBytes,
             StateSizeBytes = state.SizeBytes,
             StateQuotaBytes = state.QuotaBytes,
             ValueBytes = state.StoreBytes - state.SizeBytes,
             DiskQuotaBytes = state.DiskQuotaBytes == long.MaxValue ? 0 : state.DiskQuotaBytes,
             CorruptValues = corrupt,
             RepairedValues = repaired,
-            PurgedRevision = _node.View.PurgedRevision,
-            Requests = _node.Metrics.Requests,
-            WriteDurations = _node.Metrics.ProposalSeconds.Counts,
-            FlushDurations = _node.Metrics.FsyncSeconds.Counts,
+            PurgedRevision = _replica.View.PurgedRevision,
+            Requests = _replica.Metrics.Requests,
+            WriteDurations = _replica.Metrics.ProposalSeconds.Counts,
+            FlushDurations = _replica.Metrics.FsyncSeconds.Counts,
             Elections = _elections.RecordsAt(context.Now),
-            Problems = [.. _node.View.Status.GetOwnProblems().Take(PeerSummary.MaxProblems)],
+            Problems = [.. _replica.View.Status.GetOwnProblems().Take(PeerSummary.MaxProblems)],
         };
     }
 }

@@ -6,13 +6,13 @@ namespace ActorQuorum.BackgroundTasks.Members;
 /// Reports a problem to the operator while the store uses more than 90 % of its memory quota or disk quota.
 /// <see cref="MemberStatusPoller"/> updates it about once a second.
 /// </summary>
-internal sealed class QuotaWarnings(Replica node)
+internal sealed class QuotaWarnings(Replica replica)
 {
     private const double WarningRatio = 0.9;
 
     public void Update()
     {
-        var state = node.View.State;
+        var state = replica.View.State;
         Check(ProblemKind.StoreNearMemoryQuota, state.SizeBytes, state.QuotaBytes, "memory quota", "storage.quota");
         Check(ProblemKind.StoreNearDiskQuota, state.StoreBytes, state.DiskQuotaBytes, "disk quota", "storage.disk-quota");
     }
@@ -20,10 +20,10 @@ internal sealed class QuotaWarnings(Replica node)
     private void Check(ProblemKind kind, long usedBytes, long quotaBytes, string quota, string setting)
     {
         if (usedBytes <= quotaBytes * WarningRatio)
-            node.View.Problems.Clear(kind);
+            replica.View.Problems.Clear(kind);
         else
-            node.View.Problems.Set(new(
-                kind, $"The store of {node.Name} uses {100 * usedBytes / Math.Max(1, quotaBytes)}% of its {quota}.",
+            replica.View.Problems.Set(new(
+                kind, $"The store of {replica.Name} uses {100 * usedBytes / Math.Max(1, quotaBytes)}% of its {quota}.",
                 $"Delete keys, or raise {setting} on all members."));
     }
 }

@@ -26,7 +26,7 @@ internal sealed class UnhealthyMemberDrainer(BackgroundTaskContext context) : IB
 
     private const int MaxDoublings = 5;
 
-    private readonly Replica _node = context.Node;
+    private readonly Replica _replica = context.Replica;
     private TimeSpan? _unhealthySince;
     private TimeSpan? _lowOnSpaceSince;
     private TimeSpan _nextTransferAt;
@@ -36,21 +36,21 @@ internal sealed class UnhealthyMemberDrainer(BackgroundTaskContext context) : IB
     public void Tick()
     {
         if (!context.IsLeading) _attempts = 0;
-        var problems = _node.View.Problems;
+        var problems = _replica.View.Problems;
         var cause = problems.DrainCause;
         _unhealthySince = cause is null ? null : _unhealthySince ?? context.Now;
         var isDue = context.Now - _unhealthySince >= s_delay;
-        if (isDue) HandOver(_node.IsHealthy);
+        if (isDue) TryTransferLeadership(_replica.IsHealthy);
 
         // A leader with little free space rejects journal events and compacts the history early, whereas as a follower it does no harm.
-        _lowOnSpaceSince = _node.Disk is { IsNearReserve: true } ? _lowOnSpaceSince ?? context.Now : null;
-        if (context.Now - _lowOnSpaceSince >= s_delay) HandOver(_node.IsPeerWithFreeSpace);
+        _lowOnSpaceSince = _replica.Disk is { IsNearReserve: true } ? _lowOnSpaceSince ?? context.Now : null;
+        if (context.Now - _lowOnSpaceSince >= s_delay) TryTransferLeadership(_replica.IsPeerWithFreeSpace);
 
-        var shouldDrain = isDue && (_node.HasHealthyQuorumWithout(_node.Self)
-            || (problems.All.Any(problem => problem.Kind.MakesStale()) && _node.CanOthersServe()));
+        var shouldDrain = isDue && (_replica.HasHealthyQuorumWithout(_replica.Self)
+            || (problems.All.Any(problem => problem.Kind.MakesStale()) && _replica.CanOthersServe()));
 
         // Withdrawn is the problem that marks a drained member.
-        var isCatchingUp = !shouldDrain && problems.Find(ProblemKind.Withdrawn) is not null && _node.CanOthersServe() && !HasCaughtUp();
+        var isCatchingUp = !shouldDrain && problems.Find(ProblemKind.Withdrawn) is not null && _replica.CanOthersServe() && !HasCaughtUp();
         if (!isCatchingUp) _probe = null;
         if (shouldDrain || isCatchingUp) problems.Set(Describe(cause));
         else problems.Clear(ProblemKind.Withdrawn);
@@ -62,7 +62,7 @@ internal sealed class UnhealthyMemberDrainer(BackgroundTaskContext context) : IB
     /// </summary>
     public Hold? Admit(Request request)
     {
-        if (request is not { Kind: RequestKind.Command, IsForwarded: false } || _node.ExplainWhyStuck() is not { } reason) return null;
+        if (request is not { Kind: RequestKind.Command, IsForwarded: false } || _replica.ExplainWhyStuck() is not { } reason) return null;
 
         // The caller can also be a remote client whose call was in flight, and this error makes it fail over.
         return new(QuorumError.NoLeader, reason, CanWait: false);
@@ -76,7 +76,7 @@ internal sealed class UnhealthyMemberDrainer(BackgroundTaskContext context) : IB
 
     private NodeProblem Describe(NodeProblem? cause)
     {
-        var drained = $"{_node.Name} is drained: it sends its clients to the other members";
+        var drained = $"{_replica.Name} is drained: it sends its clients to the other members";
         return cause is null
             ? new(ProblemKind.Withdrawn, $"{drained} until it has caught up with a leader.", "Wait, and start any member that is down.")
             : new(
@@ -85,14 +85,14 @@ internal sealed class UnhealthyMemberDrainer(BackgroundTaskContext context) : IB
     }
 
     /// <summary>Attempts a leadership transfer, with exponential backoff because the leader accepts no writes during an attempt.</summary>
-    private void HandOver(Func<MemberId, bool> isEligible)
+    private void TryTransferLeadership(Func<MemberId, bool> isEligible)
     {
         if (!context.IsLeading || context.Now < _nextTransferAt) return;
-        var successors = _node.GetVoters().Where(isEligible).ToList();
+        var successors = _replica.GetVoters().Where(isEligible).ToList();
         if (successors.Count == 0) return;
 
         // Wait 3, 6, 12 and so on election timeouts between attempts.
-        _nextTransferAt = context.Now + ((3 << Math.Min(_attempts, MaxDoublings)) * _node.Options.Election.Timeout);
+        _nextTransferAt = context.Now + ((3 << Math.Min(_attempts, MaxDoublings)) * _replica.Options.Election.Timeout);
         context.Tell(new HandOver(successors[_attempts++ % successors.Count]));
     }
 }

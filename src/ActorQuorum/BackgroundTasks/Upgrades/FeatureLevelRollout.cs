@@ -17,8 +17,8 @@ namespace ActorQuorum.BackgroundTasks.Upgrades;
 /// </summary>
 internal sealed class FeatureLevelRollout(BackgroundTaskContext context) : IBackgroundTask
 {
-    private readonly Replica _node = context.Node;
-    private readonly CommandSet _commands = context.Node.Store.Commands;
+    private readonly Replica _replica = context.Replica;
+    private readonly CommandSet _commands = context.Replica.Store.Commands;
     private readonly HashSet<MemberId> _loggedAsOlder = [];
     private (long Term, int Level) _proposed;
     private int _loggedLevel = FeatureLevel.Initial;
@@ -30,7 +30,7 @@ internal sealed class FeatureLevelRollout(BackgroundTaskContext context) : IBack
 
     public void Tick()
     {
-        if (Level > _loggedLevel) _node.Logger.LogInformation("{Node} uses feature level {Level}", _node.Name, _loggedLevel = Level);
+        if (Level > _loggedLevel) _replica.Logger.LogInformation("{Node} uses feature level {Level}", _replica.Name, _loggedLevel = Level);
         Raise();
     }
 
@@ -45,14 +45,14 @@ internal sealed class FeatureLevelRollout(BackgroundTaskContext context) : IBack
     /// </summary>
     public Hold? Admit(Request request)
     {
-        if (IsComplete || request.Kind != RequestKind.Command || _node.View.IsDetached) return null;
+        if (IsComplete || request.Kind != RequestKind.Command || _replica.View.IsDetached) return null;
         var needed = _commands.GetLevel(request.Payload);
 
         // Admit the command that discards lost values (corrupt on every member) as soon as the level entry precedes it in the leader's log.
         // Waiting for that entry to be applied would deadlock, because a lost value blocks the state machine.
         var isLevelEntryProposed = !context.IsLeading || (_proposed.Term == context.Core.Term && _proposed.Level >= needed);
         if (DiscardValuesCommand.Is(request.Payload.Span) && isLevelEntryProposed
-            && context.MemberIds.All(id => _node.GetSupportedLevel(id) >= needed))
+            && context.MemberIds.All(id => _replica.GetSupportedLevel(id) >= needed))
             return null;
         if (needed <= Level) return null;
 
@@ -69,9 +69,9 @@ internal sealed class FeatureLevelRollout(BackgroundTaskContext context) : IBack
     {
         var hold = CreateHold(needed);
         if (!hold.CanWait) return hold;
-        if (!context.IsLeading && _node.GetSupportedLevel(context.Core.Leader) >= needed) return null;
+        if (!context.IsLeading && _replica.GetSupportedLevel(context.Core.Leader) >= needed) return null;
         return context.IsCaughtUp
-            ? hold with { CanWait = context.MemberIds.All(member => _node.GetSupportedLevel(member) is not null) }
+            ? hold with { CanWait = context.MemberIds.All(member => _replica.GetSupportedLevel(member) is not null) }
             : new(QuorumError.NoLeader, null, CanWait: true);
     }
 
@@ -82,13 +82,13 @@ internal sealed class FeatureLevelRollout(BackgroundTaskContext context) : IBack
     private Hold CreateHold(int needed)
     {
         // The supported level is null for a member that is not connected, which also counts as lacking.
-        MemberId[] lacking = [.. context.MemberIds.Where(member => !(_node.GetSupportedLevel(member) >= needed))];
+        MemberId[] lacking = [.. context.MemberIds.Where(member => !(_replica.GetSupportedLevel(member) >= needed))];
         var advice = lacking.Length > 0
-            ? $"run a release that supports it on {string.Join(", ", lacking.Select(_node.NameOf))}"
+            ? $"run a release that supports it on {string.Join(", ", lacking.Select(_replica.NameOf))}"
             : "retry when the level has risen";
         return new(
             QuorumError.UpgradeNeeded, $"the request needs feature level {needed}, but the cluster is at level {Level}; {advice}",
-            CanWait: lacking.All(member => _node.GetSupportedLevel(member) is null));
+            CanWait: lacking.All(member => _replica.GetSupportedLevel(member) is null));
     }
 
     private void Raise()
@@ -98,11 +98,11 @@ internal sealed class FeatureLevelRollout(BackgroundTaskContext context) : IBack
 
         // Stay below the Outcomes level until the log is replayed: if replaying a processor command stops the node, the previous release
         // must still be able to open the log.
-        if (_node.Storage.LastProcessIndex > 0 && !context.IsCaughtUp) level = Math.Min(level, FeatureLevel.Outcomes - 1);
+        if (_replica.Storage.LastProcessIndex > 0 && !context.IsCaughtUp) level = Math.Min(level, FeatureLevel.Outcomes - 1);
         foreach (var member in context.MemberIds)
         {
             // A member that cannot be reached may come back with any release.
-            var supported = _node.GetSupportedLevel(member);
+            var supported = _replica.GetSupportedLevel(member);
             if (supported < _commands.SupportedLevel && _loggedAsOlder.Add(member)) LogOlder(member, supported.Value);
             level = Math.Min(level, supported ?? FeatureLevel.Initial);
         }
@@ -113,7 +113,7 @@ internal sealed class FeatureLevelRollout(BackgroundTaskContext context) : IBack
         context.Propose(FeatureLevel.Encode(level), isRejected => _proposed = isRejected ? default : _proposed, EntryKind.FeatureLevel);
     }
 
-    private void LogOlder(MemberId member, int level) => _node.Logger.LogInformation(
+    private void LogOlder(MemberId member, int level) => _replica.Logger.LogInformation(
         "{Member} supports only feature level {Level}. Upgrade it, so that the cluster can use level {Supported}",
-        _node.NameOf(member), level, _commands.SupportedLevel);
+        _replica.NameOf(member), level, _commands.SupportedLevel);
 }

@@ -30,7 +30,7 @@ internal sealed class OlderLeaderDivergenceCheck(BackgroundTaskContext context) 
     private const int MaxRevisions = 1024;
     private const int MaxBytes = 256 << 10;
 
-    private readonly Replica _node = context.Node;
+    private readonly Replica _replica = context.Replica;
     private long _checkedIndex;
     private long _queriedRevision;
 
@@ -38,22 +38,22 @@ internal sealed class OlderLeaderDivergenceCheck(BackgroundTaskContext context) 
     {
         // LastConditionIndex is the last applied entry whose result can differ between members: a processor command, or a conditional write
         // after one.
-        if (_node.View.LastConditionIndex <= _checkedIndex || !_node.HasOlderLeader) return;
+        if (_replica.View.LastConditionIndex <= _checkedIndex || !_replica.HasOlderLeader) return;
         var query = Command.Encode(CommandKind.Txn, CreateRecentChangesQuery(context.State.View), Caller.Process);
 
         // This request ID cannot collide with those of client requests, which are higher.
-        var forward = new Forward(_node.FirstRequestId, RequestKind.Command, query, _node.Options.Limits.RequestTimeout);
-        _node.Peers.Send(_node.View.Core.Leader, forward);
+        var forward = new Forward(_replica.FirstRequestId, RequestKind.Command, query, _replica.Options.Limits.RequestTimeout);
+        _replica.Peers.Send(_replica.View.Core.Leader, forward);
     }
 
     public void Handle(object message)
     {
         if (message is not FromPeer(var from, ForwardReply { Result: { } result } reply)) return;
         _checkedIndex = reply.AppliedIndex;
-        _node.Revisions.Compare(from, reply.AppliedIndex, result.Revision, isLeader: true);
-        if (!result.IsSuccess || !_node.HasOlderLeader) return;
+        _replica.Revisions.Compare(from, reply.AppliedIndex, result.Revision, isLeader: true);
+        if (!result.IsSuccess || !_replica.HasOlderLeader) return;
         var responses = TxnResponse.Parser.ParseFrom(result.Payload.Span).Responses;
-        if (responses.Any(response => Differs(response.ResponseRange, context.State.View))) _node.Revisions.IsInDoubt = true;
+        if (responses.Any(response => Differs(response.ResponseRange, context.State.View))) _replica.Revisions.IsInDoubt = true;
     }
 
     private static bool Differs(RangeResponse response, KeyValueView view)
@@ -85,7 +85,7 @@ internal sealed class OlderLeaderDivergenceCheck(BackgroundTaskContext context) 
         try
         {
             using var reads = DiskReads.Forbid(true);
-            foreach (var change in view.Index.Runs.Changes(after + 1, KeyRange.All).Take(MaxRevisions))
+            foreach (var change in view.Index.AllLayers.Changes(after + 1, KeyRange.All).Take(MaxRevisions))
             {
                 if (!view.Index.TryFind(change.Key, out var found) || found.Newest.ModRevision != change.Revision) continue;
                 var sizeBytes = (2 * change.Key.Length) + found.Newest.ValueLength;

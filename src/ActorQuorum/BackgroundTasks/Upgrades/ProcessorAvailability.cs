@@ -44,7 +44,7 @@ internal sealed class ProcessorAvailability(
         Pending,
 
         /// <summary>The member is reachable, but has not replied in time.</summary>
-        NoAnswer,
+        NoResponse,
 
         Unsupported,
 
@@ -113,7 +113,7 @@ internal sealed class ProcessorAvailability(
             switch (GetSupport(state, processor, now))
             {
                 case CommandSupport.Pending: isPending = true; break;
-                case CommandSupport.NoAnswer: (unresponsive ??= []).Add(nameOf(member)); break;
+                case CommandSupport.NoResponse: (unresponsive ??= []).Add(nameOf(member)); break;
                 case CommandSupport.Unsupported: (lacking ??= []).Add(nameOf(member)); break;
             }
         }
@@ -133,7 +133,7 @@ internal sealed class ProcessorAvailability(
         if (state.IsUnreachable(now, electionTimeout)) return CommandSupport.Unreachable;
         if (state.Names is { } names)
             return ProcessorSet.Contains(names, processor) ? CommandSupport.Supported : CommandSupport.Unsupported;
-        return now - state.Since < electionTimeout ? CommandSupport.Pending : CommandSupport.NoAnswer;
+        return now - state.ReplyTimeoutStartedAt < electionTimeout ? CommandSupport.Pending : CommandSupport.NoResponse;
     }
 
     /// <summary>Sends a new request and marks the member's reply as outstanding. Forgets the member if sending fails.</summary>
@@ -147,7 +147,7 @@ internal sealed class ProcessorAvailability(
     private bool SendRequest(MemberId member, MemberProcessors state, TimeSpan now)
     {
         state.NextRequestAt =
-            now + (state.Names is null && now - state.Since < electionTimeout ? electionTimeout / MaxAttempts : PollPeriod);
+            now + (state.Names is null && now - state.ReplyTimeoutStartedAt < electionTimeout ? electionTimeout / MaxAttempts : PollPeriod);
         return sendRequest(member, state.Number);
     }
 
@@ -163,7 +163,7 @@ internal sealed class ProcessorAvailability(
         public TimeSpan HeardAt { get; private set; } = heardAt;
 
         /// <summary>When the reply timeout started.</summary>
-        public TimeSpan Since { get; private set; } = now;
+        public TimeSpan ReplyTimeoutStartedAt { get; private set; } = now;
 
         public TimeSpan NextRequestAt { get; set; }
 
@@ -177,7 +177,7 @@ internal sealed class ProcessorAvailability(
         {
             HeardAt = at;
             if (_hasResponded) return;
-            (_hasResponded, Since) = (true, at);
+            (_hasResponded, ReplyTimeoutStartedAt) = (true, at);
         }
     }
 }

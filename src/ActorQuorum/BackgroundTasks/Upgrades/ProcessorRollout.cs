@@ -21,26 +21,26 @@ internal sealed class ProcessorRollout(BackgroundTaskContext context) : IBackgro
         QuorumError.UpgradeNeeded, "a handler produces different results than on the older members; finish the upgrade", CanWait: false);
 
     private readonly ProcessorAvailability _availability = new(
-        context.Node.Store.Processors, context.Node.Options.Election.Timeout,
-        (to, number) => context.Node.Peers.Send(to, new ProcessorsRequest(number)), context.Node.FirstRequestId,
-        context.Node.Logger, context.Node.Name, context.Node.NameOf);
+        context.Replica.Store.Processors, context.Replica.Options.Election.Timeout,
+        (to, number) => context.Replica.Peers.Send(to, new ProcessorsRequest(number)), context.Replica.FirstRequestId,
+        context.Replica.Logger, context.Replica.Name, context.Replica.NameOf);
 
     private (MemberId Sender, long Number) _lastPoll;
     private bool _hasChangedHandlers;
 
     public void Tick()
     {
-        var node = context.Node;
+        var replica = context.Replica;
 
         // A handler counts as changed if this node has run processor commands (LastConditionIndex) and has then diverged from a leader of
         // an older release. That holds until the feature level rises.
         var hasChangedHandlers = context.State.View.Level < FeatureLevel.Outcomes
-            && (_hasChangedHandlers || (node.View.LastConditionIndex > 0 && node.IsDivergent && node.HasOlderLeader));
+            && (_hasChangedHandlers || (replica.View.LastConditionIndex > 0 && replica.IsDivergent && replica.HasOlderLeader));
         if (hasChangedHandlers == _hasChangedHandlers) return;
         _hasChangedHandlers = hasChangedHandlers;
         if (!_lastPoll.Sender.IsNone) SendProcessorList();
-        if (hasChangedHandlers) ReportChangedHandlers(node);
-        else node.View.Problems.Clear(ProblemKind.ProcessorChanged);
+        if (hasChangedHandlers) ReportChangedHandlers(replica);
+        else replica.View.Problems.Clear(ProblemKind.ProcessorChanged);
     }
 
     public void Handle(object message)
@@ -54,7 +54,7 @@ internal sealed class ProcessorRollout(BackgroundTaskContext context) : IBackgro
         if (!context.IsLeading) return;
         switch (message)
         {
-            case Elected: _availability.Begin(context.MemberIds.Where(id => id != context.Node.Self), context.Now); break;
+            case Elected: _availability.Begin(context.MemberIds.Where(id => id != context.Replica.Self), context.Now); break;
             case MemberResponded(var member): _availability.RecordContact(member, context.Now); break;
             case PeerLost(var member): _availability.RecordDisconnect(member, context.Now); break;
             case FromPeer(var from, ProcessorsReply reply): _availability.RecordProcessors(from, reply.Number, reply.Names); break;
@@ -74,16 +74,16 @@ internal sealed class ProcessorRollout(BackgroundTaskContext context) : IBackgro
             CanWait: rejection is null);
     }
 
-    private static void ReportChangedHandlers(Replica node)
+    private static void ReportChangedHandlers(Replica replica)
     {
         var problem = new NodeProblem(
             ProblemKind.ProcessorChanged,
-            $"A handler on {node.Name} produces different results than on the leader, which runs an older release, "
+            $"A handler on {replica.Name} produces different results than on the leader, which runs an older release, "
             + "so all processor commands are rejected.",
             "Wait until this member serves clients again, and then finish the upgrade.");
-        node.View.Problems.Set(problem);
+        replica.View.Problems.Set(problem);
     }
 
-    private void SendProcessorList() => context.Node.Peers.Send(
-        _lastPoll.Sender, new ProcessorsReply(_lastPoll.Number, _hasChangedHandlers ? [] : context.Node.Store.Processors));
+    private void SendProcessorList() => context.Replica.Peers.Send(
+        _lastPoll.Sender, new ProcessorsReply(_lastPoll.Number, _hasChangedHandlers ? [] : context.Replica.Store.Processors));
 }

@@ -26,7 +26,7 @@ namespace ActorQuorum.Compatibility.Frames;
 /// </list>
 /// </remarks>
 internal sealed class FrameNetwork(
-    Func<FrameTransportContext, IFrameTransport> create, NodeOptions options, ILoggerFactory loggers, TimeProvider time,
+    Func<FrameTransportContext, IFrameTransport> createTransport, NodeOptions options, ILoggerFactory loggers, TimeProvider time,
     ClusterIdentity identity, ulong clusterId)
     : Setup, IFrameReceiver, IAsyncDisposable
 {
@@ -61,7 +61,7 @@ internal sealed class FrameNetwork(
     public async Task StartAsync(CancellationToken cancellationToken)
     {
         var self = identity.Self;
-        _transport = create(
+        _transport = createTransport(
             new(clusterId, self.Id, self.PeerAddress, FrameHeader.SizeBytes + PayloadLimitBytes));
         _members = new(_transport, time);
         foreach (var member in identity.Members) AddMember(member.Id, member.PeerAddress);

@@ -60,18 +60,18 @@ internal sealed partial class HoconResolver
         if (outline is null) return null;
         if (outline is ScalarOutline scalar) return scalar.Value;
 
-        var links = assignments.Skip(from).Select(a => a.Value).Where(IsComputed).ToList();
-        foreach (var link in links)
+        var computedValues = assignments.Skip(from).Select(a => a.Value).Where(IsComputed).ToList();
+        foreach (var computed in computedValues)
         {
-            if (!_enclosing.Add(link))
+            if (!_enclosing.Add(computed))
             {
-                throw link.Origin.Error(
-                    $"substitution cycle: {Describe(link)} refers to a value that contains it; refer to a part of that value.");
+                throw computed.Origin.Error(
+                    $"substitution cycle: {Describe(computed)} refers to a value that contains it; refer to a part of that value.");
             }
         }
 
         HoconValue value = outline is ArrayOutline array ? Complete(array) : Complete((ObjectOutline)outline);
-        _enclosing.ExceptWith(links);
+        _enclosing.ExceptWith(computedValues);
         return value;
     }
 

@@ -51,9 +51,9 @@ internal static class ApplicationSettings
     private static Setting WithMergedMemberName(IConfiguration root, Setting setting) =>
         setting.Path is [_, _, var members, var name, _] && KeyNames.AreSame(members, "members")
         && root.GetSection(ConfigurationPath.Combine(setting.Path.Take(3))).GetChildren()
-            .FirstOrDefault(member => member.Key.Equals(name, StringComparison.OrdinalIgnoreCase)) is { } shown
-        && shown.GetChildren().All(key => key.Key is "peer" or "client")
-            ? setting with { Path = [.. setting.Path.Take(3), shown.Key, setting.Path[4]] }
+            .FirstOrDefault(member => member.Key.Equals(name, StringComparison.OrdinalIgnoreCase)) is { } mergedMember
+        && mergedMember.GetChildren().All(key => key.Key is "peer" or "client")
+            ? setting with { Path = [.. setting.Path.Take(3), mergedMember.Key, setting.Path[4]] }
             : setting;
 
     /// <summary>
@@ -67,9 +67,9 @@ internal static class ApplicationSettings
             : configuration.GetChildren().Where(child => IsKey(child.Key, Root) || IsKey(child.Key, AkkaKeys.Root));
         var settings = sections.SelectMany(section => Read(section, [section.Key])).ToLookup(setting => setting.Path.Any(IsVariableKey));
         Setting[][] layers = [[.. settings[false]], [.. settings[true]]];
-        foreach (var same in layers.SelectMany(layer => layer.GroupBy(setting => FoldPath(setting.Path))))
+        foreach (var settingsOfKey in layers.SelectMany(layer => layer.GroupBy(setting => NormalizePath(setting.Path))))
         {
-            if (same.DistinctBy(setting => setting.Value).ToArray() is [var first, var second, ..])
+            if (settingsOfKey.DistinctBy(setting => setting.Value).ToArray() is [var first, var second, ..])
                 throw second.Origin.Error($"{first.Origin} sets the same key: remove one, or pass the whole configuration, not a section.");
         }
 
@@ -78,7 +78,7 @@ internal static class ApplicationSettings
         static bool IsVariableKey(string key) => KeyNames.IsUpperCase(key) && key.Contains('_', StringComparison.Ordinal);
 
         // In actorquorum:cluster:members:NAME:peer, the name is not normalized, because '-' and '_' matter in it.
-        static string FoldPath(IReadOnlyList<string> path) =>
+        static string NormalizePath(IReadOnlyList<string> path) =>
             string.Join(':', path.Select((key, index) => index == 3 && path.Count == 5 ? key : KeyNames.Normalize(key)));
     }
 

@@ -37,7 +37,7 @@ internal sealed class KeyNormalizer(bool keepsUpperCase)
         {
             foreach (var assignment in assignments)
             {
-                var (name, value) = Find([], key, assignment);
+                var (name, value) = NormalizeKey([], key, assignment);
 
                 // In a file, keep the original root key too, because substitutions may refer to it. A similar key that contains no known
                 // settings belongs to the user, and is not normalized.
@@ -88,7 +88,9 @@ internal sealed class KeyNormalizer(bool keepsUpperCase)
         {
             foreach (var assignment in assignments)
             {
-                var (name, value) = path is [Root, "cluster", "members"] ? FindMember(key, assignment) : Find(path, key, assignment);
+                var (name, value) = path is [Root, "cluster", "members"]
+                    ? NormalizeMemberKey(key, assignment)
+                    : NormalizeKey(path, key, assignment);
                 string[] inner = path is [Root] && name == AkkaKeys.Root ? [name] : [.. path, name];
 
                 // An IConfiguration holds an empty section as a key without a value, which must not replace the defaults.
@@ -104,7 +106,7 @@ internal sealed class KeyNormalizer(bool keepsUpperCase)
     }
 
     /// <summary>Returns the known spelling of a key. A key that is a whole path, as in <c>"Node:Name"</c>, is split.</summary>
-    private static (string Name, HoconNode Value) Find(string[] path, string key, Assignment assignment)
+    private static (string Name, HoconNode Value) NormalizeKey(string[] path, string key, Assignment assignment)
     {
         var known = KeyNames.GetKnown(path);
         if (known.Contains(key)) return (key, assignment.Value);
@@ -120,7 +122,7 @@ internal sealed class KeyNormalizer(bool keepsUpperCase)
     /// <summary>
     /// Returns the normalized key of a member. All nodes must arrive at the same spelling, because the cluster ID is a hash of the names.
     /// </summary>
-    private (string Name, HoconNode Value) FindMember(string key, Assignment assignment)
+    private (string Name, HoconNode Value) NormalizeMemberKey(string key, Assignment assignment)
     {
         var separator = key.LastIndexOfAny([':', '.']);
         var value = assignment.Value;

@@ -52,7 +52,7 @@ internal sealed class BoltBuilder(Stream output)
         output.Write(SHA256.HashData(output));
     }
 
-    private static int Measure(IEnumerable<BoltEntry> entries) =>
+    private static int GetPageContentBytes(IEnumerable<BoltEntry> entries) =>
         BoltFile.PageHeaderBytes + entries.Sum(entry => BoltFile.ElementBytes + entry.Key.Length + entry.Value.Length);
 
     private static byte[] CreatePage(long number, ushort flags, int count, int sizeBytes)
@@ -87,7 +87,7 @@ internal sealed class BoltBuilder(Stream output)
 
             // Hold back MinEntries entries, so that the last page of the level is never too small.
             var count = levels[level].Count - MinEntries;
-            if (count >= MinEntries && Measure(levels[level].SkipLast(1)) > PageBytes) Flush(level, count);
+            if (count >= MinEntries && GetPageContentBytes(levels[level].SkipLast(1)) > PageBytes) Flush(level, count);
         }
 
         void Flush(int level, int count)
@@ -106,7 +106,8 @@ internal sealed class BoltBuilder(Stream output)
     /// </remarks>
     private byte[] WritePage(List<BoltEntry> entries, int? leafFlags)
     {
-        var page = CreatePage(_pages, leafFlags is null ? BoltFile.BranchFlag : BoltFile.LeafFlag, entries.Count, Measure(entries));
+        var page = CreatePage(
+            _pages, leafFlags is null ? BoltFile.BranchFlag : BoltFile.LeafFlag, entries.Count, GetPageContentBytes(entries));
         var (elementOffset, dataOffset) = (BoltFile.PageHeaderBytes, BoltFile.PageHeaderBytes + (entries.Count * BoltFile.ElementBytes));
         foreach (var (key, value) in entries)
         {

@@ -88,7 +88,7 @@ internal sealed class BoltFile
 
     public SnapshotRefusedException RejectionError(string problem) => new(_path, problem);
 
-    private static long ReadSize(ReadOnlySpan<byte> element, int offset) => BinaryPrimitives.ReadUInt32LittleEndian(element[offset..]);
+    private static long ReadUInt32(ReadOnlySpan<byte> element, int offset) => BinaryPrimitives.ReadUInt32LittleEndian(element[offset..]);
 
     private static ushort ReadFlags(ReadOnlySpan<byte> node) => BinaryPrimitives.ReadUInt16LittleEndian(node[8..]);
 
@@ -125,7 +125,7 @@ internal sealed class BoltFile
         ReadExactly(_node.AsSpan(0, _header.PageBytes));
         if (BinaryPrimitives.ReadInt64LittleEndian(_node) is var id && id != page)
             throw CorruptionError($"page {page} has the number {id}");
-        var pages = 1 + ReadSize(_node, 12);
+        var pages = 1 + ReadUInt32(_node, 12);
         if (page + pages > _header.Pages) throw CorruptionError($"page {page} continues beyond the end of the database");
         if (pages * _header.PageBytes > MaxNodeBytes) throw CorruptionError($"page {page} is larger than {MaxNodeBytes >> 20} MiB");
         for (var used = (int)page; used < page + pages; used++)
@@ -153,7 +153,7 @@ internal sealed class BoltFile
         for (var i = 0; i < children.Length; i++)
         {
             var at = PageHeaderBytes + (i * ElementBytes);
-            _ = TakeData(node, at + ReadSize(node, at), ReadSize(node, at + 4), ref next);
+            _ = TakeData(node, at + ReadUInt32(node, at), ReadUInt32(node, at + 4), ref next);
             children[i] = BinaryPrimitives.ReadInt64LittleEndian(node[(at + 8)..]);
         }
 
@@ -167,9 +167,9 @@ internal sealed class BoltFile
         var next = PageHeaderBytes + (count * ElementBytes);
         for (var at = PageHeaderBytes; at < PageHeaderBytes + (count * ElementBytes); at += ElementBytes)
         {
-            if (ReadSize(node, at) != (hasBuckets ? 1 : 0)) throw CorruptionError("an entry has the wrong flags");
-            var key = TakeData(node, at + ReadSize(node, at + 4), ReadSize(node, at + 8), ref next);
-            var value = TakeData(node, next, ReadSize(node, at + 12), ref next);
+            if (ReadUInt32(node, at) != (hasBuckets ? 1 : 0)) throw CorruptionError("an entry has the wrong flags");
+            var key = TakeData(node, at + ReadUInt32(node, at + 4), ReadUInt32(node, at + 8), ref next);
+            var value = TakeData(node, next, ReadUInt32(node, at + 12), ref next);
             if (key.Length > MaxKeyBytes) throw CorruptionError($"the key of an entry has {key.Length} bytes");
             if (key.SequenceCompareTo(CollectionsMarshal.AsSpan(_previousKey)) <= 0) throw CorruptionError("its entries are not in order");
             _previousKey.Clear();

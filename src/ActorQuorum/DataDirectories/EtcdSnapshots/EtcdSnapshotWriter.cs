@@ -46,9 +46,9 @@ internal sealed class EtcdSnapshotWriter(KeyValueView view, IReadOnlyDictionary<
         // Export only the TTL. Without lease checkpointing, etcd never clears a stored remaining time, and each renewal would extend the
         // lease only by that time.
         AddSorted(bolt, "lease", view.Keys.Leases.All.Select(lease =>
-            new BoltEntry(Number(lease.Id), new EtcdLease { Id = lease.Id, TtlSeconds = lease.TtlSeconds }.ToByteArray())));
+            new BoltEntry(EncodeNumber(lease.Id), new EtcdLease { Id = lease.Id, TtlSeconds = lease.TtlSeconds }.ToByteArray())));
         string[] compactionKeys = Compacted > 0 ? ["finishedCompactRev", "scheduledCompactRev"] : [];
-        AddSorted(bolt, "meta", compactionKeys.Select(name => new BoltEntry(Text(name), Revision(Compacted, 0))));
+        AddSorted(bolt, "meta", compactionKeys.Select(name => new BoltEntry(EncodeText(name), EncodeRevision(Compacted, 0))));
         foreach (var name in (string[])["alarm", "cluster", "members", "members_removed"]) bolt.AddBucket(name, []);
         var largestBytes = SortChanges(sort);
         bolt.AddBucket("key", ToEntries(sort.ReadAll()));
@@ -69,18 +69,18 @@ internal sealed class EtcdSnapshotWriter(KeyValueView view, IReadOnlyDictionary<
         return _warnings;
     }
 
-    private static byte[] Text(string text) => Encoding.UTF8.GetBytes(text);
+    private static byte[] EncodeText(string text) => Encoding.UTF8.GetBytes(text);
 
     private static ByteString Wrap(ReadOnlyMemory<byte> bytes) => UnsafeByteOperations.UnsafeWrap(bytes);
 
-    private static byte[] Number(long number)
+    private static byte[] EncodeNumber(long number)
     {
         var bytes = new byte[sizeof(long)];
         BinaryPrimitives.WriteInt64BigEndian(bytes, number);
         return bytes;
     }
 
-    private static byte[] Revision(long main, long sub) => [.. Number(main), (byte)'_', .. Number(sub)];
+    private static byte[] EncodeRevision(long main, long sub) => [.. EncodeNumber(main), (byte)'_', .. EncodeNumber(sub)];
 
     private static void AddSorted(BoltBuilder bolt, string bucket, IEnumerable<BoltEntry> entries) =>
         bolt.AddBucket(bucket, entries.OrderBy(entry => entry.Key, s_byteOrder));
@@ -93,7 +93,7 @@ internal sealed class EtcdSnapshotWriter(KeyValueView view, IReadOnlyDictionary<
             (main, sub) = (revision, revision == main ? sub + 1 : 0);
 
             // etcd appends a 't' to the revision key of a tombstone.
-            yield return new(isDelete ? [.. Revision(main, sub), (byte)'t'] : Revision(main, sub), message);
+            yield return new(isDelete ? [.. EncodeRevision(main, sub), (byte)'t'] : EncodeRevision(main, sub), message);
         }
     }
 
@@ -131,19 +131,21 @@ internal sealed class EtcdSnapshotWriter(KeyValueView view, IReadOnlyDictionary<
         var auth = view.Auth;
         CheckUsers(auth);
         bolt.AddBucket("auth", [
-            new(Text("authEnabled"), [(byte)(auth.IsEnabled ? 1 : 0)]), new(Text("authRevision"), Number(Math.Max(1, auth.Revision)))]);
-        AddSorted(bolt, "authUsers", auth.Users.Values.Select(user => new BoltEntry(Text(user.Name), new User
+            new(EncodeText("authEnabled"), [(byte)(auth.IsEnabled ? 1 : 0)]), new(
+                EncodeText("authRevision"), EncodeNumber(Math.Max(1, auth.Revision)))]);
+        AddSorted(bolt, "authUsers", auth.Users.Values.Select(user => new BoltEntry(EncodeText(user.Name), new User
         {
-            Name = Wrap(Text(user.Name)),
-            Password = passwords.TryGetValue(user.Name, out var password) ? Wrap(Text(BCrypt.Net.BCrypt.HashPassword(password, BcryptCost)))
+            Name = Wrap(EncodeText(user.Name)),
+            Password = passwords.TryGetValue(user.Name, out var password)
+                ? Wrap(EncodeText(BCrypt.Net.BCrypt.HashPassword(password, BcryptCost)))
                 : LosesPassword(user) ? ByteString.Empty
                 : Wrap(user.PasswordHash),
-            Roles = { user.Roles.OrderBy(Text, s_byteOrder) },
+            Roles = { user.Roles.OrderBy(EncodeText, s_byteOrder) },
             Options = new() { NoPassword = user.HasNoPassword && password is null },
         }.ToByteArray())));
-        AddSorted(bolt, "authRoles", auth.Roles.Values.Select(role => new BoltEntry(Text(role.Name), new Etcd.Auth.Role
+        AddSorted(bolt, "authRoles", auth.Roles.Values.Select(role => new BoltEntry(EncodeText(role.Name), new Etcd.Auth.Role
         {
-            Name = Wrap(Text(role.Name)),
+            Name = Wrap(EncodeText(role.Name)),
             KeyPermission =
             {
                 role.Permissions.Select(next => new Permission

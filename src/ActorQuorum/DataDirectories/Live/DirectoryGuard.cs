@@ -15,10 +15,10 @@ internal sealed class DirectoryGuard(IFileSystem files, DataDirectory directory,
     private const int SegmentsPerCheck = 64;
 
     private readonly FileFingerprints _segments = new(files);
-    private readonly string? _identity = HintFile.Read(files, Path.Combine(directory.Root, IdentityFile.Name));
-    private readonly string? _joined = HintFile.Read(files, Path.Combine(directory.Root, JoinFile.Name));
+    private readonly string? _identityText = HintFile.Read(files, Path.Combine(directory.Root, IdentityFile.Name));
+    private readonly string? _joinFileText = HintFile.Read(files, Path.Combine(directory.Root, JoinFile.Name));
     private readonly Lock _gate = new();
-    private Exception? _explained;
+    private Exception? _lossError;
     private int _nextSegment;
 
     /// <summary>
@@ -39,7 +39,7 @@ internal sealed class DirectoryGuard(IFileSystem files, DataDirectory directory,
         }
 
         List<string> rewritten = [];
-        foreach (var (name, text) in new[] { (IdentityFile.Name, _identity), (JoinFile.Name, _joined) })
+        foreach (var (name, text) in new[] { (IdentityFile.Name, _identityText), (JoinFile.Name, _joinFileText) })
         {
             var path = Path.Combine(directory.Root, name);
 
@@ -69,9 +69,9 @@ internal sealed class DirectoryGuard(IFileSystem files, DataDirectory directory,
     /// Returns the error with which the node stops. If lost files caused the failure, the error says so, and a <see cref="FileLossMarker"/>
     /// is written for the next start. This method is thread-safe.
     /// </summary>
-    public Exception Explain(Exception failure, bool isAlone)
+    public Exception Explain(Exception failure, bool isOnlyMember)
     {
-        lock (_gate) return _explained ?? (FindLoss(failure) is { } loss ? _explained = Record(loss, isAlone) : failure);
+        lock (_gate) return _lossError ?? (FindLoss(failure) is { } loss ? _lossError = Record(loss, isOnlyMember) : failure);
     }
 
     private void ThrowIfLogOrLockLost()
@@ -100,7 +100,7 @@ internal sealed class DirectoryGuard(IFileSystem files, DataDirectory directory,
         }
     }
 
-    private DataDirectoryException Record(FileLostException loss, bool isAlone)
+    private DataDirectoryException Record(FileLostException loss, bool isOnlyMember)
     {
         var (state, lastIndex) = log.Abandon(loss);
         var text = $"{directory.Identity.MemberName} lost files of its data directory while it was running: {loss.Message}.";
@@ -109,7 +109,7 @@ internal sealed class DirectoryGuard(IFileSystem files, DataDirectory directory,
         return new(
             $"{text} It has stopped acknowledging writes. Find out what changed {directory.Root} or its volume. "
             + "If you still have the files, put them back and start the node. Otherwise move the directory away, and "
-            + (isAlone ? "restore a backup with `aq snapshot restore`."
+            + (isOnlyMember ? "restore a backup with `aq snapshot restore`."
                 : "start the node with --join or cluster.join. It gets the data from the other members."),
             loss);
     }

@@ -19,30 +19,30 @@ internal static class NearbyDirectories
         if (options.Storage == StorageKind.Memory || options.DataDirectory.Length == 0) return null;
         var (path, name) = (Path.TrimEndingDirectorySeparator(Path.GetFullPath(options.DataDirectory)), options.Name);
         var clusterId = ClusterIdentity.Create(options).ClusterId;
-        if (Find(files, path) is not null)
+        if (TryReadIdentity(files, path) is not null)
         {
-            return Path.GetDirectoryName(path) is { } above && Find(files, above)?.MemberName == name
+            return Path.GetDirectoryName(path) is { } above && TryReadIdentity(files, above)?.MemberName == name
                 ? $"uses the data directory {path}, which is inside {above}, another data directory of this member. "
                     + "Check which one has the right data, and move the other away"
                 : null;
         }
 
         // A corrupt identity file is reported when the directory is opened.
-        if (List(files.List, path).Contains(IdentityFile.Name)) return null;
+        if (ListOrEmpty(files.List, path).Contains(IdentityFile.Name)) return null;
         for (var outer = Path.GetDirectoryName(path); outer is not null; outer = Path.GetDirectoryName(outer))
         {
             // Nesting is allowed within the same cluster: with -n, members that share a configuration file can have their directories
             // inside that of the node which the file names.
-            if (Find(files, outer) is { } owner
+            if (TryReadIdentity(files, outer) is { } owner
                 && (owner.MemberName == name || (clusterId != owner.ClusterId && clusterId != owner.ConfiguredClusterId)))
                 throw Mistake(name, path, $"is inside {outer}", outer, owner);
         }
 
         var inner = Path.Combine(path, name);
-        if (Find(files, inner) is { } own && own.MemberName == name) throw Mistake(name, path, $"contains {inner}", inner, own);
+        if (TryReadIdentity(files, inner) is { } own && own.MemberName == name) throw Mistake(name, path, $"contains {inner}", inner, own);
         var nearby = ((string?[])[path, Path.GetDirectoryName(path)]).OfType<string>()
-            .SelectMany(parent => List(files.ListDirectories, parent).Take(MaxExamined).Select(child => Path.Combine(parent, child)))
-            .FirstOrDefault(other => Find(files, other)?.MemberName == name);
+            .SelectMany(parent => ListOrEmpty(files.ListDirectories, parent).Take(MaxExamined).Select(child => Path.Combine(parent, child)))
+            .FirstOrDefault(other => TryReadIdentity(files, other)?.MemberName == name);
         return nearby is null
             ? null
             : $"starts empty in the new data directory {path}, although {nearby} has data of a member with this name. "
@@ -54,11 +54,11 @@ internal static class NearbyDirectories
         + (owner.MemberName == name ? $"To use that data, set node.data-dir (`aq etcd`: --data-dir) to {found}. " : "")
         + "To start empty, choose a separate directory. Nothing was changed.");
 
-    private static IdentityFile? Find(IFileSystem files, string directory)
+    private static IdentityFile? TryReadIdentity(IFileSystem files, string directory)
     {
         try
         {
-            return List(files.List, directory).Contains(IdentityFile.Name) ? IdentityFile.Read(files, directory) : null;
+            return ListOrEmpty(files.List, directory).Contains(IdentityFile.Name) ? IdentityFile.Read(files, directory) : null;
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
@@ -67,7 +67,7 @@ internal static class NearbyDirectories
         }
     }
 
-    private static IReadOnlyList<string> List(Func<string, IReadOnlyList<string>> list, string directory)
+    private static IReadOnlyList<string> ListOrEmpty(Func<string, IReadOnlyList<string>> list, string directory)
     {
         try
         {

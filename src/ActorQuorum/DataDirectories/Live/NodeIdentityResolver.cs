@@ -21,10 +21,10 @@ internal static class NodeIdentityResolver
         {
             var hasIdentity = HasIdentityFile(files, directory);
             if (!hasIdentity) EraDirectories.ThrowIfDataExists(files, directory);
-            var isFree = !hasIdentity || UnusedDirectory.IsUnused(files, options);
-            if (!isFree && !IsSame(storedJoin, join)) throw WrongClusterError(directory, storedJoin, join);
-            if (isFree) JoinFile.Write(files, directory, join);
-            storedJoin = isFree ? join : storedJoin;
+            var canJoinAnyCluster = !hasIdentity || UnusedDirectory.IsUnused(files, options);
+            if (!canJoinAnyCluster && !IsSame(storedJoin, join)) throw WrongClusterError(directory, storedJoin, join);
+            if (canJoinAnyCluster) JoinFile.Write(files, directory, join);
+            storedJoin = canJoinAnyCluster ? join : storedJoin;
         }
 
         if (storedJoin is not null) UnusedDirectory.AssignToCluster(files, options, storedJoin);

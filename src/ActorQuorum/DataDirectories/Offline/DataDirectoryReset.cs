@@ -62,7 +62,7 @@ internal static class DataDirectoryReset
     {
         try
         {
-            Prepare(files, root, identity, segmentSizeBytes, fill);
+            WriteNewEra(files, root, identity, segmentSizeBytes, fill);
         }
         catch (IOException failure)
         {
@@ -74,7 +74,7 @@ internal static class DataDirectoryReset
         DataDirectory.BeginEra(files, root, identity);
     }
 
-    private static void Prepare(IFileSystem files, string root, IdentityFile identity, long segmentSizeBytes, Action<ILogStore> fill)
+    private static void WriteNewEra(IFileSystem files, string root, IdentityFile identity, long segmentSizeBytes, Action<ILogStore> fill)
     {
         foreach (string directory in (string[])
             [DataDirectory.GetLogDirectory(root, identity.Era), DataDirectory.GetSnapshotDirectory(root, identity.Era)])

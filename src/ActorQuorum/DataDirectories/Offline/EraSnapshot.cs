@@ -17,30 +17,30 @@ internal sealed class EraSnapshot(IFileSystem files, string root, IdentityFile i
     private readonly string _valueDirectory = EraDirectories.GetValuePath(root, identity.Era);
 
     /// <param name="store">The state.</param>
-    /// <param name="head">The header.</param>
+    /// <param name="header">The header.</param>
     /// <param name="inherited">
     /// The previous era's files, if the state refers to them. They are reused without verification, including any corruption.
     /// </param>
     /// <param name="fileBytes">The size of new value files.</param>
     /// <param name="salvage">The readable keys that replace a corrupt index, or null.</param>
-    public void Write(KeyValueStore store, SnapshotHeader head, ValueFiles? inherited, long fileBytes, IndexSalvage? salvage = null)
+    public void Write(KeyValueStore store, SnapshotHeader header, ValueFiles? inherited, long fileBytes, IndexSalvage? salvage = null)
     {
         // SSTables are immutable, so they are reused together with the value files that they refer to.
         inherited ??= store.View.Index.Older.Files.FirstOrDefault()?.Store.Files;
-        head = head with { HasReferences = inherited is not null || (store.Level >= FeatureLevel.ValueFiles && HasLargeValues(store)) };
+        header = header with { HasReferences = inherited is not null || (store.Level >= FeatureLevel.ValueFiles && HasLargeValues(store)) };
         var snapshots = new SnapshotFiles(files, DataDirectory.GetSnapshotDirectory(root, identity.Era), identity.ClusterId);
         using var values = new ValueStore(files, _valueDirectory, new() { FileBytes = fileBytes });
         var copier = new ValueCopier(values, requireFreeSpace: _ => { });
         if (inherited is not null) Inherit(inherited, values.Files, withIndex: salvage is null);
         long sizeBytes;
-        using (var writer = snapshots.Begin(head))
-        using (var capture = salvage is null
+        using (var writer = snapshots.Begin(header))
+        using (var serializer = salvage is null
             ? store.Files.CaptureOwn()
             : store.Files.Capture(old => new SalvageCapture(old, salvage, values)))
         {
-            var references = head.HasReferences ? new ReferenceWriter(writer) : null;
+            var references = header.HasReferences ? new ReferenceWriter(writer) : null;
             ISnapshotSink sink = references is null ? writer : inherited is null ? new CopyingSink(references, copier) : references;
-            while (capture.WriteNext(sink, PieceBytes)) writer.Flush();
+            while (serializer.WriteNext(sink, PieceBytes)) writer.Flush();
             references?.Complete();
             copier.Complete();
             writer.Complete();
@@ -48,7 +48,7 @@ internal sealed class EraSnapshot(IFileSystem files, string root, IdentityFile i
             sizeBytes = writer.FileBytes;
         }
 
-        snapshots.Commit(head, snapshots.GetTempPath(head.Index), sizeBytes);
+        snapshots.Commit(header, snapshots.GetTempPath(header.Index), sizeBytes);
     }
 
     private static bool HasLargeValues(KeyValueStore store) => store.View.Keys.Versions().Any(value => value.Reference is not null);

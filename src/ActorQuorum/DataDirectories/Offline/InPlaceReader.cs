@@ -53,14 +53,14 @@ internal sealed class InPlaceReader(SnapshotReader reader, IFile file, string pa
             rest = rest[count..];
         }
 
-        if (Crc32C.Append(0, into) != value.Crc) throw Changed();
+        if (Crc32C.Append(0, into) != value.Crc) throw FileChangedError();
     }
 
     public SnapshotDamagedException CorruptionError(string problem) => reader.CorruptionError(problem);
 
     public NewerFormatException NewerFormatError(string problem) => reader.NewerFormatError(problem);
 
-    private SnapshotRefusedException Changed() => new(path, "it has changed while it was being read");
+    private SnapshotRefusedException FileChangedError() => new(path, "it has changed while it was being read");
 
     /// <summary>Returns the checksum of the skipped bytes.</summary>
     private uint Skip(int length)
@@ -82,6 +82,6 @@ internal sealed class InPlaceReader(SnapshotReader reader, IFile file, string pa
     {
         Span<byte> bytes = stackalloc byte[sizeof(int)];
         var length = file.Read(offset, bytes) == bytes.Length ? BinaryPrimitives.ReadInt32LittleEndian(bytes) : 0;
-        return length is > 0 and <= SnapshotFormat.MaxBlockBytes ? length : throw Changed();
+        return length is > 0 and <= SnapshotFormat.MaxBlockBytes ? length : throw FileChangedError();
     }
 }

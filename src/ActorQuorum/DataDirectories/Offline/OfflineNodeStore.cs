@@ -166,9 +166,9 @@ internal sealed class OfflineNodeStore : IDisposable
         (long index, long term) = (soloState.LastIndex, soloState.State.Term);
         commands = [.. commands];
         int level = commands.Select(CommandSet.Current.GetLevel).Append(CommandSet.Current.Levels[CommandKind.SkipRevisions]).Max();
-        Entry raise = new(index + 1, term, EntryKind.FeatureLevel, FeatureLevel.Encode(level));
-        IEnumerable<Entry> rest = commands.Select((command, i) => new Entry(index + 2 + i, term, EntryKind.Command, command));
-        soloState = soloState with { Entries = [.. soloState.Entries, raise, .. rest] };
+        Entry levelEntry = new(index + 1, term, EntryKind.FeatureLevel, FeatureLevel.Encode(level));
+        IEnumerable<Entry> commandEntries = commands.Select((command, i) => new Entry(index + 2 + i, term, EntryKind.Command, command));
+        soloState = soloState with { Entries = [.. soloState.Entries, levelEntry, .. commandEntries] };
         DataDirectoryReset.Begin(files, root, identity, segmentSizeBytes, stored.Snapshot, soloState, now, stored.Source, stored.Salvage);
     }
 

@@ -11,13 +11,13 @@ namespace ActorQuorum.DataDirectories.Offline;
 /// <see cref="IndexSalvage"/> to new SSTables, and then lists those files in the snapshot. The state is compacted at its own revision,
 /// because a history without the lost keys would be wrong.
 /// </summary>
-/// <param name="head">The header of the corrupt state.</param>
+/// <param name="header">The header of the corrupt state.</param>
 /// <param name="salvage">The keys.</param>
 /// <param name="store">Receives the new files. It must contain the old value files under their old numbers.</param>
-internal sealed class SalvageCapture(StateHeader head, IndexSalvage salvage, ValueStore store) : IStateCapture
+internal sealed class SalvageCapture(StateHeader header, IndexSalvage salvage, ValueStore store) : IStateCapture
 {
     private readonly SortedRunWriter _writer =
-        new(store, new CompactionWatermark(head.Revision), LayerStack.Empty) { LocateValue = salvage.Locate };
+        new(store, new CompactionWatermark(header.Revision), LayerStack.Empty) { LocateValue = salvage.Locate };
     private readonly Dictionary<long, int> _keysByLease = [];
     private KeySizes _sizes = new() { MinDiskBytes = store.Options.InlineBytes + 1 };
 
@@ -36,8 +36,9 @@ internal sealed class SalvageCapture(StateHeader head, IndexSalvage salvage, Val
         var run = new SortedRun(_writer.Files);
         if (run.NetKeys != salvage.KeptKeys)
             throw new IOException("The corrupt part of the index has changed since it was examined. Check the disk, and try again.");
-        var compacted = head with { HasManifest = true, Compacted = head.Revision, LiveKeyCount = run.NetKeys, Gaps = RevisionGaps.None };
-        new SSTableManifest(compacted, new([run]), _sizes, MeasuredAt: head.Revision, _keysByLease).WriteTo((ReferenceWriter)sink);
+        var compacted = header
+            with { HasManifest = true, Compacted = header.Revision, LiveKeyCount = run.NetKeys, Gaps = RevisionGaps.None };
+        new SSTableManifest(compacted, new([run]), _sizes, MeasuredAt: header.Revision, _keysByLease).WriteTo((ReferenceWriter)sink);
         return false;
     }
 

@@ -47,14 +47,15 @@ internal sealed class SnapshotRestore(IFileSystem files, NodeOptions options, Fu
     {
         using var directory = new TargetDirectory(files, options);
         using var backup = directory.Read(snapshot, path);
-        var (head, store) = (backup.Header, backup.Store);
+        var (header, store) = (backup.Header, backup.Store);
         directory.Lock();
         var identity = CreateIdentity(DataDirectory.NextNonZero(newClusterId));
-        var stored = new OfflineNodeStore.StoredState(store, After(head.Metadata, HardState.Initial)) { SavedAt = head.Created };
+        var stored = new OfflineNodeStore.StoredState(
+            store, CreateEmptyLogAfter(header.Metadata, HardState.Initial)) { SavedAt = header.Created };
         WriteOrRemove(identity, () => OfflineNodeStore.MakeSoloDirectory(
             files, options.DataDirectory, identity, _configured.Self, stored, options.Log.SegmentSizeBytes, now,
-            Change.ToCommands(store.Revision, new FreshNumbers(now, head.Created).Revision)));
-        return (head, identity);
+            Change.ToCommands(store.Revision, new FreshNumbers(now, header.Created).Revision)));
+        return (header, identity);
     }
 
     /// <summary>
@@ -65,15 +66,15 @@ internal sealed class SnapshotRestore(IFileSystem files, NodeOptions options, Fu
     {
         using var directory = new TargetDirectory(files, options);
         using var backup = directory.Read(snapshot, path);
-        var (head, store, hash) = (backup.Header, backup.Store, backup.Hash);
-        store.RaiseLevel(head.Index, CommandSet.Current.Levels[CommandKind.SkipRevisions]);
+        var (header, store, hash) = (backup.Header, backup.Store, backup.Hash);
+        store.RaiseLevel(header.Index, CommandSet.Current.Levels[CommandKind.SkipRevisions]);
         var numbers = FreshNumbers.WithoutClock;
 
         // Do not raise a number that an earlier restore already derived from the clock. If it got ahead of the clock, the next restore
         // could choose a lower one.
-        var term = head.Term < FreshNumbers.Earliest.Term.Target ? numbers.Term.ApplyTo(head.Term) : head.Term;
+        var term = header.Term < FreshNumbers.Earliest.Term.Target ? numbers.Term.ApplyTo(header.Term) : header.Term;
         NumberSkip? skip = store.Revision < FreshNumbers.Earliest.Revision.Target ? numbers.Revision : null;
-        return (head, WriteSeed(directory, store, head.Index, term, skip, hash, head.Created));
+        return (header, WriteSeed(directory, store, header.Index, term, skip, hash, header.Created));
     }
 
     /// <summary>
@@ -101,7 +102,7 @@ internal sealed class SnapshotRestore(IFileSystem files, NodeOptions options, Fu
         static bool IsSnapshot(string name) => SnapshotFiles.ParseIndex(name) is not null;
     }
 
-    private static DurableState After(SnapshotMetadata snapshot, HardState state) =>
+    private static DurableState CreateEmptyLogAfter(SnapshotMetadata snapshot, HardState state) =>
         new(state, []) { Base = new(snapshot.Index, snapshot.Term, IsReset: false), Snapshot = snapshot };
 
     /// <summary>
@@ -121,7 +122,7 @@ internal sealed class SnapshotRestore(IFileSystem files, NodeOptions options, Fu
         foreach (var command in Change.ToCommands(store.Revision, skip)) store.Apply(index, command);
         var origin = $"{_configured.ClusterId:x} {Convert.ToHexString(hash)} {index:x} {term:x} {ContentDigest.Compute(store.View)}";
         var identity = CreateIdentity(Math.Max(1, BinaryPrimitives.ReadUInt64BigEndian(SHA256.HashData(Encoding.ASCII.GetBytes(origin)))));
-        var durable = After(new(index, term, Membership.Empty, []), HardState.Initial with { Term = term });
+        var durable = CreateEmptyLogAfter(new(index, term, Membership.Empty, []), HardState.Initial with { Term = term });
         directory.Lock();
         WriteOrRemove(identity, () => DataDirectoryReset.Begin(
             files, options.DataDirectory, identity, options.Log.SegmentSizeBytes, store, durable, created));

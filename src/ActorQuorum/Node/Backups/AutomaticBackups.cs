@@ -43,11 +43,11 @@ internal sealed class AutomaticBackups
 
     private readonly NodeOptions _options;
     private readonly TimeProvider _time;
-    private readonly ILogger _log;
+    private readonly ILogger _logger;
     private readonly BackupFolder _folder;
     private readonly BackupWriter _writer;
     private readonly BackupThread _thread;
-    private readonly BackupOriginResolver _owners;
+    private readonly BackupOriginResolver _origins;
     private readonly BackupCommand? _command;
     private readonly CancellationTokenSource _stop = new();
     private readonly long _startedAt;
@@ -73,12 +73,12 @@ internal sealed class AutomaticBackups
         _options = options;
         _time = time;
         _startedAt = time.GetTimestamp();
-        _log = loggers.CreateLogger(LogCategory.Audit);
+        _logger = loggers.CreateLogger(LogCategory.Audit);
         _thread = new(time, _stop.Token);
         _folder = new(options.Backup.Directory!, options.ClusterName, options.Name) { DeleteFile = DeleteFile };
         _writer = new(_folder, options, getFreeBytes, time, _thread.OnProgress);
-        _owners = new(options, time, _thread.OnProgress);
-        _command = options.Backup.Command is null ? null : new(options, _thread, time, _log);
+        _origins = new(options, time, _thread.OnProgress);
+        _command = options.Backup.Command is null ? null : new(options, _thread, time, _logger);
     }
 
     /// <summary>The age of the newest backup that is in the directory, or that the command has moved away. Null if there is none.</summary>
@@ -150,7 +150,7 @@ internal sealed class AutomaticBackups
     {
         var all = _folder.List().FindAll(backup => new FileInfo(backup.Path) is { Exists: true, Length: > 0 });
         var hasLast = last.IsMovedByCommand || all.Exists(backup => backup.Path == last.File.Path);
-        return new(hasLast ? last : FindNewest(all, last.File.Incarnation)) { LostData = _owners.FindLostData(all, last.File) };
+        return new(hasLast ? last : FindNewest(all, last.File.Incarnation)) { LostData = _origins.FindLostData(all, last.File) };
     }
 
     private async Task<bool> TryAsync(Func<Task> step)
@@ -167,7 +167,7 @@ internal sealed class AutomaticBackups
         {
             _failure = failure.Message.TrimEnd('.');
             Interlocked.Increment(ref _failureCount);
-            _log.LogWarning("The automatic backup of {Node} has failed: {Reason}. The node will retry.", _options.Name, _failure);
+            _logger.LogWarning("The automatic backup of {Node} has failed: {Reason}. The node will retry.", _options.Name, _failure);
             return false;
         }
     }
@@ -211,7 +211,7 @@ internal sealed class AutomaticBackups
         await UseFolderAsync(() => Prune(replica.View.State.View.Revision, replica.Storage.Incarnation)).ConfigureAwait(false);
         using var snapshot = new HeldSnapshot(await export(_stop.Token).ConfigureAwait(false));
         var backup = await _thread.RunAsync(_folder.Directory, token => Write(snapshot, getReplica(), token)).ConfigureAwait(false);
-        _log.LogInformation(
+        _logger.LogInformation(
             "{Action} {Subject}: {Outcome} (automatic, {Bytes} bytes in {Path})",
             "backup", "all data", "done", snapshot.SizeBytes, backup.Path);
         var taken = new DatedBackup(backup, begunAt);
@@ -236,16 +236,16 @@ internal sealed class AutomaticBackups
     private StoredBackup Write(HeldSnapshot snapshot, Replica replica, CancellationToken cancellationToken)
     {
         var backup = _writer.Write(snapshot, replica, cancellationToken);
-        _owners.Add(backup.Incarnation, snapshot.Origin);
+        _origins.Add(backup.Incarnation, snapshot.Origin);
         foreach (var error in Prune(backup.Revision, backup.Incarnation))
-            _log.LogWarning("{Node} cannot delete an old backup: {Reason} Delete the file manually.", _options.Name, error);
+            _logger.LogWarning("{Node} cannot delete an old backup: {Reason} Delete the file manually.", _options.Name, error);
         return backup;
     }
 
     private List<string> Prune(long revision, ulong incarnation) =>
     [
         .. _folder.DeleteLeftovers(incarnation, _time.GetUtcNow()),
-        .. _folder.Prune(_options.Backup.Keep, revision, incarnation, backup => _owners.IsOfCluster(backup, incarnation)),
+        .. _folder.Prune(_options.Backup.Keep, revision, incarnation, backup => _origins.IsOfCluster(backup, incarnation)),
     ];
 
     private void DeleteFile(string path)
@@ -260,7 +260,7 @@ internal sealed class AutomaticBackups
         if (_command is not null)
         {
             // A drill is a test cluster that was restored next to the original.
-            var isDrill = await UseFolderAsync(() => _owners.IsDrill(_folder.List(), backup)).ConfigureAwait(false);
+            var isDrill = await UseFolderAsync(() => _origins.IsDrill(_folder.List(), backup)).ConfigureAwait(false);
             await _command.RunAsync(backup, replica.Storage.ClusterId, isDrill, _stop.Token).ConfigureAwait(false);
             var isMoved = await UseFolderAsync(() => !File.Exists(backup.Path)).ConfigureAwait(false);
             _last = _last! with { IsMovedByCommand = isMoved };

@@ -32,8 +32,9 @@ internal sealed class BackupCoverageMonitor(NodeOptions options, Func<Replica> g
 
     private void Check()
     {
-        var node = getReplica();
-        var takesBackups = node.View.Members.Where(member => member.Id != node.Self).Select(member => node.Peers.TakesBackups(member.Id))
+        var replica = getReplica();
+        var takesBackups = replica.View.Members.Where(member => member.Id != replica.Self)
+            .Select(member => replica.Peers.TakesBackups(member.Id))
             .Append(options.Backup.Directory is not null).ToList();
         var isCovered = takesBackups.Contains(true);
         if (isCovered && _hasMarker != true)
@@ -41,15 +42,15 @@ internal sealed class BackupCoverageMonitor(NodeOptions options, Func<Replica> g
         if (!isCovered && _hasMarker != false) _hasMarker = File.Exists(MarkerPath);
         if (isCovered || _hasMarker == false)
         {
-            node.View.Problems.Clear(ProblemKind.BackupsEnded);
+            replica.View.Problems.Clear(ProblemKind.BackupsEnded);
         }
 
         // Null means that it is unknown whether a member takes backups.
-        else if (!takesBackups.Contains(null) && !node.View.Core.Leader.IsNone)
+        else if (!takesBackups.Contains(null) && !replica.View.Core.Leader.IsNone)
         {
-            node.View.Problems.Set(new(
-                ProblemKind.BackupsEnded, $"No member of the cluster of {node.Name} takes automatic backups any more.",
-                $"Set backup.directory on a member, and restart that member. If you want no backups, delete {MarkerPath} on {node.Name}."));
+            replica.View.Problems.Set(new(
+                ProblemKind.BackupsEnded, $"No member of the cluster of {replica.Name} takes automatic backups any more.",
+                $"Set backup.directory on a member, and restart that member. If you want no backups, delete {MarkerPath} on {replica.Name}."));
         }
     }
 }

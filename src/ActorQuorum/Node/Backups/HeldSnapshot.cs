@@ -22,7 +22,7 @@ internal sealed class HeldSnapshot : IDisposable
 
     public long SizeBytes => _export.SizeBytes;
 
-    public BackupOrigin Origin => BackupOrigin.Of(_export.Head);
+    public BackupOrigin Origin => BackupOrigin.Of(_export.Header);
 
     /// <inheritdoc cref="SnapshotExport.Read"/>
     public int Read(long offset, Span<byte> buffer)

@@ -12,9 +12,10 @@ namespace ActorQuorum.Node.Checks;
 /// </summary>
 internal static class NodeDiagnostics
 {
-    public static Examination Collect(Replica node, IFileSystem files, TimeSpan? backupAge, IEnumerable<CertificateExpiration> certificates)
+    public static Examination Collect(
+        Replica replica, IFileSystem files, TimeSpan? backupAge, IEnumerable<CertificateExpiration> certificates)
     {
-        var flushes = node.View.RecentFlushes.GetCounts(node.Metrics.FsyncSeconds);
+        var flushes = replica.View.RecentFlushes.GetCounts(replica.Metrics.FsyncSeconds);
         var result = new Examination
         {
             ClockMs = TimeProvider.System.GetUtcNow().ToUnixTimeMilliseconds(),
@@ -26,14 +27,14 @@ internal static class NodeDiagnostics
             Certificates = { certificates.Select(ToWire) },
             Disconnected =
             {
-                node.View.Members.Where(member => member.Id != node.Self && !node.Peers.GetConnectionStatus(member.Id).IsConnected)
+                replica.View.Members.Where(member => member.Id != replica.Self && !replica.Peers.GetConnectionStatus(member.Id).IsConnected)
                     .Select(member => member.Name.Length > 0 ? member.Name : member.Id.ToString()),
             },
         };
         if (backupAge is { } age) result.BackupAgeMs = (long)age.TotalMilliseconds;
         try
         {
-            if (node.Disk is not null) result.DiskFreeBytes = files.GetFreeBytes(node.Options.DataDirectory);
+            if (replica.Disk is not null) result.DiskFreeBytes = files.GetFreeBytes(replica.Options.DataDirectory);
             if (FileDescriptorBudget.Process is { IsLimited: true } descriptors)
                 (result.OpenFiles, result.MaxOpenFiles) = (descriptors.Count(), descriptors.Limit);
         }
@@ -45,6 +46,6 @@ internal static class NodeDiagnostics
         return result;
     }
 
-    private static CertificateExpiry ToWire(CertificateExpiration end) =>
-        new() { Setting = end.File.Name, ExpiresMs = end.Time.ToUnixTimeMilliseconds() };
+    private static CertificateExpiry ToWire(CertificateExpiration expiration) =>
+        new() { Setting = expiration.File.Name, ExpiresMs = expiration.Time.ToUnixTimeMilliseconds() };
 }

@@ -21,33 +21,34 @@ internal static class DuplicateRecoveryMonitor
     private static readonly TimeSpan s_window = TimeSpan.FromDays(1);
 
     /// <summary>Runs until all former members are members again, the window has passed, or the node stops.</summary>
-    public static async Task RunAsync(Replica node, IReadOnlyList<MemberInfo> former, Task nodeStopped)
+    public static async Task RunAsync(Replica replica, IReadOnlyList<MemberInfo> former, Task nodeStopped)
     {
         while (await Task.WhenAny(nodeStopped, Task.Delay(s_period)).ConfigureAwait(false) != nodeStopped)
         {
             string[] addresses =
-                [.. former.ExceptBy(node.View.Members.Select(member => member.Id), old => old.Id).Select(old => old.ClientAddress)];
-            if (addresses.Length == 0 || Incarnations.GetAge(node.Storage.Incarnation, TimeProvider.System) > s_window) break;
-            var clusters = await ServingCluster.FindAsync(node.Options, addresses, tls: null, CancellationToken.None).ConfigureAwait(false);
+                [.. former.ExceptBy(replica.View.Members.Select(member => member.Id), old => old.Id).Select(old => old.ClientAddress)];
+            if (addresses.Length == 0 || Incarnations.GetAge(replica.Storage.Incarnation, TimeProvider.System) > s_window) break;
+            var clusters = await ServingCluster.FindAsync(replica.Options, addresses, tls: null, CancellationToken.None)
+                .ConfigureAwait(false);
 
             // The term of a recovered cluster begins at the time of its recovery, in milliseconds.
-            Report(node, clusters.FirstOrDefault(cluster => cluster.IsRebuilt && cluster.Id != node.Storage.ClusterId
-                && Math.Abs(cluster.Term - node.View.Core.Term) < s_window.TotalMilliseconds));
+            Report(replica, clusters.FirstOrDefault(cluster => cluster.IsRebuilt && cluster.Id != replica.Storage.ClusterId
+                && Math.Abs(cluster.Term - replica.View.Core.Term) < s_window.TotalMilliseconds));
         }
 
-        Report(node, null);
+        Report(replica, null);
     }
 
-    private static void Report(Replica node, ServingCluster? other)
+    private static void Report(Replica replica, ServingCluster? other)
     {
         if (other is null)
         {
-            node.View.Problems.Clear(ProblemKind.RecoveredTwice);
+            replica.View.Problems.Clear(ProblemKind.RecoveredTwice);
         }
-        else if (node.View.Problems.Find(ProblemKind.RecoveredTwice) is null)
+        else if (replica.View.Problems.Find(ProblemKind.RecoveredTwice) is null)
         {
-            var description = $"{node.Name} and the node at {other.Address} were both restored or recovered, and are separate clusters.";
-            node.View.Problems.Set(new(ProblemKind.RecoveredTwice, description, Remedy));
+            var description = $"{replica.Name} and the node at {other.Address} were both restored or recovered, and are separate clusters.";
+            replica.View.Problems.Set(new(ProblemKind.RecoveredTwice, description, Remedy));
         }
     }
 }

@@ -24,7 +24,7 @@ internal sealed record NodeLifetimeServices(NodeOptions Options, ILoggerFactory 
 
     public OpeningProgress Opening { get; init; } = new(Options.Name);
 
-    public NodeMetrics Tally { get; } = new();
+    public NodeMetrics Metrics { get; } = new();
 
     public MemoryBudget Memory { get; } = MemoryBudget.Create(Options.Limits.ClientMemoryBytes);
 

@@ -36,7 +36,7 @@ internal sealed class ProductionEnvironment : IAsyncDisposable
         peers = peers with
         {
             AcceptsUnknownPeers = peers.AcceptsUnknownPeers ?? (() => _view?.MayNotKnowItsLeader == true),
-            GetNotice = () => _view?.Notice,
+            GetAnnouncement = () => _view?.Announcement,
             GetLeader = () => _view?.Core.Leader ?? MemberId.None,
         };
         _peers = new(system, peers, loggers.CreateLogger("ActorQuorum.Transport"));
@@ -78,9 +78,9 @@ internal sealed class ProductionEnvironment : IAsyncDisposable
     /// <summary>Creates the actor system of a Raft node, and listens for peers.</summary>
     /// <exception cref="IOException">The peer port is in use.</exception>
     public static async Task<ProductionEnvironment> StartAsync(
-        NodeLifetimeServices services, ClusterIdentity identity, LiveStorage storage, Func<int> clusterLevel,
-        Func<LogPosition> findUsersEntry,
-        Action<LogPosition, bool> hearMember, CancellationToken cancellationToken)
+        NodeLifetimeServices services, ClusterIdentity identity, LiveStorage storage, Func<int> getClusterLevel,
+        Func<LogPosition> getLastAuthPosition,
+        Action<LogPosition, bool> onHeaderAccepted, CancellationToken cancellationToken)
     {
         var options = services.Options;
         var (addresses, stored) = (new AdvertisedAddresses(identity.Self, identity.Members), storage.Durable.LatestMembership());
@@ -104,9 +104,9 @@ internal sealed class ProductionEnvironment : IAsyncDisposable
             Peers = members.Where(member => member.Id != identity.Self.Id && member.PeerAddress.Length > 0)
                 .ToDictionary(member => member.Id, member => new PeerAddress(member.Name, member.PeerAddress)),
             DialAddresses = options.PeerDialAddresses,
-            ClusterLevel = clusterLevel,
-            FindUsersEntry = findUsersEntry,
-            OnHeaderAccepted = hearMember,
+            GetClusterLevel = getClusterLevel,
+            GetLastAuthPosition = getLastAuthPosition,
+            OnHeaderAccepted = onHeaderAccepted,
             TakesBackups = options.Backup.Directory is not null,
             UnknownPeerLimit = Membership.MaxMembers,
             FrameSizeBytes = options.Limits.FrameSizeBytes,

@@ -24,27 +24,27 @@ internal sealed class RaftActors
     private readonly RequestBatchingDelay _delay;
     private readonly ITimer _timer;
 
-    public RaftActors(ActorHost context, Replica node)
+    public RaftActors(ActorHost host, Replica replica)
     {
-        (Context, Replica) = (context, node);
-        foreach (var peer in node.View.Members.Where(member => member.Id != node.Self)) node.Metrics.AddPeer(peer.Id, peer.Name);
-        Core = new(node.ToRaftOptions(context.Time), node.Storage.Durable, context.Now);
-        node.View.Core = CoreStatus.From(Core);
-        Pending = new(node);
-        Handlers = node.Store.Processors.IsEmpty ? null : new(context, node);
-        _delay = new(() => context.Node.Tell(_inbox), TimeProvider.System, () => ThreadPool.PendingWorkItemCount > 0);
-        context.Node = context.Start("node", () => new NodeActor(context, node, Pending));
-        context.Storage = context.Start("storage", () => new StorageActor(context, node, Handlers));
-        context.Maintenance = context.Start("snapshots", () => new MaintenanceActor(context, node));
-        context.Election = context.Start("election", () => new ElectionActor(context, node, Core, Handlers));
-        context.Clock = context.Start("clock", () => new ClockActor(context));
+        (Host, Replica) = (host, replica);
+        foreach (var peer in replica.View.Members.Where(member => member.Id != replica.Self)) replica.Metrics.AddPeer(peer.Id, peer.Name);
+        Core = new(replica.ToRaftOptions(host.Time), replica.Storage.Durable, host.Now);
+        replica.View.Core = CoreStatus.From(Core);
+        Pending = new(replica);
+        Handlers = replica.Store.Processors.IsEmpty ? null : new(host, replica);
+        _delay = new(() => host.Node.Tell(_inbox), TimeProvider.System, () => ThreadPool.PendingWorkItemCount > 0);
+        host.Node = host.Start("node", () => new NodeActor(host, replica, Pending));
+        host.Storage = host.Start("storage", () => new StorageActor(host, replica, Handlers));
+        host.Maintenance = host.Start("snapshots", () => new MaintenanceActor(host, replica));
+        host.Election = host.Start("election", () => new ElectionActor(host, replica, Core, Handlers));
+        host.Clock = host.Start("clock", () => new ClockActor(host));
 
         // Start the timer last. The actors send nothing before the first tick, so all actor references are set before they are used.
-        var ticks = new IdleTickSkipper(context, node, Pending);
-        _timer = context.Time.CreateTimer(static ticks => ((IdleTickSkipper)ticks!).OnTimer(), ticks, ticks.Period, ticks.Period);
+        var ticks = new IdleTickSkipper(host, replica, Pending);
+        _timer = host.Time.CreateTimer(static ticks => ((IdleTickSkipper)ticks!).OnTimer(), ticks, ticks.Period, ticks.Period);
     }
 
-    public ActorHost Context { get; }
+    public ActorHost Host { get; }
 
     public Replica Replica { get; }
 
@@ -69,18 +69,18 @@ internal sealed class RaftActors
         // Add returns false if the NodeActor is already due to be woken for an earlier request.
         if (!_inbox.Add(request)) return;
         if (isFromServer) _delay.Begin();
-        else Context.Node.Tell(_inbox);
+        else Host.Node.Tell(_inbox);
     }
 
-    public void Cancel(Request request) => Context.Node.Tell(new RequestCancelled(request));
+    public void Cancel(Request request) => Host.Node.Tell(new RequestCancelled(request));
 
     /// <summary>Collects debug information. The StorageActor invokes the callback, unless the node stops first.</summary>
-    public void Inspect(Action<DebugReport> onCompleted) => new Inspection(Context, Replica, onCompleted).Begin();
+    public void Inspect(Action<DebugReport> onCompleted) => new Inspection(Host, Replica, onCompleted).Begin();
 
-    public void PollMembers(Action<ClusterStatusPoll> onCompleted) => Context.Node.Tell(new PollMemberStatus(onCompleted));
+    public void PollMembers(Action<ClusterStatusPoll> onCompleted) => Host.Node.Tell(new PollMemberStatus(onCompleted));
 
     /// <summary>Transfers leadership, by default to the follower with the highest priority and the most entries.</summary>
-    public void HandOver(MemberId successor = default) => Context.Election.Tell(new HandOver(successor));
+    public void HandOver(MemberId successor = default) => Host.Election.Tell(new HandOver(successor));
 
     /// <summary>The first step of a shutdown. The timer would otherwise keep the node and its log from being garbage-collected.</summary>
     public void StopClock()
@@ -90,13 +90,13 @@ internal sealed class RaftActors
     }
 
     /// <summary>Fails all pending requests, starts rejecting new ones, and then calls <paramref name="stopped"/>.</summary>
-    public void StopNode(ShutdownReason reason, Action stopped) => Context.Node.Tell(new StopNode(stopped, reason));
+    public void StopNode(ShutdownReason reason, Action stopped) => Host.Node.Tell(new StopNode(stopped, reason));
 
     /// <summary>Takes a fresh snapshot for export.</summary>
-    public void Export(ExportRequest request) => Context.Maintenance.Tell(new ExportSnapshot(request));
+    public void Export(ExportRequest request) => Host.Maintenance.Tell(new ExportSnapshot(request));
 
-    public void Cancel(ExportRequest request) => Context.Maintenance.Tell(new CancelExport(request));
+    public void Cancel(ExportRequest request) => Host.Maintenance.Tell(new CancelExport(request));
 
     /// <summary>Writes the pending batch and closes the log cleanly.</summary>
-    public void StopStorage(Action stopped) => Context.Storage.Tell(new StopStorage(stopped));
+    public void StopStorage(Action stopped) => Host.Storage.Tell(new StopStorage(stopped));
 }

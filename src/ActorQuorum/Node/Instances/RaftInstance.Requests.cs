@@ -92,7 +92,7 @@ internal sealed partial class RaftInstance
             },
             (error, why) =>
             {
-                _services.Tally.RecordFailure(error);
+                _services.Metrics.RecordFailure(error);
                 result.TrySetException(new QuorumException(error, why));
             });
         Actors.Export(request);

@@ -80,13 +80,14 @@ internal sealed partial class RaftInstance
 
     /// <summary>Opens the data directory, starts the actors and listens for the peers.</summary>
     /// <param name="services">The parts that the node keeps from one instance to the next.</param>
-    /// <param name="changed">Called when a role or a member's name has changed.</param>
+    /// <param name="onRoleChanged">Called when a role or a member's name has changed.</param>
     /// <param name="repair">Called when the node's state is corrupt and must be discarded.</param>
     /// <param name="reload">Called when the node must load its data directory again.</param>
     /// <param name="isRestart">Whether the new instance replaces an earlier one in this process.</param>
     /// <param name="cancellationToken">Cancels the start.</param>
     public static async Task<RaftInstance> StartAsync(
-        NodeLifetimeServices services, Action changed, Action repair, Action reload, bool isRestart, CancellationToken cancellationToken)
+        NodeLifetimeServices services, Action onRoleChanged, Action repair, Action reload, bool isRestart,
+        CancellationToken cancellationToken)
     {
         var (options, loggers, logger) = (services.Options, services.Loggers, services.Logger);
         var configured = NodeIdentityResolver.Find(services.Files, options);
@@ -129,30 +130,30 @@ internal sealed partial class RaftInstance
                 Disk = options.Storage == StorageKind.Disk
                     ? new(services.Files, options.DataDirectory, options.Log.ReserveBytes, services.Time)
                     : null,
-                Origin = options.Storage == StorageKind.Disk && services.Files is LocalFileSystem
+                OriginStamp = options.Storage == StorageKind.Disk && services.Files is LocalFileSystem
                     ? new(options.DataDirectory, storage.Incarnation)
                     : null,
                 Repair = repair,
                 Reload = options.Storage == StorageKind.Disk ? reload : null,
                 Descriptors = services.Files.Descriptors,
                 // The cluster knows a higher incarnation (data directory ID) of this member, so the new directory must exceed it.
-                ReplaceDirectory = known =>
+                ReplaceDirectory = knownIncarnation =>
                 {
-                    services.Incarnations.Exceed(known);
+                    services.Incarnations.Exceed(knownIncarnation);
                     repair();
                 },
                 Memory = services.Memory,
-                Metrics = services.Tally,
+                Metrics = services.Metrics,
                 GetCollectorPauses = GC.GetTotalPauseDuration,
             };
             view = replica.View;
             view.Origin = services.Origin;
-            view.RoleChanged += _ => changed();
+            view.RoleChanged += _ => onRoleChanged();
             view.RoleChanged += change =>
                 services.Roles.ReportRole(view.RoleAt(change).InCluster(view.MaxMemberCount, options.Election.Timeout));
 
             // The node may hear from a leader before that leader appears in the membership, so notify again when it does.
-            view.MembersChanged += changed;
+            view.MembersChanged += onRoleChanged;
             var isLongReplay = storage.Durable.IsLongReplay();
             var actors = new RaftActors(environment.Actors, replica);
             storage.ForgetCommands();
@@ -210,7 +211,7 @@ internal sealed partial class RaftInstance
         if (!Completion.IsFaulted) Actors.Handlers?.CrashMarker.End();
         Actors.Handlers?.Dispose();
         if (!Completion.IsFaulted) Actors.Replica.Revisions.Save();
-        if (!Completion.IsFaulted) Actors.Replica.Origin?.Close(Actors.Replica.Peers.Process);
+        if (!Completion.IsFaulted) Actors.Replica.OriginStamp?.Close(Actors.Replica.Peers.Process);
         _requestPool.Fail(QuorumError.OutcomeUnknown, reason.UnknownOutcomeText);
         _storage.Log.Dispose();
         _storage.Dispose();

@@ -238,7 +238,7 @@ internal sealed class RaftInstruments : IDisposable
 
     private static string GetLabel(QuorumError error) => error == QuorumError.NoSpace ? OldLabelValues.NoSpace : error.ToString();
 
-    private static IEnumerable<Measurement<long>> MeasureMailboxes(RaftActors actors) => actors.Context.Mailboxes.Select(
+    private static IEnumerable<Measurement<long>> MeasureMailboxes(RaftActors actors) => actors.Host.Mailboxes.Select(
         mailbox => new Measurement<long>(
             mailbox.Waiting + (mailbox.Actor == "node" ? actors.QueuedRequests : 0),
             new KeyValuePair<string, object?>("actor", mailbox.Actor)));

@@ -66,11 +66,11 @@ internal sealed class HandshakeRules
             $"has \"{name}\", which is not a cipher suite. Use IANA's names, such as TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256.")).ToList();
 
         // Only the names of suites for TLS 1.2 and earlier contain "_WITH_".
-        var namesTls13 = suites.Exists(suite => !suite.ToString().Contains("_WITH_", StringComparison.Ordinal));
-        if (!namesTls13 && protocols == SslProtocols.Tls13) throw fail("has only TLS 1.2 suites, but the minimum TLS version is 1.3.");
+        var hasTls13Suite = suites.Exists(suite => !suite.ToString().Contains("_WITH_", StringComparison.Ordinal));
+        if (!hasTls13Suite && protocols == SslProtocols.Tls13) throw fail("has only TLS 1.2 suites, but the minimum TLS version is 1.3.");
         try
         {
-            return new(namesTls13 ? suites : [.. suites, .. s_tls13Suites]);
+            return new(hasTls13Suite ? suites : [.. suites, .. s_tls13Suites]);
         }
         catch (Exception failure) when (failure is PlatformNotSupportedException or CryptographicException)
         {

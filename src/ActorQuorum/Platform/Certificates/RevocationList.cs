@@ -16,7 +16,7 @@ internal sealed class RevocationList
     private const string CertificateIssuerId = "2.5.29.29";
 
     /// <summary>Issuer's alternative name, CRL number, reason code, invalidity date and authority key identifier.</summary>
-    private static readonly string[] s_informativeIds = ["2.5.29.18", "2.5.29.20", "2.5.29.21", "2.5.29.24", "2.5.29.35"];
+    private static readonly string[] s_ignorableExtensionIds = ["2.5.29.18", "2.5.29.20", "2.5.29.21", "2.5.29.24", "2.5.29.35"];
 
     private static readonly Asn1Tag s_extensionsTag = new(TagClass.ContextSpecific, 0, isConstructed: true);
     private static readonly Asn1Tag s_indirectTag = new(TagClass.ContextSpecific, 4);
@@ -171,7 +171,7 @@ internal sealed class RevocationList
             var id = extension.ReadObjectIdentifier();
             var isCritical = extension.PeekTag() == Asn1Tag.Boolean && extension.ReadBoolean();
             if (wantedIds.Contains(id)) values[id] = extension.ReadOctetString();
-            else _hasUnknownExtension |= isCritical && !s_informativeIds.Contains(id);
+            else _hasUnknownExtension |= isCritical && !s_ignorableExtensionIds.Contains(id);
         }
 
         return values;

@@ -60,8 +60,8 @@ internal sealed class RevokedCertificates
     /// </summary>
     public RevokedCertificates FindDropped(IEnumerable<RevokedCertificates> earlier, IReadOnlyList<X509Certificate2> authorities)
     {
-        var revoking = earlier.SelectMany(file => file._lists).Where(old => !old.IsEmpty);
-        var dropped = revoking.Where(old => !_lists.Exists(list => Replaces(list, old)));
+        var earlierNonEmpty = earlier.SelectMany(file => file._lists).Where(old => !old.IsEmpty);
+        var dropped = earlierNonEmpty.Where(old => !_lists.Exists(list => Replaces(list, old)));
         return new(dropped.DistinctBy(old => Convert.ToHexString(old.Signature)));
 
         bool Replaces(RevocationList list, RevocationList old)

@@ -72,7 +72,7 @@ internal sealed class DiskSpaceMonitor(IFileSystem files, string directory, long
     private long _uncheckedBytes;
     private volatile bool _isOutdated;
     private long _storeBytes;
-    private long _reclaimBytes;
+    private long _valueRewriteBytes;
     private long _capacityBytes = long.MaxValue;
     private long _sizeBytes = long.MaxValue;
     private (long Earlier, long Current, long StartedAt) _capacities;
@@ -92,7 +92,7 @@ internal sealed class DiskSpaceMonitor(IFileSystem files, string directory, long
     public bool IsNearReserve => FreeBytes - WorkingSpaceBytes < 2 * reserveBytes;
 
     /// <summary>Whether other applications' files used more than half the size of the reserve at the last measurement.</summary>
-    public bool IsShared { get; private set; }
+    public bool HasForeignFiles { get; private set; }
 
     /// <summary>Whether less than twice the reserve would remain after the working space and a copy of the log.</summary>
     public bool LacksSpaceForLogCopy => FreeBytes - WorkingSpaceBytes - LogBytes < 2 * reserveBytes;
@@ -138,7 +138,7 @@ internal sealed class DiskSpaceMonitor(IFileSystem files, string directory, long
     /// The working space: free space that counts as used, because freeing space needs it for a snapshot, a merge and rewriting one value
     /// file.
     /// </summary>
-    public long WorkingSpaceBytes => SnapshotBytes + MergeBytes + Volatile.Read(ref _reclaimBytes);
+    public long WorkingSpaceBytes => SnapshotBytes + MergeBytes + Volatile.Read(ref _valueRewriteBytes);
 
     /// <summary>The space that is set aside for the log.</summary>
     public long LogBytes => Math.Min(UsualLogBytes, Volatile.Read(ref _capacityBytes) / ShareDivisor);
@@ -166,7 +166,7 @@ internal sealed class DiskSpaceMonitor(IFileSystem files, string directory, long
     public bool IsMemtableTooLarge(long writtenBytes) => writtenBytes > Volatile.Read(ref _capacityBytes) / MemtableDivisor;
 
     /// <summary>Whether a log of this size must discard the entries that it retains for lagging followers.</summary>
-    public bool MustTrim(long logBytes) =>
+    public bool MustTruncateLog(long logBytes) =>
         logBytes > Volatile.Read(ref _capacityBytes) / ShareDivisor * 2 || (LacksSpaceForLogCopy && logBytes > LogBytes);
 
     /// <summary>
@@ -208,8 +208,8 @@ internal sealed class DiskSpaceMonitor(IFileSystem files, string directory, long
         _storeBytes = use.StoreBytes;
         UpdateCapacity(Math.Min(freeBytes, UnlimitedBytes) + use.OwnBytes + TransferBytes, _measuredAt.Value);
         UpdateSize(files.GetSizeBytes(directory));
-        IsShared = _sizeBytes - freeBytes - use.OwnBytes - TransferBytes > reserveBytes / 2;
-        Volatile.Write(ref _reclaimBytes, Math.Min(use.FileBytes, _capacityBytes / ShareDivisor));
+        HasForeignFiles = _sizeBytes - freeBytes - use.OwnBytes - TransferBytes > reserveBytes / 2;
+        Volatile.Write(ref _valueRewriteBytes, Math.Min(use.FileBytes, _capacityBytes / ShareDivisor));
         Volatile.Write(ref _freeBytes, Math.Max(0, freeBytes));
         _isOutdated = false;
         return _space = freeBytes - WorkingSpaceBytes >= reserveBytes ? DiskSpace.Enough
@@ -220,7 +220,7 @@ internal sealed class DiskSpaceMonitor(IFileSystem files, string directory, long
     {
         if (capacityBytes >= UnlimitedBytes) return long.MaxValue;
         var logBytes = Math.Min(UsualLogBytes, capacityBytes / ShareDivisor);
-        var usableBytes = capacityBytes - (2 * reserveBytes) - (2 * logBytes) - Volatile.Read(ref _reclaimBytes);
+        var usableBytes = capacityBytes - (2 * reserveBytes) - (2 * logBytes) - Volatile.Read(ref _valueRewriteBytes);
         return Math.Max(usableBytes / 16 * 15, Math.Max(0, capacityBytes - reserveBytes) / 4);
     }
 

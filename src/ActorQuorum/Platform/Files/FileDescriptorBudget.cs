@@ -77,6 +77,6 @@ internal sealed class FileDescriptorBudget(int limit, Func<int> countOpen, TimeP
     public void CountInBackground()
     {
         if (time is null) Count();
-        else ThreadPool.UnsafeQueueUserWorkItem(static account => account.Count(), this, preferLocal: false);
+        else ThreadPool.UnsafeQueueUserWorkItem(static budget => budget.Count(), this, preferLocal: false);
     }
 }

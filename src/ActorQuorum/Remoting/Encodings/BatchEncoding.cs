@@ -19,8 +19,8 @@ internal static class BatchEncoding
     /// <summary>The entries of a message up to this size share one array.</summary>
     private const int MaxSharedBytes = 64 << 10;
 
-    private const uint Length = (uint)WireType.Length;
-    private const uint EntryTag = 6 << 3 | Length;
+    private const uint LengthDelimited = (uint)WireType.Length;
+    private const uint EntryTag = 6 << 3 | LengthDelimited;
 
     /// <summary>
     /// Returns the encoded size. Besides Raft's usual fields, the message has <c>Session</c>, the index of the entry that added the
@@ -76,7 +76,7 @@ internal static class BatchEncoding
     /// </summary>
     public static AppendEntries ReadAppend(in MessageHeader header, ReadOnlyMemory<byte> body)
     {
-        var (group, term, previousIndex, previousTerm, commitIndex, session, founding, count) = (0, 0L, 0L, 0L, 0L, 0L, 0UL, 0);
+        var (group, term, previousIndex, previousTerm, commitIndex, session, bootstrapId, count) = (0, 0L, 0L, 0L, 0L, 0L, 0UL, 0);
         var reader = new WireReader(body.Span);
         while (reader.Next())
         {
@@ -89,7 +89,7 @@ internal static class BatchEncoding
                 case 4 << 3: previousTerm = Number(reader.Varint()); break;
                 case 5 << 3: commitIndex = Number(reader.Varint()); break;
                 case 7 << 3: session = Number(reader.Varint()); break;
-                case 8 << 3 | (uint)WireType.Fixed64: founding = reader.Fixed64(); break;
+                case 8 << 3 | (uint)WireType.Fixed64: bootstrapId = reader.Fixed64(); break;
                 default: reader.Skip(); break;
             }
         }
@@ -98,7 +98,7 @@ internal static class BatchEncoding
         var entries = ReadEntries(body, count, term, previousIndex, Math.Max(1, previousTerm));
         return new(group, header.From, header.To, term, header.Incarnation, previousIndex, previousTerm, entries, commitIndex)
         {
-            Session = session, Founding = founding,
+            Session = session, Founding = bootstrapId,
         };
     }
 
@@ -118,7 +118,7 @@ internal static class BatchEncoding
     public static Forward ReadForward(ReadOnlyMemory<byte> body)
     {
         var (id, kind, payload, ticks) = (0L, RequestKind.Command, ReadOnlyMemory<byte>.Empty, 0UL);
-        var (answersItself, term, incarnation) = (false, 0L, 0UL);
+        var (completesLocally, term, incarnation) = (false, 0L, 0UL);
         var reader = new WireReader(body.Span);
         while (reader.Next())
         {
@@ -128,9 +128,9 @@ internal static class BatchEncoding
 
                 // The second argument of ToEnum is the highest valid value. Number, like ToEnum, rejects a value that is out of range.
                 case 2 << 3: kind = ToEnum((int)reader.Varint(), RequestKind.Lease); break;
-                case 3 << 3 | Length: payload = reader.Bytes(body); break;
+                case 3 << 3 | LengthDelimited: payload = reader.Bytes(body); break;
                 case 4 << 3: ticks = reader.Varint(); break;
-                case 5 << 3: answersItself = reader.Bool(); break;
+                case 5 << 3: completesLocally = reader.Bool(); break;
                 case 6 << 3: term = Number(reader.Varint()); break;
                 case 7 << 3: incarnation = reader.Varint(); break;
                 default: reader.Skip(); break;
@@ -140,7 +140,8 @@ internal static class BatchEncoding
         ThrowIfMalformed(reader);
         return ticks <= (ulong)TimeoutLimit.Ticks
             ? new(
-                id, kind, payload.ToArray(), new((long)ticks)) { CompletesLocally = answersItself, Term = term, Incarnation = incarnation }
+                id, kind, payload.ToArray(), new(
+                    (long)ticks)) { CompletesLocally = completesLocally, Term = term, Incarnation = incarnation }
             : throw new MalformedMessageException($"a timeout of {ticks} ticks exceeds {TimeoutLimit}");
     }
 
@@ -180,7 +181,7 @@ internal static class BatchEncoding
                 case 1 << 3: index = Number(reader.Varint()); break;
                 case 2 << 3: term = Number(reader.Varint()); break;
                 case 3 << 3: kind = ToEnum((int)reader.Varint(), EntryKind.FeatureLevel); break;
-                case 4 << 3 | Length: payload = reader.Bytes(body); break;
+                case 4 << 3 | LengthDelimited: payload = reader.Bytes(body); break;
                 default: reader.Skip(); break;
             }
         }

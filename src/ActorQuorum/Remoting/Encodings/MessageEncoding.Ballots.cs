@@ -40,7 +40,7 @@ internal static partial class MessageEncoding
                 Holder = m.Holder is { } holder ? ToWire(holder) : null,
             },
         },
-        _ => throw Unsendable(message),
+        _ => throw UnsendableError(message),
     };
 
     private static Wire.Beat ToWire(Beat m) => new()
@@ -131,7 +131,7 @@ internal static partial class MessageEncoding
         }
 
         return new Refusal(
-            header.From, header.To, ToEnum((int)m.Why, RefusalReason.Full), m.Holder is { } holder ? FromWire(holder) : null,
+            header.From, header.To, ToEnum((int)m.Why, RejectionReason.Full), m.Holder is { } holder ? FromWire(holder) : null,
             Epoch(m.EpochFoundedMs, m.EpochSalt, m.EpochCounter));
     }
 

@@ -29,7 +29,7 @@ internal static partial class MessageEncoding
             HeartbeatReply m => new Wire.HeartbeatReply
             {
                 Group = group, Term = term, Round = (ulong)m.Round, CanVote = m.CanVote, Session = (ulong)m.Session,
-                Trouble = (uint)m.Trouble, Candidacy = m.Candidacy is { } candidacy ? ToWire(candidacy) : null,
+                Trouble = (uint)m.HealthIssue, Candidacy = m.Candidacy is { } candidacy ? ToWire(candidacy) : null,
             },
             RequestVote m => new Wire.RequestVote
             {
@@ -43,7 +43,7 @@ internal static partial class MessageEncoding
             },
             TimeoutNow => new Wire.TimeoutNow { Group = group, Term = term },
             Introduction m => ToWire(m),
-            _ => throw Unsendable(message),
+            _ => throw UnsendableError(message),
         };
     }
 
@@ -67,7 +67,7 @@ internal static partial class MessageEncoding
         Group(m.Group), header.From, header.To, Number(m.Term), header.Incarnation, Number(m.Round), m.CanVote)
     {
         Session = Number(m.Session),
-        Trouble = ToHealthIssue(m.Trouble),
+        HealthIssue = ToHealthIssue(m.Trouble),
         Candidacy = m.Candidacy is { } candidacy ? FromWire(candidacy) : null,
     };
 
@@ -81,7 +81,8 @@ internal static partial class MessageEncoding
     public static int ToPriority(uint number) => (int)Math.Min(number, int.MaxValue);
 
     /// <summary>Ignores a kind of health issue that only a later release knows.</summary>
-    private static MemberTrouble ToHealthIssue(uint number) => number <= (uint)MemberTrouble.Superseded ? (MemberTrouble)number : default;
+    private static MemberHealthIssue ToHealthIssue(uint number) =>
+        number <= (uint)MemberHealthIssue.Superseded ? (MemberHealthIssue)number : default;
 
     private static RequestVote FromWire(Wire.RequestVote m, in MessageHeader header) => new(
         Group(m.Group), header.From, header.To, Number(m.Term), header.Incarnation,
@@ -100,14 +101,16 @@ internal static partial class MessageEncoding
     private static Introduction FromWire(Wire.Introduction m, in MessageHeader header)
     {
         CheckCount(m.View.Count);
-        var view = m.View.Select(member => new Voter(new MemberId(member.Id), member.Incarnation)).ToImmutableArray();
-        if (view.Any(member => member.Id.IsNone) || view.DistinctBy(member => member.Id).Count() != view.Length)
+        var initialMembers = m.View.Select(member => new Voter(new MemberId(member.Id), member.Incarnation)).ToImmutableArray();
+        if (initialMembers.Any(member => member.Id.IsNone) || initialMembers.DistinctBy(member => member.Id)
+            .Count() != initialMembers.Length)
         {
             throw new MalformedMessageException("a list of initial members has a duplicate member, or one without an ID");
         }
 
         return new Introduction(
-            Group(m.Group), header.From, header.To, Number(m.Term), header.Incarnation, ToEnum((int)m.Phase, FoundingPhase.Proven), view)
+            Group(m.Group), header.From, header.To, Number(m.Term), header.Incarnation, ToEnum(
+                (int)m.Phase, FoundingPhase.Proven), initialMembers)
         {
             Contact = m.Contact is { } contact
                 ? new MemberContact(ContactText(contact.Name), ContactText(contact.Peer), ContactText(contact.Client))

@@ -29,7 +29,7 @@ internal static partial class MessageEncoding
                 if (m.Detail is { } detail) wire.Detail = detail;
                 return wire;
             default:
-                throw Unsendable(message);
+                throw UnsendableError(message);
         }
     }
 

@@ -43,7 +43,7 @@ internal static partial class MessageEncoding
         {
             Number = (ulong)m.Number, Versions = { m.Versions.Select(ToWire) }, IsLast = m.IsLast,
         },
-        _ => throw Unsendable(message),
+        _ => throw UnsendableError(message),
     };
 
     private static Wire.RangeVersion ToWire(RangeVersion m) => new()

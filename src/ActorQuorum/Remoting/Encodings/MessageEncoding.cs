@@ -73,7 +73,7 @@ internal static partial class MessageEncoding
         WriteRateLimits => "WP",
         Ballot => "BA",
         Greeting => "HI",
-        _ => throw Unsendable(message),
+        _ => throw UnsendableError(message),
     };
 
     /// <summary>Returns the manifest as a string, without allocating for the most frequent kinds of message.</summary>
@@ -102,8 +102,8 @@ internal static partial class MessageEncoding
             Process = header.Process,
             SupportedLevel = (uint)header.SupportedLevel,
             TakesBackups = header.TakesBackups,
-            UsersIndex = (ulong)header.UsersEntry.Index,
-            UsersTerm = (ulong)header.UsersEntry.Term,
+            UsersIndex = (ulong)header.LastAuthPosition.Index,
+            UsersTerm = (ulong)header.LastAuthPosition.Term,
         };
         if (header.Contact is { } contact)
         {
@@ -115,10 +115,10 @@ internal static partial class MessageEncoding
         return stream.ToArray();
     }
 
-    public static byte[] Encode(byte[] header, PeerMessage message) => Measure(header, message).ToArray();
+    public static byte[] Encode(byte[] header, PeerMessage message) => CreateSized(header, message).ToArray();
 
     /// <summary>Computes a message's encoded size, and returns the message in a form that can be written directly into a buffer.</summary>
-    public static SizedMessage Measure(ReadOnlyMemory<byte> header, PeerMessage message)
+    public static SizedMessage CreateSized(ReadOnlyMemory<byte> header, PeerMessage message)
     {
         var generated = ToWire(message);
         return new(header, message, generated, checked((int)(header.Length + GetDirectSize(message) + (generated?.CalculateSize() ?? 0))));
@@ -126,7 +126,7 @@ internal static partial class MessageEncoding
 
     /// <summary>Returns whether the encoded message, excluding its header, is within the size limit.</summary>
     public static bool Fits(PeerMessage message, int limitBytes) =>
-        EstimateSize(message) <= limitBytes || GetDirectSize(message) + (ToWire(message)?.CalculateSize() ?? 0) <= limitBytes;
+        GetMaxSize(message) <= limitBytes || GetDirectSize(message) + (ToWire(message)?.CalculateSize() ?? 0) <= limitBytes;
 
     /// <summary>Decodes the header, and returns the remaining bytes in <paramref name="body"/>.</summary>
     /// <exception cref="MalformedMessageException">There is no valid header.</exception>
@@ -150,7 +150,7 @@ internal static partial class MessageEncoding
             ProtocolVersion = wire.ProtocolVersion,
             SupportedLevel = (int)Math.Clamp(wire.SupportedLevel, FeatureLevel.Initial, int.MaxValue),
             TakesBackups = wire.TakesBackups,
-            UsersEntry = new(Number(wire.UsersIndex), Number(wire.UsersTerm)),
+            LastAuthPosition = new(Number(wire.UsersIndex), Number(wire.UsersTerm)),
             Contact = wire.Port == 0
                 ? null
                 : new SenderContact(
@@ -236,7 +236,7 @@ internal static partial class MessageEncoding
         {
             Number = (ulong)m.Number, Index = (ulong)m.Index, Revision = (ulong)m.Revision,
             CompactedAndOne = (ulong)(m.Compacted - CompactedRevision.None), AuthVersion = (ulong)m.AuthVersion,
-            SealIndex = (ulong)m.SealIndex, JournalsCompacted = (ulong)m.JournalsCompacted,
+            SealIndex = (ulong)m.DeduplicationCheckpointIndex, JournalsCompacted = (ulong)m.JournalsCompacted,
         },
         DigestReply m => new Wire.DigestReply
         {
@@ -249,20 +249,20 @@ internal static partial class MessageEncoding
         ValueMessage values => ToWire(values),
         Ballot(var voting) => ToWire(voting),
         Greeting => new Wire.Greeting(),
-        _ => throw Unsendable(message),
+        _ => throw UnsendableError(message),
     };
 
     /// <summary>
     /// Returns a cheap upper bound on the encoded size of common messages, allowing 100 bytes for their fixed fields, and int.MaxValue for
     /// the rest.
     /// </summary>
-    private static long EstimateSize(PeerMessage message) => message switch
+    private static long GetMaxSize(PeerMessage message) => message switch
     {
         Consensus { Message: AppendEntries append } => BatchEncoding.GetSize(append),
         Consensus { Message: not Introduction } => 100,
         Forward forward => forward.Payload.Length + 100L,
         ForwardReply { Detail: null, Result: null or { Error: null } } reply => (reply.Result?.Payload.Length ?? 0) + 100L,
-        RequestBatch batch => batch.Forwards.Sum(EstimateSize) + batch.Replies.Sum(EstimateSize),
+        RequestBatch batch => batch.Forwards.Sum(GetMaxSize) + batch.Replies.Sum(GetMaxSize),
         SnapshotChunk chunk => chunk.Bytes.Length + 100L,
         _ => int.MaxValue,
     };
@@ -271,7 +271,7 @@ internal static partial class MessageEncoding
         Number(m.Number), Number(m.Index), Number(m.Revision),
         Number(m.CompactedAndOne) + CompactedRevision.None, Number(m.AuthVersion))
     {
-        SealIndex = Number(m.SealIndex), JournalsCompacted = Number(m.JournalsCompacted),
+        DeduplicationCheckpointIndex = Number(m.SealIndex), JournalsCompacted = Number(m.JournalsCompacted),
     };
 
     private static DigestReply FromWire(Wire.DigestReply m) =>
@@ -314,7 +314,7 @@ internal static partial class MessageEncoding
 
     private static ByteString Wrap(ReadOnlyMemory<byte> bytes) => bytes.IsEmpty ? ByteString.Empty : UnsafeByteOperations.UnsafeWrap(bytes);
 
-    private static ArgumentException Unsendable(object message) =>
+    private static ArgumentException UnsendableError(object message) =>
         new($"A {message.GetType().Name} cannot be sent to other nodes.", nameof(message));
 
     private static DiskLimit ToDiskLimit(Wire.DiskLimit limit) => new(Number(limit.Bytes))

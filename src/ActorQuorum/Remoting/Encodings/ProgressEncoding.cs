@@ -23,7 +23,7 @@ namespace ActorQuorum.Remoting.Encodings;
 /// </remarks>
 internal static class ProgressEncoding
 {
-    private const uint Fixed = (uint)WireType.Fixed64;
+    private const uint Fixed64Type = (uint)WireType.Fixed64;
 
     public static int GetSize(AppendEntriesReply reply) =>
         SizeOf(reply.Group) + SizeOf(reply.Term) + SizeOf(reply.IsSuccess ? 1 : 0) + SizeOf(reply.MatchIndex) + SizeOf(reply.HintIndex)
@@ -99,7 +99,7 @@ internal static class ProgressEncoding
     public static Heartbeat ReadHeartbeat(in MessageHeader header, ReadOnlySpan<byte> body)
     {
         long term = 0, commitIndex = 0, round = 0, session = 0, commitTerm = 0, appliedIndex = 0, revision = 0, appliedTerm = 0;
-        ulong founding = 0, knownIncarnation = 0;
+        ulong bootstrapId = 0, knownIncarnation = 0;
         int group = 0, priority = Candidacy.DefaultPriority;
         var reader = new WireReader(body);
         while (reader.Next())
@@ -111,9 +111,9 @@ internal static class ProgressEncoding
                 case 3 << 3: commitIndex = Number(reader.Varint()); break;
                 case 4 << 3: round = Number(reader.Varint()); break;
                 case 5 << 3: session = Number(reader.Varint()); break;
-                case 6 << 3 | Fixed: founding = reader.Fixed64(); break;
+                case 6 << 3 | Fixed64Type: bootstrapId = reader.Fixed64(); break;
                 case 7 << 3: commitTerm = Number(reader.Varint()); break;
-                case 8 << 3 | Fixed: knownIncarnation = reader.Fixed64(); break;
+                case 8 << 3 | Fixed64Type: knownIncarnation = reader.Fixed64(); break;
                 case 9 << 3: priority = ToPriority((uint)reader.Varint()); break;
                 case 10 << 3: appliedIndex = Number(reader.Varint()); break;
                 case 11 << 3: revision = Number(reader.Varint()); break;
@@ -125,7 +125,7 @@ internal static class ProgressEncoding
         BatchEncoding.ThrowIfMalformed(reader);
         return new(group, header.From, header.To, term, header.Incarnation, commitIndex, round)
         {
-            Session = session, Founding = founding, CommitTerm = commitTerm, KnownIncarnation = knownIncarnation, Priority = priority,
+            Session = session, Founding = bootstrapId, CommitTerm = commitTerm, KnownIncarnation = knownIncarnation, Priority = priority,
             Applied = revision == 0 ? null : new(appliedIndex, revision) { Term = appliedTerm },
         };
     }

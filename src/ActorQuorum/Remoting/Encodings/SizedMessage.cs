@@ -6,8 +6,8 @@ using Google.Protobuf;
 namespace ActorQuorum.Remoting.Encodings;
 
 /// <summary>
-/// A peer message whose encoded size has been computed by <see cref="MessageEncoding.Measure"/>, so that it can be written straight into
-/// the transport's buffer without an intermediate array.
+/// A peer message whose encoded size has been computed by <see cref="MessageEncoding.CreateSized"/>, so that it can be written straight
+/// into the transport's buffer without an intermediate array.
 /// </summary>
 /// <param name="Header">The encoded header.</param>
 /// <param name="Message">The message.</param>

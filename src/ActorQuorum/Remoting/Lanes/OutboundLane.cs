@@ -52,7 +52,7 @@ internal sealed class OutboundLane(Address peer, PeerTraffic traffic)
     /// <summary>Encodes a message that goes through Akka.Remote's endpoint actors.</summary>
     public static byte[] Serialize(PeerEnvelope envelope)
     {
-        var message = MessageEncoding.Measure(envelope.Header, envelope.Message);
+        var message = MessageEncoding.CreateSized(envelope.Header, envelope.Message);
         envelope.Lane?.RecordSent(message, isOnLane: false);
 
         // Store the envelope without its message, so that the thread does not keep the message in memory.
@@ -74,7 +74,7 @@ internal sealed class OutboundLane(Address peer, PeerTraffic traffic)
     {
         if (_connection is { } connection)
         {
-            var sized = MessageEncoding.Measure(header, message);
+            var sized = MessageEncoding.CreateSized(header, message);
             if (connection.TryWrite(new(receiver.Recipient, sized)))
             {
                 RecordSent(sized, isOnLane: true);

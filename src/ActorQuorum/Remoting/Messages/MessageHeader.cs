@@ -22,7 +22,7 @@ internal readonly record struct MessageHeader(ulong ClusterId, MemberId From, Me
     /// A log position at or after the sender's latest change to users and roles, or zero if authentication is disabled. A starting member
     /// applies the log up to its leader's position before it admits clients, so that it does not grant revoked access.
     /// </summary>
-    public LogPosition UsersEntry { get; init; }
+    public LogPosition LastAuthPosition { get; init; }
 
     /// <summary>The sender's name and address. Null in messages to nodes that already know the sender.</summary>
     public SenderContact? Contact { get; init; }

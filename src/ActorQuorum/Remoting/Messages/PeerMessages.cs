@@ -144,7 +144,7 @@ internal sealed record DigestRequest(long Number, long Index, long Revision, lon
     /// The log index at which the leader last checkpointed the checksum of its records for deduplicating retried writes. It must also match
     /// the member's.
     /// </summary>
-    public long SealIndex { get; init; }
+    public long DeduplicationCheckpointIndex { get; init; }
 
     /// <summary>The leader's compacted revision for journal keys. It must also match the member's.</summary>
     public long JournalsCompacted { get; init; }

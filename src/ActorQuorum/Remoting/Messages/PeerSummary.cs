@@ -26,7 +26,7 @@ internal sealed record PeerSummary
     public bool CanVote { get; init; }
 
     /// <summary>The node's storage fault, such as a hung disk, if it has one.</summary>
-    public MemberTrouble Trouble { get; init; }
+    public MemberHealthIssue HealthIssue { get; init; }
 
     public long CommitIndex { get; init; }
 

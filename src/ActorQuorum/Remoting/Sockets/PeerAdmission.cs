@@ -33,7 +33,7 @@ internal sealed class PeerAdmission : IExtension
     public Func<string?> GetLeaderHost { get; set; } = static () => null;
 
     /// <summary>Returns the committed membership, which is sent to callers so that a removed member learns of its removal.</summary>
-    public Func<MembershipAnnouncement?> GetNotice { get; set; } = static () => null;
+    public Func<MembershipAnnouncement?> GetAnnouncement { get; set; } = static () => null;
 
     public static PeerAdmission Get(ActorSystem system) => system.WithExtension<PeerAdmission, Provider>();
 

@@ -4,7 +4,7 @@ namespace ActorQuorum.Remoting.Sockets;
 internal readonly record struct PeerConnection(MemberId Id, bool IsConnected)
 {
     /// <summary>The membership that the member last announced. It is retained after the connection closes.</summary>
-    public MembershipAnnouncement? Notice { get; init; }
+    public MembershipAnnouncement? Announcement { get; init; }
 
     /// <summary>The send queue. It is measured only for debug reports.</summary>
     public PeerQueue Queue { get; init; }

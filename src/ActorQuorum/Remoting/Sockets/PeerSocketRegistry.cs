@@ -11,7 +11,7 @@ namespace ActorQuorum.Remoting.Sockets;
 /// </summary>
 internal sealed class PeerSocketRegistry : IExtension
 {
-    private readonly ConcurrentDictionary<(string? Host, int? Port), MembershipAnnouncement> _notices = new();
+    private readonly ConcurrentDictionary<(string? Host, int? Port), MembershipAnnouncement> _announcements = new();
     private volatile IEnumerable<SocketAssociation> _open = [];
 
     /// <summary>The certificates of these sockets. Null without TLS.</summary>
@@ -25,7 +25,7 @@ internal sealed class PeerSocketRegistry : IExtension
     /// <param name="open">A live view of the open connections, which any thread can enumerate.</param>
     public void Observe(IEnumerable<SocketAssociation> open) => _open = open;
 
-    public PeerQueue Measure(Address peer) => Find(peer)
+    public PeerQueue MeasureQueue(Address peer) => Find(peer)
         .Select(association => association.Queue)
         .Aggregate(default(PeerQueue), (sum, queue) => new(sum.Messages + queue.Messages, sum.Bytes + queue.Bytes));
 
@@ -36,10 +36,11 @@ internal sealed class PeerSocketRegistry : IExtension
     public IPAddress? FindResolved(Address peer) =>
         Find(peer).Select(association => association.Resolved).OfType<IPAddress>().FirstOrDefault();
 
-    /// <inheritdoc cref="PeerConnection.Notice"/>
-    public MembershipAnnouncement? FindNotice(Address peer) => _notices.GetValueOrDefault((peer.Host, peer.Port));
+    /// <inheritdoc cref="PeerConnection.Announcement"/>
+    public MembershipAnnouncement? FindAnnouncement(Address peer) => _announcements.GetValueOrDefault((peer.Host, peer.Port));
 
-    public void RecordNotice(Address peer, MembershipAnnouncement notice) => _notices[(peer.Host, peer.Port)] = notice;
+    public void RecordAnnouncement(Address peer, MembershipAnnouncement announcement) =>
+        _announcements[(peer.Host, peer.Port)] = announcement;
 
     private IEnumerable<SocketAssociation> Find(Address peer) =>
         _open.Where(association => association.RemoteAddress.Host == peer.Host && association.RemoteAddress.Port == peer.Port);

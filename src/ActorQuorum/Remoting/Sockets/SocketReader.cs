@@ -21,9 +21,9 @@ internal sealed class SocketReader(
     private static readonly InboundPayload s_heartbeat = new(ByteString.CopyFrom(LinkProgress.Heartbeat.Span));
 
     private readonly PeerAdmission _admission = PeerAdmission.Get(transport.System);
-    private long _reportedAt;
+    private long _lastSyntheticHeartbeatAt;
     private bool _hasDelivered;
-    private MembershipAnnouncement? _sentNotice;
+    private MembershipAnnouncement? _sentAnnouncement;
 
     /// <summary>Returns when the peer has closed the connection.</summary>
     public Task RunAsync() => PollingThread.IsInUse
@@ -68,13 +68,13 @@ internal sealed class SocketReader(
             FeedFailureDetector();
             var isReceiptDue = connection.Progress.RecordRead(hasCompletedFrame: !frames.IsEmpty, received.IsInsideFrame);
             if (isReceiptDue) connection.TrySendHeartbeat(LinkProgress.Receipt.Span);
-            if (connection.IsInbound) SendNotice();
+            if (connection.IsInbound) SendAnnouncement();
             while (frames.Length > 0)
             {
                 var frame = FrameBuffer.Split(ref frames);
                 if (frame.Span.SequenceEqual(LinkProgress.Receipt.Span)) connection.Progress.RecordReceipt();
-                if (!connection.IsInbound && MembershipAnnouncement.Read(frame) is { } notice)
-                    PeerSocketRegistry.Get(transport.System).RecordNotice(connection.RemoteAddress, notice);
+                if (!connection.IsInbound && MembershipAnnouncement.Read(frame) is { } announcement)
+                    PeerSocketRegistry.Get(transport.System).RecordAnnouncement(connection.RemoteAddress, announcement);
 
                 // The first frame is Akka's handshake, which must go to Akka.Remote.
                 if (!_hasDelivered || !transport.Lanes.TryDeliver(frame))
@@ -88,10 +88,11 @@ internal sealed class SocketReader(
         }
     }
 
-    private void SendNotice()
+    private void SendAnnouncement()
     {
-        if (_admission.GetNotice() is { } notice && notice != _sentNotice && connection.TrySendHeartbeat(notice.ToFrame()))
-            _sentNotice = notice;
+        if (_admission.GetAnnouncement() is { } announcement && announcement != _sentAnnouncement
+            && connection.TrySendHeartbeat(announcement.ToFrame()))
+            _sentAnnouncement = announcement;
     }
 
     /// <summary>
@@ -101,8 +102,8 @@ internal sealed class SocketReader(
     private void FeedFailureDetector()
     {
         var now = transport.Time.GetTimestamp();
-        if (!_hasDelivered || transport.Time.GetElapsedTime(_reportedAt, now) < transport.SyntheticHeartbeatPeriod) return;
-        _reportedAt = now;
+        if (!_hasDelivered || transport.Time.GetElapsedTime(_lastSyntheticHeartbeatAt, now) < transport.SyntheticHeartbeatPeriod) return;
+        _lastSyntheticHeartbeatAt = now;
         listener.Notify(s_heartbeat);
     }
 }

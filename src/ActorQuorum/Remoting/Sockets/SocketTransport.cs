@@ -230,7 +230,7 @@ internal sealed class SocketTransport : global::Akka.Remote.Transport.Transport,
         using var handshake = CancellationTokenSource.CreateLinkedTokenSource(_stopping.Token);
         handshake.CancelAfter(Options.HandshakeTimeout);
         var pending = _pending.Add(caller.Address, handshake);
-        var verdict = new CertificateVerdict(Rejection: null);
+        var validation = new CertificateVerdict(Rejection: null);
         try
         {
             if (!TryAdmitConnection(remote)) throw new IOException($"{_open.Count} connections are already open");
@@ -239,7 +239,7 @@ internal sealed class SocketTransport : global::Akka.Remote.Transport.Transport,
             {
                 var sslStream = new SslStream(stream);
                 stream = sslStream;
-                var tls = PeerTls.CreateServerOptions(await _tls.RefreshAsync().ConfigureAwait(false), result => verdict = result);
+                var tls = PeerTls.CreateServerOptions(await _tls.RefreshAsync().ConfigureAwait(false), result => validation = result);
                 await sslStream.AuthenticateAsServerAsync(tls, handshake.Token).ConfigureAwait(false);
             }
 
@@ -256,13 +256,13 @@ internal sealed class SocketTransport : global::Akka.Remote.Transport.Transport,
                 var rejection = await PeerAdmission.Get(System).CheckAsync(
                     certificate, RemoteFrame.ReadAdvertisedHost(received.FirstFrame),
                     _tls!.Loaded.Certificate.TargetCertificate, Options.Host, handshake.Token).ConfigureAwait(false);
-                verdict = verdict with { Rejection = rejection };
-                if (rejection == PeerAdmission.UnknownHost) await SendNoticeAsync(stream, handshake.Token).ConfigureAwait(false);
+                validation = validation with { Rejection = rejection };
+                if (rejection == PeerAdmission.UnknownHost) await SendAnnouncementAsync(stream, handshake.Token).ConfigureAwait(false);
                 if (rejection is not null) throw new IOException(rejection);
             }
 
             network.IsEstablished = true;
-            var association = Open(stream, received, remote, verdict.Chain);
+            var association = Open(stream, received, remote, validation.Chain);
             association.IsInbound = true;
             listener.Notify(new InboundAssociation(association));
             if (certificate is not null) _ = PeerAdmission.Get(System).SuperviseAsync(association, certificate, Options.Host);
@@ -275,7 +275,7 @@ internal sealed class SocketTransport : global::Akka.Remote.Transport.Transport,
             await stream.DisposeAsync().ConfigureAwait(false);
             received?.Dispose();
             if (_stopping.IsCancellationRequested) return;
-            var certificateRejection = verdict.Rejection;
+            var certificateRejection = validation.Rejection;
             var reason = certificateRejection
                 ?? (cause is OperationCanceledException ? "it did not identify itself in time" : cause.Message);
             var periods = certificateRejection is null ? 1 : LogThrottle.ForeignPeriods;
@@ -289,9 +289,9 @@ internal sealed class SocketTransport : global::Akka.Remote.Transport.Transport,
     }
 
     /// <summary>Sends the committed membership to a rejected caller, so that it can find out whether it was removed.</summary>
-    private async Task SendNoticeAsync(Stream stream, CancellationToken cancellationToken)
+    private async Task SendAnnouncementAsync(Stream stream, CancellationToken cancellationToken)
     {
-        if (PeerAdmission.Get(System).GetNotice()?.ToFrame() is not { } frame) return;
+        if (PeerAdmission.Get(System).GetAnnouncement()?.ToFrame() is not { } frame) return;
         byte[] prefixed = [0, 0, 0, 0, .. frame];
         BinaryPrimitives.WriteInt32LittleEndian(prefixed, frame.Length);
         await stream.WriteAsync(prefixed, cancellationToken).ConfigureAwait(false);

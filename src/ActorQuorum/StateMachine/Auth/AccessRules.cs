@@ -60,7 +60,7 @@ internal struct AccessRules
         CommandKind.Put => PutFields.Read(request, out var put) is not null || IsPermitted(put),
         CommandKind.DeleteRange => DeleteRangeFields.Read(request, out var delete) is not null || IsPermitted(delete),
         CommandKind.Txn => TxnFields.Parse(request, out var txn) is not null || IsPermitted(txn.Body) || txn.HasConflict(),
-        _ when Command.IsForJournal(kind) => JournalCommands.ReadKeys(kind, request)?.All is not { } keys
+        _ when Command.IsForJournal(kind) => JournalCommands.ReadKeyLayout(kind, request)?.All is not { } keys
             || (IsPermitted(KeyAccess.Read, keys) && IsPermitted(KeyAccess.Write, keys)),
         CommandKind.LeaseGrant or CommandKind.LeaseTimeToLive => true,
         CommandKind.LeaseRevoke or CommandKind.LeaseAccess =>

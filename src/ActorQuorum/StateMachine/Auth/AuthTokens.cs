@@ -17,7 +17,7 @@ namespace ActorQuorum.StateMachine.Auth;
 internal sealed class AuthTokens(TimeProvider time)
 {
     /// <summary>The default idle time, as in etcd, and how far in the future a token may have been issued.</summary>
-    public static readonly TimeSpan Lifetime = TimeSpan.FromMinutes(5);
+    public static readonly TimeSpan DefaultIdleTime = TimeSpan.FromMinutes(5);
 
     // A token is the Base64Url text of: issue time (8 bytes), the user's credential revision (8 bytes), user name, and HMAC.
     private const int RevisionOffset = sizeof(long);
@@ -31,7 +31,7 @@ internal sealed class AuthTokens(TimeProvider time)
     private readonly ConcurrentDictionary<string, CachedToken> _cache = new(StringComparer.Ordinal);
     private long _prunedAt = time.GetTimestamp();
 
-    public TimeSpan IdleTime { get; init; } = Lifetime;
+    public TimeSpan IdleTime { get; init; } = DefaultIdleTime;
 
     /// <summary>The age at which a token expires even if it is in use, or null for no limit.</summary>
     public TimeSpan? MaxAge { get; init; }
@@ -113,7 +113,7 @@ internal sealed class AuthTokens(TimeProvider time)
         if (!CryptographicOperations.FixedTimeEquals(signature, bytes.AsSpan(^SignatureBytes..))) return null;
         var issuedAt = DateTimeOffset.FromUnixTimeMilliseconds(BinaryPrimitives.ReadInt64LittleEndian(content));
         var age = time.GetUtcNow() - issuedAt;
-        return age <= -Lifetime || age >= IdleTime || age >= MaxAge ? null : (caller, issuedAt);
+        return age <= -DefaultIdleTime || age >= IdleTime || age >= MaxAge ? null : (caller, issuedAt);
     }
 
     private void Prune()

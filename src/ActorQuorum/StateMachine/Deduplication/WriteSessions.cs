@@ -71,8 +71,8 @@ internal sealed class WriteSessions
         (session.LastUse, session.Floor) = (index, Math.Max(session.Floor, write.Floor));
 
         // Drop the results that the sender has acknowledged.
-        var seen = session.Search(session.Floor);
-        RemoveResults(session, seen < 0 ? ~seen : seen);
+        var floorPosition = session.Search(session.Floor);
+        RemoveResults(session, floorPosition < 0 ? ~floorPosition : floorPosition);
 
         // The number can already be present: a client chooses its session ID, so a put in a batch can have the same session and number as
         // the batch itself.

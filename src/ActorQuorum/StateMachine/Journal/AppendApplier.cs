@@ -48,8 +48,8 @@ internal sealed class AppendApplier(IKeyIndex index, AppendBatch batch, long rev
 
     // The letters that name the kinds of journal keys appear below as 'e' (event record), 'h' (head) and 'n' (list of persistence IDs).
     private readonly PersistenceKeys _keys = batch.Keys;
-    private readonly PackedWriter _value = new();
-    private readonly byte[] _key = new byte[PersistenceKeys.MaxKeyBytes];
+    private readonly PackedWriter _valueWriter = new();
+    private readonly byte[] _keyBuffer = new byte[PersistenceKeys.MaxKeyBytes];
     private readonly byte[] _results = new byte[batch.Records.Length];
 
     /// <summary>The accepted records, in key order.</summary>
@@ -61,7 +61,7 @@ internal sealed class AppendApplier(IKeyIndex index, AppendBatch batch, long rev
     /// <summary>
     /// The encoded <see cref="IdRecord"/> fields that an append must preserve, by position in <see cref="_lastOfEachId"/>.
     /// </summary>
-    private Dictionary<int, ReadOnlyMemory<byte>>? _keptFields;
+    private Dictionary<int, ReadOnlyMemory<byte>>? _preservedFields;
 
     /// <summary>For each record, the distance of its last event from the first offset.</summary>
     private readonly int[] _positions = new int[batch.Records.Length];
@@ -105,7 +105,7 @@ internal sealed class AppendApplier(IKeyIndex index, AppendBatch batch, long rev
             if (result != AppendResult.Stored) continue;
             Invariant.Check(record.LastSequenceNr > record.KnownHighest, "a record that was read must advance its head");
             if (head is null || (hasIdRecords && head.Value.SequenceNr == 0)) _withNewIds.Add(record);
-            if (head is { Rest.IsEmpty: false } stored) (_keptFields ??= [])[_lastOfEachId.Count] = stored.Rest;
+            if (head is { Rest.IsEmpty: false } stored) (_preservedFields ??= [])[_lastOfEachId.Count] = stored.Rest;
             head = new(record.LastSequenceNr, record.Writer, Rest: default);
             _accepted.Add(record);
             if (isFirst) _lastOfEachId.Add(record);
@@ -142,7 +142,7 @@ internal sealed class AppendApplier(IKeyIndex index, AppendBatch batch, long rev
     /// </summary>
     private StoredHead? ReadHead(KeyName id)
     {
-        if (Find(_keys.Write(_key, 'h', id.Span)) is not { } head) return null;
+        if (Find(_keys.Write(_keyBuffer, 'h', id.Span)) is not { } head) return null;
         var isRecord = hasIdRecords && head.ValueLength is >= IdRecord.WriterEnd and <= IdRecord.MaxBytes;
         if (!isRecord && head.ValueLength != IdRecord.HeadEnd) return StoredHead.Unwritable;
         var value = head.Value;
@@ -170,23 +170,24 @@ internal sealed class AppendApplier(IKeyIndex index, AppendBatch batch, long rev
             throw new InvalidDataException("The journal's offsets are used up or damaged: copy it to another key prefix.");
 
         // A new era begins if another Raft cluster issued the last offsets, or if no era has a marker yet.
-        var isNewEra = issued.ClusterId != batch.ClusterId || issued.Eras is not [.., { Marker: > Epoch.Revisions }];
-        var mixedAt = issued.MixedAt ?? batch.Time;
+        var isNewEra = issued.ClusterId != batch.ClusterId || issued.Eras is not [.., { Marker: > Epoch.MaxRevisions }];
+        var lastMixedTime = issued.MixedAt ?? batch.Time;
 
         // "Mixed" means that an older release has recently written events with plain transactions.
-        var isMixed = !isNewEra && mixedAt > 0 && Math.Abs(batch.Time - mixedAt) < MixedMicroseconds;
-        var first = isMixed ? ChooseUnmarkedOffset(epoch) : ChooseMarkedOffset(issued, isNewEra, count);
-        var packsEntries = batch.Sharing == Sharing.On || (batch.Sharing == Sharing.Auto && !issued.Eras.Any(era => era.HasUnmarked));
-        PutEntries(tag: default, _accepted, first, packsEntries);
-        PutRecords(Epoch.GetNumber(first));
+        var isMixed = !isNewEra && lastMixedTime > 0 && Math.Abs(batch.Time - lastMixedTime) < MixedMicroseconds;
+        var firstOffset = isMixed ? ChooseUnmarkedOffset(epoch) : ChooseMarkedOffset(issued, isNewEra, count);
+        var packsEntries = batch.IndexPacking == IndexPacking.On
+            || (batch.IndexPacking == IndexPacking.Auto && !issued.Eras.Any(era => era.HasUnmarked));
+        PutEntries(tag: default, _accepted, firstOffset, packsEntries);
+        PutRecords(Epoch.GetNumber(firstOffset));
 
         // Marked offsets are the highest of their epoch, so a transaction must use the next one.
-        var nextEpoch = Epoch.GetNumber(first) + (isMixed ? 0 : 1);
+        var nextEpoch = Epoch.GetNumber(firstOffset) + (isMixed ? 0 : 1);
         if (nextEpoch > epoch.Number) index.PutVersion(_keys.Epoch.Span, PackedWriter.Empty.Memory, revision, nextEpoch);
-        PutTagEntries(first, packsEntries);
-        var newEras = (isNewEra ? issued.BeginEra(batch.ClusterId, first) : issued).EncodeEras();
+        PutTagEntries(firstOffset, packsEntries);
+        var newEras = (isNewEra ? issued.BeginEra(batch.ClusterId, firstOffset) : issued).EncodeEras();
         if (!eras.Span.SequenceEqual(newEras)) index.Put(_keys.Eras.Span, newEras, revision);
-        Put(_keys.LastWrite.Span, _value.Reset().Number(first + lastPosition).Number(isMixed ? mixedAt : 0));
+        Put(_keys.LastWrite.Span, _valueWriter.Reset().Number(firstOffset + lastPosition).Number(isMixed ? lastMixedTime : 0));
     }
 
     /// <summary>Returns the position of the last event. <paramref name="count"/> is the number of offsets that the batch takes.</summary>
@@ -226,30 +227,30 @@ internal sealed class AppendApplier(IKeyIndex index, AppendBatch batch, long rev
         var position = time & Epoch.PositionMask;
         Invariant.Check(position + count <= Epoch.PositionMask, $"the {count} offsets from position {position} must stay in their epoch");
         var marker = isNewEra ? issued.ChooseMarker(new SplitMix64((ulong)(batch.ClusterId ^ batch.Time)).Next()) : issued.Eras[^1].Marker;
-        Invariant.Check(marker > Epoch.Revisions, $"the mark {marker} must differ from those of transactions");
+        Invariant.Check(marker > Epoch.MaxRevisions, $"the mark {marker} must differ from those of transactions");
         return Epoch.ToOffset((int)(time >> Epoch.PositionBits), marker, position);
 
         static long GetNextEpochStart(long time) => (time | Epoch.PositionMask) + 1;
     }
 
-    private void PutTagEntries(long first, bool packsEntries)
+    private void PutTagEntries(long firstOffset, bool packsEntries)
     {
         var tagged = _accepted.Where(record => record.Tags.Length > 0).SelectMany(record => record.Tags, (record, tag) => (record, tag));
         foreach (var group in tagged.GroupBy(pair => new Bytes(pair.tag.Memory), pair => pair.record))
-            PutEntries(new(group.Key.Memory), [.. group], first, packsEntries);
+            PutEntries(new(group.Key.Memory), [.. group], firstOffset, packsEntries);
     }
 
     /// <summary>
     /// Adds the records to a tag's index, or to the all-events index if <paramref name="tag"/> is the default value.
-    /// <paramref name="first"/> is the batch's first offset.
+    /// <paramref name="firstOffset"/> is the batch's first offset.
     /// </summary>
-    private void PutEntries(KeyName tag, List<AppendRecord> records, long first, bool packsEntries)
+    private void PutEntries(KeyName tag, List<AppendRecord> records, long firstOffset, bool packsEntries)
     {
         var prefix = _keys.Index(tag);
-        var epoch = Epoch.GetNumber(first);
+        var epoch = Epoch.GetNumber(firstOffset);
         var entries = new IndexEntry[records.Count];
         foreach (var (i, record) in records.Index())
-            entries[i] = new(record.Id, record.LastSequenceNr, first + _positions[record.Number], revision);
+            entries[i] = new(record.Id, record.LastSequenceNr, firstOffset + _positions[record.Number], revision);
 
         var size = packsEntries ? SharedIndexEntry.MaxEntries : 1;
         List<(byte[] Key, byte[] Value)> groups = new((entries.Length + size - 1) / size);
@@ -261,13 +262,13 @@ internal sealed class AppendApplier(IKeyIndex index, AppendBatch batch, long rev
             var last = group[^1];
             if (packsEntries && records.Count > 1)
                 return (SharedIndexEntry.GetKey(prefix, epoch, revision, last.Id, last.LastSequenceNr),
-                    SharedIndexEntry.Encode(group, _value));
+                    SharedIndexEntry.Encode(group, _valueWriter));
 
             // An entry with its own key stores an epoch start and a position (see Epoch.GetLastOffset). With this revision as the start,
             // the reader computes a middle field of zero, so the stored position can carry all lower 32 bits of the offset.
             Invariant.Check(group.Length == 1, "a key that is not shared has one entry");
-            var key = _keys.WriteIndexKey(_key, tag, epoch, last.Id, last.LastSequenceNr);
-            var value = _value.Reset().Number(revision).Number((uint)last.LastOffset).Written;
+            var key = _keys.WriteIndexKey(_keyBuffer, tag, epoch, last.Id, last.LastSequenceNr);
+            var value = _valueWriter.Reset().Number(revision).Number((uint)last.LastOffset).Written;
             return (key.ToArray(), value.ToArray());
         }
     }
@@ -278,8 +279,8 @@ internal sealed class AppendApplier(IKeyIndex index, AppendBatch batch, long rev
     private void PutRecords(int epoch)
     {
         // Allocate the arrays consecutively, so that the garbage collector moves them as one block.
-        var keys = _accepted.ConvertAll(record => _keys.Write(_key, 'e', record.Id.Span, record.LastSequenceNr).ToArray());
-        var start = _value.Reset().Number(epoch).Written;
+        var keys = _accepted.ConvertAll(record => _keys.Write(_keyBuffer, 'e', record.Id.Span, record.LastSequenceNr).ToArray());
+        var start = _valueWriter.Reset().Number(epoch).Written;
         var startBytes = start.Length;
         var values = index.AllocateValues(_accepted.ConvertAll(record => startBytes + record.AfterEpoch.Length));
         for (var i = 0; i < keys.Count; i++)
@@ -297,18 +298,20 @@ internal sealed class AppendApplier(IKeyIndex index, AppendBatch batch, long rev
     {
         List<int> lengths = new(_lastOfEachId.Count);
         for (var i = 0; i < _lastOfEachId.Count; i++)
-            lengths.Add(_lastOfEachId[i].Writer == 0 && GetKept(i).IsEmpty ? IdRecord.HeadEnd : IdRecord.WriterEnd + GetKept(i).Length);
+            lengths.Add(_lastOfEachId[i].Writer == 0 && GetPreservedFields(i).IsEmpty
+                ? IdRecord.HeadEnd
+                : IdRecord.WriterEnd + GetPreservedFields(i).Length);
         var heads = index.AllocateValues(lengths);
         for (var i = 0; i < heads.Length; i++)
         {
             var record = _lastOfEachId[i];
-            var start = _value.Reset().FixedNumber(record.LastSequenceNr).Fingerprint(record.Writer).Written;
+            var start = _valueWriter.Reset().FixedNumber(record.LastSequenceNr).Fingerprint(record.Writer).Written;
             start[..Math.Min(start.Length, lengths[i])].CopyTo(heads[i].Span);
-            GetKept(i).CopyTo(heads[i][^GetKept(i).Length..]);
-            index.PutAllocated(_keys.Write(_key, 'h', record.Id.Span), heads[i], revision);
+            GetPreservedFields(i).CopyTo(heads[i][^GetPreservedFields(i).Length..]);
+            index.PutAllocated(_keys.Write(_keyBuffer, 'h', record.Id.Span), heads[i], revision);
         }
 
-        ReadOnlyMemory<byte> GetKept(int position) => _keptFields?.GetValueOrDefault(position) ?? default;
+        ReadOnlyMemory<byte> GetPreservedFields(int position) => _preservedFields?.GetValueOrDefault(position) ?? default;
     }
 
     private void PutNewIds()
@@ -321,9 +324,9 @@ internal sealed class AppendApplier(IKeyIndex index, AppendBatch batch, long rev
             var reader = new PackedReader(default, record.Value.Span);
             reader.Number();
             var text = record.Id.IsHashed ? reader.Bytes() : record.Id.Span[1..];
-            _value.Reset().Bytes(text);
-            if (record.IsContinuation && record.KnownHighest > 0) _value.Number(record.KnownHighest);
-            Put(_keys.Write(_key, 'n', record.Id.Span), _value);
+            _valueWriter.Reset().Bytes(text);
+            if (record.IsContinuation && record.KnownHighest > 0) _valueWriter.Number(record.KnownHighest);
+            Put(_keys.Write(_keyBuffer, 'n', record.Id.Span), _valueWriter);
         }
     }
 

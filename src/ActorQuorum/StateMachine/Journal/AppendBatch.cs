@@ -71,7 +71,7 @@ internal enum AppendResult : byte
 /// <summary>
 /// Whether an append packs several index entries into one key (a <see cref="SharedIndexEntry"/>). The numbers are stored in the log.
 /// </summary>
-internal enum Sharing
+internal enum IndexPacking
 {
     /// <summary>
     /// Pack entries only if no transaction has ever written to the journal, because otherwise an older release may be reading it.
@@ -100,7 +100,7 @@ internal sealed record AppendBatch(long ClusterId, long Time, PersistenceKeys Ke
     /// <summary>A time in the year 2091. Clamping to it leaves half of all offsets unused even if a clock is far ahead.</summary>
     private const long MaxTime = 1L << 51;
 
-    /// <summary>The flags share one number with the <see cref="Sharing"/> value, which occupies the two lowest bits.</summary>
+    /// <summary>The flags share one number with the <see cref="IndexPacking"/> value, which occupies the two lowest bits.</summary>
     private const int StrictFlag = 4;
 
     /// <summary>Indicates that a <see cref="ShareId"/> follows. Valid only together with <see cref="StrictFlag"/>.</summary>
@@ -111,7 +111,7 @@ internal sealed record AppendBatch(long ClusterId, long Time, PersistenceKeys Ke
 
     private static readonly DateTimeOffset s_origin = new(2020, 1, 1, 0, 0, 0, TimeSpan.Zero);
 
-    public Sharing Sharing { get; init; }
+    public IndexPacking IndexPacking { get; init; }
 
     /// <summary>
     /// Whether a record is also rejected if its writer is ahead of the stored head, as after a restore, because it would leave a gap in the
@@ -139,10 +139,10 @@ internal sealed record AppendBatch(long ClusterId, long Time, PersistenceKeys Ke
 
     /// <summary>Begins a request. <see cref="Write"/> adds each record.</summary>
     public static PackedWriter Begin(
-        PersistenceKeys keys, int records, int capacity, Sharing sharing = default, int level = FeatureLevel.Appends,
+        PersistenceKeys keys, int records, int capacity, IndexPacking packing = default, int level = FeatureLevel.Appends,
         long? shareId = null)
     {
-        var flags = (int)sharing + (shareId is null ? 0 : ShareFlag);
+        var flags = (int)packing + (shareId is null ? 0 : ShareFlag);
         if (level >= FeatureLevel.StrictAppends) flags += StrictFlag;
         if (level >= FeatureLevel.IdRecords) flags += WritersFlag;
 
@@ -226,13 +226,13 @@ internal sealed record AppendBatch(long ClusterId, long Time, PersistenceKeys Ke
             var time = reader.FixedNumber();
             var prefix = reader.Text();
             var flags = reader.Number();
-            var sharing = (Sharing)(flags & ~(StrictFlag | ShareFlag | WritersFlag));
+            var packing = (IndexPacking)(flags & ~(StrictFlag | ShareFlag | WritersFlag));
             var isStrict = (flags & StrictFlag) != 0;
             long? shareId = (flags & ShareFlag) == 0 ? null : reader.FixedNumber();
             var hasWriterFingerprints = (flags & WritersFlag) != 0;
             if ((shareId is not null || hasWriterFingerprints) && !isStrict) return null;
             var count = reader.Count();
-            if (count > MaxRecords || !Enum.IsDefined(sharing) || !PersistenceKeys.IsName(prefix)) return null;
+            if (count > MaxRecords || !Enum.IsDefined(packing) || !PersistenceKeys.IsName(prefix)) return null;
             var records = new AppendRecord[count];
             var keysLeft = MaxKeys;
             var events = 0L;
@@ -246,7 +246,7 @@ internal sealed record AppendBatch(long ClusterId, long Time, PersistenceKeys Ke
             if (!reader.IsAtEnd || events > MaxEvents) return null;
             return new(clusterId, Math.Clamp(time, 1, MaxTime), new(prefix), records)
             {
-                Sharing = sharing, IsStrict = isStrict, ShareId = shareId, HasWriterFingerprints = hasWriterFingerprints,
+                IndexPacking = packing, IsStrict = isStrict, ShareId = shareId, HasWriterFingerprints = hasWriterFingerprints,
             };
         }
         catch (InvalidDataException)

@@ -13,17 +13,17 @@ namespace ActorQuorum.StateMachine.Journal;
 /// bits 20…0   the event's position in its write</code>
 /// <para>A client that writes with a transaction cannot know its revision in advance, so index keys begin with the epoch number, and
 /// readers sort each epoch by revision. The transaction commits only if its epoch is current and the previous transaction committed fewer
-/// than <see cref="Revisions"/> revisions after the epoch's start, which limits an epoch's size.</para>
+/// than <see cref="MaxRevisions"/> revisions after the epoch's start, which limits an epoch's size.</para>
 /// <para>The dedicated append command (<see cref="AppendApplier"/>) writes the same index entries, but chooses the offsets itself. It
-/// normally fills the middle field with an era marker, a number above <see cref="Revisions"/> that identifies the Raft cluster which issued
-/// the offset.</para>
+/// normally fills the middle field with an era marker, a number above <see cref="MaxRevisions"/> that identifies the Raft cluster which
+/// issued the offset.</para>
 /// </remarks>
 /// <param name="Number">The version of the journal's epoch key, which a writer puts to begin the next epoch.</param>
 /// <param name="Start">The revision at which the epoch key was written.</param>
 internal sealed record Epoch(int Number, long Start)
 {
     /// <summary>The length of an epoch in revisions, and the highest value of an offset's middle field that is not an era marker.</summary>
-    public const int Revisions = 1024;
+    public const int MaxRevisions = 1024;
     public const int PositionBits = 21;
     public const long PositionMask = (1L << PositionBits) - 1;
     private const int NumberShift = 32;
@@ -32,7 +32,7 @@ internal sealed record Epoch(int Number, long Start)
     public static Epoch First { get; } = new(0, 0);
 
     /// <summary>The first transaction at or after this revision is the last of the epoch.</summary>
-    public long End => Start + Revisions;
+    public long End => Start + MaxRevisions;
 
     public static Epoch Read(RangeResponse response) =>
         response.Kvs is [var entry] ? new(checked((int)entry.Version), entry.ModRevision) : First;
@@ -40,7 +40,7 @@ internal sealed record Epoch(int Number, long Start)
     public static int GetNumber(long offset) => (int)(offset >> NumberShift);
 
     /// <summary>
-    /// Returns the middle bits of an offset: a relative revision up to <see cref="Revisions"/>, or an era marker above that.
+    /// Returns the middle bits of an offset: a relative revision up to <see cref="MaxRevisions"/>, or an era marker above that.
     /// </summary>
     public static int GetMarker(long offset) => (int)((uint)offset >> PositionBits);
 
@@ -55,7 +55,7 @@ internal sealed record Epoch(int Number, long Start)
         var reader = new PackedReader(indexEntry);
         var start = reader.Number();
         var position = reader.Number();
-        return ToOffset(number, Math.Min(indexEntry.CreateRevision - start, Revisions), position);
+        return ToOffset(number, Math.Min(indexEntry.CreateRevision - start, MaxRevisions), position);
     }
 
     /// <summary>Encodes the value of an index entry from the position of the record's last event within its transaction.</summary>

@@ -20,7 +20,7 @@ internal readonly record struct OffsetEra(int Marker, long First, long Last, boo
     {
         if (offset < First) return false;
         var marker = Epoch.GetMarker(offset);
-        return marker > Epoch.Revisions ? marker == Marker : HasUnmarked;
+        return marker > Epoch.MaxRevisions ? marker == Marker : HasUnmarked;
     }
 }
 
@@ -39,7 +39,7 @@ internal sealed record IssuedOffsets(long ClusterId, ImmutableArray<OffsetEra> E
     private const int MaxEras = 256;
 
     /// <summary>The number of possible markers, 1,025 to 2,047.</summary>
-    private const int MarkerCount = Epoch.Revisions - 1;
+    private const int MarkerCount = Epoch.MaxRevisions - 1;
 
     public long Last => Eras is [.., var era] ? era.Last : 0;
 
@@ -85,7 +85,7 @@ internal sealed record IssuedOffsets(long ClusterId, ImmutableArray<OffsetEra> E
     public bool Contains(long offset) => offset == 0 || Eras.Any(era => era.MayHaveIssued(offset) && offset <= era.Last);
 
     /// <summary>Returns the last offset of the era that <paramref name="offset"/> belongs to, or zero if there is no such era.</summary>
-    public long FindEndBefore(long offset) => Eras.LastOrDefault(era => era.MayHaveIssued(offset)).Last;
+    public long FindEndOfEra(long offset) => Eras.LastOrDefault(era => era.MayHaveIssued(offset)).Last;
 
     /// <summary>
     /// Returns a marker that no era uses. The seed makes it unlikely that another journal or another restore picks the same one.
@@ -94,7 +94,7 @@ internal sealed record IssuedOffsets(long ClusterId, ImmutableArray<OffsetEra> E
     {
         Invariant.Check(Eras.Length < MarkerCount, $"{Eras.Length} eras must leave a mark unused");
         return Enumerable.Range((int)(seed % MarkerCount), MarkerCount)
-            .Select(number => Epoch.Revisions + 1 + (number % MarkerCount))
+            .Select(number => Epoch.MaxRevisions + 1 + (number % MarkerCount))
             .First(marker => Eras.All(era => era.Marker != marker));
     }
 
@@ -112,6 +112,6 @@ internal sealed record IssuedOffsets(long ClusterId, ImmutableArray<OffsetEra> E
 
     /// <summary>Returns the highest offset that a transaction can have issued.</summary>
     private static long GetLastOfTransaction(long revision, Epoch epoch) => revision < epoch.Start
-        ? Epoch.ToOffset(epoch.Number - 1, Epoch.Revisions, Epoch.PositionMask)
-        : Epoch.ToOffset(epoch.Number, Math.Min(revision - epoch.Start, Epoch.Revisions), Epoch.PositionMask);
+        ? Epoch.ToOffset(epoch.Number - 1, Epoch.MaxRevisions, Epoch.PositionMask)
+        : Epoch.ToOffset(epoch.Number, Math.Min(revision - epoch.Start, Epoch.MaxRevisions), Epoch.PositionMask);
 }

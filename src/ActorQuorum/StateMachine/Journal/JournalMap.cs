@@ -30,7 +30,7 @@ internal sealed record SliceMove(int From, int To, ImmutableArray<int> Slices, b
 internal sealed class JournalMap
 {
     /// <summary>The name of cluster 0.</summary>
-    public const string FirstName = "first";
+    public const string FirstClusterName = "first";
     public const int MaxClusters = 64;
     public const int MaxEndpointsLength = 2048;
 
@@ -107,13 +107,14 @@ internal sealed class JournalMap
         // Count how many slices each cluster keeps. To balance, the new cluster gets an equal part, taken one slice at a time from
         // whichever cluster has the most.
         var owned = Enumerable.Range(0, Clusters.Length).Select(cluster => GetSlicesOf(cluster).ToList()).ToList();
-        var kept = owned.ConvertAll(slices => slices.Count);
-        if (drainedCluster is { } source) kept[source] = 0;
-        var wanted = drainedCluster is null ? Slices.Count / (kept.Count(count => count > 0) + 1) : 0;
-        for (var taken = 0; taken < wanted; taken++) kept[kept.IndexOf(kept.Max())]--;
+        var keptCounts = owned.ConvertAll(slices => slices.Count);
+        if (drainedCluster is { } source) keptCounts[source] = 0;
+        var slicesToMove = drainedCluster is null ? Slices.Count / (keptCounts.Count(count => count > 0) + 1) : 0;
+        for (var taken = 0; taken < slicesToMove; taken++) keptCounts[keptCounts.IndexOf(keptCounts.Max())]--;
 
         // Prefer to keep slices that have already moved often, so that each persistence ID depends on few clusters.
-        var leaving = owned.Select((slices, from) => slices.OrderByDescending(slice => _chains[slice].Length).Skip(kept[from]).Order());
+        var leaving = owned.Select(
+            (slices, from) => slices.OrderByDescending(slice => _chains[slice].Length).Skip(keptCounts[from]).Order());
         var moves = leaving.Select((slices, from) => new SliceMove(from, Clusters.Length, [.. slices], LeavesData: true));
         return new(Version + 1, Clusters.Add(added), [.. Moves, .. moves.Where(move => !move.Slices.IsEmpty)], SealedMoves);
     }

@@ -18,7 +18,7 @@ namespace ActorQuorum.StateMachine.Journal;
 /// <param name="Inherited">A bitmap of the owned slices that can have earlier events in other clusters.</param>
 internal sealed record JournalShare(long JournalId, long Id, long RaftId, long Version, byte[] Owned, byte[] Inherited)
 {
-    private const int SetBytes = Slices.Count / 8;
+    private const int BitmapBytes = Slices.Count / 8;
 
     /// <summary>
     /// A bitmap of the settled slices: those for which the metadata of every persistence ID (<see cref="IdRecord"/>) has been copied here
@@ -34,7 +34,7 @@ internal sealed record JournalShare(long JournalId, long Id, long RaftId, long V
 
     public static JournalShare Create(JournalMap map, long id, long raftId)
     {
-        var share = new JournalShare(map.JournalId, id, raftId, map.Version, new byte[SetBytes], new byte[SetBytes]);
+        var share = new JournalShare(map.JournalId, id, raftId, map.Version, new byte[BitmapBytes], new byte[BitmapBytes]);
         foreach (var slice in map.GetSlicesOf(map.Find(id)))
         {
             Add(share.Owned, slice);
@@ -58,8 +58,9 @@ internal sealed record JournalShare(long JournalId, long Id, long RaftId, long V
             Owned: reader.Bytes().ToArray(), Inherited: reader.Bytes().ToArray());
 
         // The optional last field is a bitmap of 128 bytes, whose length is the two-byte varint 0x80 0x01.
-        if (reader.Rest.Length == 2 + SetBytes && reader.Rest is [0x80, 1, ..]) share = share with { Settled = reader.Bytes().ToArray() };
-        return share.Owned.Length == SetBytes && share.Inherited.Length == SetBytes ? share : throw reader.Corrupt();
+        if (reader.Rest.Length == 2 + BitmapBytes && reader.Rest is [0x80, 1, ..])
+            share = share with { Settled = reader.Bytes().ToArray() };
+        return share.Owned.Length == BitmapBytes && share.Inherited.Length == BitmapBytes ? share : throw reader.Corrupt();
     }
 
     public bool Owns(int slice) => Contains(Owned, slice);
@@ -82,7 +83,7 @@ internal sealed record JournalShare(long JournalId, long Id, long RaftId, long V
         return writer.Written.ToArray();
     }
 
-    private static bool Contains(byte[] set, int slice) => (set[slice / 8] & (1 << (slice % 8))) != 0;
+    private static bool Contains(byte[] bitmap, int slice) => (bitmap[slice / 8] & (1 << (slice % 8))) != 0;
 
-    private static void Add(byte[] set, int slice) => set[slice / 8] |= (byte)(1 << (slice % 8));
+    private static void Add(byte[] bitmap, int slice) => bitmap[slice / 8] |= (byte)(1 << (slice % 8));
 }

@@ -27,7 +27,7 @@ internal static class SharedIndexEntry
     private const byte Format = 2;
 
     /// <summary>Distinguishes a shared key from an ordinary index key. No <see cref="KeyName"/> begins with this byte.</summary>
-    private const byte Marker = 0xfe;
+    private const byte SharedKeyTag = 0xfe;
 
     /// <summary>Returns the range to search for an entry. Only the first key in this range can contain it.</summary>
     public static KeyInterval GetSearchRange(ByteString index, int epoch, long revision, KeyName id, long lastSequenceNr)
@@ -38,12 +38,12 @@ internal static class SharedIndexEntry
     }
 
     /// <summary>
-    /// Builds a shared key: index prefix, epoch number (the upper half of the entries' offsets), <see cref="Marker"/>, revision, and the
-    /// persistence ID and sequence number of the last entry.
+    /// Builds a shared key: index prefix, epoch number (the upper half of the entries' offsets), <see cref="SharedKeyTag"/>, revision, and
+    /// the persistence ID and sequence number of the last entry.
     /// </summary>
     public static byte[] GetKey(ByteString index, int epoch, long revision, KeyName id, long lastSequenceNr)
     {
-        byte[] key = [.. index.Span, .. stackalloc byte[4], Marker, .. stackalloc byte[8], .. id.Span, .. stackalloc byte[8]];
+        byte[] key = [.. index.Span, .. stackalloc byte[4], SharedKeyTag, .. stackalloc byte[8], .. id.Span, .. stackalloc byte[8]];
         BinaryPrimitives.WriteInt32BigEndian(key.AsSpan(index.Length), epoch);
         BinaryPrimitives.WriteInt64BigEndian(key.AsSpan(index.Length + sizeof(int) + 1), revision);
         BinaryPrimitives.WriteInt64BigEndian(key.AsSpan(^sizeof(long)), lastSequenceNr);
@@ -83,7 +83,7 @@ internal static class SharedIndexEntry
     public static IndexEntry ReadName(ByteString index, KeyValue stored)
     {
         var start = index.Length + sizeof(int);
-        if (stored.Key[start] == Marker) start += 1 + sizeof(long);
+        if (stored.Key[start] == SharedKeyTag) start += 1 + sizeof(long);
         var id = new KeyName(stored.Key.Memory[start..^sizeof(long)]);
         return new(id, PersistenceKeys.GetSequenceNr(stored.Key), LastOffset: 0, stored.CreateRevision);
     }
@@ -94,7 +94,7 @@ internal static class SharedIndexEntry
         var key = stored.Key;
         var epoch = PersistenceKeys.GetEpoch(index, key);
         var revision = stored.CreateRevision;
-        return key[index.Length + sizeof(int)] == Marker
+        return key[index.Length + sizeof(int)] == SharedKeyTag
             ? Decode(key.Span, stored.Value.Memory, epoch, revision)
             : [new(PersistenceKeys.GetId(index, key), PersistenceKeys.GetSequenceNr(key), Epoch.GetLastOffset(epoch, stored), revision)];
     }

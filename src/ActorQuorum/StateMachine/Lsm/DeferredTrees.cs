@@ -24,10 +24,10 @@ internal sealed class DeferredTrees
     private const int LeafBytes = 600;
 
     /// <summary>The last tree that was really frozen, from which readers replay.</summary>
-    private Frozen _last;
+    private Frozen _lastFrozen;
     private long _pausedUntil;
     private long _builtBytes;
-    private bool _hasSeries;
+    private bool _hasSeriesInserts;
     private volatile bool _wasRead;
 
     /// <summary>An upper bound for the memory of the trees that readers have built lately. Any thread can read it.</summary>
@@ -36,7 +36,7 @@ internal sealed class DeferredTrees
     /// <summary>
     /// Reports an insert at the end of a key series, such as a journal event. Deferring is only worthwhile while such inserts arrive.
     /// </summary>
-    public void OnPutInSeries() => _hasSeries = true;
+    public void OnPutInSeries() => _hasSeriesInserts = true;
 
     /// <summary>Returns a lazily built tree for the history's last revision, or null if the caller must really freeze the root.</summary>
     public Lazy<IndexNode>? TryDefer(IndexNode root, KeyHistory history, long versionsWritten)
@@ -50,10 +50,10 @@ internal sealed class DeferredTrees
         var isPaused = versionsWritten < _pausedUntil;
         if (!isPaused) Volatile.Write(ref _builtBytes, 0);
         var isComplete = history.Pending.Count == 0;
-        var isWorthwhile = _hasSeries && !isPaused && versionsWritten - _last.VersionsWritten <= MaxVersions;
-        if (isWorthwhile && isComplete && history == _last.History) return Defer(_last, history.Revision);
-        _last = isComplete ? new(root, history, history.Revision, versionsWritten) : default;
-        _hasSeries = false;
+        var isWorthwhile = _hasSeriesInserts && !isPaused && versionsWritten - _lastFrozen.VersionsWritten <= MaxVersions;
+        if (isWorthwhile && isComplete && history == _lastFrozen.History) return Defer(_lastFrozen, history.Revision);
+        _lastFrozen = isComplete ? new(root, history, history.Revision, versionsWritten) : default;
+        _hasSeriesInserts = false;
         return null;
     }
 

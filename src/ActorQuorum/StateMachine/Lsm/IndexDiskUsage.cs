@@ -18,7 +18,7 @@ internal readonly record struct IndexDiskUsage(long HistoryBytes, long GarbageBy
         long versionBytes = 0;
         long changeBytes = 0;
         long compactedChangeBytes = 0;
-        long inFiles = 0;
+        long logicalBytesInFiles = 0;
         var outsideFiles = index.TreeBytes.Keys;
         foreach (var layer in index.Older.All)
         {
@@ -27,7 +27,7 @@ internal readonly record struct IndexDiskUsage(long HistoryBytes, long GarbageBy
                 versionBytes += run.UsedBytes - run.ChangeBytes;
                 changeBytes += run.ChangeBytes;
                 compactedChangeBytes += (long)(run.ChangeBytes * GetCompactedFraction(run, index.Oldest));
-                inFiles += run.Bytes.Keys;
+                logicalBytesInFiles += run.Bytes.Keys;
             }
             else if (layer is not RangeTombstone || layer.LastRevision > index.MeasuredAt)
             {
@@ -37,10 +37,10 @@ internal readonly record struct IndexDiskUsage(long HistoryBytes, long GarbageBy
 
         // Whatever the layers hold beyond the index's total logical size has been compacted, and is garbage.
         var historyBytes = Scale(index.Sizes.History.Keys) + changeBytes - compactedChangeBytes;
-        var garbageBytes = Scale(inFiles + outsideFiles - index.Sizes.TotalBytes) + compactedChangeBytes;
+        var garbageBytes = Scale(logicalBytesInFiles + outsideFiles - index.Sizes.TotalBytes) + compactedChangeBytes;
         return new(historyBytes, garbageBytes);
 
-        long Scale(long contentBytes) => (long)(versionBytes * Math.Clamp((double)contentBytes / Math.Max(1, inFiles), 0, 1));
+        long Scale(long contentBytes) => (long)(versionBytes * Math.Clamp((double)contentBytes / Math.Max(1, logicalBytesInFiles), 0, 1));
     }
 
     /// <summary>Estimates the fraction of a run's changes that are compacted, assuming that all its revisions have the same size.</summary>

@@ -169,7 +169,7 @@ internal sealed class KeyIndex : IKeyIndex
 
         // Start a new tree above the frozen one, because the store can put newer versions into the frozen leaves in place. Reading them as
         // a layer hides those versions, but a copied leaf would not.
-        draft.StartTree(frozen.Runs);
+        draft.StartTree(frozen.AllLayers);
         return draft;
     }
 
@@ -331,7 +331,7 @@ internal sealed class KeyIndex : IKeyIndex
         if (_rangeDeleteOptions is null) return false;
         var leaseId = lease?.Id ?? 0;
         var addedBytes = Sizes.TotalBytes - _parent.Sizes.TotalBytes;
-        if (!RangeTombstoneBuilder.IsLargeEnough(Current.Runs.ListLive(keys, leaseId), expectedKeys, addedBytes, _rangeDeleteOptions))
+        if (!RangeTombstoneBuilder.IsLargeEnough(Current.AllLayers.ListLive(keys, leaseId), expectedKeys, addedBytes, _rangeDeleteOptions))
             return false;
 
         // The deletes of one transaction share a range tombstone, unless the transaction has changed one of their keys in between.
@@ -339,18 +339,18 @@ internal sealed class KeyIndex : IKeyIndex
             ? top
             : null;
         if (earlier is null) SealRevision();
-        var scan = new RangeTombstoneBuilder(revision, Sizes, _rangeDeleteOptions.BlockBytes);
+        var builder = new RangeTombstoneBuilder(revision, Sizes, _rangeDeleteOptions.BlockBytes);
         foreach (var range in earlier?.FindGaps(keys) ?? [keys])
-            scan.Add(range, Older.ListLive(range, leaseId), expectedKeys, isLease: lease is not null);
-        Invariant.Check(scan.Count == expectedKeys, $"a delete has found {scan.Count} keys, but the index counts {expectedKeys}");
+            builder.Add(range, Older.ListLive(range, leaseId), expectedKeys, isLease: lease is not null);
+        Invariant.Check(builder.Count == expectedKeys, $"a delete has found {builder.Count} keys, but the index counts {expectedKeys}");
 
         Older = earlier is null
-            ? Older.WithNewest(new RangeTombstone(revision, leaseId, [.. scan.Spans]))
-            : Older.From(1).WithNewest(earlier.With(scan.Spans));
-        _live -= scan.Count;
-        Sizes = scan.Sizes;
-        Leases = Leases.WithoutKeys(scan.KeysByLease);
-        if (scan.HasJournalKeys) Journals = new(Journals.Compacted, revision, revision);
+            ? Older.WithNewest(new RangeTombstone(revision, leaseId, [.. builder.Spans]))
+            : Older.From(1).WithNewest(earlier.With(builder.Spans));
+        _live -= builder.Count;
+        Sizes = builder.Sizes;
+        Leases = Leases.WithoutKeys(builder.KeysByLease);
+        if (builder.HasJournalKeys) Journals = new(Journals.Compacted, revision, revision);
         return true;
     }
 

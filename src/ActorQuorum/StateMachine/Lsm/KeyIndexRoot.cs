@@ -101,7 +101,7 @@ internal readonly record struct KeyIndexRoot(IndexNode Node, int Live, LeaseTabl
     public long StoredKeyBytes => Math.Max(Older.UsedBytes + UnwrittenBytes, KeySizes.ToWrittenBytes(Sizes.TotalBytes, Live));
 
     /// <summary>The tree and all layers below it.</summary>
-    public LayerStack Runs => Older.WithNewest(new Memtable(this));
+    public LayerStack AllLayers => Older.WithNewest(new Memtable(this));
 
     public bool TryFind(ReadOnlySpan<byte> key, out IndexSlot found) =>
         IsFound(GetVisible(Node.Find(key)) ?? Older.RowCache.Find(key), out found);
@@ -156,7 +156,7 @@ internal readonly record struct KeyIndexRoot(IndexNode Node, int Live, LeaseTabl
         var count = Count(interval);
         if (Revision - revision > count) return null;
         var changesLeft = count;
-        foreach (var change in Runs.Changes(revision + 1, KeyRange.Of(interval)))
+        foreach (var change in AllLayers.Changes(revision + 1, KeyRange.Of(interval)))
         {
             if (changesLeft-- == 0) return null;
             if (change.NetKeys != 0 && interval.Contains(change.Key)) count -= change.NetKeys;
@@ -171,15 +171,16 @@ internal readonly record struct KeyIndexRoot(IndexNode Node, int Live, LeaseTabl
         if (interval.IsSingle) return new(TryFind(interval.Start.Span, revision, out var found) ? [found.Newest] : []);
         if (revision == Newest && Older.KnownEmptyRanges.Contains(interval)) return new(this, interval, revision);
         var keys = KeyRange.Of(interval);
-        return new(revision == Newest ? Runs.ScanNewest(keys) : Runs.ScanAt(keys, revision));
+        return new(revision == Newest ? AllLayers.ScanNewest(keys) : AllLayers.ScanAt(keys, revision));
     }
 
-    public IEnumerable<KeyVersion> Versions(ReadOnlyMemory<byte> from = default, long revision = Newest) => Runs.Versions(from, revision);
+    public IEnumerable<KeyVersion> Versions(ReadOnlyMemory<byte> from = default, long revision = Newest) =>
+        AllLayers.Versions(from, revision);
 
     /// <summary>Lists the newest versions of a lease's keys, in key order.</summary>
     public IEnumerable<KeyVersion> GetLeaseKeys(Lease lease, byte[]? from = null)
     {
-        var layers = Leases.HasOnlyRecent(lease) ? new([new Memtable(this)]) : Runs;
+        var layers = Leases.HasOnlyRecent(lease) ? new([new Memtable(this)]) : AllLayers;
         return layers.ListLive(new(from ?? [], null), lease.Id).Take(lease.KeyCount);
     }
 
@@ -188,11 +189,11 @@ internal readonly record struct KeyIndexRoot(IndexNode Node, int Live, LeaseTabl
         ReadMeter.Spend();
         return Leases.HasOnlyRecent(lease)
             ? Leases.ListRecent(lease.Id, from).FirstOrDefault()
-            : Runs.ScanLease(new(from, null), lease.Id, isAcceptable).FirstOrDefault().Key;
+            : AllLayers.ScanLease(new(from, null), lease.Id, isAcceptable).FirstOrDefault().Key;
     }
 
     /// <summary>Returns the size of the history after <see cref="Oldest"/>. It depends only on the content of the store.</summary>
-    public StoredBytes MeasureHistory() => Runs.MeasureHistory(Oldest);
+    public StoredBytes MeasureHistory() => AllLayers.MeasureHistory(Oldest);
 
     private static bool IsFound(KeyVersion? version, out IndexSlot found)
     {

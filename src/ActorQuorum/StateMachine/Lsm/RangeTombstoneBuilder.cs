@@ -52,12 +52,13 @@ internal sealed class RangeTombstoneBuilder(long revision, KeySizes sizes, int b
     public static bool IsLargeEnough(IEnumerable<KeyVersion> keys, int count, long addedBytes, ValueStoreOptions options)
     {
         // RemovalBytes is the size of individual tombstones from which a range tombstone is used.
-        var missingBytes = Math.Max(Math.Min(options.RemovalBytes, MinRemovalBytes), options.RemovalBytes - addedBytes);
-        if (count * KeySizes.MeasureTombstone([]) >= missingBytes) return true;
+        var bytesToThreshold = Math.Max(
+            Math.Min(options.RangeTombstoneThresholdBytes, MinRemovalBytes), options.RangeTombstoneThresholdBytes - addedBytes);
+        if (count * KeySizes.MeasureTombstone([]) >= bytesToThreshold) return true;
         foreach (var key in keys)
         {
-            missingBytes -= KeySizes.MeasureTombstone(key.Key);
-            if (missingBytes <= 0) return true;
+            bytesToThreshold -= KeySizes.MeasureTombstone(key.Key);
+            if (bytesToThreshold <= 0) return true;
         }
 
         return false;
@@ -73,7 +74,7 @@ internal sealed class RangeTombstoneBuilder(long revision, KeySizes sizes, int b
     /// </param>
     public void Add(KeyRange range, IEnumerable<KeyVersion> keys, int expectedKeys, bool isLease)
     {
-        var spanKeys = Math.Max(blockBytes / BlockBytesPerSpanKey, expectedKeys / MaxSpans);
+        var minKeysPerSpan = Math.Max(blockBytes / BlockBytesPerSpanKey, expectedKeys / MaxSpans);
         var span = new DeletedSpan(range);
         byte[] previous = [];
         foreach (var deleted in keys)
@@ -82,7 +83,8 @@ internal sealed class RangeTombstoneBuilder(long revision, KeySizes sizes, int b
 
             // Start a new span once this one has enough keys. If neighbouring keys share a long prefix, the boundary between them is long
             // too, so the span needs proportionally more keys. This keeps the size of the span list independent of the key length.
-            if (span.Count >= spanKeys && span.Count / spanKeys > deleted.Key.AsSpan().CommonPrefixLength(previous) / ShortBoundBytes)
+            if (span.Count >= minKeysPerSpan && span.Count / minKeysPerSpan > deleted.Key.AsSpan()
+                .CommonPrefixLength(previous) / ShortBoundBytes)
             {
                 var bound = KeyRange.Separate(previous, deleted.Key).ToArray();
                 Spans.Add(span with { Keys = span.Keys with { To = bound } });

@@ -19,7 +19,7 @@ internal ref struct TreeEdit(ReadOnlySpan<byte> key, long revision, long generat
     /// The series length at which the older layers are checked. A series with this length is known to have no later key with its prefix
     /// there.
     /// </summary>
-    private const byte ProvenLength = 4;
+    private const byte VerifiedSeriesLength = 4;
 
     private readonly ReadOnlySpan<byte> _key = key;
 
@@ -109,7 +109,7 @@ internal ref struct TreeEdit(ReadOnlySpan<byte> key, long revision, long generat
         at = ~at;
         var storedKey = SeriesKey ?? Existing?.Key ?? _key.ToArray();
         var length = SeriesKey is null || at == 0 ? 0 : MeasureSeries(writable.Slots[at - 1]);
-        var inserted = new IndexSlot(storedKey, CreateVersion(storedKey, null, isNew: length == ProvenLength));
+        var inserted = new IndexSlot(storedKey, CreateVersion(storedKey, null, isNew: length == VerifiedSeriesLength));
         if (length > 0) Added.SeriesLength = (byte)length;
         if (writable.Count < IndexNode.Capacity)
         {
@@ -118,7 +118,7 @@ internal ref struct TreeEdit(ReadOnlySpan<byte> key, long revision, long generat
         }
 
         // A series that fills most of a leaf will probably continue, so split at the insertion point to keep the leaf full.
-        var isSeries = length == ProvenLength && at > IndexNode.Capacity / 2;
+        var isSeries = length == VerifiedSeriesLength && at > IndexNode.Capacity / 2;
         var splitIndex = isSeries ? at : GetSplitIndex(at, isRightmost);
         var right = writable.SplitOff(splitIndex);
         if (at > splitIndex || splitIndex == IndexNode.Capacity)
@@ -184,9 +184,9 @@ internal ref struct TreeEdit(ReadOnlySpan<byte> key, long revision, long generat
         var prefix = _key[..PrefixLength];
         if (!before.Key.AsSpan().StartsWith(prefix)) return 0;
         var length = before.Newest.SeriesLength + 1;
-        if (length != ProvenLength) return Math.Min(length, ProvenLength);
+        if (length != VerifiedSeriesLength) return Math.Min(length, VerifiedSeriesLength);
         var hasLaterKey = older.CountBelow(_key) < older.CountBelow(KeyRange.AfterPrefix(prefix));
-        return hasLaterKey ? 0 : ProvenLength;
+        return hasLaterKey ? 0 : VerifiedSeriesLength;
     }
 
     /// <summary>Creates the new version, and sets <see cref="Previous"/>, <see cref="Added"/> and <see cref="Delta"/>.</summary>

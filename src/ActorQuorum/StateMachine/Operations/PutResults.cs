@@ -12,7 +12,7 @@ namespace ActorQuorum.StateMachine.Operations;
 /// </remarks>
 internal static class PutResults
 {
-    private const uint Length = (uint)WireType.Length;
+    private const uint LengthWireType = (uint)WireType.Length;
 
     public static ReadOnlyMemory<byte> Encode(List<(int Position, CommandResult Result)>? explicitResults)
     {
@@ -66,7 +66,7 @@ internal static class PutResults
                 case 1 << 3: position = reader.Number(); break;
                 case 2 << 3: code = (int)reader.Number(); break;
                 case 3 << 3: revision = reader.Number(); break;
-                case 4 << 3 | Length: lastError = Encoding.UTF8.GetString(reader.Bytes(item).Span); break;
+                case 4 << 3 | LengthWireType: lastError = Encoding.UTF8.GetString(reader.Bytes(item).Span); break;
                 default: reader.Skip(); break;
             }
         }

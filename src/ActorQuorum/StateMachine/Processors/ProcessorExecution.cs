@@ -32,7 +32,7 @@ internal sealed class ProcessorExecution(IKeyIndex index, long revision, Process
         if (!processors.TryFind(name, out var handler)) throw new MissingProcessorException(name, logIndex);
         var before = index.Freeze();
         var transaction = new ProcessorTransaction(index, revision) { IsDraft = IsDraft };
-        var rejection = Call(name, handler, transaction, fields.Payload, logIndex);
+        var rejection = CallHandler(name, handler, transaction, fields.Payload, logIndex);
         if (transaction.HasTruncatedRange) processors.OnRangeTruncated(name, logIndex);
 
         // If the handler needed data that could not be read, rethrow that failure, so that the command is retried later.
@@ -68,7 +68,7 @@ internal sealed class ProcessorExecution(IKeyIndex index, long revision, Process
         }
     }
 
-    private Rejection? Call(
+    private Rejection? CallHandler(
         string name, ProcessorHandler handler, ProcessorTransaction transaction, ReadOnlyMemory<byte> payload, long logIndex)
     {
         t_isRunning = true;

@@ -43,10 +43,10 @@ internal static class KeyValueResponseEncoder
 
     /// <summary>Encodes the response to a delete that has not been applied yet. Returns null if it would be too large.</summary>
     public static EncodedResponse? DeleteRange(
-        IKeyReader root, in DeleteRangeFields fields, int deleted, long sizeLimitBytes, MemoryBudget? memory)
+        IKeyReader index, in DeleteRangeFields fields, int deleted, long sizeLimitBytes, MemoryBudget? memory)
     {
         var size = 0L;
-        using var sizeScan = fields.WantsPrevious ? root.Scan(fields.Interval) : default;
+        using var sizeScan = fields.WantsPrevious ? index.Scan(fields.Interval) : default;
         while (fields.WantsPrevious && sizeScan.MoveNext())
         {
             size += GetSize(sizeScan.Current, keysOnly: false);
@@ -62,7 +62,7 @@ internal static class KeyValueResponseEncoder
         using var reservation = new ResponseReservation(payload, memory);
         var writer = new WireWriter(payload.Span);
         writer.Number(2, deleted);
-        using var writeScan = fields.WantsPrevious ? root.Scan(fields.Interval) : default;
+        using var writeScan = fields.WantsPrevious ? index.Scan(fields.Interval) : default;
         while (fields.WantsPrevious && writeScan.MoveNext())
         {
             Write(ref writer, 3, writeScan.Current, keysOnly: false);
@@ -87,34 +87,34 @@ internal static class KeyValueResponseEncoder
     }
 
     /// <summary>
-    /// Encodes the first <paramref name="selected"/> keys of a range, in key order. Returns null if the response would be too large.
+    /// Encodes the first <paramref name="keysToReturn"/> keys of a range, in key order. Returns null if the response would be too large.
     /// </summary>
     public static EncodedResponse? Range(
-        IKeyReader root, in RangeFields fields, long revision, int selected, int count, long sizeLimitBytes, MemoryBudget? memory)
+        IKeyReader index, in RangeFields fields, long revision, int keysToReturn, int count, long sizeLimitBytes, MemoryBudget? memory)
     {
-        var hasMore = selected < count && !fields.CountOnly;
+        var hasMore = keysToReturn < count && !fields.CountOnly;
         var size = GetTrailerSize(hasMore, count);
-        var remaining = selected;
+        var remaining = keysToReturn;
 
         // Each key is visited twice: once to compute the size, and once to encode it.
-        ReadMeter.Expect(2L * selected);
+        ReadMeter.Expect(2L * keysToReturn);
 
         // Cache a small page of keys from the first pass, because decoding it from the SSTables twice would cost more.
         List<KeyVersion>? page = null;
         var keyBytes = 0L;
-        using var sizeScan = root.Scan(fields.Interval, revision);
+        using var sizeScan = index.Scan(fields.Interval, revision);
         for (; remaining > 0 && sizeScan.MoveNext(); remaining--)
         {
-            var isFirst = remaining == selected;
+            var isFirst = remaining == keysToReturn;
 
             // MeasureLoaded is positive only if the index has SSTables.
-            if (isFirst && selected <= MaxPageKeys && root.MeasureLoaded(sizeScan.Current.Newest) > 0) page = new(selected);
+            if (isFirst && keysToReturn <= MaxPageKeys && index.MeasureLoaded(sizeScan.Current.Newest) > 0) page = new(keysToReturn);
             if ((keyBytes += sizeScan.Current.Key.Length) > MaxPageKeyBytes) page = null;
             page?.Add(sizeScan.Current.Newest);
             size += GetSize(sizeScan.Current, fields.KeysOnly);
 
             // Extrapolate the response size from the first key, so that a long read is detected early.
-            if (isFirst) ReadMeter.GuessBytes(size * selected);
+            if (isFirst) ReadMeter.GuessBytes(size * keysToReturn);
             if (size > sizeLimitBytes)
             {
                 return null;
@@ -129,8 +129,8 @@ internal static class KeyValueResponseEncoder
         using var reservation = new ResponseReservation(payload, memory);
         var writer = new WireWriter(payload.Span);
         if (!fields.KeysOnly) StoredValue.Prefetch<KeyVersion>(CollectionsMarshal.AsSpan(page));
-        remaining = selected;
-        using var writeScan = page is null ? root.Scan(fields.Interval, revision) : new(page);
+        remaining = keysToReturn;
+        using var writeScan = page is null ? index.Scan(fields.Interval, revision) : new(page);
         for (; remaining > 0 && writeScan.MoveNext(); remaining--)
         {
             Write(ref writer, 2, writeScan.Current, fields.KeysOnly);
@@ -142,10 +142,10 @@ internal static class KeyValueResponseEncoder
 
     /// <summary>Encodes keys that have already been collected. Returns null if the response would be too large.</summary>
     public static EncodedResponse? Range(
-        ReadOnlySpan<KeyVersion> selected, bool keysOnly, bool hasMore, int count, long sizeLimitBytes, MemoryBudget? memory)
+        ReadOnlySpan<KeyVersion> keysToReturn, bool keysOnly, bool hasMore, int count, long sizeLimitBytes, MemoryBudget? memory)
     {
         var size = GetTrailerSize(hasMore, count);
-        foreach (var version in selected)
+        foreach (var version in keysToReturn)
         {
             size += GetSize(new(version.Key, version), keysOnly);
         }
@@ -162,8 +162,8 @@ internal static class KeyValueResponseEncoder
 
         using var reservation = new ResponseReservation(payload, memory);
         var writer = new WireWriter(payload.Span);
-        if (!keysOnly) StoredValue.Prefetch(selected);
-        foreach (var version in selected)
+        if (!keysOnly) StoredValue.Prefetch(keysToReturn);
+        foreach (var version in keysToReturn)
         {
             Write(ref writer, 2, new(version.Key, version), keysOnly);
         }

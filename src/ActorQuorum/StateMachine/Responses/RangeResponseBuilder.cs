@@ -24,19 +24,19 @@ internal static class RangeResponseBuilder
     /// every member must compute the same size, and only one command runs at a time.
     /// </remarks>
     public static EncodedResponse? Encode(
-        IKeyReader root, in RangeFields fields, long revision, long sizeLimitBytes, MemoryBudget? memory, bool isQuery = true)
+        IKeyReader index, in RangeFields fields, long revision, long sizeLimitBytes, MemoryBudget? memory, bool isQuery = true)
     {
         // Kubernetes reads each later page of a list at the revision of the first.
         var isHistoricalPage = revision != IKeyReader.Newest && isQuery && fields.IsInKeyOrder && !fields.Interval.IsSingle;
-        var historicalCount = isHistoricalPage ? root.TryCount(fields.Interval, revision) : null;
+        var historicalCount = isHistoricalPage ? index.TryCount(fields.Interval, revision) : null;
         if ((revision != IKeyReader.Newest && historicalCount is null) || !fields.IsInKeyOrder)
         {
-            return CollectAndEncode(root, fields, revision, sizeLimitBytes, memory, isQuery);
+            return CollectAndEncode(index, fields, revision, sizeLimitBytes, memory, isQuery);
         }
 
         if (fields.Interval.IsSingle && !fields.CountOnly)
         {
-            var isFound = root.TryFind(fields.Interval.Start.Span, out var found);
+            var isFound = index.TryFind(fields.Interval.Start.Span, out var found);
             return isFound ? KeyValueResponseEncoder.Range(found, fields.KeysOnly, memory) : default(EncodedResponse);
         }
 
@@ -44,31 +44,31 @@ internal static class RangeResponseBuilder
         if (revision == IKeyReader.Newest && !fields.CountOnly && fields.Limit is <= 0 or >= FewKeys.Length)
         {
             var few = default(FewKeys);
-            if (root.TryListFirst(fields.Interval, few) is { } found && found < FewKeys.Length)
+            if (index.TryListFirst(fields.Interval, few) is { } found && found < FewKeys.Length)
                 return KeyValueResponseEncoder.Range(few[..found], fields.KeysOnly, hasMore: false, found, sizeLimitBytes, memory);
         }
 
-        var count = historicalCount ?? root.Count(fields.Interval);
+        var count = historicalCount ?? index.Count(fields.Interval);
         var selected = fields.CountOnly ? 0 : fields.Limit > 0 ? (int)Math.Min(fields.Limit, count) : count;
-        return KeyValueResponseEncoder.Range(root, fields, revision, selected, count, sizeLimitBytes, memory);
+        return KeyValueResponseEncoder.Range(index, fields, revision, selected, count, sizeLimitBytes, memory);
     }
 
     private static EncodedResponse? CollectAndEncode(
-        IKeyReader root, in RangeFields fields, long revision, long sizeLimitBytes, MemoryBudget? memory, bool isQuery)
+        IKeyReader index, in RangeFields fields, long revision, long sizeLimitBytes, MemoryBudget? memory, bool isQuery)
     {
         var (count, matches, sizeBytes, loadedBytes) = (0, 0, 0L, 0L);
 
         // Cache the keys of a short range, because scanning the SSTables twice would cost more.
-        var isShort = revision == IKeyReader.Newest && root.Count(fields.Interval) <= MaxCachedKeys;
+        var isShort = revision == IKeyReader.Newest && index.Count(fields.Interval) <= MaxCachedKeys;
         List<KeyVersion>? cached = isShort ? [] : null;
-        foreach (var slot in root.Scan(fields.Interval, revision))
+        foreach (var slot in index.Scan(fields.Interval, revision))
         {
             count++;
             if (slot.Key.Length > MaxCachedKeyBytes) cached = null;
             cached?.Add(slot.Newest);
             if (fields.CountOnly || IsOutOfBounds(slot.Newest, fields)) continue;
             matches++;
-            loadedBytes += root.MeasureLoaded(slot.Newest);
+            loadedBytes += index.MeasureLoaded(slot.Newest);
             sizeBytes += KeyValueResponseEncoder.GetSize(slot, fields.KeysOnly);
         }
 
@@ -96,7 +96,7 @@ internal static class RangeResponseBuilder
         if (budget?.TryReserveResponse(workBytes) == false) return new EncodedResponse(isQuery ? workBytes : sizeBytes, default);
         try
         {
-            using var scan = cached is null ? root.Scan(fields.Interval, revision) : new(cached);
+            using var scan = cached is null ? index.Scan(fields.Interval, revision) : new(cached);
             var found = Collect(scan, fields, new KeyVersion[capacity], isLimitedFirst);
             if (isSorted) VersionSort.Sort(found, fields.SortTarget, fields.SortOrder == SortOrder.Descending);
             if (hasMore && found.Length > fields.Limit) found = found[..(int)fields.Limit];

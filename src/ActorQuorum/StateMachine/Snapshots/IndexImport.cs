@@ -21,10 +21,10 @@ internal sealed class IndexImport(
 {
     private readonly SortedRunWriter _writer = new(store, header.Watermark, earlier?.Runs ?? LayerStack.Empty);
     private readonly Dictionary<long, int> _keysByLease = new(earlier?.KeysByLease ?? []);
-    private readonly KeySizes _empty = new() { MinDiskBytes = store.Options.InlineBytes + 1 };
+    private readonly KeySizes _emptySizes = new() { MinDiskBytes = store.Options.InlineBytes + 1 };
 
     /// <summary>The size of the live keys and their newest versions.</summary>
-    private StoredBytes _latest = new(earlier?.Sizes.LatestBytes ?? 0, earlier?.Sizes.LatestDiskBytes ?? 0);
+    private StoredBytes _liveBytes = new(earlier?.Sizes.LatestBytes ?? 0, earlier?.Sizes.LatestDiskBytes ?? 0);
     private byte[]? _key;
 
     /// <summary>The current key's live version in the earlier snapshot.</summary>
@@ -47,7 +47,7 @@ internal sealed class IndexImport(
         if (_key is null) EnsureFreeSpace?.Invoke(_writer.FileBytes);
         if (!version.HasKey(_key)) BeginKey(version);
         if (_earlierVersion is not null) version.Shadow(_earlierVersion);
-        if (_empty.BelongsOnDisk(version)) version.MoveTo(store, StoreValue(version).Location);
+        if (_emptySizes.BelongsOnDisk(version)) version.MoveTo(store, StoreValue(version).Location);
         if (_writer.MustEndBefore(version))
         {
             EnsureFreeSpace?.Invoke(_writer.FileBytes);
@@ -70,7 +70,7 @@ internal sealed class IndexImport(
         values.Complete();
         var runs = earlier?.Runs ?? LayerStack.Empty;
         if (_writer.Files.Count > 0) runs = runs.WithNewest(new SortedRun(_writer.Files));
-        var latest = _empty with { LatestBytes = _latest.Keys, LatestDiskBytes = _latest.Values };
+        var latest = _emptySizes with { LatestBytes = _liveBytes.Keys, LatestDiskBytes = _liveBytes.Values };
         return new(header, runs, latest.WithHistory(runs.MeasureHistory(header.Compacted)), header.Compacted, _keysByLease);
     }
 
@@ -104,8 +104,8 @@ internal sealed class IndexImport(
 
     private void UpdateTotals(KeyVersion live, int sign)
     {
-        var size = _empty.Measure(live, withKey: true);
-        _latest = sign > 0 ? _latest + size : _latest - size;
+        var size = _emptySizes.Measure(live, withKey: true);
+        _liveBytes = sign > 0 ? _liveBytes + size : _liveBytes - size;
         if (live.Lease == 0) return;
         var count = _keysByLease.GetValueOrDefault(live.Lease) + sign;
         if (count == 0) _keysByLease.Remove(live.Lease);

@@ -12,22 +12,25 @@ namespace ActorQuorum.StateMachine.Snapshots;
 /// the result.
 /// </summary>
 /// <param name="view">The state to write. The store frees no versions until this object is disposed.</param>
-/// <param name="writes">The steps that write the write sessions and idempotency keys, or null if there have never been any.</param>
+/// <param name="deduplicationSteps">
+/// The steps that write the write sessions and idempotency keys, or null if there have never been any.
+/// </param>
 /// <param name="beginKeys">Creates the writer for the header and for the keys or their SSTable manifest.</param>
 /// <param name="onDisposed">Called once on any thread, when this object is disposed.</param>
 internal sealed class KeyValueCapture(
-    KeyValueView view, IEnumerable<Action<ISnapshotSink>>? writes, Func<StateHeader, IStateCapture> beginKeys, Action onDisposed)
+    KeyValueView view, IEnumerable<Action<ISnapshotSink>>? deduplicationSteps, Func<StateHeader, IStateCapture> beginKeys,
+    Action onDisposed)
     : IStateCapture
 {
     private readonly IStateCapture _keys = beginKeys(
-        new(ChooseFormat(view, writes is not null), view.Level, view.Revision, view.Compacted, view.Keys.Live)
+        new(ChooseFormat(view, deduplicationSteps is not null), view.Level, view.Revision, view.Compacted, view.Keys.Live)
         {
             Gaps = view.Gaps, Journals = view.Index.Journals,
         });
 
     private readonly IEnumerator<Lease> _leases = view.Keys.Leases.All.GetEnumerator();
     private Action? _onDisposed = onDisposed;
-    private IEnumerator<Action<ISnapshotSink>>? _writes;
+    private IEnumerator<Action<ISnapshotSink>>? _deduplicationSteps;
     private bool _areKeysWritten;
 
     public bool AllowsReferences => _keys.AllowsReferences || (view.Level >= FeatureLevel.ValueFiles && view.Keys.Sizes.DiskBytes > 0);
@@ -46,7 +49,7 @@ internal sealed class KeyValueCapture(
                 sink.WriteNumber(_leases.Current.TtlSeconds);
                 if (view.Level >= FeatureLevel.LeaseTimes) sink.WriteNumber(_leases.Current.RemainingMilliseconds);
             }
-            else if (_writes is null)
+            else if (_deduplicationSteps is null)
             {
                 // Zero ends the list of leases.
                 sink.WriteId(0);
@@ -54,13 +57,13 @@ internal sealed class KeyValueCapture(
                 view.Alarms.WriteTo(sink);
 
                 // The format for bcrypt hashes has a flag for the deduplication tables. In the other formats, the format number implies it.
-                if (HasBcrypt(view)) sink.WriteNumber(writes is null ? 0 : 1);
-                if ((_writes = writes?.GetEnumerator()) is null) return false;
+                if (HasBcrypt(view)) sink.WriteNumber(deduplicationSteps is null ? 0 : 1);
+                if ((_deduplicationSteps = deduplicationSteps?.GetEnumerator()) is null) return false;
             }
             else
             {
-                if (!_writes.MoveNext()) return false;
-                _writes.Current(sink);
+                if (!_deduplicationSteps.MoveNext()) return false;
+                _deduplicationSteps.Current(sink);
             }
         }
 
@@ -74,7 +77,7 @@ internal sealed class KeyValueCapture(
         Interlocked.Exchange(ref _onDisposed, null)?.Invoke();
         _keys.Dispose();
         _leases.Dispose();
-        _writes?.Dispose();
+        _deduplicationSteps?.Dispose();
     }
 
     private static bool HasBcrypt(KeyValueView view) => view.Level >= FeatureLevel.WriteSessions && view.Auth.HasBcryptHashes;

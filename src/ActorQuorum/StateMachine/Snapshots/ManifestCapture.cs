@@ -26,7 +26,7 @@ internal sealed class ManifestCapture(StateHeader header, KeyIndexRoot index, lo
     /// </summary>
     private readonly long _holdCount = store?.Files.HoldCount ?? 0;
     private readonly List<ValueFile> _sealedValueFiles = [.. store?.Files.All.Where(file => file.State == ValueFileState.Sealed) ?? []];
-    private LayerStack _runs = index.Older;
+    private LayerStack _layers = index.Older;
     private MergeStep? _step;
     private bool? _rewritesAll;
 
@@ -43,7 +43,7 @@ internal sealed class ManifestCapture(StateHeader header, KeyIndexRoot index, lo
             return true;
         }
 
-        CreateList(_runs).WriteTo((ReferenceWriter)sink);
+        CreateManifest(_layers).WriteTo((ReferenceWriter)sink);
         return false;
     }
 
@@ -71,8 +71,8 @@ internal sealed class ManifestCapture(StateHeader header, KeyIndexRoot index, lo
     /// </summary>
     private bool MustRewriteAll()
     {
-        if (store is null || _runs.CorruptFile is not null) return false;
-        var neededBytes = index.UnwrittenBytes + MeasureListSoFar();
+        if (store is null || _layers.CorruptFile is not null) return false;
+        var neededBytes = index.UnwrittenBytes + MeasureManifestSoFar();
         var lacksSpace = neededBytes > store.Files.GetFreeBytes() - store.Options.ReserveBytes;
         return lacksSpace && KeySizes.ToWrittenBytes(index.Sizes.TotalBytes, index.Live) < neededBytes;
     }
@@ -81,18 +81,18 @@ internal sealed class ManifestCapture(StateHeader header, KeyIndexRoot index, lo
     private MergeStep? BeginStep()
     {
         // A rewrite may use as much of the disk reserve as the manifest that it replaces.
-        if (_rewritesAll == true && _runs == index.Older)
+        if (_rewritesAll == true && _layers == index.Older)
         {
-            var keptBytes = store!.Options.ListReserveBytes - store.Options.IndexReserveBytes;
-            return new(store, _runs, new(0, _runs.All.Length), index.Watermark) { KeptFreeBytes = keptBytes };
+            var keptBytes = store!.Options.ManifestReserveBytes - store.Options.IndexReserveBytes;
+            return new(store, _layers, new(0, _layers.All.Length), index.Watermark) { KeptFreeBytes = keptBytes };
         }
 
-        var oldest = _runs.All.LastOrDefault(NeedsFlush);
+        var oldest = _layers.All.LastOrDefault(NeedsFlush);
         if (oldest is null) return null;
 
         // Leave space for the manifest, because the new files are useless without it.
-        var listBytes = Math.Max(0, MeasureListSoFar() + store!.Options.ListReserveBytes - store.Options.IndexReserveBytes);
-        return new(store, _runs, new(_runs.All.IndexOf(oldest), Count: 1), index.Watermark) { KeptFreeBytes = listBytes };
+        var manifestBytes = Math.Max(0, MeasureManifestSoFar() + store!.Options.ManifestReserveBytes - store.Options.IndexReserveBytes);
+        return new(store, _layers, new(_layers.All.IndexOf(oldest), Count: 1), index.Watermark) { KeptFreeBytes = manifestBytes };
     }
 
     private void Advance(MergeStep step, long budgetBytes)
@@ -100,25 +100,25 @@ internal sealed class ManifestCapture(StateHeader header, KeyIndexRoot index, lo
         IndexBytes += step.Advance(Math.Min(budgetBytes, store!.Options.StepBytes));
         if (step.Outputs is not { } outputs) return;
         _pins.Add(new LayerStack(outputs).Pin());
-        _runs = _runs.Replace(step.Inputs, outputs);
+        _layers = _layers.Replace(step.Inputs, outputs);
         changes.Add(step);
         _step = null;
     }
 
     private bool NeedsFlush(ILayer layer) => layer is Memtable || (layer is RangeTombstone && header.Level < FeatureLevel.BoundedSteps);
 
-    private SSTableManifest CreateList(LayerStack runs)
+    private SSTableManifest CreateManifest(LayerStack layers)
     {
         var keysByLease = index.Leases.All.Where(lease => lease.KeyCount > 0).ToDictionary(lease => lease.Id, lease => lease.KeyCount);
-        return new(header with { HasManifest = true }, runs, index.Sizes, index.MeasuredAt, keysByLease) { AgreedIndex = agreedIndex };
+        return new(header with { HasManifest = true }, layers, index.Sizes, index.MeasuredAt, keysByLease) { AgreedIndex = agreedIndex };
     }
 
-    private long MeasureListSoFar()
+    private long MeasureManifestSoFar()
     {
-        var runs = new LayerStack(_runs.All.RemoveAll(NeedsFlush));
-        if (runs.Files.IsEmpty) return 0;
+        var layers = new LayerStack(_layers.All.RemoveAll(NeedsFlush));
+        if (layers.Files.IsEmpty) return 0;
         var writer = new ReferenceWriter(new CountingSink());
-        CreateList(runs).WriteTo(writer);
+        CreateManifest(layers).WriteTo(writer);
         return writer.WrittenBytes;
     }
 }

@@ -59,9 +59,9 @@ internal sealed record SSTableManifest(
             if (restoresRepairs) store.Files.Repaired.Add(corruptLocation, copy);
         }
 
-        var list = new SSTableManifest(header, runs, sizes, measuredAt, keysByLease) { AgreedIndex = agreedIndex };
-        source.References.Keys = list;
-        return list;
+        var manifest = new SSTableManifest(header, runs, sizes, measuredAt, keysByLease) { AgreedIndex = agreedIndex };
+        source.References.Keys = manifest;
+        return manifest;
     }
 
     public void WriteTo(ReferenceWriter sink)

@@ -43,12 +43,12 @@ internal readonly record struct WriteContext(
 
         // A txn that can fail after a write needs a frozen root to roll back to. Other txns edit the index in place.
         var before = path.MayFail ? index.Freeze() : null;
-        using var run = new TxnExecutor(index, Revision, ResponseLimitBytes, Memory);
+        using var executor = new TxnExecutor(index, Revision, ResponseLimitBytes, Memory);
         TxnResponseBuilder? response = null;
         try
         {
-            response = run.Execute(txn, path);
-            return response is null ? new(run.Rejection) : new(null, response.Encode(), run.HasChanged);
+            response = executor.Execute(txn, path);
+            return response is null ? new(executor.Rejection) : new(null, response.Encode(), executor.HasChanged);
         }
         finally
         {

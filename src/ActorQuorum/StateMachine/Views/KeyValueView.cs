@@ -190,13 +190,13 @@ internal sealed class KeyValueView(
             return pathRejection.At(Revision);
         }
 
-        using var run = new TxnExecutor(Keys, Revision, responseLimitBytes, memory);
-        var response = run.Execute(txn, path);
+        using var executor = new TxnExecutor(Keys, Revision, responseLimitBytes, memory);
+        var response = executor.Execute(txn, path);
 
         // Check again, because a compaction during the read may have dropped versions.
         return path.ReadsBelow(compacted.Watermark) ? Rejection.Compacted.At(Revision)
             : response is not null ? ToResult(response.Encode(), copies: 2)
-            : run.Rejection!.At(Revision);
+            : executor.Rejection!.At(Revision);
     }
 
     /// <summary>

@@ -146,8 +146,8 @@ internal sealed class Watch : IDisposable
 
     /// <summary>Like <see cref="Read"/> into an empty list, but a long read continues on another thread.</summary>
     /// <exception cref="QuorumException">An SSTable is corrupt, or a revision does not fit into memory.</exception>
-    public ValueTask<WatchState> ReadAsync(List<KeyVersion> changes, in WatchLimits limits, ReadSchedulingOptions turn) =>
-        TryReadInline(changes, limits) is { } state ? new(state) : new(ReadOnThreadAsync(changes, limits, turn));
+    public ValueTask<WatchState> ReadAsync(List<KeyVersion> changes, in WatchLimits limits, ReadSchedulingOptions scheduling) =>
+        TryReadInline(changes, limits) is { } state ? new(state) : new(ReadOnThreadAsync(changes, limits, scheduling));
 
     /// <summary>Returns a cursor with the same options and position. It needs no disposal, and cannot wait.</summary>
     public Watch Copy() => new(_hub, Options, from: 0, now: NextRevision - 1) { OnReady = static () => { }, IsCopy = true };
@@ -194,7 +194,7 @@ internal sealed class Watch : IDisposable
         $"the changes of revision {revision} do not fit into this member's memory; "
         + "read the keys again and watch from that read's revision, and delete fewer keys at a time");
 
-    private async Task<WatchState> ReadOnThreadAsync(List<KeyVersion> changes, WatchLimits limits, ReadSchedulingOptions turn)
+    private async Task<WatchState> ReadOnThreadAsync(List<KeyVersion> changes, WatchLimits limits, ReadSchedulingOptions scheduling)
     {
         WatchState ReadAgain(Watch watch)
         {
@@ -204,7 +204,7 @@ internal sealed class Watch : IDisposable
 
         try
         {
-            return await _hub.Reader.RunOnThreadAsync(this, ReadAgain, turn).ConfigureAwait(false);
+            return await _hub.Reader.RunOnThreadAsync(this, ReadAgain, scheduling).ConfigureAwait(false);
         }
         catch (ValueUnavailableException)
         {

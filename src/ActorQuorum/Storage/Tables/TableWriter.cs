@@ -13,12 +13,12 @@ namespace ActorQuorum.Durability.Tables;
 internal sealed class TableWriter(BlockWriter output, bool hasFilter = false, byte level = 0)
 {
     /// <summary>The offset of each row after the first, relative to the end of the first row.</summary>
-    private readonly List<ushort> _starts = [];
+    private readonly List<ushort> _rowOffsets = [];
     private readonly List<uint> _hashes = [];
     private ArrayBufferWriter<byte> _rows = new();
     private TableWriter? _parent;
-    private int _firstEnd;
-    private int _lastStart;
+    private int _firstRowEnd;
+    private int _lastRowStart;
 
     // The lower bound of the current block: a prefix of its first key, and a revision.
     private int _boundLength;
@@ -34,10 +34,10 @@ internal sealed class TableWriter(BlockWriter output, bool hasFilter = false, by
     {
         if (IsEmpty) return AddFirst(key, revision, sharedWithLast: 0);
         var shared = key.CommonPrefixLength(FirstKey);
-        if (_starts.Count == 0) _firstEnd = _rows.WrittenCount;
+        if (_rowOffsets.Count == 0) _firstRowEnd = _rows.WrittenCount;
         if (!IsFull(key.Length - shared))
         {
-            _starts.Add((ushort)(_rows.WrittenCount - _firstEnd));
+            _rowOffsets.Add((ushort)(_rows.WrittenCount - _firstRowEnd));
             return AddRow(key, shared, revision);
         }
 
@@ -61,12 +61,12 @@ internal sealed class TableWriter(BlockWriter output, bool hasFilter = false, by
     /// rows however long they are. A leaf also ends rather than hold two oversized rows.
     /// </summary>
     private bool IsFull(int addedBytes) =>
-        _rows.WrittenCount - _firstEnd >= output.BlockBytes || (level == 0 && Math.Min(addedBytes, _firstEnd) >= output.BlockBytes);
+        _rows.WrittenCount - _firstRowEnd >= output.BlockBytes || (level == 0 && Math.Min(addedBytes, _firstRowEnd) >= output.BlockBytes);
 
     /// <summary>Returns the length of the prefix that a key shares with the previous row's key, and checks their order.</summary>
     private int CompareWithLast(ReadOnlySpan<byte> key)
     {
-        var row = new RowReader(_rows.WrittenSpan[_lastStart..]);
+        var row = new RowReader(_rows.WrittenSpan[_lastRowStart..]);
         var prefix = FirstKey[..(int)row.Number()];
         var shared = key.CommonPrefixLength(prefix);
         if (shared < prefix.Length)
@@ -92,7 +92,7 @@ internal sealed class TableWriter(BlockWriter output, bool hasFilter = false, by
     private ArrayBufferWriter<byte> AddRow(ReadOnlySpan<byte> key, int shared, long revision)
     {
         if (hasFilter) _hashes.Add(KeyFilter.Hash(key));
-        _lastStart = _rows.WrittenCount;
+        _lastRowStart = _rows.WrittenCount;
 
         // Reserve space for the row's fields now, because growing the buffer after a long key would double its size.
         _rows.GetSpan(key.Length - shared + output.BlockBytes);
@@ -104,11 +104,11 @@ internal sealed class TableWriter(BlockWriter output, bool hasFilter = false, by
 
     private BlockAddress WriteBlock()
     {
-        var length = (sizeof(ushort) * _starts.Count) + Block.TrailerBytes;
+        var length = (sizeof(ushort) * _rowOffsets.Count) + Block.TrailerBytes;
         var end = _rows.GetSpan(length)[..length];
-        for (var i = 0; i < _starts.Count; i++) BinaryPrimitives.WriteUInt16LittleEndian(end[(sizeof(ushort) * i)..], _starts[i]);
-        BinaryPrimitives.WriteInt32LittleEndian(end[^Block.TrailerBytes..], _starts.Count == 0 ? 0 : _firstEnd);
-        BinaryPrimitives.WriteUInt16LittleEndian(end[^3..], (ushort)(_starts.Count + 1));
+        for (var i = 0; i < _rowOffsets.Count; i++) BinaryPrimitives.WriteUInt16LittleEndian(end[(sizeof(ushort) * i)..], _rowOffsets[i]);
+        BinaryPrimitives.WriteInt32LittleEndian(end[^Block.TrailerBytes..], _rowOffsets.Count == 0 ? 0 : _firstRowEnd);
+        BinaryPrimitives.WriteUInt16LittleEndian(end[^3..], (ushort)(_rowOffsets.Count + 1));
         end[^1] = level;
         _rows.Advance(length);
         return output.Add(_rows.WrittenSpan);
@@ -124,7 +124,7 @@ internal sealed class TableWriter(BlockWriter output, bool hasFilter = false, by
         row.Checksum(child.Crc);
         row.Bytes(KeyFilter.Build(_hashes));
         _hashes.Clear();
-        _starts.Clear();
+        _rowOffsets.Clear();
         _rows.ResetWrittenCount();
     }
 }

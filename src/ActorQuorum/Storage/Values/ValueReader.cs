@@ -18,7 +18,7 @@ namespace ActorQuorum.Durability.Values;
 internal sealed class ValueReader(ValueStore? store, TimeProvider time, TimeSpan timeout)
 {
     /// <summary>The threads for <see cref="RunBlockingAsync"/>.</summary>
-    private readonly ReaderThreads _streams = new(ReadScheduler.DefaultLongSlots);
+    private readonly ReaderThreads _blockingThreads = new(ReadScheduler.DefaultLongSlots);
 
     /// <summary>A reader that runs each read on its caller's thread, for the deterministic simulator.</summary>
     public static ValueReader Direct { get; } = new(null, TimeProvider.System, TimeSpan.Zero) { Lanes = null };
@@ -92,7 +92,7 @@ internal sealed class ValueReader(ValueStore? store, TimeProvider time, TimeSpan
 
     /// <summary>Runs long work that reads the disk between its awaits. It must yield often, because it shares a few threads.</summary>
     public Task<T> RunBlockingAsync<T>(Func<Task<T>> work) =>
-        Lanes is null ? work() : Task.Factory.StartNew(work, CancellationToken.None, TaskCreationOptions.None, _streams).Unwrap();
+        Lanes is null ? work() : Task.Factory.StartNew(work, CancellationToken.None, TaskCreationOptions.None, _blockingThreads).Unwrap();
 
     public static QuorumException IndexCorruptError(ValueUnavailableException corruption) => new(
         QuorumError.TimedOut, $"{EtcdErrors.IndexCorrupt}; use another member, and see `aq status`", corruption);

@@ -173,7 +173,8 @@ internal sealed record ValueStoreOptions
     public long SortBytes => Math.Max(IndexMemoryBytes / 4, 4L * StepBytes);
 
     /// <summary>A delete whose tombstones would take this much memory is recorded as a single range tombstone instead.</summary>
-    public long RemovalBytes => Math.Max(1, ReserveBytes > 0 ? Math.Min(IndexMemoryBytes / 8, ReserveBytes / 2) : IndexMemoryBytes / 8);
+    public long RangeTombstoneThresholdBytes =>
+        Math.Max(1, ReserveBytes > 0 ? Math.Min(IndexMemoryBytes / 8, ReserveBytes / 2) : IndexMemoryBytes / 8);
 
     /// <summary>
     /// The disk space that writing SSTables must leave free. It is less than for values, because a merge frees more than it uses.
@@ -183,7 +184,7 @@ internal sealed record ValueStoreOptions
     /// <summary>
     /// The disk space that writing a snapshot must leave free, if the snapshot only lists SSTables instead of containing keys.
     /// </summary>
-    public long ListReserveBytes => ReserveBytes / 4;
+    public long ManifestReserveBytes => ReserveBytes / 4;
 
     /// <summary>Returns the maximum size of an SSTable: a quarter of a value file, but at most 64 MiB and 1/128 of the disk.</summary>
     public long GetIndexFileBytes(long capacityBytes) =>

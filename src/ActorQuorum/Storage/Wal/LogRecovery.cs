@@ -65,7 +65,7 @@ internal sealed class LogRecovery(IFileSystem files, string directory, WriteAhea
             Segments.Begin(segment, Tails);
             if (segment == segments[^1])
                 return RecoverLast(bytes, path);
-            if (IsLeftOver(bytes))
+            if (IsOldestWithoutStartPosition(bytes))
             {
                 _firstSegment++;
                 Segments.Close(bytes.Length);
@@ -167,7 +167,7 @@ internal sealed class LogRecovery(IFileSystem files, string directory, WriteAhea
     /// crashed just after creating the segment, and later crashed again while deleting old segments, so that this one became the oldest.
     /// Recovery skips it, and <c>LogSnapshotReconciler</c> checks that a snapshot covers its entries.
     /// </summary>
-    private bool IsLeftOver(SegmentWindow bytes)
+    private bool IsOldestWithoutStartPosition(SegmentWindow bytes)
     {
         if (Segment != _firstSegment || Segment == 1)
             return false;

@@ -15,13 +15,13 @@ internal sealed class MemoryLog : ILogStore
 
     /// <summary>The index of the last entry that a snapshot has replaced.</summary>
     private long _base;
-    private bool _closed;
+    private bool _isClosed;
 
     public long SizeBytes { get; private set; }
 
     public void Write(IReadOnlyList<PersistRequest> batch)
     {
-        ObjectDisposedException.ThrowIf(_closed, this);
+        ObjectDisposedException.ThrowIf(_isClosed, this);
         foreach (PersistRequest persist in batch)
         {
             if (persist.Base is { } logBase)
@@ -39,7 +39,7 @@ internal sealed class MemoryLog : ILogStore
     public ImmutableArray<Entry> Read(int group, long from, long last, int sizeBytes) =>
         throw new InvalidOperationException("A node without a disk keeps all its entries in the core.");
 
-    public void Flush() => ObjectDisposedException.ThrowIf(_closed, this);
+    public void Flush() => ObjectDisposedException.ThrowIf(_isClosed, this);
 
     public void WriteSyncMark()
     {
@@ -47,7 +47,7 @@ internal sealed class MemoryLog : ILogStore
 
     public Action? TakeTrimJob() => null;
 
-    public void Close() => _closed = true;
+    public void Close() => _isClosed = true;
 
     public void Dispose() => Close();
 

@@ -110,7 +110,7 @@ internal sealed partial class WriteAheadLog
 
         _file.Append(_buffer.Bytes);
         _buffer.Clear();
-        _endsClean = _isMarked = false;
+        _endsClean = _hasFinalSyncMark = false;
     }
 
     /// <summary>Cuts off the preallocated space at the end of the segment, and flushes it.</summary>

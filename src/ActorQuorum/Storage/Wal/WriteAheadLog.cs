@@ -45,7 +45,7 @@ internal sealed partial class WriteAheadLog : ILogStore
     private bool _endsClean;
 
     /// <summary>Whether a <see cref="SyncMark"/> has been written since the last batch.</summary>
-    private bool _isMarked;
+    private bool _hasFinalSyncMark;
 
     /// <summary>Whether a snapshot has replaced a group's whole log since the current segment began.</summary>
     private bool _wasReset;
@@ -63,7 +63,7 @@ internal sealed partial class WriteAheadLog : ILogStore
         _file = file;
         _segment = recovery.Segment;
         _syncedBytes = recovery.SyncedBytes;
-        _endsClean = _isMarked = recovery.HasCleanEnd;
+        _endsClean = _hasFinalSyncMark = recovery.HasCleanEnd;
         _segments = recovery.Segments;
         _reader = new(files, directory, recovery.Positions);
         _validatedTails = recovery.Tails;
@@ -96,7 +96,7 @@ internal sealed partial class WriteAheadLog : ILogStore
         {
             bool isEmpty = true;
             for (var i = 0; i < batch.Count; i++)
-                isEmpty &= Check(batch[i]);
+                isEmpty &= ValidateAndCheckEmpty(batch[i]);
             if (isEmpty)
                 return;
             using var writing = _reader.Gate.EnterScope();
@@ -132,13 +132,13 @@ internal sealed partial class WriteAheadLog : ILogStore
     public void WriteSyncMark()
     {
         ThrowIfUnusable();
-        if (_isMarked) return;
+        if (_hasFinalSyncMark) return;
         try
         {
             using var marking = _reader.Gate.EnterScope();
             CheckSegment();
             AddMark(RecordKind.Batch);
-            _isMarked = true;
+            _hasFinalSyncMark = true;
         }
         catch (Exception cause)
         {
@@ -243,7 +243,7 @@ internal sealed partial class WriteAheadLog : ILogStore
     }
 
     /// <summary>Validates a change before any part of its batch is written. Returns whether the change is empty.</summary>
-    private bool Check(PersistRequest persist)
+    private bool ValidateAndCheckEmpty(PersistRequest persist)
     {
         if (!_validatedTails.TryGetValue(persist.Group, out GroupLogState? tail))
             _validatedTails.Add(persist.Group, tail = new GroupLogState());

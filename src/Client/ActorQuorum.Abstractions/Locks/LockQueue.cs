@@ -19,7 +19,7 @@ namespace ActorQuorum.Locks;
 /// </remarks>
 internal sealed class LockQueue(QuorumStore store)
 {
-    private readonly LockQueueScanner _search = new(store);
+    private readonly LockQueueScanner _scanner = new(store);
 
     /// <summary>
     /// Adds a waiter, or returns the existing waiter with this key. If the call is cancelled, the waiter may still be added.
@@ -41,7 +41,7 @@ internal sealed class LockQueue(QuorumStore store)
         if (position is null) (position, revision) = await store.RangeAsync(waiter.QueryPosition(), cancellationToken).AnyContext();
         while (true)
         {
-            joined = await _search.SkipOtherKeysAsync(joined with { Position = position, Revision = revision }, cancellationToken)
+            joined = await _scanner.SkipOtherKeysAsync(joined with { Position = position, Revision = revision }, cancellationToken)
                 .AnyContext();
             if (!waiter.TryReadPosition(joined.Position!, out var predecessor)) return null;
             if (predecessor is null) return joined.Revision;

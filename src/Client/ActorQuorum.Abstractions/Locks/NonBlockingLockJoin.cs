@@ -14,7 +14,7 @@ internal sealed class NonBlockingLockJoin(QuorumStore store, LockQueue queue)
 {
     private const int MaxAttempts = 8;
 
-    private readonly LockQueueScanner _search = new(store);
+    private readonly LockQueueScanner _scanner = new(store);
 
     /// <summary>
     /// Joins the queue, or returns null if no slot is free. The caller must still check whether the new waiter holds the lock.
@@ -53,7 +53,7 @@ internal sealed class NonBlockingLockJoin(QuorumStore store, LockQueue queue)
         }
 
         List<ByteString> others = [];
-        var revision = await _search.VisitAsync(name, long.MaxValue, other => others.Add(other.Key), token).AnyContext();
+        var revision = await _scanner.VisitAsync(name, long.MaxValue, other => others.Add(other.Key), token).AnyContext();
         return (sharing.CountFreeSlots(others.FindAll(sharing.IsBlockedBy)), revision);
     }
 }

@@ -44,11 +44,12 @@ internal sealed class Endpoint : IDisposable
         tls ??= EndpointAddress.IsTls(address) ? TlsClient.CreateDefault(names) : null;
         _dialer = new(new((tls is null ? "http://" : "https://") + EndpointAddress.HostAndPort(address)), tls, names);
         TokenSource? tokens = login is null ? null : GetTokenAsync;
-        ClusterHeaderSource marks = () => Home?.Header;
-        _openChannel = () => channels?.Invoke(address, tokens, marks) ?? new HttpChannel(_dialer, tokens, maxResponseBytes, marks);
+        ClusterHeaderSource clusterHeader = () => Home?.Header;
+        _openChannel = () => channels?.Invoke(address, tokens, clusterHeader)
+            ?? new HttpChannel(_dialer, tokens, maxResponseBytes, clusterHeader);
         Link = new(_openChannel());
         Health = new(this);
-        Small = new(Calls);
+        SmallCalls = new(Calls);
     }
 
     public Uri Url => _dialer.Url;
@@ -85,7 +86,7 @@ internal sealed class Endpoint : IDisposable
 
     public CallInvoker Calls => Link.Channel.Calls;
 
-    public SmallCallSender Small { get; }
+    public SmallCallSender SmallCalls { get; }
 
     /// <summary>A second connection for watches, opened on first use, so that calls do not queue behind watch events.</summary>
     public Link WatchLink
@@ -105,7 +106,7 @@ internal sealed class Endpoint : IDisposable
     public async Task<T> CallAsync<T>(
         Func<Endpoint, CallOptions, AsyncUnaryCall<T>> start, TimeSpan timeout, CancellationToken cancellationToken = default)
     {
-        var loginCount = Login?.Count ?? 0;
+        var loginCount = Login?.LoginCount ?? 0;
         try
         {
             using var call = start(this, new CallOptions(deadline: Scheduler.UtcNow + timeout, cancellationToken: cancellationToken));
@@ -130,7 +131,7 @@ internal sealed class Endpoint : IDisposable
     public async Task StreamAsync<T>(
         Func<Endpoint, CallOptions, AsyncServerStreamingCall<T>> start, Func<T, ValueTask> handle, CancellationToken cancellationToken)
     {
-        var loginCount = Login?.Count ?? 0;
+        var loginCount = Login?.LoginCount ?? 0;
         try
         {
             using var call = start(this, new CallOptions(cancellationToken: cancellationToken));
@@ -151,20 +152,21 @@ internal sealed class Endpoint : IDisposable
         TimeSpan timeout, Metadata? headers = null, CancellationToken cancellationToken = default)
     {
         var status = await CallAsync(
-            (node, options) => node.Calls.AsyncUnaryCall(
+            (endpoint, options) => endpoint.Calls.AsyncUnaryCall(
                 EtcdMethods.Status, null, headers is null ? options : options.WithHeaders(headers), new StatusRequest()),
             timeout, cancellationToken).AnyContext();
-        return Home?.IsStranger(status.Header?.ClusterId) == true ? throw TranslateException(OtherCluster()) : status;
+        return Home?.IsForeign(status.Header?.ClusterId) == true ? throw TranslateException(OtherCluster()) : status;
     }
 
     /// <summary>Starts a call that identifies the node's cluster. It lists the members, which needs neither a login nor a leader.</summary>
-    public static AsyncUnaryCall<MemberListResponse> StartClusterProbe(Endpoint node, CallOptions options) =>
-        node.Calls.AsyncUnaryCall(EtcdMethods.MemberList, null, options.WithHeaders(s_anyCluster), new MemberListRequest());
+    public static AsyncUnaryCall<MemberListResponse> StartClusterProbe(Endpoint endpoint, CallOptions options) =>
+        endpoint.Calls.AsyncUnaryCall(EtcdMethods.MemberList, null, options.WithHeaders(s_anyCluster), new MemberListRequest());
 
     /// <summary>
     /// Starts a call that succeeds only if the node's cluster has a quorum. It lists the members linearizably, which needs no login.
     /// </summary>
-    public static AsyncUnaryCall<MemberListResponse> StartQuorumProbe(Endpoint node, CallOptions options) => node.Calls.AsyncUnaryCall(
+    public static AsyncUnaryCall<MemberListResponse> StartQuorumProbe(Endpoint endpoint, CallOptions options) =>
+        endpoint.Calls.AsyncUnaryCall(
         EtcdMethods.MemberList, null, options.WithHeaders(s_anyCluster), new MemberListRequest { Linearizable = true });
 
     /// <summary>Returns the rejection that a foreign node would have sent if it had checked the cluster ID in the request.</summary>
@@ -233,7 +235,7 @@ internal sealed class Endpoint : IDisposable
         if (Home?.Current is null) return false;
         using var call = StartClusterProbe(this, options);
         await ((Task)call.ResponseAsync).AnyContext(ConfigureAwaitOptions.SuppressThrowing);
-        return call.ResponseAsync.IsCompletedSuccessfully && Home.IsStranger((await call.ResponseAsync.AnyContext()).Header?.ClusterId);
+        return call.ResponseAsync.IsCompletedSuccessfully && Home.IsForeign((await call.ResponseAsync.AnyContext()).Header?.ClusterId);
     }
 
     /// <summary>A request is sent only after the login, so it had no effect even if the response to the login was lost.</summary>

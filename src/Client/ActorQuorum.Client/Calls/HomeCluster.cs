@@ -10,8 +10,8 @@ namespace ActorQuorum.Client.Calls;
 /// host or CLI command share an instance.
 /// </summary>
 /// <remarks>
-/// The class does no I/O. <c>ClusterSurvey</c> asks every endpoint which cluster it belongs to, and passes the results to
-/// <see cref="OnSurveyed"/>:
+/// The class does no I/O. <c>ClusterProbe</c> asks every endpoint which cluster it belongs to, and passes the results to
+/// <see cref="OnProbed"/>:
 /// <list type="number">
 /// <item>A new client adopts the cluster that <see cref="SeenCluster.Choose"/> selects.</item>
 /// <item>A running client keeps its cluster while that cluster responds and is not known to lack a quorum.</item>
@@ -26,13 +26,13 @@ namespace ActorQuorum.Client.Calls;
 internal sealed class HomeCluster
 #pragma warning restore CA1001
 {
-    private const int MaxRemembered = 64;
+    private const int MaxRememberedClusters = 64;
 
     /// <summary>
     /// The trial period: how long the home cluster must stay absent while its successor responds, because a load balancer may still have
     /// nodes of the home cluster.
     /// </summary>
-    private static readonly TimeSpan s_trial = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan s_trialPeriod = TimeSpan.FromSeconds(2);
 
     /// <summary>
     /// The outage required before switching to a successor that has not taken over the addresses, or that was already running beside the
@@ -44,7 +44,7 @@ internal sealed class HomeCluster
     /// How long after a switch the other clients may still be using the old cluster. Lock holders switch within this time, because they
     /// send a request at least every two seconds.
     /// </summary>
-    private static readonly TimeSpan s_settling = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan s_switchGracePeriod = TimeSpan.FromSeconds(3);
 
     private readonly Lock _gate = new();
 
@@ -53,7 +53,7 @@ internal sealed class HomeCluster
 
     /// <summary>Cancelled when the current epoch ends.</summary>
     private CancellationTokenSource _ended = new();
-    private volatile ClusterEpoch _stay;
+    private volatile ClusterEpoch _epoch;
     private volatile SeenCluster? _current;
     private volatile string? _header;
     private volatile string[]? _configured;
@@ -62,9 +62,9 @@ internal sealed class HomeCluster
     private long _trialSince;
 
     /// <summary>When the home cluster's outage began, or 0 if there is none.</summary>
-    private long _missingSince;
+    private long _outageSince;
 
-    public HomeCluster() => _stay = new(Task.CompletedTask, _ended.Token);
+    public HomeCluster() => _epoch = new(Task.CompletedTask, _ended.Token);
 
     /// <summary>
     /// The home cluster, or null until one is chosen. It includes the addresses at which the cluster responded earlier, as long as they are
@@ -79,7 +79,7 @@ internal sealed class HomeCluster
     public string? Header => _header;
 
     /// <summary>The current period in which the client follows one history of one cluster.</summary>
-    public ClusterEpoch Stay => _stay;
+    public ClusterEpoch Epoch => _epoch;
 
     /// <summary>Whether the client was logged in when the cluster last responded.</summary>
     public bool HasLogin { get; set; }
@@ -102,12 +102,13 @@ internal sealed class HomeCluster
     /// Whether the cluster ID in a response belongs to another cluster. The client must check, because etcd and older releases ignore
     /// <see cref="Header"/>.
     /// </summary>
-    public bool IsStranger(ulong? clusterId) => clusterId > 0 && _current is { Mark.Id: > 0 } home && clusterId != home.Mark.Id;
+    public bool IsForeign(ulong? clusterId) =>
+        clusterId > 0 && _current is { Fingerprint.Id: > 0 } home && clusterId != home.Fingerprint.Id;
 
     /// <summary>Ends the outage. Call it only for a response that needed a quorum.</summary>
-    public void OnServed() => Volatile.Write(ref _missingSince, 0);
+    public void OnQuorumResponse() => Volatile.Write(ref _outageSince, 0);
 
-    public void OnOutage() => Interlocked.CompareExchange(ref _missingSince, Scheduler.Time.GetTimestamp(), 0);
+    public void OnOutage() => Interlocked.CompareExchange(ref _outageSince, Scheduler.Time.GetTimestamp(), 0);
 
     /// <summary>
     /// Records the configured addresses. If none of them is a known address of the home cluster, it returns the former addresses, which the
@@ -125,33 +126,33 @@ internal sealed class HomeCluster
     /// <summary>
     /// Processes the clusters that responded at <paramref name="addresses"/>. Returns the successor to switch to now, or null.
     /// </summary>
-    public SeenCluster? OnSurveyed(List<SeenCluster> seen, string[] addresses)
+    public SeenCluster? OnProbed(List<SeenCluster> seen, string[] addresses)
     {
         lock (_gate)
         {
             // A blank cluster is an empty node that is still waiting for its cluster, so it does not bind the client.
-            var isNew = _current is not { IsBlank: false };
-            if (!isNew) seen = seen.FindAll(cluster => !cluster.IsBlank);
+            var hasNoHome = _current is not { IsBlank: false };
+            if (!hasNoHome) seen = seen.FindAll(cluster => !cluster.IsBlank);
             var configured = _configured ?? addresses;
             var chosen = SeenCluster.Choose(seen, configured);
-            if ((isNew ? chosen : _current) is not { } home) return null;
+            if ((hasNoHome ? chosen : _current) is not { } home) return null;
 
-            var own = seen.Find(cluster => cluster.Mark.Matches(home.Mark));
-            var other = chosen?.Mark.Matches(home.Mark) == false ? chosen : null;
-            if (own is { IsServing: true }) OnServed();
-            if (own is null or { IsServing: false }) OnOutage();
-            if (_firstSeenAt.Count >= MaxRemembered) _firstSeenAt.Clear();
-            foreach (var cluster in seen) _firstSeenAt.TryAdd(cluster.Mark, Scheduler.Time.GetTimestamp());
+            var homeAsSeen = seen.Find(cluster => cluster.Fingerprint.Matches(home.Fingerprint));
+            var other = chosen?.Fingerprint.Matches(home.Fingerprint) == false ? chosen : null;
+            if (homeAsSeen is { IsServing: true }) OnQuorumResponse();
+            if (homeAsSeen is null or { IsServing: false }) OnOutage();
+            if (_firstSeenAt.Count >= MaxRememberedClusters) _firstSeenAt.Clear();
+            foreach (var cluster in seen) _firstSeenAt.TryAdd(cluster.Fingerprint, Scheduler.Time.GetTimestamp());
 
             // The trial ends here, unless the last lines of this method continue it.
             var trialSince = Interlocked.Exchange(ref _trialSince, 0);
 
             // A client that started during an outage may have pinned itself to a member that had lost its disk and bootstrapped alone.
             // Switch to the real cluster at once.
-            if (other is not null && other.HasMostOf(addresses.Length) && home.IsLostMemberOf(other)) return other;
-            if (own is { LacksQuorum: false })
+            if (other is not null && other.RespondsAtMajorityOf(addresses.Length) && home.IsLostMemberOf(other)) return other;
+            if (homeAsSeen is { LacksQuorum: false })
             {
-                Adopt(home.UpdateFrom(own, addresses), other);
+                Adopt(home.UpdateFrom(homeAsSeen, addresses), other);
                 return null;
             }
 
@@ -159,44 +160,45 @@ internal sealed class HomeCluster
             if ((isDisplaced ? other : home.FindRecovery(seen)) is not { } next) return null;
 
             // A restored cluster that was already running before the outage is a restore drill, not a replacement.
-            var hasRunBeside = _firstSeenAt[next.Mark] < Volatile.Read(ref _missingSince);
-            if (hasRunBeside && !isDisplaced) return null;
-            var outage = isDisplaced && !hasRunBeside ? s_trial : s_longOutage;
-            if (GetElapsed(_missingSince) >= outage && GetElapsed(trialSince) >= s_trial) return next;
-            if (GetElapsed(_missingSince) >= outage - s_trial) _trialSince = trialSince == 0 ? Scheduler.Time.GetTimestamp() : trialSince;
+            var ranBeforeOutage = _firstSeenAt[next.Fingerprint] < Volatile.Read(ref _outageSince);
+            if (ranBeforeOutage && !isDisplaced) return null;
+            var outage = isDisplaced && !ranBeforeOutage ? s_trialPeriod : s_longOutage;
+            if (GetElapsed(_outageSince) >= outage && GetElapsed(trialSince) >= s_trialPeriod) return next;
+            if (GetElapsed(_outageSince) >= outage - s_trialPeriod)
+                _trialSince = trialSince == 0 ? Scheduler.Time.GetTimestamp() : trialSince;
             return null;
         }
     }
 
     /// <summary>
-    /// Switches to <paramref name="next"/> and starts a new epoch, unless another session has already ended <paramref name="stay"/>.
+    /// Switches to <paramref name="next"/> and starts a new epoch, unless another session has already ended <paramref name="epoch"/>.
     /// </summary>
-    public void MoveTo(SeenCluster next, ClusterEpoch stay)
+    public void MoveTo(SeenCluster next, ClusterEpoch epoch)
     {
         lock (_gate)
         {
-            if (stay.HasEnded) return;
+            if (epoch.HasEnded) return;
             _ = _ended.SignalAsync();
             _ended = new();
             _firstSeenAt.Clear();
             Adopt(next, chosen: null);
-            OnServed();
-            _stay = new(Task.Delay(s_settling, Scheduler.Time), _ended.Token);
+            OnQuorumResponse();
+            _epoch = new(Task.Delay(s_switchGracePeriod, Scheduler.Time), _ended.Token);
         }
     }
 
     /// <summary>
-    /// Ends <paramref name="stay"/> and starts a new epoch, because the cluster has lost history that the client has seen.
+    /// Ends <paramref name="epoch"/> and starts a new epoch, because the cluster has lost history that the client has seen.
     /// </summary>
-    public void OnRolledBack(ClusterEpoch stay)
+    public void OnRolledBack(ClusterEpoch epoch)
     {
         lock (_gate)
         {
-            if (stay.HasEnded) return;
+            if (epoch.HasEnded) return;
 
             // Publish the next epoch first, because the cancellation callbacks of the old one read the new RolledBackAt.
             var ended = Interlocked.Exchange(ref _ended, new());
-            _stay = new(Task.Delay(s_settling, Scheduler.Time), _ended.Token) { RolledBackAt = Scheduler.Time.GetTimestamp() };
+            _epoch = new(Task.Delay(s_switchGracePeriod, Scheduler.Time), _ended.Token) { RolledBackAt = Scheduler.Time.GetTimestamp() };
             _ = ended.SignalAsync();
         }
     }
@@ -209,7 +211,7 @@ internal sealed class HomeCluster
     /// </summary>
     private void Adopt(SeenCluster cluster, SeenCluster? chosen)
     {
-        _header = cluster.Mark.ToString();
+        _header = cluster.Fingerprint.ToString();
         _current = cluster;
         Mismatch.Update(cluster, chosen);
     }

@@ -43,7 +43,7 @@ internal sealed class Login(string name, string password, TimeProvider time)
     public bool IsInUse { get; private set; }
 
     /// <summary>The number of successful logins.</summary>
-    public long Count => Interlocked.Read(ref _count);
+    public long LoginCount => Interlocked.Read(ref _count);
 
     private IssuedToken? UnexpiredToken => _issued is { } issued && time.GetElapsedTime(issued.Timestamp) < s_tokenLifetime ? issued : null;
 
@@ -82,7 +82,7 @@ internal sealed class Login(string name, string password, TimeProvider time)
     }
 
     /// <summary>Caches the token that a login has returned.</summary>
-    public void Adopt(string? token)
+    public void CacheToken(string? token)
     {
         lock (_gate)
         {
@@ -109,12 +109,12 @@ internal sealed class Login(string name, string password, TimeProvider time)
 
     /// <summary>Discards the cached token and returns true if the error means that the client must log in again.</summary>
     /// <param name="error">The error of a call.</param>
-    /// <param name="countAtStart"><see cref="Count"/> when the call began. The token of a later login is kept.</param>
+    /// <param name="countAtStart"><see cref="LoginCount"/> when the call began. The token of a later login is kept.</param>
     public bool ResetIfRejected(string error, long countAtStart = long.MaxValue)
     {
         if (!EtcdErrors.NeedsLogin(error)) return false;
         lock (_gate)
-            if (Count <= countAtStart)
+            if (LoginCount <= countAtStart)
                 _issued = null;
         return true;
     }
@@ -125,7 +125,7 @@ internal sealed class Login(string name, string password, TimeProvider time)
         try
         {
             var token = await AuthenticateAsync(calls, isForeignNode).AnyContext();
-            Adopt(token);
+            CacheToken(token);
             return token;
         }
         finally

@@ -6,18 +6,20 @@ namespace ActorQuorum.Client.Calls;
 /// A cluster as described by the nodes that responded at a client's addresses. The addresses can lead to several clusters, for example
 /// during a restore from backup, and <see cref="HomeCluster"/> uses these rules to choose between them.
 /// </summary>
-/// <param name="Mark">Identifies the cluster by its cluster ID and its bootstrap ID, which is 0 if the node did not report one.</param>
+/// <param name="Fingerprint">
+/// Identifies the cluster by its cluster ID and its bootstrap ID, which is 0 if the node did not report one.
+/// </param>
 /// <param name="Addresses">The client's addresses at which nodes of this cluster responded.</param>
 /// <param name="Members">The IDs of its members.</param>
 /// <param name="Term">The highest reported Raft term.</param>
 /// <param name="FeatureLevel">The version of the feature set that all its members support.</param>
-internal sealed record SeenCluster(ClusterFingerprint Mark, string[] Addresses, ulong[] Members, ulong Term, uint FeatureLevel)
+internal sealed record SeenCluster(ClusterFingerprint Fingerprint, string[] Addresses, ulong[] Members, ulong Term, uint FeatureLevel)
 {
     /// <summary>
     /// The term jumps by at least this much when a cluster is restored from backup, recovered after losing its quorum, or split off as a
     /// single node (a solo). A higher term therefore identifies the later cluster.
     /// </summary>
-    private const ulong SkippedTerms = 1_000_000_000;
+    private const ulong MinRestoredTerm = 1_000_000_000;
 
     private const int MinLevelForProgress = 10;
 
@@ -30,12 +32,12 @@ internal sealed record SeenCluster(ClusterFingerprint Mark, string[] Addresses, 
     /// Whether the read failed and at most half of the members responded. With a majority responding, a failed read may only mean an
     /// election.
     /// </summary>
-    public bool LacksQuorum => IsServing == false && !HasMostOf(Members.Length);
+    public bool LacksQuorum => IsServing == false && !RespondsAtMajorityOf(Members.Length);
 
-    public bool IsRestored => Term >= SkippedTerms;
+    public bool IsRestored => Term >= MinRestoredTerm;
 
     /// <summary>Whether the node has no data and is still waiting for its cluster, so that it knows only its own settings.</summary>
-    public bool IsBlank => Term == 0 && Mark.BootstrapId == 0;
+    public bool IsBlank => Term == 0 && Fingerprint.BootstrapId == 0;
 
     /// <summary>Whether all nodes are known to send a watch's progress notification only after the events that it covers.</summary>
     public bool ReportsProgress => FeatureLevel >= MinLevelForProgress;
@@ -48,17 +50,18 @@ internal sealed record SeenCluster(ClusterFingerprint Mark, string[] Addresses, 
 
     /// <summary>Merges the responses of single nodes into one entry per cluster. The cluster with the most addresses comes first.</summary>
     /// <remarks>Blank nodes count only if no other node has responded.</remarks>
-    public static List<SeenCluster> Group(List<SeenCluster> answers)
+    public static List<SeenCluster> Group(List<SeenCluster> responses)
     {
-        if (!answers.TrueForAll(answer => answer.IsBlank)) answers = answers.FindAll(answer => !answer.IsBlank);
+        if (!responses.TrueForAll(response => response.IsBlank)) responses = responses.FindAll(response => !response.IsBlank);
         List<SeenCluster> clusters = [];
 
         // The first response describes its cluster, so prefer one with a bootstrap ID, and then the latest term.
-        foreach (var answer in answers.OrderBy(answer => answer.Mark.BootstrapId == 0).ThenByDescending(answer => answer.Term))
+        foreach (var response in responses.OrderBy(response => response.Fingerprint.BootstrapId == 0)
+            .ThenByDescending(response => response.Term))
         {
-            var place = clusters.FindIndex(cluster => cluster.Mark.Matches(answer.Mark));
-            if (place < 0) clusters.Add(answer);
-            else clusters[place] = clusters[place] with { Addresses = [.. clusters[place].Addresses, .. answer.Addresses] };
+            var index = clusters.FindIndex(cluster => cluster.Fingerprint.Matches(response.Fingerprint));
+            if (index < 0) clusters.Add(response);
+            else clusters[index] = clusters[index] with { Addresses = [.. clusters[index].Addresses, .. response.Addresses] };
         }
 
         return [.. clusters.OrderByDescending(cluster => cluster.Rank)];
@@ -78,7 +81,7 @@ internal sealed record SeenCluster(ClusterFingerprint Mark, string[] Addresses, 
     }
 
     /// <summary>Whether the cluster responded at more than half of the given number of addresses or members.</summary>
-    public bool HasMostOf(int addresses) => 2 * Addresses.Length > addresses;
+    public bool RespondsAtMajorityOf(int addresses) => 2 * Addresses.Length > addresses;
 
     /// <summary>
     /// Returns the latest cluster that was recovered or restored after this one, or null. A single node that was split off (a solo) does
@@ -86,9 +89,9 @@ internal sealed record SeenCluster(ClusterFingerprint Mark, string[] Addresses, 
     /// </summary>
     public SeenCluster? FindRecovery(List<SeenCluster> seen)
     {
-        var others = seen.FindAll(other => !other.Mark.Matches(Mark));
+        var others = seen.FindAll(other => !other.Fingerprint.Matches(Fingerprint));
         var responds = others.Count < seen.Count;
-        return others.Where(other => other.IsRestored && other.Term > Term && !(responds && SoloClusterId.Matches(other.Mark.Id)))
+        return others.Where(other => other.IsRestored && other.Term > Term && !(responds && SoloClusterId.Matches(other.Fingerprint.Id)))
             .MaxBy(other => other.Term);
     }
 
@@ -111,9 +114,9 @@ internal sealed record SeenCluster(ClusterFingerprint Mark, string[] Addresses, 
     /// </summary>
     public SeenCluster UpdateFrom(SeenCluster newer, string[] inUse)
     {
-        var description = newer.Mark.BootstrapId != 0 || Mark.BootstrapId == 0 ? newer : this;
+        var description = newer.Fingerprint.BootstrapId != 0 || Fingerprint.BootstrapId == 0 ? newer : this;
         return description with { Addresses = [.. Addresses.Intersect(inUse).Union(newer.Addresses)] };
     }
 
-    public override string ToString() => $"cluster {Mark} at {string.Join(',', Addresses)}";
+    public override string ToString() => $"cluster {Fingerprint} at {string.Join(',', Addresses)}";
 }

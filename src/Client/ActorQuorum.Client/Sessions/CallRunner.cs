@@ -35,21 +35,21 @@ internal sealed class CallRunner(Session session)
     public async Task<ByteString> CallAsync(RawCall call, CallRules rules, CancellationToken cancellationToken)
     {
         var isWrite = rules.RetryMode == RetryMode.Deduplicated;
-        var node = rules.IdempotencyKey is null && session.Responsive is { Small.HasStream: true } responsive ? responsive : null;
-        using var number = isWrite && node is not null ? _writeNumbers.TryBegin() : null;
+        var target = rules.IdempotencyKey is null && session.Responsive is { SmallCalls.HasStream: true } responsive ? responsive : null;
+        using var number = isWrite && target is not null ? _writeNumbers.TryBegin() : null;
         var startedCall = isWrite && number is null
             ? null
-            : node?.Small.TryStream(call, number?.Bytes, rules.Deadline.Timeout, cancellationToken);
+            : target?.SmallCalls.TryStream(call, number?.Bytes, rules.Deadline.Timeout, cancellationToken);
         if (startedCall is not null)
         {
             using (startedCall.CancelWith(cancellationToken)) await startedCall.Task.AnyContext();
-            if (startedCall.Response is { } response && !session.Home.IsStranger(ResponseHeaders.FindClusterId(response, rules)))
+            if (startedCall.Response is { } response && !session.Home.IsForeign(ResponseHeaders.FindClusterId(response, rules)))
             {
-                session.OnResponse(node!, rules.NeedsLeader);
+                session.OnResponse(target!, rules.NeedsLeader);
                 return response;
             }
 
-            rules = rules with { First = node };
+            rules = rules with { First = target };
         }
 
         var start = CreateAttemptStarter(call, startedCall);
@@ -91,7 +91,7 @@ internal sealed class CallRunner(Session session)
     /// awaits that instead.
     /// </summary>
     private static Func<Endpoint, CallOptions, AsyncUnaryCall<ByteString>> CreateAttemptStarter(RawCall call, PendingCall? startedCall) =>
-        (node, options) => node.Small.Start(call, Interlocked.Exchange(ref startedCall, null), options);
+        (target, options) => target.SmallCalls.Start(call, Interlocked.Exchange(ref startedCall, null), options);
 
     /// <summary>
     /// Sends a write with its sequence number. Without write sessions, as with etcd, the write has no number and is retried only if it had
@@ -111,11 +111,11 @@ internal sealed class CallRunner(Session session)
             number?.Dispose();
         }
 
-        AsyncUnaryCall<T> StartWithNumber(Endpoint node, CallOptions options)
+        AsyncUnaryCall<T> StartWithNumber(Endpoint target, CallOptions options)
         {
             var metadata = new Metadata { { WriteEnvelope.NumberHeader, number!.Bytes } };
             if (rules.IdempotencyKey is { } key) metadata.Add(WriteEnvelope.BinaryKeyHeader, key);
-            return start(node, options.WithHeaders(metadata));
+            return start(target, options.WithHeaders(metadata));
         }
 
         async Task RenumberAsync()
@@ -146,14 +146,14 @@ internal sealed class CallRunner(Session session)
     private async Task<T> RunAsync<T>(
         Failover failover, Func<Endpoint, Task<T>> attempt, Func<Task>? renumber, CancellationToken cancellationToken)
     {
-        var stay = session.Home.Stay;
+        var epoch = session.Home.Epoch;
         try
         {
             while (true)
             {
                 // A write that may have taken effect in one cluster must not be retried after the client has switched to another.
-                if (failover.InDoubtFailure is null) stay = session.Home.Stay;
-                else if (stay.HasEnded) throw failover.InDoubtFailure;
+                if (failover.InDoubtFailure is null) epoch = session.Home.Epoch;
+                else if (epoch.HasEnded) throw failover.InDoubtFailure;
                 session.RefreshEndpoints();
                 switch (failover.Next())
                 {
@@ -185,10 +185,10 @@ internal sealed class CallRunner(Session session)
                 }
             }
         }
-        catch (ObjectDisposedException) when (failover.InDoubtFailure is { } unanswered)
+        catch (ObjectDisposedException) when (failover.InDoubtFailure is { } inDoubt)
         {
             // The client was disposed, but the caller must still learn that the write may have taken effect.
-            throw unanswered;
+            throw inDoubt;
         }
     }
 
@@ -204,7 +204,7 @@ internal sealed class CallRunner(Session session)
             var response = await (rules.Supervision == Supervision.None
                 ? endpoint.CallAsync(start, rules.Deadline.Remaining, cancellationToken)
                 : new SupervisedAttempt<T>(session, endpoint, start, rules).RunAsync(cancellationToken)).AnyContext();
-            if (session.Home.IsStranger(ResponseHeaders.FindClusterId(response, rules)))
+            if (session.Home.IsForeign(ResponseHeaders.FindClusterId(response, rules)))
                 throw ResponseHeaders.FromForeignCluster(endpoint, rules);
             session.OnResponse(endpoint, rules.NeedsLeader);
             return response;
@@ -226,9 +226,9 @@ internal sealed class CallRunner(Session session)
     /// </summary>
     private async Task AdmitAsync(Endpoint endpoint, CallRules rules, CancellationToken cancellationToken)
     {
-        var stay = session.Home.Stay;
+        var epoch = session.Home.Epoch;
         await session.AdmitAsync(endpoint, rules, cancellationToken).AnyContext();
-        if (stay.HasEnded) throw new CallFailedException(CallFailure.NotSent, ClusterEpoch.EndReason) { Address = endpoint.Address };
+        if (epoch.HasEnded) throw new CallFailedException(CallFailure.NotSent, ClusterEpoch.EndReason) { Address = endpoint.Address };
     }
 
     private async Task ProbeAsync(Failover failover, Endpoint endpoint, TimeSpan timeout, CancellationToken cancellationToken)

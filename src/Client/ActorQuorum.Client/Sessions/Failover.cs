@@ -55,7 +55,7 @@ internal abstract record FailoverStep
 internal sealed class Failover(CallRules rules, IEndpointOrder session, TimeProvider clock)
 {
     /// <summary>The minimum time that must remain for another round.</summary>
-    private static readonly TimeSpan s_minRound = TimeSpan.FromMilliseconds(200);
+    private static readonly TimeSpan s_minRoundTime = TimeSpan.FromMilliseconds(200);
 
     private Endpoint? _next = rules.First;
     private long _startedAt = rules.Deadline.StartedAt;
@@ -67,8 +67,8 @@ internal sealed class Failover(CallRules rules, IEndpointOrder session, TimeProv
     private CallFailedException? _lastFailure;
     private CallFailedException? _finalFailure;
     private bool _hasProgressed;
-    private bool _needsNumber;
-    private bool _hasNewLogin;
+    private bool _needsNewSequenceNumber;
+    private bool _isRetryingAfterLogin;
 
     private enum Pass
     {
@@ -99,16 +99,16 @@ internal sealed class Failover(CallRules rules, IEndpointOrder session, TimeProv
     {
         if (_finalFailure is not null) return new FailoverStep.GiveUp(_finalFailure);
         if (InDoubtFailure is not null && Elapsed >= Limit) return new FailoverStep.GiveUp(CreateFinalFailure());
-        if (_needsNumber)
+        if (_needsNewSequenceNumber)
         {
-            _needsNumber = false;
+            _needsNewSequenceNumber = false;
             return new FailoverStep.Renumber();
         }
 
         if (_next is { } chosen) return Send(chosen);
 
         // Do not start another round if the pause has left too little time for it.
-        if (_round is null && _previousRound is not null && !IsStream && Elapsed + (s_minRound / 2) > Limit && InDoubtFailure is null)
+        if (_round is null && _previousRound is not null && !IsStream && Elapsed + (s_minRoundTime / 2) > Limit && InDoubtFailure is null)
             return new FailoverStep.GiveUp(CreateFinalFailure());
 
         var round = _round ??= BeginRound();
@@ -167,10 +167,11 @@ internal sealed class Failover(CallRules rules, IEndpointOrder session, TimeProv
     private bool CanRetrySameEndpoint(Endpoint endpoint, CallFailedException failure)
     {
         var isRejection = !IsStream && failure.Failure != CallFailure.ResponseLost;
-        _hasNewLogin = isRejection && !_hasNewLogin && endpoint.Login is not null && EtcdErrors.NeedsLogin(failure.Message);
-        _needsNumber = isRejection && rules.RetryMode == RetryMode.Deduplicated && failure.Code == ErrorCode.SessionExpired
+        _isRetryingAfterLogin = isRejection && !_isRetryingAfterLogin && endpoint.Login is not null
+            && EtcdErrors.NeedsLogin(failure.Message);
+        _needsNewSequenceNumber = isRejection && rules.RetryMode == RetryMode.Deduplicated && failure.Code == ErrorCode.SessionExpired
             && InDoubtFailure is null;
-        return _hasNewLogin || _needsNumber;
+        return _isRetryingAfterLogin || _needsNewSequenceNumber;
     }
 
     private CallFailedException? FindFinalWriteFailure(CallFailedException failure) => failure switch
@@ -216,8 +217,8 @@ internal sealed class Failover(CallRules rules, IEndpointOrder session, TimeProv
     private TimeSpan GetProbeTimeout(Pass pass)
     {
         var left = IsStream ? Limit : TimeSpan.FromTicks(Math.Max((Limit - Elapsed).Ticks, TimeSpan.TicksPerMillisecond));
-        var share = left / (session.Count + 1);
-        return pass == Pass.Slow || share < session.ProbeTimeout ? share : session.ProbeTimeout;
+        var timePerEndpoint = left / (session.Count + 1);
+        return pass == Pass.Slow || timePerEndpoint < session.ProbeTimeout ? timePerEndpoint : session.ProbeTimeout;
     }
 
     private FailoverStep EndRound(Round round)
@@ -252,7 +253,7 @@ internal sealed class Failover(CallRules rules, IEndpointOrder session, TimeProv
     {
         // After failed connections, the first round's duration is no guide, because it includes the client's startup.
         var expected = isFirst && Outage!.IsUnreachable ? TimeSpan.Zero : 1.25 * (Elapsed - last.StartedAfter);
-        return Elapsed + pause + expected + s_minRound <= Limit;
+        return Elapsed + pause + expected + s_minRoundTime <= Limit;
     }
 
     private CallFailedException CreateFinalFailure()

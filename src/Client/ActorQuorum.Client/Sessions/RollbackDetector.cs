@@ -9,7 +9,7 @@ using ActorQuorum.Stores;
 namespace ActorQuorum.Client.Sessions;
 
 /// <summary>The highest revision that a client had seen before it sent a request or opened a stream.</summary>
-internal readonly record struct RevisionFloor(ClusterEpoch Stay, long Revision);
+internal readonly record struct RevisionFloor(ClusterEpoch Epoch, long Revision);
 
 /// <summary>
 /// Detects that the client's cluster has lost history that the client has seen, because its files or disks were restored. It then ends the
@@ -43,30 +43,30 @@ internal sealed class RollbackDetector(Session session)
     /// </summary>
     public RevisionFloor GetFloor()
     {
-        var stay = session.Home.Stay;
-        return new(stay, stay.SeenRevision);
+        var epoch = session.Home.Epoch;
+        return new(epoch, epoch.SeenRevision);
     }
 
     /// <summary>
     /// Whether the revision is so far ahead that the leader may have skipped revisions. It then counts as seen only after
     /// <see cref="CheckAsync"/>.
     /// </summary>
-    public static bool MayFollowSkip(ClusterEpoch stay, long revision) =>
-        !stay.HasEnded && stay.SeenRevision > 0 && revision - stay.SeenRevision >= MinSkippedRevisions;
+    public static bool MayFollowSkip(ClusterEpoch epoch, long revision) =>
+        !epoch.HasEnded && epoch.SeenRevision > 0 && revision - epoch.SeenRevision >= MinSkippedRevisions;
 
     /// <summary>Like <see cref="OnResponse"/>, but reports the rollback before it returns if the result alone proves one.</summary>
     public void OnResult(RevisionFloor floor, ReadOnlyMemory<byte> command, CommandResult result)
     {
-        if (result.Revision > 0 && result.Revision < floor.Revision && IsConfirmed(command, result)) session.Home.OnRolledBack(floor.Stay);
+        if (result.Revision > 0 && result.Revision < floor.Revision && IsConfirmed(command, result)) session.Home.OnRolledBack(floor.Epoch);
         else OnResponse(floor, result.Revision);
     }
 
     /// <summary>Records the revision in a response's header, which is zero in some responses. Any check runs in the background.</summary>
     public void OnResponse(RevisionFloor floor, long revision)
     {
-        if (revision == 0 || floor.Stay.HasEnded) return;
-        if (revision >= floor.Revision && !MayFollowSkip(floor.Stay, revision)) floor.Stay.RecordRevision(revision);
-        else if (Interlocked.Exchange(ref _isChecking, 1) == 0) _ = CheckInBackgroundAsync(floor.Stay, revision);
+        if (revision == 0 || floor.Epoch.HasEnded) return;
+        if (revision >= floor.Revision && !MayFollowSkip(floor.Epoch, revision)) floor.Epoch.RecordRevision(revision);
+        else if (Interlocked.Exchange(ref _isChecking, 1) == 0) _ = CheckInBackgroundAsync(floor.Epoch, revision);
     }
 
     /// <summary>
@@ -74,15 +74,15 @@ internal sealed class RollbackDetector(Session session)
     /// <paramref name="revision"/> as seen.
     /// </summary>
     /// <exception cref="CallFailedException">The cluster has not responded.</exception>
-    public async Task CheckAsync(ClusterEpoch stay, long revision, Deadline deadline, CancellationToken cancellationToken)
+    public async Task CheckAsync(ClusterEpoch epoch, long revision, Deadline deadline, CancellationToken cancellationToken)
     {
         try
         {
-            var request = new MemberListRequest { Linearizable = true, SeenRevision = stay.SeenRevision };
+            var request = new MemberListRequest { Linearizable = true, SeenRevision = epoch.SeenRevision };
             var response = await session.Runner.CallAsync(
                 (node, options) => node.Calls.AsyncUnaryCall(EtcdMethods.MemberList, null, options, request),
                 new(RetryMode.Idempotent, deadline, Supervision.Hedges), cancellationToken).AnyContext();
-            if (response.IsRevisionLost) session.Home.OnRolledBack(stay);
+            if (response.IsRevisionLost) session.Home.OnRolledBack(epoch);
         }
         catch (CallFailedException e) when (e.Failure is CallFailure.Rejected or CallFailure.WrongEndpoint || e.LacksMethod)
         {
@@ -90,7 +90,7 @@ internal sealed class RollbackDetector(Session session)
             if (e.Code == ErrorCode.TooManyRequests) throw;
         }
 
-        stay.RecordRevision(revision);
+        epoch.RecordRevision(revision);
     }
 
     /// <summary>
@@ -105,12 +105,12 @@ internal sealed class RollbackDetector(Session session)
             || (kind == CommandKind.Txn && TxnResponse.Parser.ParseFrom(result.Payload.Span).Responses.Count > 0);
     }
 
-    private async Task CheckInBackgroundAsync(ClusterEpoch stay, long revision)
+    private async Task CheckInBackgroundAsync(ClusterEpoch epoch, long revision)
     {
         Activity.Current = null;
 
         // If the check fails, the next response raises the same suspicion.
-        await CheckAsync(stay, revision, Deadline.After(s_timeout), default).AnyContext(ConfigureAwaitOptions.SuppressThrowing);
+        await CheckAsync(epoch, revision, Deadline.After(s_timeout), default).AnyContext(ConfigureAwaitOptions.SuppressThrowing);
         Volatile.Write(ref _isChecking, 0);
     }
 }

@@ -21,7 +21,7 @@ internal sealed class Session : IEndpointOrder, IDisposable
     private readonly LeaderSearch? _leaderSearch;
 
     /// <summary>Probes which cluster each endpoint belongs to.</summary>
-    private readonly ClusterSurvey _survey;
+    private readonly ClusterProbe _survey;
     private readonly SessionEndpoints _endpoints;
     private volatile Endpoint? _preferred;
     private volatile Endpoint? _lastUsed;
@@ -94,15 +94,15 @@ internal sealed class Session : IEndpointOrder, IDisposable
     {
         if (endpoint.IsRetired)
             throw new CallFailedException(CallFailure.NotSent, "the address is no longer in the settings") { Address = endpoint.Address };
-        return _survey.MustAsk && !TriesOnce ? _survey.AdmitAsync(endpoint, rules, cancellationToken) : Task.CompletedTask;
+        return _survey.NeedsProbeBeforeCall && !TriesOnce ? _survey.AdmitAsync(endpoint, rules, cancellationToken) : Task.CompletedTask;
     }
 
     /// <summary>Records a response from the client's cluster, to a call or on a stream.</summary>
     public void OnClusterResponse(Endpoint endpoint, bool hasQuorum)
     {
         Home.HasLogin = endpoint.Login is { IsInUse: true };
-        if (hasQuorum) Home.OnServed();
-        _survey.OnAnswered();
+        if (hasQuorum) Home.OnQuorumResponse();
+        _survey.OnResponse();
         _endpoints.Refresh();
     }
 

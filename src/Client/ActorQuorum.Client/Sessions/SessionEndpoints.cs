@@ -10,7 +10,7 @@ internal sealed record EndpointSource(Func<QuorumClientOptions?> Read, Func<stri
 
 /// <summary>Owns the endpoints of a <see cref="Session"/>, and opens and retires them as the configured addresses change.</summary>
 internal sealed class SessionEndpoints(
-    IReadOnlyList<Endpoint> initialEndpoints, EndpointSource? source, ClusterSurvey survey, HomeCluster home)
+    IReadOnlyList<Endpoint> initialEndpoints, EndpointSource? source, ClusterProbe survey, HomeCluster home)
     : IDisposable
 {
     private static readonly TimeSpan s_period = TimeSpan.FromSeconds(1);

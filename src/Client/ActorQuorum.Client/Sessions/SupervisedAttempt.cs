@@ -37,7 +37,7 @@ internal sealed class SupervisedAttempt<T>(
 
     private readonly int _generation = endpoint.Link.Generation;
     private readonly bool _knewNode = endpoint.Health.KnowsNode;
-    private readonly ClusterEpoch _stay = session.Home.Stay;
+    private readonly ClusterEpoch _epoch = session.Home.Epoch;
     private volatile AsyncUnaryCall<T>? _original;
     private volatile bool _hasPassedCheck;
     private volatile bool _hasHedged;
@@ -45,14 +45,14 @@ internal sealed class SupervisedAttempt<T>(
     private bool IsResponseArriving => _original?.ResponseHeadersAsync.IsCompletedSuccessfully == true;
 
     /// <summary>A write that may have taken effect in one cluster must not be hedged after the client has switched to another.</summary>
-    private bool IsSafeToHedge => rules.RetryMode == RetryMode.Idempotent || !_stay.HasEnded;
+    private bool IsSafeToHedge => rules.RetryMode == RetryMode.Idempotent || !_epoch.HasEnded;
 
     /// <summary>Runs the attempt, and returns the first response.</summary>
     /// <exception cref="CallFailedException">The attempt has failed, or was abandoned in favour of another endpoint.</exception>
     public async Task<T> RunAsync(CancellationToken cancellationToken)
     {
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        var call = endpoint.CallAsync((node, options) => _original = start(node, options), rules.Deadline.Remaining, ended.Token);
+        var call = endpoint.CallAsync((target, options) => _original = start(target, options), rules.Deadline.Remaining, ended.Token);
         await ((Task)call).WaitAsync(s_supervisionDelay, Scheduler.Time, CancellationToken.None)
             .AnyContext(ConfigureAwaitOptions.SuppressThrowing);
         try

@@ -19,7 +19,7 @@ internal static class BlockingCall
     private const int MaxResponseBytes = 4 << 20;
     private const int MessageHeaderBytes = 5;
     private const byte CallStreamId = 1;
-    private const byte InitialWindowSize = 4;
+    private const byte InitialWindowSizeSettingId = 4;
 
     // The flags of frames.
     private const byte EndStream = 1;
@@ -75,7 +75,7 @@ internal static class BlockingCall
         return
         [
             .. "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"u8,
-            .. EncodeFrame(Frame.Settings, flags: 0, stream: 0, [0, InitialWindowSize, .. EncodeNumber(MaxResponseBytes)]),
+            .. EncodeFrame(Frame.Settings, flags: 0, stream: 0, [0, InitialWindowSizeSettingId, .. EncodeNumber(MaxResponseBytes)]),
             .. EncodeFrame(Frame.WindowUpdate, flags: 0, stream: 0, EncodeNumber(MaxResponseBytes)),
             .. EncodeFrame(Frame.Headers, EndHeaders, CallStreamId, headers),
             // A gRPC message is a compression flag (0), its length and its bytes.

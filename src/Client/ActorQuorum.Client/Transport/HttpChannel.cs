@@ -14,7 +14,7 @@ internal sealed class HttpChannel : HttpMessageHandler, IChannel
 {
     private readonly Dialer _dialer;
     private readonly TokenSource? _tokens;
-    private readonly ClusterHeaderSource? _marks;
+    private readonly ClusterHeaderSource? _clusterHeader;
     private readonly GrpcChannel _channel;
     private readonly Lock _gate = new();
     private HttpConnection? _current;
@@ -26,11 +26,11 @@ internal sealed class HttpChannel : HttpMessageHandler, IChannel
     /// <remarks>
     /// By default, responses have no size limit, because the server has already executed the request when a large response arrives.
     /// </remarks>
-    public HttpChannel(Dialer dialer, TokenSource? tokens, int? maxResponseBytes, ClusterHeaderSource? marks = null)
+    public HttpChannel(Dialer dialer, TokenSource? tokens, int? maxResponseBytes, ClusterHeaderSource? clusterHeader = null)
     {
         _dialer = dialer;
         _tokens = tokens;
-        _marks = marks;
+        _clusterHeader = clusterHeader;
         _channel = GrpcChannel.ForAddress(dialer.Url, new() { HttpHandler = this, MaxReceiveMessageSize = maxResponseBytes });
         Calls = _channel.CreateCallInvoker();
     }
@@ -59,7 +59,7 @@ internal sealed class HttpChannel : HttpMessageHandler, IChannel
 
     protected override async Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
     {
-        if (_marks?.Invoke() is { } mark) AddHeader(request, ClusterFingerprint.Header, mark);
+        if (_clusterHeader?.Invoke() is { } fingerprint) AddHeader(request, ClusterFingerprint.Header, fingerprint);
         if (_tokens is not null)
         {
             var isProbe = request.Headers.NonValidated.Contains(IChannel.ProbeHeader);

@@ -8,7 +8,7 @@ namespace ActorQuorum.Client.Transport;
 internal delegate ValueTask<string?> TokenSource(string method, bool isProbe, CancellationToken cancellationToken);
 
 /// <summary>Opens a channel to an address. <paramref name="tokens"/> is null if the client has no user.</summary>
-internal delegate IChannel ChannelFactory(string address, TokenSource? tokens, ClusterHeaderSource marks);
+internal delegate IChannel ChannelFactory(string address, TokenSource? tokens, ClusterHeaderSource clusterHeader);
 
 /// <summary>
 /// Returns the header value that identifies the client's cluster, or null. A channel adds it to each call that lacks it, so that nodes of

@@ -39,7 +39,7 @@ internal sealed class SharedWatch(KeyInterval keys, long fromRevision, WatchStre
     /// <summary>
     /// Identifies the cluster history that the watch's revisions belong to. The watch fails if that cluster is replaced or rolled back.
     /// </summary>
-    public required ClusterEpoch Stay { get; init; }
+    public required ClusterEpoch Epoch { get; init; }
 
     public WatchStream Stream { get; set; } = stream;
 

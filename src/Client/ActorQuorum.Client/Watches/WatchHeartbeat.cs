@@ -17,9 +17,9 @@ internal sealed class WatchHeartbeat(WatchKind kind = WatchKind.Ordinary)
     /// <summary>The bytes per tick that show a response in transit. Pings and their replies take fewer.</summary>
     private const int MinProgressBytes = 4 << 10;
 
-    private long _askedAtRevision;
+    private long _progressRequestedAtRevision;
     private bool _wantsProgress;
-    private int _doublings;
+    private int _timeoutDoublings;
     private long _bytes;
     private long _responses;
     private int _quietTicks;
@@ -46,7 +46,7 @@ internal sealed class WatchHeartbeat(WatchKind kind = WatchKind.Ordinary)
     /// Whether the node has been quiet for a ping interval plus the time allowed for the reply. <see cref="OnEnded"/> can double that
     /// limit.
     /// </summary>
-    public bool IsSilent => _quietTicks >= (TicksPerPing + TicksForPong) << (_hasReceivedResponse ? _doublings : 0);
+    public bool IsSilent => _quietTicks >= (TicksPerPing + TicksForPong) << (_hasReceivedResponse ? _timeoutDoublings : 0);
 
     /// <summary>
     /// A fail-fast stream, which keeps a local copy (a client-side cache) current, pings more often, because its node may have been lagging
@@ -83,12 +83,12 @@ internal sealed class WatchHeartbeat(WatchKind kind = WatchKind.Ordinary)
     /// </summary>
     public void OnPong(long revision)
     {
-        _wantsProgress = revision != _askedAtRevision;
-        _askedAtRevision = revision;
+        _wantsProgress = revision != _progressRequestedAtRevision;
+        _progressRequestedAtRevision = revision;
     }
 
     /// <summary>Makes the next ping reply request progress, because a new watch can start far behind the store's revision.</summary>
-    public void OnWatchCreated() => _askedAtRevision = 0;
+    public void OnWatchCreated() => _progressRequestedAtRevision = 0;
 
     public bool TryAskForProgress() => Interlocked.Exchange(ref _wantsProgress, false);
 
@@ -103,7 +103,7 @@ internal sealed class WatchHeartbeat(WatchKind kind = WatchKind.Ordinary)
         _hasReceivedResponse = true;
         if (!isPong) return;
         _awaitsPong = false;
-        _doublings = 0;
+        _timeoutDoublings = 0;
     }
 
     /// <summary>
@@ -112,7 +112,8 @@ internal sealed class WatchHeartbeat(WatchKind kind = WatchKind.Ordinary)
     /// </summary>
     public void OnEnded()
     {
-        if (kind != WatchKind.FailFast && IsSilent && _hasReceivedResponse) _doublings = Math.Min(_doublings + 1, MaxDoublings);
+        if (kind != WatchKind.FailFast && IsSilent && _hasReceivedResponse)
+            _timeoutDoublings = Math.Min(_timeoutDoublings + 1, MaxDoublings);
         _quietTicks = _ticksSincePing = 0;
         _awaitsPong = _hasReceivedResponse = false;
     }

@@ -100,7 +100,7 @@ internal sealed class WatchMultiplexer(Session session, WatchBuffers buffers)
                 _ => _nextOrdinary = (_nextOrdinary + 1) % OrdinaryStreams,
             };
             var stream = _streams[streamIndex] = _streams[streamIndex]?.Newest ?? new(session, buffers, kind, ReconnectTimeout);
-            var watch = new SharedWatch(keys, fromRevision, stream) { Details = details, Stay = session.Home.Stay };
+            var watch = new SharedWatch(keys, fromRevision, stream) { Details = details, Epoch = session.Home.Epoch };
             stream.Add(watch);
             return watch;
         }

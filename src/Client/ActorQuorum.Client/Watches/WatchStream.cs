@@ -117,7 +117,7 @@ internal sealed class WatchStream(Session session, WatchBuffers buffers, WatchKi
     /// <summary>Fails a watch whose cluster was replaced or rolled back, because its revisions mean nothing in the new history.</summary>
     private bool FailIfReplaced(SharedWatch watch)
     {
-        if (!watch.Stay.HasEnded) return false;
+        if (!watch.Epoch.HasEnded) return false;
         Fail(watch, ClusterEpoch.CreateError(watch.NextRevision));
         return true;
     }
@@ -174,9 +174,9 @@ internal sealed class WatchStream(Session session, WatchBuffers buffers, WatchKi
     {
         await session.AdmitAsync(attempt.Endpoint, new(RetryMode.Stream, default), CancellationToken.None).AnyContext();
         var floor = session.Rollbacks.GetFloor();
-        var stay = floor.Stay;
+        var epoch = floor.Epoch;
         var channel = attempt.UseWatchLink();
-        using var ended = CancellationTokenSource.CreateLinkedTokenSource(stay.Ended);
+        using var ended = CancellationTokenSource.CreateLinkedTokenSource(epoch.Ended);
         using var call = channel.Calls.AsyncDuplexStreamingCall(
             EtcdMethods.Watch, null, new CallOptions(WatchProtocol.RequireLeader, cancellationToken: ended.Token));
         var sending = SendAsync(call.RequestStream, ended);
@@ -185,8 +185,8 @@ internal sealed class WatchStream(Session session, WatchBuffers buffers, WatchKi
         {
             while (await call.ResponseStream.MoveNext(CancellationToken.None).AnyContext())
             {
-                if (stay.HasEnded) return;
-                if (session.Home.IsStranger(call.ResponseStream.Current.Header?.ClusterId)) throw Endpoint.OtherCluster();
+                if (epoch.HasEnded) return;
+                if (session.Home.IsForeign(call.ResponseStream.Current.Header?.ClusterId)) throw Endpoint.OtherCluster();
                 session.OnClusterResponse(attempt.Endpoint, hasQuorum: false);
                 session.Rollbacks.OnResponse(floor, call.ResponseStream.Current.Header?.Revision ?? 0);
                 attempt.OnProgress();

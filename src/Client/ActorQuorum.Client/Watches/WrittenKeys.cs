@@ -12,7 +12,7 @@ internal sealed class WrittenKeys
 {
     private ByteString? _first;
     private ByteString _last = ByteString.Empty;
-    private bool _isOpen;
+    private bool _hasNoUpperBound;
 
     public WrittenKeys(CommandKind kind, ReadOnlySpan<byte> request)
     {
@@ -26,7 +26,7 @@ internal sealed class WrittenKeys
 
     public bool Overlaps(KeyInterval keys)
     {
-        if (_first is null || (!_isOpen && keys.Start.Span.SequenceCompareTo(_last.Span) > 0)) return false;
+        if (_first is null || (!_hasNoUpperBound && keys.Start.Span.SequenceCompareTo(_last.Span) > 0)) return false;
         return keys.IsSingle ? keys.Start.Span.SequenceCompareTo(_first.Span) >= 0 : !keys.IsBeyond(_first.Span);
     }
 
@@ -43,6 +43,6 @@ internal sealed class WrittenKeys
         var last = rangeEnd.IsEmpty ? key : rangeEnd;
         if (_first is null || key.Span.SequenceCompareTo(_first.Span) < 0) _first = key;
         if (last.Span.SequenceCompareTo(_last.Span) > 0) _last = last;
-        _isOpen |= rangeEnd.Span is [0];
+        _hasNoUpperBound |= rangeEnd.Span is [0];
     }
 }

@@ -49,7 +49,7 @@ internal sealed class MemberKeyMonitor(Cluster cluster, MemberKeys keys, MemberL
             var deleted = $"its key {key} was deleted from ActorQuorum";
             if (!await keys.TryMarkJoinedAsync(lease.Id, cancellationToken).ConfigureAwait(false)) return deleted;
             _isPublished = true;
-            lease.Hold(key, onLost: () => Down(deleted));
+            lease.MonitorKey(key, onLost: () => Down(deleted));
         }
 
         // If the contact stopped before it gossiped this member to the others, they would ignore this member forever. The status is checked

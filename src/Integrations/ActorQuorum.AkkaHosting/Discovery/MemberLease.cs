@@ -28,7 +28,7 @@ internal sealed class MemberLease(ExtendedActorSystem system, QuorumStore store,
     public void AbortSystemWhenLost() => _abort = lease.Lost.UnsafeRegister(_ => Abort(), null);
 
     /// <summary>Calls <paramref name="onLost"/> if someone deletes the key.</summary>
-    public void Hold(Bytes key, Action onLost) => new HeldKeyMonitor(store, lease).Add(key.ToByteString(), onLost);
+    public void MonitorKey(Bytes key, Action onLost) => new HeldKeyMonitor(store, lease).Add(key.ToByteString(), onLost);
 
     /// <summary>
     /// Revokes the lease, which deletes the key. Call this only when the process is not a member and has no pending join request.

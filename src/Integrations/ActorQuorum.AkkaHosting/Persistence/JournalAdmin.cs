@@ -25,7 +25,7 @@ public sealed class JournalAdmin
     private static readonly TimeSpan s_statusTimeout = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan s_pluginTimeout = TimeSpan.FromMinutes(2);
 
-    private readonly PluginConnections _store;
+    private readonly PluginConnections _connections;
     private readonly ActorSystem _system;
 
     /// <summary>The plugin ID of the default snapshot store if it is not ActorQuorum's, or null.</summary>
@@ -47,7 +47,7 @@ public sealed class JournalAdmin
         var config = system.Settings.Config;
         if (!config.HasPath($"{PluginSettings.JournalSection}.{identifier}"))
             throw new ArgumentException($"The system has no journal '{identifier}': call WithQuorumPersistence().", nameof(identifier));
-        _store = PluginConnections.Of(system);
+        _connections = PluginConnections.Of(system);
         _system = system;
         var snapshots = config.GetString($"{PluginSettings.SnapshotSection}.plugin", "");
         var isDefault = config.GetString($"{PluginSettings.JournalSection}.plugin") == $"{PluginSettings.JournalSection}.{identifier}";
@@ -58,7 +58,7 @@ public sealed class JournalAdmin
             .. new[] { PluginSettings.JournalSection, PluginSettings.SnapshotSection }
                 .Where(section => config.HasPath($"{section}.{identifier}"))
                 .Select(section => new PluginSettings(config.GetConfig($"{section}.{identifier}"), section).KeyPrefix)
-                .Distinct().Select(_store.GetRouter),
+                .Distinct().Select(_connections.GetRouter),
         ];
     }
 
@@ -115,7 +115,7 @@ public sealed class JournalAdmin
         foreach (var router in _routers)
         {
             // The usual router rejects a restored cluster's outdated map of slices, so use one that accepts any map.
-            var tolerant = new JournalRouter(_store.Links, router.Keys) { AcceptsAnyMap = true };
+            var tolerant = new JournalRouter(_connections.Clusters, router.Keys) { AcceptsAnyMap = true };
             if (router.Current?.Map is { } known) await tolerant.AdoptAsync(known).ConfigureAwait(false);
             var growth = new JournalGrowth(tolerant) { KnowsOriginal = router.Current?.Map is not null };
             var accepting = growth.AcceptAsync(name, endpoints: null, cancellationToken);

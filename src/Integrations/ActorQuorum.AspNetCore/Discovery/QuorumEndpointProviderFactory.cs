@@ -23,7 +23,7 @@ internal sealed class QuorumEndpointProviderFactory : IServiceEndpointProviderFa
     private readonly ServiceDiscoveryOptions _options;
     private readonly ILogger _log;
     private readonly KnownReplicas _known = new();
-    private readonly ITimer _graceEnds;
+    private readonly ITimer _graceTimer;
     private volatile CancellationTokenSource _changed = new();
 
     public QuorumEndpointProviderFactory(QuorumStore store, IOptions<ServiceDiscoveryOptions> options, ILogger log)
@@ -31,7 +31,7 @@ internal sealed class QuorumEndpointProviderFactory : IServiceEndpointProviderFa
         _copy = new(store, StoreRange.StartingWith(ServiceKeys.Root));
         _options = options.Value;
         _log = log;
-        _graceEnds = Scheduler.Time.CreateTimer(_ => _ = UpdateAsync(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+        _graceTimer = Scheduler.Time.CreateTimer(_ => _ = UpdateAsync(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
         _ = Task.Run(FollowAsync);
     }
 
@@ -51,7 +51,7 @@ internal sealed class QuorumEndpointProviderFactory : IServiceEndpointProviderFa
     public void Dispose()
     {
         _copy.Dispose();
-        _graceEnds.Dispose();
+        _graceTimer.Dispose();
     }
 
     private async Task FollowAsync()
@@ -74,7 +74,7 @@ internal sealed class QuorumEndpointProviderFactory : IServiceEndpointProviderFa
     private async Task UpdateAsync()
     {
         // While a service without registrations keeps its previous addresses, poll for the end of that grace period.
-        if (_known.Update(_copy)) _graceEnds.Change(KnownReplicas.Grace / 6, Timeout.InfiniteTimeSpan);
+        if (_known.Update(_copy)) _graceTimer.Change(KnownReplicas.Grace / 6, Timeout.InfiniteTimeSpan);
 
         // The source is not disposed, because resolved endpoints still use its token.
         await Interlocked.Exchange(ref _changed, new()).CancelAsync().ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);

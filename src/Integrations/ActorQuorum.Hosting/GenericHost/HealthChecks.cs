@@ -19,12 +19,12 @@ internal sealed class HostReadyCheck(HostedQuorum quorum, IServiceProvider servi
         if (result.Status != HealthStatus.Healthy) return result;
         if (services.GetService<ClientRegistration>()?.EffectiveOptions.Home?.Mismatch.Warning is { } mismatch)
             return HealthCheckResult.Degraded(mismatch);
-        if (services.GetService<RejectedSettings>() is not { } refused) return result;
-        if (refused.Problem is { } problem) return HealthCheckResult.Degraded($"{problem} See the log.");
-        if (refused.Options.IsEmpty) return result;
+        if (services.GetService<RejectedSettings>() is not { } rejected) return result;
+        if (rejected.Problem is { } problem) return HealthCheckResult.Degraded($"{problem} See the log.");
+        if (rejected.Options.IsEmpty) return result;
 
         // A validation message can quote a secret value, so the messages appear only in the log.
-        var names = string.Join(", ", refused.Options.Keys.Select(options => options.Type.Name).Distinct());
+        var names = string.Join(", ", rejected.Options.Keys.Select(options => options.Type.Name).Distinct());
         return HealthCheckResult.Degraded($"The settings for {names} are invalid, so the last valid ones stay in use. See the log.");
     }
 

@@ -37,19 +37,19 @@ internal static class MalformedJson
     /// Whether the key has had another value. Only then does <c>{Discount: 20}</c> count as malformed, because it may have replaced a valid
     /// document.
     /// </param>
-    public static bool IsMatch(string text, bool isOverwritten) =>
+    public static bool IsMalformed(string text, bool isOverwritten) =>
         s_meantAsJson.IsMatch(text) || (isOverwritten && IsUnquotedObject(text) && s_jsonValue.IsMatch(text));
 
     /// <summary>Whether the text is like <c>{user: name}</c>, which can be YAML, or JSON whose quotes a shell has removed.</summary>
     public static bool IsUnquotedObject(string text) => s_unquotedObject.IsMatch(text);
 
     /// <summary>
-    /// Like <see cref="IsMatch"/>, for text that replaces a document. Such text is also malformed if it has lost a bracket, or if the
+    /// Like <see cref="IsMalformed"/>, for text that replaces a document. Such text is also malformed if it has lost a bracket, or if the
     /// document's brackets still enclose several words, as in <c>[eve,bob]</c>.
     /// </summary>
     public static bool IsFailedEdit(string text, bool wasArray)
     {
-        if (IsMatch(text, isOverwritten: true)) return true;
+        if (IsMalformed(text, isOverwritten: true)) return true;
         if (s_enclosedWord.IsMatch(text) && IsBalanced(text)) return false;
         return IsUnquotedObject(text) || IsBroken(text.Trim()) || IsBroken(s_comment.Replace(text, "").Trim());
 

@@ -57,7 +57,7 @@ internal sealed class QuorumConfigurationProvider(string prefix, JsonSettings js
         {
             if (_retainedEntries is [var lost, ..])
                 return $"The cluster was replaced, and lacks settings such as '{lost.Key}'. Restore them, or restart to discard them.";
-            if (_names.HasRefusedDocument) return "A JSON document of the settings is invalid, so its new values are not in use.";
+            if (_names.HasRejectedDocument) return "A JSON document of the settings is invalid, so its new values are not in use.";
             return _copy?.Current.Problem is null ? null : $"The settings under '{prefix}' cannot be read, so they may be out of date.";
         }
     }

@@ -23,7 +23,7 @@ internal sealed class SettingNames(JsonSettings json)
     /// </summary>
     private const int MaxExpandedLength = 16 << 20;
 
-    private const string NoDocument = "it is not a JSON object or array";
+    private const string NotADocument = "it is not a JSON object or array";
 
     private static readonly JsonDocumentOptions s_asInAppSettings =
         new() { CommentHandling = JsonCommentHandling.Skip, AllowTrailingCommas = true };
@@ -31,7 +31,7 @@ internal sealed class SettingNames(JsonSettings json)
     /// <summary>The last valid version of each document, by setting name.</summary>
     private volatile Dictionary<string, Document> _documents = [];
 
-    private volatile HashSet<string> _texts = [];
+    private volatile HashSet<string> _plainTextNames = [];
 
     /// <summary>Whether the first document in each existing key was an array.</summary>
     private Dictionary<(Bytes Key, long CreatedAt), bool> _beganAsArray = [];
@@ -39,7 +39,7 @@ internal sealed class SettingNames(JsonSettings json)
     /// <summary>
     /// Whether the last <see cref="Read"/> found a document that is malformed, ambiguous, too large or in a key without a section name.
     /// </summary>
-    public bool HasRefusedDocument { get; private set; }
+    public bool HasRejectedDocument { get; private set; }
 
     public static string GetName(StoreEntry entry, int prefixBytes) =>
         new Bytes(entry.Key.Memory[prefixBytes..]).ToString().Replace('/', ':').TrimStart(':');
@@ -48,7 +48,7 @@ internal sealed class SettingNames(JsonSettings json)
     /// Whether a setting is plain text rather than a document. An empty key that was created only as a folder for other keys does not
     /// count.
     /// </summary>
-    public bool IsText(string name) => _texts.Contains(name);
+    public bool IsText(string name) => _plainTextNames.Contains(name);
 
     public bool IsDocument(string name) => _documents.ContainsKey(name);
 
@@ -65,7 +65,7 @@ internal sealed class SettingNames(JsonSettings json)
     /// </param>
     public Dictionary<string, string?> Read(IEnumerable<StoreEntry> entries, int prefixBytes, ISet<string> warnings)
     {
-        var hasRefused = false;
+        var hasRejected = false;
         var keys = new Dictionary<string, StoreEntry>(StringComparer.OrdinalIgnoreCase);
         foreach (var entry in entries)
         {
@@ -74,28 +74,28 @@ internal sealed class SettingNames(JsonSettings json)
             if (name.Length > 0) keys[name] = entry;
 
             // A document in the prefix itself, or in a key that ends with a separator, has no section to expand into.
-            if (name is not ("" or [.., ':']) || !MalformedJson.IsMatch(ReadText(entry.Value), isOverwritten: true)) continue;
+            if (name is not ("" or [.., ':']) || !MalformedJson.IsMalformed(ReadText(entry.Value), isOverwritten: true)) continue;
             warnings.Add($"'{entry.Key}' names no section, so its document has no effect: end the key with the section's name");
-            hasRefused = true;
+            hasRejected = true;
         }
 
         var settings = new Dictionary<string, string?>(keys.Count, StringComparer.OrdinalIgnoreCase);
         var documents = new Dictionary<string, Document>(StringComparer.OrdinalIgnoreCase);
         var sorted = keys.Keys.Order(StringComparer.OrdinalIgnoreCase).ToList();
         var beganAsArray = new Dictionary<(Bytes, long), bool>();
-        var room = MaxExpandedLength;
-        var texts = new HashSet<string>(StringComparer.OrdinalIgnoreCase);
+        var lengthBudget = MaxExpandedLength;
+        var plainTextNames = new HashSet<string>(StringComparer.OrdinalIgnoreCase);
 
         // Shorter names come first, so that the key Shop/Title overrides the Title in the document Shop.
         foreach (var (name, entry) in keys.OrderBy(key => key.Key.Length))
         {
             var text = ReadText(entry.Value);
-            var values = TryExpand(name, text, ref room, out var isArray, out var problem);
+            var values = TryExpand(name, text, ref lengthBudget, out var isArray, out var problem);
 
             // A key that was deleted and created again does not inherit the earlier document.
             var previous = _documents.TryGetValue(name, out var known) && known.CreatedAt == entry.CreateRevision ? known : null;
-            var isPlainValue = problem == NoDocument && !(previous is null
-                ? MalformedJson.IsMatch(text, isOverwritten: entry.Version > 1)
+            var isPlainValue = problem == NotADocument && !(previous is null
+                ? MalformedJson.IsMalformed(text, isOverwritten: entry.Version > 1)
                 : MalformedJson.IsFailedEdit(text, previous.IsArray));
             if (isPlainValue && (previous is null ? MalformedJson.IsUnquotedObject(text) : text is ['{' or '[', ..]))
                 warnings.Add($"'{entry.Key}' is read as plain text, because {problem}");
@@ -105,26 +105,26 @@ internal sealed class SettingNames(JsonSettings json)
                 warnings.Add($"'{entry.Key}' keeps its previous values, because {problem}. Correct it, or delete it");
                 values = previous.Values;
                 isArray = previous.IsArray;
-                hasRefused = true;
+                hasRejected = true;
             }
             else if (problem is not null)
             {
                 warnings.Add($"'{entry.Key}' {(values is null ? "is read as plain text" : "is ambiguous")}, because {problem}");
-                hasRefused = true;
+                hasRejected = true;
             }
 
             var id = (entry.Key, entry.CreateRevision);
             if (values is not null || _beganAsArray.ContainsKey(id)) beganAsArray[id] = _beganAsArray.GetValueOrDefault(id, isArray);
             if (values is not null) documents[name] = new(entry.CreateRevision, isArray, beganAsArray[id], values);
-            else if (text.Length > 0 || entry.Version > 1 || !IsFolder(name, sorted)) texts.Add(name);
+            else if (text.Length > 0 || entry.Version > 1 || !IsFolder(name, sorted)) plainTextNames.Add(name);
             foreach (var value in values ?? []) settings[value.Name] = value.Value;
             if (values is null || json == JsonSettings.AsSectionsAndText) settings[name] = text;
         }
 
         _documents = documents;
-        _texts = texts;
+        _plainTextNames = plainTextNames;
         _beganAsArray = beganAsArray;
-        HasRefusedDocument = hasRefused;
+        HasRejectedDocument = hasRejected;
         return settings;
     }
 
@@ -146,9 +146,9 @@ internal sealed class SettingNames(JsonSettings json)
     /// Returns the settings in a document, or null and a <paramref name="problem"/> if the text is not a document or exceeds the length
     /// budget. A document with a duplicate name returns both its settings and a problem.
     /// </summary>
-    private List<Setting>? TryExpand(string name, string text, ref int room, out bool isArray, out string? problem)
+    private List<Setting>? TryExpand(string name, string text, ref int lengthBudget, out bool isArray, out string? problem)
     {
-        problem = NoDocument;
+        problem = NotADocument;
         isArray = false;
         if (text.AsSpan().TrimStart() is not (['{' or '[', ..] or ['/', '/' or '*', ..])) return null;
         try
@@ -157,11 +157,11 @@ internal sealed class SettingNames(JsonSettings json)
             if (document.RootElement.ValueKind is not (JsonValueKind.Object or JsonValueKind.Array)) return null;
             isArray = document.RootElement.ValueKind == JsonValueKind.Array;
             List<Setting> values = [];
-            Expand(name, document.RootElement, values, ref room);
+            Expand(name, document.RootElement, values, ref lengthBudget);
             var names = new HashSet<string>(StringComparer.OrdinalIgnoreCase);
             var isAmbiguous = json == JsonSettings.AsSections && values.Exists(value => !names.Add(value.Name) && !value.IsSection);
-            problem = room < 0 ? "the JSON documents have too many values" : isAmbiguous ? "it has a duplicate name" : null;
-            return room < 0 ? null : values;
+            problem = lengthBudget < 0 ? "the JSON documents have too many values" : isAmbiguous ? "it has a duplicate name" : null;
+            return lengthBudget < 0 ? null : values;
         }
         catch (Exception error) when (error is JsonException or InvalidOperationException)
         {
@@ -169,10 +169,10 @@ internal sealed class SettingNames(JsonSettings json)
         }
     }
 
-    private static void Expand(string name, JsonElement element, List<Setting> values, ref int room)
+    private static void Expand(string name, JsonElement element, List<Setting> values, ref int lengthBudget)
     {
-        room -= name.Length;
-        if (room < 0) return;
+        lengthBudget -= name.Length;
+        if (lengthBudget < 0) return;
         switch (element.ValueKind)
         {
             case JsonValueKind.Object when element.GetPropertyCount() == 0:
@@ -183,13 +183,13 @@ internal sealed class SettingNames(JsonSettings json)
                 break;
             case JsonValueKind.Object:
                 foreach (var property in element.EnumerateObject())
-                    if (room >= 0)
-                        Expand($"{name}:{property.Name}", property.Value, values, ref room);
+                    if (lengthBudget >= 0)
+                        Expand($"{name}:{property.Name}", property.Value, values, ref lengthBudget);
                 break;
             case JsonValueKind.Array:
                 foreach (var (index, item) in element.EnumerateArray().Index())
-                    if (room >= 0)
-                        Expand(string.Create(CultureInfo.InvariantCulture, $"{name}:{index}"), item, values, ref room);
+                    if (lengthBudget >= 0)
+                        Expand(string.Create(CultureInfo.InvariantCulture, $"{name}:{index}"), item, values, ref lengthBudget);
                 break;
             default:
                 values.Add(new(name, element.ValueKind == JsonValueKind.Null ? null : element.ToString()));

@@ -13,18 +13,18 @@ internal sealed class InvalidLineException(ExportItem item, string problem) : Ex
 }
 
 /// <summary>What an import knows about one persistence ID: its state in the journal, and a summary of its lines in the file.</summary>
-internal sealed class ImportedId(IdLocation place)
+internal sealed class ImportedId(IdLocation location)
 {
-    public IdLocation Place => place;
+    public IdLocation Location => location;
 
     /// <summary>The highest sequence number in the journal. It rises during the import.</summary>
-    public long Head { get; set; } = place.Record.Head;
+    public long Head { get; set; } = location.Record.Head;
 
     /// <summary>The writer fingerprint (a hash that identifies the actor incarnation) of the journal's last event.</summary>
-    public int Writer { get; set; } = place.Record.Writer;
+    public int Writer { get; set; } = location.Record.Writer;
 
     /// <summary>Whether the journal had no events for this ID, or only those from an earlier run of the same import.</summary>
-    public bool HasOnlyImportedEvents => place.Record.Head == 0 || place.Record.ImportedTo == Highest;
+    public bool HasOnlyImportedEvents => location.Record.Head == 0 || location.Record.ImportedTo == Highest;
 
     /// <summary>The ID's closing line in the file, which describes its deleted events, or null.</summary>
     public ExportedRecord? Record { get; set; }
@@ -43,7 +43,7 @@ internal sealed class ImportedId(IdLocation place)
     public long Checksum { get; set; }
 
     /// <summary>The last event up to which the file continues the journal without a gap.</summary>
-    public long ContinuedTo { get; set; } = place.Record.Head;
+    public long ContinuedTo { get; set; } = location.Record.Head;
 
     public bool HasGap { get; set; }
 
@@ -79,12 +79,12 @@ internal sealed class ImportValidator(ChainReader reader)
     public async Task AddAsync(List<ExportItem> page, CancellationToken cancellationToken)
     {
         var unknown = page.Select(item => item.PersistenceId).Distinct().Where(id => !Ids.ContainsKey(id)).ToList();
-        var places = await Task.WhenAll(unknown.Select(id => reader.FindAsync(KeyName.Of(id), cancellationToken))).AnyContext();
-        foreach (var (id, place) in unknown.Zip(places))
+        var locations = await Task.WhenAll(unknown.Select(id => reader.FindAsync(KeyName.Of(id), cancellationToken))).AnyContext();
+        foreach (var (id, location) in unknown.Zip(locations))
         {
-            if (place.Record.IsErasing)
+            if (location.Record.IsErasing)
                 throw new InvalidLineException(page.Find(item => item.PersistenceId == id)!, "is being erased. Finish that first");
-            Ids[id] = new(place);
+            Ids[id] = new(location);
         }
 
         foreach (var item in page) Add(item, Ids[item.PersistenceId]);
@@ -126,7 +126,7 @@ internal sealed class ImportValidator(ChainReader reader)
     {
         var writer = id.WriterAtHead == 0 && id.DeletedTo == id.Head ? id.Record!.Deleted.Writer : id.WriterAtHead;
         if (writer == 0) return id.Record is null;
-        return await reader.ConfirmsAsync(id.Place, new(id.Head, writer), cancellationToken).AnyContext();
+        return await reader.ConfirmsAsync(id.Location, new(id.Head, writer), cancellationToken).AnyContext();
     }
 
     private static bool AreEqual(StoredEvent left, StoredEvent right) => left.Timestamp == right.Timestamp

@@ -93,16 +93,16 @@ internal sealed class JournalExport(JournalRouter router, SlicedSnapshots snapsh
     /// </summary>
     private async Task BeginAsync(string persistenceId, IdProgress progress, CancellationToken cancellationToken)
     {
-        var place = await FindAsync(persistenceId, cancellationToken).AnyContext();
-        var chain = await _reader.FindChainAsync(place, 1, place.Record.Head, cancellationToken).AnyContext();
-        progress.Stretches = chain.Ranges.ConvertAll(next => (router.Current!.Map?.Find(next.Part.Name) ?? 0, next.First, next.Last));
+        var location = await FindAsync(persistenceId, cancellationToken).AnyContext();
+        var chain = await _reader.FindChainAsync(location, 1, location.Record.Head, cancellationToken).AnyContext();
+        progress.ClusterRanges = chain.Ranges.ConvertAll(next => (router.Current!.Map?.Find(next.Part.Name) ?? 0, next.First, next.Last));
     }
 
     private async Task<IdLocation> FindAsync(string persistenceId, CancellationToken cancellationToken)
     {
-        var place = await _reader.FindAsync(KeyName.Of(persistenceId), cancellationToken).AnyContext();
-        if (place.Record.Head < place.Record.ImportedTo) throw Fail(persistenceId, RecordErrors.Importing(place.Record));
-        return place.Record.IsErasing ? throw Fail(persistenceId, RecordErrors.Erasing()) : place;
+        var location = await _reader.FindAsync(KeyName.Of(persistenceId), cancellationToken).AnyContext();
+        if (location.Record.Head < location.Record.ImportedTo) throw Fail(persistenceId, RecordErrors.Importing(location.Record));
+        return location.Record.IsErasing ? throw Fail(persistenceId, RecordErrors.Erasing()) : location;
     }
 
     /// <summary>
@@ -112,43 +112,44 @@ internal sealed class JournalExport(JournalRouter router, SlicedSnapshots snapsh
     private async IAsyncEnumerable<ExportItem> FinishAsync(
         string persistenceId, IdProgress progress, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
-        var place = await FindAsync(persistenceId, cancellationToken).AnyContext();
+        var location = await FindAsync(persistenceId, cancellationToken).AnyContext();
         for (var attempt = 1; ; attempt++)
         {
-            var record = place.Record;
+            var record = location.Record;
 
             // Check that everything exported so far still belongs to the ID. An event's writer is a hash of the actor incarnation that
             // wrote it, so it differs after an erasure or a restore.
-            var isSameHistory = await _reader.HasAsync(place, progress.Last, cancellationToken).AnyContext();
+            var isSameHistory = await _reader.HasAsync(location, progress.Last, cancellationToken).AnyContext();
 
             // If the ID was erased and reused during the scan, the first and last exported events can be from different histories.
             if (isSameHistory && progress.FirstWriter != progress.Last.Writer)
-                isSameHistory = await _reader.HasAsync(place, new(progress.First, progress.FirstWriter), cancellationToken).AnyContext();
-            if (isSameHistory) isSameHistory = await _reader.HasAsync(place, progress.SnapshotBasis, cancellationToken).AnyContext();
+                isSameHistory = await _reader.HasAsync(location, new(progress.First, progress.FirstWriter), cancellationToken).AnyContext();
+            if (isSameHistory) isSameHistory = await _reader.HasAsync(location, progress.SnapshotBasis, cancellationToken).AnyContext();
 
             // The chain lists which cluster holds which of the ID's sequence numbers.
-            var chain = await _reader.FindChainAsync(place, 1, record.Head, cancellationToken).AnyContext();
+            var chain = await _reader.FindChainAsync(location, 1, record.Head, cancellationToken).AnyContext();
             if ((!isSameHistory && !chain.HasLoss) || attempt > MaxAttempts) throw Fail(persistenceId, RecordErrors.Changed());
-            await foreach (var page in _reader.ReadAsync(place.Id, After(chain, progress.Last.SequenceNr), cancellationToken).AnyContext())
+            await foreach (var page in _reader.ReadAsync(location.Id, After(chain, progress.Last.SequenceNr), cancellationToken)
+                .AnyContext())
                 foreach (var next in page)
                     yield return progress.Add(new(FoundEvent.NoOffset, persistenceId, next));
-            await foreach (var snapshot in ReadSnapshotsAsync(persistenceId, place, progress, cancellationToken).AnyContext())
+            await foreach (var snapshot in ReadSnapshotsAsync(persistenceId, location, progress, cancellationToken).AnyContext())
                 yield return snapshot;
 
-            if (await HasReappearedAsync(place, chain, progress.GetMissingTo(record), cancellationToken).AnyContext())
+            if (await HasReappearedAsync(location, chain, progress.GetMissingTo(record), cancellationToken).AnyContext())
                 throw Fail(persistenceId, RecordErrors.Changed());
 
             // Read the record again to see what has changed during the reads. Part is the cluster that holds the record.
             var later = await FindAsync(persistenceId, cancellationToken).AnyContext();
-            var wasRecreated = later.Part.Name == place.Part.Name && record.Head > 0 && later.Record.CreatedAt != record.CreatedAt;
+            var wasRecreated = later.Part.Name == location.Part.Name && record.Head > 0 && later.Record.CreatedAt != record.CreatedAt;
 
             // Revisions of different clusters are not comparable, so after a move only the last event's writer reveals an erasure.
-            var hasDifferentLastWriter = later.Part != place.Part && later.Record.Writer != record.Writer
+            var hasDifferentLastWriter = later.Part != location.Part && later.Record.Writer != record.Writer
                 && progress.Last.SequenceNr == record.Head && progress.Last.Writer != record.Writer && record.Writer != 0;
             if (wasRecreated || hasDifferentLastWriter || later.Record.Head < record.Head)
                 throw Fail(persistenceId, RecordErrors.Changed());
             var lacksSnapshot = record.NeedsSnapshot && progress.NewestSnapshot < record.DeletedTo;
-            if (lacksSnapshot && await _reader.IsSnapshotDeletedAsync(place, cancellationToken).AnyContext())
+            if (lacksSnapshot && await _reader.IsSnapshotDeletedAsync(location, cancellationToken).AnyContext())
             {
                 lacksSnapshot = false;
                 record = record with { NeedsSnapshot = false };
@@ -157,15 +158,15 @@ internal sealed class JournalExport(JournalRouter router, SlicedSnapshots snapsh
             // A snapshot can hold state that no event has, so an actor that is replacing its snapshots must not be exported without any.
             var isReplacingSnapshots = progress.HasMissedSnapshot || (progress.HasNewerSnapshot && later.Record != record);
             var mayHaveSnapshot = later.Record != record || (progress.HasMissedSnapshot && attempt < MaxAttempts);
-            var hasMoved = later.Part.Name != place.Part.Name;
+            var hasMoved = later.Part.Name != location.Part.Name;
             var isOutdated = hasMoved || later.Record.DeletedTo != record.DeletedTo || (lacksSnapshot && mayHaveSnapshot);
-            place = later;
+            location = later;
             var lacksAllSnapshots = isReplacingSnapshots && progress.Snapshots.Count == 0;
             if (isOutdated || (lacksAllSnapshots && attempt < MaxAttempts)) continue;
             if (lacksAllSnapshots)
                 Problems[persistenceId] = "its snapshots are incomplete, or keep changing. Stop its actor, and export it again";
             var missingTo = progress.GetMissingTo(record);
-            if (chain.Problem is null && await FindLossAsync(place, record, progress, cancellationToken).AnyContext() is { } loss)
+            if (chain.Problem is null && await FindLossAsync(location, record, progress, cancellationToken).AnyContext() is { } loss)
                 chain = new(chain.Ranges, missingTo, loss);
             if (CreateClosingItem(persistenceId, record, chain, progress) is { } last) yield return last;
             yield break;
@@ -177,21 +178,22 @@ internal sealed class JournalExport(JournalRouter router, SlicedSnapshots snapsh
     /// Otherwise returns null.
     /// </summary>
     private Task<QuorumException?> FindLossAsync(
-        IdLocation place, IdRecord record, IdProgress progress, CancellationToken cancellationToken) =>
+        IdLocation location, IdRecord record, IdProgress progress, CancellationToken cancellationToken) =>
         progress.GetMissingTo(record) > Math.Max(record.DeletedTo, progress.NewestSnapshot)
-            ? DeleteMarkers.FindLossAsync(place, snapshots.Router.Current, cancellationToken)
-            : DeleteMarkers.FindMovedLossAsync(place, Math.Max(progress.NewestSnapshot, 0), snapshots.Router.Current, cancellationToken);
+            ? DeleteMarkers.FindLossAsync(location, snapshots.Router.Current, cancellationToken)
+            : DeleteMarkers.FindMovedLossAsync(location, Math.Max(progress.NewestSnapshot, 0), snapshots.Router.Current, cancellationToken);
 
     /// <summary>
     /// Whether an event that the scan found deleted exists again. A restore can bring the event back, and lose the snapshot that replaced
     /// it.
     /// </summary>
-    private async Task<bool> HasReappearedAsync(IdLocation place, EventChain chain, long sequenceNr, CancellationToken cancellationToken)
+    private async Task<bool> HasReappearedAsync(IdLocation location, EventChain chain, long sequenceNr, CancellationToken cancellationToken)
     {
-        if (sequenceNr <= place.Record.DeletedTo) return false;
+        if (sequenceNr <= location.Record.DeletedTo) return false;
         var holders = chain.Ranges.Where(next => next.First <= sequenceNr && sequenceNr <= next.Last);
         var only = chain with { Ranges = [.. holders.Select(next => next with { First = sequenceNr, Last = sequenceNr })] };
-        return await _reader.ReadAsync(place.Id, only, cancellationToken).SelectMany(page => page).AnyAsync(cancellationToken).AnyContext();
+        return await _reader.ReadAsync(location.Id, only, cancellationToken).SelectMany(page => page).AnyAsync(cancellationToken)
+            .AnyContext();
     }
 
     private static EventChain After(EventChain chain, long sequenceNr) => chain with
@@ -228,16 +230,17 @@ internal sealed class JournalExport(JournalRouter router, SlicedSnapshots snapsh
     /// Returns the snapshots that are not exported yet, except those that are newer than the record or belong to a different history.
     /// </summary>
     private async IAsyncEnumerable<ExportedSnapshot> ReadSnapshotsAsync(
-        string persistenceId, IdLocation place, IdProgress progress, [EnumeratorCancellation] CancellationToken cancellationToken)
+        string persistenceId, IdLocation location, IdProgress progress, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         var listed = await snapshots.Router.RunAsync(
-            view => snapshots.ListMetadataAsync(view, place.Id, SnapshotCriteria.All, cancellationToken), cancellationToken).AnyContext();
+            view => snapshots.ListMetadataAsync(view, location.Id, SnapshotCriteria.All, cancellationToken), cancellationToken)
+                .AnyContext();
         progress.HasMissedSnapshot = false;
-        progress.HasNewerSnapshot = listed.Exists(next => next.Manifest.Basis?.SequenceNr > place.Record.Head);
+        progress.HasNewerSnapshot = listed.Exists(next => next.Manifest.Basis?.SequenceNr > location.Record.Head);
         foreach (var next in listed.Where(next => !progress.Snapshots.Contains(next.SequenceNr)))
         {
-            if (next.Manifest.Basis is { } basis && !await _reader.HasAsync(place, basis, cancellationToken).AnyContext()) continue;
-            if (await snapshots.ReadWholeAsync(place.Id, next, cancellationToken).AnyContext() is not { } whole)
+            if (next.Manifest.Basis is { } basis && !await _reader.HasAsync(location, basis, cancellationToken).AnyContext()) continue;
+            if (await snapshots.ReadWholeAsync(location.Id, next, cancellationToken).AnyContext() is not { } whole)
             {
                 progress.HasMissedSnapshot = true;
                 continue;
@@ -252,7 +255,7 @@ internal sealed class JournalExport(JournalRouter router, SlicedSnapshots snapsh
     /// <summary>What has been exported of one persistence ID so far.</summary>
     private sealed class IdProgress
     {
-        public List<(int Cluster, long First, long Last)>? Stretches { get; set; }
+        public List<(int Cluster, long First, long Last)>? ClusterRanges { get; set; }
 
         public long First { get; private set; }
 
@@ -286,7 +289,7 @@ internal sealed class JournalExport(JournalRouter router, SlicedSnapshots snapsh
             First == 0 || (Last.SequenceNr < record.Head && NewestSnapshot >= record.Head) ? record.Head : First - 1;
 
         public bool ShouldExport(FoundEvent found) => found.Event.SequenceNr is var number && number > Last.SequenceNr
-            && Stretches!.Exists(next => next.Cluster == found.Cluster && number >= next.First && number <= next.Last);
+            && ClusterRanges!.Exists(next => next.Cluster == found.Cluster && number >= next.First && number <= next.Last);
 
         public ExportedEvent Add(FoundEvent found)
         {

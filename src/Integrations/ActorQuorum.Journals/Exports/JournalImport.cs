@@ -75,37 +75,37 @@ internal sealed class JournalImport(JournalRouter router, SlicedSnapshots snapsh
     /// <exception cref="InvalidLineException">A line is invalid, and nothing was stored.</exception>
     public async Task RunAsync(CancellationToken cancellationToken)
     {
-        var check = new ImportValidator(_reader);
+        var validator = new ImportValidator(_reader);
         var events = 0L;
         foreach (var page in ReadPages())
         {
-            await check.AddAsync(page, cancellationToken).AnyContext();
+            await validator.AddAsync(page, cancellationToken).AnyContext();
             events += page.Count(item => item is ExportedEvent);
         }
 
-        await check.FinishAsync(cancellationToken).AnyContext();
-        _ids = check.Ids;
+        await validator.FinishAsync(cancellationToken).AnyContext();
+        _ids = validator.Ids;
 
         // Every cluster lists the projections, so ask one that the import needs anyway. If there are none, no other cluster is needed.
         if (_ids.Values.FirstOrDefault(id => id.Last > id.Head) is { } growing
-            && await ProjectionRegistration.ListNamesAsync(growing.Place.Part, cancellationToken).AnyContext() is [_, ..])
+            && await ProjectionRegistration.ListNamesAsync(growing.Location.Part, cancellationToken).AnyContext() is [_, ..])
         {
             var admin = new ProjectionAdmin(router);
             StoppedProjections = _ids.Values.All(id => id.HasOnlyImportedEvents)
-                ? await admin.StopForForeignImportAsync(check.NewTags, cancellationToken).AnyContext()
-                : await admin.StopForImportAsync(check.NewTags, cancellationToken).AnyContext();
+                ? await admin.StopForForeignImportAsync(validator.NewTags, cancellationToken).AnyContext()
+                : await admin.StopForImportAsync(validator.NewTags, cancellationToken).AnyContext();
         }
 
         var newIds = _ids.Where(id => id.Value.Head == 0 && id.Value.Highest > 0).ToList();
         var truncatedIds = newIds.FindAll(id => id.Value.DeletedTo > 0 || id.Value.First?.Event.SequenceNr > 1).ConvertAll(id => id.Key);
         if (truncatedIds.Count > 0
-            && await ProjectionRegistration.ListNamesAsync(_ids[truncatedIds[0]].Place.Part, cancellationToken).AnyContext() is [_, ..])
+            && await ProjectionRegistration.ListNamesAsync(_ids[truncatedIds[0]].Location.Part, cancellationToken).AnyContext() is [_, ..])
             IncompleteProjections = await new ProjectionAdmin(router).MarkGapsAsync(truncatedIds, cancellationToken).AnyContext();
 
         // Finish any pending move of the IDs' slices (hash partitions) between clusters. One ID per kind of location is enough.
-        foreach (var place in newIds.Select(id => id.Value.Place)
-            .DistinctBy(place => (place.Part, place.View.GetChain(place.Id).Count > 1)))
-            await new RecordMover(router).SettleSliceAsync(place.Id, cancellationToken).AnyContext();
+        foreach (var location in newIds.Select(id => id.Value.Location)
+            .DistinctBy(location => (location.Part, location.View.GetChain(location.Id).Count > 1)))
+            await new RecordMover(router).SettleSliceAsync(location.Id, cancellationToken).AnyContext();
         foreach (var ids in newIds.Chunk(MaxConcurrentIds))
             await Task.WhenAll(ids.Select(id => BeginAsync(id.Key, id.Value, cancellationToken))).AnyContext();
         IncompleteIds.AddRange(_ids.Where(id => IsIncomplete(id.Value)).Select(id => id.Key));
@@ -123,7 +123,7 @@ internal sealed class JournalImport(JournalRouter router, SlicedSnapshots snapsh
     private static bool IsIncomplete(ImportedId id)
     {
         var missingTo = Math.Max(id.DeletedTo, id.First?.Event.SequenceNr - 1 ?? 0);
-        return id.HasGap || (missingTo > id.Place.Record.Head && !id.Snapshots.Exists(number => number >= missingTo));
+        return id.HasGap || (missingTo > id.Location.Record.Head && !id.Snapshots.Exists(number => number >= missingTo));
     }
 
     private QuorumException CreateFileChangedError() => new(QuorumError.Refused, $"{Source} has changed during the import. Run it again.");
@@ -162,8 +162,8 @@ internal sealed class JournalImport(JournalRouter router, SlicedSnapshots snapsh
         var name = KeyName.Of(persistenceId);
         var record = new IdRecord(Head: id.DeletedTo, _writer) { ImportedTo = id.Highest }
             .Delete(id.DeletedTo, id.Record?.Deleted.Writer ?? 0, id.Record?.NeedsSnapshot == true);
-        var arrival = new StoreIdRecordStep(persistenceId, name, record, IsImport: true);
-        var result = await router.RunAsync(view => view.GetOwner(name).TryChangeAsync(arrival, cancellationToken), cancellationToken)
+        var storeRecord = new StoreIdRecordStep(persistenceId, name, record, IsImport: true);
+        var result = await router.RunAsync(view => view.GetOwner(name).TryChangeAsync(storeRecord, cancellationToken), cancellationToken)
             .AnyContext();
         if (result == ChangeResult.Outdated)
             throw new QuorumException(QuorumError.Refused, $"'{persistenceId}' changed during the import. Stop its actor, and retry.");
@@ -211,11 +211,11 @@ internal sealed class JournalImport(JournalRouter router, SlicedSnapshots snapsh
         {
             if (!_ids.TryGetValue(persistenceId, out var id)) throw CreateFileChangedError();
             var name = KeyName.Of(persistenceId);
-            var place = await CheckAsync().AnyContext();
+            var location = await CheckAsync().AnyContext();
 
             // A snapshot's basis is the last event that it includes. It is confirmed if the journal has that event from the same writer.
-            var isConfirmed = whole.Basis is { Writer: not 0 } basis && basis.SequenceNr >= Math.Max(1, place.Record.DeletedTo)
-                && await _reader.ConfirmsAsync(place, basis, cancellationToken).AnyContext();
+            var isConfirmed = whole.Basis is { Writer: not 0 } basis && basis.SequenceNr >= Math.Max(1, location.Record.DeletedTo)
+                && await _reader.ConfirmsAsync(location, basis, cancellationToken).AnyContext();
             var same = SnapshotCriteria.All with { MinSequenceNr = sequenceNr, MaxSequenceNr = sequenceNr };
             var stored = await snapshots.Router.RunAsync(
                 view => snapshots.ListMetadataAsync(view, name, same, cancellationToken), cancellationToken).AnyContext();
@@ -234,13 +234,13 @@ internal sealed class JournalImport(JournalRouter router, SlicedSnapshots snapsh
             if (hasNewer && !id.IsEdited) continue;
 
             // An earlier import with the same number of events may have stored different ones.
-            if (!id.IsEdited && id.Place.Record.Head > 0 && whole.Basis is { } snapshotBasis && snapshotBasis.SequenceNr <= id.Highest
-                && !await _reader.HasAsync(place, snapshotBasis, cancellationToken).AnyContext())
+            if (!id.IsEdited && id.Location.Record.Head > 0 && whole.Basis is { } snapshotBasis && snapshotBasis.SequenceNr <= id.Highest
+                && !await _reader.HasAsync(location, snapshotBasis, cancellationToken).AnyContext())
                 continue;
 
             // Drop or weaken a basis that a recovery could not match with the imported events.
             var adjustedBasis = !isConfirmed && whole.Basis?.SequenceNr > id.Highest ? null : whole.Basis;
-            if (id.IsEdited && !isConfirmed && adjustedBasis is { } mark) adjustedBasis = mark with { Writer = 0 };
+            if (id.IsEdited && !isConfirmed && adjustedBasis is { } editedBasis) adjustedBasis = editedBasis with { Writer = 0 };
             var manifest = whole with { Basis = adjustedBasis, Journal = router.Keys.Prefix, LongId = name.IsHashed ? persistenceId : "" };
             var saver = new SnapshotSaver(snapshots);
             await saver.SaveAsync(name, sequenceNr, manifest, actor: null, CheckAsync, cancellationToken).AnyContext();

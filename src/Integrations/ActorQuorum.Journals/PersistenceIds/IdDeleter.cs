@@ -34,39 +34,40 @@ internal sealed class IdDeleter(JournalRouter router, string persistenceId, Inca
     public Task DeleteAsync(long to, Func<long, bool>? mayExceed, CancellationToken cancellationToken) => router.RunAsync(
         async view =>
         {
-            var (place, limit) = actor is null
+            var (location, limit) = actor is null
                 ? (await IdLocation.FindAsync(router, view, _id, isUrgent: false, cancellationToken).AnyContext(), long.MaxValue)
                 : await actor.RequireForDeleteAsync(view, cancellationToken).AnyContext();
-            place.RequireNotErasing();
-            to = EventDeleter.Limit(Math.Min(to, limit), place.Record.Head, mayExceed);
+            location.RequireNotErasing();
+            to = EventDeleter.Limit(Math.Min(to, limit), location.Record.Head, mayExceed);
             if (to <= 0) return true;
 
             // The ID's record is still in a former owner, so move it to the current owner and start again.
-            if (!place.IsAtOwner && await new RecordMover(router).TryMoveAsync(view, _id, cancellationToken).AnyContext())
+            if (!location.IsAtOwner && await new RecordMover(router).TryMoveAsync(view, _id, cancellationToken).AnyContext())
             {
                 await router.SyncMapAsync(view, view.GetOwner(_id), cancellationToken).AnyContext();
                 throw new StaleRouteException();
             }
 
-            place = await new RecordMover(router).CompleteAsync(place, cancellationToken).AnyContext();
-            await DeleteAsync(place, to, cancellationToken).AnyContext();
+            location = await new RecordMover(router).CompleteAsync(location, cancellationToken).AnyContext();
+            await DeleteAsync(location, to, cancellationToken).AnyContext();
             return true;
         },
         cancellationToken);
 
-    private async Task DeleteAsync(IdLocation place, long to, CancellationToken cancellationToken)
+    private async Task DeleteAsync(IdLocation location, long to, CancellationToken cancellationToken)
     {
         var snapshot = actor?.Snapshot is { } known && known.SequenceNr >= to ? known : null;
-        var step = new DeleteEventsStep(_id, place.Record.CreatedAt, to)
+        var step = new DeleteEventsStep(_id, location.Record.CreatedAt, to)
         {
-            RequiresOwnership = true, Writer = await FindWriterAsync(place, to, cancellationToken).AnyContext(),
-            NeedsSnapshot = snapshot is not null, ChecksSnapshot = snapshot?.IsIn(place.Part) == true,
+            RequiresOwnership = true, Writer = await FindWriterAsync(location, to, cancellationToken).AnyContext(),
+            NeedsSnapshot = snapshot is not null, ChecksSnapshot = snapshot?.IsIn(location.Part) == true,
         };
         if (snapshot is not null && !step.ChecksSnapshot) await RequireSnapshotAsync(snapshot, cancellationToken).AnyContext();
 
-        var chain = await EventChain.FindAsync(router, place, from: 1, to, isUrgent: false, cancellationToken).AnyContext();
-        var formerOwners = chain.Ranges.FindAll(stretch => stretch.Part != place.View.GetOwner(_id));
-        var isRecorded = formerOwners.Count > 0 && place.IsAtOwner && await TrySendAsync(place.Part, step, cancellationToken).AnyContext();
+        var chain = await EventChain.FindAsync(router, location, from: 1, to, isUrgent: false, cancellationToken).AnyContext();
+        var formerOwners = chain.Ranges.FindAll(range => range.Part != location.View.GetOwner(_id));
+        var isRecorded = formerOwners.Count > 0 && location.IsAtOwner && await TrySendAsync(location.Part, step, cancellationToken)
+            .AnyContext();
         foreach (var (part, record, _, last) in formerOwners)
         {
             // An owner that cannot record the delete copies this record later, so the record must demand a snapshot only if one exists.
@@ -74,28 +75,28 @@ internal sealed class IdDeleter(JournalRouter router, string persistenceId, Inca
             var inFormer = new DeleteEventsStep(_id, record.CreatedAt, Math.Min(last, record.Head)) { NeedsSnapshot = needsSnapshot };
             if (inFormer.To == to) inFormer = inFormer with { Writer = step.Writer };
             var hasRecord = isRecorded && await TrySendAsync(part, inFormer, cancellationToken).AnyContext();
-            if (!hasRecord && !await TryWriteMarkersAsync(place.View, part, cancellationToken).AnyContext()) continue;
+            if (!hasRecord && !await TryWriteMarkersAsync(location.View, part, cancellationToken).AnyContext()) continue;
             await DeleteInAsync(part, inFormer, isRecorded: true, cancellationToken).AnyContext();
         }
 
-        if (!place.IsAtOwner) return;
-        await DeleteInAsync(place.Part, step, isRecorded || to <= place.Record.DeletedTo, cancellationToken).AnyContext();
-        if (!isRecorded || !(place.Record.Earlier?.Head <= to)) return;
+        if (!location.IsAtOwner) return;
+        await DeleteInAsync(location.Part, step, isRecorded || to <= location.Record.DeletedTo, cancellationToken).AnyContext();
+        if (!isRecorded || !(location.Record.Earlier?.Head <= to)) return;
 
         // All events in former owners are deleted, so the ID no longer depends on those clusters.
-        var release = new ReleaseDependenciesStep(_id, place.Record.CreatedAt) { HasNoEarlierEvents = true };
-        await place.Part.TryChangeAsync(release, cancellationToken).AnyContext();
+        var release = new ReleaseDependenciesStep(_id, location.Record.CreatedAt) { HasNoEarlierEvents = true };
+        await location.Part.TryChangeAsync(release, cancellationToken).AnyContext();
     }
 
     /// <summary>
     /// Finds the writer of the last deleted event, which the record keeps so that a snapshot from before an erasure cannot pass as a match.
     /// </summary>
-    private async Task<int> FindWriterAsync(IdLocation place, long to, CancellationToken cancellationToken)
+    private async Task<int> FindWriterAsync(IdLocation location, long to, CancellationToken cancellationToken)
     {
         if (actor?.FindBasis(to) is { Writer: not 0 } basis && basis.SequenceNr == to) return basis.Writer;
         var reader = new ChainReader(router, isUrgent: false) { ToleratesHoles = true };
         var writer = 0;
-        await foreach (var page in reader.ReadAsync(place, to, to, cancellationToken).AnyContext())
+        await foreach (var page in reader.ReadAsync(location, to, to, cancellationToken).AnyContext())
             writer = page.Find(next => next.SequenceNr == to)?.Writer ?? writer;
         return writer;
     }

@@ -17,7 +17,7 @@ namespace ActorQuorum.Journals.PersistenceIds;
 internal sealed class IdRecovery
 {
     private readonly ChainReader _reader;
-    private readonly IdLocation _place;
+    private readonly IdLocation _location;
     private readonly Incarnation _actor;
 
     /// <summary>
@@ -25,15 +25,15 @@ internal sealed class IdRecovery
     /// </summary>
     private EventFingerprint? _unverifiedBasis;
 
-    private IdRecovery(ChainReader reader, IdLocation place, Incarnation actor)
+    private IdRecovery(ChainReader reader, IdLocation location, Incarnation actor)
     {
         _reader = reader;
-        _place = place;
+        _location = location;
         _actor = actor;
     }
 
     /// <summary>The highest sequence number of the persistence ID.</summary>
-    public long Head => _place.Record.Head;
+    public long Head => _location.Record.Head;
 
     /// <summary>
     /// Reads the persistence ID's record, and checks the snapshot against it. The actor must already have loaded its snapshot.
@@ -41,8 +41,8 @@ internal sealed class IdRecovery
     public static async Task<IdRecovery> BeginAsync(JournalRouter router, Incarnation actor, CancellationToken cancellationToken)
     {
         var reader = new ChainReader(router, isUrgent: true) { SnapshotAt = actor.Snapshot?.SequenceNr ?? 0 };
-        var place = (await reader.FindAsync(KeyName.Of(actor.PersistenceId), cancellationToken).AnyContext()).RequireNotErasing();
-        var recovery = new IdRecovery(reader, place, actor);
+        var location = (await reader.FindAsync(KeyName.Of(actor.PersistenceId), cancellationToken).AnyContext()).RequireNotErasing();
+        var recovery = new IdRecovery(reader, location, actor);
         await recovery.CheckSnapshotAsync(cancellationToken).AnyContext();
         return recovery.Begin(router);
     }
@@ -54,7 +54,7 @@ internal sealed class IdRecovery
     public async IAsyncEnumerable<List<StoredEvent>> ReplayAsync(
         long from, long to, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
-        var record = _place.Record;
+        var record = _location.Record;
 
         // Start early enough to see the snapshot's basis, but after the deleted events.
         var start = Math.Max(Math.Min(from, _unverifiedBasis?.SequenceNr ?? from), record.DeletedTo + 1);
@@ -62,7 +62,7 @@ internal sealed class IdRecovery
         var last = new EventFingerprint(first - 1, Writer: 0);
         var lacksStart = false;
         var hasGap = false;
-        await foreach (var page in _reader.ReadAsync(_place, start, to, cancellationToken).AnyContext())
+        await foreach (var page in _reader.ReadAsync(_location, start, to, cancellationToken).AnyContext())
         {
             if (_unverifiedBasis is { } basis && page.Exists(basis.Contradicts)) throw RecordErrors.ForeignSnapshot(basis.SequenceNr);
             if (page.Exists(next => next.SequenceNr == _unverifiedBasis?.SequenceNr)) _unverifiedBasis = null;
@@ -84,7 +84,8 @@ internal sealed class IdRecovery
         var isVerified = !hasGap && last.SequenceNr == to && (to < record.Head || record.Writer == last.Writer);
         if (!isVerified || _unverifiedBasis is not null)
         {
-            var currentRecord = await _reader.ReadAgainAsync(_place, first, cancellationToken).AnyContext() ?? throw RecordErrors.Changed();
+            var currentRecord = await _reader.ReadAgainAsync(_location, first, cancellationToken).AnyContext()
+                ?? throw RecordErrors.Changed();
             if (_unverifiedBasis?.IsIn(currentRecord) == false) throw RecordErrors.ForeignSnapshot(_unverifiedBasis.Value.SequenceNr);
         }
 
@@ -93,37 +94,38 @@ internal sealed class IdRecovery
     }
 
     /// <inheritdoc cref="ChainReader.FindOffsetAsync"/>
-    public Task<long?> FindOffsetAsync(long sequenceNr) => _reader.FindOffsetAsync(_place, sequenceNr);
+    public Task<long?> FindOffsetAsync(long sequenceNr) => _reader.FindOffsetAsync(_location, sequenceNr);
 
     private IdRecovery Begin(JournalRouter router)
     {
-        _actor.OnRecovering(router, _place.Record);
+        _actor.OnRecovering(router, _location.Record);
         if (_actor.Snapshot?.Basis is { } basis) _actor.OnReplayed(basis);
         return this;
     }
 
     private async Task CheckSnapshotAsync(CancellationToken cancellationToken)
     {
-        var record = _place.Record;
+        var record = _location.Record;
         var snapshot = _actor.Snapshot;
         if (record.Head < record.ImportedTo) throw RecordErrors.Importing(record);
         var lacksSnapshot = record.NeedsSnapshot && _actor.HasRequestedSnapshot && (snapshot?.SequenceNr ?? 0) < record.DeletedTo;
-        if (lacksSnapshot && !await _reader.IsSnapshotDeletedAsync(_place, cancellationToken).AnyContext())
-            throw RecordErrors.MissingSnapshot(record.DeletedTo, _place.View.Map is null ? null : _place.View.GetOwner(_place.Id).Name);
+        if (lacksSnapshot && !await _reader.IsSnapshotDeletedAsync(_location, cancellationToken).AnyContext())
+            throw RecordErrors.MissingSnapshot(
+                record.DeletedTo, _location.View.Map is null ? null : _location.View.GetOwner(_location.Id).Name);
         var snapshotAt = snapshot?.SequenceNr ?? 0;
 
         // If the ID has moved between clusters, check that no restore has lost the snapshot that replaced its deleted events.
-        var loss = await DeleteMarkers.FindMovedLossAsync(_place, snapshotAt, _actor.SnapshotView, cancellationToken).AnyContext();
+        var loss = await DeleteMarkers.FindMovedLossAsync(_location, snapshotAt, _actor.SnapshotView, cancellationToken).AnyContext();
         if (loss is not null) throw loss;
         if (snapshot?.Basis is not { } basis) return;
 
         // The application has switched to a new journal, but has kept its snapshot store.
-        if (record.Head == 0 && snapshot.Journal != _place.Part.Keys.Prefix) return;
+        if (record.Head == 0 && snapshot.Journal != _location.Part.Keys.Prefix) return;
 
         // If events are replayed anyway, the replay compares the snapshot's last event without an extra request.
         var isReplayed = snapshot.SequenceNr < record.Head && basis.SequenceNr > (record.Earlier?.Head ?? 0);
         if (basis.IsIn(record) is null && isReplayed) _unverifiedBasis = basis;
-        else if (!await _reader.HasAsync(_place, basis, cancellationToken).AnyContext())
+        else if (!await _reader.HasAsync(_location, basis, cancellationToken).AnyContext())
             throw RecordErrors.ForeignSnapshot(snapshot.SequenceNr);
     }
 
@@ -132,8 +134,8 @@ internal sealed class IdRecovery
     /// </summary>
     private async Task CheckDeleteMarkersAsync(long start, CancellationToken cancellationToken)
     {
-        var chain = await _reader.FindChainAsync(_place, start, start, cancellationToken).AnyContext();
-        if (chain.Ranges is not [var oldest] || oldest.Part.Name == _place.View.GetOwner(_place.Id).Name) return;
-        if (await DeleteMarkers.FindLossAsync(_place, _actor.SnapshotView, cancellationToken).AnyContext() is { } loss) throw loss;
+        var chain = await _reader.FindChainAsync(_location, start, start, cancellationToken).AnyContext();
+        if (chain.Ranges is not [var oldest] || oldest.Part.Name == _location.View.GetOwner(_location.Id).Name) return;
+        if (await DeleteMarkers.FindLossAsync(_location, _actor.SnapshotView, cancellationToken).AnyContext() is { } loss) throw loss;
     }
 }

@@ -95,16 +95,16 @@ internal sealed class Incarnation(string persistenceId)
         // Capture the last known event first, because one of the actor's writes can complete during the read.
         var known = _lastEvent;
         var id = KeyName.Of(persistenceId);
-        var place = await (view is null
+        var location = await (view is null
             ? IdLocation.FindAsync(Journal!, id, isUrgent: false, cancellationToken)
             : IdLocation.FindAsync(Journal!, view, id, isUrgent: false, cancellationToken)).AnyContext();
-        var stored = place.Record;
+        var stored = location.Record;
         var isOwn = stored.Writer == 0 || stored.Writer == known.Writer || stored.Writer == _ownWriter;
-        if (isOwn && stored.Head >= known.Head && !stored.IsErasing) return (place, long.MaxValue);
+        if (isOwn && stored.Head >= known.Head && !stored.IsErasing) return (location, long.MaxValue);
         var last = FindBasis(known.Head);
         var isContinued = mayBeContinued && stored.Head > known.Head && last.Writer != 0
-            && await new ChainReader(Journal!, isUrgent: false).ConfirmsAsync(place, last, cancellationToken).AnyContext();
-        return isContinued ? (place, known.Head) : throw RecordErrors.Unexpected(stored, known.Head);
+            && await new ChainReader(Journal!, isUrgent: false).ConfirmsAsync(location, last, cancellationToken).AnyContext();
+        return isContinued ? (location, known.Head) : throw RecordErrors.Unexpected(stored, known.Head);
     }
 
     private sealed record LastEvent(long Head, int Writer);

@@ -16,7 +16,7 @@ namespace ActorQuorum.Journals.PersistenceIds;
 /// newer map and passes it to the new owner, so that a move takes effect even if the process that began it has stopped. If the new owner
 /// does not know the ID yet, the writer first verifies the ID's last event in the former owner.
 /// </remarks>
-internal sealed class SlicedWriter(JournalRouter router, Sharing sharing = Sharing.Auto)
+internal sealed class SlicedWriter(JournalRouter router, IndexPacking sharing = IndexPacking.Auto)
 {
     private readonly ConcurrentDictionary<JournalPart, ClusterPipeline> _pipelines = [];
 
@@ -26,14 +26,14 @@ internal sealed class SlicedWriter(JournalRouter router, Sharing sharing = Shari
     public async Task WriteAsync(RecordWrite write)
     {
         var attempt = write;
-        JournalPart? continued = null;
+        JournalPart? verifiedOwner = null;
         for (var attempts = 0; attempts < JournalRouter.MaxAttempts; attempts++)
         {
             var view = await router.GetViewAsync(write.CancellationToken).AnyContext();
             var owner = view.GetOwner(write.Id);
 
             // Tell the new owner that the ID's last event was verified in the former owner, so that it accepts the write.
-            attempt.Continues = owner == continued;
+            attempt.Continues = owner == verifiedOwner;
             try
             {
                 await GetPipeline(owner).Batcher.WriteAsync(attempt).AnyContext();
@@ -42,7 +42,7 @@ internal sealed class SlicedWriter(JournalRouter router, Sharing sharing = Shari
             catch (StaleRouteException redirect)
             {
                 attempt = write.CopyForRetry();
-                if (await FollowRedirectAsync(view, attempt, redirect).AnyContext()) continued = owner;
+                if (await FollowRedirectAsync(view, attempt, redirect).AnyContext()) verifiedOwner = owner;
                 if (attempt.Task.IsCompleted) await attempt.Task.AnyContext();
             }
             finally
@@ -63,13 +63,13 @@ internal sealed class SlicedWriter(JournalRouter router, Sharing sharing = Shari
         var waiting = new Queue<RecordWrite>(writes);
         while (WriteBatcher.TakeBatch(waiting) is { Count: > 0 } batch)
         {
-            Dictionary<string, JournalPart> continued = [];
+            Dictionary<string, JournalPart> verifiedOwner = [];
             for (var attempts = 0; batch.FindAll(write => !write.Task.IsCompleted) is { Count: > 0 } pending; attempts++)
             {
                 if (attempts == JournalRouter.MaxAttempts) throw JournalRouter.TooManyChanges();
                 var view = await router.GetViewAsync(CancellationToken.None).AnyContext();
                 foreach (var group in pending.GroupBy(write => view.GetOwner(write.Id)))
-                    await CommitAsync(view, group.Key, [.. group], continued).AnyContext();
+                    await CommitAsync(view, group.Key, [.. group], verifiedOwner).AnyContext();
             }
 
             if (batch.Exists(write => !write.Task.IsCompletedSuccessfully)) return;
@@ -83,11 +83,12 @@ internal sealed class SlicedWriter(JournalRouter router, Sharing sharing = Shari
     /// Commits one cluster's part of a batch, leaving redirected writes incomplete. If an ID's first write is redirected, its later writes
     /// wait too.
     /// </summary>
-    private async Task CommitAsync(JournalView view, JournalPart owner, List<RecordWrite> writes, Dictionary<string, JournalPart> continued)
+    private async Task CommitAsync(
+        JournalView view, JournalPart owner, List<RecordWrite> writes, Dictionary<string, JournalPart> verifiedOwner)
     {
         var attempts = writes.ConvertAll(write => write.CopyForRetry());
         foreach (var attempt in attempts.DistinctBy(attempt => attempt.PersistenceId))
-            attempt.Continues = continued.GetValueOrDefault(attempt.PersistenceId) == owner;
+            attempt.Continues = verifiedOwner.GetValueOrDefault(attempt.PersistenceId) == owner;
         await GetPipeline(owner).Committer.CommitAsync(attempts).AnyContext();
         foreach (var pairs in writes.Zip(attempts).GroupBy(pair => pair.First.PersistenceId))
         {
@@ -99,7 +100,7 @@ internal sealed class SlicedWriter(JournalRouter router, Sharing sharing = Shari
                     continue;
                 }
 
-                if (await FollowRedirectAsync(view, write, redirect).AnyContext()) continued[write.PersistenceId] = owner;
+                if (await FollowRedirectAsync(view, write, redirect).AnyContext()) verifiedOwner[write.PersistenceId] = owner;
                 if (!write.Task.IsCompleted) break;
             }
         }
@@ -112,16 +113,16 @@ internal sealed class SlicedWriter(JournalRouter router, Sharing sharing = Shari
     private async Task<bool> FollowRedirectAsync(JournalView view, RecordWrite write, StaleRouteException redirect)
     {
         if (redirect.Result == AppendResult.OtherCluster && view == router.Current)
-            await GetPipeline(view.GetOwner(write.Id)).AgreeAsync(router, view).AnyContext();
+            await GetPipeline(view.GetOwner(write.Id)).SyncMapAsync(router, view).AnyContext();
         if (redirect.Result != AppendResult.EarlierHead) return false;
         try
         {
-            var place = await IdLocation.FindAsync(router, view, write.Id, isUrgent: true, write.CancellationToken).AnyContext();
-            var earlier = place.Record;
+            var location = await IdLocation.FindAsync(router, view, write.Id, isUrgent: true, write.CancellationToken).AnyContext();
+            var earlier = location.Record;
             var isKnown = earlier.Head == write.KnownHighest && earlier.Head >= earlier.ImportedTo && !earlier.IsErasing
                 && (earlier.Writer == 0 || (write.KnownWriter ?? earlier.Writer) == earlier.Writer);
             if (!isKnown) write.Reject(earlier);
-            if (isKnown && !place.IsAtOwner && earlier.Writer != 0) await TryMoveAsync(view, write).AnyContext();
+            if (isKnown && !location.IsAtOwner && earlier.Writer != 0) await TryMoveAsync(view, write).AnyContext();
             return isKnown;
         }
         catch (StaleRouteException)
@@ -153,7 +154,7 @@ internal sealed class SlicedWriter(JournalRouter router, Sharing sharing = Shari
         private readonly JournalPart _part;
         private Task _mapSync = Task.CompletedTask;
 
-        public ClusterPipeline(JournalPart part, Sharing sharing)
+        public ClusterPipeline(JournalPart part, IndexPacking sharing)
         {
             _part = part;
             Committer = new(part.Urgent, part.Keys, sharing) { ShareId = part.IsMapped ? part.Cluster.Id : null };
@@ -165,7 +166,7 @@ internal sealed class SlicedWriter(JournalRouter router, Sharing sharing = Shari
         public WriteBatcher Batcher { get; }
 
         /// <summary>Synchronizes the map with the cluster. Writes that are redirected at the same time share one exchange.</summary>
-        public Task AgreeAsync(JournalRouter router, JournalView view)
+        public Task SyncMapAsync(JournalRouter router, JournalView view)
         {
             lock (_gate)
             {

@@ -67,13 +67,13 @@ internal sealed class BatchRunner(ProjectionPlan plan, SliceRange slices)
         for (var attempt = 1; attempt <= 2 || Scheduler.Time.GetElapsedTime(startedAt) < s_conflictRetryTimeout; attempt++)
         {
             var writes = new StoreTransaction();
-            var unseen = new PendingWriteReadDetector(writes, plan.IsInActor);
-            await unseen.ObserveAsync(plan.Store, () => HandleAsync(events, writes, abort)).AnyContext();
+            var readDetector = new PendingWriteReadDetector(writes, plan.IsInActor);
+            await readDetector.ObserveAsync(plan.Store, () => HandleAsync(events, writes, abort)).AnyContext();
 
             // The handler has read a key that its uncommitted transaction writes, so the read was stale.
-            if (unseen.IsFound && events.Count > 1) return Shrink(events);
-            if (unseen.IsFound) WarnOnce(ReadAfterWriteWarning);
-            if (unseen.IsSuspected && events.Count > 1) WarnOnce(ActorReadWarning);
+            if (readDetector.IsFound && events.Count > 1) return Shrink(events);
+            if (readDetector.IsFound) WarnOnce(ReadAfterWriteWarning);
+            if (readDetector.IsSuspected && events.Count > 1) WarnOnce(ActorReadWarning);
             try
             {
                 if (await offsets.TryCommitAsync(writes, positions, abort).AnyContext()) return Grow();

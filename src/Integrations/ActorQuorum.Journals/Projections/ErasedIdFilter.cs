@@ -19,17 +19,17 @@ namespace ActorQuorum.Journals.Projections;
 /// </remarks>
 internal sealed class ErasedIdFilter(HashSet<long> hashes, bool isComplete)
 {
-    private const char Letter = 'f';
+    private const char KeyKind = 'f';
     private const int FirstPageKeys = 256;
 
-    public static async Task AddAsync(ProjectionRegistration stored, KeyName id, CancellationToken cancellationToken)
+    public static async Task AddAsync(ProjectionRegistration registration, KeyName id, CancellationToken cancellationToken)
     {
-        var put = Txn.Put(stored.Part.Keys.Key(Letter, stored.Keys.Name.Span, Hash(id)), PackedWriter.Empty);
+        var put = Txn.Put(registration.Part.Keys.Key(KeyKind, registration.Keys.Name.Span, Hash(id)), PackedWriter.Empty);
         try
         {
             // Store the hash only if the ID exists, because the cluster does not count the erasure of an unknown ID either.
-            var txn = new TxnRequest { Compare = { Txn.Exists(stored.Part.Keys.Head(id)) }, Success = { put } };
-            await stored.Part.NonUrgent.CommitAsync(txn, cancellationToken).AnyContext();
+            var txn = new TxnRequest { Compare = { Txn.Exists(registration.Part.Keys.Head(id)) }, Success = { put } };
+            await registration.Part.NonUrgent.CommitAsync(txn, cancellationToken).AnyContext();
         }
         catch (QuorumException e) when (e.Error == QuorumError.NoSpace)
         {
@@ -37,24 +37,24 @@ internal sealed class ErasedIdFilter(HashSet<long> hashes, bool isComplete)
         }
     }
 
-    public static Task ClearAsync(ProjectionRegistration stored, CancellationToken cancellationToken) =>
-        stored.Part.NonUrgent.CommitAsync(new TxnRequest { Success = { Txn.Delete(GetRange(stored)) } }, cancellationToken);
+    public static Task ClearAsync(ProjectionRegistration registration, CancellationToken cancellationToken) =>
+        registration.Part.NonUrgent.CommitAsync(new TxnRequest { Success = { Txn.Delete(GetRange(registration)) } }, cancellationToken);
 
-    public static async Task<ErasedIdFilter> ReadAsync(ProjectionRegistration stored, CancellationToken cancellationToken)
+    public static async Task<ErasedIdFilter> ReadAsync(ProjectionRegistration registration, CancellationToken cancellationToken)
     {
         HashSet<long> hashes = [];
 
         // Count the erasures that are accounted for: those from before the read model began, plus one for each write of a hash key.
-        var erasures = stored.Begun.Erasures;
-        var reader = new StoreReader(stored.Part.NonUrgent);
-        await foreach (var page in reader.ReadPagesAsync(GetRange(stored), FirstPageKeys, cancellationToken).AnyContext())
+        var erasures = registration.Origin.Erasures;
+        var reader = new StoreReader(registration.Part.NonUrgent);
+        await foreach (var page in reader.ReadPagesAsync(GetRange(registration), FirstPageKeys, cancellationToken).AnyContext())
         {
             // The hash is the number at the end of the key, where other keys have a sequence number.
             hashes.UnionWith(page.Select(entry => PersistenceKeys.GetSequenceNr(entry.Key)));
             erasures += page.Sum(entry => entry.Version);
         }
 
-        return new(hashes, stored.Begun.RaftId == stored.RaftId && erasures >= stored.Account.Erasures);
+        return new(hashes, registration.Origin.RaftId == registration.RaftId && erasures >= registration.Counters.Erasures);
     }
 
     /// <summary>Whether the ID may have been erased or lost, which is true of every ID if the filter is incomplete.</summary>
@@ -65,6 +65,6 @@ internal sealed class ErasedIdFilter(HashSet<long> hashes, bool isComplete)
 
     private static long Hash(KeyName id) => BinaryPrimitives.ReadUInt32BigEndian(SHA256.HashData(id.Span));
 
-    private static KeyInterval GetRange(ProjectionRegistration stored) =>
-        PersistenceKeys.WithPrefix(stored.Part.Keys.Key(Letter, stored.Keys.Name.Span));
+    private static KeyInterval GetRange(ProjectionRegistration registration) =>
+        PersistenceKeys.WithPrefix(registration.Part.Keys.Key(KeyKind, registration.Keys.Name.Span));
 }

@@ -44,7 +44,7 @@ internal sealed class LostOffsets(JournalRouter journal)
         var part = journal.Current!.Parts[cluster];
         var queries = new JournalQueries(part.NonUrgent, part.Keys, isLive: false)
         {
-            CheckShare = (found, token) => journal.VerifyAsync(part, found, token),
+            CheckSliceAssignment = (found, token) => journal.VerifyAsync(part, found, token),
         };
         try
         {

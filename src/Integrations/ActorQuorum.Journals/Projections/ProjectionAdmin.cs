@@ -69,11 +69,11 @@ internal sealed class ProjectionAdmin(JournalRouter router)
             var next = stored with { Halt = Halt.None, Problem = "", IsIdle = false, OrderedIn = stored.RaftId };
 
             // Merely resuming a stopped projection does not accept a gap, because the operator may not know of it.
-            if (target is not null || stored.Halt == Halt.None) next = next with { AcceptedLosses = stored.Account.Losses };
+            if (target is not null || stored.Halt == Halt.None) next = next with { AcceptedLosses = stored.Counters.Losses };
             if (target is not null || stored.Halt != Halt.ByOperator) next = next with { Defects = Defects.None, ErasedInBatches = [] };
 
             // Record the Raft cluster ID and the erasure count from which the read model starts.
-            if (!stored.Exists) next = next with { Begun = (stored.RaftId, 0) };
+            if (!stored.Exists) next = next with { Origin = (stored.RaftId, 0) };
 
             // Retain all deleted events until the application reports its query and its limit.
             if (stored.Slot.MaxKeptBytes == 0)
@@ -82,8 +82,8 @@ internal sealed class ProjectionAdmin(JournalRouter router)
             // Keep the target of a pending order, because its operator may already have emptied the read model.
             if (target is null) return next with { Order = order, Target = stored.OrderedIn == stored.RaftId ? stored.Target : null };
             var slot = next.Slot with { Positions = ProjectionSlot.At(target.GetOffset(cluster)) };
-            next = next with { Order = order, Target = target, Slot = slot, CopyErasures = 0 };
-            return target == JournalPosition.Start ? next with { Begun = (stored.RaftId, stored.Account.Erasures), Skipped = [] } : next;
+            next = next with { Order = order, Target = target, Slot = slot, RetainedErasures = 0 };
+            return target == JournalPosition.Start ? next with { Origin = (stored.RaftId, stored.Counters.Erasures), Skipped = [] } : next;
         }
     }
 
@@ -143,7 +143,7 @@ internal sealed class ProjectionAdmin(JournalRouter router)
 
         static ProjectionRegistration Remove(ProjectionRegistration stored, int cluster) => stored with
         {
-            Halt = Halt.Removed, OrderedIn = 0, OffsetsIn = 0, Begun = default, Slot = stored.Slot with { MaxKeptBytes = 0 },
+            Halt = Halt.Removed, OrderedIn = 0, OffsetsIn = 0, Origin = default, Slot = stored.Slot with { MaxKeptBytes = 0 },
         };
     }
 
@@ -176,7 +176,7 @@ internal sealed class ProjectionAdmin(JournalRouter router)
     /// <paramref name="ids"/> lack their deleted events. Returns the names of those projections.
     /// </summary>
     public Task<List<string>> MarkGapsAsync(IReadOnlyCollection<string> ids, CancellationToken cancellationToken) => ChangeAffectedAsync(
-        (stored, erased) => stored.CopyErasures > 0 && ids.Any(erased.MayContain), stored => stored with { AcceptedLosses = -1 },
+        (stored, erased) => stored.RetainedErasures > 0 && ids.Any(erased.MayContain), stored => stored with { AcceptedLosses = -1 },
         cancellationToken);
 
     private static IEnumerable<string> SelectIds(IEnumerable<(string Id, string? Tag)> events, ProjectionRegistration stored) =>
@@ -228,7 +228,7 @@ internal sealed class ProjectionAdmin(JournalRouter router)
         };
         var (issued, _) = await queries.ReadOffsetsAsync(cancellationToken).AnyContext();
         var start = slot.Positions.Min(slices => slices.Offset);
-        if (!issued.Contains(start)) start = issued.FindEndBefore(start);
+        if (!issued.Contains(start)) start = issued.FindEndOfEra(start);
         await foreach (var page in queries.ByTagAsync(slot.Tag, start, cancellationToken).AnyContext())
             foreach (var found in page.Where(found => slot.Needs(KeyName.Of(found.PersistenceId), found.Offset)))
                 yield return found;

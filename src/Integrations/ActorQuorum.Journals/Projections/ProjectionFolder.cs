@@ -178,7 +178,7 @@ internal sealed class ProjectionFolder
 
     /// <inheritdoc cref="ReadPositions"/>
     /// <summary>Returns how far each range of slices has been handled in one cluster.</summary>
-    public List<SliceRangeOffset> ReadPassed(int cluster) =>
+    public List<SliceRangeOffset> ReadHandledOffsets(int cluster) =>
         ReadPositions().ConvertAll(position => new SliceRangeOffset(position.Slices.Last, position.GetOffset(cluster)));
 
     /// <summary>

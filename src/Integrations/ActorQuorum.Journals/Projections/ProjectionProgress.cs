@@ -28,14 +28,14 @@ internal sealed record ProjectionProgress(bool IsRunning, ProjectionSlot Slot)
         var parts = router.Current!.Parts;
         try
         {
-            if (await ProjectionFolder.FindAsync(router.Links.Get(parts[0].Cluster).Store, stored, stop).AnyContext() is { } folder)
+            if (await ProjectionFolder.FindAsync(router.Connections.Get(parts[0].Cluster).Store, stored, stop).AnyContext() is { } folder)
             {
                 var hasProcess = folder.Processes.Count > 0;
 
                 // An operator has ordered a new position, so the stored offsets are about to be replaced.
                 if (stored.HasOrder) return new(hasProcess, stored.Slot);
                 var cluster = parts.TakeWhile(part => part.Name != stored.Part.Name).Count();
-                var slot = stored.Slot with { Positions = folder.ReadPassed(cluster) };
+                var slot = stored.Slot with { Positions = folder.ReadHandledOffsets(cluster) };
                 return new(hasProcess, slot) { AwaitsDecision = folder.Source?.RaftId != folder.RaftId };
             }
         }
@@ -49,5 +49,5 @@ internal sealed record ProjectionProgress(bool IsRunning, ProjectionSlot Slot)
 
     /// <summary>Whether deleted events are retained for a projection that no replica runs.</summary>
     public static async Task<bool> IsAbandonedAsync(JournalRouter router, ProjectionRegistration stored, CancellationToken stop) =>
-        stored.Account.KeptBytes > 0 && !(await ReadAsync(router, stored, stop).AnyContext()).IsRunning;
+        stored.Counters.KeptBytes > 0 && !(await ReadAsync(router, stored, stop).AnyContext()).IsRunning;
 }

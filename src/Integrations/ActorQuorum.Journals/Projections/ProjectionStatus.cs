@@ -121,7 +121,7 @@ internal sealed class ProjectionStatus(ProjectionPlan plan, ProjectionWorkerPool
     /// erased since.
     /// </summary>
     public bool MustRestart(ProjectionRegistration read) => Registrations.Any(latest =>
-        latest.RaftId == read.RaftId && latest.ModifiedAt > read.ModifiedAt && latest.CopyErasures != read.CopyErasures);
+        latest.RaftId == read.RaftId && latest.ModifiedAt > read.ModifiedAt && latest.RetainedErasures != read.RetainedErasures);
 
     public void OnRead(ProjectionFolder folder, int clusters)
     {

@@ -108,7 +108,7 @@ internal sealed class ProjectionWorker(ProjectionPlan plan, string offsetPrefix,
         var offsets = await WorkerOffsets.ClaimAsync(plan.Store, offsetPrefix, slices, abort).AnyContext();
         var queries = new SlicedQueries(plan.Journal, IsLive: true)
         {
-            Slices = slices, ReportsCatchingUp = true, PageEvents = plan.BatchSize, ReadKept = ReadRetainedAsync,
+            Slices = slices, ReportsCatchingUp = true, PageEvents = plan.BatchSize, ReadRetainedEvents = ReadRetainedAsync,
         };
         HashSet<(int Cluster, int Era)> checkedEras = [];
         try
@@ -183,7 +183,7 @@ internal sealed class ProjectionWorker(ProjectionPlan plan, string offsetPrefix,
         if (stored.HasOrder || plan.Remedies.FindHalt(stored) is not null) throw new WorkerReplacedException();
         _registrations.TryAdd(part.Name, stored);
         _skipped[part.Name] = stored.Skipped;
-        if (stored.Account.KeptBytes == 0) return [];
+        if (stored.Counters.KeptBytes == 0) return [];
         return await new RetainedEvents(part, plan.Name).ReadAsync(reader, slices, after, last, stop).AnyContext();
     }
 }

@@ -75,7 +75,7 @@ internal sealed class Registrar(ProjectionPlan plan, int cluster)
     private async Task ReportAsync(ProjectionRegistration stored, ProjectionFolder folder, CancellationToken stop)
     {
         if (!folder.Owns(stored)) return;
-        var passed = folder.ReadPassed(cluster);
+        var handledOffsets = folder.ReadHandledOffsets(cluster);
         var next = stored with { IsIdle = folder.IsIdle, Problem = folder.Claims.Find(claim => claim.Problem.Length > 0)?.Problem ?? "" };
 
         // An erased event that only a batch of a dead process still held has been missed.
@@ -86,18 +86,18 @@ internal sealed class Registrar(ProjectionPlan plan, int cluster)
         if (stored.Halt != Halt.Removed)
         {
             var tag = stored.Slot.MaxKeptBytes > 0 ? stored.Slot.Tag : plan.Tag;
-            next = ApplyQueryChange(next with { Slot = new(tag, plan.MaxKeptBytes, passed) }, folder);
+            next = ApplyQueryChange(next with { Slot = new(tag, plan.MaxKeptBytes, handledOffsets) }, folder);
             if (ownsOffsets) next = next with { OffsetsIn = folder.RaftId };
         }
 
-        if (!stored.Exists && (ownsOffsets || passed.TrueForAll(slices => slices.Offset == 0)))
-            next = next with { Begun = (stored.RaftId, 0) };
+        if (!stored.Exists && (ownsOffsets || handledOffsets.TrueForAll(slices => slices.Offset == 0)))
+            next = next with { Origin = (stored.RaftId, 0) };
 
         // A read model that was restored together with its events contains no lost event that an import could deliver again.
-        if (plan.ContinuesAfterRestore && folder.RaftId == stored.RaftId && stored.Begun.RaftId != 0)
-            next = next with { Begun = (stored.RaftId, stored.Begun.Erasures) };
+        if (plan.ContinuesAfterRestore && folder.RaftId == stored.RaftId && stored.Origin.RaftId != 0)
+            next = next with { Origin = (stored.RaftId, stored.Origin.Erasures) };
         await stored.TryReplaceAsync(next, stop).AnyContext();
-        if (!stored.Exists || stored.Account.KeptBytes > 0)
+        if (!stored.Exists || stored.Counters.KeptBytes > 0)
             await RetainedEvents.ReleaseAsync(await ReadAsync(stop).AnyContext(), stop).AnyContext();
     }
 

@@ -38,7 +38,7 @@ internal sealed class RetainedEvents(JournalPart part, string name)
         }
 
         static ProjectionRegistration IncrementErasures(ProjectionRegistration stored) =>
-            stored with { CopyErasures = stored.CopyErasures + 1 };
+            stored with { RetainedErasures = stored.RetainedErasures + 1 };
 
         // Keep copies from later revisions, because the persistence ID may have been reused.
         bool IsErased(IndexEntry entry) => entry.Revision <= revision && entry.Id.Span.SequenceEqual(id.Span);
@@ -64,7 +64,7 @@ internal sealed class RetainedEvents(JournalPart part, string name)
             cancellationToken);
 
     /// <summary>Deletes the retained events that a projection has already handled.</summary>
-    public static Task ReleaseAsync(ProjectionRegistration stored, CancellationToken cancellationToken) => stored.Account.KeptBytes == 0
+    public static Task ReleaseAsync(ProjectionRegistration stored, CancellationToken cancellationToken) => stored.Counters.KeptBytes == 0
         ? Task.CompletedTask
         : new RetainedEvents(stored.Part, stored.Name).ReleaseAsync(
             stored.Slot.Positions.Max(next => next.Offset), entry => !stored.Slot.Needs(entry.Id, entry.LastOffset), stored.ModifiedAt,
@@ -85,7 +85,7 @@ internal sealed class RetainedEvents(JournalPart part, string name)
         {
             foreach (var stored in page)
             {
-                var entry = _keys.ReadKept(stored.Key);
+                var entry = _keys.ParseRetainedKey(stored.Key);
                 if (!slices.Contains(entry.Id)) continue;
                 events.AddRange(await new EventReader(reader, part.Keys).DecodeAsync(entry, stored, cancellationToken).AnyContext());
             }
@@ -98,7 +98,8 @@ internal sealed class RetainedEvents(JournalPart part, string name)
     /// Returns the key range for a range of offsets. A key without a persistence ID sorts before all others of the same offset, and an
     /// overflow of the highest offset still yields a higher key.
     /// </summary>
-    private KeyInterval GetRange(long after, long last) => new(_keys.GetKept(after + 1).Memory, _keys.GetKept(unchecked(last + 1)).Memory);
+    private KeyInterval GetRange(long after, long last) =>
+        new(_keys.GetRetainedKey(after + 1).Memory, _keys.GetRetainedKey(unchecked(last + 1)).Memory);
 
     /// <summary>Returns the offset of an ID's last retained record, or zero.</summary>
     public async Task<long> FindLastAsync(KeyName id, CancellationToken cancellationToken)
@@ -107,7 +108,8 @@ internal sealed class RetainedEvents(JournalPart part, string name)
         var request = StoreReader.Request(GetRange(after: -1, long.MaxValue), ReleaseRetainedEventsStep.MaxRecords);
         request.KeysOnly = true;
         await foreach (var page in new StoreReader(part.NonUrgent).ReadPagesAsync(request, cancellationToken).AnyContext())
-            foreach (var entry in page.Select(stored => _keys.ReadKept(stored.Key)).Where(entry => entry.Id.Span.SequenceEqual(id.Span)))
+            foreach (var entry in page.Select(stored => _keys.ParseRetainedKey(stored.Key))
+                .Where(entry => entry.Id.Span.SequenceEqual(id.Span)))
                 last = entry.LastOffset;
         return last;
     }
@@ -136,7 +138,8 @@ internal sealed class RetainedEvents(JournalPart part, string name)
         request.KeysOnly = true;
         await foreach (var page in new StoreReader(part.NonUrgent).ReadPagesAsync(request, cancellationToken).AnyContext())
         {
-            var selected = page.Select(stored => _keys.ReadKept(stored.Key) with { Revision = stored.CreateRevision }).Where(predicate);
+            var selected = page.Select(stored => _keys.ParseRetainedKey(stored.Key) with { Revision = stored.CreateRevision })
+                .Where(predicate);
             foreach (var records in selected.Chunk(ReleaseRetainedEventsStep.MaxRecords))
             {
                 var release = new ReleaseRetainedEventsStep(_keys.Name, modifiedAt, [.. records]);

@@ -85,7 +85,7 @@ internal sealed class RollbackGuard(ProjectionPlan plan)
 
         // An import could deliver the lost events again, unless the read model was rolled back together with them.
         ProjectionRegistration MarkLoss(ProjectionRegistration stored) =>
-            plan.ContinuesAfterRestore && stored.RaftId == folder.RaftId ? stored : stored with { Begun = default };
+            plan.ContinuesAfterRestore && stored.RaftId == folder.RaftId ? stored : stored with { Origin = default };
     }
 
     private static List<(int Cluster, long Offset)> ReadOffsets(ProjectionFolder folder)

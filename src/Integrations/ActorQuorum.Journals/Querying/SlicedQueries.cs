@@ -29,7 +29,7 @@ internal sealed record SlicedQueries(JournalRouter Router, bool IsLive)
     public int PageEvents { get; init; } = 1;
 
     /// <inheritdoc cref="JournalQueries.ReadRetainedEvents"/>
-    public Func<JournalPart, long, long, CancellationToken, Task<List<FoundEvent>>>? ReadKept { get; init; }
+    public Func<JournalPart, long, long, CancellationToken, Task<List<FoundEvent>>>? ReadRetainedEvents { get; init; }
 
     public async IAsyncEnumerable<IEnumerable<FoundEvent>> ByPersistenceIdAsync(
         string persistenceId, long from, long to, [EnumeratorCancellation] CancellationToken cancellationToken = default)
@@ -40,12 +40,12 @@ internal sealed record SlicedQueries(JournalRouter Router, bool IsLive)
         while (from <= to)
         {
             var view = Router.Current!;
-            await using var feeds = new AsyncPageMerger<IEnumerable<FoundEvent>>(cancellationToken, view.Outdated);
-            feeds.Add(0, token => ByPersistenceIdAsync(view, persistenceId, from, to, lastReturned, token));
+            await using var merger = new AsyncPageMerger<IEnumerable<FoundEvent>>(cancellationToken, view.Outdated);
+            merger.Add(0, token => ByPersistenceIdAsync(view, persistenceId, from, to, lastReturned, token));
             IEnumerable<FoundEvent>? page = null;
-            while (await TryAsync(async () => page = await feeds.NextAsync().AnyContext(), cancellationToken).AnyContext())
+            while (await TryAsync(async () => page = await merger.NextAsync().AnyContext(), cancellationToken).AnyContext())
             {
-                if (feeds.IsOutdated) break;
+                if (merger.IsOutdated) break;
                 if (page is null) yield break;
                 List<FoundEvent> events = [.. page];
                 if (events is [.., var last]) lastReturned = new(last.Event.SequenceNr, last.Event.Writer);
@@ -104,13 +104,13 @@ internal sealed record SlicedQueries(JournalRouter Router, bool IsLive)
     {
         await FindMapAsync(cancellationToken).AnyContext();
         await using var mapSubscription = IsLive ? Router.MapMonitor.Subscribe() : null;
-        await using var feeds = new AsyncPageMerger<IEnumerable<string>>(cancellationToken, CancellationToken.None);
+        await using var merger = new AsyncPageMerger<IEnumerable<string>>(cancellationToken, CancellationToken.None);
         Dictionary<int, JournalPart> opened = [];
         JournalView? known = null;
         while (true)
         {
-            if (known != Router.Current) OpenNewClusters(known = Router.Current!, feeds, opened);
-            if (await feeds.NextAsync().AnyContext() is { } page) yield return page;
+            if (known != Router.Current) OpenNewClusters(known = Router.Current!, merger, opened);
+            if (await merger.NextAsync().AnyContext() is { } page) yield return page;
             else if (known == Router.Current) yield break;
         }
     }
@@ -127,9 +127,9 @@ internal sealed record SlicedQueries(JournalRouter Router, bool IsLive)
     private Task RequireIssuedAsync(JournalView view, IndexMerge merge, CancellationToken cancellationToken) => merge.RequireIssuedAsync(
         (part, offset) => (this with { IsLive = false }).Open(view, part).RequireIssuedAsync(offset, cancellationToken));
 
-    private void OpenNewClusters(JournalView view, AsyncPageMerger<IEnumerable<string>> feeds, Dictionary<int, JournalPart> opened)
+    private void OpenNewClusters(JournalView view, AsyncPageMerger<IEnumerable<string>> merger, Dictionary<int, JournalPart> opened)
     {
-        if (IsLive) feeds.Add(MapChangeKey, token => WaitForNewerAsync(view, token));
+        if (IsLive) merger.Add(MapChangeKey, token => WaitForNewerAsync(view, token));
         foreach (var cluster in view.FindClusters(Slices))
         {
             var part = view.Parts[cluster];
@@ -137,9 +137,10 @@ internal sealed record SlicedQueries(JournalRouter Router, bool IsLive)
             {
                 var queries = new JournalQueries(part.NonUrgent, Router.Keys, IsLive)
                 {
-                    Slices = Slices, CheckShare = (found, token) => RetryAsync(() => Router.VerifyAsync(part, found, token), token),
+                    Slices = Slices, CheckSliceAssignment = (found, token) =>
+                        RetryAsync(() => Router.VerifyAsync(part, found, token), token),
                 };
-                feeds.Add(cluster, queries.PersistenceIdsAsync);
+                merger.Add(cluster, queries.PersistenceIdsAsync);
             }
             else if (opened[cluster].IsMapped && opened[cluster] != part)
             {
@@ -157,9 +158,9 @@ internal sealed record SlicedQueries(JournalRouter Router, bool IsLive)
         Slices = Slices,
         ReportsCatchingUp = isLive is null,
         PageEvents = PageEvents,
-        ReadRetainedEvents = ReadKept is { } read ? (after, last, token) => read(part, after, last, token) : null,
+        ReadRetainedEvents = ReadRetainedEvents is { } read ? (after, last, token) => read(part, after, last, token) : null,
         SharedMetadataRead = isLive ?? IsLive ? part.SharedMetadataRead : null,
-        CheckShare = (found, token) => RetryAsync(() => Router.ConfirmAsync(view, part, found, token), token),
+        CheckSliceAssignment = (found, token) => RetryAsync(() => Router.ConfirmAsync(view, part, found, token), token),
     };
 
     private async IAsyncEnumerable<IEnumerable<FoundEvent>> ByPersistenceIdAsync(
@@ -171,9 +172,9 @@ internal sealed record SlicedQueries(JournalRouter Router, bool IsLive)
         if (view.Map is not null)
         {
             var reader = new ChainReader(Router, isUrgent: false) { ToleratesHoles = ToleratesHoles };
-            var place = await reader.FindAsync(id, cancellationToken).AnyContext();
+            var location = await reader.FindAsync(id, cancellationToken).AnyContext();
             // Accepting a restored cluster changes the map, which restarts the query here. Check that the last returned event has survived.
-            if (IsLive && !await reader.HasAsync(place, lastReturned, cancellationToken).AnyContext())
+            if (IsLive && !await reader.HasAsync(location, lastReturned, cancellationToken).AnyContext())
             {
                 throw new UnknownOffsetException(
                     $"'{persistenceId}' was erased or restored, so it may now have other events up to number {lastReturned.SequenceNr}. "
@@ -181,10 +182,10 @@ internal sealed record SlicedQueries(JournalRouter Router, bool IsLive)
                     lastReturned.SequenceNr, resumeOffset: 0);
             }
 
-            var highest = place.Record.Head;
-            await foreach (var page in reader.ReadAsync(place, from, Math.Min(to, highest), cancellationToken).AnyContext())
+            var highest = location.Record.Head;
+            await foreach (var page in reader.ReadAsync(location, from, Math.Min(to, highest), cancellationToken).AnyContext())
                 yield return page.Select(next => new FoundEvent(next.SequenceNr, persistenceId, next));
-            if (!place.Record.IsErasing && (!IsLive || highest >= to)) yield break;
+            if (!location.Record.IsErasing && (!IsLive || highest >= to)) yield break;
             from = Math.Max(from, highest + 1);
             owner.KnownHighest = highest;
         }
@@ -227,7 +228,7 @@ internal sealed record SlicedQueries(JournalRouter Router, bool IsLive)
 
         throw failure as Exception ?? new UnknownOffsetException(
             $"The journal '{Router.Keys.Prefix}' has fewer clusters or moves than the offset {position}. The offset belongs to another "
-            + $"journal, or cluster '{JournalMap.FirstName}' was restored from a time before the journal grew.",
+            + $"journal, or cluster '{JournalMap.FirstClusterName}' was restored from a time before the journal grew.",
             position.GetOffset(0), resumeOffset: 0);
     }
 

@@ -22,9 +22,9 @@ internal static class DeleteMarkers
     public static async Task WriteAsync(JournalView view, JournalPart former, KeyName id, CancellationToken cancellationToken)
     {
         var owner = view.GetOwner(id);
-        var note = new DeleteMarker(owner.Keys, id, view.Parts.IndexOf(owner), Revision: 0);
-        var revision = await SendAsync(owner, note, cancellationToken).AnyContext();
-        await SendAsync(former, note with { Revision = revision }, cancellationToken).AnyContext();
+        var marker = new DeleteMarker(owner.Keys, id, view.Parts.IndexOf(owner), Revision: 0);
+        var revision = await SendAsync(owner, marker, cancellationToken).AnyContext();
+        await SendAsync(former, marker with { Revision = revision }, cancellationToken).AnyContext();
     }
 
     /// <summary>Returns an error if a cluster has lost the data that justified a delete in a former owner, and otherwise null.</summary>
@@ -48,21 +48,21 @@ internal static class DeleteMarkers
 
     /// <summary>Like the other overload, but also checks a snapshot store with a separate key prefix, which has its own markers.</summary>
     public static async Task<QuorumException?> FindLossAsync(
-        IdLocation place, JournalView? snapshots, CancellationToken cancellationToken) =>
-        await FindLossAsync(place.View, place.Id, cancellationToken).AnyContext()
-        ?? (HasOwnPrefix(snapshots, place) ? await FindSnapshotLossAsync(place, snapshots, cancellationToken).AnyContext() : null);
+        IdLocation location, JournalView? snapshots, CancellationToken cancellationToken) =>
+        await FindLossAsync(location.View, location.Id, cancellationToken).AnyContext()
+        ?? (HasOwnPrefix(snapshots, location) ? await FindSnapshotLossAsync(location, snapshots, cancellationToken).AnyContext() : null);
 
     /// <summary>
     /// Checks for a lost snapshot when a delete by an older release was copied into the record during a move. The move sees neither the new
     /// owner's snapshots nor those under another key prefix, so the record may wrongly say that no snapshot is needed.
     /// </summary>
     public static async Task<QuorumException?> FindMovedLossAsync(
-        IdLocation place, long snapshotAt, JournalView? snapshots, CancellationToken cancellationToken)
+        IdLocation location, long snapshotAt, JournalView? snapshots, CancellationToken cancellationToken)
     {
-        var (view, _, id, record) = place;
+        var (view, _, id, record) = location;
         if (record.NeedsSnapshot || record.DeletedWriter != 0 || snapshotAt >= record.DeletedTo) return null;
-        if (place.IsAtOwner && (!HasOwnPrefix(snapshots, place) || record.DeletedTo > record.Earlier?.Head)) return null;
-        if (await FindLossAsync(place, snapshots, cancellationToken).AnyContext() is { } loss) return loss;
+        if (location.IsAtOwner && (!HasOwnPrefix(snapshots, location) || record.DeletedTo > record.Earlier?.Head)) return null;
+        if (await FindLossAsync(location, snapshots, cancellationToken).AnyContext() is { } loss) return loss;
         if (record.Earlier is not { } earlier) return null;
 
         // The move also recorded the delete in the former cluster. If that entry is gone, a restore may have lost the snapshot too.
@@ -82,9 +82,9 @@ internal static class DeleteMarkers
     /// cluster that the snapshot store no longer reads, because the events would then be recovered without their snapshot.
     /// </summary>
     private static async Task<QuorumException?> FindSnapshotLossAsync(
-        IdLocation place, JournalView view, CancellationToken cancellationToken)
+        IdLocation location, JournalView view, CancellationToken cancellationToken)
     {
-        var id = place.Id;
+        var id = location.Id;
         if (await FindLossAsync(view, id, cancellationToken).AnyContext() is { } loss) return loss;
         var owner = view.GetOwner(id);
         var consulted = view.GetChain(id).ToList();
@@ -98,7 +98,7 @@ internal static class DeleteMarkers
             consulted.RemoveAll(part => (snapshotClusterMask & (1L << view.Parts.IndexOf(part))) == 0);
         }
 
-        var withEvents = place.View.GetChain(id).Select(part => part.Name);
+        var withEvents = location.View.GetChain(id).Select(part => part.Name);
         foreach (var former in view.Parts.TakeWhile(part => part != owner).Except(consulted).IntersectBy(withEvents, part => part.Name))
         {
             var hidden = await new StoreReader(former.Urgent).FindFirstAsync(former.Keys.Snapshots(id, 0), cancellationToken).AnyContext();
@@ -108,12 +108,12 @@ internal static class DeleteMarkers
         return null;
     }
 
-    private static bool HasOwnPrefix([NotNullWhen(true)] JournalView? snapshots, IdLocation place) =>
-        snapshots is not null && snapshots.Parts[0].Keys.Prefix != place.Part.Keys.Prefix;
+    private static bool HasOwnPrefix([NotNullWhen(true)] JournalView? snapshots, IdLocation location) =>
+        snapshots is not null && snapshots.Parts[0].Keys.Prefix != location.Part.Keys.Prefix;
 
-    private static async Task<long> SendAsync(JournalPart part, DeleteMarker note, CancellationToken cancellationToken)
+    private static async Task<long> SendAsync(JournalPart part, DeleteMarker marker, CancellationToken cancellationToken)
     {
-        var response = await part.NonUrgent.TrySendAsync(CommandKind.NoteDelete, note.Encode(), cancellationToken).AnyContext();
+        var response = await part.NonUrgent.TrySendAsync(CommandKind.NoteDelete, marker.Encode(), cancellationToken).AnyContext();
         return RevisionResponse.Read(response ?? throw CommandSender.MultiClusterUnsupported($"cluster '{part.Name}'"));
     }
 }

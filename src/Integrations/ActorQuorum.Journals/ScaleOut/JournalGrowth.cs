@@ -44,7 +44,8 @@ internal sealed class JournalGrowth(JournalRouter router)
     public async Task<JournalMap> AddAsync(string name, string endpoints, string? clusterToDrain, CancellationToken cancellationToken)
     {
         if (!PersistenceKeys.IsName(name)) throw Reject($"'{name}' is not a valid cluster name: {PersistenceKeys.NameRule}");
-        if (name == JournalMap.FirstName) throw Reject($"'{name}' is reserved for the journal's original cluster. Choose another name");
+        if (name == JournalMap.FirstClusterName)
+            throw Reject($"'{name}' is reserved for the journal's original cluster. Choose another name");
         ValidateEndpointsLength(endpoints);
         ValidateEndpointsLength(FirstEndpoints);
         for (var step = 0; step < JournalRouter.MaxAttempts; step++)
@@ -110,7 +111,7 @@ internal sealed class JournalGrowth(JournalRouter router)
     /// </summary>
     private async Task PlanAsync(JournalMap? stored, JournalCluster newCluster, string? clusterToDrain, CancellationToken cancellationToken)
     {
-        var map = stored ?? JournalMap.Create(new(NewId(), JournalMap.FirstName, FirstEndpoints));
+        var map = stored ?? JournalMap.Create(new(NewId(), JournalMap.FirstClusterName, FirstEndpoints));
         int? drainedCluster = clusterToDrain is null ? null : FindCluster(map, clusterToDrain);
         if (drainedCluster is { } source && !map.GetSlicesOf(source).Any())
             throw Reject($"cluster '{clusterToDrain}' has no slices left to move");

@@ -71,7 +71,7 @@ internal sealed record ProjectionRegistration(JournalPart Part, string Name, Pro
     /// <summary>
     /// The Raft cluster ID (or zero) and the value of <see cref="SlotCounters.Erasures"/> when the read model was started.
     /// </summary>
-    public (long RaftId, long Erasures) Begun { get; init; }
+    public (long RaftId, long Erasures) Origin { get; init; }
 
     /// <summary>The offsets of the events that are skipped instead of being passed to the handler.</summary>
     public IReadOnlyList<long> Skipped { get; init; } = [];
@@ -84,7 +84,7 @@ internal sealed record ProjectionRegistration(JournalPart Part, string Name, Pro
     /// <summary>
     /// Incremented before and after an erasure deletes retained events that the projection still needs. Setting a new position resets it.
     /// </summary>
-    public long CopyErasures { get; init; }
+    public long RetainedErasures { get; init; }
 
     /// <summary>The known defects, which remain until an operator rebuilds or accepts the read model.</summary>
     public Defects Defects { get; init; }
@@ -99,7 +99,7 @@ internal sealed record ProjectionRegistration(JournalPart Part, string Name, Pro
     /// The counters that the cluster maintains itself: the retained bytes, the erasures, and the losses (deleted events that could not be
     /// retained).
     /// </summary>
-    public SlotCounters Account { get; private init; }
+    public SlotCounters Counters { get; private init; }
 
     /// <summary>The revision at which the registration was last modified, or zero if the projection is not registered.</summary>
     public long ModifiedAt { get; private init; }
@@ -120,13 +120,13 @@ internal sealed record ProjectionRegistration(JournalPart Part, string Name, Pro
     public bool MayBeWorking => Exists && !IsIdle && !HasOrder && (Halt == Halt.None || Problem.Length > 0);
 
     /// <summary>Whether the projection has missed deleted events since an operator last accepted such losses.</summary>
-    public bool HasGap => Account.Losses > AcceptedLosses;
+    public bool HasGap => Counters.Losses > AcceptedLosses;
 
     /// <summary>
     /// Whether the read model may contain events that the journal has lost to a restore or an erasure, so that an import could deliver them
     /// again.
     /// </summary>
-    public bool MayContainLostEvents => Begun != (RaftId, Account.Erasures);
+    public bool MayContainLostEvents => Origin != (RaftId, Counters.Erasures);
 
     public static Task<ProjectionRegistration> ReadAsync(JournalPart part, string name, CancellationToken cancellationToken) =>
         ReadAsync(part, new(part.Unqueued), name, cancellationToken);
@@ -137,11 +137,11 @@ internal sealed record ProjectionRegistration(JournalPart Part, string Name, Pro
         var keys = new SlotKeys(part.Keys, KeyName.Of(name));
         var slotAndCounters = StoreReader.Request(PersistenceKeys.WithPrefix(keys.Slot), limit: 2);
         var (found, _) = await reader.RangeAsync(slotAndCounters, cancellationToken).AnyContext();
-        var account = found.Kvs.FirstOrDefault(entry => entry.Key == keys.Counters) ?? new();
+        var counters = found.Kvs.FirstOrDefault(entry => entry.Key == keys.Counters) ?? new();
         var registration = found.Kvs.FirstOrDefault(entry => entry.Key == keys.Slot) is { } stored
             ? Decode(part, name, stored)
             : new(part, name, new(Tag: null, MaxKeptBytes: 0, ProjectionSlot.At(0)));
-        return registration with { Account = SlotCounters.Decode(account.Key.Span, account.Value.Span), RaftId = part.GetRaftId(found) };
+        return registration with { Counters = SlotCounters.Decode(counters.Key.Span, counters.Value.Span), RaftId = part.GetRaftId(found) };
     }
 
     public static async Task<List<string>> ListNamesAsync(JournalPart part, CancellationToken cancellationToken)
@@ -198,7 +198,7 @@ internal sealed record ProjectionRegistration(JournalPart Part, string Name, Pro
             ProjectionRegistration Copy(ProjectionRegistration stored) => stored.Exists ? stored : stored with
             {
                 Slot = source.Slot with { Positions = ProjectionSlot.At(0) }, Halt = source.Halt, Order = source.Order,
-                Begun = (stored.RaftId, 0), OffsetsIn = source.OffsetsIn,
+                Origin = (stored.RaftId, 0), OffsetsIn = source.OffsetsIn,
             };
         }
     }
@@ -235,13 +235,13 @@ internal sealed record ProjectionRegistration(JournalPart Part, string Name, Pro
         {
             Halt = (Halt)reader.Number(), Problem = reader.Text(), IsIdle = reader.Number() != 0,
             Order = reader.Number(), OrderedIn = reader.Number(), Target = JournalPosition.Parse(reader.Text()),
-            AcceptedLosses = reader.Number(), Begun = (reader.Number(), reader.Number()), ModifiedAt = stored.ModRevision,
+            AcceptedLosses = reader.Number(), Origin = (reader.Number(), reader.Number()), ModifiedAt = stored.ModRevision,
         };
         var skipped = new long[reader.Count()];
         for (var i = 0; i < skipped.Length; i++) skipped[i] = reader.Number();
 
         // A value from an older release lacks the following fields.
-        if (!reader.IsAtEnd) registration = registration with { OffsetsIn = reader.Number(), CopyErasures = reader.Number() };
+        if (!reader.IsAtEnd) registration = registration with { OffsetsIn = reader.Number(), RetainedErasures = reader.Number() };
         if (!reader.IsAtEnd) registration = registration with { Defects = (Defects)reader.Number() };
         var erased = new ErasedInFlightEvent[reader.IsAtEnd ? 0 : reader.Count()];
         for (var i = 0; i < erased.Length; i++) erased[i] = new(reader.Number(), reader.Number());
@@ -252,9 +252,9 @@ internal sealed record ProjectionRegistration(JournalPart Part, string Name, Pro
     {
         var writer = Slot.WriteTo(new()).Number((int)Halt).Text(Problem).Number(IsIdle ? 1 : 0);
         writer.Number(Order).Number(OrderedIn).Text(Target?.ToString() ?? "");
-        writer.Number(AcceptedLosses).Number(Begun.RaftId).Number(Begun.Erasures).Number(Skipped.Count);
+        writer.Number(AcceptedLosses).Number(Origin.RaftId).Number(Origin.Erasures).Number(Skipped.Count);
         foreach (var offset in Skipped) writer.Number(offset);
-        writer.Number(OffsetsIn).Number(CopyErasures).Number((int)Defects);
+        writer.Number(OffsetsIn).Number(RetainedErasures).Number((int)Defects);
         if (ErasedInBatches.Count > 0) writer.Number(ErasedInBatches.Count);
         foreach (var (lease, offset) in ErasedInBatches) writer.Number(lease).Number(offset);
         return writer.Written.ToArray();

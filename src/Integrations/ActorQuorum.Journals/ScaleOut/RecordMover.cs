@@ -73,36 +73,36 @@ internal sealed class RecordMover(JournalRouter router)
     /// </summary>
     public async Task<bool> TryMoveAsync(JournalView view, KeyName id, CancellationToken cancellationToken)
     {
-        var (place, snapshotClusters, newestSnapshot) = await FindInFormerOwnersAsync(view, id, cancellationToken).AnyContext();
-        if (place is null && snapshotClusters == 0) return true;
-        var (persistenceId, record) = place is { Record: { Head: > 0, IsErasing: false } }
-            ? await BuildMovedRecordAsync(place, newestSnapshot, cancellationToken).AnyContext()
-            : ("", place?.Record ?? IdRecord.None);
+        var (location, snapshotClusters, newestSnapshot) = await FindInFormerOwnersAsync(view, id, cancellationToken).AnyContext();
+        if (location is null && snapshotClusters == 0) return true;
+        var (persistenceId, record) = location is { Record: { Head: > 0, IsErasing: false } }
+            ? await BuildMovedRecordAsync(location, newestSnapshot, cancellationToken).AnyContext()
+            : ("", location?.Record ?? IdRecord.None);
 
         // Record the detected deletes in the former cluster too, so that they survive a restore of the owner.
-        if (place is { Record.IsErasing: false } && (!IsForWrite || record.DeletedTo != place.Record.DeletedTo))
+        if (location is { Record.IsErasing: false } && (!IsForWrite || record.DeletedTo != location.Record.DeletedTo))
         {
-            var found = new DeleteEventsStep(id, place.Record.CreatedAt, record.DeletedTo) { NeedsSnapshot = record.NeedsSnapshot };
-            var result = await place.Part.TryChangeAsync(found, cancellationToken).AnyContext();
+            var found = new DeleteEventsStep(id, location.Record.CreatedAt, record.DeletedTo) { NeedsSnapshot = record.NeedsSnapshot };
+            var result = await location.Part.TryChangeAsync(found, cancellationToken).AnyContext();
             if (result is null) return false;
             if (result != ChangeResult.Done) throw new StaleRouteException();
         }
 
-        var arrival = new StoreIdRecordStep(persistenceId, id, record with { SnapshotClusters = snapshotClusters }, IsImport: false);
-        return await view.GetOwner(id).TryChangeAsync(arrival, cancellationToken).AnyContext() is not null;
+        var storeRecord = new StoreIdRecordStep(persistenceId, id, record with { SnapshotClusters = snapshotClusters }, IsImport: false);
+        return await view.GetOwner(id).TryChangeAsync(storeRecord, cancellationToken).AnyContext() is not null;
     }
 
     /// <summary>
     /// Adds the earlier deletes to the record of a persistence ID that wrote to its new owner before its record was copied there.
     /// </summary>
-    public async Task<IdLocation> CompleteAsync(IdLocation place, CancellationToken cancellationToken)
+    public async Task<IdLocation> CompleteAsync(IdLocation location, CancellationToken cancellationToken)
     {
-        var (view, part, id, record) = place;
+        var (view, part, id, record) = location;
         var isMoving = view.GetChain(id).Count > 1 && part.Share?.IsSettled(Slices.Of(id)) != true;
-        if (!isMoving || !place.IsAtOwner || record.Earlier is not null) return place;
+        if (!isMoving || !location.IsAtOwner || record.Earlier is not null) return location;
         var reads = await ConfirmedReads.OpenAsync(router, view, part, isUrgent: false, cancellationToken).AnyContext();
         var (idEntry, _) = await reads.Reader.GetAsync(part.Keys.Id(id), cancellationToken).AnyContext();
-        if (Head.DecodeEarlier(idEntry) == 0 || !await TryMoveAsync(view, id, cancellationToken).AnyContext()) return place;
+        if (Head.DecodeEarlier(idEntry) == 0 || !await TryMoveAsync(view, id, cancellationToken).AnyContext()) return location;
         var current = await IdLocation.FindAsync(router, view, id, isUrgent: false, cancellationToken).AnyContext();
         return current.Record.CreatedAt == record.CreatedAt ? current : throw new StaleRouteException();
     }
@@ -118,14 +118,14 @@ internal sealed class RecordMover(JournalRouter router)
             if (share.Version != view.Version) throw new StaleRouteException();
             var slices = view.Map!.GetSlicesOf(cluster).Where(slice => !share.IsSettled(slice)).ToHashSet();
             if (slices.Count == 0 && share.Settled is not null) return true;
-            var formers = slices.SelectMany(slice => view.Map.GetChain(slice).Skip(1)).Distinct().Order().ToList();
+            var formerOwners = slices.SelectMany(slice => view.Map.GetChain(slice).Skip(1)).Distinct().Order().ToList();
 
             // Send no copies while an outdated cluster prevents the settlement, because only the settlement keeps a delayed copy from
             // reviving an erased ID.
-            foreach (var former in formers.Count > 1 ? formers : [])
+            foreach (var former in formerOwners.Count > 1 ? formerOwners : [])
                 if (await PreventsSettlementAsync(view, view.Parts[former], slices, cancellationToken).AnyContext())
                     return false;
-            foreach (var former in formers)
+            foreach (var former in formerOwners)
             {
                 await foreach (var ids in ListIdsAsync(view, view.Parts[former], slices, cancellationToken).AnyContext())
                 {
@@ -197,33 +197,33 @@ internal sealed class RecordMover(JournalRouter router)
     private async Task<(IdLocation? Place, long SnapshotClusters, long NewestSnapshot)> FindInFormerOwnersAsync(
         JournalView view, KeyName id, CancellationToken cancellationToken)
     {
-        IdLocation? place = null;
+        IdLocation? location = null;
         var clusters = 0L;
         var newest = 0L;
         foreach (var former in view.GetChain(id).Skip(1))
         {
             var reads = await ConfirmedReads.OpenAsync(router, view, former, isUrgent: IsForWrite, cancellationToken).AnyContext();
             var record = await reads.ReadRecordAsync(id, cancellationToken).AnyContext();
-            if (record.CreatedAt != 0) place ??= new(view, former, id, record);
+            if (record.CreatedAt != 0) location ??= new(view, former, id, record);
             if (await reads.Reader.FindFirstAsync(former.Keys.Snapshots(id, 0), cancellationToken).AnyContext() is { } key)
             {
                 clusters |= 1L << view.Parts.IndexOf(former);
                 newest = Math.Max(newest, PersistenceKeys.GetSnapshotSequenceNr(key));
             }
 
-            if (reads.IsSettled(id)) return (place, clusters | record.SnapshotClusters, newest);
+            if (reads.IsSettled(id)) return (location, clusters | record.SnapshotClusters, newest);
         }
 
-        return (place, clusters, newest);
+        return (location, clusters, newest);
     }
 
     /// <summary>
     /// Builds the record for the new owner. Older releases did not record their deletes, so these are derived from the first stored event.
     /// </summary>
     private async Task<(string PersistenceId, IdRecord Record)> BuildMovedRecordAsync(
-        IdLocation place, long newestSnapshot, CancellationToken cancellationToken)
+        IdLocation location, long newestSnapshot, CancellationToken cancellationToken)
     {
-        var (view, part, id, record) = place;
+        var (view, part, id, record) = location;
         var reader = (await ConfirmedReads.OpenAsync(router, view, part, isUrgent: IsForWrite, cancellationToken).AnyContext()).Reader;
         var (idEntry, _) = await reader.GetAsync(part.Keys.Id(id), cancellationToken).AnyContext();
         var persistenceId = id.Text ?? (idEntry is null ? "" : new PackedReader(idEntry).Text());

@@ -27,7 +27,7 @@ internal static class RestoredCopyGuard
             if (await other.Replacement.IsReplacedAsync(share, cancellationToken).AnyContext()) throw ClusterErrors.Replaced(other);
         }
 
-        var named = view.Parts.Where(part => router.Links.IsConfigured(part.Name)).ToList();
+        var named = view.Parts.Where(part => router.Connections.IsConfigured(part.Name)).ToList();
         var belongs = await Task.WhenAll(named.Select(part => BelongsAsync(router, part, cancellationToken))).AnyContext();
         if (isDeclared || belongs.Contains(true) || named.Count == view.Parts.Length) return;
         throw new QuorumException(
@@ -55,7 +55,7 @@ internal static class RestoredCopyGuard
     {
         if (await IsServingAsync(part, cancellationToken).AnyContext()) return true;
         var (own, _) = await part.ReadShareAsync(part.Unqueued, cancellationToken).AnyContext();
-        if (router.Links.FindRecorded(part.Cluster) is not { } recorded) return false;
+        if (router.Connections.FindRecorded(part.Cluster) is not { } recorded) return false;
         var original = new JournalRouter(recorded, router.Keys).Open(part.Cluster);
         RangeResponse found;
         try

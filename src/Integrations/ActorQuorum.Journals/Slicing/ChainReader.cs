@@ -31,28 +31,28 @@ internal sealed class ChainReader(JournalRouter router, bool isUrgent)
         KeyName id, long from, long to, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         if (from > to) yield break;
-        var place = (await FindAsync(id, cancellationToken).AnyContext()).RequireNotErasing();
-        await foreach (var page in ReadAsync(place, from, to, cancellationToken).AnyContext()) yield return page;
+        var location = (await FindAsync(id, cancellationToken).AnyContext()).RequireNotErasing();
+        await foreach (var page in ReadAsync(location, from, to, cancellationToken).AnyContext()) yield return page;
     }
 
     /// <summary>
     /// Returns the events between two inclusive sequence numbers, given the ID's record that the caller has already read.
     /// </summary>
     public async IAsyncEnumerable<List<StoredEvent>> ReadAsync(
-        IdLocation place, long from, long to, [EnumeratorCancellation] CancellationToken cancellationToken)
+        IdLocation location, long from, long to, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
-        var chain = await FindChainAsync(place, from, to, cancellationToken).AnyContext();
+        var chain = await FindChainAsync(location, from, to, cancellationToken).AnyContext();
         while (FindBlockingProblem(chain) is { } problem && !ToleratesHoles)
         {
             // A delete between the reads of two clusters looks like data loss, so read the record again to tell them apart.
-            var latestRecord = await FindAsync(place.Id, cancellationToken).AnyContext();
-            if (HasSameEvents(place.Record, latestRecord.Record, from)) throw problem;
+            var latestRecord = await FindAsync(location.Id, cancellationToken).AnyContext();
+            if (HasSameEvents(location.Record, latestRecord.Record, from)) throw problem;
             if (SnapshotAt is not null || latestRecord.Record.DeletedTo < chain.LostTo) throw RecordErrors.Changed();
             from = latestRecord.Record.DeletedTo + 1;
-            chain = await FindChainAsync(place, from, to, cancellationToken).AnyContext();
+            chain = await FindChainAsync(location, from, to, cancellationToken).AnyContext();
         }
 
-        await foreach (var page in ReadAsync(place.Id, chain, cancellationToken).AnyContext()) yield return page;
+        await foreach (var page in ReadAsync(location.Id, chain, cancellationToken).AnyContext()) yield return page;
     }
 
     public async IAsyncEnumerable<List<StoredEvent>> ReadAsync(
@@ -71,11 +71,11 @@ internal sealed class ChainReader(JournalRouter router, bool isUrgent)
     /// Finds which clusters hold the undeleted events in a range. The record stays valid if the map changes meanwhile, because events never
     /// move.
     /// </summary>
-    public Task<EventChain> FindChainAsync(IdLocation place, long from, long to, CancellationToken cancellationToken) => router.RunAsync(
+    public Task<EventChain> FindChainAsync(IdLocation location, long from, long to, CancellationToken cancellationToken) => router.RunAsync(
         view =>
         {
-            var current = place with { View = view, Part = view.Parts[place.View.Parts.IndexOf(place.Part)] };
-            return EventChain.FindAsync(router, current, Math.Max(from, place.Record.DeletedTo + 1), to, isUrgent, cancellationToken);
+            var current = location with { View = view, Part = view.Parts[location.View.Parts.IndexOf(location.Part)] };
+            return EventChain.FindAsync(router, current, Math.Max(from, location.Record.DeletedTo + 1), to, isUrgent, cancellationToken);
         },
         cancellationToken);
 
@@ -83,53 +83,53 @@ internal sealed class ChainReader(JournalRouter router, bool isUrgent)
     /// Reads the ID's record again. Returns null if the last writer has changed, or if events from <paramref name="from"/> on have been
     /// deleted or lost.
     /// </summary>
-    public async Task<IdRecord?> ReadAgainAsync(IdLocation place, long from, CancellationToken cancellationToken)
+    public async Task<IdRecord?> ReadAgainAsync(IdLocation location, long from, CancellationToken cancellationToken)
     {
-        var (_, part, _, latestRecord) = await FindAsync(place.Id, cancellationToken).AnyContext();
+        var (_, part, _, latestRecord) = await FindAsync(location.Id, cancellationToken).AnyContext();
 
         // If the ID has written to a new cluster meanwhile, the record there can lack an earlier delete.
-        if (part.Name != place.Part.Name && latestRecord.Head != place.Record.Head) return null;
-        return HasSameEvents(place.Record, latestRecord, from) ? latestRecord : null;
+        if (part.Name != location.Part.Name && latestRecord.Head != location.Record.Head) return null;
+        return HasSameEvents(location.Record, latestRecord, from) ? latestRecord : null;
     }
 
     /// <summary>
     /// Whether the snapshot that replaced the deleted events was deleted on purpose. That is the case if it is missing from the same
     /// cluster as the record, because a restore could not lose it alone.
     /// </summary>
-    public async Task<bool> IsSnapshotDeletedAsync(IdLocation place, CancellationToken cancellationToken)
+    public async Task<bool> IsSnapshotDeletedAsync(IdLocation location, CancellationToken cancellationToken)
     {
-        if (!place.Record.IsSnapshotColocated || !place.IsAtOwner) return false;
-        var replacements = place.Part.Keys.Snapshots(place.Id, place.Record.DeletedTo);
+        if (!location.Record.IsSnapshotColocated || !location.IsAtOwner) return false;
+        var replacements = location.Part.Keys.Snapshots(location.Id, location.Record.DeletedTo);
         var found = await router.RunAsync(
             async view =>
             {
-                var owner = view.GetOwner(place.Id);
+                var owner = view.GetOwner(location.Id);
                 var reads = await ConfirmedReads.OpenAsync(router, view, owner, isUrgent, cancellationToken).AnyContext();
-                return owner.Name != place.Part.Name || await reads.Reader.CountAsync(replacements, cancellationToken).AnyContext() > 0;
+                return owner.Name != location.Part.Name || await reads.Reader.CountAsync(replacements, cancellationToken).AnyContext() > 0;
             },
             cancellationToken).AnyContext();
-        return !found && await ReadAgainAsync(place, from: 0, cancellationToken).AnyContext() is not null;
+        return !found && await ReadAgainAsync(location, from: 0, cancellationToken).AnyContext() is not null;
     }
 
     /// <summary>
     /// Whether the ID's history is consistent with the event <paramref name="wanted"/>, which is identified by its sequence number and
     /// writer (a hash of the actor incarnation that wrote it). It reads the stored event only if the record alone cannot decide.
     /// </summary>
-    public async Task<bool> HasAsync(IdLocation place, EventFingerprint wanted, CancellationToken cancellationToken)
+    public async Task<bool> HasAsync(IdLocation location, EventFingerprint wanted, CancellationToken cancellationToken)
     {
-        if (wanted.IsIn(place.Record) is { } known) return known;
-        var chain = await FindChainAsync(place, wanted.SequenceNr, wanted.SequenceNr, cancellationToken).AnyContext();
+        if (wanted.IsIn(location.Record) is { } known) return known;
+        var chain = await FindChainAsync(location, wanted.SequenceNr, wanted.SequenceNr, cancellationToken).AnyContext();
         if (chain.UnmovedRecord is { } unmoved) return wanted.IsIn(unmoved) != false;
         if (chain.Problem is not null)
         {
             // The event may just have been deleted. Also, the record of a moved ID can lack the writer that would have confirmed the event.
-            var latestRecord = await ReadAgainAsync(place, wanted.SequenceNr + 1, cancellationToken).AnyContext();
+            var latestRecord = await ReadAgainAsync(location, wanted.SequenceNr + 1, cancellationToken).AnyContext();
             if (latestRecord?.DeletedTo == wanted.SequenceNr) return wanted.IsIn(latestRecord) == true;
-            return place.Record.Earlier is { Writer: 0 } earlier && earlier.Head == wanted.SequenceNr;
+            return location.Record.Earlier is { Writer: 0 } earlier && earlier.Head == wanted.SequenceNr;
         }
 
         var isFound = false;
-        await foreach (var page in ReadAsync(place.Id, chain, cancellationToken).AnyContext())
+        await foreach (var page in ReadAsync(location.Id, chain, cancellationToken).AnyContext())
         {
             if (page.Exists(wanted.Contradicts)) return false;
             isFound |= page.Count > 0;
@@ -138,7 +138,7 @@ internal sealed class ChainReader(JournalRouter router, bool isUrgent)
         if (isFound) return true;
 
         // A missing event is no contradiction. If it was deleted since the record was read, the new record identifies its writer.
-        var latest = (await FindAsync(place.Id, cancellationToken).AnyContext()).Record;
+        var latest = (await FindAsync(location.Id, cancellationToken).AnyContext()).Record;
         return !latest.IsErasing && wanted.IsIn(latest) != false;
     }
 
@@ -146,13 +146,13 @@ internal sealed class ChainReader(JournalRouter router, bool isUrgent)
     /// Like <see cref="HasAsync"/>, but requires positive evidence, so it returns false for a deleted event whose writer was not recorded,
     /// as after a delete by version 0.11 or up to a gap.
     /// </summary>
-    public async Task<bool> ConfirmsAsync(IdLocation place, EventFingerprint wanted, CancellationToken cancellationToken)
+    public async Task<bool> ConfirmsAsync(IdLocation location, EventFingerprint wanted, CancellationToken cancellationToken)
     {
-        var stored = place.Record;
+        var stored = location.Record;
         if (stored.DeletedTo < wanted.SequenceNr)
         {
-            if (!await HasAsync(place, wanted, cancellationToken).AnyContext()) return false;
-            stored = (await FindAsync(place.Id, cancellationToken).AnyContext()).Record;
+            if (!await HasAsync(location, wanted, cancellationToken).AnyContext()) return false;
+            stored = (await FindAsync(location.Id, cancellationToken).AnyContext()).Record;
             if (stored.DeletedTo < wanted.SequenceNr) return true;
         }
 
@@ -162,9 +162,9 @@ internal sealed class ChainReader(JournalRouter router, bool isUrgent)
     }
 
     /// <summary>Returns the offset of an event within its cluster, or null if the event is deleted or corrupt.</summary>
-    public async Task<long?> FindOffsetAsync(IdLocation place, long sequenceNr) =>
-        await FindChainAsync(place, sequenceNr, sequenceNr, CancellationToken.None).AnyContext() is { Ranges: [var only] }
-            ? await GetReader(only.Part).FindOffsetAsync(place.Id, sequenceNr).AnyContext()
+    public async Task<long?> FindOffsetAsync(IdLocation location, long sequenceNr) =>
+        await FindChainAsync(location, sequenceNr, sequenceNr, CancellationToken.None).AnyContext() is { Ranges: [var only] }
+            ? await GetReader(only.Part).FindOffsetAsync(location.Id, sequenceNr).AnyContext()
             : null;
 
     private static bool HasSameEvents(IdRecord before, IdRecord latestRecord, long from)

@@ -12,7 +12,7 @@ namespace ActorQuorum.Journals.Slicing;
 internal sealed class ClusterConnections(
     IReadOnlyDictionary<string, QuorumStore> configured, Func<JournalCluster, QuorumStore>? connect = null)
 {
-    private readonly Dictionary<(string Name, string Endpoints), (QuorumStore Store, RequestQueue Queue)> _links = [];
+    private readonly Dictionary<(string Name, string Endpoints), (QuorumStore Store, RequestQueue Queue)> _connections = [];
 
     public IEnumerable<string> Names => configured.Keys.Order(StringComparer.Ordinal);
 
@@ -22,10 +22,10 @@ internal sealed class ClusterConnections(
     {
         var store = configured.GetValueOrDefault(cluster.Name);
         var key = (cluster.Name, store is null ? cluster.Endpoints : "");
-        lock (_links)
+        lock (_connections)
         {
-            if (!_links.TryGetValue(key, out var link)) link = _links[key] = (store ?? Connect(cluster), new());
-            return link;
+            if (!_connections.TryGetValue(key, out var connection)) connection = _connections[key] = (store ?? Connect(cluster), new());
+            return connection;
         }
     }
 

@@ -31,17 +31,17 @@ internal sealed record EventChain(List<EventRange> Ranges, long LostTo = 0, Quor
     /// has some of them.
     /// </summary>
     public static async Task<EventChain> FindAsync(
-        JournalRouter router, IdLocation place, long from, long to, bool isUrgent, CancellationToken cancellationToken)
+        JournalRouter router, IdLocation location, long from, long to, bool isUrgent, CancellationToken cancellationToken)
     {
-        var (view, part, id, record) = place;
-        var formerOwners = new Queue<JournalPart>(view.GetChain(id).SkipWhile(next => next != place.Part).Skip(1));
+        var (view, part, id, record) = location;
+        var formerOwners = new Queue<JournalPart>(view.GetChain(id).SkipWhile(next => next != location.Part).Skip(1));
         var chain = new EventChain([]);
         var knownDeletedTo = from - 1;
         while (from <= to)
         {
             knownDeletedTo = Math.Max(knownDeletedTo, record.DeletedTo);
             var wasRecordMoved = record.Earlier is not null;
-            var earlier = record.Earlier ?? (formerOwners.Count > 0 ? await ReadListedAsync().AnyContext() : null);
+            var earlier = record.Earlier ?? (formerOwners.Count > 0 ? await ReadLinkFromIdListAsync().AnyContext() : null);
             var earlierHead = earlier?.Head ?? 0;
             if (earlierHead < to) chain.Ranges.Insert(0, new(part, record, Math.Max(from, earlierHead + 1), to));
             to = Math.Min(to, earlierHead);
@@ -61,7 +61,7 @@ internal sealed record EventChain(List<EventRange> Ranges, long LostTo = 0, Quor
                 var suspects = view.GetChain(id).TakeWhile(next => next != part);
                 var problem = wasRecordMoved
                     ? ClusterErrors.LostReplacement(suspects, part)
-                    : RecordErrors.MissingSnapshot(record.DeletedTo, place.View.GetOwner(place.Id).Name);
+                    : RecordErrors.MissingSnapshot(record.DeletedTo, location.View.GetOwner(location.Id).Name);
                 chain = new(chain.Ranges, record.DeletedTo, problem) { UnmovedRecord = wasRecordMoved ? null : record };
             }
         }
@@ -69,7 +69,7 @@ internal sealed record EventChain(List<EventRange> Ranges, long LostTo = 0, Quor
         return chain;
 
         // For a record without a link, the ID's entry in the list of IDs tells how many events precede this cluster.
-        async Task<EarlierEvents?> ReadListedAsync()
+        async Task<EarlierEvents?> ReadLinkFromIdListAsync()
         {
             var reads = await ConfirmedReads.OpenAsync(router, view, part, isUrgent, cancellationToken).AnyContext();
             var (listed, _) = await reads.Reader.GetAsync(part.Keys.Id(id), cancellationToken).AnyContext();

@@ -63,7 +63,7 @@ internal sealed class JournalClusterGateway(string name, bool isMapped, Func<ISt
             var sending = consistency is { } wanted
                 ? Inner.QueryAsync(request, wanted, cancellationToken)
                 : Inner.ProposeAsync(request, cancellationToken);
-            result = await (consistency is not null && Outage is { } gate ? gate.WaitAsync(sending) : sending).AnyContext();
+            result = await (consistency is not null && Outage is { } breaker ? breaker.WaitAsync(sending) : sending).AnyContext();
         }
         catch (QuorumException e) when (isMapped)
         {

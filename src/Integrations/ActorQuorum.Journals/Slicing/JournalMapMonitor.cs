@@ -74,8 +74,8 @@ internal sealed class JournalMapMonitor(JournalRouter router)
         return stop?.SignalAsync() ?? Task.CompletedTask;
     }
 
-    private sealed class Subscription(JournalMapMonitor watch) : IAsyncDisposable
+    private sealed class Subscription(JournalMapMonitor monitor) : IAsyncDisposable
     {
-        public ValueTask DisposeAsync() => new(watch.ReleaseAsync());
+        public ValueTask DisposeAsync() => new(monitor.ReleaseAsync());
     }
 }

@@ -13,7 +13,7 @@ namespace ActorQuorum.Journals.Slicing;
 /// </summary>
 internal sealed class JournalPart
 {
-    private readonly ClusterConnections _links;
+    private readonly ClusterConnections _connections;
     private readonly Func<JournalPart, Task> _onMisrouted;
 
     /// <summary>Creates the client. It connects on first use.</summary>
@@ -25,7 +25,7 @@ internal sealed class JournalPart
     public JournalPart(
         JournalRouter router, JournalCluster cluster, bool isMapped, Func<JournalPart, Task> onMisrouted, Action onNoResponse)
     {
-        _links = router.Links;
+        _connections = router.Connections;
         _onMisrouted = onMisrouted;
         Keys = router.Keys;
         Cluster = cluster;
@@ -115,7 +115,7 @@ internal sealed class JournalPart
 
     private IStoreGateway Connect(bool? isUrgent)
     {
-        var (store, queue) = _links.Get(Cluster);
+        var (store, queue) = _connections.Get(Cluster);
         return (isUrgent is { } urgent ? queue.Open(store, urgent) : store).Gateway;
     }
 }

@@ -22,19 +22,19 @@ internal sealed class JournalRouter
     private static readonly TimeSpan s_mapRefreshDelay = TimeSpan.FromSeconds(1);
 
     private readonly Lock _gate = new();
-    private readonly ClusterConnections _links;
+    private readonly ClusterConnections _connections;
     private volatile JournalView? _view;
     private Task? _searching;
     private bool _isRefreshingMap;
 
-    public JournalRouter(ClusterConnections links, PersistenceKeys keys)
+    public JournalRouter(ClusterConnections connections, PersistenceKeys keys)
     {
-        _links = links;
+        _connections = connections;
         Keys = keys;
         MapMonitor = new(this);
 
         // With a single configured cluster, nothing needs to be read first, because it rejects unrouted requests once a map exists.
-        if (links.Names.SequenceEqual([JournalMap.FirstName])) _view = CreateUnmapped();
+        if (connections.Names.SequenceEqual([JournalMap.FirstClusterName])) _view = CreateUnmapped();
     }
 
     public PersistenceKeys Keys { get; }
@@ -47,7 +47,7 @@ internal sealed class JournalRouter
     /// </summary>
     public bool AcceptsAnyMap { get; init; }
 
-    public ClusterConnections Links => _links;
+    public ClusterConnections Connections => _connections;
 
     /// <summary>The cached map with its clusters, or null until the initial lookup has finished.</summary>
     public JournalView? Current => _view;
@@ -193,7 +193,7 @@ internal sealed class JournalRouter
     private Task<JournalShare?> OnMisroutedAsync(JournalPart part) => VerifyAsync(part, CancellationToken.None);
 
     private JournalView CreateUnmapped() =>
-        new(null, [new(this, new(0, JournalMap.FirstName, ""), isMapped: false, OnMisroutedAsync, ScheduleMapRefresh)]);
+        new(null, [new(this, new(0, JournalMap.FirstClusterName, ""), isMapped: false, OnMisroutedAsync, ScheduleMapRefresh)]);
 
     /// <summary>
     /// Polls all clusters for a newer map in the background, unless a poll is already running. A failing cluster may have moved to other
@@ -241,7 +241,7 @@ internal sealed class JournalRouter
 
     private async Task SearchAsync()
     {
-        List<JournalPart> named = [.. _links.Names.Select(name => Open(new(0, name, "")))];
+        List<JournalPart> named = [.. _connections.Names.Select(name => Open(new(0, name, "")))];
         if (await MapSearch.FindAsync(named, AcceptsAnyMap).AnyContext() is { } map) await AdoptAsync(map).AnyContext();
         else _view = CreateUnmapped();
     }

@@ -31,7 +31,7 @@ internal static class MapSearch
         }
 
         // The first cluster gets its map before the others, but its response can be older than theirs, so read it again if it had none.
-        if (results.Find(result => result is { Part.Name: JournalMap.FirstName, Failure: null }) is { } first)
+        if (results.Find(result => result is { Part.Name: JournalMap.FirstClusterName, Failure: null }) is { } first)
         {
             var own = first.Map ?? await first.Part.ReadMapAsync(CancellationToken.None).AnyContext();
             map = own ?? (acceptsAnyMap ? map : throw ClusterErrors.NoShare(first.Part));
@@ -52,7 +52,7 @@ internal static class MapSearch
     {
         try
         {
-            var hasData = part.Name != JournalMap.FirstName && await part.HasDataAsync(CancellationToken.None).AnyContext();
+            var hasData = part.Name != JournalMap.FirstClusterName && await part.HasDataAsync(CancellationToken.None).AnyContext();
             var map = await part.ReadMapAsync(CancellationToken.None).AnyContext();
             if (map is null || acceptsAnyMap) return new(part, map, hasData, Failure: null);
             var (found, _) = await part.ReadShareAsync(part.Unqueued, CancellationToken.None).AnyContext();

@@ -127,14 +127,14 @@ internal sealed class SlicedSnapshots(JournalRouter router, int chunkBytes, Func
             var isBesideRecord = listed.Manifest.Journal == router.Keys.Prefix && listed.Part == view.GetOwner(id);
             if (listed.Manifest.Basis is not { } basis || (isBesideRecord && view.GetChain(id).Count == 1)) return listed;
             var reader = new ChainReader(GetJournal(listed.Manifest.Journal), isUrgent: true);
-            var place = (await reader.FindAsync(id, cancellationToken).AnyContext()).RequireNotErasing();
+            var location = (await reader.FindAsync(id, cancellationToken).AnyContext()).RequireNotErasing();
 
             // A delayed save can have put an older snapshot into a newer cluster.
-            var isTooOld = place.Record is { NeedsSnapshot: true, IsSnapshotColocated: false }
-                && listed.SequenceNr < place.Record.DeletedTo;
+            var isTooOld = location.Record is { NeedsSnapshot: true, IsSnapshotColocated: false }
+                && listed.SequenceNr < location.Record.DeletedTo;
             if (isTooOld && criteria == SnapshotCriteria.All) continue;
-            if (isBesideRecord || place.Record.Head == 0) return listed;
-            if (await reader.HasAsync(place, basis, cancellationToken).AnyContext()) return listed;
+            if (isBesideRecord || location.Record.Head == 0) return listed;
+            if (await reader.HasAsync(location, basis, cancellationToken).AnyContext()) return listed;
         }
 
         return null;

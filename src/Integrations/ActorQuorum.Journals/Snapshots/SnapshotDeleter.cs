@@ -71,7 +71,7 @@ internal sealed class SnapshotDeleter(SlicedSnapshots snapshots, string persiste
         var hasOwnPrefix = actor?.Journal is { } journal && journal.Keys.Prefix != part.Keys.Prefix;
 
         // A delete marker lets a recovery detect that a restore of the owner has lost the newer snapshot.
-        if (part != owner && (!isSettled || hasOwnPrefix || await IsSnapshotBesideAsync(view, part, cancellationToken).AnyContext()))
+        if (part != owner && (!isSettled || hasOwnPrefix || await IsSnapshotColocatedAsync(view, part, cancellationToken).AnyContext()))
             await DeleteMarkers.WriteAsync(view, part, _id, cancellationToken).AnyContext();
         foreach (var listed in toDelete)
         {
@@ -80,12 +80,12 @@ internal sealed class SnapshotDeleter(SlicedSnapshots snapshots, string persiste
         }
 
         if (part == owner || !isSettled) return;
-        var place = await IdLocation.FindAsync(_router, view, _id, isUrgent: false, cancellationToken).AnyContext();
+        var location = await IdLocation.FindAsync(_router, view, _id, isUrgent: false, cancellationToken).AnyContext();
         var reads = await ConfirmedReads.OpenAsync(_router, view, part, isUrgent: false, cancellationToken).AnyContext();
         if (await reads.Reader.FindFirstAsync(part.Keys.Snapshots(_id, 0), cancellationToken).AnyContext() is not null) return;
 
         // The former owner has no snapshots left, so remove it from the clusters that the record lists.
-        var release = new ReleaseDependenciesStep(_id, place.Record.CreatedAt) { EmptiedClusters = 1L << view.Parts.IndexOf(part) };
+        var release = new ReleaseDependenciesStep(_id, location.Record.CreatedAt) { EmptiedClusters = 1L << view.Parts.IndexOf(part) };
         await owner.TryChangeAsync(release, cancellationToken).AnyContext();
     }
 
@@ -93,7 +93,7 @@ internal sealed class SnapshotDeleter(SlicedSnapshots snapshots, string persiste
     /// Whether a former owner's record still expects its snapshot in the same cluster, as it can after a restore has undone a move's
     /// changes. A delete marker is then needed to show why the snapshot is gone.
     /// </summary>
-    private async Task<bool> IsSnapshotBesideAsync(JournalView view, JournalPart former, CancellationToken cancellationToken)
+    private async Task<bool> IsSnapshotColocatedAsync(JournalView view, JournalPart former, CancellationToken cancellationToken)
     {
         var reads = await ConfirmedReads.OpenAsync(_router, view, former, isUrgent: false, cancellationToken).AnyContext();
         return (await reads.ReadRecordAsync(_id, cancellationToken).AnyContext()).IsSnapshotColocated;
@@ -102,11 +102,11 @@ internal sealed class SnapshotDeleter(SlicedSnapshots snapshots, string persiste
     /// <summary>
     /// Returns a former owner's record that requires a snapshot, if the ID has written to its new owner before that record was copied.
     /// </summary>
-    private async Task<IdRecord?> FindUnmovedAsync(JournalRouter journal, IdLocation place, CancellationToken cancellationToken)
+    private async Task<IdRecord?> FindUnmovedAsync(JournalRouter journal, IdLocation location, CancellationToken cancellationToken)
     {
-        if (place.Record.Earlier is not null || place.Part.Share?.IsSettled(Slices.Of(_id)) != false) return null;
+        if (location.Record.Earlier is not null || location.Part.Share?.IsSettled(Slices.Of(_id)) != false) return null;
         var reader = new ChainReader(journal, isUrgent: false);
-        return (await reader.FindChainAsync(place, 1, place.Record.Head, cancellationToken).AnyContext()).UnmovedRecord;
+        return (await reader.FindChainAsync(location, 1, location.Record.Head, cancellationToken).AnyContext()).UnmovedRecord;
     }
 
     /// <summary>
@@ -117,10 +117,10 @@ internal sealed class SnapshotDeleter(SlicedSnapshots snapshots, string persiste
     {
         if (toDelete.MaxBy(listed => listed.SequenceNr) is not { } newest) return;
         var journal = actor?.Journal ?? (newest.Manifest.Basis is null ? _router : snapshots.GetJournal(newest.Manifest.Journal));
-        var place = await IdLocation.FindAsync(journal, _id, isUrgent: false, cancellationToken).AnyContext();
-        place = await new RecordMover(journal).CompleteAsync(place, cancellationToken).AnyContext();
-        var unmoved = await FindUnmovedAsync(journal, place, cancellationToken).AnyContext();
-        var record = unmoved ?? place.Record;
+        var location = await IdLocation.FindAsync(journal, _id, isUrgent: false, cancellationToken).AnyContext();
+        location = await new RecordMover(journal).CompleteAsync(location, cancellationToken).AnyContext();
+        var unmoved = await FindUnmovedAsync(journal, location, cancellationToken).AnyContext();
+        var record = unmoved ?? location.Record;
         var deletedTo = record.DeletedTo;
         if (!record.NeedsSnapshot || newest.SequenceNr < deletedTo) return;
         var replacing = SnapshotCriteria.All with { MinSequenceNr = deletedTo };
@@ -129,20 +129,20 @@ internal sealed class SnapshotDeleter(SlicedSnapshots snapshots, string persiste
 
         // Repeat, because the slice can move again while its records are being copied.
         HashSet<string> settled = [];
-        while (!place.IsAtOwner && settled.Add(place.View.GetOwner(_id).Name))
+        while (!location.IsAtOwner && settled.Add(location.View.GetOwner(_id).Name))
         {
             await new RecordMover(journal).SettleSliceAsync(_id, cancellationToken).AnyContext();
-            place = await IdLocation.FindAsync(journal, _id, isUrgent: false, cancellationToken).AnyContext();
+            location = await IdLocation.FindAsync(journal, _id, isUrgent: false, cancellationToken).AnyContext();
         }
 
-        if (!place.IsAtOwner || (unmoved is not null && place.Record.DeletedTo < deletedTo))
+        if (!location.IsAtOwner || (unmoved is not null && location.Record.DeletedTo < deletedTo))
         {
             throw new QuorumException(
                 QuorumError.UpgradeNeeded,
                 "the actor could not recover without its last snapshot, because a cluster runs version 0.10. Upgrade it, and delete again");
         }
 
-        var release = new ReleaseDependenciesStep(_id, place.Record.CreatedAt) { SnapshotUnneededAt = deletedTo };
-        await place.Part.TryChangeAsync(release, cancellationToken).AnyContext();
+        var release = new ReleaseDependenciesStep(_id, location.Record.CreatedAt) { SnapshotUnneededAt = deletedTo };
+        await location.Part.TryChangeAsync(release, cancellationToken).AnyContext();
     }
 }

@@ -54,9 +54,9 @@ internal sealed class SnapshotSaver(SlicedSnapshots snapshots)
         {
             var owner = view.GetOwner(id);
             if (owner.IsMapped) await _router.SyncMapAsync(view, owner, cancellationToken).AnyContext();
-            var place = check is null ? null : await check().AnyContext();
-            var isBesideRecord = place?.Part == owner;
-            var conditions = isBesideRecord ? GetConditions(place!, actor?.Snapshot) : [];
+            var location = check is null ? null : await check().AnyContext();
+            var isBesideRecord = location?.Part == owner;
+            var conditions = isBesideRecord ? GetConditions(location!, actor?.Snapshot) : [];
             var createdAt = await snapshots.Open(owner)
                 .TrySaveAsync(id, sequenceNr, whole, conditions, isBesideRecord ? null : check, cancellationToken).AnyContext();
             if (check is not null && (createdAt is null || !isBesideRecord))
@@ -71,9 +71,9 @@ internal sealed class SnapshotSaver(SlicedSnapshots snapshots)
     /// <summary>
     /// Requires that the ID's record has not been recreated, has not lost events and is not being erased. Concurrent appends are allowed.
     /// </summary>
-    private static List<Compare> GetConditions(IdLocation place, KnownSnapshot? previous)
+    private static List<Compare> GetConditions(IdLocation location, KnownSnapshot? previous)
     {
-        var (_, part, id, record) = place;
+        var (_, part, id, record) = location;
         var head = part.Keys.Head(id);
         if (record.Head == 0)
             return previous?.IsIn(part) == true ? [Txn.CreatedAt(part.Keys.Snapshot(id, previous.SequenceNr), previous.CreatedAt)] : [];

@@ -12,7 +12,7 @@ namespace ActorQuorum.Journals.Writing;
 /// again for a second. If the cluster supports none, <see cref="TxnCommitter"/> stores the writes with transactions. A batch that is too
 /// large is split in half.
 /// </remarks>
-internal sealed class RecordCommitter(QuorumStore store, PersistenceKeys keys, Sharing sharing = Sharing.Auto)
+internal sealed class RecordCommitter(QuorumStore store, PersistenceKeys keys, IndexPacking sharing = IndexPacking.Auto)
 {
     private const int UsualRecordBytes = 256;
     private static readonly TimeSpan s_reprobeInterval = TimeSpan.FromSeconds(1);

@@ -14,7 +14,7 @@ internal sealed class BlockPool(int blocks, long keptBytes, int minKept, int max
     private readonly long _maxFree = Math.Clamp(keptBytes / blocks / ConnectionMemory.BlockBytes, minKept, maxKept);
     private int _freeCount;
 
-    public int Blocks => blocks;
+    public int BlocksPerBuffer => blocks;
 
     public IMemoryOwner<byte> Rent(ConnectionMemory owner)
     {
@@ -35,13 +35,13 @@ internal sealed class BlockPool(int blocks, long keptBytes, int minKept, int max
     {
         public ConnectionMemory? Owner { get; set; }
 
-        public Memory<byte> Memory { get; } = new byte[pool.Blocks * ConnectionMemory.BlockBytes];
+        public Memory<byte> Memory { get; } = new byte[pool.BlocksPerBuffer * ConnectionMemory.BlockBytes];
 
         public void Dispose()
         {
             if (Owner is not { } owner) return;
             Owner = null;
-            owner.OnReturned(pool.Blocks);
+            owner.OnReturned(pool.BlocksPerBuffer);
             pool.Keep(this);
         }
     }

@@ -79,13 +79,13 @@ internal sealed class ConnectionMemory(ConnectionBudget connectionBudget, Action
     {
         ArgumentOutOfRangeException.ThrowIfGreaterThan(minBufferSize, MaxBufferSize);
         var pool = minBufferSize <= BlockBytes ? s_small : s_large;
-        Count(pool.Blocks);
+        AdjustBlocks(pool.BlocksPerBuffer);
         return pool.Rent(this);
     }
 
     public void OnReturned(int blocks)
     {
-        Count(-blocks);
+        AdjustBlocks(-blocks);
         _periodBlocks += blocks;
         if (_periodBlocks < FastBlocks) return;
         var now = connectionBudget.Time.GetTimestamp();
@@ -113,7 +113,7 @@ internal sealed class ConnectionMemory(ConnectionBudget connectionBudget, Action
     /// <summary>
     /// Updates the number of rented blocks and adjusts the charge without a lock. Evicts this connection if the budget cannot cover it.
     /// </summary>
-    private void Count(int addedBlocks)
+    private void AdjustBlocks(int addedBlocks)
     {
         Interlocked.Add(ref _blocks, addedBlocks);
         if (addedBlocks < 0 && ChargedBytes > 0) Volatile.Write(ref _progressAt, connectionBudget.Time.GetTimestamp());
@@ -142,9 +142,9 @@ internal sealed class ConnectionMemory(ConnectionBudget connectionBudget, Action
         public Exemption(ConnectionMemory memory, int blocks)
         {
             (_memory, _blocks) = (memory, blocks);
-            memory.Count(-blocks);
+            memory.AdjustBlocks(-blocks);
         }
 
-        public void Dispose() => _memory.Count(Interlocked.Exchange(ref _blocks, 0));
+        public void Dispose() => _memory.AdjustBlocks(Interlocked.Exchange(ref _blocks, 0));
     }
 }

@@ -27,10 +27,10 @@ public static class QuorumWebHostBuilderExtensions
     {
         ArgumentNullException.ThrowIfNull(builder);
         var served = Task.Run(() => ServedTestNode.StartAsync(node)).GetAwaiter().GetResult();
-        var endAnnouncement = TestClusterOverride.Redirect(served.Address);
+        var endRedirect = TestClusterOverride.Redirect(served.Address);
         return builder.UseSetting(TestClusterOverride.Setting, served.Address).ConfigureServices(services =>
         {
-            endAnnouncement();
+            endRedirect();
 
             // Register the server first, so that the container creates it first and disposes it last.
             services.Insert(0, ServiceDescriptor.Singleton<IHostedService>(_ => served));

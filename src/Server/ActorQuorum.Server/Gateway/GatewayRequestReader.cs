@@ -21,7 +21,7 @@ internal sealed class GatewayRequestReader(PipeReader body, MessageDescriptor ty
 
     // The reader state is saved, so that an incomplete document is not parsed from the start again.
     private JsonReaderState _state = s_start;
-    private long _measuredBytes;
+    private long _scannedBytes;
     private long _reservedBytes;
 
     public IMessage Current { get; private set; } = null!;
@@ -33,14 +33,14 @@ internal sealed class GatewayRequestReader(PipeReader body, MessageDescriptor ty
         while (true)
         {
             var read = await body.ReadAsync(cancellationToken);
-            var length = Measure(read.Buffer, read.IsCompleted);
+            var length = FindDocumentLength(read.Buffer, read.IsCompleted);
             if ((length > 0 ? length : read.Buffer.Length) > limitBytes)
             {
                 var detail = $"actorquorum: the JSON exceeds {limitBytes} bytes; send less data, or use gRPC";
                 throw new Status(StatusCode.ResourceExhausted, detail).ToException();
             }
 
-            if (read.Buffer.Length > _reservedBytes && !TryTake(read.Buffer.Length)) throw ErrorTable.TooManyRequests.ToException();
+            if (read.Buffer.Length > _reservedBytes && !TryReserve(read.Buffer.Length)) throw ErrorTable.TooManyRequests.ToException();
             if (length > 0)
             {
                 var document = read.Buffer.Slice(0, length);
@@ -66,7 +66,7 @@ internal sealed class GatewayRequestReader(PipeReader body, MessageDescriptor ty
         _reservedBytes = 0;
     }
 
-    private bool TryTake(long sizeBytes)
+    private bool TryReserve(long sizeBytes)
     {
         if (!budget.TryReserve(sizeBytes - _reservedBytes)) return false;
         _reservedBytes = sizeBytes;
@@ -74,23 +74,23 @@ internal sealed class GatewayRequestReader(PipeReader body, MessageDescriptor ty
     }
 
     /// <summary>Returns the length of the first document; zero if it is not complete.</summary>
-    private long Measure(ReadOnlySequence<byte> bytes, bool isCompleted)
+    private long FindDocumentLength(ReadOnlySequence<byte> bytes, bool isCompleted)
     {
         try
         {
-            var reader = new Utf8JsonReader(bytes.Slice(_measuredBytes), isCompleted, _state);
+            var reader = new Utf8JsonReader(bytes.Slice(_scannedBytes), isCompleted, _state);
             while (reader.Read())
             {
                 if (reader.CurrentDepth == 0 && reader.TokenType is not (JsonTokenType.StartObject or JsonTokenType.StartArray))
                 {
-                    var length = _measuredBytes + reader.BytesConsumed;
-                    (_state, _measuredBytes) = (s_start, 0);
+                    var length = _scannedBytes + reader.BytesConsumed;
+                    (_state, _scannedBytes) = (s_start, 0);
                     return length;
                 }
             }
 
             _state = reader.CurrentState;
-            _measuredBytes += reader.BytesConsumed;
+            _scannedBytes += reader.BytesConsumed;
             return 0;
         }
         catch (Exception e) when (e is JsonException or IndexOutOfRangeException)

@@ -19,7 +19,7 @@ namespace ActorQuorum.Server.Grpc;
 /// safe because renewals are idempotent.
 /// </summary>
 internal sealed class KeepAliveFastPath(
-    NodeServices node, KeyValueFastPath direct, GrpcMiddleware standardPath, CallDrain drain, ServerInstruments instruments)
+    NodeServices node, KeyValueFastPath keyValueFastPath, GrpcMiddleware standardPath, CallDrain drain, ServerInstruments instruments)
 {
     private const int PrefixBytes = RequestLimits.FrameHeaderBytes;
 
@@ -36,7 +36,7 @@ internal sealed class KeepAliveFastPath(
         var startedAt = Stopwatch.GetTimestamp();
         var call = HttpCall.Of(context);
         instruments.RecordStart(route.Metrics);
-        var isEligible = direct.IsEligible(call, out var timeout) && (timeout == default || timeout > s_renewalTime);
+        var isEligible = keyValueFastPath.IsEligible(call, out var timeout) && (timeout == default || timeout > s_renewalTime);
         if (isEligible && !drain.Begun.IsCompleted && await TryServeAsync(call, route) is { } code)
             instruments.RecordCall(ServerInstruments.Grpc, route.Method.FullName, code, startedAt, isStream: true);
         else

@@ -33,7 +33,7 @@ internal sealed class KeyValueFastPath(
     public async Task HandleAsync(HttpContext context, GrpcRoute route)
     {
         var (startedAt, body, aborted) = (Stopwatch.GetTimestamp(), context.Request.BodyReader, context.RequestAborted);
-        var (isDirect, reservedBytes, code) = (true, 0, StatusCode.Internal);
+        var (usesFastPath, reservedBytes, code) = (true, 0, StatusCode.Internal);
         var call = HttpCall.Of(context);
         CancellationTokenSource? deadline = null;
         drain.BeginShortCall(context);
@@ -44,7 +44,7 @@ internal sealed class KeyValueFastPath(
             if (!IsEligible(call, out var timeout)
                 || TryReadMessage(body, await body.ReadAsync(aborted), ref reservedBytes, out isComplete) is not { } message)
             {
-                isDirect = false;
+                usesFastPath = false;
                 await standardPath.ContinueAsync(context, route, startedAt);
                 return;
             }
@@ -86,12 +86,12 @@ internal sealed class KeyValueFastPath(
                 PooledResponseBuffer.Return(response.Payload);
             code = StatusCode.OK;
         }
-        catch (Exception error) when (isDirect && error.IsClientDisconnect(context))
+        catch (Exception error) when (usesFastPath && error.IsClientDisconnect(context))
         {
             code = StatusCode.Cancelled;
             if (!context.Response.HasStarted) GrpcMiddleware.Reject(context.Response, ErrorTable.Cancelled);
         }
-        catch (Exception error) when (isDirect && !context.Response.HasStarted)
+        catch (Exception error) when (usesFastPath && !context.Response.HasStarted)
         {
             var rejection = node.Handler.Reject(error, request: null, call);
             GrpcMiddleware.Reject(context.Response, rejection.Status, rejection.Trailers);
@@ -101,8 +101,8 @@ internal sealed class KeyValueFastPath(
         {
             deadline?.Dispose();
             budget.Return(reservedBytes);
-            if (isDirect) instruments.RecordCall(ServerInstruments.Grpc, route.Method.FullName, code, startedAt);
-            if (isDirect) node.SlowRequests.OnEnd(route.Method.FullName, call, code, startedAt);
+            if (usesFastPath) instruments.RecordCall(ServerInstruments.Grpc, route.Method.FullName, code, startedAt);
+            if (usesFastPath) node.SlowRequests.OnEnd(route.Method.FullName, call, code, startedAt);
             drain.EndShortCall();
         }
     }

@@ -27,7 +27,7 @@ internal sealed class RequestParser<TRequest>(Marshaller<TRequest> marshaller)
     /// <summary>
     /// Whether this class applies its limits. The KV service receives raw bytes, and the Watch service has a parser with its own limits.
     /// </summary>
-    private static readonly bool s_isGenerated =
+    private static readonly bool s_appliesLimits =
         typeof(IMessage).IsAssignableFrom(typeof(TRequest)) && typeof(TRequest) != typeof(WatchRequest);
 
     /// <summary>The request's descriptor, resolved lazily because loading descriptors would delay startup.</summary>
@@ -37,7 +37,7 @@ internal sealed class RequestParser<TRequest>(Marshaller<TRequest> marshaller)
 
     public TRequest Parse(DeserializationContext context)
     {
-        if (!s_isGenerated || context.PayloadLength <= SmallBytes) return marshaller.ContextualDeserializer(context);
+        if (!s_appliesLimits || context.PayloadLength <= SmallBytes) return marshaller.ContextualDeserializer(context);
         if (HasList() && WireReader.ExceedsFieldCount(context.PayloadAsNewBuffer(), MaxListFields))
             throw new Status(StatusCode.InvalidArgument, $"actorquorum: the request has more than {MaxListFields} fields").ToException();
         return (TRequest)Parser.ParseFrom(context.PayloadAsReadOnlySequence());

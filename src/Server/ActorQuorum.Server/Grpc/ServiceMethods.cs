@@ -23,25 +23,26 @@ internal sealed class ServiceMethods<TService>(TService service, Action<ServiceB
         public override void AddMethod<TRequest, TResponse>(
             Method<TRequest, TResponse> method, UnaryServerMethod<TRequest, TResponse>? handler) =>
             context.AddUnaryMethod(
-                Measure(method, out var metadata), metadata, (_, request, call) => calls.HandleAsync(request, Begin(call), handler!));
+                WithMetrics(method, out var metadata), metadata, (_, request, call) => calls.HandleAsync(request, Begin(call), handler!));
 
         public override void AddMethod<TRequest, TResponse>(
             Method<TRequest, TResponse> method, ServerStreamingServerMethod<TRequest, TResponse>? handler) =>
             context.AddServerStreamingMethod(
-                Measure(method, out var metadata), metadata,
+                WithMetrics(method, out var metadata), metadata,
                 (_, request, responses, call) => calls.HandleAsync(request, responses, Begin(call), handler!));
 
         public override void AddMethod<TRequest, TResponse>(
             Method<TRequest, TResponse> method, DuplexStreamingServerMethod<TRequest, TResponse>? handler) =>
             context.AddDuplexStreamingMethod(
-                Measure(method, out var metadata), metadata,
+                WithMetrics(method, out var metadata), metadata,
                 (_, requests, responses, call) =>
                     calls.HandleAsync(new CancellableRequests<TRequest>(requests), responses, Begin(call), handler!));
 
         private static ClientCall Begin(ServerCallContext grpc) =>
             HttpCall.Of(grpc.GetHttpContext()).Begin(grpc.Method, grpc.Deadline, grpc.CancellationToken);
 
-        private static Method<TRequest, TResponse> Measure<TRequest, TResponse>(Method<TRequest, TResponse> method, out object[] metadata)
+        private static Method<TRequest, TResponse> WithMetrics<TRequest, TResponse>(
+            Method<TRequest, TResponse> method, out object[] metadata)
         {
             var metrics = new MethodMetrics(method);
             metadata = [new HttpMethodMetadata(["POST"]), metrics];

@@ -21,16 +21,16 @@ internal sealed class CallDrain : IDisposable
     public static readonly TimeSpan SendTime = TimeSpan.FromMilliseconds(300);
 
     private readonly TaskCompletionSource _begun = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private readonly CancellationTokenSource _beginning = new();
-    private readonly CancellationTokenSource _ending = new();
-    private readonly CancellationToken _endingToken;
+    private readonly CancellationTokenSource _shutdownBegun = new();
+    private readonly CancellationTokenSource _longCallsEnd = new();
+    private readonly CancellationToken _longCallsEndToken;
     private volatile bool _closesConnections;
     private int _shortCalls;
 
     public CallDrain()
     {
-        _endingToken = _ending.Token;
-        BegunToken = _beginning.Token;
+        _longCallsEndToken = _longCallsEnd.Token;
+        BegunToken = _shutdownBegun.Token;
     }
 
     /// <summary>Canceled when the shutdown begins.</summary>
@@ -39,13 +39,13 @@ internal sealed class CallDrain : IDisposable
     /// <summary>Completes when the node begins to stop, and is therefore no longer ready.</summary>
     public Task Begun => _begun.Task;
 
-    public CancellationToken LongCallsEnd => _endingToken;
+    public CancellationToken LongCallsEnd => _longCallsEndToken;
 
-    public bool IsEndingLongCalls => _endingToken.IsCancellationRequested;
+    public bool IsEndingLongCalls => _longCallsEndToken.IsCancellationRequested;
 
     public void Begin()
     {
-        if (_begun.TrySetResult()) _beginning.Cancel();
+        if (_begun.TrySetResult()) _shutdownBegun.Cancel();
     }
 
     /// <summary>From now on, each call asks its client to close the connection afterwards.</summary>
@@ -54,7 +54,7 @@ internal sealed class CallDrain : IDisposable
     public void EndLongCalls()
     {
         Begin();
-        _ending.Cancel();
+        _longCallsEnd.Cancel();
     }
 
     /// <summary>Waits until no short call has run for <see cref="SendTime"/>, or until <paramref name="closed"/> completes.</summary>
@@ -82,7 +82,7 @@ internal sealed class CallDrain : IDisposable
     public async Task RunLongGrpcCallAsync(HttpContext context, bool isStream, Func<Task> call)
     {
         var aborted = context.RequestAborted;
-        using var cancellation = CancellationTokenSource.CreateLinkedTokenSource(aborted, _endingToken);
+        using var cancellation = CancellationTokenSource.CreateLinkedTokenSource(aborted, _longCallsEndToken);
         context.RequestAborted = cancellation.Token;
         try
         {
@@ -102,15 +102,15 @@ internal sealed class CallDrain : IDisposable
     /// </summary>
     public async Task RunLongJsonCallAsync(HttpContext context, Func<Task> call)
     {
-        using var registration = _endingToken.UnsafeRegister(static context => ((HttpContext)context!).Abort(), context);
+        using var registration = _longCallsEndToken.UnsafeRegister(static context => ((HttpContext)context!).Abort(), context);
         await call();
     }
 
     public void Dispose()
     {
         Begin();
-        _beginning.Dispose();
-        _ending.Dispose();
+        _shutdownBegun.Dispose();
+        _longCallsEnd.Dispose();
     }
 
     /// <summary>

@@ -44,7 +44,7 @@ internal sealed class HealthProbes(IQuorumNode node, CallDrain drain)
         var alarm = alarms.Select(active => active.Alarm.ToString().ToUpperInvariant())
             .FirstOrDefault(name => !excludedAlarms.Contains(name));
         return alarm is not null ? $"ALARM {alarm}"
-            : node.Status.Trouble is not MemberTrouble.None and var trouble ? $"MEMBER {trouble}"
+            : node.Status.HealthIssue is not MemberHealthIssue.None and var issue ? $"MEMBER {issue}"
             : !isSerializable && drain.Begun.IsCompleted ? "STOPPING"
             : !isSerializable && node.Status.Leader.IsNone ? "RAFT NO LEADER"
             : !isSerializable && LacksSpace && !excludedAlarms.Contains("NOSPACE") ? "ALARM NOSPACE"

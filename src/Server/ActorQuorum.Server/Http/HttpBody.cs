@@ -16,8 +16,8 @@ internal sealed class HttpBody(int limitBytes, MemoryBudget budget, TimeProvider
     private const long ObjectBytes = 96;
 
     private byte[] _bytes = [];
-    private MemoryReservation? _text;
-    private MemoryReservation? _objects;
+    private MemoryReservation? _textReservation;
+    private MemoryReservation? _objectsReservation;
     private int _filledBytes;
 
     public ReadOnlySpan<byte> Bytes => _bytes.AsSpan(0, _filledBytes);
@@ -45,7 +45,7 @@ internal sealed class HttpBody(int limitBytes, MemoryBudget budget, TimeProvider
         }
 
         // An empty reservation means that the budget has reclaimed the memory, because the client was too slow.
-        return _text is { SizeBytes: 0 } ? RequestBodyTimeout.Reclaimed : status;
+        return _textReservation is { SizeBytes: 0 } ? RequestBodyTimeout.Reclaimed : status;
     }
 
     /// <summary>
@@ -58,7 +58,7 @@ internal sealed class HttpBody(int limitBytes, MemoryBudget budget, TimeProvider
         if (sizeBytes <= SmallBytes) return Status.DefaultSuccess;
         if (!budget.TryReserveRequest(sizeBytes))
             return RequestMemory.GetRejection(_bytes.Length + sizeBytes + MemoryBudget.CallBytes, budget);
-        _objects = new(budget, sizeBytes);
+        _objectsReservation = new(budget, sizeBytes);
         return Status.DefaultSuccess;
     }
 
@@ -67,15 +67,15 @@ internal sealed class HttpBody(int limitBytes, MemoryBudget budget, TimeProvider
 
     public void Dispose()
     {
-        _text?.Dispose();
-        _objects?.Dispose();
+        _textReservation?.Dispose();
+        _objectsReservation?.Dispose();
     }
 
     private async ValueTask<Status> ReadAsync(PipeReader reader, RequestBodyTimeout? timeout, CancellationToken cancellationToken)
     {
         while (true)
         {
-            timeout?.AllowReclaim(_text);
+            timeout?.AllowReclaim(_textReservation);
             var result = await reader.ReadAsync(timeout?.Token ?? cancellationToken);
             var chunk = result.Buffer;
             var status = EnsureCapacity(_filledBytes + chunk.Length);
@@ -115,8 +115,8 @@ internal sealed class HttpBody(int limitBytes, MemoryBudget budget, TimeProvider
         }
 
         Array.Resize(ref _bytes, size);
-        _text?.Dispose();
-        _text = new(budget, size);
+        _textReservation?.Dispose();
+        _textReservation = new(budget, size);
         return Status.DefaultSuccess;
     }
 }

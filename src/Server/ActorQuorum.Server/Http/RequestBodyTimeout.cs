@@ -41,7 +41,7 @@ internal sealed class RequestBodyTimeout : IDisposable
     {
         if (memory is null || memory == _wait?.Memory) return;
         _wait?.Dispose();
-        _wait = memory.Budget.Waits.Begin(memory, _time);
+        _wait = memory.Budget.StalledClients.Begin(memory, _time);
         _wait.Reclaimed.ContinueWith(_ => Expire(), TaskScheduler.Default);
     }
 

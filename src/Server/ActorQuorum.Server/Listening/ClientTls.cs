@@ -78,8 +78,8 @@ internal sealed class ClientTls : IDisposable
         try
         {
             await stream.AuthenticateAsServerAsync(handshake, cancellationToken);
-            var limit = validationError is null ? null : new MemberAccess(() => Close(connection, validationError));
-            return new TlsConnection(connection, stream, limit)
+            var memberAccess = validationError is null ? null : new MemberAccess(() => Close(connection, validationError));
+            return new TlsConnection(connection, stream, memberAccess)
             {
                 RevocationWatches =
                 [

@@ -15,7 +15,7 @@ internal sealed class TlsConnection : ConnectionWrapper, IDuplexPipe, ITlsConnec
 {
     private readonly SslStream _stream;
 
-    public TlsConnection(ConnectionContext inner, SslStream stream, MemberAccess? limit)
+    public TlsConnection(ConnectionContext inner, SslStream stream, MemberAccess? memberAccess)
         : base(inner)
     {
         _stream = stream;
@@ -28,10 +28,11 @@ internal sealed class TlsConnection : ConnectionWrapper, IDuplexPipe, ITlsConnec
         inner.Transport = this;
         inner.Features.Set<ITlsConnectionFeature>(this);
         inner.Features.Set<ITlsApplicationProtocolFeature>(this);
-        inner.Features.Set(limit);
+        inner.Features.Set(memberAccess);
 
         // A cluster member that was accepted with restricted access has no user.
-        inner.Features.Set(ClientCertificate is null || limit is not null ? null : CertificateUser.FromCertificate(ClientCertificate));
+        inner.Features.Set(
+            ClientCertificate is null || memberAccess is not null ? null : CertificateUser.FromCertificate(ClientCertificate));
     }
 
     /// <summary>The subscriptions that close this connection if its certificate is revoked later.</summary>

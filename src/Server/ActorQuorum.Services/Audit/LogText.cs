@@ -63,7 +63,8 @@ internal static class LogText
         CommandKind.Put when PutFields.Read(request, out var put) is null => Quote(new KeyInterval(put.Key, default)),
         CommandKind.DeleteRange when DeleteRangeFields.Read(request, out var delete) is null => Quote(delete.Interval),
         CommandKind.Txn when TxnFields.Parse(request, out var txn) is null => DescribeFirst(txn.Body),
-        _ when Command.IsForJournal(kind) && JournalCommands.ReadKeys(kind, request) is { } journal => $"journal {Quote(journal.Prefix)}",
+        _ when Command.IsForJournal(kind) && JournalCommands.ReadKeyLayout(kind, request) is { } journal =>
+            $"journal {Quote(journal.Prefix)}",
         _ => "",
     };
 

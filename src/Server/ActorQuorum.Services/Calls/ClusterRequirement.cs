@@ -27,8 +27,8 @@ internal sealed class ClusterRequirement(IQuorumNode node)
 
         // Founding is the bootstrap ID, which tells apart clusters that were started from the same configuration. A node that can vote but
         // has none belongs to a cluster without such an ID.
-        var hasNoBootstrapId = core is { CanVote: true, Founding: 0 };
-        return wanted.BootstrapId != core.Founding && !hasNoBootstrapId;
+        var hasNoBootstrapId = core is { CanVote: true, BootstrapId: 0 };
+        return wanted.BootstrapId != core.BootstrapId && !hasNoBootstrapId;
     }
 
     /// <exception cref="RpcException">The call is meant for another cluster, or the node cannot tell yet.</exception>

@@ -34,7 +34,7 @@ internal sealed class ResponseMemory(MemoryBudget budget, TimeProvider time)
     {
         if (payload.Length <= (call.IsJson ? SmallJsonBytes : MemoryBudget.SmallBytes)) return payload.Length;
         if (!budget.TryReserve(payload.Length)) return null;
-        Keep(new(budget, payload.Length), call, payload);
+        AttachToCall(new(budget, payload.Length), call, payload);
         return 0;
     }
 
@@ -46,18 +46,18 @@ internal sealed class ResponseMemory(MemoryBudget budget, TimeProvider time)
     /// </summary>
     public async Task<bool> WaitForStalledAsync(int attempt, CancellationToken cancellationToken)
     {
-        if (attempt > MaxWaits || !budget.Waits.HasLarge(budget.Heap?.Clients ?? budget)) return false;
+        if (attempt > MaxWaits || !budget.StalledClients.HasLarge(budget.Heap?.Clients ?? budget)) return false;
         await Task.Delay(StalledClientTracker.Grace / 2, time, cancellationToken);
         return true;
     }
 
     /// <summary>Reserves memory for a response message until the call completes, which is when the client has read it.</summary>
-    /// <inheritdoc cref="Take"/>
+    /// <inheritdoc cref="ReserveUntilDisposed"/>
     public void Reserve(int sizeBytes, ServerCallContext context, Rejection rejection, int copies = 1)
     {
-        if (Take(sizeBytes, context, rejection, copies) is not { } reservation) return;
+        if (ReserveUntilDisposed(sizeBytes, context, rejection, copies) is not { } reservation) return;
         var call = ClientCall.Of(context);
-        Keep(reservation, call, rest: default);
+        AttachToCall(reservation, call, rest: default);
         if (call.ExemptBuffers(sizeBytes) is { } exemption) call.RegisterForDispose(exemption);
     }
 
@@ -65,7 +65,7 @@ internal sealed class ResponseMemory(MemoryBudget budget, TimeProvider time)
     /// <exception cref="RpcException">
     /// There is not enough memory. For a write, the error always says that the write took effect.
     /// </exception>
-    public MemoryReservation? Take(int sizeBytes, ServerCallContext context, Rejection rejection, int copies = 1)
+    public MemoryReservation? ReserveUntilDisposed(int sizeBytes, ServerCallContext context, Rejection rejection, int copies = 1)
     {
         if (sizeBytes <= MemoryBudget.SmallBytes) return null;
         var maxBytes = budget.MaxBytes / copies;
@@ -85,7 +85,7 @@ internal sealed class ResponseMemory(MemoryBudget budget, TimeProvider time)
                 .ToException();
     }
 
-    private static void Keep(MemoryReservation reservation, ClientCall call, ReadOnlyMemory<byte> rest)
+    private static void AttachToCall(MemoryReservation reservation, ClientCall call, ReadOnlyMemory<byte> rest)
     {
         call.RegisterForDispose(reservation);
         call.Memory = reservation;

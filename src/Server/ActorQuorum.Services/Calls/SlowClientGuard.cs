@@ -37,7 +37,7 @@ internal sealed class SlowClientGuard(TimeProvider time, ILogger log)
         if (flush.IsCompleted) return await flush;
         var flushing = flush.AsTask();
         var expired = new TaskCompletionSource(Scheduler.ContinueLater);
-        using (var wait = memory?.Budget.Waits.Begin(memory, time, flushing))
+        using (var wait = memory?.Budget.StalledClients.Begin(memory, time, flushing))
         using (new ClientTimeout(time, Timeout * Math.Max(1, sizeBytes / ChunkBytes), () => expired.TrySetResult()))
             await Task.WhenAny(flushing, expired.Task, wait?.Reclaimed ?? expired.Task);
         if (expired.Task.IsCompleted && !flushing.IsCompleted)

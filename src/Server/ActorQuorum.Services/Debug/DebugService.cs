@@ -22,9 +22,9 @@ internal sealed class DebugService(IQuorumNode node) : Wire.Debug.DebugBase
         return ToResponse(await inspectable.InspectAsync(context.CancellationToken));
     }
 
-    private static DumpResponse ToResponse(DebugReport inspection)
+    private static DumpResponse ToResponse(DebugReport report)
     {
-        var status = inspection.Status;
+        var status = report.Status;
         var response = new DumpResponse
         {
             Header = new Header
@@ -34,21 +34,21 @@ internal sealed class DebugService(IQuorumNode node) : Wire.Debug.DebugBase
             Name = status.Self.Name,
             Role = GetName(status.Role),
             Term = status.Term,
-            Vote = inspection.Vote.Value,
-            VoteName = GetName(inspection.Vote, status),
+            Vote = report.Vote.Value,
+            VoteName = GetName(report.Vote, status),
             Leader = status.Leader.Value,
             LeaderName = GetName(status.Leader, status),
             Proven = status.CanVote,
-            FirstIndex = inspection.FirstIndex,
+            FirstIndex = report.FirstIndex,
             LastIndex = status.LastIndex,
-            LastTerm = inspection.LastTerm,
+            LastTerm = report.LastTerm,
             CommitIndex = status.CommitIndex,
             AppliedIndex = status.AppliedIndex,
-            DurableIndex = inspection.DurableIndex,
+            DurableIndex = report.DurableIndex,
             LogSizeBytes = status.LogSizeBytes,
         };
-        response.Followers.AddRange(inspection.Followers.Select(follower => ToWire(follower, status)));
-        response.Peers.AddRange(inspection.Peers.Select(peer => new Peer
+        response.Followers.AddRange(report.Followers.Select(follower => ToWire(follower, status)));
+        response.Peers.AddRange(report.Peers.Select(peer => new Peer
         {
             Id = peer.Id.Value,
             Name = GetName(peer.Id, status),
@@ -57,7 +57,7 @@ internal sealed class DebugService(IQuorumNode node) : Wire.Debug.DebugBase
             QueuedBytes = peer.Queue.Bytes,
         }));
         response.Queues.AddRange(
-            inspection.Queues.Select(queue => new Queue { Name = queue.Name, Length = queue.Length, Limit = queue.Limit ?? 0 }));
+            report.Queues.Select(queue => new Queue { Name = queue.Name, Length = queue.Length, Limit = queue.Limit ?? 0 }));
         return response;
     }
 

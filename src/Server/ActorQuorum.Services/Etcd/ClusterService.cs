@@ -37,7 +37,7 @@ internal sealed class ClusterService(IQuorumNode node, CallAccess access, bool? 
         response.FeatureLevel = (uint)status.FeatureLevel;
 
         // The bootstrap ID, which tells apart clusters that were started from the same configuration.
-        response.Founding = IServedNode.Of(node)?.View?.Core.Founding ?? 0;
+        response.Founding = IServedNode.Of(node)?.View?.Core.BootstrapId ?? 0;
 
         // Tell the client if a restore has lost the revision that the client last saw: it is beyond the store's, or in a range that the
         // restore skipped.

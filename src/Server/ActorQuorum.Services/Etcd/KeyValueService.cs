@@ -34,7 +34,7 @@ internal sealed record AuditedRemoval(AuditEvent Action, string? User);
 internal sealed class KeyValueService(IQuorumNode node, CallAccess access, int requestLimitBytes, ResponseMemory memory, AuditLog audit)
     : KeyValueBase
 {
-    private readonly IServedNode? _batched = node as IServedNode;
+    private readonly IServedNode? _batchingNode = node as IServedNode;
 
     public int MaxTxnOperations { get; init; } = TxnFields.OperationLimit;
 
@@ -71,13 +71,13 @@ internal sealed class KeyValueService(IQuorumNode node, CallAccess access, int r
     {
         if (request.Removal is not null) return new(SendAndRecordAsync(request, cancellationToken));
         if (request.Read is { } read)
-            return _batched?.QueryInBatchAsync(request.Bytes, read, request.Requester, cancellationToken)
+            return _batchingNode?.QueryInBatchAsync(request.Bytes, read, request.Requester, cancellationToken)
                 ?? new(node.QueryAsync(request.Bytes, read, cancellationToken));
 
         // Keep JSON writes out of the completion batch, because converting a very large response would delay the other calls in it.
-        return _batched is null || request.IsJson
+        return _batchingNode is null || request.IsJson
             ? new(node.ProposeAsync(request.Bytes, cancellationToken))
-            : _batched.ProposeInBatchAsync(request.Bytes, cancellationToken);
+            : _batchingNode.ProposeInBatchAsync(request.Bytes, cancellationToken);
     }
 
     /// <summary>

@@ -72,7 +72,7 @@ internal sealed class MaintenanceService(IQuorumNode node, CallAccess access, Ti
     {
         var status = node.Status;
         var successor = new MemberId(request.TargetID);
-        if (status.Leader != status.Self.Id || IServedNode.Of(node) is not { } transfer)
+        if (status.Leader != status.Self.Id || IServedNode.Of(node) is not { } served)
         {
             throw ErrorTable.NotLeader.ToException();
         }
@@ -82,7 +82,7 @@ internal sealed class MaintenanceService(IQuorumNode node, CallAccess access, Ti
             throw ErrorTable.BadSuccessor.ToException();
         }
 
-        if (successor != status.Self.Id && !await transfer.HandOverAsync(successor, s_transferTimeout).WaitAsync(context.CancellationToken))
+        if (successor != status.Self.Id && !await served.HandOverAsync(successor, s_transferTimeout).WaitAsync(context.CancellationToken))
         {
             throw ErrorTable.TransferTimedOut.ToException();
         }

@@ -55,7 +55,7 @@ internal sealed class WriteService(IQuorumNode node, CallAccess access, Response
 
     private async Task<JournalResponse> WriteAsync(CommandKind kind, JournalRequest request, ServerCallContext context)
     {
-        if (JournalCommands.ReadKeys(kind, request.Batch.Memory) is null) throw Rejection.MalformedMessage.ToException();
+        if (JournalCommands.ReadKeyLayout(kind, request.Batch.Memory) is null) throw Rejection.MalformedMessage.ToException();
         var command = WriteMetadata.Wrap(Command.Encode(kind, request.Batch.Span, access.GetCaller(context)), context);
         LogText.SaveInTrace(command, ClientCall.Of(context).Trace);
         var result = await node.ProposeAsync(command, context.CancellationToken);

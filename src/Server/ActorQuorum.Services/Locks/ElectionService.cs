@@ -121,7 +121,7 @@ internal sealed class ElectionService(
 
     private async Task SendAsync(LeaderResponse response, IServerStreamWriter<LeaderResponse> responseStream, ServerCallContext context)
     {
-        using var reservation = memory.Take(response.CalculateSize(), context, Rejection.NoMemory);
+        using var reservation = memory.ReserveUntilDisposed(response.CalculateSize(), context, Rejection.NoMemory);
         var call = ClientCall.Of(context);
         using var exemption = call.ExemptBuffers(reservation?.SizeBytes ?? 0);
         await responseStream.WriteAsync(response);

@@ -55,12 +55,12 @@ internal sealed class LockWaiterCall(QuorumStore store, ClientCall call, Cancell
     }
 
     /// <summary>Deletes the key even if the call was cancelled. If this fails, the key is deleted when the lease expires.</summary>
-    private async Task LeaveAsync(LockWaiter candidate)
+    private async Task LeaveAsync(LockWaiter waiter)
     {
         using var timeout = new CancellationTokenSource(s_leaveTimeout);
         try
         {
-            await store.CommitAsync(LockWaiter.Leave(candidate.Key, candidate.CreateRevision), timeout.Token);
+            await store.CommitAsync(LockWaiter.Leave(waiter.Key, waiter.CreateRevision), timeout.Token);
         }
         catch (Exception e) when (e is QuorumException or OperationCanceledException)
         {

@@ -28,20 +28,20 @@ internal sealed class CallService(
     {
         var call = ClientCall.Of(context);
         if (FindCaller(call) is null) return;
-        var open = new InFlightCalls(calls, budget, new(call.Client));
+        var inFlight = new InFlightCalls(calls, budget, new(call.Client));
         using var reads = CancellationTokenSource.CreateLinkedTokenSource(context.CancellationToken, stopping);
-        using var abort = context.CancellationToken.UnsafeRegister(static open => ((InFlightCalls)open!).Abandon(), open);
+        using var abort = context.CancellationToken.UnsafeRegister(static inFlight => ((InFlightCalls)inFlight!).Abandon(), inFlight);
 
         // Do not flow the execution context, because actors may run on the reader's thread and must not inherit this request's trace and
         // log scopes.
         Task reading;
         using (ExecutionContext.SuppressFlow())
-            reading = Scheduler.Run(() => ReadAsync(requestStream, open, call, reads.Token));
+            reading = Scheduler.Run(() => ReadAsync(requestStream, inFlight, call, reads.Token));
         responseStream.WriteOptions = s_bufferHint;
         try
         {
             // The first batch is empty, and tells the client that the stream is ready.
-            for (var batch = new AnswerBatch(); batch is not null; batch = await open.TakeResponsesAsync())
+            for (var batch = new AnswerBatch(); batch is not null; batch = await inFlight.TakeResponsesAsync())
             {
                 foreach (var piece in Split(batch, SlowClientGuard.PieceBytes))
                 {
@@ -52,7 +52,7 @@ internal sealed class CallService(
         }
         finally
         {
-            open.Abandon();
+            inFlight.Abandon();
             await reads.SignalAsync();
             await reading.AnyContext(ConfigureAwaitOptions.SuppressThrowing);
         }
@@ -85,19 +85,19 @@ internal sealed class CallService(
         yield return piece;
     }
 
-    private static void Start(CallBatch calls, InFlightCalls open, in Caller caller)
+    private static void Start(CallBatch calls, InFlightCalls inFlight, in Caller caller)
     {
         using var batch = ThreadBatch.Begin();
-        foreach (var call in calls.Calls) open.Start(call, caller);
-        foreach (var id in calls.Cancelled) open.Cancel(id);
+        foreach (var call in calls.Calls) inFlight.Start(call, caller);
+        foreach (var id in calls.Cancelled) inFlight.Cancel(id);
     }
 
-    private async Task ReadAsync(IAsyncStreamReader<CallBatch> requests, InFlightCalls open, ClientCall call, CancellationToken stop)
+    private async Task ReadAsync(IAsyncStreamReader<CallBatch> requests, InFlightCalls inFlight, ClientCall call, CancellationToken stop)
     {
         try
         {
             while (await requests.MoveNext(stop) && FindCaller(call) is { } caller)
-                Start(requests.Current, open, caller);
+                Start(requests.Current, inFlight, caller);
         }
         catch (OperationCanceledException) when (stop.IsCancellationRequested)
         {
@@ -105,12 +105,12 @@ internal sealed class CallService(
         }
         catch
         {
-            open.Abandon();
+            inFlight.Abandon();
             throw;
         }
         finally
         {
-            open.Close();
+            inFlight.Close();
         }
     }
 

@@ -28,7 +28,7 @@ internal sealed class InFlightCalls(StreamedCallExecutor calls, MemoryBudget bud
 
     private readonly Lock _gate = new();
     private readonly Dictionary<long, CancellationTokenSource> _running = [];
-    private readonly Stack<CancellationTokenSource> _unused = [];
+    private readonly Stack<CancellationTokenSource> _tokenSourcePool = [];
     private AnswerBatch _unsent = new();
     private TaskCompletionSource? _changed;
     private long _lastId;
@@ -57,7 +57,7 @@ internal sealed class InFlightCalls(StreamedCallExecutor calls, MemoryBudget bud
                 return;
             }
 
-            if (!_unused.TryPop(out cancellation)) cancellation = new(Timeout.InfiniteTimeSpan, Scheduler.Time);
+            if (!_tokenSourcePool.TryPop(out cancellation)) cancellation = new(Timeout.InfiniteTimeSpan, Scheduler.Time);
             _running.Add(call.Id, cancellation);
         }
 
@@ -138,7 +138,7 @@ internal sealed class InFlightCalls(StreamedCallExecutor calls, MemoryBudget bud
         lock (_gate)
         {
             _running.Remove(call.Id);
-            if (cancellation.TryReset() && _unused.Count < MaxCalls / 8) _unused.Push(cancellation);
+            if (cancellation.TryReset() && _tokenSourcePool.Count < MaxCalls / 8) _tokenSourcePool.Push(cancellation);
             if (_isAbandoned)
             {
                 budget.Return(sizeBytes);

@@ -35,7 +35,7 @@ internal sealed class StreamedCallExecutor(
         (int)CommandKind.Put => PutFields.Read(call.Request.Memory, out var put) is null && !put.WantsPrevious,
         (int)CommandKind.DeleteRange => DeleteRangeFields.Read(call.Request.Memory, out var delete) is null && !delete.WantsPrevious,
         (int)CommandKind.Range => true,
-        (int)CommandKind.Append => JournalCommands.ReadKeys(CommandKind.Append, call.Request.Memory) is not null,
+        (int)CommandKind.Append => JournalCommands.ReadKeyLayout(CommandKind.Append, call.Request.Memory) is not null,
         _ => false,
     };
 
@@ -46,25 +46,26 @@ internal sealed class StreamedCallExecutor(
     {
         var startedAt = Scheduler.Time.GetTimestamp();
         var kind = (CommandKind)call.Kind;
-        StreamedAnswer reply;
+        StreamedAnswer streamedResponse;
         try
         {
-            reply = ToResponse(kind, await keys.SendAsync(Prepare(kind, call, caller) with { Requester = client }, cancellationToken));
+            streamedResponse = ToResponse(
+                kind, await keys.SendAsync(Prepare(kind, call, caller) with { Requester = client }, cancellationToken));
         }
 #pragma warning disable CA1031 // The client gets every error as a status.
         catch (Exception error)
 #pragma warning restore CA1031
         {
-            reply = ToResponse(errors.ToRpcException(error, CallService.Method, GetInterruption(error, call, startedAt)));
+            streamedResponse = ToResponse(errors.ToRpcException(error, CallService.Method, GetInterruption(error, call, startedAt)));
         }
 
-        reply.Id = call.Id;
-        if (reply.IsDeclined) return reply;
+        streamedResponse.Id = call.Id;
+        if (streamedResponse.IsDeclined) return streamedResponse;
         var metrics = GetMetrics(kind);
         instruments.RecordStart(metrics);
-        instruments.RecordCall(ServerInstruments.Grpc, metrics.Method.FullName, (StatusCode)reply.Code, startedAt);
-        Record(call, reply, caller.User, client, Scheduler.Time.GetElapsedTime(startedAt));
-        return reply;
+        instruments.RecordCall(ServerInstruments.Grpc, metrics.Method.FullName, (StatusCode)streamedResponse.Code, startedAt);
+        Record(call, streamedResponse, caller.User, client, Scheduler.Time.GetElapsedTime(startedAt));
+        return streamedResponse;
     }
 
     private static MethodMetrics CreateMetrics(string service, CommandKind kind)
@@ -89,18 +90,18 @@ internal sealed class StreamedCallExecutor(
         return isLate ? Interruption.ByDeadline : Interruption.ByClient;
     }
 
-    private void Record(StreamedCall call, StreamedAnswer reply, string? user, StreamClient client, TimeSpan total)
+    private void Record(StreamedCall call, StreamedAnswer streamedResponse, string? user, StreamClient client, TimeSpan total)
     {
-        var (kind, code) = ((CommandKind)call.Kind, (StatusCode)reply.Code);
-        var isDenied = AuditLog.IsDenial(code, reply.Error);
-        var isSlow = slow.ShouldLog(total, Math.Max(call.Request.Length, reply.Response.Length));
+        var (kind, code) = ((CommandKind)call.Kind, (StatusCode)streamedResponse.Code);
+        var isDenied = AuditLog.IsDenial(code, streamedResponse.Error);
+        var isSlow = slow.ShouldLog(total, Math.Max(call.Request.Length, streamedResponse.Response.Length));
         if (!isDenied && !isSlow) return;
         var (method, range) = (GetMetrics(kind).Method.FullName, LogText.DescribeKeys(kind, call.Request.Memory));
         if (isDenied) audit.OnDenied(method, range, user, client.Address);
         if (!isSlow) return;
         slow.Write(new(method, range, user, client.Address, code, total)
         {
-            RequestBytes = call.Request.Length, ResponseBytes = reply.Response.Length,
+            RequestBytes = call.Request.Length, ResponseBytes = streamedResponse.Response.Length,
         });
     }
 

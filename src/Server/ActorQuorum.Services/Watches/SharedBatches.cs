@@ -51,12 +51,12 @@ internal sealed class SharedBatches(WatchServiceOptions options, TimeProvider ti
         {
             if (_entries.TryGetValue(key, out entry))
             {
-                if (entry.Users++ == 0) _idle.Remove(entry);
+                if (entry.ReferenceCount++ == 0) _idle.Remove(entry);
                 return new(this, entry);
             }
 
             // Start with two references: the caller's and the read's own.
-            _entries[key] = entry = new(key) { Users = 2 };
+            _entries[key] = entry = new(key) { ReferenceCount = 2 };
         }
 
         _ = ReadAsync(entry, watch.Copy(), scheduling with { CancellationToken = CancellationToken.None });
@@ -76,7 +76,7 @@ internal sealed class SharedBatches(WatchServiceOptions options, TimeProvider ti
     {
         // Skip the read if only its own reference is left, which means that no watch waits for it any more.
         EncodedBatch? Read(StreamWatch watch) =>
-            Volatile.Read(ref entry.Users) == 1 ? null : EncodedBatch.TryRead(watch.Copy(), entry.Key.IsJson, options);
+            Volatile.Read(ref entry.ReferenceCount) == 1 ? null : EncodedBatch.TryRead(watch.Copy(), entry.Key.IsJson, options);
 
         try
         {
@@ -106,14 +106,14 @@ internal sealed class SharedBatches(WatchServiceOptions options, TimeProvider ti
             lock (_gate) Unlist(entry);
         }
 
-        Leave(entry);
+        Release(entry);
     }
 
-    private void Leave(Entry entry)
+    private void Release(Entry entry)
     {
         lock (_gate)
         {
-            if (--entry.Users > 0) return;
+            if (--entry.ReferenceCount > 0) return;
             entry.IdleSince = time.GetTimestamp();
             _idle.Add(entry);
             if (_entries.GetValueOrDefault(entry.Key) != entry) Drop(entry);
@@ -155,14 +155,14 @@ internal sealed class SharedBatches(WatchServiceOptions options, TimeProvider ti
         /// <summary>The batch, or null if the watch must read its events separately.</summary>
         public Task<EncodedBatch?> Batch => entry.Batch.Task;
 
-        public void Dispose() => owner.Leave(entry);
+        public void Dispose() => owner.Release(entry);
     }
 
     internal readonly record struct Key(WatchHub Hub, long Next, WatchOptions Options, bool WantsFragments, bool IsJson);
 
     internal sealed class Entry(Key key)
     {
-        public int Users;
+        public int ReferenceCount;
 
         public Key Key => key;
 

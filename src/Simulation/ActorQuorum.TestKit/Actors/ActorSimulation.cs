@@ -14,7 +14,7 @@ namespace ActorQuorum.TestKit;
 public sealed partial class ActorSimulation
 {
     private static readonly TimeSpan s_timeout = TimeSpan.FromMinutes(1);
-    private static readonly TimeSpan s_grace = TimeSpan.FromMilliseconds(50);
+    private static readonly TimeSpan s_realTimeWait = TimeSpan.FromMilliseconds(50);
     private readonly List<(Func<bool> Holds, string Text)> _invariants = [];
 
     /// <summary>Creates an empty simulation.</summary>
@@ -151,8 +151,8 @@ public sealed partial class ActorSimulation
         var receiver = new ReplyCollectorRef();
         actor.Tell(question, receiver);
         RunUntil(() => receiver.Reply is not null, within, $"{actor.Path} replies to {question.GetType().Name}");
-        return receiver.Reply is T answer
-            ? answer
+        return receiver.Reply is T reply
+            ? reply
             : throw CreateFailure($"{actor.Path} replied with {receiver.Reply}, which is not a {typeof(T).Name}");
     }
 
@@ -203,7 +203,7 @@ public sealed partial class ActorSimulation
 
         // An actor may be waiting for a task that runs in real time. Wait briefly for that task, because its completion produces a
         // more specific error than the timeout.
-        SpinWait.SpinUntil(() => _error is not null, s_grace);
+        SpinWait.SpinUntil(() => _error is not null, s_realTimeWait);
         ThrowIfFailed();
         throw CreateFailure(FormattableString.Invariant($"did not happen within {timeout.TotalSeconds} s: {text}"));
     }

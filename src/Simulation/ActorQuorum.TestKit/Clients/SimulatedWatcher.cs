@@ -39,7 +39,7 @@ internal sealed class SimulatedWatcher
     private long _nextRevision = 1;
 
     /// <summary>The position in the list of all committed changes up to which each change was delivered or skipped.</summary>
-    private int _delivered;
+    private int _nextChangeIndex;
     private bool _isCatchingUp;
 
     public SimulatedWatcher(SimulatedCluster cluster, SplitMix64 random, CommittedChanges committed)
@@ -185,7 +185,7 @@ internal sealed class SimulatedWatcher
             change.ModRevision, Encoding.UTF8.GetString(change.Key), value,
             previous is null ? expected?.Previous : Encoding.UTF8.GetString(previous.Value.Span));
         if (actual != expected) throw CreateViolation($"got {actual}, expected {expected}");
-        _delivered++;
+        _nextChangeIndex++;
         _cluster.Coverage.Watched++;
     }
 
@@ -195,7 +195,7 @@ internal sealed class SimulatedWatcher
         if (watch.NextRevision >= watch.CompactedRevision)
             throw CreateViolation($"was ended at revision {watch.NextRevision}, but the compacted revision is {watch.CompactedRevision}");
         _nextRevision = watch.CompactedRevision;
-        while (_delivered < _committed.All.Count && _committed.All[_delivered].Revision < _nextRevision) _delivered++;
+        while (_nextChangeIndex < _committed.All.Count && _committed.All[_nextChangeIndex].Revision < _nextRevision) _nextChangeIndex++;
         _cluster.Coverage.WatchesCompacted++;
         Connect();
     }
@@ -203,9 +203,9 @@ internal sealed class SimulatedWatcher
     /// <summary>Returns the next undelivered change in the range, if its revision is less than <paramref name="below"/>.</summary>
     private CommittedChange? FindUndelivered(long below)
     {
-        for (; _delivered < _committed.All.Count; _delivered++)
+        for (; _nextChangeIndex < _committed.All.Count; _nextChangeIndex++)
         {
-            var change = _committed.All[_delivered];
+            var change = _committed.All[_nextChangeIndex];
             if (change.Revision >= below) return null;
             if (_options.Keys.Contains(Encoding.UTF8.GetBytes(change.Key))
                 && !(change.Value is null ? _options.SkipsDeletes : _options.SkipsPuts))

@@ -8,7 +8,7 @@ namespace ActorQuorum.TestKit.Cluster;
 public sealed partial class SimulatedCluster
 {
     private const int MaxNodes = 15;
-    private static readonly TimeSpan s_timeout = TimeSpan.FromMinutes(10);
+    private static readonly TimeSpan s_catchUpTimeout = TimeSpan.FromMinutes(10);
 
     /// <summary>The running nodes that are members in the leader's configuration; all running nodes if there is no leader.</summary>
     public IReadOnlyList<SimulatedNode> Members =>
@@ -53,7 +53,7 @@ public sealed partial class SimulatedCluster
     /// <param name="newcomers">The nodes to add.</param>
     /// <returns>The request. Run the cluster until it completes.</returns>
     public SimulatedRequest Attach(SimulatedNode asked, params SimulatedNode[] newcomers) =>
-        RequestMembershipChange(asked, new AttachMembers(ToNewcomers(newcomers), s_timeout));
+        RequestMembershipChange(asked, new AttachMembers(ToNewcomers(newcomers), s_catchUpTimeout));
 
     /// <summary>Sends a request to add learners.</summary>
     /// <param name="asked">The node that receives the request.</param>

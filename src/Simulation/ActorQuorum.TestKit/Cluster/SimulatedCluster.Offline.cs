@@ -25,13 +25,13 @@ public sealed partial class SimulatedCluster
     {
         RequireStopped(node);
         TraceFault($"solo {node.Name}");
-        ulong[] clusters = [.. _nodes.Concat(_soloNodes).Select(known => known.ClusterId)];
+        ulong[] clusterIds = [.. _nodes.Concat(_soloNodes).Select(known => known.ClusterId)];
         var recordedLog = node.RecordedLog ?? throw new InvalidOperationException($"{node.Name} has never run, so its disk is empty");
         var snapshot = node.Snapshot?.Header.Metadata ?? SnapshotMetadata.None;
         var soloNode = node.MakeSolo(_invariants.Committed.Entries);
         _invariants.Recorder?.DiskChanged("solo", node);
         Coverage.Solos++;
-        soloNode.Invariants.Add(new SoloKeepsDurableEntries(recordedLog, snapshot, clusters, soloNode.Invariants.Committed));
+        soloNode.Invariants.Add(new SoloKeepsDurableEntries(recordedLog, snapshot, clusterIds, soloNode.Invariants.Committed));
         AddSoloNode(soloNode);
         return soloNode;
     }

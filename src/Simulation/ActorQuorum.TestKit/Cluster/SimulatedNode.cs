@@ -38,7 +38,7 @@ public sealed partial class SimulatedNode
     private const long DefaultIndexMemoryBytes = 1L << 40;
 
     /// <summary>The simulated delay before a background thread matches changes against watches.</summary>
-    private static readonly TimeSpan s_wakeDelay = TimeSpan.FromMicroseconds(100);
+    private static readonly TimeSpan s_watchMatchDelay = TimeSpan.FromMicroseconds(100);
 
     private readonly Simulation _simulation;
     private readonly SimulatedNetwork _network;
@@ -263,7 +263,7 @@ public sealed partial class SimulatedNode
             },
             Commands = InstalledRelease,
         };
-        store.Watches.Run = compare => process.After(s_wakeDelay, compare);
+        store.Watches.Run = compare => process.After(s_watchMatchDelay, compare);
         Disk.MaxOpenFiles = StorageKeepsItsDescriptors.Limit;
         Identity = NodeIdentityResolver.Find(Disk, _options);
         var storage = LiveStorage.Open(Disk, _options, Identity, Machine.NewIncarnation, store);
@@ -284,7 +284,7 @@ public sealed partial class SimulatedNode
         (Release, HighestReleaseLevel) = (InstalledRelease, Math.Max(HighestReleaseLevel, InstalledRelease.SupportedLevel));
         if (previousLog is not null && IsDurable) _invariants.Recovered(this, previousLog, storage.Durable);
         _invariants.Started(this, storage.Durable);
-        var setup = new Replica(_options, Identity, storage, store, peers, _ => _logger)
+        var replica = new Replica(_options, Identity, storage, store, peers, _ => _logger)
         {
             Seed = _simulation.Random.Next(),
             Log = log,
@@ -294,7 +294,7 @@ public sealed partial class SimulatedNode
             ReplaceDirectory = ReplaceDirectory,
             Reload = _options.Log.InstallBytes is null ? null : () => ReloadRequested?.Invoke(this),
         };
-        Actors = new(process.CreateContext(_options.Limits.TurnMessages, thread => Machine.GetLatency(thread, DiskLatency)), setup);
+        Actors = new(process.CreateActorHost(_options.Limits.TurnMessages, thread => Machine.GetLatency(thread, DiskLatency)), replica);
         storage.ForgetCommands();
         Actors.Core.Watcher = new InvariantCoreObserver(this, _invariants, _network.Subscriptions);
         process.Stepped = () =>
@@ -310,10 +310,10 @@ public sealed partial class SimulatedNode
         var identity = new PeerOptions
         {
             ClusterId = storage.ClusterId, Self = Id, Incarnation = storage.Incarnation, Process = _simulation.Random.Next() | 1,
-            Contact = new(Name, Name, 1, 0), SupportedLevel = store.Commands.SupportedLevel, ClusterLevel = () => store.Level,
-            GetNotice = () => setup.View.Notice,
+            Contact = new(Name, Name, 1, 0), SupportedLevel = store.Commands.SupportedLevel, GetClusterLevel = () => store.Level,
+            GetAnnouncement = () => replica.View.Announcement,
         };
-        _network.Connect(new(Number, identity, Actors.Context, peers.IsPeer, process, _invariants));
+        _network.Connect(new(Number, identity, Actors.Host, peers.IsPeer, process, _invariants));
     }
 
     /// <summary>Stops the node gracefully: pending requests are completed or failed, and then the log is closed.</summary>

@@ -81,7 +81,7 @@ public sealed class SimulatedRequest
         Fail(QuorumError.OutcomeUnknown, "the caller has given up");
     }
 
-    private void Answer(CommandResult result)
+    private void Complete(CommandResult result)
     {
         // A client that has timed out ignores the response.
         if (Error is not null) return;
@@ -129,7 +129,7 @@ public sealed class SimulatedRequest
 
         if (result is not null)
         {
-            Answer(result);
+            Complete(result);
             return;
         }
 
@@ -147,7 +147,7 @@ public sealed class SimulatedRequest
 
     private sealed class Reply(SimulatedRequest request) : IReplyTo
     {
-        public void Respond(CommandResult result) => request.Answer(result);
+        public void Respond(CommandResult result) => request.Complete(result);
 
         public void RespondFrom(KeyValueView view) => request.Read(view, mayWait: request.SlowReads is null);
 

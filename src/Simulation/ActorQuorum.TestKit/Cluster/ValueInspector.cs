@@ -85,13 +85,14 @@ internal sealed class ValueInspector(SimulatedNode node)
         if (FindUnreadable() is { } location) return $"{node.Name} cannot read the value in {store.Files.Describe(location)}";
 
         // A compacted value that is retained for a slow watch cannot be repaired, so its file is allowed to remain.
-        var kept = Unreadable.Select(version => store.Files.GetPath(ValueFiles.GetNumber(version.Reference!.Value.Location))).ToHashSet();
+        var exemptPaths = Unreadable.Select(version => store.Files.GetPath(ValueFiles.GetNumber(version.Reference!.Value.Location)))
+            .ToHashSet();
 
         // The on-disk layers (sorted runs) of the key index.
         var runs = node.Actors!.View.State.View.Index.Older;
         if (runs.All.Length > MergePlanner.MaxLayers) return $"{node.Name} has {runs.All.Length} layers in its index";
-        kept.UnionWith(runs.Files.Select(run => store.Files.GetPath(run.File.Number)));
-        var sizeBytes = node.Disk.FilesUnder(node.ValueDirectory).Where(file => !kept.Contains(file.Path)).Sum(file => file.Length);
+        exemptPaths.UnionWith(runs.Files.Select(run => store.Files.GetPath(run.File.Number)));
+        var sizeBytes = node.Disk.FilesUnder(node.ValueDirectory).Where(file => !exemptPaths.Contains(file.Path)).Sum(file => file.Length);
         var usedBytes = runs.IsEmpty
             ? VersionsInFiles.Sum(version => version.ValueLength)
             : node.Actors.View.State.View.Keys.Sizes.DiskBytes;
@@ -128,7 +129,7 @@ internal sealed class ValueInspector(SimulatedNode node)
         }
     }
 
-    private bool IsCorrupt(SSTable run) => _corruptedFiles.Contains(run.File.Number) && ReadChecksum(run) != run.Summary.Crc;
+    private bool IsCorrupt(SSTable run) => _corruptedFiles.Contains(run.File.Number) && ReadChecksum(run) != run.Metadata.Crc;
 
     private uint ReadChecksum(SSTable run)
     {

@@ -187,7 +187,7 @@ internal sealed class SimulatedDisk(ulong seed, long capacityBytes = long.MaxVal
             Change(new NameChange(null, path, content));
         }
 
-        if (Windows is { } programs) LockedFileRetry.Wait(path, () => programs.AllowsWriter(path), Pause);
+        if (Windows is { } holders) LockedFileRetry.Wait(path, () => holders.AllowsWriter(path), Pause);
         return new OpenFile(this, path, content, canWrite: true);
     }
 

@@ -188,9 +188,9 @@ internal sealed partial class FaultActions(SimulatedCluster cluster, SplitMix64 
         var isMinority = random.Below(2) == 0;
 
         // The number of other nodes that can join the node's side while it remains a minority.
-        var minoritySlots = (cluster.Nodes.Count - 1) / 2 - 1;
+        var remainingMinority = (cluster.Nodes.Count - 1) / 2 - 1;
         bool IsOnTargetSide(SimulatedNode other) =>
-            other == node || (random.Below(2) == 0 && (!isMinority || minoritySlots-- > 0));
+            other == node || (random.Below(2) == 0 && (!isMinority || remainingMinority-- > 0));
         var sides = cluster.Nodes.GroupBy(IsOnTargetSide).Select(side => side.Select(node => node.Name).ToArray()).ToArray();
         BeginNetworkFault(() => cluster.AddPartition(sides), duration);
     }

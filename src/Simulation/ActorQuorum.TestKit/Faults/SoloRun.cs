@@ -56,10 +56,10 @@ internal sealed class SoloRun(SimulatedCluster cluster, SplitMix64 random, Actio
         if (_isFinished) return;
         soloNode.DiskLatency = random.Below(2) == 0 ? DiskLatency.Slow : DiskLatency.Fast;
         cluster.Restart(soloNode);
-        var process = soloNode.Actors;
+        var actors = soloNode.Actors;
         after(s_leadershipTimeout, () =>
         {
-            if (soloNode.Actors == process && !_isFinished && (!soloNode.IsRunning || soloNode.Role != Role.Leader))
+            if (soloNode.Actors == actors && !_isFinished && (!soloNode.IsRunning || soloNode.Role != Role.Leader))
                 throw new GuaranteeViolationException(
                     "Liveness",
                     $"{soloNode.Name} left its cluster, but is not the leader {s_leadershipTimeout.TotalSeconds} s after its start");

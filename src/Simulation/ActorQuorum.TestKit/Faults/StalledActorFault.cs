@@ -15,7 +15,7 @@ internal sealed class StalledActorFault(SimulatedCluster cluster, SplitMix64 ran
     public void Begin(SimulatedNode node, TimeSpan duration)
     {
         if (!node.IsRunning) return;
-        var actors = node.Actors!.Context;
+        var actors = node.Actors!.Host;
         var actor = random.Below(4) switch { 0 => actors.Storage, 1 => actors.Maintenance, _ => actors.Node };
         cluster.TraceFault($"the actor {actor.Path.Name} of {node.Name} stalls for {duration.TotalMilliseconds:F0} ms");
         cluster.Invariants.Recorder?.FaultInjected("stalled-actor", node);

@@ -51,6 +51,6 @@ internal sealed class StraySnapshotFault(
         if (cluster.Leader is not { AppliedIndex: > 0 } leader) return;
         if (!leader.Core.Followers.Any(follower => follower.Id == to.Id && !follower.IsSnapshotting)) return;
         cluster.TraceFault($"{leader.Name} sends {to.Name} a snapshot unasked");
-        leader.Actors!.Context.Maintenance.Tell(new SendSnapshot(to.Id, leader.Term, isFresh ? leader.AppliedIndex : 1));
+        leader.Actors!.Host.Maintenance.Tell(new SendSnapshot(to.Id, leader.Term, isFresh ? leader.AppliedIndex : 1));
     }
 }

@@ -65,14 +65,14 @@ internal sealed class ValueCorruptionFault(
     private void CorruptFiles(TimeSpan duration)
     {
         if (!TryBegin()) return;
-        var isStopped = random.Below(2) == 0;
+        var stopsNode = random.Below(2) == 0;
         var flipsBits = random.Below(2) == 0;
         if (flipsBits) FlipBits();
 
         // If the key index has SSTables on disk, sometimes corrupt one of those too.
         if (node.Actors!.View.State.View.Index.Older.Files is [_, ..] indexes && random.Below(3) == 0)
             FlipBit(indexes[(int)random.Below(indexes.Length)].File);
-        if (!isStopped)
+        if (!stopsNode)
         {
             if (!flipsBits) Truncate(ListFiles().SkipLast(1).Where(IsComplete));
             return;

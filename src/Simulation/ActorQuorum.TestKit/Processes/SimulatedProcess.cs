@@ -39,7 +39,7 @@ internal sealed class SimulatedProcess
     private static SimulatedProcess? s_current;
 
     private readonly Simulation _simulation;
-    private readonly long _node;
+    private readonly long _nodeNumber;
     private readonly Func<TimeSpan>? _maxTurnDelay;
     private TimeSpan _pausedUntil;
     private TimeSpan _blockedUntil;
@@ -58,7 +58,7 @@ internal sealed class SimulatedProcess
         Simulation simulation, long node, DriftingClock clock, Func<TimeSpan>? maxTurnDelay = null,
         string name = "actorquorum", BootstrapSetup? settings = null, Setup? extraSetup = null)
     {
-        (_simulation, _node, _maxTurnDelay, Clock) = (simulation, node, maxTurnDelay, clock);
+        (_simulation, _nodeNumber, _maxTurnDelay, Clock) = (simulation, node, maxTurnDelay, clock);
         clock.Process = this;
 
         // Make Akka resolve type names in this assembly's load context, because a test may have loaded a second copy of the
@@ -125,7 +125,7 @@ internal sealed class SimulatedProcess
     /// Creates the host of a node's actors. The size of each mailbox batch is random, up to <paramref name="turnLimit"/>, so that runs
     /// cover different batch boundaries.
     /// </summary>
-    public ActorHost CreateContext(int turnLimit, Func<string, DiskLatency> latency) =>
+    public ActorHost CreateActorHost(int turnLimit, Func<string, DiskLatency> latency) =>
         new(System, Clock, Lifetime, name => new SimulatedDiskThread(this, () => latency(name)))
         {
             LimitTurn = waiting =>
@@ -171,7 +171,7 @@ internal sealed class SimulatedProcess
         action();
     }
 
-    public void Trace(TraceKind kind, long detail = 0) => _simulation.Trace.Add(_simulation.Now, kind, _node, detail);
+    public void Trace(TraceKind kind, long detail = 0) => _simulation.Trace.Add(_simulation.Now, kind, _nodeNumber, detail);
 
     public void After(TimeSpan delay, Action action)
     {

@@ -136,7 +136,7 @@ internal sealed class JournalWorkload(ProgramSet programs) : IWorkload
 
         // Sharing (Auto, On or Off) controls whether the committer packs the index entries of several writes together.
         if (usesTransactions) await new TxnCommitter(store, s_keys).CommitAsync(batch);
-        else await new RecordCommitter(store, s_keys, (Sharing)programs.Random.Below(3)).CommitAsync(batch);
+        else await new RecordCommitter(store, s_keys, (IndexPacking)programs.Random.Below(3)).CommitAsync(batch);
         foreach (var (write, events) in writes.Where(next => next.Write.Task.Exception is null))
         {
             var id = write.PersistenceId;

@@ -85,10 +85,10 @@ internal sealed class BackupReader(SimulatedCluster cluster, SlowReads slowReads
 
     private void Check(SimulatedNode node, SnapshotExport export, byte[] backup)
     {
-        if (ComputeDigest(backup) != cluster.Invariants.Snapshots.DigestAt(node, export.Head.Index))
+        if (ComputeDigest(backup) != cluster.Invariants.Snapshots.DigestAt(node, export.Header.Index))
             throw Violation(node, "has another state than the log");
         slowReads.Coverage.Backups++;
-        if (node.SnapshotIndex > export.Head.Index) slowReads.Coverage.SupersededBackups++;
+        if (node.SnapshotIndex > export.Header.Index) slowReads.Coverage.SupersededBackups++;
     }
 
     private static GuaranteeViolationException Violation(SimulatedNode node, string problem) =>

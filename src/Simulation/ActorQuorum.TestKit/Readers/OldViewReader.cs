@@ -45,10 +45,11 @@ internal sealed class OldViewReader(SimulatedCluster cluster, SlowReads slowRead
     public void Finish(double withinSeconds) => _isStopped = true;
 
     /// <summary>Hashes all versions of one key that the view has kept since the last compaction (its watermark).</summary>
-    private static byte[] Hash(KeyValueView view, IndexSlot slot)
+    private static byte[] Hash(KeyValueView view, IndexSlot keyEntry)
     {
         using var hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
-        new KeyHasher(hash, view.Watermark, view.Revision).AddAll(view.Keys.Versions(slot.Key).TakeWhile(next => next.HasKey(slot.Key)));
+        new KeyHasher(hash, view.Watermark, view.Revision)
+            .AddAll(view.Keys.Versions(keyEntry.Key).TakeWhile(next => next.HasKey(keyEntry.Key)));
         return hash.GetHashAndReset();
     }
 
@@ -94,7 +95,7 @@ internal sealed class OldViewReader(SimulatedCluster cluster, SlowReads slowRead
     private void BeginHash(SimulatedNode node, KeyValueView view)
     {
         var expected = new Queue<(IndexSlot Slot, byte[] Hash)>();
-        foreach (var slot in view.Keys.Scan(s_keys)) expected.Enqueue((slot, Hash(view, slot)));
+        foreach (var keyEntry in view.Keys.Scan(s_keys)) expected.Enqueue((keyEntry, Hash(view, keyEntry)));
         ReadLater(node, HashNext);
 
         void HashNext()

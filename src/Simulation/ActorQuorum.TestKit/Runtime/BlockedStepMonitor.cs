@@ -61,7 +61,7 @@ internal sealed class BlockedStepMonitor
         {
             Thread.Sleep(TimeSpan.FromSeconds(1));
             lock (s_watched)
-                foreach (var steps in s_watched) steps.Check();
+                foreach (var monitor in s_watched) monitor.Check();
         }
     }
 

@@ -74,15 +74,15 @@ public static class FaultSearch
         options.OnPassed(summary);
     }
 
-    internal static SearchOptions ChooseSeeds(SearchOptions options, string? variable)
+    internal static SearchOptions ChooseSeeds(SearchOptions options, string? seedRange)
     {
-        if (string.IsNullOrWhiteSpace(variable)) return options;
-        var ends = variable.Split("..", 2);
+        if (string.IsNullOrWhiteSpace(seedRange)) return options;
+        var ends = seedRange.Split("..", 2);
         return ulong.TryParse(ends[0], CultureInfo.InvariantCulture, out var first)
             && ulong.TryParse(ends[^1], CultureInfo.InvariantCulture, out var last) && last >= first && last - first < int.MaxValue
             ? options with { FirstSeed = first, Seeds = (int)(last - first + 1) }
             : throw new InvalidOperationException(
-                $"{SeedsEnvironmentVariable} is '{variable}': use a seed such as 17, or a range such as 1..300.");
+                $"{SeedsEnvironmentVariable} is '{seedRange}': use a seed such as 17, or a range such as 1..300.");
     }
 
     /// <summary>
@@ -94,10 +94,10 @@ public static class FaultSearch
         var second = SeedOutcome.Run(search, first.Seed, only: null);
         if (first.FindDifference(second) is { } difference)
             throw Report(first with { Failure = new($"{NondeterminismMessage}\n{difference}", null) }, search, name);
-        if (first.SharedMutex is not { } sharing || sharing != second.SharedMutex) return;
+        if (first.SharedMutex is not { } sharedMutex || sharedMutex != second.SharedMutex) return;
 
-        var error = new InvalidOperationException(sharing);
-        if (search.Options.Tolerates?.Invoke(error) != true) throw Report(first with { Failure = new(sharing, error) }, search, name);
+        var error = new InvalidOperationException(sharedMutex);
+        if (search.Options.Tolerates?.Invoke(error) != true) throw Report(first with { Failure = new(sharedMutex, error) }, search, name);
     }
 
     /// <summary>

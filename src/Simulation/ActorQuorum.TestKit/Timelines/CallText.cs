@@ -18,7 +18,7 @@ internal sealed record CallText(CommandKind Kind, ReadOnlyMemory<byte> Key, stri
     private const int MaxBytes = 60;
     private const int MaxItems = 4;
 
-    public static CallText Read(ReadOnlyMemory<byte> command)
+    public static CallText Parse(ReadOnlyMemory<byte> command)
     {
         Command.TryDecode(command, out var kind, out var request);
         RequestOp operation = kind switch

@@ -103,7 +103,7 @@ internal sealed class SimulatedVoter
         _epochs = EpochFile.Open(Disk, DataDirectory, ClusterId);
         var endpoint = new VotingEndpoint(Number, self, ClusterId, process, _network);
         var discovery = new PeerDiscovery(endpoint, ClusterId, self, NullLogger.Instance, new(_clock, TimeSpan.FromSeconds(1)));
-        var actors = Actors = endpoint.Actors = VotingActors.Start(CreateContext(process), new()
+        var actors = Actors = endpoint.Actors = VotingActors.Start(CreateActorHost(process), new()
         {
             Options = options, Epochs = _epochs, Peers = endpoint.Peers, Discovery = discovery, TurnMessages = TurnMessages,
             Logger = NullLogger.Instance, Stopped = stop => OnStopped(process, stop),
@@ -145,16 +145,16 @@ internal sealed class SimulatedVoter
     /// Creates a host for the actors that also checks the invariants before each batch of messages, because one step can handle several
     /// batches.
     /// </summary>
-    private ActorHost CreateContext(SimulatedProcess process)
+    private ActorHost CreateActorHost(SimulatedProcess process)
     {
-        var context = process.CreateContext(TurnMessages, _ => DiskLatency);
-        var limitTurn = context.LimitTurn!;
-        context.LimitTurn = waiting =>
+        var actorHost = process.CreateActorHost(TurnMessages, _ => DiskLatency);
+        var limitTurn = actorHost.LimitTurn!;
+        actorHost.LimitTurn = waiting =>
         {
             _stepped(this);
             return limitTurn(waiting);
         };
-        return context;
+        return actorHost;
     }
 
     /// <summary>Terminates the process after the current step, so that the node's last messages are still sent.</summary>

@@ -55,25 +55,26 @@ internal sealed class ClusterRestore(ClusterSet clusters, EventLedger ledger)
     /// </summary>
     private async Task CheckAsync(JournalProgram program)
     {
-        var tool = program.CreateRouter(namesAll: true, isTolerant: true);
-        var (view, _) = await tool.PollAllAsync(part => tool.RefreshMapAsync(part, default), default);
+        var adminRouter = program.CreateRouter(configuresAll: true, acceptsAnyMap: true);
+        var (view, _) = await adminRouter.PollAllAsync(part => adminRouter.RefreshMapAsync(part, default), default);
         foreach (var id in ledger.Ids.Where(id => view.GetOwner(KeyName.Of(id)).Name == Name))
         {
-            var reader = new ChainReader(tool, isUrgent: true);
+            var reader = new ChainReader(adminRouter, isUrgent: true);
             await RequireNamedErrorAsync(reader.ReadHighestAsync(id, default), $"a recovery of '{id}'");
 
             // A write must fail whichever sequence number its writer believes to be the highest.
             for (var highest = 0; highest <= ledger.GetHighest(id); highest++)
-                await RequireNamedErrorAsync(new SlicedWriter(tool).WriteAsync(ledger.CreateWrite(id, highest, out _)), "a write");
+                await RequireNamedErrorAsync(new SlicedWriter(adminRouter).WriteAsync(ledger.CreateWrite(id, highest, out _)), "a write");
         }
 
-        var map = await new JournalGrowth(tool).AcceptAsync(Name, endpoints: null, default);
-        var share = await tool.VerifyAsync(tool.Current!.Parts[map.Find(Name)], default);
+        var map = await new JournalGrowth(adminRouter).AcceptAsync(Name, endpoints: null, default);
+        var mapRecord = await adminRouter.VerifyAsync(adminRouter.Current!.Parts[map.Find(Name)], default);
 
         // The accepted cluster must serve a version of the routing map that skips those that the restore may have lost.
         var expected = view.Version + ReplacementCheck.MissedVersions;
-        Require(share!.Version == expected, "RestoresKeepTheSeals", $"cluster {Name} serves with version {share.Version} of the map");
-        var router = program.CreateRouter(namesAll: true);
+        Require(
+            mapRecord!.Version == expected, "RestoresKeepTheSeals", $"cluster {Name} serves with version {mapRecord.Version} of the map");
+        var router = program.CreateRouter(configuresAll: true);
         foreach (var id in ledger.Ids) await RecoverAsync(router, id);
         IsDone = true;
     }

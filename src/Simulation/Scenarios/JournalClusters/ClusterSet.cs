@@ -21,7 +21,7 @@ internal sealed class ClusterSet
 {
     private const int Nodes = 3;
 
-    private static readonly string[] s_names = [JournalMap.FirstName, "b", "c", "d"];
+    private static readonly string[] s_names = [JournalMap.FirstClusterName, "b", "c", "d"];
     private static readonly TimeSpan s_maxPause = TimeSpan.FromMilliseconds(400);
 
     private readonly Dictionary<int, SimulatedNode> _restored = [];
@@ -114,12 +114,12 @@ internal sealed class ClusterSet
         public QuorumStore Open(string name) => new(new Endpoint(() => Connect(Array.IndexOf(clusters.Names, name))));
 
         /// <summary>Creates a router for the simulated journal.</summary>
-        /// <param name="namesAll">Whether all clusters are configured. Otherwise the router finds them in the journal's map.</param>
-        /// <param name="isTolerant">See <see cref="JournalRouter.AcceptsAnyMap"/>.</param>
-        public JournalRouter CreateRouter(bool namesAll, bool isTolerant = false)
+        /// <param name="configuresAll">Whether all clusters are configured. Otherwise the router finds them in the journal's map.</param>
+        /// <param name="acceptsAnyMap">See <see cref="JournalRouter.AcceptsAnyMap"/>.</param>
+        public JournalRouter CreateRouter(bool configuresAll, bool acceptsAnyMap = false)
         {
-            var named = clusters.Names.Take(namesAll ? clusters.Names.Length : 1).ToDictionary(name => name, Open);
-            return new(new(named, cluster => Open(cluster.Endpoints)), Keys) { AcceptsAnyMap = isTolerant };
+            var named = clusters.Names.Take(configuresAll ? clusters.Names.Length : 1).ToDictionary(name => name, Open);
+            return new(new(named, cluster => Open(cluster.Endpoints)), Keys) { AcceptsAnyMap = acceptsAnyMap };
         }
 
         private IStoreGateway Connect(int wanted)

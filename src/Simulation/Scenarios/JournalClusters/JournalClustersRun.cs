@@ -96,7 +96,7 @@ internal sealed class JournalClustersRun
         if (_clusters.Programs.HasFaults) cancellation.CancelAfter(_clusters.Random.Between(TimeSpan.Zero, s_maxCancelDelay));
         try
         {
-            var growth = new JournalGrowth(program.CreateRouter(namesAll: true)) { FirstEndpoints = JournalMap.FirstName };
+            var growth = new JournalGrowth(program.CreateRouter(configuresAll: true)) { FirstEndpoints = JournalMap.FirstClusterName };
             _map = await growth.AddAsync(name, endpoints: name, sourceCluster, cancellation.Token);
             _added.Add(name);
         }

@@ -43,12 +43,12 @@ internal sealed class SlicedProjections(ClusterSet clusters, EventLedger ledger)
             var startsAt = clusters.Random.Below(2) == 0 ? TimeSpan.Zero : clusters.Random.Between(TimeSpan.Zero, TimeSpan.FromSeconds(10));
             clusters.Start(projection.Name, program =>
             {
-                var router = program.CreateRouter(namesAll: clusters.Random.Below(2) == 0);
+                var router = program.CreateRouter(configuresAll: clusters.Random.Below(2) == 0);
                 return () => clusters.All[0].Now < startsAt ? Task.CompletedTask : RequireServedAsync(ProjectAsync(router, projection));
             });
         }
 
-        clusters.Start("list of ids", program => () => RequireServedAsync(ListAsync(program.CreateRouter(namesAll: false))));
+        clusters.Start("list of ids", program => () => RequireServedAsync(ListAsync(program.CreateRouter(configuresAll: false))));
     }
 
     /// <summary>Checks that moving slices never causes a query to be rejected.</summary>

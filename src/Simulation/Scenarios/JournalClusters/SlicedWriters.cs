@@ -22,24 +22,24 @@ internal sealed class SlicedWriters(ClusterSet clusters, EventLedger ledger)
 
     public void Start()
     {
-        clusters.Start("writer 1", program => CreateWriterStep(program, canSwap: false));
-        clusters.Start("writer 2", program => CreateWriterStep(program, canSwap: true));
+        clusters.Start("writer 1", program => CreateWriterStep(program, usesWrongEndpoints: false));
+        clusters.Start("writer 2", program => CreateWriterStep(program, usesWrongEndpoints: true));
         clusters.Start("old writer", CreateLegacyWriterStep);
     }
 
-    private Func<Task> CreateWriterStep(JournalProgram program, bool canSwap)
+    private Func<Task> CreateWriterStep(JournalProgram program, bool usesWrongEndpoints)
     {
-        var router = program.CreateRouter(namesAll: clusters.Random.Below(2) == 0);
+        var router = program.CreateRouter(configuresAll: clusters.Random.Below(2) == 0);
 
         // Sharing (Auto, On or Off) controls whether the writer packs the index entries of several writes together.
-        var writer = new SlicedWriter(router, (Sharing)clusters.Random.Below(3));
-        Dictionary<string, long> heads = [];
+        var writer = new SlicedWriter(router, (IndexPacking)clusters.Random.Below(3));
+        Dictionary<string, long> highestSequenceNrs = [];
         return async () =>
         {
             if (IsStopping) return;
-            program.EndpointShift = canSwap && router.Current?.Map is not null && clusters.Random.Below(6) == 0 ? 1 : 0;
+            program.EndpointShift = usesWrongEndpoints && router.Current?.Map is not null && clusters.Random.Below(6) == 0 ? 1 : 0;
             var ids = ledger.Ids.Where(_ => clusters.Random.Below(3) == 0).ToList();
-            await Task.WhenAll(ids.Select(id => RequireServedAsync(program, () => WriteAsync(router, writer, heads, id))));
+            await Task.WhenAll(ids.Select(id => RequireServedAsync(program, () => WriteAsync(router, writer, highestSequenceNrs, id))));
         };
     }
 
@@ -59,9 +59,9 @@ internal sealed class SlicedWriters(ClusterSet clusters, EventLedger ledger)
         }
     }
 
-    private async Task WriteAsync(JournalRouter router, SlicedWriter writer, Dictionary<string, long> heads, string id)
+    private async Task WriteAsync(JournalRouter router, SlicedWriter writer, Dictionary<string, long> highestSequenceNrs, string id)
     {
-        if (!heads.Remove(id, out var highest) || clusters.Random.Below(8) == 0)
+        if (!highestSequenceNrs.Remove(id, out var highest) || clusters.Random.Below(8) == 0)
         {
             IdRecovery? recovery = null;
             highest = await ledger.RecoverAsync(
@@ -69,19 +69,19 @@ internal sealed class SlicedWriters(ClusterSet clusters, EventLedger ledger)
                 (_, to) => recovery!.ReplayAsync(1, to, default));
 
             // Sometimes stop after the recovery, like an actor that persists much later.
-            if (clusters.Random.Below(2) == 0 && heads.TryAdd(id, highest)) return;
+            if (clusters.Random.Below(2) == 0 && highestSequenceNrs.TryAdd(id, highest)) return;
         }
 
         var write = ledger.CreateWrite(id, highest, out var events);
         var isInOrder = clusters.Random.Below(4) == 0;
         await (isInOrder ? writer.WriteInOrderAsync([write]) : writer.WriteAsync(write));
         if (isInOrder) await write.Task;
-        heads[id] = Acknowledge(id, events);
+        highestSequenceNrs[id] = Acknowledge(id, events);
 
         // Occasionally delete old events, but only of half of the persistence IDs.
         if (Array.IndexOf(ledger.Ids, id) % 2 == 0 || clusters.Random.Below(6) > 0) return;
-        var to = heads[id] - clusters.Random.Below(6);
-        ledger.BeginDelete(id, to, heads[id]);
+        var to = highestSequenceNrs[id] - clusters.Random.Below(6);
+        ledger.BeginDelete(id, to, highestSequenceNrs[id]);
         await new IdDeleter(router, id, actor: null).DeleteAsync(to, mayExceed: null, default);
         await foreach (var page in new ChainReader(router, isUrgent: true).ReadAsync(KeyName.Of(id), 1, to, default))
             Require(page.Count == 0, "DeletesLeaveNothing", $"'{id}' still has events up to {to}");
@@ -92,17 +92,17 @@ internal sealed class SlicedWriters(ClusterSet clusters, EventLedger ledger)
     /// </summary>
     private Func<Task> CreateLegacyWriterStep(JournalProgram program)
     {
-        var store = program.Open(JournalMap.FirstName);
+        var store = program.Open(JournalMap.FirstClusterName);
         var reader = new EventReader(new(store), Keys);
         var usesTransactions = clusters.Random.Below(2) == 0;
-        Dictionary<string, long> heads = [];
+        Dictionary<string, long> highestSequenceNrs = [];
         return async () =>
         {
             var id = ledger.ChooseId();
             if (IsStopping) return;
-            if (!heads.TryGetValue(id, out var highest) || clusters.Random.Below(3) == 0)
+            if (!highestSequenceNrs.TryGetValue(id, out var highest) || clusters.Random.Below(3) == 0)
             {
-                heads[id] = await ledger.RecoverAsync(
+                highestSequenceNrs[id] = await ledger.RecoverAsync(
                     id, async () => (await reader.ReadHighestAsync(KeyName.Of(id), default)).SequenceNr,
                     (name, to) => reader.ReadAsync(name, 1, to, default));
                 return;
@@ -112,7 +112,7 @@ internal sealed class SlicedWriters(ClusterSet clusters, EventLedger ledger)
             if (usesTransactions) await new TxnCommitter(store, Keys).CommitAsync([write]);
             else await new RecordCommitter(store, Keys).CommitAsync([write]);
             await write.Task;
-            heads[id] = Acknowledge(id, events);
+            highestSequenceNrs[id] = Acknowledge(id, events);
         };
     }
 

@@ -12,7 +12,7 @@ namespace ActorQuorum.Proofs.JournalOperators;
 /// <c>first</c> to a time before that cluster had a map, and it never restores a single cluster if the newest version of the map would be
 /// lost.
 /// </remarks>
-internal sealed class ClusterOperator(OperatorRunContext site)
+internal sealed class ClusterOperator(OperatorRunContext context)
 {
     private static readonly string[] s_names = ["b", "c", "d"];
 
@@ -21,7 +21,7 @@ internal sealed class ClusterOperator(OperatorRunContext site)
     private readonly HashSet<string> _moved = [];
 
     /// <summary>A quarter of the seeds never restore, so that every acknowledged write must survive in those runs.</summary>
-    private readonly bool _allowsRestores = site.Random.Below(4) > 0;
+    private readonly bool _allowsRestores = context.Random.Below(4) > 0;
 
     private string? _adding;
 
@@ -29,9 +29,9 @@ internal sealed class ClusterOperator(OperatorRunContext site)
 
     public int Copies { get; private set; }
 
-    private FakeClusterNetwork Network => site.Network;
+    private FakeClusterNetwork Network => context.Network;
 
-    public Task ActAsync() => site.Random.Below(10) switch
+    public Task ActAsync() => context.Random.Below(10) switch
     {
         < 2 => GrowAsync(),
         < 5 => SaveBackup(),
@@ -45,39 +45,39 @@ internal sealed class ClusterOperator(OperatorRunContext site)
     {
         foreach (var name in _unaccepted.ToList())
         {
-            site.Trace($"accept {name}");
-            foreach (var keys in site.Keys) await AcceptAsync(keys, name);
+            context.Trace($"accept {name}");
+            foreach (var keys in context.Keys) await AcceptAsync(keys, name);
             _unaccepted.Remove(name);
             _moved.Remove(name);
         }
 
         if (_adding is not null) await GrowAsync();
-        foreach (var router in site.Connect().Routers) await new RecordMover(router).SettleAsync(default);
+        foreach (var router in context.Connect().Routers) await new RecordMover(router).SettleAsync(default);
     }
 
     private async Task AcceptAsync(PersistenceKeys keys, string name)
     {
-        var router = Network.Route(keys, site.Addresses, takesAnyMap: true);
+        var router = Network.Route(keys, context.Addresses, acceptsAnyMap: true);
 
         // There is nothing to accept if this key prefix has no routing map, or the map does not list the cluster.
         if (!((await router.GetViewAsync(default)).Map?.Find(name) >= 0)) return;
-        var endpoints = _moved.Contains(name) ? site.Addresses[name] : null;
-        await site.RunInterruptiblyAsync(token => new JournalGrowth(router).AcceptAsync(name, endpoints, token));
+        var endpoints = _moved.Contains(name) ? context.Addresses[name] : null;
+        await context.RunInterruptiblyAsync(token => new JournalGrowth(router).AcceptAsync(name, endpoints, token));
     }
 
     private async Task GrowAsync()
     {
-        _adding ??= s_names.FirstOrDefault(name => !site.Addresses.ContainsKey(name));
+        _adding ??= s_names.FirstOrDefault(name => !context.Addresses.ContainsKey(name));
         if (_adding is not { } name) return;
-        site.Trace($"add {name}");
-        if (site.Addresses.TryAdd(name, name)) Network.Clusters[name] = Network.Create();
+        context.Trace($"add {name}");
+        if (context.Addresses.TryAdd(name, name)) Network.Clusters[name] = Network.Create();
 
         // The snapshot store may have its own routing map, which can assign slices differently from the journal's map.
-        foreach (var router in site.Connect().Routers)
+        foreach (var router in context.Connect().Routers)
         {
-            var sourceCluster = name == s_names[0] && site.Random.Below(3) == 0 ? JournalMap.FirstName : null;
-            var growth = new JournalGrowth(router) { FirstEndpoints = JournalMap.FirstName };
-            await site.RunInterruptiblyAsync(token => growth.AddAsync(name, site.Addresses[name], sourceCluster, token));
+            var sourceCluster = name == s_names[0] && context.Random.Below(3) == 0 ? JournalMap.FirstClusterName : null;
+            var growth = new JournalGrowth(router) { FirstEndpoints = JournalMap.FirstClusterName };
+            await context.RunInterruptiblyAsync(token => growth.AddAsync(name, context.Addresses[name], sourceCluster, token));
         }
 
         _adding = null;
@@ -86,7 +86,7 @@ internal sealed class ClusterOperator(OperatorRunContext site)
 
     private Task SaveBackup()
     {
-        foreach (var (name, address) in site.Addresses.Where(_ => site.Random.Below(2) == 0))
+        foreach (var (name, address) in context.Addresses.Where(_ => context.Random.Below(2) == 0))
             _backups.Add(new(name, Network.Clusters[address].SaveBackup(), GetVersions(Network.Clusters[address])));
         return Task.CompletedTask;
     }
@@ -94,24 +94,26 @@ internal sealed class ClusterOperator(OperatorRunContext site)
     private async Task RestoreAsync()
     {
         if (!_allowsRestores || _backups.Count == 0 || _adding is not null) return;
-        var (name, log, versions) = site.Choose(_backups);
-        var others = site.Addresses.Where(other => other.Key != name).Select(other => GetVersions(Network.Clusters[other.Value])).ToList();
-        var current = GetVersions(Network.Clusters[site.Addresses[name]]);
+        var (name, log, versions) = context.Choose(_backups);
+        var others = context.Addresses.Where(other => other.Key != name).Select(other => GetVersions(Network.Clusters[other.Value]))
+            .ToList();
+        var current = GetVersions(Network.Clusters[context.Addresses[name]]);
 
         // For each key prefix, the current version of the map must survive in the backup or on another cluster. A version of zero means no
         // map.
         var keepsMap = current.Index().All(now => others.Append(versions).Max(next => next[now.Index]) >= now.Item);
-        if (!keepsMap || (name == JournalMap.FirstName && versions.Zip(current).Any(pair => pair is (0, > 0)))) return;
+        if (!keepsMap || (name == JournalMap.FirstClusterName && versions.Zip(current).Any(pair => pair is (0, > 0)))) return;
 
-        Network.Clusters.Remove(site.Addresses[name], out var former);
+        Network.Clusters.Remove(context.Addresses[name], out var former);
 
         // Sometimes restore at a new address.
-        if (name != JournalMap.FirstName && site.Random.Below(3) == 0 && _moved.Add(name)) site.Addresses[name] += "+";
-        site.Trace($"restore {name} at {site.Addresses[name]}, from {log.Length} commands");
-        var restored = Network.Clusters[site.Addresses[name]] = Network.Create(log);
-        site.Ledger.OnRestore(restored.ListEvents(site.Keys[0]).Except(former!.ListEvents(site.Keys[0])).Select(next => next.Serial));
+        if (name != JournalMap.FirstClusterName && context.Random.Below(3) == 0 && _moved.Add(name)) context.Addresses[name] += "+";
+        context.Trace($"restore {name} at {context.Addresses[name]}, from {log.Length} commands");
+        var restored = Network.Clusters[context.Addresses[name]] = Network.Create(log);
+        context.Ledger.OnRestore(
+            restored.ListEvents(context.Keys[0]).Except(former!.ListEvents(context.Keys[0])).Select(next => next.Serial));
         _unaccepted.Add(name);
-        if (site.Random.Below(3) > 0) await FinishAsync();
+        if (context.Random.Below(3) > 0) await FinishAsync();
     }
 
     /// <summary>
@@ -121,39 +123,40 @@ internal sealed class ClusterOperator(OperatorRunContext site)
     private async Task CopyAsync()
     {
         if (_adding is not null || _unaccepted.Count > 0) return;
-        var addresses = site.Addresses.Keys.ToDictionary(name => name, name => $"copy-{Copies}-{name}");
+        var addresses = context.Addresses.Keys.ToDictionary(name => name, name => $"copy-{Copies}-{name}");
         Copies++;
-        var expectations = Array.ConvertAll(site.Ids, site.Ledger.Expect);
+        var expectations = Array.ConvertAll(context.Ids, context.Ledger.Expect);
         foreach (var (name, address) in addresses)
-            Network.Clusters[address] = Network.Create(Network.Clusters[site.Addresses[name]].SaveBackup(), isCopy: true);
-        var first = new Dictionary<string, string> { [JournalMap.FirstName] = addresses[JournalMap.FirstName] };
-        var isSeparate = site.Random.Below(2) == 0;
-        site.Trace($"run a copy, {(isSeparate ? "as a journal of its own" : "with the original's map")}");
-        foreach (var keys in site.Keys)
+            Network.Clusters[address] = Network.Create(Network.Clusters[context.Addresses[name]].SaveBackup(), isCopy: true);
+        var first = new Dictionary<string, string> { [JournalMap.FirstClusterName] = addresses[JournalMap.FirstClusterName] };
+        var isSeparate = context.Random.Below(2) == 0;
+        context.Trace($"run a copy, {(isSeparate ? "as a journal of its own" : "with the original's map")}");
+        foreach (var keys in context.Keys)
         {
             foreach (var address in addresses.Values.Where(_ => isSeparate))
                 await JournalSeparation.TrySeparateAsync(Network.Open(address, isForCopy: true), keys, addresses, "backup", default);
-            var growth = new JournalGrowth(Network.Route(keys, first, takesAnyMap: true, isForCopy: true));
-            var endpoints = site.Random.Below(2) == 0 ? null : first[JournalMap.FirstName];
-            if (!isSeparate) await site.TryAsync("accepting a copy", () => growth.AcceptAsync(JournalMap.FirstName, endpoints, default));
+            var growth = new JournalGrowth(Network.Route(keys, first, acceptsAnyMap: true, isForCopy: true));
+            var endpoints = context.Random.Below(2) == 0 ? null : first[JournalMap.FirstClusterName];
+            if (!isSeparate)
+                await context.TryAsync("accepting a copy", () => growth.AcceptAsync(JournalMap.FirstClusterName, endpoints, default));
         }
 
-        var program = new PluginProcess(site.Keys, keys => Network.Route(keys, first, isForCopy: true));
+        var program = new PluginProcess(context.Keys, keys => Network.Route(keys, first, isForCopy: true));
         foreach (var expectation in expectations)
         {
-            await site.TryAsync("an actor of a copy", async () =>
+            await context.TryAsync("an actor of a copy", async () =>
             {
                 var actor = await SimulatedActor.RecoverAsync(program, expectation.Id);
-                site.Ledger.Check(expectation, actor.State, "a copy");
-                await actor.PersistAsync(site.Ledger.Extend(actor.State));
+                context.Ledger.Check(expectation, actor.State, "a copy");
+                await actor.PersistAsync(context.Ledger.Extend(actor.State));
             });
-            await site.TryAsync("an erasure in a copy", () => program.EraseAsync(expectation.Id, default));
+            await context.TryAsync("an erasure in a copy", () => program.EraseAsync(expectation.Id, default));
         }
 
         foreach (var address in addresses.Values) Network.Clusters.Remove(address);
     }
 
-    private long[] GetVersions(FakeCluster cluster) => Array.ConvertAll(site.Keys, keys => cluster.FindShare(keys)?.Version ?? 0);
+    private long[] GetVersions(FakeCluster cluster) => Array.ConvertAll(context.Keys, keys => cluster.FindShare(keys)?.Version ?? 0);
 
     /// <summary>A backup of one cluster, with the version of the routing map for each key prefix.</summary>
     private sealed record Backup(string Name, ReadOnlyMemory<byte>[] Log, long[] Versions);

@@ -39,10 +39,10 @@ internal sealed class FakeClusterNetwork(SplitMix64 random)
     /// Creates the journal router of an application that is configured with the <paramref name="named"/> clusters and discovers the others
     /// from the routing map.
     /// </summary>
-    public JournalRouter Route(PersistenceKeys keys, Dictionary<string, string> named, bool takesAnyMap = false, bool isForCopy = false)
+    public JournalRouter Route(PersistenceKeys keys, Dictionary<string, string> named, bool acceptsAnyMap = false, bool isForCopy = false)
     {
         var stores = named.ToDictionary(cluster => cluster.Key, cluster => Open(cluster.Value, isForCopy));
-        return new(new(stores, cluster => Open(cluster.Endpoints, isForCopy)), keys) { AcceptsAnyMap = takesAnyMap };
+        return new(new(stores, cluster => Open(cluster.Endpoints, isForCopy)), keys) { AcceptsAnyMap = acceptsAnyMap };
     }
 
     private bool ShouldInjectFault(int oneIn) => HasFaults && random.Below(oneIn) == 0;

@@ -24,8 +24,8 @@ internal sealed class JournalOperatorRun
 
     private readonly SimulationOptions _options;
     private readonly OperatorRunContext _context;
-    private readonly PersistenceIdOperator _ids;
-    private readonly ClusterOperator _clusters;
+    private readonly PersistenceIdOperator _idOperator;
+    private readonly ClusterOperator _clusterOperator;
     private readonly ProjectionChecks _projections;
 
     /// <summary>Uses only the seed, the duration and the trace of the options.</summary>
@@ -34,16 +34,17 @@ internal sealed class JournalOperatorRun
         _options = options;
         _context = new(options);
         _context.Clock.WriteTraceTo(options.Trace);
-        _ids = new(_context);
-        _clusters = new(_context);
+        _idOperator = new(_context);
+        _clusterOperator = new(_context);
         _projections = new(_context);
     }
 
     public ulong TraceHash => _context.Clock.TraceHash;
 
     public OperatorCounts Counts => new(
-        _context.Ledger.Events, _context.Ledger.Recoveries, _ids.Erasures, _ids.Imports, _clusters.Moves, _context.Ledger.Restores,
-        _clusters.Copies);
+        _context.Ledger.Events, _context.Ledger.Recoveries, _idOperator.Erasures, _idOperator.Imports, _clusterOperator.Moves,
+        _context.Ledger.Restores,
+        _clusterOperator.Copies);
 
     /// <exception cref="GuaranteeViolationException">The journal violated a guarantee.</exception>
     public void Execute()
@@ -63,15 +64,15 @@ internal sealed class JournalOperatorRun
         }
 
         _context.Repeat("projection by hand", s_actorPause, _projections.RunManualProjectionAsync);
-        _context.Repeat("operator of ids", s_operatorPause * (1 + _context.Random.Below(4)), _ids.ActAsync);
-        _context.Repeat("operator of clusters", s_operatorPause, _clusters.ActAsync);
+        _context.Repeat("operator of ids", s_operatorPause * (1 + _context.Random.Below(4)), _idOperator.ActAsync);
+        _context.Repeat("operator of clusters", s_operatorPause, _clusterOperator.ActAsync);
         _context.Clock.RunFor(_options.Duration);
         _context.IsEnding = true;
         _context.Network.HasFaults = false;
         RunToEnd();
         _context.Start("the end", EndAsync);
         RunToEnd();
-        _context.ThrowIfLeft();
+        _context.ThrowIfRanOnOtherThread();
     }
 
     /// <summary>
@@ -115,13 +116,13 @@ internal sealed class JournalOperatorRun
     /// </summary>
     private async Task EndAsync()
     {
-        await _clusters.FinishAsync();
+        await _clusterOperator.FinishAsync();
         foreach (var id in _context.Ids)
         {
             if (await _context.TryAsync("the last recovery", () => UseAsync(id))) continue;
-            var hasReason = _context.Ledger.Restores > 0 || _ids.Unfinished.Contains(id);
+            var hasReason = _context.Ledger.Restores > 0 || _idOperator.Unfinished.Contains(id);
             Require(hasReason, "RecoveriesWork", $"'{id}' cannot recover, without a restore or an interrupted command");
-            await _ids.EraseAsync(id);
+            await _idOperator.EraseAsync(id);
             await UseAsync(id);
         }
 

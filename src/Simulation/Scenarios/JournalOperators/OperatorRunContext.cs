@@ -25,7 +25,7 @@ internal sealed class OperatorRunContext
         Clock = new(CommandSet.Current, nodes: 1, options.Seed);
         _programs = new(Clock, options with { Faults = [] });
         Network = new(Random);
-        Network.Clusters[JournalMap.FirstName] = Network.Create();
+        Network.Clusters[JournalMap.FirstClusterName] = Network.Create();
         Keys = Random.Below(2) == 0 ? [new("events")] : [new("events"), new("snapshots")];
 
         // The last persistence ID is so long that the journal stores it as a hash.
@@ -46,7 +46,7 @@ internal sealed class OperatorRunContext
     public string[] Ids { get; }
 
     /// <summary>The current address of each cluster, by name. The first cluster's address is always its name.</summary>
-    public Dictionary<string, string> Addresses { get; } = new() { [JournalMap.FirstName] = JournalMap.FirstName };
+    public Dictionary<string, string> Addresses { get; } = new() { [JournalMap.FirstClusterName] = JournalMap.FirstClusterName };
 
     public bool IsEnding { get; set; }
 
@@ -56,11 +56,12 @@ internal sealed class OperatorRunContext
     public T Choose<T>(IReadOnlyList<T> items) => items[(int)Random.Below(items.Count)];
 
     /// <summary>Creates plugins that are configured with the first cluster only, and discover the others.</summary>
-    public PluginProcess Connect() => new(Keys, keys => Network.Route(keys, new() { [JournalMap.FirstName] = JournalMap.FirstName }));
+    public PluginProcess Connect() =>
+        new(Keys, keys => Network.Route(keys, new() { [JournalMap.FirstClusterName] = JournalMap.FirstClusterName }));
 
     public void Trace(FormattableString step) => Clock.TraceFault(step);
 
-    public void ThrowIfLeft() => _programs.Host.ThrowIfRanOnOtherThread();
+    public void ThrowIfRanOnOtherThread() => _programs.Host.ThrowIfRanOnOtherThread();
 
     public void Start(string name, Func<Task> work) => _programs.Start(name, async (_, _) =>
     {

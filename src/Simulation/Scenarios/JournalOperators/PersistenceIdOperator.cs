@@ -8,7 +8,7 @@ namespace ActorQuorum.Proofs.JournalOperators;
 /// A simulated administrator in <see cref="JournalOperatorRun"/> who erases, exports and imports persistence IDs while their actors are
 /// running. Its commands are often canceled halfway, and are not always retried.
 /// </summary>
-internal sealed class PersistenceIdOperator(OperatorRunContext site)
+internal sealed class PersistenceIdOperator(OperatorRunContext context)
 {
     private readonly Dictionary<string, Export> _exports = [];
 
@@ -24,23 +24,23 @@ internal sealed class PersistenceIdOperator(OperatorRunContext site)
 
     public Task ActAsync()
     {
-        var id = site.Choose(site.Ids);
-        return site.Random.Below(5) switch
+        var id = context.Choose(context.Ids);
+        return context.Random.Below(5) switch
         {
             0 => EraseAsync(id),
             1 => RepairAsync(id),
             2 => _exports.TryGetValue(id, out var old) ? ImportAsync(id, old) : Task.CompletedTask,
-            _ => MoveAllAsync(),
+            _ => ExportAndImportAllAsync(),
         };
     }
 
     public async Task EraseAsync(string id)
     {
-        site.Trace($"erase '{id}'");
-        var onErased = site.Ledger.BeginErasure(id);
+        context.Trace($"erase '{id}'");
+        var onErased = context.Ledger.BeginErasure(id);
         Unfinished.Add(id);
-        await site.Ledger.DisturbAsync(
-            id, isImport: false, () => site.RunInterruptiblyAsync(token => site.Connect().EraseAsync(id, token)));
+        await context.Ledger.DisturbAsync(
+            id, isImport: false, () => context.RunInterruptiblyAsync(token => context.Connect().EraseAsync(id, token)));
         onErased();
         Unfinished.Remove(id);
         Erasures++;
@@ -49,23 +49,23 @@ internal sealed class PersistenceIdOperator(OperatorRunContext site)
     /// <summary>Exports a persistence ID, erases it, and imports it again, with one retry.</summary>
     private async Task RepairAsync(string id)
     {
-        site.Trace($"export '{id}'");
-        var program = site.Connect();
+        context.Trace($"export '{id}'");
+        var program = context.Connect();
         var wasUnfinished = Unfinished.Contains(id);
         var export = new JournalExport(program.Journal, program.Snapshots);
         var items = await export.ReadIdAsync(id, default).ToListAsync();
         var file = _exports[id] = new(items, IsUnfinished: wasUnfinished && export.Problems.ContainsKey(id));
         await EraseAsync(id);
-        if (!await site.TryAsync("import", () => ImportAsync(id, file))) await ImportAsync(id, file);
+        if (!await context.TryAsync("import", () => ImportAsync(id, file))) await ImportAsync(id, file);
     }
 
     private async Task ImportAsync(string id, Export file)
     {
-        site.Trace($"import '{id}'");
-        var program = site.Connect();
+        context.Trace($"import '{id}'");
+        var program = context.Connect();
         var import = new JournalImport(program.Journal, program.Snapshots, () => file.Items);
         var wasUnfinished = !Unfinished.Add(id);
-        await site.Ledger.DisturbAsync(id, isImport: true, () => site.RunInterruptiblyAsync(import.RunAsync));
+        await context.Ledger.DisturbAsync(id, isImport: true, () => context.RunInterruptiblyAsync(import.RunAsync));
         if (!wasUnfinished && !file.IsUnfinished) Unfinished.Remove(id);
         Imports++;
     }
@@ -73,20 +73,21 @@ internal sealed class PersistenceIdOperator(OperatorRunContext site)
     /// <summary>
     /// Exports the whole journal and imports it into an empty cluster, where each actor must recover a state that it had during the export.
     /// </summary>
-    private async Task MoveAllAsync()
+    private async Task ExportAndImportAllAsync()
     {
-        site.Trace($"export all ids");
-        var expectations = Array.ConvertAll(site.Ids, site.Ledger.Expect);
-        var source = site.Connect();
+        context.Trace($"export all ids");
+        var expectations = Array.ConvertAll(context.Ids, context.Ledger.Expect);
+        var source = context.Connect();
         var export = new JournalExport(source.Journal, source.Snapshots);
         var items = await export.ReadAllAsync(default).ToListAsync();
         var address = $"import-{Scheduler.NewId()}";
-        site.Network.Clusters[address] = site.Network.Create();
-        var target = new PluginProcess(site.Keys, keys => site.Network.Route(keys, new() { [JournalMap.FirstName] = address }));
+        context.Network.Clusters[address] = context.Network.Create();
+        var target = new PluginProcess(
+            context.Keys, keys => context.Network.Route(keys, new() { [JournalMap.FirstClusterName] = address }));
         await new JournalImport(target.Journal, target.Snapshots, () => items).RunAsync(default);
         foreach (var expectation in expectations.Where(next => !export.Problems.ContainsKey(next.Id)))
-            site.Ledger.Check(expectation, (await SimulatedActor.RecoverAsync(target, expectation.Id)).State, "an import");
-        site.Network.Clusters.Remove(address);
+            context.Ledger.Check(expectation, (await SimulatedActor.RecoverAsync(target, expectation.Id)).State, "an import");
+        context.Network.Clusters.Remove(address);
         Imports++;
     }
 

@@ -28,11 +28,11 @@ internal sealed class ProjectionChecks
     private string _manualOffset = "0";
     private bool _mustRebuild;
 
-    public ProjectionChecks(OperatorRunContext site)
+    public ProjectionChecks(OperatorRunContext context)
     {
-        _context = site;
-        site.Network.Clusters[Results] = site.Network.Create();
-        _store = site.Network.Open(Results);
+        _context = context;
+        context.Network.Clusters[Results] = context.Network.Create();
+        _store = context.Network.Open(Results);
     }
 
     /// <summary>
@@ -128,7 +128,7 @@ internal sealed class ProjectionChecks
         var serials = seen.Select(name => int.Parse(name.Split('/')[^1], CultureInfo.InvariantCulture));
         if (_context.Ledger.Untouched.Except(serials).ToList() is [var deleted, ..]) return $"the runner lacks the deleted event {deleted}";
         var registrations = await new ProjectionAdmin(_context.Connect().Journal).ReadAsync("sum", default);
-        return registrations.Any(stored => stored.Account.KeptBytes > 0) ? "handled events are still kept" : null;
+        return registrations.Any(stored => stored.Counters.KeptBytes > 0) ? "handled events are still kept" : null;
     }
 
     private ProjectionPlan CreatePlan() => new("sum", _context.Connect().Journal, _store, Tag: null, HandleAsync)

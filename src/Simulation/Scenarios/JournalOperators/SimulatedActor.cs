@@ -43,7 +43,8 @@ internal sealed class SimulatedActor
             actor.State = [.. actor.State, .. page.Select(ReadSerial)];
         return actor;
 
-        static int ReadSerial(StoredEvent next) => next.Corruption is { } damage ? throw damage : BitConverter.ToInt32(next.Payload.Bytes);
+        static int ReadSerial(StoredEvent next) =>
+            next.Corruption is { } corruption ? throw corruption : BitConverter.ToInt32(next.Payload.Bytes);
     }
 
     /// <summary>Persists, in one atomic write, the events by which <paramref name="next"/> extends the current state.</summary>
@@ -62,8 +63,8 @@ internal sealed class SimulatedActor
     /// <param name="keptEvents">The number of events to keep before the snapshot, or null to delete nothing.</param>
     public async Task SnapshotAsync(int? keptEvents)
     {
-        var whole = new SnapshotManifest(Scheduler.UtcNow, new(0, "", MemoryMarshal.AsBytes(State.AsSpan()).ToArray()));
-        await new SnapshotSaver(_program.Snapshots).SaveAsync(Id, State.Length, whole, _incarnation, default);
+        var manifest = new SnapshotManifest(Scheduler.UtcNow, new(0, "", MemoryMarshal.AsBytes(State.AsSpan()).ToArray()));
+        await new SnapshotSaver(_program.Snapshots).SaveAsync(Id, State.Length, manifest, _incarnation, default);
         if (keptEvents is not { } kept) return;
         var older = SnapshotCriteria.All with { MaxSequenceNr = State.Length - kept - 1 };
         await Task.WhenAll(

@@ -102,9 +102,9 @@ internal sealed class StateLedger
         }
     }
 
-    public void OnRestore(IEnumerable<int> returned)
+    public void OnRestore(IEnumerable<int> resurrected)
     {
-        Resurrected.UnionWith(returned);
+        Resurrected.UnionWith(resurrected);
         Restores++;
         RewriteEpoch++;
         foreach (var known in _ids.Values)

@@ -117,8 +117,8 @@ internal sealed class LoadGenerator(LoadShape shape, int writer)
         {
             yield return NextPuts(lease: 0);
             var newHead = Math.Max(head, _puts - shape.KeyCount);
-            var canNameTwoKeys = 2 * shape.KeyBytes < shape.Scale.PayloadBytes;
-            if (shape.Deletes == DeleteStyle.Single || !canNameTwoKeys)
+            var canFitTwoKeys = 2 * shape.KeyBytes < shape.Scale.PayloadBytes;
+            if (shape.Deletes == DeleteStyle.Single || !canFitTwoKeys)
             {
                 for (; head < newHead; head++) yield return Delete(new() { Key = _keys.Get(head) });
             }

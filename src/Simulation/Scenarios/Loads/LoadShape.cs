@@ -88,9 +88,9 @@ internal sealed record LoadShape
         var keys = HasCommonPrefix ? "keys with a common prefix" : "random keys";
         var leases = RevokesLeases ? "revoked" : "expire";
         var rest = KeepsSomeKeys ? "some keys stay" : "no keys stay";
-        var hardships = AdverseConditions.IsEmpty ? "no hardship" : string.Join(", ", AdverseConditions);
+        var conditions = AdverseConditions.IsEmpty ? "no hardship" : string.Join(", ", AdverseConditions);
         return $"{writers}; {keys} of {KeyBytes} bytes, values of {ValueBytes} bytes, {PutsPerRequest} in a request, sets of {KeyCount}; "
-            + $"deletes: {Deletes}, large leases {leases}, {rest}; disks of {DiskBytes} bytes; {hardships}";
+            + $"deletes: {Deletes}, large leases {leases}, {rest}; disks of {DiskBytes} bytes; {conditions}";
     }
 
     private static ImmutableArray<LoadKind> PickWriters(SplitMix64 random)

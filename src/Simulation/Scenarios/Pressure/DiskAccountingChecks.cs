@@ -109,10 +109,10 @@ internal sealed class DiskAccountingChecks(PressureContext context, PressureFaul
         // Value files are reclaimed only when their garbage is half as large as the values in use.
         if (fileBytes > state.FootprintBytes + (state.View.Keys.Sizes.DiskBytes / 2) + GarbageBytes)
             context.Report(Guarantee, $"{node.Name} counts {state.FootprintBytes} bytes for its store, but the files take {fileBytes}");
-        var gauge = node.Actors.Replica.Disk!;
-        if (gauge.FreeBytes > freeBytes + UnmeasuredBytes)
-            context.Report(Guarantee, $"{node.Name} counts {gauge.FreeBytes} free bytes, but its disk had at most {freeBytes}");
-        if (gauge.LimitBytes > context.Shape.DiskBytes - PressureSettings.ReserveBytes)
-            context.Report(Guarantee, $"{node.Name} permits a store of {gauge.LimitBytes} bytes, which leaves no reserve on its disk");
+        var diskSpace = node.Actors.Replica.Disk!;
+        if (diskSpace.FreeBytes > freeBytes + UnmeasuredBytes)
+            context.Report(Guarantee, $"{node.Name} counts {diskSpace.FreeBytes} free bytes, but its disk had at most {freeBytes}");
+        if (diskSpace.LimitBytes > context.Shape.DiskBytes - PressureSettings.ReserveBytes)
+            context.Report(Guarantee, $"{node.Name} permits a store of {diskSpace.LimitBytes} bytes, which leaves no reserve on its disk");
     }
 }

@@ -27,7 +27,7 @@ internal sealed class LightClient(PressureContext context)
         new RangeRequest { Key = ByteString.CopyFromUtf8(LoadKeys.Prefix), RangeEnd = ByteString.CopyFromUtf8("load0"), Limit = 3 });
 
     private readonly bool _checksLatency = context.Shape.AdverseConditions.All(
-        hardship => hardship is AdverseCondition.PastWatchers or AdverseCondition.SlowMerges);
+        condition => condition is AdverseCondition.PastWatchers or AdverseCondition.SlowMerges);
 
     public void Start(int iteration = 0)
     {

@@ -30,7 +30,8 @@ internal sealed class PressureContext(SimulatedCluster cluster, LoadShape shape)
     /// <summary>When a write was last rejected for lack of space.</summary>
     public TimeSpan? RejectedAt { get; set; }
 
-    public void Count(PressureEvent reached, long count = 1) => Counts[reached] = Counts.GetValueOrDefault(reached) + count;
+    public void Count(PressureEvent pressureEvent, long count = 1) =>
+        Counts[pressureEvent] = Counts.GetValueOrDefault(pressureEvent) + count;
 
     public void After(TimeSpan delay, Action action) => cluster.Simulation.After(delay, action);
 

@@ -21,11 +21,11 @@ internal sealed class PressureFaults(PressureContext context, bool cutsAtDiskCal
     private static readonly TimeSpan s_samplePeriod = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan s_maxWaitForCall = TimeSpan.FromSeconds(2);
     private static readonly DiskLatency s_slowMaintenance = new(TimeSpan.FromMilliseconds(2), TimeSpan.FromMilliseconds(20));
-    private static readonly long[] s_leftBytes = [Reserve / 8, Reserve / 2, Reserve, 2 * Reserve, 4 * Reserve];
+    private static readonly long[] s_freeBytesChoices = [Reserve / 8, Reserve / 2, Reserve, 2 * Reserve, 4 * Reserve];
 
     private readonly SimulatedCluster _cluster = context.Cluster;
     private readonly LoadShape _shape = context.Shape;
-    private readonly HashSet<SimulatedNode> _sharing = [];
+    private readonly HashSet<SimulatedNode> _sharedDiskNodes = [];
     private readonly SplitMix64 _cutRandom = new(context.Shape.Seed ^ 0xC075_0FF0);
 
     /// <summary>
@@ -52,7 +52,7 @@ internal sealed class PressureFaults(PressureContext context, bool cutsAtDiskCal
 
     private bool AreAllRunning => _cluster.Nodes.All(node => node.IsRunning);
 
-    public bool IsShared(SimulatedNode node) => _sharing.Contains(node);
+    public bool IsShared(SimulatedNode node) => _sharedDiskNodes.Contains(node);
 
     public void Start()
     {
@@ -100,11 +100,11 @@ internal sealed class PressureFaults(PressureContext context, bool cutsAtDiskCal
     private void Sample()
     {
         var down = _cluster.Nodes.Count(node => !node.IsRunning);
-        var lowOnSpace = _sharing.Count(node => node.IsRunning && node.Disk.GetFreeBytes("") < Reserve / 4);
+        var lowOnSpace = _sharedDiskNodes.Count(node => node.IsRunning && node.Disk.GetFreeBytes("") < Reserve / 4);
         var isVictimWeak = _cluster.Network.SlowMember is not null || _victim.Values.WasCorrupted;
-        if (down > 0 || isVictimWeak || _sharing.Count > 1) DisturbedAt = context.Now;
+        if (down > 0 || isVictimWeak || _sharedDiskNodes.Count > 1) DisturbedAt = context.Now;
         var unhealthy = _cluster.Nodes.Count(node => !node.IsRunning || IsShared(node) || (isVictimWeak && node == _victim));
-        if (unhealthy > 1 && _sharing.Any(node => node.Disk.GetFreeBytes("") < Reserve / 4)) LowSpaceAt = context.Now;
+        if (unhealthy > 1 && _sharedDiskNodes.Any(node => node.Disk.GetFreeBytes("") < Reserve / 4)) LowSpaceAt = context.Now;
         if (down > 0 && down + lowOnSpace > 1) LackedMajorityAt = context.Now;
     }
 
@@ -122,11 +122,11 @@ internal sealed class PressureFaults(PressureContext context, bool cutsAtDiskCal
 
     private void ShareDisks()
     {
-        var leftBytes = s_leftBytes[context.Random.Below(s_leftBytes.Length)];
+        var leftBytes = s_freeBytesChoices[context.Random.Below(s_freeBytesChoices.Length)];
         var one = _cluster.Nodes[(int)context.Random.Below(_cluster.Nodes.Count)];
         foreach (var node in context.Random.Below(2) == 0 ? [one] : _cluster.Nodes)
         {
-            _sharing.Add(node);
+            _sharedDiskNodes.Add(node);
             _cluster.FillDisk(node, Math.Min(leftBytes, node.Disk.GetFreeBytes("")));
         }
 
@@ -146,7 +146,7 @@ internal sealed class PressureFaults(PressureContext context, bool cutsAtDiskCal
         {
             if (node.HasProcess && !node.IsRunning) OnStopped(node);
             _cluster.FillDisk(node, _shape.DiskBytes - node.Disk.UsedBytes);
-            _sharing.Remove(node);
+            _sharedDiskNodes.Remove(node);
             Restart(node);
         }
     }

@@ -122,14 +122,14 @@ internal sealed class DegradedMinorityRun
     /// </summary>
     private async Task UseAsync(ProgramProcess program, QuorumStore store, TimeSpan maxOutage, bool holdsLock)
     {
-        var user = new AvailabilityProbeClient(program.Name, store, program.Time, valueBytes: 16 << (int)_programs.Random.Below(8));
-        await using var locks = user.CreateLocks();
+        var probe = new AvailabilityProbeClient(program.Name, store, program.Time, valueBytes: 16 << (int)_programs.Random.Below(8));
+        await using var locks = probe.CreateLocks();
         await using var held = holdsLock ? await locks.AcquireAsync(program.Name) : null;
         var outage = TimeSpan.Zero;
         while (!_isEnding)
         {
             var startedAt = Cluster.Now;
-            var failure = await user.TryRoundAsync(s_maxRound);
+            var failure = await probe.TryRoundAsync(s_maxRound);
             if (held is { IsHeld: false }) throw Violation("HoldersKeepTheirLeases", $"the {program.Name} has lost its lock");
             if (failure is not null && outage > maxOutage * _degraded.Count)
                 throw Violation("HealthyMembersServe", $"after an outage of {outage.TotalSeconds:F1} s, {failure}");

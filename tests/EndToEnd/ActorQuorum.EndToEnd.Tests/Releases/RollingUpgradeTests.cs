@@ -100,7 +100,7 @@ public sealed class RollingUpgradeTests(ITestOutputHelper output) : IAsyncLifeti
         var queries = new JournalQueries(client.Store, TestEvents.Keys, isLive: false);
         var events = await queries.ByTagAsync("t", 0).SelectMany(page => page).ToListAsync();
         events.Select(found => (int)found.Event.SequenceNr).ShouldBe(Enumerable.Range(1, _events));
-        Epoch.GetMarker(events[^1].Offset).ShouldBeGreaterThan(Epoch.Revisions, "the last event is appended");
+        Epoch.GetMarker(events[^1].Offset).ShouldBeGreaterThan(Epoch.MaxRevisions, "the last event is appended");
         await stopWatching.CancelAsync();
         await Should.ThrowAsync<OperationCanceledException>(watching);
     }

@@ -81,7 +81,8 @@ internal static class PeerTargets
     private static byte[] CreateFrame()
     {
         var buffer = new SendBuffer();
-        buffer.AppendFrame(new RemoteFrame([10, 1, 47], MessageEncoding.Measure(MessageEncoding.EncodeHeader(s_header), new Greeting())));
+        buffer.AppendFrame(
+            new RemoteFrame([10, 1, 47], MessageEncoding.CreateSized(MessageEncoding.EncodeHeader(s_header), new Greeting())));
         return buffer.GetSlice(0).ToArray();
     }
 

@@ -53,7 +53,7 @@ internal sealed class ClusterAffinity(Random random)
         using var client = CreateClient(random.Pick(1, 1, 3));
         await client.RequireServiceAsync(RetryMode.Deduplicated, 0.1);
         await PassAsync(1.1);
-        var stay = client.Session.Home.Stay;
+        var stay = client.Session.Home.Epoch;
         foreach (var node in client.Nodes) node.Cluster = _stranger;
         var call = client.CallAsync(SessionFixture.CreateRules(_kind));
         await PassAsync(1.9);
@@ -87,7 +87,7 @@ internal sealed class ClusterAffinity(Random random)
         using var client = CreateClient(1);
         await client.RequireServiceAsync(RetryMode.Deduplicated, 0.1);
         await PassAsync(1.1);
-        var stay = client.Session.Home.Stay;
+        var stay = client.Session.Home.Epoch;
         var route = client.Routes[SessionFixture.GetAddress(0)];
         route.InsertRange(0, Enumerable.Repeat(new FakeServer(_stranger, 1), random.Next(1, 9)));
         await client.CallAsync(SessionFixture.CreateRules(RetryMode.Idempotent, seconds: 0.1));
@@ -127,7 +127,7 @@ internal sealed class ClusterAffinity(Random random)
         client.Cluster.ListError = null;
         await PassAsync(5.1);
         await client.RequireServiceAsync(_kind, 0.1);
-        Check.Equal(client.Cluster.Id, client.Session.Home.Current?.Mark.Id);
+        Check.Equal(client.Cluster.Id, client.Session.Home.Current?.Fingerprint.Id);
     }
 
     /// <summary>Only the addresses of the last valid settings get requests.</summary>

@@ -49,7 +49,7 @@ internal sealed class StreamedCalls(Random random, SessionFixture client)
         var isSlow = random.OneIn(6);
         var meetsStranger = random.OneIn(6);
         byte[]? key = isWrite && random.OneIn(4) ? [1] : null;
-        var hasStream = client.Session.Endpoints[0].Small.HasStream;
+        var hasStream = client.Session.Endpoints[0].SmallCalls.HasStream;
         List<FakeCall> attempts = [];
         client.Cluster.Script = async call =>
         {

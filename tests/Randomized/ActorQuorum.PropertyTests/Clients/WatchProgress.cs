@@ -30,7 +30,8 @@ internal sealed class WatchProgress(Random random, QuorumStore store, CallInvoke
         program.Run(async context =>
         {
             using var channel = new SimulatedChannel(
-                entrance, program.Link, () => program.Process, entrance.Options.Endpoints[0], tokens: null, marks: () => null);
+                entrance, program.Link, () => program.Process, entrance.Options.Endpoints[0], tokens: null, getClusterFingerprint: () =>
+                    null);
             var test = new WatchProgress(context.Random, context.Store, channel);
             for (var round = 0; round < 20; round++) await test.RunStreamAsync();
         });

@@ -117,7 +117,7 @@ internal sealed class ResponseMemory(Random random)
         foreach (var get in (RequestOp[])[small, Txns.Get("k", "l"), Txns.Get("m", "n")])
         {
             var passBytes = fixture.CountReadBytes(
-                () => index.Runs.ScanNewest(KeyRange.Of(Parse(get).Interval)).ToList().ShouldNotBeEmpty());
+                () => index.AllLayers.ScanNewest(KeyRange.Of(Parse(get).Interval)).ToList().ShouldNotBeEmpty());
             foreach (var order in Enum.GetValues<RangeRequest.Types.SortOrder>())
             {
                 get.RequestRange.SortOrder = order;

@@ -29,16 +29,16 @@ internal sealed class ChangeRules(LeaderTerm term, TenureRules tenure, Random ra
         var isNew = term.Now - term.ElectedAt < ElectionTime;
         _changes[++term.LastRequest] = change;
         var refusal = turn(new ChangeMembers(term.LastRequest, change)).ChangesRefused
-            .Select(r => (MembershipRefusal?)r.Refusal).FirstOrDefault();
+            .Select(r => (MembershipRejection?)r.Refusal).FirstOrDefault();
         var isJustified = refusal switch
         {
             null => wasAccepting && wasSettled && !wasBusy && !lacksMajority,
-            MembershipRefusal.NotLeader => !wasAccepting,
-            MembershipRefusal.ChangeInProgress => wasBusy,
-            MembershipRefusal.NotReady =>
+            MembershipRejection.NotLeader => !wasAccepting,
+            MembershipRejection.ChangeInProgress => wasBusy,
+            MembershipRejection.NotReady =>
                 !wasBusy && (!wasSettled || (lacksMajority && (isNew || term.Now - tenure.PausedAt < ElectionTime))),
-            MembershipRefusal.NoMajority => lacksMajority && !isNew && term.Now >= tenure.GraceEnd,
-            MembershipRefusal.LearnerNotReady => !term.IsReady(follower),
+            MembershipRejection.NoMajority => lacksMajority && !isNew && term.Now >= tenure.GraceEnd,
+            MembershipRejection.LearnerNotReady => !term.IsReady(follower),
             _ => next is null,
         };
         Check.That(isJustified, $"{change} got the refusal '{refusal}'", term);

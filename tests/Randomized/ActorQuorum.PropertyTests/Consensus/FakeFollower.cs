@@ -16,7 +16,7 @@ internal sealed class FakeFollower(ClusterMember member, long now)
     public bool IsStalled { get; set; }
     public long Stored { get; set; }
     public Candidacy? Candidacy { get; set; }
-    public MemberTrouble Trouble { get; set; }
+    public MemberHealthIssue Trouble { get; set; }
     public long? IncomingSnapshot { get; set; }
     public long? SnapshotFailedAt { get; set; }
     public long? PendingSince { get; set; }
@@ -42,10 +42,10 @@ internal sealed class FakeFollower(ClusterMember member, long now)
         {
             Speak(time);
             (Round, ToldCandidacy) = (beat.Round, Candidacy is not null);
-            ToldPriority = Trouble != MemberTrouble.None || Candidacy?.IsFit == false ? -1 : Candidacy?.Priority ?? 1;
+            ToldPriority = Trouble != MemberHealthIssue.None || Candidacy?.IsFit == false ? -1 : Candidacy?.Priority ?? 1;
             return new HeartbeatReply(0, Id, beat.From, 1, Incarnation, beat.Round, IsProven)
             {
-                Session = beat.Session, Candidacy = Candidacy, Trouble = Trouble,
+                Session = beat.Session, Candidacy = Candidacy, HealthIssue = Trouble,
             };
         }
 

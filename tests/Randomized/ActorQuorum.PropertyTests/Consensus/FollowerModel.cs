@@ -113,10 +113,12 @@ internal sealed class FollowerModel
     private void CheckTrouble()
     {
         _node.Sync();
-        var trouble = _hasLost ? MemberTrouble.LostEntries : _isIgnored && HasLeader ? MemberTrouble.Superseded : MemberTrouble.None;
-        Check.Equal(trouble, Core.Trouble, _node);
+        var trouble = _hasLost ? MemberHealthIssue.LostEntries : _isIgnored && HasLeader
+            ? MemberHealthIssue.Superseded
+            : MemberHealthIssue.None;
+        Check.Equal(trouble, Core.HealthIssue, _node);
         Check.Equal(_recorded.Incarnation >= Incarnation, Core.CanVote, _node);
-        Check.Equal(Core.CanVote && trouble == MemberTrouble.None && _checkedTerm == Core.Term, Core.CanWitness, _node);
+        Check.Equal(Core.CanVote && trouble == MemberHealthIssue.None && _checkedTerm == Core.Term, Core.CanWitness, _node);
         Check.Equal(HasLeader && _heardAt - _outdatedSince >= 4 * ElectionTime, Core.NeedsNewDirectory, _node);
     }
 
@@ -149,7 +151,7 @@ internal sealed class FollowerModel
         CheckTrouble();
         Check.Equal((isStale ? 0 : beat.Round), reply.Round);
         Check.Equal(beat.Session, reply.Session);
-        Check.Equal(Core.Trouble, reply.Trouble);
+        Check.Equal(Core.HealthIssue, reply.HealthIssue);
         Check.Equal(Core.CanVote && !_hasLost, reply.CanVote, _node);
         Check.Equal(_priority == 1 && beat.Priority == 1, reply.Candidacy is null, _node);
         if (reply.Candidacy is not { } candidacy) return;

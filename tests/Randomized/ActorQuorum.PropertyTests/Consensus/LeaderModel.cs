@@ -77,7 +77,7 @@ internal sealed class LeaderModel
             case < 69: (follower.IsSilent, follower.IsStalled) = (_random.OneIn(6), _random.OneIn(4)); break;
             case < 72:
                 follower.Candidacy = _random.OneIn(3) ? null : new(_random.Next(4), !_random.OneIn(4), []);
-                follower.Trouble = _random.OneIn(6) ? MemberTrouble.DiskHung : MemberTrouble.None;
+                follower.Trouble = _random.OneIn(6) ? MemberHealthIssue.DiskHung : MemberHealthIssue.None;
                 break;
             case < 73 when _random.OneIn(2):
                 (follower.Incarnation, follower.Stored, follower.IsProven) = (follower.Incarnation + 1, 0, _random.OneIn(4));

@@ -92,7 +92,7 @@ internal sealed class Reelections
         Acknowledge(last - 1);
         Pass(_random.Pick(0, 50, 400));
         Receive(new Introduction(0, new(3), Core.Self, Core.Term, 9999, FoundingPhase.Gathering, []));
-        Check.Equal(MembershipRefusal.NotReady, _node.Turn(new ChangeMembers(0, Learn(5))).ChangesRefused.Single().Refusal, _node);
+        Check.Equal(MembershipRejection.NotReady, _node.Turn(new ChangeMembers(0, Learn(5))).ChangesRefused.Single().Refusal, _node);
         _node.Turn(new Read(++_request) { Witness = new(s_other.Id, s_other.Incarnation, Core.Term) }).Reads.ShouldBeEmpty();
         Check.Equal((last, committed, true), (Core.Log.LastIndex, Core.CommitIndex, Core.AcceptsProposals), _node);
         var round = Acknowledge(last).Messages.OfType<Heartbeat>().Max(beat => beat.Round);
@@ -129,7 +129,7 @@ internal sealed class Reelections
         Check.Equal(Role.Follower, Core.Role);
         Check.That(!Core.AreAllVotersHealthy(_node.Time), _node);
         _node.CheckFullTimeout();
-        Check.Equal(MembershipRefusal.NotLeader, _node.Turn(new ChangeMembers(0, Learn(5))).ChangesRefused.Single().Refusal, _node);
+        Check.Equal(MembershipRejection.NotLeader, _node.Turn(new ChangeMembers(0, Learn(5))).ChangesRefused.Single().Refusal, _node);
         _node.Sync();
     }
 

@@ -58,7 +58,7 @@ internal sealed class AppendLimitProperties(Random random)
         var damaged = random.OneIn(3) ? random.Pick(serials) : 0;
         if (damaged != 0) await DamageHeadAsync(KeyName.Of($"{damaged}"));
 
-        var request = AppendBatch.Begin(Keys, count, capacity: 100, random.Pick(Enum.GetValues<Sharing>()), form);
+        var request = AppendBatch.Begin(Keys, count, capacity: 100, random.Pick(Enum.GetValues<IndexPacking>()), form);
         var tagged = random.Pick(serials);
         var late = random.OneIn(2) ? random.Pick(serials) : 0;
         foreach (var serial in serials)

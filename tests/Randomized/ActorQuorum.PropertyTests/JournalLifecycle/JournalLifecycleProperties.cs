@@ -54,7 +54,7 @@ internal sealed class JournalLifecycleProperties(Random random)
 
         // Permissions are checked for these keys.
         if (Command.IsForJournal(kind))
-            _site.Keys.Select(keys => keys.Prefix).ShouldContain(JournalCommands.ReadKeys(kind, request)!.Prefix);
+            _site.Keys.Select(keys => keys.Prefix).ShouldContain(JournalCommands.ReadKeyLayout(kind, request)!.Prefix);
         var isRepeatable = kind == CommandKind.ChangeJournal
             ? cluster.Level >= FeatureLevel.IdRecords && JournalChange.Read(request)!.Step is not BeginErasureStep
             : cluster.Level >= FeatureLevel.JournalClusters && kind is CommandKind.MapJournal or CommandKind.DeleteEvents;

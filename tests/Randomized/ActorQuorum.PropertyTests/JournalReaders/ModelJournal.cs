@@ -120,7 +120,7 @@ internal sealed class ModelJournal
         _losses++;
         Events.RemoveAll(lost.Contains);
         if (view.Map is not null)
-            await new JournalGrowth(new(_writer.Links, _keys) { AcceptsAnyMap = true }).AcceptAsync(s_names[owner], null, default);
+            await new JournalGrowth(new(_writer.Connections, _keys) { AcceptsAnyMap = true }).AcceptAsync(s_names[owner], null, default);
         return lost;
     }
 }

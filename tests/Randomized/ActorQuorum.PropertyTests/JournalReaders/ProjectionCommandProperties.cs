@@ -88,7 +88,7 @@ internal sealed class ProjectionCommandProperties(Random random, QuorumStore sto
         _fleet.Log.ShouldAllBe(problem => problem.NeedsDecision);
         await (isDown ? _fleet.JoinAsync() : ContinueAsync());
         await _fleet.CheckHealthyAsync();
-        (await _fleet.Admin.ReadAsync(Name, default)).ShouldAllBe(stored => stored.Account.KeptBytes == 0);
+        (await _fleet.Admin.ReadAsync(Name, default)).ShouldAllBe(stored => stored.Counters.KeptBytes == 0);
     }
 
     /// <summary>An order waits for a running batch. A later order to continue does not undo it.</summary>

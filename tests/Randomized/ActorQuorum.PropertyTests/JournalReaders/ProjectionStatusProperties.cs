@@ -59,7 +59,7 @@ internal sealed class ProjectionStatusProperties(Random random)
         {
             Halt = random.OneIn(3) ? random.Pick(Enum.GetValues<Halt>()) : Halt.None, IsIdle = random.OneIn(2),
             Order = 7, OrderedIn = random.Pick(0, 0, 0, Own, Former), Target = JournalPosition.Start, Skipped = [3],
-            AcceptedLosses = random.Pick(0, 0, -1), CopyErasures = random.Pick(0, 2), Begun = (random.Pick(Own, Former), 0),
+            AcceptedLosses = random.Pick(0, 0, -1), RetainedErasures = random.Pick(0, 2), Origin = (random.Pick(Own, Former), 0),
             OffsetsIn = random.Pick(0, Own, _source, Oldest, Foreign), Defects = (Defects)random.Pick(0, 0, 0, 1, 2, 3),
             Slot = new(random.Pick("t", "t", "t", "u", null), random.Pick(0, 999, 999), ProjectionSlot.At(0)),
         });
@@ -144,7 +144,7 @@ internal sealed class ProjectionStatusProperties(Random random)
         stored.Slot.MaxKeptBytes.ShouldBe(isCarriedOut || isReported ? Plan.MaxKeptBytes : _given.Slot.MaxKeptBytes);
         if (isReported && _given.Slot.MaxKeptBytes > 0)
             stored.Slot.Tag.ShouldBe(_given.Slot.Tag, "a new tag would halt an older process");
-        stored.Begun.ShouldBe(_given.Begun);
+        stored.Origin.ShouldBe(_given.Origin);
         if (!_given.HasOrder) stored.IsIdle.ShouldBe(isIdle);
     }
 
@@ -155,7 +155,7 @@ internal sealed class ProjectionStatusProperties(Random random)
         await admin.OrderAsync("p", target, default);
         var stored = await ReadAsync();
         stored.HasGap.ShouldBe(_given.HasGap && target is null && _given.Halt != Halt.None);
-        stored.CopyErasures.ShouldBe(target is null ? _given.CopyErasures : 0);
+        stored.RetainedErasures.ShouldBe(target is null ? _given.RetainedErasures : 0);
         (stored.Slot.Tag, stored.Slot.MaxKeptBytes).ShouldBe(_given.Slot.MaxKeptBytes > 0 ? (_given.Slot.Tag, 999L) : (null, 64L << 20));
         stored.Skipped.Count.ShouldBe(ReferenceEquals(target, JournalPosition.Start) ? 0 : 1);
         stored.MayContainLostEvents.ShouldBe(_given.MayContainLostEvents && stored.Skipped.Count > 0);
@@ -174,8 +174,8 @@ internal sealed class ProjectionStatusProperties(Random random)
         if (first > 1 && file.Count == 0) file.Add(new ExportedRecord("a", new(1, Writer: 0), NeedsSnapshot: false, Checksum: 0));
         var import = await _site.Connect().ImportAsync(file);
         var getsEvents = events.Skip(known).Any(next => next.Tags[0] == (_given.Slot.Tag ?? next.Tags[0]));
-        var stops = getsEvents && known > 0 && _given is { Begun.RaftId: Former, Halt: not Halt.Removed };
-        var leavesGap = first > 1 && known == 0 && _given is { CopyErasures: > 0, Begun.RaftId: Former, Halt: not Halt.Removed };
+        var stops = getsEvents && known > 0 && _given is { Origin.RaftId: Former, Halt: not Halt.Removed };
+        var leavesGap = first > 1 && known == 0 && _given is { RetainedErasures: > 0, Origin.RaftId: Former, Halt: not Halt.Removed };
         (import.StoppedProjections.Count > 0, import.IncompleteProjections.Count > 0).ShouldBe((stops, leavesGap));
         var stored = await ReadAsync();
         (stored.Halt, stored.HasGap).ShouldBe((stops ? Halt.AfterImport : _given.Halt, leavesGap || _given.HasGap));
@@ -187,7 +187,7 @@ internal sealed class ProjectionStatusProperties(Random random)
         var older = await ReadAsync();
         await PollAsync(reports: false);
         var erasures = random.Next(2);
-        var newer = await ChangeAsync(stored => stored with { Order = 8, CopyErasures = stored.CopyErasures + erasures });
+        var newer = await ChangeAsync(stored => stored with { Order = 8, RetainedErasures = stored.RetainedErasures + erasures });
         Status.MustRestart(newer).ShouldBeFalse();
         await PollAsync(reports: false);
         Status.MustRestart(older).ShouldBe(erasures > 0);

@@ -51,7 +51,7 @@ internal sealed class ProjectionWorkerProperties(Random random, CancellationToke
 
     private async Task<ProjectionWorker> StartAsync(double seconds)
     {
-        var worker = new ProjectionWorker(Plan, "offsets/", SliceRange.All) { MustRestart = read => read.CopyErasures < _erasures };
+        var worker = new ProjectionWorker(Plan, "offsets/", SliceRange.All) { MustRestart = read => read.RetainedErasures < _erasures };
         _running = worker.RunAsync(stop, stop);
         await WaitAsync(seconds);
         return worker;
@@ -113,7 +113,7 @@ internal sealed class ProjectionWorkerProperties(Random random, CancellationToke
         _onBatch = () => batch;
         await StartAsync(0.2);
         await _journal.EraseAsync("a");
-        _erasures = (await new ProjectionAdmin(Plan.Journal).ReadAsync("p", stop))[0].CopyErasures;
+        _erasures = (await new ProjectionAdmin(Plan.Journal).ReadAsync("p", stop))[0].RetainedErasures;
         await _journal.WriteAsync();
         await WaitAsync(1.5);
         RequireHandled([first, .. _journal.Events]);

@@ -45,7 +45,7 @@ internal sealed class QueryModelProperties(Random random)
             await _idle[^1].Journal.RequireAllAsync(default);
             if (random.OneIn(12)) _site.Upgrade(_site.Level + 1);
             if (random.OneIn(8)) await _site.GrowAsync();
-            if (random.OneIn(4)) _site["first"].SkipRevisions(Epoch.Revisions - random.Next(4));
+            if (random.OneIn(4)) _site["first"].SkipRevisions(Epoch.MaxRevisions - random.Next(4));
             PassTime(random.Pick(0, 0, 3, 100));
             foreach (var id in _ids.Where(_ => random.OneIn(2))) await WriteAsync(id, isOld: random.OneIn(3));
             if (_events.Count > 0 && random.OneIn(3)) await DeleteAsync();

@@ -53,8 +53,9 @@ internal sealed class RetainedEventProperties(Random random)
     private async Task<(ProjectionRegistration Stored, List<FoundEvent> Kept)> ReadAsync(string? tag)
     {
         var stored = await ProjectionRegistration.ReadAsync(Part, $"view{tag}", default);
-        var (copies, _) = await Part.NonUrgent.RangeAsync(StoreReader.Request(PersistenceKeys.WithPrefix(stored.Keys.Kept), 0), default);
-        stored.Account.KeptBytes.ShouldBe(copies.Kvs.Sum(copy => 256L + copy.Value.Length));
+        var (copies, _) = await Part.NonUrgent.RangeAsync(
+            StoreReader.Request(PersistenceKeys.WithPrefix(stored.Keys.RetainedPrefix), 0), default);
+        stored.Counters.KeptBytes.ShouldBe(copies.Kvs.Sum(copy => 256L + copy.Value.Length));
         return (stored,
             await new RetainedEvents(Part, stored.Name).ReadAsync(new(Part.NonUrgent), SliceRange.All, 0, long.MaxValue, default));
     }
@@ -64,7 +65,7 @@ internal sealed class RetainedEventProperties(Random random)
         var (stale, before) = await ReadAsync(tag);
         long[] offsets = [0, .. _offsets.Values.TakeLast(40)];
         var border = Math.Min(SliceRange.GetSlice(random.Pick(_journal.Ids)), SliceRange.Count - 2);
-        var limit = random.Pick(0, stale.Account.KeptBytes + random.Next(1000), 1 << 20, 1 << 30);
+        var limit = random.Pick(0, stale.Counters.KeptBytes + random.Next(1000), 1 << 20, 1 << 30);
         var slot = new ProjectionSlot(tag, limit, [new(border, random.Pick(offsets)), new(SliceRange.Count - 1, random.Pick(offsets))]);
         (await stale.TryReplaceAsync(stale with { Slot = slot, Order = stale.Order + 1 }, default)).ShouldBeTrue();
         (await stale.TryReplaceAsync(stale with { Order = -1 }, default)).ShouldBeFalse();
@@ -85,13 +86,13 @@ internal sealed class RetainedEventProperties(Random random)
         var events = _journal.Events.ToList();
         await _journal.DeleteToAsync(random.Pick(events));
         var (after, kept) = await ReadAsync(tag);
-        after.Account.KeptBytes.ShouldBeLessThanOrEqualTo(Math.Max(before.Account.KeptBytes, before.Slot.MaxKeptBytes));
+        after.Counters.KeptBytes.ShouldBeLessThanOrEqualTo(Math.Max(before.Counters.KeptBytes, before.Slot.MaxKeptBytes));
         former.Select(found => found.Offset).ShouldBeSubsetOf(kept.Select(found => found.Offset));
         kept.ShouldAllBe(found => found.Offset == _offsets[found.Event.Manifest]);
         foreach (var added in kept.ExceptBy(former.Select(found => found.Offset), found => found.Offset).GroupBy(e => e.Event.Timestamp))
             added.ShouldContain(found => IsAhead(before, found.PersistenceId, found.Offset));
-        if (before.Slot.MaxKeptBytes == 0) after.Account.ShouldBe(before.Account);
-        else if (after.Account.Losses > before.Account.Losses) (after.Slot.MaxKeptBytes - after.Account.KeptBytes).ShouldBeLessThan(400);
+        if (before.Slot.MaxKeptBytes == 0) after.Counters.ShouldBe(before.Counters);
+        else if (after.Counters.Losses > before.Counters.Losses) (after.Slot.MaxKeptBytes - after.Counters.KeptBytes).ShouldBeLessThan(400);
         else
         {
             events.Except(_journal.Events).Where(next => next.Matches(tag) && IsAhead(before, next.Id, _offsets[next.Name]))
@@ -116,8 +117,8 @@ internal sealed class RetainedEventProperties(Random random)
         await _journal.EraseAsync(id);
         var (after, kept) = await ReadAsync(tag);
         kept.Select(found => found.Offset).ShouldBe(former.Where(found => found.PersistenceId != id).Select(found => found.Offset));
-        (after.CopyErasures - counted.CopyErasures).ShouldBe(isNeeded ? 2 : 0, "it rises before and after the copies are deleted");
-        (after.Account.Erasures > before.Account.Erasures).ShouldBe(before.Slot.MaxKeptBytes > 0);
+        (after.RetainedErasures - counted.RetainedErasures).ShouldBe(isNeeded ? 2 : 0, "it rises before and after the copies are deleted");
+        (after.Counters.Erasures > before.Counters.Erasures).ShouldBe(before.Slot.MaxKeptBytes > 0);
     }
 
     /// <summary>A journal takes 1,024 projections, and each of them can still change.</summary>

@@ -68,7 +68,7 @@ internal sealed class JournalEncodingProperties(Random random)
             (0L, true), (first, true), (last, true), (first - 1, false), (last + 1, false),
             (Epoch.ToOffset(Epoch.GetNumber(last), random.Pick(0, 1024), 0), hasUnmarked),
             (Epoch.ToOffset(Epoch.GetNumber(own < 1500 ? first : last), 1500, 0), false));
-        (stored.Contains(offset), stored.FindEndBefore(last + 1), stored.FindEndBefore(first - 1)).ShouldBe((isIssued, last, 0));
+        (stored.Contains(offset), stored.FindEndOfEra(last + 1), stored.FindEndOfEra(first - 1)).ShouldBe((isIssued, last, 0));
     }
 
     /// <summary>A map with one flaw must be rejected.</summary>
@@ -120,7 +120,7 @@ internal sealed class JournalEncodingProperties(Random random)
         var (records, tags, events) = random.Pick((512 + excess, 0, 1), (2, 2044 + excess, 1), (2, 0, (1 << 19) + excess));
         var level = random.OneIn(3) ? random.Pick(FeatureLevel.Appends, FeatureLevel.StrictAppends) : FeatureLevel.IdRecords;
         var known = level == FeatureLevel.IdRecords ? random.Pick<int?>(null, 1, 2) : null;
-        var request = AppendBatch.Begin(BareJournal.Keys, records, 256, Sharing.Auto, level);
+        var request = AppendBatch.Begin(BareJournal.Keys, records, 256, IndexPacking.Auto, level);
         var value = new PackedWriter().Number(0).Text("").Number(events).Bytes(new byte[events]);
         for (var id = 0; id < records; id++)
         {

@@ -144,7 +144,7 @@ internal sealed class JournalSteps(Random random, BareJournal journal)
         var count = random.OneIn(40) ? 18 : random.Pick(1, 1, 2, 3);
 
         // The sharing is added to the flags, so -4 removes the flag of a strict append.
-        var sharing = (Sharing)(random.OneIn(25) ? random.Pick(-4, 3) : random.Next(3));
+        var sharing = (IndexPacking)(random.OneIn(25) ? random.Pick(-4, 3) : random.Next(3));
         var request = AppendBatch.Begin(PickKeys(), count, 256, sharing, level, shareId);
         Dictionary<string, IdRecord> heads = [];
         for (var i = 0; i < count; i++)

@@ -64,7 +64,8 @@ internal sealed class ProjectionSlotProperties(Random random)
 
     private void Check(Projection projection)
     {
-        var kept = _journal.List(projection.Keys.Kept).Select(copy => (projection.Keys.ReadKept(copy.Key).LastOffset, copy.Value));
+        var kept = _journal.List(projection.Keys.RetainedPrefix)
+            .Select(copy => (projection.Keys.ParseRetainedKey(copy.Key).LastOffset, copy.Value));
         kept.Select(copy => (copy.LastOffset, copy.Value.ToBase64()))
             .ShouldBe(projection.Copies.Select(copy => (copy.Key, copy.Value.ToBase64())), "the offsets and values of the copies");
         var account = SlotCounters.Decode(default, (_journal.Find(projection.Keys.Counters)?.Value ?? ByteString.Empty).Span);
@@ -86,7 +87,7 @@ internal sealed class ProjectionSlotProperties(Random random)
     {
         var ids = random.GetItems<string>([.. _heads.Keys.Except(_erased)], random.Next(1, 4));
         var tags = random.Pick<string[]>([], ["t"], ["t", "u"]);
-        var request = AppendBatch.Begin(Keys, ids.Length, 256, random.Pick(Sharing.On, Sharing.Off));
+        var request = AppendBatch.Begin(Keys, ids.Length, 256, random.Pick(IndexPacking.On, IndexPacking.Off));
         foreach (var id in ids)
         {
             var value = BareJournal.EncodeEvents(id, _heads[id] + 1, 3, random.Next(40));

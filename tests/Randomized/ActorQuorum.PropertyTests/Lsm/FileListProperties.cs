@@ -69,7 +69,7 @@ internal sealed class FileListProperties(Random random, IndexDisk disk)
     private static int CountLayersAfterStart(SSTableManifest list) => list.Header.HasLayers
         ? list.Runs.All.Length
         : 1 + Enumerable.Zip(list.Runs.Files, list.Runs.Files.Skip(1)).Count(pair =>
-            pair.First.Summary.HighKey.Length >= 128 || pair.First.Summary.HighKey.SequenceCompareTo(pair.Second.Summary.LowKey) >= 0);
+            pair.First.Metadata.HighKey.Length >= 128 || pair.First.Metadata.HighKey.SequenceCompareTo(pair.Second.Metadata.LowKey) >= 0);
 
     private ReferenceReader Read(byte[] bytes)
     {
@@ -98,7 +98,7 @@ internal sealed class FileListProperties(Random random, IndexDisk disk)
         var places = Enumerable.Range(0, random.Next(1, 4)).Select(offset => ValueFiles.ToLocation(9999, offset)).ToList();
         Refuse([.. bytes[..^1], .. places.SelectMany((place, at) => Encode(place, places[(at + 1) % places.Count])), 0]);
 
-        var summary = random.Pick<SSTable>(list.Runs.Files).Summary;
+        var summary = random.Pick<SSTable>(list.Runs.Files).Metadata;
         var sizeBytes = summary.SizeBytes;
         summary.SizeBytes = random.NextInt64(summary.Roots.Max(root => root.Offset + root.Length));
         Refuse(Encode(list));
@@ -117,7 +117,7 @@ internal sealed class FileListProperties(Random random, IndexDisk disk)
         bounds[random.Next(1, 4)][0] = (byte)random.Next(2);
         Refuse(Encode(withRemoval));
 
-        var summary = random.Pick<SSTable>(list.Runs.Files).Summary;
+        var summary = random.Pick<SSTable>(list.Runs.Files).Metadata;
         summary.Format = SSTableMetadata.CurrentFormat + random.Next(1, 99);
         Should.Throw<NewerFormatException>(() => Read(Encode(list)));
         summary.Format = SSTableMetadata.CurrentFormat;
@@ -133,14 +133,14 @@ internal sealed class FileListProperties(Random random, IndexDisk disk)
         Crc32C.Append(0, footer).ShouldBe(BitConverter.ToUInt32(bytes.AsSpan(^12..)));
         var summary = SSTableMetadata.Read(new StateStream(footer), hasFormat: true);
         (summary.SizeBytes, summary.Crc).ShouldBe((start, Crc32C.Append(0, bytes.AsSpan(0, start))));
-        summary.Roots.ShouldBe(file.Summary.Roots);
+        summary.Roots.ShouldBe(file.Metadata.Roots);
     }
 
     private void LoseFile()
     {
         var list = (SSTableManifest)disk.Node.Snapshots.Newest!.References!.Keys!;
         var files = disk.Node.Values.Files;
-        var lost = list.Runs.Files.SelectMany(file => file.Summary.ValueFiles.Keys).Where(_ => random.OneIn(2)).ToHashSet();
+        var lost = list.Runs.Files.SelectMany(file => file.Metadata.ValueFiles.Keys).Where(_ => random.OneIn(2)).ToHashSet();
         foreach (var number in lost) disk.Node.Disk.Unlink(files.GetPath(number));
         var shortened = random.Pick<SSTable>(list.Runs.Files);
         shortened.File.IsBeyondRepair = true;

@@ -84,7 +84,7 @@ internal sealed class IndexBufferProperties(Random random)
         var files = Index.Older.Files;
         var cursorBytes = files.Max(file => file.Changes(0, KeyRange.All).Max(_ => meter.HeldBytes));
         var expected = Index.Older.Changes(0, KeyRange.All).Select(change => change.Revision).ToList();
-        foreach (var file in files) file.Summary.LargestBlockBytes = 2 << 20;
+        foreach (var file in files) file.Metadata.LargestBlockBytes = 2 << 20;
         var runs = new LayerStack([new SortedRun(files)]);
         List<long> revisions = [];
         foreach (var change in runs.Changes(0, KeyRange.All))

@@ -142,7 +142,7 @@ internal sealed class IndexDisk
         Index.Older.FindCorruptFile().ShouldBeNull();
         Node.Disk.HasUnflushedBytes(ValueFixture.ValueDirectory).ShouldBeFalse("all files must be flushed");
         foreach (var file in Index.Older.Files)
-            file.Summary.SizeBytes.ShouldBeLessThan((2 * Node.Values.IndexFileBytes) + (12 * file.Summary.LargestBlockBytes));
+            file.Metadata.SizeBytes.ShouldBeLessThan((2 * Node.Values.IndexFileBytes) + (12 * file.Metadata.LargestBlockBytes));
     }
 
     private void Begin(MergeChoice choice, Func<ValueFile, bool> isEmptied)
@@ -181,9 +181,10 @@ internal sealed class IndexDisk
         var written = new LayerStack(outputs).Files.Except(new LayerStack(step.Inputs).Files).ToList();
         if (step.IsBounded) written.Count.ShouldBeLessThanOrEqualTo(1);
         foreach (var file in written)
-            file.Summary.SizeBytes.ShouldBeLessThan((2 * step.FileBytes) + (12 * file.Summary.LargestBlockBytes));
+            file.Metadata.SizeBytes.ShouldBeLessThan((2 * step.FileBytes) + (12 * file.Metadata.LargestBlockBytes));
         foreach (var run in outputs.OfType<SortedRun>())
-            run.Files.Select(file => KeyModel.ToText(file.Summary.LowKey)).ShouldBeInOrder(SortDirection.Ascending, StringComparer.Ordinal);
+            run.Files.Select(file => KeyModel.ToText(file.Metadata.LowKey))
+                .ShouldBeInOrder(SortDirection.Ascending, StringComparer.Ordinal);
         var notices = 0;
         Node.Store.Files.IndexChanges.Add(step, () => notices++);
         Node.Publish();

@@ -184,7 +184,7 @@ internal sealed class IndexMaintenanceProperties(Random random, IndexDisk disk)
         var readable = _work.Model.ListReadable(_work.Horizon).ToList();
         ModelReads.RequireSame(disk.Index.Versions().Select(ModelVersion.Of), readable, "the files after a sweep");
         var valueBytes = _work.SumLargeValues(readable);
-        disk.Index.Older.Files.Sum(file => file.Summary.ValueFiles.Values.Sum(use => use.UsedBytes)).ShouldBe(valueBytes);
+        disk.Index.Older.Files.Sum(file => file.Metadata.ValueFiles.Values.Sum(use => use.UsedBytes)).ShouldBe(valueBytes);
         disk.Index.Older.All[0].Bytes.Values.ShouldBe(valueBytes);
         (disk.Index.Older.FileBytes + valueBytes).ShouldBe(disk.Node.FileBytes);
         disk.Index.Older.UsedBytes.ShouldBe(disk.Index.Older.FileBytes);

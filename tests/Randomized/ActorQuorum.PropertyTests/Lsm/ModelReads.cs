@@ -53,7 +53,8 @@ internal sealed class ModelReads(Random random, KeyModel model)
             (index.TryFind(key, out var slot) ? ModelVersion.Of(slot.Newest) : null).ShouldBe(model.Find(versions[0].Key, revision));
             (index.TryFind(key, at, out slot) ? ModelVersion.Of(slot.Newest) : null).ShouldBe(model.Find(versions[0].Key, at));
             if (at == oldest) continue;
-            RequireSame(index.Runs.FindAll(key, at).Select(ModelVersion.Of), versions.Where(one => one.Revision == at), "one revision");
+            RequireSame(index.AllLayers.FindAll(key, at).Select(ModelVersion.Of), versions.Where(one => one.Revision == at),
+                "one revision");
             if (versions.Find(one => one.Revision <= at) is { } next && next.Revision > oldest)
                 ModelVersion.Of(index.Versions(key, at).First()).ShouldBe(next);
         }
@@ -98,7 +99,8 @@ internal sealed class ModelReads(Random random, KeyModel model)
         var expected = model.List(range, past);
         RequireSame(Scan(index, range, past), expected, "an old range");
         index.TryCount(range.Interval, past)?.ShouldBe(expected.Count);
-        var changes = index.Runs.Changes(past + 1, KeyRange.Of(range.Interval)).Where(one => range.Has(KeyModel.ToText(one.Key))).ToList();
+        var changes = index.AllLayers.Changes(past + 1, KeyRange.Of(range.Interval)).Where(one => range.Has(KeyModel.ToText(one.Key)))
+            .ToList();
         changes.Sum(change => change.NetKeys).ShouldBe(model.List(range, revision).Count - expected.Count);
         RequireSame(
             changes.Select(change => (change.Revision, KeyModel.ToText(change.Key))).Distinct(),

@@ -95,7 +95,7 @@ internal sealed class QueueWorkloadProperties(Random random, bool hasFiles)
             _node.Put("z", "");
             var frozen = Index;
             _node.Compact();
-            frozen.Runs.ScanNewest(KeyRange.All).Count().ShouldBe(frozen.Live);
+            frozen.AllLayers.ScanNewest(KeyRange.All).Count().ShouldBe(frozen.Live);
             frozen.Node.Counts.Live.ShouldBe(Scan(ModelRange.All));
         }
 
@@ -136,7 +136,7 @@ internal sealed class QueueWorkloadProperties(Random random, bool hasFiles)
             var parts = Enumerable.Range(0, end).Chunk(random.Next(40, 150));
             if (random.OneIn(2)) Apply(parts.Select(part => Txns.Delete(GetKey(part[0]), GetKey(part[^1] + 1))));
             else _node.Apply(Command.Encode(CommandKind.DeleteRange, Txns.Delete(GetKey(0), GetKey(end)).RequestDeleteRange));
-            (Index.TreeBytes.Keys + Index.Older.MemoryBytes).ShouldBeLessThan(2 * _node.Values.Options.RemovalBytes);
+            (Index.TreeBytes.Keys + Index.Older.MemoryBytes).ShouldBeLessThan(2 * _node.Values.Options.RangeTombstoneThresholdBytes);
             Index.Older.All.Length.ShouldBeLessThanOrEqualTo(layers + 3, "one removal, between two trees");
             Index.Older.All.OfType<RangeTombstone>().Single().Spans.Length.ShouldBeInRange(end / 100, end / 10);
         }

@@ -77,7 +77,7 @@ internal sealed class RangeDeleteProperties(Random random, int keyBytes)
         var addedBytes = random.Pick(0, random.Next(60_000));
         var tombstoneBytes = keys.Sum(key => _index.Sizes.Measure(RangeTombstone.ToTombstone(key, 3), withKey: true).Keys);
         RangeTombstoneBuilder.IsLargeEnough(keys, keys.Count, addedBytes, options)
-            .ShouldBe(tombstoneBytes >= 4096 && addedBytes + tombstoneBytes >= options.RemovalBytes);
+            .ShouldBe(tombstoneBytes >= 4096 && addedBytes + tombstoneBytes >= options.RangeTombstoneThresholdBytes);
     }
 
     private void CheckLease()

@@ -69,7 +69,7 @@ internal static class RevisionHistoryProperties
             var limit = random.Next(1, 2000);
             for (long dropped = limit; dropped == limit;) dropped = index.Compactor.DropJournals(limit);
             index.Versions().Count(version => CompactionWatermark.IsJournal(version.Key)).ShouldBe(1);
-            index.Current.Runs.Changes(0, KeyRange.All).Select(change => change.Revision)
+            index.Current.AllLayers.Changes(0, KeyRange.All).Select(change => change.Revision)
                 .ShouldBe(others.Where(revision => revision >= index.History.Oldest));
         }
 

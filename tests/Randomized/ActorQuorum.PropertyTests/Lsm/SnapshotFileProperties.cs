@@ -74,7 +74,7 @@ internal sealed class SnapshotFileProperties(Random random, IndexDisk disk)
             if (!random.OneIn(3)) disk.Node.Merge(first: before.Older.All.Length - 1);
         });
         received.Release();
-        var used = disk.Index.Older.Files.SelectMany(file => file.Summary.ValueFiles.Keys).Select(number => Files.Find(number)!);
+        var used = disk.Index.Older.Files.SelectMany(file => file.Metadata.ValueFiles.Keys).Select(number => Files.Find(number)!);
         used.Concat(shared).Count(file => file.State == ValueFileState.Retired).ShouldBe(0);
 
         var listBytes = 2 * disk.Node.Snapshots.Newest!.References!.StateBytes;
@@ -100,7 +100,7 @@ internal sealed class SnapshotFileProperties(Random random, IndexDisk disk)
     private void AvoidDamage()
     {
         var file = random.Pick<SSTable>(disk.Index.Older.Files);
-        var offset = file.Summary.Roots[0].Offset;
+        var offset = file.Metadata.Roots[0].Offset;
         disk.Node.Disk.FlipBit(Files.GetPath(file.File.Number), offset);
         disk.Index.Older.FindCorruptFile().ShouldNotBeNull();
         Capture(isTight: true, () => { });

@@ -174,7 +174,7 @@ internal sealed class SnapshotInstallProperties(Random random)
     private void DamageIndex()
     {
         var file = random.Pick<SSTable>(_node.Store.View.Index.Older.Files);
-        _node.Disk.FlipBit(_node.Values.Files.GetPath(file.File.Number), file.Summary.Roots[0].Offset);
+        _node.Disk.FlipBit(_node.Values.Files.GetPath(file.File.Number), file.Metadata.Roots[0].Offset);
     }
 
     /// <summary>On a small disk, the node frees room only when it is asked. Values can take that room between two versions.</summary>
@@ -211,7 +211,7 @@ internal sealed class SnapshotInstallProperties(Random random)
         var runs = import.Complete().Runs;
         _node.Disk.HasUnflushedBytes(ValueFixture.ValueDirectory).ShouldBeFalse("all files must be flushed");
         ModelReads.RequireSame(runs.Versions().Select(ModelVersion.Of), Sent, "the imported keys");
-        runs.Files.Max(file => file.Summary.SizeBytes).ShouldBeLessThan(2 * _node.Values.IndexFileBytes);
+        runs.Files.Max(file => file.Metadata.SizeBytes).ShouldBeLessThan(2 * _node.Values.IndexFileBytes);
         runs.Versions().Where(one => one.Reference.HasValue != (one.ValueLength == LargeBytes)).Select(ModelVersion.Of).ShouldBeEmpty();
         if (!isDamaged) valueBytes.ShouldBe(_newLargeValues * LargeBytes);
     }

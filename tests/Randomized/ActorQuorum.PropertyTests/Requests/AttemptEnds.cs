@@ -10,10 +10,11 @@ namespace ActorQuorum.PropertyTests.Requests;
 /// <summary>Ends attempts in each way that a leader can, and tells their calls what to expect.</summary>
 internal sealed class AttemptEnds(Random random, RouterFixture fixture)
 {
-    private static readonly (MembershipRefusal, QuorumError?)[] s_refusals =
+    private static readonly (MembershipRejection, QuorumError?)[] s_refusals =
     [
-        (MembershipRefusal.NotLeader, null), (MembershipRefusal.NotReady, null), (MembershipRefusal.TooMany, QuorumError.TooManyMembers),
-        (MembershipRefusal.LastVoter, QuorumError.TooFewVoters), (MembershipRefusal.OutcomeUnknown, QuorumError.OutcomeUnknown),
+        (MembershipRejection.NotLeader, null), (MembershipRejection.NotReady, null), (MembershipRejection.TooMany,
+            QuorumError.TooManyMembers),
+        (MembershipRejection.LastVoter, QuorumError.TooFewVoters), (MembershipRejection.OutcomeUnknown, QuorumError.OutcomeUnknown),
     ];
 
     public void End(Attempt attempt)
@@ -137,7 +138,7 @@ internal sealed class AttemptEnds(Random random, RouterFixture fixture)
 
         var (refusal, error) = random.Pick(s_refusals);
         call.Expected = error;
-        if (refusal == MembershipRefusal.NotLeader) call.OnDropped();
+        if (refusal == MembershipRejection.NotLeader) call.OnDropped();
         fixture.Decide(new([], [new(id, refusal, "refused")], null));
     }
 

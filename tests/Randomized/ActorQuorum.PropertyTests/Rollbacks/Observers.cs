@@ -60,7 +60,7 @@ internal sealed class Observers
     public bool HasProjectionStopped { get; private set; }
 
     public static JournalRouter OpenJournal(ProgramContext program) =>
-        new(new(new Dictionary<string, QuorumStore> { [JournalMap.FirstName] = program.Store }), Keys);
+        new(new(new Dictionary<string, QuorumStore> { [JournalMap.FirstClusterName] = program.Store }), Keys);
 
     private static JournalQueries Query(ProgramContext program) => new(program.Store, Keys, isLive: true);
 

@@ -84,7 +84,7 @@ internal sealed class Operator(SimulatedCluster cluster, Application application
 
     public SlicedSnapshots Open(QuorumStore store)
     {
-        var links = new ClusterConnections(new Dictionary<string, QuorumStore> { [JournalMap.FirstName] = store }, _ => store);
+        var links = new ClusterConnections(new Dictionary<string, QuorumStore> { [JournalMap.FirstClusterName] = store }, _ => store);
         var router = new JournalRouter(links, new(application.Name));
         return new(router, chunkBytes: 1024, _ => router);
     }

@@ -20,7 +20,7 @@ public sealed class LimitTests
         node.ReceiveRoster(A, Epoch, ClaimState.Claiming, node.CreateRoster(new(1, 1), [A, B, .. UnknownPeers(MemberLimit - 1)]));
         node.Core.Epoch.ShouldBe(VotingEpoch.None);
         node.Core.Others.Length.ShouldBe(1);
-        node.Events.OfType<MemberRefused>().ShouldBe([new MemberRefused(B, RefusalReason.Full, null)]);
+        node.Events.OfType<MemberRefused>().ShouldBe([new MemberRefused(B, RejectionReason.Full, null)]);
     }
 
     [Fact]
@@ -96,7 +96,7 @@ public sealed class LimitTests
         cluster.RunUntil(() => cluster.Running.All(node => node.Master is not null), 5, "three agree");
         cluster.Start("n3", configure: options => options with { MaxMembers = 3 });
         cluster.RunFor(3);
-        cluster["n0"].Events.ShouldContain(e => e is MemberRefused && ((MemberRefused)e).Why == RefusalReason.Full);
+        cluster["n0"].Events.ShouldContain(e => e is MemberRefused && ((MemberRefused)e).Why == RejectionReason.Full);
         cluster["n0"].Core.Roster.Members.Length.ShouldBe(3);
     }
 

@@ -22,7 +22,7 @@ public sealed class NameTests
         var node = Member(OldB, new(1, 1), 1);
         node.Run(0.5, () => Hear(node, NewB, counter, new(counter, version)));
         node.Sent.OfType<Refusal>().ShouldBeEmpty();
-        node.Handle(new MessageReceived(new Refusal(NewB.Id, OldB.Id, RefusalReason.NameTaken, NewB, node.Core.Epoch)));
+        node.Handle(new MessageReceived(new Refusal(NewB.Id, OldB.Id, RejectionReason.NameTaken, NewB, node.Core.Epoch)));
         node.Run(2);
         node.Stop!.Reason.ShouldBe(VotingStopReason.NameTaken);
     }
@@ -34,7 +34,7 @@ public sealed class NameTests
     {
         var node = Member(NewB, new(counter, version), counter);
         node.Run(0.5, () => Hear(node, OldB, 1, new(1, 1)));
-        node.Sent.OfType<Refusal>().ShouldContain(refusal => refusal.To == OldB.Id && refusal.Why == RefusalReason.NameTaken);
+        node.Sent.OfType<Refusal>().ShouldContain(refusal => refusal.To == OldB.Id && refusal.Why == RejectionReason.NameTaken);
     }
 
     private static VotingCoreFixture Member(VotingMember self, RosterStamp stamp, long counter)

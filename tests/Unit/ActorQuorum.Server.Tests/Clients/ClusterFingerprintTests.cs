@@ -28,9 +28,9 @@ public sealed class ClusterFingerprintTests
         var lease = await served.Node.Leases.GrantAsync(TimeSpan.FromHours(1)).InTime();
         using var endpoint = new Endpoint(served.Address) { Home = new() };
         var own = SeenCluster.From(served.Address, await endpoint.CallAsync(Endpoint.StartClusterProbe, s_timeout));
-        var mark = new ClusterFingerprint(own.Mark.Id ^ idError, own.Mark.BootstrapId ^ foundingError);
-        endpoint.Home.OnSurveyed([own with { Mark = mark }], [served.Address]);
-        var isOwn = mark == own.Mark;
+        var mark = new ClusterFingerprint(own.Fingerprint.Id ^ idError, own.Fingerprint.BootstrapId ^ foundingError);
+        endpoint.Home.OnProbed([own with { Fingerprint = mark }], [served.Address]);
+        var isOwn = mark == own.Fingerprint;
 
         using var put = endpoint.Calls.AsyncUnaryCall(EtcdMethods.Put, null, default, new PutRequest { Key = ByteString.CopyFrom(1) });
         using var stream = endpoint.Calls.AsyncDuplexStreamingCall(EtcdMethods.Exchange, null, default);
@@ -63,10 +63,10 @@ public sealed class ClusterFingerprintTests
         var working = new SeenCluster(new(Id: 2, BootstrapId: 7), ["b"], Members: [1, 2, 3], Term: 1, FeatureLevel: 10);
         var home = new HomeCluster();
 
-        home.OnSurveyed(SeenCluster.Group([blank]), ["a", "b"]);
-        home.OnSurveyed(SeenCluster.Group([blank, working]), ["a", "b"]);
+        home.OnProbed(SeenCluster.Group([blank]), ["a", "b"]);
+        home.OnProbed(SeenCluster.Group([blank, working]), ["a", "b"]);
 
-        home.Current!.Mark.ShouldBe(working.Mark);
+        home.Current!.Fingerprint.ShouldBe(working.Fingerprint);
     }
 
     [Fact]

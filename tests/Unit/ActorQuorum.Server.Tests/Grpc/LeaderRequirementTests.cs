@@ -30,7 +30,7 @@ public sealed class LeaderRequirementTests
         var stream = fixture.Client.CallWithLeaderAsync(Snapshot, new SnapshotRequest());
         await Eventually.ShouldBeAsync(() => fixture.Node.Waiting == 1, "the stream waits");
 
-        fixture.Node.Trouble = MemberTrouble.DiskHung;
+        fixture.Node.Trouble = MemberHealthIssue.DiskHung;
         for (var i = 0; i < 3; i++) time.Advance(s_second);
 
         (await stream.InTime()).Message.ShouldBe("etcdserver: no leader");

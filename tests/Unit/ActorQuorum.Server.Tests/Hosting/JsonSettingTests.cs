@@ -31,7 +31,7 @@ public sealed class JsonSettingTests
             var settings = Read(names, (byte[])[.. encoding.Preamble, .. encoding.GetBytes(text)]);
 
             var expected = ReadAsFile(text);
-            names.HasRefusedDocument.ShouldBe(expected is null, text);
+            names.HasRejectedDocument.ShouldBe(expected is null, text);
             settings.ShouldBe(expected ?? ReadAsFile(old)!, ignoreOrder: true, text);
         }
     }
@@ -58,7 +58,7 @@ public sealed class JsonSettingTests
         var names = new SettingNames(JsonSettings.AsSections);
 
         Read(names, text).ShouldBe([new("s", text)]);
-        names.HasRefusedDocument.ShouldBe(isBroken);
+        names.HasRejectedDocument.ShouldBe(isBroken);
     }
 
     [Theory]
@@ -71,11 +71,11 @@ public sealed class JsonSettingTests
 
         names.Read([new StoreEntry("s", text, 1, 1, 1)], prefixBytes: 0, warnings)["s"].ShouldBe(text);
 
-        names.HasRefusedDocument.ShouldBeFalse();
+        names.HasRejectedDocument.ShouldBeFalse();
         warnings.ShouldHaveSingleItem().ShouldContain("is read as plain text");
         Read(names, "{\"On\": true}");
         Read(names, text).ShouldBe([new("s:On", "True")]);
-        names.HasRefusedDocument.ShouldBeTrue();
+        names.HasRejectedDocument.ShouldBeTrue();
     }
 
     [Fact]
@@ -95,7 +95,7 @@ public sealed class JsonSettingTests
                 Read(running, old);
 
                 Read(running, next).ShouldBe(Read(new(json), next), $"{next} over {old}");
-                running.HasRefusedDocument.ShouldBeFalse($"{next} over {old}");
+                running.HasRejectedDocument.ShouldBeFalse($"{next} over {old}");
             }
         }
     }

@@ -40,7 +40,7 @@ public sealed class MonitorPagesTests
         fixture.Node.CanVote = false;
         (await fixture.Json.GetAsync("/readyz")).Body.ShouldStartWith("[-]member failed: the cluster has not accepted");
 
-        (fixture.Node.CanVote, fixture.Node.Trouble) = (true, MemberTrouble.DiskHung);
+        (fixture.Node.CanVote, fixture.Node.Trouble) = (true, MemberHealthIssue.DiskHung);
         (await fixture.Json.GetAsync("/readyz")).Body.ShouldStartWith("[-]member failed: The disk of n1 is not completing writes");
         (await fixture.Json.GetAsync("/health")).ShouldBe(Unhealthy("MEMBER DiskHung"));
         (await fixture.Json.PostAsync("/v3/maintenance/status", "{}")).Body.ShouldContain("Check that disk");

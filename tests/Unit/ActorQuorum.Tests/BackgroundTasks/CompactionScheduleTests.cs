@@ -10,12 +10,12 @@ public sealed class CompactionScheduleTests
     public void Revisions_are_compacted_some_time_after_they_were_replaced()
     {
         var schedule = new CompactionSchedule(new() { MaxAge = 60 * s_minute });
-        schedule.Find(default, 100, -1).ShouldBeNull();
-        schedule.Find(30 * s_minute, 200, -1).ShouldBeNull();
-        schedule.Find(59 * s_minute, 300, -1).ShouldBeNull();
-        schedule.Find(60 * s_minute, 300, -1).ShouldBe(100, "100 was the latest an hour ago");
-        schedule.Find(61 * s_minute, 300, 100).ShouldBeNull("revision 100 is already compacted");
-        schedule.Find(90 * s_minute, 300, 100).ShouldBe(200);
+        schedule.FindDueRevision(default, 100, -1).ShouldBeNull();
+        schedule.FindDueRevision(30 * s_minute, 200, -1).ShouldBeNull();
+        schedule.FindDueRevision(59 * s_minute, 300, -1).ShouldBeNull();
+        schedule.FindDueRevision(60 * s_minute, 300, -1).ShouldBe(100, "100 was the latest an hour ago");
+        schedule.FindDueRevision(61 * s_minute, 300, 100).ShouldBeNull("revision 100 is already compacted");
+        schedule.FindDueRevision(90 * s_minute, 300, 100).ShouldBe(200);
     }
 
     [Fact]
@@ -23,27 +23,27 @@ public sealed class CompactionScheduleTests
     {
         var schedule = new CompactionSchedule(new() { MaxAge = s_minute });
         for (var minute = 0; minute < 10; minute++)
-            schedule.Find(minute * s_minute, 1, -1).ShouldBeNull("an empty store has no old revisions");
-        schedule.Find(10 * s_minute, 5, -1).ShouldBeNull();
-        schedule.Find(11 * s_minute, 5, -1).ShouldBe(5);
-        for (var minute = 12; minute < 20; minute++) schedule.Find(minute * s_minute, 5, 5).ShouldBeNull();
+            schedule.FindDueRevision(minute * s_minute, 1, -1).ShouldBeNull("an empty store has no old revisions");
+        schedule.FindDueRevision(10 * s_minute, 5, -1).ShouldBeNull();
+        schedule.FindDueRevision(11 * s_minute, 5, -1).ShouldBe(5);
+        for (var minute = 12; minute < 20; minute++) schedule.FindDueRevision(minute * s_minute, 5, 5).ShouldBeNull();
     }
 
     [Fact]
     public void The_number_of_revisions_exceeds_its_limit_by_at_most_a_tenth()
     {
         var schedule = new CompactionSchedule(new() { MaxAge = null, MaxRevisions = 100 });
-        schedule.Find(default, 111, -1).ShouldBeNull();
-        schedule.Find(default, 112, -1).ShouldBe(12);
-        schedule.Find(default, 122, 12).ShouldBeNull();
-        schedule.Find(default, 123, 12).ShouldBe(23);
+        schedule.FindDueRevision(default, 111, -1).ShouldBeNull();
+        schedule.FindDueRevision(default, 112, -1).ShouldBe(12);
+        schedule.FindDueRevision(default, 122, 12).ShouldBeNull();
+        schedule.FindDueRevision(default, 123, 12).ShouldBe(23);
     }
 
     [Fact]
     public void Without_limits_nothing_is_compacted()
     {
         var schedule = new CompactionSchedule(new() { MaxAge = null });
-        schedule.Find(default, 100, -1).ShouldBeNull();
-        schedule.Find(1_000_000 * s_minute, 1_000_000, -1).ShouldBeNull();
+        schedule.FindDueRevision(default, 100, -1).ShouldBeNull();
+        schedule.FindDueRevision(1_000_000 * s_minute, 1_000_000, -1).ShouldBeNull();
     }
 }

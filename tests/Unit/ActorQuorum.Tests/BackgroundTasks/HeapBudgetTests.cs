@@ -116,7 +116,7 @@ public sealed class HeapBudgetTests
         CreateWatch(configured).Tick();
 
         (shared.Store.Limits.QuotaBytes, configured.Store.Limits.QuotaBytes).ShouldBe((quotaBytes - (10 * MiB), long.MaxValue));
-        MemoryMonitor.ShareQuota(quotaBytes: 600, nodes: 3, othersBytes: 700).ShouldBe(100);
+        MemoryMonitor.GetQuotaShare(quotaBytes: 600, nodes: 3, othersBytes: 700).ShouldBe(100);
     }
 
     [Fact]

@@ -111,6 +111,6 @@ public sealed class ClusterSurveyTests
         client.Nodes[1].Condition = NodeCondition.Hung;
         await client.RequireServiceAsync(RetryMode.Idempotent, 0.1);
         await PassAsync(0.1);
-        client.Session.Home.Current!.Mark.BootstrapId.ShouldBe(client.Cluster.Founding);
+        client.Session.Home.Current!.Fingerprint.BootstrapId.ShouldBe(client.Cluster.Founding);
     });
 }

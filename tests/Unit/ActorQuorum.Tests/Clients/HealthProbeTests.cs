@@ -114,7 +114,7 @@ public sealed class HealthProbeTests
         client.Cluster.Founding = 0;
         await client.RequireServiceAsync(RetryMode.Deduplicated, 0.1);
         var home = client.Session.Home;
-        var stay = home.Stay;
+        var stay = home.Epoch;
         var node = client.Nodes[0];
         client.Session.Endpoints[0].Health.OnResponseFrom(member: 8);
         client.Session.Endpoints[0].Health.OnResponseFrom(member: 9);

@@ -77,7 +77,7 @@ internal sealed class SessionFixture : IDisposable
     public async Task<CallEnd> CallAsync(CallRules rules, CancellationToken cancellationToken = default)
     {
         var request = ByteString.CopyFromUtf8($"{++_requests}");
-        var stay = Session.Home.Stay;
+        var stay = Session.Home.Epoch;
         var call = rules.RetryMode == RetryMode.Stream
             ? Session.Runner.StreamAsync(ServeAsync, rules, Scheduler.Time, cancellationToken)
             : Session.Runner.CallAsync(StartAttempt, rules, cancellationToken);

@@ -74,7 +74,7 @@ public sealed class PriorityHealthTests
         void Change(AlarmRequest.Types.AlarmAction action)
         {
             var request = new AlarmRequest { Action = action, MemberID = _preferred.Id.Value, Alarm = AlarmType.Nospace };
-            _leader.Actors!.Context.Election.Tell(new Propose(-1_000_000, Command.Encode(CommandKind.Alarm, request, Caller.Process)));
+            _leader.Actors!.Host.Election.Tell(new Propose(-1_000_000, Command.Encode(CommandKind.Alarm, request, Caller.Process)));
         }
     }
 

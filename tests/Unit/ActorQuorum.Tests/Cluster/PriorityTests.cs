@@ -136,7 +136,7 @@ public sealed class PriorityTests
         var leader = fixture["n1"].Actors!;
         var reply = leader.Core.Followers.Single(follower => follower.Id == fixture["n2"].Id).LastReply!;
         fixture.Cluster.Drop(message => message is { From: "n2", Kind: "HeartbeatReply" } or { From: "n3", Kind: "RequestVote" });
-        leader.Context.Election.Tell(new Received(reply with { Candidacy = null }));
+        leader.Host.Election.Tell(new Received(reply with { Candidacy = null }));
         fixture.Run(0.5);
         fixture.NewLeaders.ShouldBe(["n1", "n2"]);
     }

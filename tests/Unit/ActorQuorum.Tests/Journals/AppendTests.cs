@@ -60,7 +60,7 @@ public sealed class AppendTests
 
         await _fixture.WriteAsync("a", 1, 1);
 
-        Epoch.GetMarker((await _fixture.ReadAsync()).ShouldHaveSingleItem().Offset).ShouldBeGreaterThan(Epoch.Revisions);
+        Epoch.GetMarker((await _fixture.ReadAsync()).ShouldHaveSingleItem().Offset).ShouldBeGreaterThan(Epoch.MaxRevisions);
     }
 
     [Theory]
@@ -90,7 +90,7 @@ public sealed class AppendTests
         await _fixture.WriteAsync("first", 1, 1);
         await DeleteAsync("first");
         _fixture.MaxLevel = FeatureLevel.Current;
-        await new RecordCommitter(_fixture.Store, TestEvents.Keys, Enum.Parse<Sharing>(sharing))
+        await new RecordCommitter(_fixture.Store, TestEvents.Keys, Enum.Parse<IndexPacking>(sharing))
             .CommitAsync([.. Enumerable.Range(0, 40).Select(i => TestEvents.Record($"{i * 7 % 40}", 1, "t", ""))]);
         _fixture.Disk.Flush();
         (Count('a'), Count('t')).ShouldBe((keys, keys));

@@ -127,7 +127,7 @@ public sealed class OffsetTests
             _fixture.MaxLevel = i % 3 != 1 ? FeatureLevel.Current : FeatureLevel.Appends - 1;
             await _fixture.WriteAsync("a", i, 1);
             if (i == 20) _fixture.Now += TimeSpan.FromMinutes(2);
-            if (i is 30 or 40) _fixture.Disk.Fill(Epoch.Revisions, valueBytes: 1);
+            if (i is 30 or 40) _fixture.Disk.Fill(Epoch.MaxRevisions, valueBytes: 1);
         }
 
         var all = await _fixture.ReadAsync();

@@ -95,7 +95,7 @@ public sealed class WriteBatchingTests : VirtualTimeTests
         for (var step = 0; step < 12; step++)
         {
             if (step == 9) Journal.Upgrade(FeatureLevel.Current);
-            if (step % 3 == 1) Journal["first"].SkipRevisions(Epoch.Revisions + pastEpochEnd);
+            if (step % 3 == 1) Journal["first"].SkipRevisions(Epoch.MaxRevisions + pastEpochEnd);
             QuorumError? error = step switch { 3 or 10 => QuorumError.OutcomeUnknown, 4 => QuorumError.NoSpace, _ => null };
             Journal.OnCommand = (cluster, command) =>
             {
@@ -118,8 +118,8 @@ public sealed class WriteBatchingTests : VirtualTimeTests
         var name = KeyName.Of("name");
         (CommandKind, PackedWriter, bool)[] commands =
         [
-            (CommandKind.Append, AppendBatch.Begin(s_keys, 0, 100, Sharing.Auto, FeatureLevel.Appends), false),
-            (CommandKind.Append, AppendBatch.Begin(s_keys, 0, 100, Sharing.Auto, FeatureLevel.IdRecords), true),
+            (CommandKind.Append, AppendBatch.Begin(s_keys, 0, 100, IndexPacking.Auto, FeatureLevel.Appends), false),
+            (CommandKind.Append, AppendBatch.Begin(s_keys, 0, 100, IndexPacking.Auto, FeatureLevel.IdRecords), true),
             (CommandKind.ChangeJournal, new JournalChange(s_keys, 0, new BeginErasureStep(name, RequiresOwnership: true)).Encode(), false),
             (CommandKind.ChangeJournal, new JournalChange(s_keys, 0, new ReleaseRetainedEventsStep(name, ModifiedAt: 1, [])).Encode(),
                 true),

@@ -40,7 +40,7 @@ public sealed class BoundedStepTests
             _fixture.ContinueMerges(steps: 1);
         }
 
-        Layers.Files.ShouldAllBe(file => file.Summary.SizeBytes < _fixture.Values.IndexFileBytes * 1.1);
+        Layers.Files.ShouldAllBe(file => file.Metadata.SizeBytes < _fixture.Values.IndexFileBytes * 1.1);
         Layers.All.ShouldHaveSingleItem().NetKeys.ShouldBe(keys);
         Layers.FileBytes.ShouldBeGreaterThan(roomBytes);
     }
@@ -264,7 +264,7 @@ public sealed class BoundedStepTests
             while (changes.Count == 0) watch.Read(changes, 100, long.MaxValue);
         });
 
-        readBytes.ShouldBeLessThan(Layers.Files.Sum(file => file.Summary.ChangeBytes) / 10);
+        readBytes.ShouldBeLessThan(Layers.Files.Sum(file => file.Metadata.ChangeBytes) / 10);
     }
 
     private static string Key(int number) => $"key{number:00000}-{new string('k', 20)}";

@@ -249,7 +249,7 @@ public sealed class IndexCostTests
     {
         var run = _fixture.Store.View.Index.Older.Files[0];
         var path = _fixture.Values.Files.GetPath(run.File.Number);
-        for (var offset = 0L; offset < run.Summary.SizeBytes; offset += (run.Summary.SizeBytes - 1) / 7)
+        for (var offset = 0L; offset < run.Metadata.SizeBytes; offset += (run.Metadata.SizeBytes - 1) / 7)
         {
             _fixture.Disk.FlipBit(path, offset);
             run.Verify().ShouldContain((int?)null);

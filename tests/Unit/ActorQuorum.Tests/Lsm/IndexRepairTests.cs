@@ -41,9 +41,9 @@ public sealed class IndexRepairTests
         var offset = part switch
         {
             "header" => 3,
-            "footer" => file.Summary.SizeBytes - 20,
-            "changes" => file.Summary.Roots[2].Offset,
-            _ => file.Summary.Roots[3].Offset,
+            "footer" => file.Metadata.SizeBytes - 20,
+            "changes" => file.Metadata.Roots[2].Offset,
+            _ => file.Metadata.Roots[3].Offset,
         };
 
         Damage(fixture.Leader, file, offset);
@@ -118,7 +118,7 @@ public sealed class IndexRepairTests
         DamageKey(fixture.Cluster["n3"], numbers[^1]);
         fixture.Cluster.RunUntil(() => node.Actors!.View.Problems.Published.Count == 2, "the others report their damage");
 
-        Damage(node, file, file.Summary.Roots[0].Offset);
+        Damage(node, file, file.Metadata.Roots[0].Offset);
 
         fixture.Cluster.RunUntil(() => !node.Values.HasCorruptIndex, "the first member is repaired");
         fixture.SnapshotMessages.ShouldBe(0);
@@ -158,7 +158,7 @@ public sealed class IndexRepairTests
         var files = layers.OfType<SortedRun>().Where(run => !run.Files.IsEmpty).Select(run => run.Files[0]).ToList();
         var file = files[fixture.Random.Next(files.Count)];
 
-        Damage(node, file, fixture.Random.NextInt64(file.Summary.SizeBytes));
+        Damage(node, file, fixture.Random.NextInt64(file.Metadata.SizeBytes));
         GetLayers(node).FindCorruptFile().ShouldNotBeNull();
 
         fixture.ShouldHeal();
@@ -270,7 +270,7 @@ public sealed class IndexRepairTests
     private static List<int> ListUnchangedKeys(SSTable file) =>
     [
         .. Enumerable.Range(0, Keys)
-            .Where(number => number % 10 == 0 && file.Summary.GetRange().Contains(Encoding.UTF8.GetBytes(GetKey(number)))),
+            .Where(number => number % 10 == 0 && file.Metadata.GetRange().Contains(Encoding.UTF8.GetBytes(GetKey(number)))),
     ];
 
     private static SSTable ChooseFile(DamagedCluster fixture, SimulatedNode node)
@@ -282,6 +282,6 @@ public sealed class IndexRepairTests
     private static void DamageAnywhere(DamagedCluster fixture, SimulatedNode node)
     {
         var file = ChooseFile(fixture, node);
-        Damage(node, file, fixture.Random.NextInt64(file.Summary.SizeBytes));
+        Damage(node, file, fixture.Random.NextInt64(file.Metadata.SizeBytes));
     }
 }

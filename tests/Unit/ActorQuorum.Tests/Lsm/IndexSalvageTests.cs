@@ -31,7 +31,7 @@ public sealed class IndexSalvageTests
         List<int> losses = [];
         foreach (var file in GetLayers(node).Files)
         {
-            for (var offset = fixture.Random.Next(100); offset < file.Summary.SizeBytes; offset += 300)
+            for (var offset = fixture.Random.Next(100); offset < file.Metadata.SizeBytes; offset += 300)
             {
                 node.Disk.FlipBit(GetPath(file), offset);
 

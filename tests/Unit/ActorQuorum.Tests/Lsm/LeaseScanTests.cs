@@ -19,7 +19,7 @@ public sealed class LeaseScanTests
 
     public LeaseScanTests() => _fixture.Apply(LeaseRequests.Grant(Lease, 60));
 
-    private LayerStack Layers => _fixture.Store.View.Index.Runs;
+    private LayerStack Layers => _fixture.Store.View.Index.AllLayers;
 
     [Fact]
     public void The_end_of_a_lease_reads_adjacent_keys_in_one_pass()

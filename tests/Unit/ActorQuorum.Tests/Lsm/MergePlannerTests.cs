@@ -91,8 +91,8 @@ public sealed class MergePlannerTests : IDisposable
         var planner = new MergePlanner(Index(removal, Run()), _store) { SpareBytes = (2 * removal.WrittenBytes) - (hasSpace ? 0 : 1) };
 
         planner.ChooseSweep(out _).ShouldBe(isMerged ? new(0, 2) : new(1, 1));
-        planner.KeepsCompactedRemoval.ShouldBe(revision == Compacted);
-        Plan(Run(pendingInputs: 1), removal, Run()).PendingRemovalBytes.ShouldBe(removal.WrittenBytes);
+        planner.HasUnmergeableRangeTombstone.ShouldBe(revision == Compacted);
+        Plan(Run(pendingInputs: 1), removal, Run()).PendingTombstoneBytes.ShouldBe(removal.WrittenBytes);
     }
 
     [Fact]
@@ -109,7 +109,7 @@ public sealed class MergePlannerTests : IDisposable
     public void A_run_of_the_first_format_is_rewritten_once_merges_are_bounded()
     {
         var outdated = Run();
-        outdated.Files[0].Summary.Format = SSTableMetadata.FirstFormat;
+        outdated.Files[0].Metadata.Format = SSTableMetadata.FirstFormat;
 
         Plan(Run(), outdated).ChooseRoutine().ShouldBe(new(1, 1));
         new MergePlanner(Index(outdated), _store) { IsBounded = false }.ChooseRoutine().ShouldBeNull();

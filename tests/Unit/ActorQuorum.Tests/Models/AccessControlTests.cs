@@ -124,7 +124,7 @@ public sealed class AccessControlTests
     private void CheckToken(Login login)
     {
         var now = _time.GetUtcNow();
-        var isValid = !login.HasEnded && now - login.UsedAt < AuthTokens.Lifetime && !(now - login.IssuedAt >= _tokens.MaxAge);
+        var isValid = !login.HasEnded && now - login.UsedAt < AuthTokens.DefaultIdleTime && !(now - login.IssuedAt >= _tokens.MaxAge);
         _tokens.Find(_auth.State, login.Token).ShouldBe(isValid ? login.Caller : null);
         if (isValid) login.UsedAt = now;
 

@@ -230,7 +230,7 @@ public sealed class JournalModelTests : ActorsFixture
         (await admin.ReadAsync("view", default)).SelectMany(stored => stored.Skipped).ShouldContain(found.Offset);
         await FailAsync(admin.OrderAsync("view", JournalPosition.After(long.MaxValue), default));
         await admin.RemoveAsync("view", default);
-        (await admin.ReadAsync("view", default)).Sum(stored => stored.Account.KeptBytes).ShouldBe(0);
+        (await admin.ReadAsync("view", default)).Sum(stored => stored.Counters.KeptBytes).ShouldBe(0);
     }
 
     /// <summary>An edited file replaces only an erased ID, and no snapshot may hide its edit.</summary>

@@ -86,9 +86,9 @@ internal sealed class JournalReaders(Random random, PluginProcess program, IdMod
         (JournalPosition.Parse($"{first}-{last}:{moves}:5,{offset}") is not null).ShouldBe(isValid);
         var withOtherMark = Enumerable.Range(0, 62).Select(bit => found.Offset | (1L << bit))
             .FirstOrDefault(
-                offset => Epoch.GetMarker(offset) != Epoch.GetMarker(found.Offset) && Epoch.GetMarker(offset) > Epoch.Revisions);
+                offset => Epoch.GetMarker(offset) != Epoch.GetMarker(found.Offset) && Epoch.GetMarker(offset) > Epoch.MaxRevisions);
         var foreign = random.Pick(position with { PassedMoves = 99 }, position.With(9, 1), position.With(found.Cluster, withOtherMark));
-        if (withOtherMark == 0 || Epoch.GetMarker(found.Offset) <= Epoch.Revisions) return;
+        if (withOtherMark == 0 || Epoch.GetMarker(found.Offset) <= Epoch.MaxRevisions) return;
         (await Should.ThrowAsync<UnknownOffsetException>(ListAsync(queries.ByTagAsync(null, foreign)).AsTask())).ResumeText.ShouldBeNull();
     }
 

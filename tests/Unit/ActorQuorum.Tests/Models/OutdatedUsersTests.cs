@@ -57,7 +57,7 @@ public sealed class OutdatedUsersTests
         AddAdministrators();
         _cluster.RunUntilConverged();
         var view = _member.Actors!.View;
-        var newer = view.Notice! with { Term = view.Core.LastTerm, Index = view.Core.LastIndex + 1 };
+        var newer = view.Announcement! with { Term = view.Core.LastTerm, Index = view.Core.LastIndex + 1 };
         view.IsRemovedBy(newer).ShouldBeFalse();
         view.IsRemovedBy(newer with { Members = [] }).ShouldBeTrue();
         view.IsRemovedBy(newer with { Members = [], Index = 1 }).ShouldBeFalse();

@@ -99,7 +99,7 @@ public sealed class SecondClusterTests : IAsyncLifetime
         var node = await StartAloneAsync("n1");
         await node.Store.PutAsync("key", "real").InTime();
         var header = new MessageHeader(ClusterId: 5, new(9), self, Incarnation: 1, Process: 1);
-        var election = node.Actors.Context.Election;
+        var election = node.Actors.Host.Election;
 
         election.Tell(new FromForeignNode(header, new RequestVote(0, header.From, self, 9, 1, 99, 9, true, false)));
         await ShouldOnlyReportAsync(node);
@@ -116,7 +116,7 @@ public sealed class SecondClusterTests : IAsyncLifetime
         await node.Store.PutAsync("key", "real").InTime();
         var header = new MessageHeader(ClusterId: 5, new(9), node.Status.Self.Id, Incarnation: 1, Process: 1);
 
-        node.Actors.Context.Election.Tell(
+        node.Actors.Host.Election.Tell(
             new FromForeignNode(header, new RequestVote(0, header.From, header.To, 9, 1, 99, 9, true, false)));
 
         await ShouldOnlyReportAsync(node);

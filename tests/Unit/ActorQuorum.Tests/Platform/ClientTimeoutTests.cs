@@ -36,7 +36,7 @@ public sealed class ClientTimeoutTests
         var budget = new MemoryBudget(1000);
         budget.TryReserve(900).ShouldBeTrue();
         using var memory = new MemoryReservation(budget, 900);
-        using var wait = budget.Waits.Begin(memory, _time, done: Task.CompletedTask);
+        using var wait = budget.StalledClients.Begin(memory, _time, done: Task.CompletedTask);
 
         _time.Advance(StalledClientTracker.Grace);
 

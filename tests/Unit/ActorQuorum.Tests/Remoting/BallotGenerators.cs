@@ -62,7 +62,7 @@ internal static class BallotGenerators
         Wrap(from members in Member.ListOf() select new ContactList(Header.From, Header.To, [.. members])),
         Wrap(from epoch in Epoch from was in Flag from counter in Number select new Goodbye(Header.From, Header.To, epoch, was, counter)),
         Gen.Constant(new Ballot(new GoodbyeAcknowledged(Header.From, Header.To))),
-        Wrap(from epoch in Epoch from why in Gen.Elements(Enum.GetValues<RefusalReason>()) from holder in Member from has in Flag
+        Wrap(from epoch in Epoch from why in Gen.Elements(Enum.GetValues<RejectionReason>()) from holder in Member from has in Flag
              select new Refusal(Header.From, Header.To, why, has ? holder : null, epoch)));
 
     private static Gen<VotingEpoch> Epoch =>

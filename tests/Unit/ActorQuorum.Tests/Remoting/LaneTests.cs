@@ -125,7 +125,7 @@ public sealed class LaneTests
     [Fact]
     public void Sending_a_message_allocates_nothing()
     {
-        var (frame, buffer) = (new RemoteFrame([10, 1, 47], MessageEncoding.Measure(default, CreateForward(50_000))), new SendBuffer());
+        var (frame, buffer) = (new RemoteFrame([10, 1, 47], MessageEncoding.CreateSized(default, CreateForward(50_000))), new SendBuffer());
         buffer.AppendFrame(frame);
 
         var before = GC.GetAllocatedBytesForCurrentThread();
@@ -138,7 +138,7 @@ public sealed class LaneTests
 
     private static byte[] Encode(PeerMessage message)
     {
-        var frame = new RemoteFrame([10, 1, 47], MessageEncoding.Measure(default, message));
+        var frame = new RemoteFrame([10, 1, 47], MessageEncoding.CreateSized(default, message));
         var bytes = new byte[frame.SizeBytes];
         frame.WriteTo(bytes);
         return bytes;

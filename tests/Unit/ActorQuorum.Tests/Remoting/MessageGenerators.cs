@@ -58,11 +58,11 @@ internal static class MessageGenerators
                  Session = n, Founding = f, CommitTerm = n, KnownIncarnation = f, Priority = p,
                  Applied = b == 0 ? null : new(n, b) { Term = a },
              }),
-        Raft(from h in Head from a in Number from p in Flag from n in Number from t in Gen.Elements(Enum.GetValues<MemberTrouble>())
+        Raft(from h in Head from a in Number from p in Flag from n in Number from t in Gen.Elements(Enum.GetValues<MemberHealthIssue>())
              from c in Gen.Elements<Candidacy?>(null, new(0, false, []), new(100, true, [Header.To, new(ulong.MaxValue)]))
              select new HeartbeatReply(h.Group, Header.From, Header.To, h.Term, Header.Incarnation, a, p)
              {
-                 Session = n, Trouble = t, Candidacy = c,
+                 Session = n, HealthIssue = t, Candidacy = c,
              }),
         Raft(from h in Head select new TimeoutNow(h.Group, Header.From, Header.To, h.Term, Header.Incarnation)),
         Raft(Introductions),
@@ -124,7 +124,7 @@ internal static class MessageGenerators
             ValueBytes = term, DiskQuotaBytes = size, CorruptValues = commit, RepairedValues = uptime,
             WriteDurations = [.. Enumerable.Repeat(term, DurationBuckets.Seconds.Length + 1)],
             FlushDurations = [.. Enumerable.Repeat(size, DurationBuckets.Seconds.Length + 1)],
-            Elections = [.. elections.Take(PeerSummary.MaxElections)], Trouble = (MemberTrouble)(term % 4),
+            Elections = [.. elections.Take(PeerSummary.MaxElections)], HealthIssue = (MemberHealthIssue)(term % 4),
             Problems = canVote ? [] : [new(MemberId.None, "kind", version, "Löschen.") { IsWarning = free is null }],
         };
 

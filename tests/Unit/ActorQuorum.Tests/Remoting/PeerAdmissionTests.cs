@@ -76,7 +76,7 @@ public sealed class PeerAdmissionTests : IDisposable
         var receiver = await StartAsync(1, options => options with
         {
             AcceptsUnknownPeers = () => leaderId.IsNone, GetLeader = () => leaderId,
-            GetNotice = () => leaderId.IsNone ? null : new(0xC, 1, index, [leaderId]),
+            GetAnnouncement = () => leaderId.IsNone ? null : new(0xC, 1, index, [leaderId]),
         });
         var leader = await StartAsync(2);
         var added = await StartAsync(3);
@@ -93,7 +93,7 @@ public sealed class PeerAdmissionTests : IDisposable
         {
             caller.Peers.Send(receiver.Id, Greeting.Instance);
             await Eventually.ShouldBeAsync(
-                () => caller.Peers.GetConnectionStatus(receiver.Id).Notice is (0xC, 1, 2, [{ Value: 2 }]),
+                () => caller.Peers.GetConnectionStatus(receiver.Id).Announcement is (0xC, 1, 2, [{ Value: 2 }]),
                 "both rejected and admitted callers learn the members");
         }
 

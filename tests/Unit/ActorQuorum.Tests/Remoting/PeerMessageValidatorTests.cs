@@ -49,8 +49,9 @@ public class PeerMessageValidatorTests
     {
         var older = Good with { SupportedLevel = 1 };
         PeerMessageValidator.Validate(Self, older, isKnown: true).ShouldBeNull();
-        PeerMessageValidator.Validate(Self with { ClusterLevel = () => 2 }, Good with { SupportedLevel = 3 }, isKnown: true).ShouldBeNull();
-        Validate(Self with { ClusterLevel = () => 2 }, older, PeerRejectionKind.FeatureLevel, isKnown: true)
+        PeerMessageValidator.Validate(Self with { GetClusterLevel = () => 2 }, Good with { SupportedLevel = 3 }, isKnown: true)
+            .ShouldBeNull();
+        Validate(Self with { GetClusterLevel = () => 2 }, older, PeerRejectionKind.FeatureLevel, isKnown: true)
             .ShouldBe("the cluster is at feature level 2, but n2 at 10.0.0.2:7102 supports only level 1. Upgrade that node.");
     }
 

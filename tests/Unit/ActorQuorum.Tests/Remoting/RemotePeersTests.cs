@@ -36,7 +36,7 @@ public sealed class RemotePeersTests : IAsyncLifetime, IAsyncDisposable
     public async Task The_newer_protocol_is_sent_only_after_the_level_has_risen()
     {
         var level = 1;
-        var newer = new TestMember(_systems, 1, change: options => options with { ClusterLevel = () => Volatile.Read(ref level) });
+        var newer = new TestMember(_systems, 1, change: options => options with { GetClusterLevel = () => Volatile.Read(ref level) });
         var older = new TestMember(_systems, 2, change: options => options with { SupportedLevel = 1 });
         newer.Peers.GetSupportedLevel(older.Id).ShouldBeNull();
         await newer.ConnectAsync(older);

@@ -71,7 +71,7 @@ public sealed class SendBufferTests
     private static List<ReadOnlyMemory<byte>> GetSlices(SendBuffer buffer) =>
         [.. Enumerable.Range(0, buffer.Slices).Select(buffer.GetSlice)];
 
-    private static RemoteFrame ToFrame(PeerMessage message) => new([10, 1, 47], MessageEncoding.Measure(default, message));
+    private static RemoteFrame ToFrame(PeerMessage message) => new([10, 1, 47], MessageEncoding.CreateSized(default, message));
 
     private static Consensus Append(ReadOnlyMemory<byte>[] payloads) => new(new AppendEntries(
         0, new(1), new(2), 1, 1, 0, 0, [.. payloads.Select((payload, i) => new Entry(i + 1, 1, EntryKind.Command, payload))], 0));

@@ -120,10 +120,10 @@ public sealed class SocketTransportTests
         var (queues, peer) = (PeerSocketRegistry.Get(one), GetAddress(stuck));
 
         await FloodAsync(
-            one, stuck, () => queues.Measure(peer) is { Messages: > 100 } queue && queue.Bytes > 100 * MessageBytes, "messages wait");
-        queues.Measure(peer.WithPort(1)).ShouldBe(default);
+            one, stuck, () => queues.MeasureQueue(peer) is { Messages: > 100 } queue && queue.Bytes > 100 * MessageBytes, "messages wait");
+        queues.MeasureQueue(peer.WithPort(1)).ShouldBe(default);
         gate.Open();
-        await Eventually.ShouldBeAsync(() => queues.Measure(peer) == default, "the queue is empty");
+        await Eventually.ShouldBeAsync(() => queues.MeasureQueue(peer) == default, "the queue is empty");
     }
 
     [Fact]
@@ -340,7 +340,7 @@ public sealed class SocketTransportTests
     private static Task FloodAsync(ActorSystem sender, ActorSystem stuck, Func<bool> until, string description) => Eventually.ShouldBeAsync(
         () =>
         {
-            for (var i = 0; i < 4 && PeerSocketRegistry.Get(sender).Measure(GetAddress(stuck)).Messages < 200; i++)
+            for (var i = 0; i < 4 && PeerSocketRegistry.Get(sender).MeasureQueue(GetAddress(stuck)).Messages < 200; i++)
                 ResolveRemote(sender, stuck, "receiver").Tell(new TestPeerMessage(new byte[MessageBytes]));
             return until();
         },

@@ -19,9 +19,9 @@ public sealed class ReplicaViewTests
         RoleChange To(Role role) =>
             new(Role.Follower, role, 1, MemberId.None, RoleCause.VotesWon, MemberId.None, TimeSpan.Zero, ImmutableArray<MemberId>.Empty);
 
-        view.Announce(To(Role.Candidate));
+        view.NotifyRoleChanged(To(Role.Candidate));
         view.SuppressNotifications();
-        view.Announce(To(Role.Leader));
+        view.NotifyRoleChanged(To(Role.Leader));
 
         reportedRoles.ShouldBe([Role.Candidate]);
     }

@@ -126,7 +126,7 @@ public sealed class RevisionGapTests
         Skip(200);
         var schedule = new CompactionSchedule(new() { MaxAge = null, MaxRevisions = 9 }, () => _store.Gaps);
 
-        long?[] due = [.. Enumerable.Range(204, 7).Select(revision => schedule.Find(default, revision, -1))];
+        long?[] due = [.. Enumerable.Range(204, 7).Select(revision => schedule.FindDueRevision(default, revision, -1))];
 
         due.ShouldBe([null, 2, 3, 4, 100, 200, 201]);
     }

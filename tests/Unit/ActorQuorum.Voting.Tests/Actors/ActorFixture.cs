@@ -15,7 +15,7 @@ internal sealed class ActorFixture
     public ActorFixture()
     {
         _process = new(_simulation, 1, new(_simulation));
-        Context = _process.CreateContext(turnLimit: 100, _ => DiskLatency.Fast);
+        Context = _process.CreateActorHost(turnLimit: 100, _ => DiskLatency.Fast);
         (Context.Node, Context.Election) = (Record("recorded-node"), Record("recorded-election"));
         (Context.Storage, Context.Clock) = (Record("recorded-storage"), Record("recorded-clock"));
     }

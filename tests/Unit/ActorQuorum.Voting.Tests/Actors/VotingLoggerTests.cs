@@ -30,9 +30,9 @@ public sealed class VotingLoggerTests
             "node C lost connection from B: no message for 803 ms; 2 live and 1 lost now"),
         (new MemberDispatched(s_b), "node C: B left gracefully (dispatched)"),
         (new MemberLeft(s_b, s_formation), "node C: B has joined formation abc"),
-        (new MemberRefused(s_b, RefusalReason.NameTaken, s_a),
+        (new MemberRefused(s_b, RejectionReason.NameTaken, s_a),
             "node C rejected B (10.0.0.2:8081): the live node at 10.0.0.1:8080 has the same name"),
-        (new MemberRefused(s_b, RefusalReason.Full, null),
+        (new MemberRefused(s_b, RejectionReason.Full, null),
             "node C rejected B (10.0.0.2:8081): the cluster already has the maximum number of members"),
         (new FormationJoined(FormationId.None, s_formation, s_a), "node C joins formation abc, whose master is A"),
         (new FormationJoined(s_younger, s_formation, s_a), "node C joins formation abc, whose master is A, and leaves def"),
@@ -51,7 +51,7 @@ public sealed class VotingLoggerTests
 
     [Fact]
     public void A_node_logs_that_the_cluster_is_full() =>
-        CaptureLines(log => log.Write(new MemberRefused(s_self, RefusalReason.Full, null)))
+        CaptureLines(log => log.Write(new MemberRefused(s_self, RejectionReason.Full, null)))
             .ShouldBe(["node C cannot join: the cluster already has the maximum number of members"]);
 
     [Fact]
@@ -73,13 +73,13 @@ public sealed class VotingLoggerTests
     {
         for (var i = 0; i < 5; i++)
         {
-            _log.Write(new MemberRefused(s_b, RefusalReason.NameTaken, s_a));
-            _log.Write(new MemberRefused(s_b with { Name = $"peer {i}" }, RefusalReason.Full, null));
+            _log.Write(new MemberRefused(s_b, RejectionReason.NameTaken, s_a));
+            _log.Write(new MemberRefused(s_b with { Name = $"peer {i}" }, RejectionReason.Full, null));
         }
 
         Lines.Warnings.Count.ShouldBe(2);
         _time.Advance(TimeSpan.FromSeconds(11));
-        _log.Write(new MemberRefused(s_b, RefusalReason.NameTaken, s_a));
+        _log.Write(new MemberRefused(s_b, RejectionReason.NameTaken, s_a));
         Lines.Warnings.Count.ShouldBe(3);
     }
 

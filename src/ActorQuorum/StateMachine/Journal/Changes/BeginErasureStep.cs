@@ -22,14 +22,14 @@ internal sealed record BeginErasureStep(KeyName Id, bool RequiresOwnership) : IJ
     public void WriteTo(PackedWriter request) => request.Number(Kind).Bytes(Id.Span).Number(RequiresOwnership ? 1 : 0);
 
     /// <summary>Overwrites the record without decoding it, so that a corrupt record can be erased too.</summary>
-    public ChangeResult Apply(JournalChangeContext scope)
+    public ChangeResult Apply(JournalChangeContext context)
     {
-        if (RequiresOwnership && !scope.Owns(Id)) return ChangeResult.OtherCluster;
-        var exists = scope.Find(scope.Keys.Head(Id)) is not null;
+        if (RequiresOwnership && !context.Owns(Id)) return ChangeResult.OtherCluster;
+        var exists = context.Find(context.Keys.Head(Id)) is not null;
 
         // Tell the journal's projections that an ID was erased, because its events could be imported and delivered again.
-        if (exists) ProjectionRetention.CountErasure(scope);
-        if (RequiresOwnership || exists) scope.Put(Id, IdRecord.None with { IsErasing = true });
+        if (exists) ProjectionRetention.CountErasure(context);
+        if (RequiresOwnership || exists) context.Put(Id, IdRecord.None with { IsErasing = true });
         return ChangeResult.Done;
     }
 }

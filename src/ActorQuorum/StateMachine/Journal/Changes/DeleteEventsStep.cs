@@ -75,27 +75,27 @@ internal sealed record DeleteEventsStep(KeyName Id, long CreatedAt, long To) : I
         request.Bytes(Batch is null ? [] : Batch.Encode().Written).Bytes(Trim is null ? [] : Trim.Encode().Written);
     }
 
-    public ChangeResult Apply(JournalChangeContext scope)
+    public ChangeResult Apply(JournalChangeContext context)
     {
-        if (RequiresOwnership && !scope.Owns(Id)) return ChangeResult.OtherCluster;
+        if (RequiresOwnership && !context.Owns(Id)) return ChangeResult.OtherCluster;
 
         // The ID's metadata must still be what the sender read. CreatedAt differs if the ID was erased and reused, and is zero if the ID
         // does not exist.
-        var record = scope.ReadRecord(Id);
+        var record = context.ReadRecord(Id);
         var isExpectedRecord = To == Erasing ? record.IsErasing : !record.IsErasing && record.CreatedAt == CreatedAt && record.Head >= To;
         if (!isExpectedRecord || record.CreatedAt == 0) return ChangeResult.Outdated;
         var changed = To == Erasing ? record : record.Delete(To, Writer, NeedsSnapshot, isColocated: ChecksSnapshot);
-        if (ChecksSnapshot && changed != record && scope.Index.Count(scope.Keys.Snapshots(Id, To)) == 0) return ChangeResult.NoSnapshot;
-        var copies = To == Erasing ? null : ProjectionRetention.Plan(scope, Batch, Trim);
-        if (copies is { Count: > 0 } && ProjectionRetention.MeasureGrowth(scope, copies, Batch) > scope.AvailableBytes)
+        if (ChecksSnapshot && changed != record && context.Index.Count(context.Keys.Snapshots(Id, To)) == 0) return ChangeResult.NoSnapshot;
+        var copies = To == Erasing ? null : ProjectionRetention.Plan(context, Batch, Trim);
+        if (copies is { Count: > 0 } && ProjectionRetention.MeasureGrowth(context, copies, Batch) > context.AvailableBytes)
             return ChangeResult.NoSpace;
-        var outcome = Batch?.Apply(scope.Index, scope.Revision, canErase: true) ?? Trim?.Apply(scope.Index, scope.Revision);
-        scope.HasChanged = outcome?.HasChanged == true;
-        if (copies is not null) ProjectionRetention.Store(scope, copies);
+        var outcome = Batch?.Apply(context.Index, context.Revision, canErase: true) ?? Trim?.Apply(context.Index, context.Revision);
+        context.HasChanged = outcome?.HasChanged == true;
+        if (copies is not null) ProjectionRetention.Store(context, copies);
 
         // A step without events always writes the record, in order to wake the live queries of releases that do not support several
         // clusters.
-        if (changed != record || outcome is null) scope.Put(Id, changed);
+        if (changed != record || outcome is null) context.Put(Id, changed);
         return ChangeResult.Done;
     }
 }

@@ -17,15 +17,15 @@ internal sealed record DetachRestoredClusterStep(long FormerId, long Id, Journal
 
     public void WriteTo(PackedWriter request) => request.Number(Kind).FixedNumber(FormerId).FixedNumber(Id).Bytes(Map.Encode());
 
-    public ChangeResult Apply(JournalChangeContext scope)
+    public ChangeResult Apply(JournalChangeContext context)
     {
         // The share is this cluster's stored identity and assignment in the sharded journal. If it already has the new ID, this step is a
         // retry.
-        if (scope.Share is not { } share) return ChangeResult.Outdated;
-        if (share.Id == Id && !scope.IsRestored) return ChangeResult.Done;
-        if (share.Id != FormerId || !scope.IsRestored || share.Version != Map.Version) return ChangeResult.Outdated;
-        scope.Put(scope.Keys.Share, (JournalShare.Create(Map, Id, scope.RaftId) with { Settled = share.Settled }).Encode());
-        scope.Put(scope.Keys.Map, Map.Encode());
+        if (context.Share is not { } share) return ChangeResult.Outdated;
+        if (share.Id == Id && !context.IsRestored) return ChangeResult.Done;
+        if (share.Id != FormerId || !context.IsRestored || share.Version != Map.Version) return ChangeResult.Outdated;
+        context.Put(context.Keys.Share, (JournalShare.Create(Map, Id, context.RaftId) with { Settled = share.Settled }).Encode());
+        context.Put(context.Keys.Map, Map.Encode());
         return ChangeResult.Done;
     }
 }

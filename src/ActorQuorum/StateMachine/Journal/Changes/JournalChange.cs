@@ -38,7 +38,7 @@ internal interface IJournalStep
     void WriteTo(PackedWriter request);
 
     /// <exception cref="InvalidDataException">A stored value is corrupt. The index is then unchanged.</exception>
-    ChangeResult Apply(JournalChangeContext scope);
+    ChangeResult Apply(JournalChangeContext context);
 }
 
 /// <summary>
@@ -131,15 +131,15 @@ internal sealed record JournalChange(PersistenceKeys Keys, long ShareId, IJourna
     /// <inheritdoc cref="IJournalStep.Apply"/>
     public WriteOutcome Apply(IKeyIndex index, long revision, bool hasProjections)
     {
-        var scope = new JournalChangeContext(index, Keys, revision, JournalShare.Find(index, Keys.Share.Span), RaftId)
+        var context = new JournalChangeContext(index, Keys, revision, JournalShare.Find(index, Keys.Share.Span), RaftId)
         {
             HasProjections = hasProjections, AvailableBytes = AvailableBytes,
         };
-        var isIntendedCluster = (scope.Share?.Id ?? 0) == ShareId && !scope.IsRestored;
+        var isIntendedCluster = (context.Share?.Id ?? 0) == ShareId && !context.IsRestored;
         if (!isIntendedCluster && Step is not DetachRestoredClusterStep) return new(JournalRoutingGuard.Misrouted);
-        var result = Step.Apply(scope);
+        var result = Step.Apply(context);
         if (result == ChangeResult.NoSpace) return new(s_noSpace);
         byte[] response = [(byte)result];
-        return new(null, new(response.Length, response), scope.HasChanged);
+        return new(null, new(response.Length, response), context.HasChanged);
     }
 }

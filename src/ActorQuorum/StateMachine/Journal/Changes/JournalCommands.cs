@@ -17,7 +17,7 @@ internal static class JournalCommands
     private const int DataLoss = 15;
 
     /// <summary>Returns the key layout of the journal that a request reads and writes, or null if the request is malformed.</summary>
-    public static PersistenceKeys? ReadKeys(CommandKind kind, ReadOnlyMemory<byte> request) => kind switch
+    public static PersistenceKeys? ReadKeyLayout(CommandKind kind, ReadOnlyMemory<byte> request) => kind switch
     {
         CommandKind.Append => AppendBatch.Read(request)?.Keys,
         CommandKind.DeleteEvents => DeleteBatch.Read(request)?.Keys,

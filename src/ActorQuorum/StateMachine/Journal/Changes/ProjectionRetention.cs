@@ -19,91 +19,91 @@ internal static class ProjectionRetention
     /// Returns the copies and counters to write, or null if no slot retains events. It changes nothing. <paramref name="batch"/> deletes
     /// whole event records, whereas <paramref name="trim"/> deletes only the first events of one record.
     /// </summary>
-    public static OrderedDictionary<ByteString, byte[]>? Plan(JournalChangeContext scope, DeleteBatch? batch, RecordTrim? trim)
+    public static OrderedDictionary<ByteString, byte[]>? Plan(JournalChangeContext context, DeleteBatch? batch, RecordTrim? trim)
     {
-        if (ReadSlots(scope) is not { } slots) return null;
+        if (ReadSlots(context) is not { } slots) return null;
         OrderedDictionary<ByteString, byte[]> writes = [];
-        foreach (var (keys, slot, before) in slots)
+        foreach (var (keys, slot, storedCounters) in slots)
         {
             var tag = slot.Tag is null ? default : KeyName.Of(slot.Tag);
-            if ((batch ?? ToDeleteBatch(scope, trim, tag)) is not { } deleted) continue;
-            var counters = before;
+            if ((batch ?? ToDeleteBatch(context, trim, tag)) is not { } deleted) continue;
+            var counters = storedCounters;
             foreach (var entry in deleted.Entries.Where(entry => entry.Tag.Span.SequenceEqual(tag.Span)))
             {
-                if (deleted.FindOffset(scope.Index, entry) is not { } offset || !slot.Needs(deleted.Id, offset)) continue;
-                var key = keys.GetKept(offset, deleted.Id, entry.LastSequenceNr);
+                if (deleted.FindOffset(context.Index, entry) is not { } offset || !slot.Needs(deleted.Id, offset)) continue;
+                var key = keys.GetRetainedKey(offset, deleted.Id, entry.LastSequenceNr);
 
                 // Keep an existing copy, because one that was made before a trim has more events.
-                if (writes.ContainsKey(key) || scope.Find(key) is not null) continue;
-                if (scope.Find(scope.Keys.Record(deleted.Id, entry.LastSequenceNr)) is not { } record) continue;
+                if (writes.ContainsKey(key) || context.Find(key) is not null) continue;
+                if (context.Find(context.Keys.Record(deleted.Id, entry.LastSequenceNr)) is not { } record) continue;
                 var keptBytes = counters.KeptBytes + SlotCounters.KeyBytes + record.ValueLength;
                 var fits = keptBytes <= slot.MaxKeptBytes;
                 if (fits) writes[key] = record.Value.ToArray();
                 counters = fits ? counters with { KeptBytes = keptBytes } : counters with { Losses = counters.Losses + 1 };
             }
 
-            if (counters != before) writes[keys.Counters] = counters.Encode();
+            if (counters != storedCounters) writes[keys.Counters] = counters.Encode();
         }
 
         return writes;
     }
 
     /// <summary>Returns the size of the new copies, minus the size of the records that are deleted entirely.</summary>
-    public static long MeasureGrowth(JournalChangeContext scope, OrderedDictionary<ByteString, byte[]> writes, DeleteBatch? batch)
+    public static long MeasureGrowth(JournalChangeContext context, OrderedDictionary<ByteString, byte[]> writes, DeleteBatch? batch)
     {
-        var kept = scope.Keys.Key(SlotKeys.KeptLetter);
+        var kept = context.Keys.Key(SlotKeys.RetainedLetter);
         var added = writes.Where(write => write.Key.Span.StartsWith(kept.Span))
             .Sum(copy => (long)SlotCounters.KeyBytes + copy.Value.Length);
         var freed = batch?.Entries.Where(entry => entry.Tag.Span.IsEmpty)
-            .Sum(entry => (long)SlotCounters.KeyBytes + scope.Find(scope.Keys.Record(batch.Id, entry.LastSequenceNr))?.ValueLength);
+            .Sum(entry => (long)SlotCounters.KeyBytes + context.Find(context.Keys.Record(batch.Id, entry.LastSequenceNr))?.ValueLength);
         return added - (freed ?? 0);
     }
 
-    public static void Store(JournalChangeContext scope, OrderedDictionary<ByteString, byte[]> writes)
+    public static void Store(JournalChangeContext context, OrderedDictionary<ByteString, byte[]> writes)
     {
-        foreach (var (key, value) in writes) scope.Put(key, value);
+        foreach (var (key, value) in writes) context.Put(key, value);
     }
 
     /// <summary>
     /// Increments the erasure counter of each slot. An erased persistence ID leaves no trace, so only this counter tells a projection that
     /// an import may deliver the same events again.
     /// </summary>
-    public static void CountErasure(JournalChangeContext scope)
+    public static void CountErasure(JournalChangeContext context)
     {
-        foreach (var (keys, _, counters) in ReadSlots(scope) ?? [])
-            scope.Put(keys.Counters, (counters with { Erasures = counters.Erasures + 1 }).Encode());
+        foreach (var (keys, _, counters) in ReadSlots(context) ?? [])
+            context.Put(keys.Counters, (counters with { Erasures = counters.Erasures + 1 }).Encode());
     }
 
-    public static SlotCounters ReadCounters(JournalChangeContext scope, SlotKeys keys) =>
-        scope.Find(keys.Counters) is { } stored ? SlotCounters.Decode(stored.Key, stored.Value.Span) : default;
+    public static SlotCounters ReadCounters(JournalChangeContext context, SlotKeys keys) =>
+        context.Find(keys.Counters) is { } stored ? SlotCounters.Decode(stored.Key, stored.Value.Span) : default;
 
     /// <summary>
     /// Describes a trim as a delete of its whole record, so that both are handled alike. Returns null if there is no trim or no record.
     /// </summary>
-    private static DeleteBatch? ToDeleteBatch(JournalChangeContext scope, RecordTrim? trim, KeyName tag)
+    private static DeleteBatch? ToDeleteBatch(JournalChangeContext context, RecordTrim? trim, KeyName tag)
     {
-        if (trim is null || scope.Find(scope.Keys.Record(trim.Id, trim.LastSequenceNr)) is not { } record) return null;
+        if (trim is null || context.Find(context.Keys.Record(trim.Id, trim.LastSequenceNr)) is not { } record) return null;
         var epoch = (int)new PackedReader(record.Key, record.Value.Span).Number();
-        return new(scope.Keys, trim.Id, [new(tag, epoch, record.CreateRevision, trim.LastSequenceNr)]);
+        return new(context.Keys, trim.Id, [new(tag, epoch, record.CreateRevision, trim.LastSequenceNr)]);
     }
 
     /// <summary>Returns the slots that retain events, or null if there are none.</summary>
-    private static List<(SlotKeys Keys, ProjectionSlot Slot, SlotCounters Counters)>? ReadSlots(JournalChangeContext scope)
+    private static List<(SlotKeys Keys, ProjectionSlot Slot, SlotCounters Counters)>? ReadSlots(JournalChangeContext context)
     {
-        if (!scope.HasProjections) return null;
+        if (!context.HasProjections) return null;
         List<(SlotKeys, ProjectionSlot, SlotCounters)>? slots = null;
-        using var scan = scope.Index.Scan(SlotKeys.GetAll(scope.Keys));
+        using var scan = context.Index.Scan(SlotKeys.GetAll(context.Keys));
 
         // Each projection has two keys in this range: its slot and its counters.
         for (var count = 0; count < 2 * ProjectionSlot.MaxPerJournal && scan.MoveNext(); count++)
         {
             var stored = scan.Current.Newest;
-            if (SlotKeys.FromKey(scope.Keys, stored.Key) is not { } keys || stored.ValueLength > ProjectionSlot.MaxValueBytes) continue;
+            if (SlotKeys.FromKey(context.Keys, stored.Key) is not { } keys || stored.ValueLength > ProjectionSlot.MaxValueBytes) continue;
             try
             {
                 var reader = new PackedReader(stored.Key, stored.Value.Span);
                 var slot = ProjectionSlot.Read(ref reader);
-                if (slot.MaxKeptBytes > 0) (slots ??= []).Add((keys, slot, ReadCounters(scope, keys)));
+                if (slot.MaxKeptBytes > 0) (slots ??= []).Add((keys, slot, ReadCounters(context, keys)));
             }
             catch (InvalidDataException)
             {

@@ -34,16 +34,16 @@ internal sealed record ReleaseDependenciesStep(KeyName Id, long CreatedAt) : IJo
         request.Number(Kind).Bytes(Id.Span).Number(CreatedAt).Number(SnapshotUnneededAt).Number(HasNoEarlierEvents ? 1 : 0)
             .Number(EmptiedClusters);
 
-    public ChangeResult Apply(JournalChangeContext scope)
+    public ChangeResult Apply(JournalChangeContext context)
     {
-        if (!scope.Owns(Id)) return ChangeResult.OtherCluster;
-        var record = scope.ReadRecord(Id);
+        if (!context.Owns(Id)) return ChangeResult.OtherCluster;
+        var record = context.ReadRecord(Id);
         if (record.IsErasing || record.CreatedAt != CreatedAt) return ChangeResult.Outdated;
         var changed = record with { SnapshotClusters = record.SnapshotClusters & ~EmptiedClusters };
         if (SnapshotUnneededAt == record.DeletedTo) changed = changed with { NeedsSnapshot = false };
         if (HasNoEarlierEvents && record.Earlier is { } earlier && earlier.Head <= record.DeletedTo)
             changed = changed with { Earlier = earlier with { Cluster = EarlierEvents.Nowhere } };
-        if (changed != record) scope.Put(Id, changed);
+        if (changed != record) context.Put(Id, changed);
         return ChangeResult.Done;
     }
 }

@@ -32,20 +32,21 @@ internal sealed record ReleaseRetainedEventsStep(KeyName Name, long ModifiedAt, 
         foreach (var record in Records) request.Bytes(record.Id.Span).Number(record.LastSequenceNr).Number(record.LastOffset);
     }
 
-    public ChangeResult Apply(JournalChangeContext scope)
+    public ChangeResult Apply(JournalChangeContext context)
     {
-        var keys = new SlotKeys(scope.Keys, Name);
-        if (ModifiedAt != 0 && scope.Find(keys.Slot)?.ModRevision != ModifiedAt) return ChangeResult.Outdated;
-        var counters = ProjectionRetention.ReadCounters(scope, keys);
+        var keys = new SlotKeys(context.Keys, Name);
+        if (ModifiedAt != 0 && context.Find(keys.Slot)?.ModRevision != ModifiedAt) return ChangeResult.Outdated;
+        var counters = ProjectionRetention.ReadCounters(context, keys);
         var freedBytes = 0L;
         foreach (var record in Records)
         {
-            if (scope.Find(keys.GetKept(record.LastOffset, record.Id, record.LastSequenceNr)) is not { } kept) continue;
+            if (context.Find(keys.GetRetainedKey(record.LastOffset, record.Id, record.LastSequenceNr)) is not { } kept) continue;
             freedBytes += SlotCounters.KeyBytes + kept.ValueLength;
-            scope.Index.Delete(kept, scope.Revision);
+            context.Index.Delete(kept, context.Revision);
         }
 
-        if (freedBytes > 0) scope.Put(keys.Counters, (counters with { KeptBytes = Math.Max(0, counters.KeptBytes - freedBytes) }).Encode());
+        if (freedBytes > 0)
+            context.Put(keys.Counters, (counters with { KeptBytes = Math.Max(0, counters.KeptBytes - freedBytes) }).Encode());
         return ChangeResult.Done;
     }
 }

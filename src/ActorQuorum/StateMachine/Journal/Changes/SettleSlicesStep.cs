@@ -17,10 +17,10 @@ internal sealed record SettleSlicesStep(long Version, long RaftId) : IJournalSte
 
     public void WriteTo(PackedWriter request) => request.Number(Kind).Number(Version).FixedNumber(RaftId);
 
-    public ChangeResult Apply(JournalChangeContext scope)
+    public ChangeResult Apply(JournalChangeContext context)
     {
-        if (scope.Share is not { } share || share.Version != Version || share.RaftId != RaftId) return ChangeResult.Outdated;
-        scope.Put(scope.Keys.Share, share.Settle().Encode());
+        if (context.Share is not { } share || share.Version != Version || share.RaftId != RaftId) return ChangeResult.Outdated;
+        context.Put(context.Keys.Share, share.Settle().Encode());
         return ChangeResult.Done;
     }
 }

@@ -20,40 +20,40 @@ internal sealed record StoreIdRecordStep(string PersistenceId, KeyName Id, IdRec
     public void WriteTo(PackedWriter request) =>
         request.Number(Kind).Text(PersistenceId).Bytes(Id.Span).Bytes(Record.Encode()).Number(IsImport ? 1 : 0);
 
-    public ChangeResult Apply(JournalChangeContext scope)
+    public ChangeResult Apply(JournalChangeContext context)
     {
-        if (!scope.Owns(Id)) return ChangeResult.OtherCluster;
-        var stored = scope.ReadRecord(Id);
+        if (!context.Owns(Id)) return ChangeResult.OtherCluster;
+        var stored = context.ReadRecord(Id);
         if (IsImport && (stored.Head > 0 || stored.IsErasing)) return ChangeResult.Outdated;
 
         // Once all records of the ID's slice (its group of persistence IDs) have been copied here, the slice is settled. A late copy is
         // then ignored, because it could resurrect an ID that has since been erased.
-        if (!IsImport && (stored.IsErasing || scope.Share?.IsSettled(Slices.Of(Id)) != false)) return ChangeResult.Done;
-        if (stored.CreatedAt == 0 || IsImport) Create(scope, stored);
-        else MergeInto(scope, stored);
+        if (!IsImport && (stored.IsErasing || context.Share?.IsSettled(Slices.Of(Id)) != false)) return ChangeResult.Done;
+        if (stored.CreatedAt == 0 || IsImport) Create(context, stored);
+        else MergeInto(context, stored);
         return ChangeResult.Done;
     }
 
     /// <summary>
     /// Stores the record, and adds the ID to the list of persistence IDs, through which older releases find its earlier events.
     /// </summary>
-    private void Create(JournalChangeContext scope, IdRecord stored)
+    private void Create(JournalChangeContext context, IdRecord stored)
     {
-        scope.Put(Id, Record with { SnapshotClusters = Record.SnapshotClusters | stored.SnapshotClusters });
+        context.Put(Id, Record with { SnapshotClusters = Record.SnapshotClusters | stored.SnapshotClusters });
         if (Record.Head == 0 || Record.IsErasing) return;
-        var listed = new PackedWriter().Text(PersistenceId);
-        if (!IsImport) listed.Number(Record.Head);
-        scope.Put(scope.Keys.Id(Id), listed.Written.ToArray());
+        var listEntry = new PackedWriter().Text(PersistenceId);
+        if (!IsImport) listEntry.Number(Record.Head);
+        context.Put(context.Keys.Id(Id), listEntry.Written.ToArray());
     }
 
     /// <summary>
     /// Merges the copied record into the one that a writer created before the copy arrived. The earlier events are adopted only if they end
     /// at the sequence number from which that writer continued.
     /// </summary>
-    private void MergeInto(JournalChangeContext scope, IdRecord stored)
+    private void MergeInto(JournalChangeContext context, IdRecord stored)
     {
-        var listed = scope.Find(scope.Keys.Id(Id));
-        var earlierHead = listed is null ? 0 : Head.DecodeEarlier(listed.Key, listed.Value.Span);
+        var listEntry = context.Find(context.Keys.Id(Id));
+        var earlierHead = listEntry is null ? 0 : Head.DecodeEarlier(listEntry.Key, listEntry.Value.Span);
 
         // If the writer here started from zero although the copied record has events, those events belong to a different incarnation of the
         // ID.
@@ -62,6 +62,6 @@ internal sealed record StoreIdRecordStep(string PersistenceId, KeyName Id, IdRec
         var completed = stored with { SnapshotClusters = stored.SnapshotClusters | Record.SnapshotClusters };
         if (Record.Earlier is { } earlier && Record.Head == earlierHead)
             completed = completed.Delete(Record.DeletedTo, Record.DeletedWriter, Record.NeedsSnapshot) with { Earlier = earlier };
-        if (completed != stored) scope.Put(Id, completed);
+        if (completed != stored) context.Put(Id, completed);
     }
 }

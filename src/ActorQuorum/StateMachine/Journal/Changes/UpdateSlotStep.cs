@@ -22,16 +22,16 @@ internal sealed record UpdateSlotStep(KeyName Name, long ModifiedAt, ReadOnlyMem
 
     public void WriteTo(PackedWriter request) => request.Number(Kind).Bytes(Name.Span).Number(ModifiedAt).Bytes(Value.Span);
 
-    public ChangeResult Apply(JournalChangeContext scope)
+    public ChangeResult Apply(JournalChangeContext context)
     {
-        var keys = new SlotKeys(scope.Keys, Name);
-        if ((scope.Find(keys.Slot)?.ModRevision ?? 0) != ModifiedAt) return ChangeResult.Outdated;
+        var keys = new SlotKeys(context.Keys, Name);
+        if ((context.Find(keys.Slot)?.ModRevision ?? 0) != ModifiedAt) return ChangeResult.Outdated;
 
         // Each projection has two keys: its slot and its counters.
-        if (ModifiedAt == 0 && scope.Index.Count(SlotKeys.GetAll(scope.Keys)) >= 2 * ProjectionSlot.MaxPerJournal)
+        if (ModifiedAt == 0 && context.Index.Count(SlotKeys.GetAll(context.Keys)) >= 2 * ProjectionSlot.MaxPerJournal)
             return ChangeResult.TooManySlots;
-        if (scope.Find(keys.Counters) is null) scope.Put(keys.Counters, default(SlotCounters).Encode());
-        scope.Put(keys.Slot, Value.ToArray());
+        if (context.Find(keys.Counters) is null) context.Put(keys.Counters, default(SlotCounters).Encode());
+        context.Put(keys.Slot, Value.ToArray());
         return ChangeResult.Done;
     }
 }

@@ -17,7 +17,7 @@ internal readonly record struct SlotKeys(PersistenceKeys Journal, KeyName Name)
     public const char Letter = '~';
 
     /// <summary>The letter that identifies the keys of retained copies.</summary>
-    public const char KeptLetter = 'k';
+    public const char RetainedLetter = 'k';
 
     /// <summary>The key of the <see cref="ProjectionSlot"/>.</summary>
     public ByteString Slot => Journal.Key(Letter, Name.Span);
@@ -26,7 +26,7 @@ internal readonly record struct SlotKeys(PersistenceKeys Journal, KeyName Name)
     public ByteString Counters => PersistenceKeys.After(Slot);
 
     /// <summary>The prefix of the deleted records that the projection still needs.</summary>
-    public ByteString Kept => Journal.Key(KeptLetter, Name.Span);
+    public ByteString RetainedPrefix => Journal.Key(RetainedLetter, Name.Span);
 
     public static KeyInterval GetAll(PersistenceKeys journal) => PersistenceKeys.WithPrefix(journal.Key(Letter));
 
@@ -40,15 +40,15 @@ internal readonly record struct SlotKeys(PersistenceKeys Journal, KeyName Name)
     /// Returns the key of a retained copy: the projection's name, the offset of the record's last event, the persistence ID and the
     /// sequence number.
     /// </summary>
-    public ByteString GetKept(long lastOffset, KeyName id = default, long lastSequenceNr = 0)
+    public ByteString GetRetainedKey(long lastOffset, KeyName id = default, long lastSequenceNr = 0)
     {
         byte[] rest = [.. Name.Span, .. stackalloc byte[sizeof(long)], .. id.Span];
         BinaryPrimitives.WriteInt64BigEndian(rest.AsSpan(Name.Span.Length), lastOffset);
-        return Journal.Key(KeptLetter, rest, lastSequenceNr);
+        return Journal.Key(RetainedLetter, rest, lastSequenceNr);
     }
 
-    /// <summary>Parses a key from <see cref="GetKept"/>.</summary>
-    public IndexEntry ReadKept(ByteString key)
+    /// <summary>Parses a key from <see cref="GetRetainedKey"/>.</summary>
+    public IndexEntry ParseRetainedKey(ByteString key)
     {
         // Journal.Ids is used only for its length, which is that of the journal's prefix and any one letter.
         var rest = key.Memory[(Journal.Ids.Length + Name.Span.Length)..];

@@ -68,13 +68,13 @@ internal sealed class MergePlanner(KeyIndexRoot index, ValueStore store)
         .Select(at => new MergeChoice(at, ((SortedRun)_layers.All[at]).PendingInputs + 1, IsContinuation: true));
 
     /// <summary>The space that the unfinished merges will need for individual tombstones.</summary>
-    public long PendingRemovalBytes => Unfinished.Sum(GetRemovalBytes);
+    public long PendingTombstoneBytes => Unfinished.Sum(GetTombstoneBytes);
 
     /// <summary>
     /// Whether a range tombstone at exactly the MVCC compaction revision cannot be merged, because there is no space to expand it into
     /// individual tombstones.
     /// </summary>
-    public bool KeepsCompactedRemoval => Enumerable.Range(0, _layers.All.Length)
+    public bool HasUnmergeableRangeTombstone => Enumerable.Range(0, _layers.All.Length)
         .Any(at => _layers.All[at] is RangeTombstone rangeTombstone && rangeTombstone.LastRevision == index.Oldest
             && !HasSpaceForTombstones(new(at, 1)));
 
@@ -82,7 +82,7 @@ internal sealed class MergePlanner(KeyIndexRoot index, ValueStore store)
     public static int GetLayerLimit(LayerStack layers, ValueStoreOptions options) =>
         layers.CursorBytes > GetCursorLimit(options) ? MaxLayersOfLongKeys : MaxLayers;
 
-    public bool ReachesOldest(MergeChoice choice) => choice.End == _layers.All.Length;
+    public bool IncludesOldestLayer(MergeChoice choice) => choice.End == _layers.All.Length;
 
     public bool CanContinue(MergeChoice unfinished) => GetLayers(unfinished).All(IsReadable);
 
@@ -190,7 +190,8 @@ internal sealed class MergePlanner(KeyIndexRoot index, ValueStore store)
     {
         for (var at = 0; IsBounded && at < _layers.All.Length; at++)
         {
-            var isOutdated = _layers.All[at] is SortedRun run && run.Files.Any(file => file.Summary.Format < SSTableMetadata.CurrentFormat);
+            var isOutdated = _layers.All[at] is SortedRun run
+                && run.Files.Any(file => file.Metadata.Format < SSTableMetadata.CurrentFormat);
             if (isOutdated && CanBegin(new(at, 1))) return new(at, 1);
         }
 
@@ -205,8 +206,8 @@ internal sealed class MergePlanner(KeyIndexRoot index, ValueStore store)
     /// <summary>Whether one step stays within the disk and memory limits. Each input keeps one partly rewritten file on the disk.</summary>
     private bool FitsStep(MergeChoice choice)
     {
-        var cutBytes = GetLayers(choice).OfType<SortedRun>().Sum(run => Math.Min(run.LargestFileBytes, store.IndexFileBytes));
-        return cutBytes <= (LayerStack.FilesPerStep - 1) * store.IndexFileBytes && FitsMemory(choice);
+        var partialFileBytes = GetLayers(choice).OfType<SortedRun>().Sum(run => Math.Min(run.LargestFileBytes, store.IndexFileBytes));
+        return partialFileBytes <= (LayerStack.FilesPerStep - 1) * store.IndexFileBytes && FitsMemory(choice);
     }
 
     private bool FitsMemory(MergeChoice choice) =>
@@ -220,13 +221,13 @@ internal sealed class MergePlanner(KeyIndexRoot index, ValueStore store)
     }
 
     /// <summary>Uses at most half of the spare space, because concurrent writes consume it too.</summary>
-    private bool HasSpaceForTombstones(MergeChoice choice) => GetRemovalBytes(choice) <= SpareBytes / 2;
+    private bool HasSpaceForTombstones(MergeChoice choice) => GetTombstoneBytes(choice) <= SpareBytes / 2;
 
     /// <summary>
     /// Returns the size of the tombstones that a merge writes. A compacted range tombstone needs none if the merge includes the oldest
     /// layer.
     /// </summary>
-    private long GetRemovalBytes(MergeChoice choice) => GetLayers(choice).OfType<RangeTombstone>()
-        .Where(rangeTombstone => rangeTombstone.LastRevision >= index.Oldest || !ReachesOldest(choice))
+    private long GetTombstoneBytes(MergeChoice choice) => GetLayers(choice).OfType<RangeTombstone>()
+        .Where(rangeTombstone => rangeTombstone.LastRevision >= index.Oldest || !IncludesOldestLayer(choice))
         .Sum(rangeTombstone => rangeTombstone.WrittenBytes);
 }

@@ -146,7 +146,7 @@ internal sealed class RangeRepair : IDisposable
             {
                 if (keys is { } lost)
                 {
-                    if (all is { } earlier && !Touch(earlier, lost) && !IsReadToCutRemoval(earlier, file, lost)) continue;
+                    if (all is { } earlier && !Touch(earlier, lost) && !SharesTombstoneSpan(earlier, file, lost)) continue;
                     all = all?.Union(lost) ?? lost;
                 }
 
@@ -166,7 +166,7 @@ internal sealed class RangeRepair : IDisposable
     /// ranges must be repaired together: cutting one out of the span recounts the rest of the span in the layers below, which would fail to
     /// read the other.
     /// </summary>
-    private bool IsReadToCutRemoval(KeyRange cut, SSTable file, KeyRange lost) => Inputs
+    private bool SharesTombstoneSpan(KeyRange cut, SSTable file, KeyRange lost) => Inputs
         .TakeWhile(layer => layer is not SortedRun run || !run.Files.Contains(file))
         .OfType<RangeTombstone>().SelectMany(rangeTombstone => rangeTombstone.Spans)
         .Any(span => span.Keys.Overlaps(cut) && span.Keys.Overlaps(lost));

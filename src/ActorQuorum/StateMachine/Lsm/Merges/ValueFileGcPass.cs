@@ -89,7 +89,7 @@ internal sealed class ValueFileGcPass(ValueStore values, long mergesBelowBytes)
         var index = getIndex();
         IsFinished = index.HasFiles;
         if (IsFinished) return 0;
-        var spentBytes = _scan.Advance(index, budgetBytes, _isMoving ? Collect : Measure);
+        var spentBytes = _scan.Advance(index, budgetBytes, _isMoving ? ReadValueToMove : CountUsedBytes);
 
         // If the disk is full, end the pass.
         if (values.Writer.TryWrite(_batch)) MovedBytes += _batch.Sum(item => item.Bytes.Length);
@@ -107,14 +107,14 @@ internal sealed class ValueFileGcPass(ValueStore values, long mergesBelowBytes)
     /// </summary>
     public IEnumerable<int> Choose(IEnumerable<ValueFile> candidates, LayerStack runs, long freeBytes)
     {
-        foreach (var (number, use) in runs.Files.SelectMany(run => run.Summary.ValueFiles))
+        foreach (var (number, use) in runs.Files.SelectMany(run => run.Metadata.ValueFiles))
             _usedBytes[number] = _usedBytes.GetValueOrDefault(number) + use.UsedBytes;
         _files = candidates.Where(file => _usedBytes.ContainsKey(file.Number)).ToDictionary(file => file.Number);
         Choose(freeBytes);
         return _files.Keys;
     }
 
-    private long Measure(KeyVersion version, ValueReference value)
+    private long CountUsedBytes(KeyVersion version, ValueReference value)
     {
         var number = ValueFiles.GetNumber(value.Location);
         _usedBytes[number] = _usedBytes.GetValueOrDefault(number) + value.Length;
@@ -153,7 +153,7 @@ internal sealed class ValueFileGcPass(ValueStore values, long mergesBelowBytes)
 
     private double GetUsedFraction(ValueFile file) => (double)_usedBytes[file.Number] / Math.Max(1, file.SizeBytes);
 
-    private long Collect(KeyVersion version, ValueReference value)
+    private long ReadValueToMove(KeyVersion version, ValueReference value)
     {
         var number = ValueFiles.GetNumber(value.Location);
         if (!_files!.ContainsKey(number)) return 0;

@@ -6,7 +6,7 @@ namespace ActorQuorum.StateMachine.Lsm.SortedRuns;
 /// Looks up many keys in ascending order in the layers of the LSM tree, such as the keys of a lease. A point lookup descends the B-tree of
 /// every run, so after several lookups this class switches to a sequential scan, for as long as the keys are close together.
 /// </summary>
-internal sealed class AscendingLookup(LayerStack runs) : IDisposable
+internal sealed class AscendingLookup(LayerStack layers) : IDisposable
 {
     /// <summary>Starting a scan costs as much as a few lookups, and is wasted if the keys are far apart.</summary>
     private const int SearchesBeforeScan = 32;
@@ -25,13 +25,13 @@ internal sealed class AscendingLookup(LayerStack runs) : IDisposable
     /// <summary>Like <see cref="LayerStack.FindLive"/>. The key must be greater than all earlier keys.</summary>
     public KeyVersion? FindLive(byte[] key)
     {
-        if (_searches >= SearchesBeforeScan && runs.CursorBytes is > 0 and <= MaxCursorBytes)
+        if (_searches >= SearchesBeforeScan && layers.CursorBytes is > 0 and <= MaxCursorBytes)
         {
-            _scan ??= LayerScans.MergeHeads(runs.All, key);
+            _scan ??= LayerScans.MergeHeads(layers.All, key);
             for (var rows = 0; rows < MaxRowsPerKey && _scan.MoveNext(); rows++)
             {
                 var order = _scan.Current.Key.AsSpan().SequenceCompareTo(key);
-                if (order == 0) return runs.IsLive(_scan.Current, _scan.Source) ? _scan.Current : null;
+                if (order == 0) return layers.IsLive(_scan.Current, _scan.Source) ? _scan.Current : null;
                 if (order > 0) break;
             }
 
@@ -39,7 +39,7 @@ internal sealed class AscendingLookup(LayerStack runs) : IDisposable
         }
 
         _searches++;
-        return runs.FindLive(key);
+        return layers.FindLive(key);
     }
 
     public void Dispose() => EndScan();

@@ -62,7 +62,7 @@ internal static class LayerSerializer
         for (var number = source.ReadCount(); number != End; number = source.ReadCount())
         {
             var file = ReadFile(source, number, hasFormat: false);
-            if (runs is [.., [.., var last]] && last.Summary.GetRange().EndsBefore(file.Summary.LowKey)) runs[^1].Add(file);
+            if (runs is [.., [.., var last]] && last.Metadata.GetRange().EndsBefore(file.Metadata.LowKey)) runs[^1].Add(file);
             else runs.Add([file]);
         }
 
@@ -95,8 +95,8 @@ internal static class LayerSerializer
     private static void WriteFile(ReferenceWriter sink, SSTable file, bool hasFormat)
     {
         sink.WriteNumber(file.File.Number);
-        file.Summary.WriteTo(sink, hasFormat);
-        sink.References.Files.UnionWith(file.Summary.ValueFiles.Keys.Append(file.File.Number));
+        file.Metadata.WriteTo(sink, hasFormat);
+        sink.References.Files.UnionWith(file.Metadata.ValueFiles.Keys.Append(file.File.Number));
     }
 
     private static SSTable ReadFile(ReferenceReader source, int number, bool hasFormat)

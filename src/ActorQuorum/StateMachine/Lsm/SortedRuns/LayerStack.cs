@@ -83,7 +83,7 @@ internal sealed class LayerStack
     {
         get
         {
-            if (_stepBytes < 0) _stepBytes = Files.Select(file => file.Summary.SizeBytes).OrderDescending().Take(FilesPerStep).Sum();
+            if (_stepBytes < 0) _stepBytes = Files.Select(file => file.Metadata.SizeBytes).OrderDescending().Take(FilesPerStep).Sum();
             return _stepBytes;
         }
     }

@@ -26,38 +26,38 @@ internal sealed class RowCache
     /// <summary>The number of consecutive hash table slots in which a key can be stored.</summary>
     private const int Ways = 4;
 
-    private readonly LayerStack _runs;
+    private readonly LayerStack _layers;
 
     /// <summary>The number of keys that the cache can hold. Zero if it is disabled.</summary>
-    private readonly int _keys;
+    private readonly int _capacity;
     private KeyVersion?[]? _slots;
 
     public RowCache(LayerStack runs)
     {
         // Disable the cache while a memtable is waiting to be flushed, because its values can still move.
         var cacheBytes = runs.HasMemtables || runs.Files.IsEmpty ? 0 : runs.Files[0].Store.Options.CacheBytes;
-        _runs = runs;
-        _keys = runs.NetKeys <= Math.Min(MaxKeys, cacheBytes / CacheDivisor / BytesPerKey) ? runs.NetKeys : 0;
+        _layers = runs;
+        _capacity = runs.NetKeys <= Math.Min(MaxKeys, cacheBytes / CacheDivisor / BytesPerKey) ? runs.NetKeys : 0;
     }
 
     /// <summary>The memory of a full cache. It is accounted for from the start, because any read can fill the cache.</summary>
-    public long MaxBytes => (long)_keys * BytesPerKey;
+    public long MaxBytes => (long)_capacity * BytesPerKey;
 
     /// <summary>Gives the same result as <see cref="LayerStack.FindLive"/>.</summary>
     public KeyVersion? Find(ReadOnlySpan<byte> key)
     {
         // HasMissed means that this thread may not read the disk and has already needed an uncached block, so its results must not be
         // cached.
-        if (_keys <= 0 || DiskReads.HasMissed) return _runs.FindLive(key);
+        if (_capacity <= 0 || DiskReads.HasMissed) return _layers.FindLive(key);
 
-        var slots = _slots ??= new KeyVersion?[BitOperations.RoundUpToPowerOf2(2 * (uint)_keys) + Ways];
+        var slots = _slots ??= new KeyVersion?[BitOperations.RoundUpToPowerOf2(2 * (uint)_capacity) + Ways];
         foreach (ref var slot in slots.AsSpan((int)(Crc32C.Append(0, key) & (slots.Length - Ways - 1)), Ways))
         {
             if (Volatile.Read(ref slot) is not { } known) return FindAndCache(key, ref slot);
             if (key.SequenceEqual(known.Key)) return Copy(known);
         }
 
-        return _runs.FindLive(key);
+        return _layers.FindLive(key);
     }
 
     /// <summary>Each reader gets its own copy, because repairing a value changes the location in the version object.</summary>
@@ -74,7 +74,7 @@ internal sealed class RowCache
     {
         // The result is safe to cache: after one uncached block, ValueStore.TryReadBlock rejects all further reads, so an older file cannot
         // supply a stale version.
-        var found = _runs.FindLive(key);
+        var found = _layers.FindLive(key);
         if (found is not null && key.Length + (found.Reference is null ? found.ValueLength : 0) <= MaxRowBytes)
             Interlocked.CompareExchange(ref slot, Copy(found), null);
         return found;

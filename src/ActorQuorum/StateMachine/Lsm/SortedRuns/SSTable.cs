@@ -22,7 +22,7 @@ namespace ActorQuorum.StateMachine.Lsm.SortedRuns;
 /// <item>Keys by lease.</item>
 /// </list>
 /// </remarks>
-internal sealed class SSTable(ValueStore store, ValueFile file, SSTableMetadata summary)
+internal sealed class SSTable(ValueStore store, ValueFile file, SSTableMetadata metadata)
 {
     // The flags in a version's row. ShadowsLive: the key is live in older layers. HasReference: the value is in a value file instead of the
     // row. HasReplaced: the row ends with a description of the version that this one replaced.
@@ -37,17 +37,17 @@ internal sealed class SSTable(ValueStore store, ValueFile file, SSTableMetadata 
     /// <summary>After this many changes outside the requested range in one revision, seeking is cheaper than scanning.</summary>
     private const int MaxUnwanted = 256;
 
-    private readonly Table _heads = new(store, file, summary.Roots[SSTableMetadata.HeadsTable]);
-    private readonly Table _otherVersions = new(store, file, summary.Roots[SSTableMetadata.OtherVersionsTable]);
-    private readonly Table _changes = new(store, file, summary.Roots[SSTableMetadata.ChangesTable]);
-    private readonly Table _leaseKeys = new(store, file, summary.Roots[SSTableMetadata.LeaseKeysTable]);
+    private readonly Table _heads = new(store, file, metadata.Roots[SSTableMetadata.HeadsTable]);
+    private readonly Table _otherVersions = new(store, file, metadata.Roots[SSTableMetadata.OtherVersionsTable]);
+    private readonly Table _changes = new(store, file, metadata.Roots[SSTableMetadata.ChangesTable]);
+    private readonly Table _leaseKeys = new(store, file, metadata.Roots[SSTableMetadata.LeaseKeysTable]);
     private Func<Row, KeyVersion>? _decodeHead;
 
     public ValueStore Store => store;
 
     public ValueFile File => file;
 
-    public SSTableMetadata Summary => summary;
+    public SSTableMetadata Metadata => metadata;
 
     public bool HasChanges => _changes.Root.Length > 0;
 
@@ -56,7 +56,7 @@ internal sealed class SSTable(ValueStore store, ValueFile file, SSTableMetadata 
     /// <summary>
     /// An approximate upper bound for the memory of a scan, which holds one block for each of a few tree levels, and the current key.
     /// </summary>
-    public long CursorBytes => 3L * Math.Max(summary.LargestBlockBytes, store.Options.BlockBytes);
+    public long CursorBytes => 3L * Math.Max(metadata.LargestBlockBytes, store.Options.BlockBytes);
 
     /// <summary>Writes the revision or lease ID with which a row key begins, in a form that sorts bytewise.</summary>
     public static void WriteRowNumber(Span<byte> rowKey, long number) =>
@@ -66,7 +66,7 @@ internal sealed class SSTable(ValueStore store, ValueFile file, SSTableMetadata 
 
     public KeyVersion? Find(ReadOnlySpan<byte> key, long revision)
     {
-        if (revision < summary.FirstRevision) return null;
+        if (revision < metadata.FirstRevision) return null;
         if (FindHead(key) is { } head && head.ModRevision <= revision) return head;
         using var rows = _otherVersions.Seek(key, revision);
         return rows.MoveNext() && rows.Current.HasKey(key) ? Decode(rows.Current) : null;
@@ -75,7 +75,7 @@ internal sealed class SSTable(ValueStore store, ValueFile file, SSTableMetadata 
     public int CountBelow(ReadOnlySpan<byte> key)
     {
         using var rows = _heads.Seek(key);
-        return rows.MoveNext() ? (int)rows.Current.Fields.Signed() : summary.NetKeys;
+        return rows.MoveNext() ? (int)rows.Current.Fields.Signed() : metadata.NetKeys;
     }
 
     public IEnumerable<KeyVersion> Heads(ReadOnlyMemory<byte> from) => Read(_heads, from, IVersionLayer.Newest, fillsCache: true);
@@ -111,12 +111,12 @@ internal sealed class SSTable(ValueStore store, ValueFile file, SSTableMetadata 
 
     public StoredBytes MeasureHistory(long afterRevision)
     {
-        if (afterRevision >= summary.LastRevision) return default;
-        if (afterRevision < summary.FirstChange || summary.History == default) return summary.History;
+        if (afterRevision >= metadata.LastRevision) return default;
+        if (afterRevision < metadata.FirstChange || metadata.History == default) return metadata.History;
         using var rows = _changes.Seek(ToRowKey(afterRevision + 1, []));
         if (!rows.MoveNext()) return default;
         DecodeChange(rows.Current, out var before);
-        return summary.History - before;
+        return metadata.History - before;
     }
 
     public IEnumerable<byte[]> LeaseKeys(long lease, byte[] from)
@@ -132,7 +132,7 @@ internal sealed class SSTable(ValueStore store, ValueFile file, SSTableMetadata 
     public KeyRange? FindCorruptKeys()
     {
         KeyRange? corrupt = null;
-        var whole = summary.GetRange();
+        var whole = metadata.GetRange();
         foreach (var (keyBefore, keyAfter) in _heads.FindCorruptRanges().Concat(_otherVersions.FindCorruptRanges()))
         {
             var range = new KeyRange(keyBefore ?? whole.From, keyAfter is null ? whole.To : KeyRange.After(keyAfter));
@@ -157,9 +157,9 @@ internal sealed class SSTable(ValueStore store, ValueFile file, SSTableMetadata 
     {
         var crc = 0u;
         var isRead = true;
-        for (var offset = 0L; isRead && offset < summary.SizeBytes; offset += VerifyChunkBytes)
+        for (var offset = 0L; isRead && offset < metadata.SizeBytes; offset += VerifyChunkBytes)
         {
-            var length = (int)Math.Min(VerifyChunkBytes, summary.SizeBytes - offset);
+            var length = (int)Math.Min(VerifyChunkBytes, metadata.SizeBytes - offset);
             var buffer = BufferPool.Rent(length);
             isRead = store.Files.Read(file, offset, crc: null, buffer.AsSpan(0, length)) is null;
             crc = Crc32C.Append(crc, buffer.AsSpan(0, length));
@@ -167,7 +167,7 @@ internal sealed class SSTable(ValueStore store, ValueFile file, SSTableMetadata 
             yield return length;
         }
 
-        file.IsCorrupt = !isRead || crc != summary.Crc;
+        file.IsCorrupt = !isRead || crc != metadata.Crc;
         if (file.IsCorrupt) yield return null;
     }
 
@@ -234,17 +234,17 @@ internal sealed class SSTable(ValueStore store, ValueFile file, SSTableMetadata 
         var flags = fields.Number();
         var isLive = (flags & IsLive) != 0;
         var created = isLive ? row.Revision - fields.Number() : 0;
-        var count = isLive ? fields.Number() : 0;
+        var versionNumber = isLive ? fields.Number() : 0;
         var lease = (flags & HasLease) != 0 ? fields.Number() : 0;
         KeyVersion version;
         if ((flags & HasReference) == 0)
         {
-            version = KeyVersion.Restored(key, row.Revision, created, count, fields.Bytes().ToArray(), lease);
+            version = KeyVersion.Restored(key, row.Revision, created, versionNumber, fields.Bytes().ToArray(), lease);
         }
         else
         {
             var reference = new ValueReference(store, fields.Number(), (int)fields.Number(), fields.Checksum());
-            version = KeyVersion.Restored(key, row.Revision, created, count, reference, lease);
+            version = KeyVersion.Restored(key, row.Revision, created, versionNumber, reference, lease);
         }
 
         version.ShadowsLive = (flags & ShadowsLive) != 0;

@@ -19,7 +19,7 @@ internal sealed class SSTableSlice
     private readonly bool _isWhole;
 
     public SSTableSlice(SSTable file)
-        : this(file, file.Summary.GetRange(), IVersionLayer.Newest, netBefore: 0, file.Summary.NetKeys) => _isWhole = true;
+        : this(file, file.Metadata.GetRange(), IVersionLayer.Newest, netBefore: 0, file.Metadata.NetKeys) => _isWhole = true;
 
     private SSTableSlice(SSTable file, KeyRange range, long fromRevision, int netBefore, int netKeys)
     {

@@ -29,7 +29,7 @@ internal sealed class SSTableWriter : IDisposable
     private readonly RowSorter _changes;
     private readonly RowSorter _leaseKeys;
     private readonly ArrayBufferWriter<byte> _fields = new();
-    private readonly SSTableMetadata _summary = new();
+    private readonly SSTableMetadata _metadata = new();
     private readonly KeySizes _sizes;
     private byte[]? _lastKey;
 
@@ -72,7 +72,7 @@ internal sealed class SSTableWriter : IDisposable
     {
         var newest = versions[0].Version;
         Invariant.Check(_lastKey is null || newest.Key.AsSpan().SequenceCompareTo(_lastKey) > 0, "an index file got its keys out of order");
-        if (_lastKey is null) _summary.LowKey = ToBound(newest.Key);
+        if (_lastKey is null) _metadata.LowKey = ToBound(newest.Key);
         _lastKey = newest.Key;
         for (var i = 0; i < versions.Length; i++)
             AddVersion(versions[i], isNewest: i == 0, shadowsLive, i == versions.Length - 1 ? replaced : default);
@@ -85,25 +85,25 @@ internal sealed class SSTableWriter : IDisposable
     /// </summary>
     public IEnumerable<int> Complete()
     {
-        _summary.Roots[SSTableMetadata.HeadsTable] = _heads.Complete();
-        _summary.Roots[SSTableMetadata.OtherVersionsTable] = _otherVersions.Complete();
+        _metadata.Roots[SSTableMetadata.HeadsTable] = _heads.Complete();
+        _metadata.Roots[SSTableMetadata.OtherVersionsTable] = _otherVersions.Complete();
         var changesStart = _output.SizeBytes;
         var table = new TableWriter(_output);
-        _summary.FirstChange = _changes.Sort();
+        _metadata.FirstChange = _changes.Sort();
         for (var i = 0; i < _changes.Count; i++) yield return CopyChange(table);
-        _summary.Roots[SSTableMetadata.ChangesTable] = table.Complete();
-        _summary.ChangeBytes = _output.SizeBytes - changesStart;
+        _metadata.Roots[SSTableMetadata.ChangesTable] = table.Complete();
+        _metadata.ChangeBytes = _output.SizeBytes - changesStart;
 
         table = new(_output);
         _leaseKeys.Sort();
         for (var i = 0; i < _leaseKeys.Count; i++) yield return CopyLeaseKey(table);
-        _summary.Roots[SSTableMetadata.LeaseKeysTable] = table.Complete();
+        _metadata.Roots[SSTableMetadata.LeaseKeysTable] = table.Complete();
 
         WriteFooter();
         _output.Complete();
-        _summary.SizeBytes = _output.SizeBytes;
-        _summary.Crc = _output.Crc;
-        Result = new(_store, File, _summary);
+        _metadata.SizeBytes = _output.SizeBytes;
+        _metadata.Crc = _output.Crc;
+        Result = new(_store, File, _metadata);
     }
 
     /// <summary>Frees the buffers, without deleting the file.</summary>
@@ -126,8 +126,8 @@ internal sealed class SSTableWriter : IDisposable
         var row = (isHead ? _heads : _otherVersions).Add(version.Key, version.ModRevision);
         if (isHead)
         {
-            row.Signed(_summary.NetKeys);
-            _summary.NetKeys += (version.IsLive ? 1 : 0) - (shadowsLive ? 1 : 0);
+            row.Signed(_metadata.NetKeys);
+            _metadata.NetKeys += (version.IsLive ? 1 : 0) - (shadowsLive ? 1 : 0);
         }
 
         var flags = version.IsLive ? SSTable.IsLive : 0;
@@ -147,9 +147,9 @@ internal sealed class SSTableWriter : IDisposable
         else row.Bytes(version.Value.Span);
         if (replaced.IsLive) row.Number(replaced.Code);
 
-        _summary.Bytes += _sizes.Measure(version, withKey: isNewest);
-        _summary.FirstRevision = Math.Min(_summary.FirstRevision, version.ModRevision);
-        _summary.LastRevision = Math.Max(_summary.LastRevision, version.ModRevision);
+        _metadata.Bytes += _sizes.Measure(version, withKey: isNewest);
+        _metadata.FirstRevision = Math.Min(_metadata.FirstRevision, version.ModRevision);
+        _metadata.LastRevision = Math.Max(_metadata.LastRevision, version.ModRevision);
     }
 
     private void AddReference(ArrayBufferWriter<byte> row, in ValueReference value)
@@ -157,7 +157,7 @@ internal sealed class SSTableWriter : IDisposable
         row.Number(value.Location);
         row.Number(value.Length);
         row.Checksum(value.Crc);
-        ref var use = ref CollectionsMarshal.GetValueRefOrAddDefault(_summary.ValueFiles, ValueFiles.GetNumber(value.Location), out _);
+        ref var use = ref CollectionsMarshal.GetValueRefOrAddDefault(_metadata.ValueFiles, ValueFiles.GetNumber(value.Location), out _);
         use.UsedBytes += value.Length;
         use.End = Math.Max(use.End, (uint)value.Location + value.Length);
     }
@@ -190,12 +190,12 @@ internal sealed class SSTableWriter : IDisposable
         var netKeys = fields.Signed();
         var history = new StoredBytes(fields.Number(), fields.Number());
         var row = table.Add(key);
-        row.Number(_summary.History.Keys);
-        row.Number(_summary.History.Values);
+        row.Number(_metadata.History.Keys);
+        row.Number(_metadata.History.Values);
         row.Signed(netKeys);
         row.Number(history.Keys);
         row.Number(history.Values);
-        _summary.History += history;
+        _metadata.History += history;
         return key.Length;
     }
 
@@ -209,12 +209,12 @@ internal sealed class SSTableWriter : IDisposable
     /// <summary>The size and checksum in the footer cover only the bytes before it.</summary>
     private void WriteFooter()
     {
-        _summary.HighKey = ToBound(_lastKey ?? []);
-        _summary.LargestBlockBytes = _output.LargestBlockBytes;
-        _summary.SizeBytes = _output.SizeBytes;
-        _summary.Crc = _output.Crc;
+        _metadata.HighKey = ToBound(_lastKey ?? []);
+        _metadata.LargestBlockBytes = _output.LargestBlockBytes;
+        _metadata.SizeBytes = _output.SizeBytes;
+        _metadata.Crc = _output.Crc;
         var footer = new ArrayBufferWriter<byte>();
-        _summary.WriteTo(new FooterSink(footer), hasFormat: true);
+        _metadata.WriteTo(new FooterSink(footer), hasFormat: true);
         var crc = Crc32C.Append(0, footer.WrittenSpan);
 
         // Checksum writes any four-byte number, here the footer's length.

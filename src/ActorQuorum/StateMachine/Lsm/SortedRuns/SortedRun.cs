@@ -38,13 +38,13 @@ internal sealed class SortedRun : IVersionLayer
         long changeBytes = 0;
         foreach (var file in Files)
         {
-            ofFiles += file.Summary.Bytes;
-            changeBytes += file.Summary.ChangeBytes;
-            FileBytes += file.Summary.SizeBytes;
-            LargestFileBytes = Math.Max(LargestFileBytes, file.Summary.SizeBytes);
+            ofFiles += file.Metadata.Bytes;
+            changeBytes += file.Metadata.ChangeBytes;
+            FileBytes += file.Metadata.SizeBytes;
+            LargestFileBytes = Math.Max(LargestFileBytes, file.Metadata.SizeBytes);
             CursorBytes = Math.Max(CursorBytes, file.CursorBytes);
-            FirstChange = Math.Min(FirstChange, file.Summary.FirstChange);
-            LastRevision = Math.Max(LastRevision, file.Summary.LastRevision);
+            FirstChange = Math.Min(FirstChange, file.Metadata.FirstChange);
+            LastRevision = Math.Max(LastRevision, file.Metadata.LastRevision);
         }
 
         Bytes = bytes ?? ofFiles;
@@ -154,8 +154,8 @@ internal sealed class SortedRun : IVersionLayer
         for (var at = 0; at < Slices.Length; at++)
         {
             var file = Slices[at].File;
-            if (file.HasChanges && file.Summary.LastRevision >= fromRevision && Slices[at].Range.Overlaps(keys))
-                waiting.Enqueue(at, (Math.Max(fromRevision, file.Summary.FirstChange), at));
+            if (file.HasChanges && file.Metadata.LastRevision >= fromRevision && Slices[at].Range.Overlaps(keys))
+                waiting.Enqueue(at, (Math.Max(fromRevision, file.Metadata.FirstChange), at));
         }
 
         var cursors = new IEnumerator<KeyChange>?[Slices.Length];

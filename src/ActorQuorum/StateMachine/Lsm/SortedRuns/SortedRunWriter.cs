@@ -55,7 +55,7 @@ internal sealed class SortedRunWriter(ValueStore store, CompactionWatermark wate
     /// <summary>The complete files.</summary>
     public IReadOnlyList<SSTable> Files => _files;
 
-    public long WrittenBytes => _files.Sum(file => file.Summary.SizeBytes) + (_file?.File.SizeBytes ?? 0);
+    public long WrittenBytes => _files.Sum(file => file.Metadata.SizeBytes) + (_file?.File.SizeBytes ?? 0);
 
     /// <summary>Whether a file may end between the last version and the next.</summary>
     public bool CanEndBefore(KeyVersion next) => _last is not null && (!next.HasKey(_last.Key) || HasTooManyVersions(next));

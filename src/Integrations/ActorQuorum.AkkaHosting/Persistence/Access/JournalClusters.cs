@@ -13,7 +13,7 @@ namespace ActorQuorum.AkkaHosting;
 public sealed class JournalClusters : Setup
 {
     /// <summary>The name of a journal's original cluster. Unless you add it here, it is the cluster from <c>WithQuorum</c>.</summary>
-    public const string FirstName = JournalMap.FirstName;
+    public const string FirstName = JournalMap.FirstClusterName;
 
     private readonly Dictionary<string, QuorumStore> _stores = [];
 

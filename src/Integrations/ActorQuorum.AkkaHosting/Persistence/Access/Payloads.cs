@@ -19,7 +19,9 @@ internal static class Payloads
         });
 
     public static object Deserialize(this StoredEvent stored, ExtendedActorSystem system, string persistenceId) =>
-        stored.Corruption is { } damage ? throw damage : stored.Payload.Deserialize(system, "event", persistenceId, stored.SequenceNr);
+        stored.Corruption is { } corruption
+            ? throw corruption
+            : stored.Payload.Deserialize(system, "event", persistenceId, stored.SequenceNr);
 
     /// <exception cref="SerializationException">The serializer is unknown, or it failed.</exception>
     public static object Deserialize(this Payload payload, ExtendedActorSystem system, string kind, string persistenceId, long sequenceNr)

@@ -15,7 +15,7 @@ namespace ActorQuorum.AkkaHosting.Persistence.Access;
 /// </summary>
 internal sealed class PluginConnections
 {
-    private static readonly ConditionalWeakTable<ActorSystem, PluginConnections> s_stores = [];
+    private static readonly ConditionalWeakTable<ActorSystem, PluginConnections> s_instances = [];
 
     private readonly ActorSystem _system;
     private readonly JournalClusters _setup;
@@ -26,26 +26,26 @@ internal sealed class PluginConnections
         _system = system;
         _setup = system.Settings.Setup.Get<JournalClusters>().GetOrElse(new());
         var named = _setup.CopyStores();
-        if (!named.ContainsKey(JournalMap.FirstName)) named[JournalMap.FirstName] = QuorumSetup.GetStore(system);
-        Links = new(named, Connect);
+        if (!named.ContainsKey(JournalMap.FirstClusterName)) named[JournalMap.FirstClusterName] = QuorumSetup.GetStore(system);
+        Clusters = new(named, Connect);
     }
 
-    public ClusterConnections Links { get; }
+    public ClusterConnections Clusters { get; }
 
     /// <summary>
     /// Serializes the deletion of an actor's events with the deletion of its last snapshot, which Akka sends to two different plugins.
     /// </summary>
     public PersistenceIdQueue Deletes { get; } = new();
 
-    public static PluginConnections Of(ActorSystem system) => s_stores.GetValue(system, static system => new(system));
+    public static PluginConnections Of(ActorSystem system) => s_instances.GetValue(system, static system => new(system));
 
     public JournalRouter GetRouter(string keyPrefix)
     {
         lock (_routers)
         {
             if (_routers.TryGetValue(keyPrefix, out var router)) return router;
-            router = _routers[keyPrefix] = new(Links, new(keyPrefix));
-            Scheduler.Detach(KeepSettledAsync, router);
+            router = _routers[keyPrefix] = new(Clusters, new(keyPrefix));
+            Scheduler.Detach(CompleteMovesAsync, router);
             return router;
         }
     }
@@ -54,7 +54,7 @@ internal sealed class PluginConnections
     /// Runs the background task that completes the moves of slices (hash partitions of the persistence IDs) between clusters, until the
     /// actor system terminates.
     /// </summary>
-    private async Task KeepSettledAsync(JournalRouter router)
+    private async Task CompleteMovesAsync(JournalRouter router)
     {
         using var stop = new CancellationTokenSource();
         var settling = new RecordMover(router).KeepSettledAsync(stop.Token);

@@ -25,11 +25,11 @@ internal sealed class PluginSettings(Config config, string section)
             : throw Invalid("key-prefix", PersistenceKeys.NameRule);
 
     /// <summary>Whether the index entries of several writes may be stored in one key.</summary>
-    public Sharing Sharing => _config.GetString("shared-index")?.ToUpperInvariant() switch
+    public IndexPacking Sharing => _config.GetString("shared-index")?.ToUpperInvariant() switch
     {
-        "AUTO" => Sharing.Auto,
-        "ON" or "TRUE" or "YES" => Sharing.On,
-        "OFF" or "FALSE" or "NO" => Sharing.Off,
+        "AUTO" => IndexPacking.Auto,
+        "ON" or "TRUE" or "YES" => IndexPacking.On,
+        "OFF" or "FALSE" or "NO" => IndexPacking.Off,
         _ => throw Invalid("shared-index", "use auto, on or off"),
     };
 

@@ -33,7 +33,7 @@ internal sealed class CopyRun
 
     private readonly ExtendedActorSystem _system;
     private readonly JournalCopyOptions _options;
-    private readonly CopyProgressTracker _counter;
+    private readonly CopyProgressTracker _progress;
     private readonly CopySide _from;
     private readonly CopySide _to;
     private readonly CopySource _source;
@@ -43,12 +43,12 @@ internal sealed class CopyRun
     /// <summary>The highest sequence number of each persistence ID in the target, after which the copy continues.</summary>
     private readonly ConcurrentDictionary<string, long> _copied = new();
 
-    public CopyRun(CopySystems systems, JournalCopyOptions options, CopyProgressTracker counter, CancellationToken stop)
+    public CopyRun(CopySystems systems, JournalCopyOptions options, CopyProgressTracker progress, CancellationToken stop)
     {
         _system = systems.Events;
         _verifier = new(systems);
         _options = options;
-        _counter = counter;
+        _progress = progress;
         _from = new(systems, options.From, stop);
         _to = new(systems, options.To, stop);
         _source = new(_from, [.. options.Skip?.Distinct() ?? []], systems);
@@ -59,12 +59,12 @@ internal sealed class CopyRun
     {
         var ids = await ListIdsAsync().ConfigureAwait(false);
         var skipped = await _source.FindSkippedAsync().ConfigureAwait(false);
-        _counter.Count(counts => counts with { PersistenceIds = ids.Count, Skipped = skipped.Count > 0 ? skipped : counts.Skipped });
+        _progress.Count(counts => counts with { PersistenceIds = ids.Count, Skipped = skipped.Count > 0 ? skipped : counts.Skipped });
         await Parallel.ForEachAsync(ids, _parallel, (id, _) => FindStartAsync(id)).ConfigureAwait(false);
         await CopyInOrderAsync().ConfigureAwait(false);
         await Parallel.ForEachAsync(_copied.Keys, _parallel, (id, _) => CompleteAsync(id)).ConfigureAwait(false);
-        _counter.Count(counts => counts with { PersistenceIds = _copied.Count }, isLast: true);
-        return _counter.Counts;
+        _progress.Count(counts => counts with { PersistenceIds = _copied.Count }, isLast: true);
+        return _progress.Counts;
     }
 
     private async Task<HashSet<string>> ListIdsAsync()
@@ -187,14 +187,14 @@ internal sealed class CopyRun
         // Everything before the source's first remaining event was deleted there.
         var deletedTo = page is [var first, ..] ? first.Event.SequenceNr - 1 : highest;
         if (deletedTo > 0) await _to.DeleteAsync(id, deletedTo).ConfigureAwait(false);
-        if (deletedTo > Math.Max(0, newestSnapshot)) _counter.Count(counts => counts with { IncompleteIds = counts.IncompleteIds + 1 });
+        if (deletedTo > Math.Max(0, newestSnapshot)) _progress.Count(counts => counts with { IncompleteIds = counts.IncompleteIds + 1 });
 
         for (var from = 1L; from <= highest;)
         {
             if (from > 1) page = await _source.ReadAsync(id, from, highest).ConfigureAwait(false);
             var to = page is [.., var last] ? last.Event.SequenceNr : highest;
             var changed = Compare(id, page, await _to.ReadAsync(id, from, to).ConfigureAwait(false));
-            _counter.Count(counts => counts with
+            _progress.Count(counts => counts with
             {
                 VerifiedEvents = counts.VerifiedEvents + page.Count, ChangedTimestamps = counts.ChangedTimestamps + changed,
                 TaggedEvents = counts.TaggedEvents + page.Count(next => next.Tags.Length > 0),
@@ -205,7 +205,7 @@ internal sealed class CopyRun
         var expected = isLastEventSkipped ? _copied[id] : highest;
         if (await _to.ReadHighestAsync(id).ConfigureAwait(false) is var stored && stored != expected)
             throw Differs(id, $"the highest sequence number is {stored} instead of {expected}");
-        _counter.Count(counts => counts with { VerifiedIds = counts.VerifiedIds + 1 });
+        _progress.Count(counts => counts with { VerifiedIds = counts.VerifiedIds + 1 });
     }
 
     /// <summary>
@@ -220,13 +220,13 @@ internal sealed class CopyRun
             if (!IsCopy(stored))
             {
                 await _to.SaveAsync(snapshot).ConfigureAwait(false);
-                _counter.Count(counts => counts with { CopiedSnapshots = counts.CopiedSnapshots + 1 });
+                _progress.Count(counts => counts with { CopiedSnapshots = counts.CopiedSnapshots + 1 });
                 stored = await _to.LoadAsync(id, to).ConfigureAwait(false);
                 if (!IsCopy(stored)) throw Differs(id, $"snapshot {to} is not the same");
             }
 
             if (stored!.Metadata.Timestamp != snapshot.Metadata.Timestamp)
-                _counter.Count(counts => counts with { ChangedTimestamps = counts.ChangedTimestamps + 1 });
+                _progress.Count(counts => counts with { ChangedTimestamps = counts.ChangedTimestamps + 1 });
 
             bool IsCopy(SelectedSnapshot? other) =>
                 other?.Metadata.SequenceNr == to && _verifier.Compare(snapshot.Snapshot, other.Snapshot) is null;
@@ -244,7 +244,7 @@ internal sealed class CopyRun
     {
         await _to.WriteAsync(events, _copied).ConfigureAwait(false);
         foreach (var (next, _) in events) _copied[next.PersistenceId] = next.SequenceNr;
-        _counter.Count(counts => counts with { CopiedEvents = counts.CopiedEvents + events.Count });
+        _progress.Count(counts => counts with { CopiedEvents = counts.CopiedEvents + events.Count });
     }
 
     /// <summary>Compares two pages of events. Returns the number of changed timestamps, and throws for any other difference.</summary>

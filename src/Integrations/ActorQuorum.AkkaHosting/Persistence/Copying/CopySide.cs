@@ -157,12 +157,12 @@ internal sealed class CopySide
         }
         catch (Exception e) when (CopyErrors.MayBeCausedByOneItem(e))
         {
-            var number = await CopyErrors.FindFailingAsync(from, to, LoadOrResetAsync).ConfigureAwait(false);
+            var number = await CopyErrors.FindFailingAsync(from, to, ProbeLoadAsync).ConfigureAwait(false);
             throw CopyErrors.Unreadable(e, Name, number is { } found ? new JournalItem(id, found, IsSnapshot: true) : null, id);
         }
 
         // Precede each probe with a load that succeeds, because several failures in a row would open the plugin's circuit breaker.
-        async Task LoadOrResetAsync(long last)
+        async Task ProbeLoadAsync(long last)
         {
             await LoadCoreAsync(ProbePersistenceId, 0, 0).ConfigureAwait(false);
             await LoadCoreAsync(id, from, last).ConfigureAwait(false);

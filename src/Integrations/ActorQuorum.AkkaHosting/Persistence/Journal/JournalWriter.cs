@@ -18,7 +18,7 @@ namespace ActorQuorum.AkkaHosting.Persistence.Journal;
 internal sealed class JournalWriter(
     ExtendedActorSystem system, JournalRouter router, SlicedWriter writer, int maxWriteBytes, int keyPrefixBytes)
 {
-    private readonly int _maxSharedBytes = Math.Min(maxWriteBytes, WriteBatcher.MaxBatchBytes);
+    private readonly int _maxCombinedRecordBytes = Math.Min(maxWriteBytes, WriteBatcher.MaxBatchBytes);
     private readonly PersistenceIdQueue _queue = new();
 
     public SequenceGaps Gaps { get; } = new();
@@ -69,7 +69,8 @@ internal sealed class JournalWriter(
 
     /// <summary>Whether a write fits into a record, within the size limit and with one transaction operation for each tag.</summary>
     private bool Fits(RecordWrite record, SerializedWrite write) =>
-        record.SizeBytes + write.SizeBytes <= _maxSharedBytes && record.TagCount + (write.Tags?.Count ?? 0) <= Txn.MaxFlatOperations / 2;
+        record.SizeBytes + write.SizeBytes <= _maxCombinedRecordBytes
+            && record.TagCount + (write.Tags?.Count ?? 0) <= Txn.MaxFlatOperations / 2;
 
     private async Task<IImmutableList<Exception?>?> StoreAsync(
         List<RecordWrite> records, Exception?[]? rejections, Incarnation? actor, bool isImport)

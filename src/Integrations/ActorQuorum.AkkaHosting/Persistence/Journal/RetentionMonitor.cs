@@ -46,11 +46,11 @@ internal sealed class RetentionMonitor(ILoggingAdapter log)
                 {
                     _reportedBytes.TryRemove(key, out _);
                 }
-                else if (stored.Account.KeptBytes >= 2 * _reportedBytes.GetValueOrDefault(key))
+                else if (stored.Counters.KeptBytes >= 2 * _reportedBytes.GetValueOrDefault(key))
                 {
-                    _reportedBytes[key] = stored.Account.KeptBytes;
+                    _reportedBytes[key] = stored.Counters.KeptBytes;
                     var remedy = new Remedies(stored.Name, router.Keys.Prefix).Abandoned;
-                    log.Warning("The projection {0} holds {1} bytes. {2}", stored.Name, stored.Account.KeptBytes, remedy);
+                    log.Warning("The projection {0} holds {1} bytes. {2}", stored.Name, stored.Counters.KeptBytes, remedy);
                 }
             }
         }

@@ -141,8 +141,9 @@ internal sealed class QuorumSnapshotStore : SnapshotStore
 
     private SlicedSnapshots Open()
     {
-        var store = PluginConnections.Of(_system);
-        var snapshots = new SlicedSnapshots(store.GetRouter(_settings.KeyPrefix), _settings.GetSize("chunk-size"), store.GetRouter);
+        var connections = PluginConnections.Of(_system);
+        var snapshots = new SlicedSnapshots(
+            connections.GetRouter(_settings.KeyPrefix), _settings.GetSize("chunk-size"), connections.GetRouter);
         _ = SweepAsync(snapshots, _settings.AbandonedAfter, _stopped.Token);
         return snapshots;
     }

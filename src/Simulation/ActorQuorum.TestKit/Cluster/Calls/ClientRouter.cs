@@ -66,7 +66,8 @@ internal sealed class ClientRouter(SimulatedCluster cluster, ClientRouterKind ki
     public QuorumClient Connect(
         ClientLink link, Func<SimulatedProcess> process, QuorumClientOptions? options = null,
         Func<IStoreGateway, IStoreGateway>? decorate = null) =>
-        new(options ?? Options, (address, tokens, marks) => new SimulatedChannel(this, link, process, address, tokens, marks), decorate);
+        new(options ?? Options,
+            (address, tokens, clusterHeader) => new SimulatedChannel(this, link, process, address, tokens, clusterHeader), decorate);
 
     /// <summary>
     /// Returns the node that a client's connection attempt with this sequence number reaches, or null if the connection is rejected.

@@ -12,7 +12,8 @@ namespace ActorQuorum.TestKit.Cluster.Calls;
 /// reports failures with the same status codes as Grpc.Net.Client.
 /// </summary>
 internal sealed class SimulatedChannel(
-    ClientRouter router, ClientLink link, Func<SimulatedProcess> process, string address, TokenSource? tokens, ClusterHeaderSource marks)
+    ClientRouter router, ClientLink link, Func<SimulatedProcess> process, string address, TokenSource? tokens,
+    ClusterHeaderSource getClusterFingerprint)
     : CallInvoker, IChannel
 {
     /// <summary>A task that never completes, because a simulated response arrives in one piece, with no headers before it.</summary>
@@ -104,7 +105,8 @@ internal sealed class SimulatedChannel(
     {
         try
         {
-            if (headers.Get(ClusterFingerprint.Header) is null && marks() is { } mark) headers.Add(ClusterFingerprint.Header, mark);
+            if (headers.Get(ClusterFingerprint.Header) is null && getClusterFingerprint() is { } fingerprint)
+                headers.Add(ClusterFingerprint.Header, fingerprint);
             var isProbe = headers.Get(IChannel.ProbeHeader) is not null;
             var token = tokens is null ? null : await tokens(method, isProbe, CancellationToken.None).AnyContext();
             if (token is not null) headers.Add("authorization", token);

@@ -22,7 +22,7 @@ internal sealed class NetworkEndpoint(
     public string Name => identity.Contact.Name;
 
     /// <summary>What the node tells connecting peers about the cluster's membership, or null.</summary>
-    public MembershipAnnouncement? Notice => identity.GetNotice();
+    public MembershipAnnouncement? Announcement => identity.GetAnnouncement();
 
     public long Number => number;
 

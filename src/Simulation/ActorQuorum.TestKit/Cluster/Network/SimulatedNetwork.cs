@@ -103,7 +103,7 @@ internal sealed partial class SimulatedNetwork(Simulation simulation, CoverageCo
     /// <summary>Whether a connection from one node to another could be open.</summary>
     public bool AreLinked(MemberId from, MemberId to) => _endpoints.ContainsKey(to) && !IsCut(from, to) && !IsCut(to, from);
 
-    public MembershipAnnouncement? GetNotice(MemberId member) => _endpoints[member].Notice;
+    public MembershipAnnouncement? GetNotice(MemberId member) => _endpoints[member].Announcement;
 
     /// <summary>Restores all links, and stops dropping, duplicating, reordering and delaying messages.</summary>
     public void Heal()

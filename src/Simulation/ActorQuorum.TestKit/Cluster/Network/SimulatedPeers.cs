@@ -45,7 +45,7 @@ internal sealed class SimulatedPeers(
     }
 
     public PeerConnection GetConnectionStatus(MemberId member) => _peers.Contains(member) && network.AreLinked(self, member)
-        ? new(member, IsConnected: true) { Notice = network.GetNotice(member) }
+        ? new(member, IsConnected: true) { Announcement = network.GetNotice(member) }
         : new(member, IsConnected: false);
 
     public int? GetSupportedLevel(MemberId member) => network.GetSupportedLevel(self, member);

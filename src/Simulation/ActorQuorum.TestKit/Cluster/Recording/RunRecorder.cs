@@ -10,17 +10,17 @@ namespace ActorQuorum.TestKit.Cluster.Recording;
 /// </summary>
 internal sealed class RunRecorder
 {
-    private const int MaxMarks = 5000;
+    private const int MaxMarkers = 5000;
     private readonly SimulatedCluster _cluster;
     private readonly CancellationToken _cancellationToken;
     private readonly RecordingBuffer _slices;
-    private readonly List<object> _marks = [];
+    private readonly List<object> _markers = [];
     private readonly Dictionary<MemberId, string> _names = [];
     private readonly Dictionary<string, (long Term, MemberId Vote, long Commit)> _lastRecorded = [];
     private readonly Dictionary<string, TimeSpan> _pausedUntil = [];
     private readonly List<string[]> _cuts = [];
     private Exception? _lastFailure;
-    private long _messages;
+    private long _lastMessageId;
 
     public RunRecorder(SimulatedCluster cluster, RecordingWindow window, CancellationToken cancellationToken)
     {
@@ -31,7 +31,7 @@ internal sealed class RunRecorder
     private long Now => ToMicroseconds(_cluster.Now);
 
     public RunRecording End(GuaranteeViolationException? violation) =>
-        new(_cluster.Now, violation, RecordedJson.Serialize(_marks), _slices.Choose(violation is not null));
+        new(_cluster.Now, violation, RecordedJson.Serialize(_markers), _slices.Choose(violation is not null));
 
     /// <summary>Adds a line of narration to the replay.</summary>
     public void Narrate(string text) => Add(new { at = Now, @is = "say", text });
@@ -42,7 +42,7 @@ internal sealed class RunRecorder
         if (node.Failure is not { } failure || failure == _lastFailure) return;
         _lastFailure = failure;
         Add(new { at = Now, @is = "fail", node = node.Name, text = failure.Message });
-        Mark("fail", node.Name);
+        AddMarker("fail", node.Name);
     }
 
     /// <summary>Records what a node's Raft core has changed in one batch of inputs.</summary>
@@ -67,28 +67,28 @@ internal sealed class RunRecorder
     {
         _lastRecorded.Remove(node.Name);
         Add(new { at = Now, @is = "start", node = RecordedNode.Of(node, GetName) });
-        Mark("start", node.Name);
+        AddMarker("start", node.Name);
     }
 
     public void Stopped(SimulatedNode node)
     {
         _pausedUntil.Remove(node.Name);
         Add(new { at = Now, @is = "stop", node = RecordedNode.Of(node, GetName) });
-        Mark("stop", node.Name);
+        AddMarker("stop", node.Name);
     }
 
     public void Paused(SimulatedNode node, TimeSpan duration)
     {
         _pausedUntil[node.Name] = _cluster.Now + duration;
         Add(new { at = Now, @is = "pause", node = node.Name, until = ToMicroseconds(_cluster.Now + duration) });
-        Mark("pause", node.Name);
+        AddMarker("pause", node.Name);
     }
 
     /// <summary>Records a change to a stopped node's disk: "wipe", "reset" or "solo".</summary>
     public void DiskChanged(string what, SimulatedNode node)
     {
         Add(new { at = Now, @is = "disk", what, node = RecordedNode.Of(node, GetName) });
-        Mark("disk", node.Name);
+        AddMarker("disk", node.Name);
     }
 
     /// <summary>Records any other fault. <paramref name="what"/> is a key of <c>faults</c> in the page's <c>sentences.js</c>.</summary>
@@ -98,7 +98,7 @@ internal sealed class RunRecorder
     {
         if (GetName(from) is not { } source || GetName(to) is not { } target) return;
         Add(new { at = Now, @is = "cut", from = source, to = target });
-        Mark("cut", source);
+        AddMarker("cut", source);
         _cuts.Add([source, target]);
     }
 
@@ -106,7 +106,7 @@ internal sealed class RunRecorder
     {
         if (_cuts.Count == 0) return;
         Add(new { at = Now, @is = "heal" });
-        Mark("heal", node: null);
+        AddMarker("heal", node: null);
         _cuts.Clear();
     }
 
@@ -116,9 +116,10 @@ internal sealed class RunRecorder
         var due = delay is { } latency ? ToMicroseconds(_cluster.Now + latency) : (long?)null;
         Add(new
         {
-            at = Now, @is = "send", id = ++_messages, from = GetName(from), to = GetName(to), due, message = RecordedMessage.Of(message),
+            at = Now, @is = "send", id = ++_lastMessageId, from = GetName(from), to = GetName(to), due, message = RecordedMessage.Of(
+                message),
         });
-        return _messages;
+        return _lastMessageId;
     }
 
     /// <summary>Records the arrival or loss of a message. Its id is null if it was sent before recording started.</summary>
@@ -135,7 +136,7 @@ internal sealed class RunRecorder
             leader = GetName(change.Leader), cause = change.Cause,
             other = GetName(change.Other), silence = ToMicroseconds(change.Silence), votes = change.Votes.Select(GetName),
         });
-        if (change.To == Role.Leader) Mark("lead", node);
+        if (change.To == Role.Leader) AddMarker("lead", node);
     }
 
     private void Add(string node, PersistRequest persist)
@@ -154,9 +155,9 @@ internal sealed class RunRecorder
         where T : class => _slices.GetSlice(_cluster.Now)?.Add(recordedEvent);
 
     /// <summary>Records a key event as a marker. Markers cover the whole run, including the time outside the recording window.</summary>
-    private void Mark(string what, string? node)
+    private void AddMarker(string what, string? node)
     {
-        if (_marks.Count < MaxMarks) _marks.Add(RecordedJson.PreserveProperties(new { at = Now, @is = what, node }));
+        if (_markers.Count < MaxMarkers) _markers.Add(RecordedJson.PreserveProperties(new { at = Now, @is = what, node }));
     }
 
     private object CaptureState() => RecordedJson.PreserveProperties(new

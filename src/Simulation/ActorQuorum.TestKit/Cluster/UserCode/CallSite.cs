@@ -87,10 +87,12 @@ internal sealed class CallSiteRegistry
         var key = (operation, hasLines ? "" : keyWord, frames.ElementAtOrDefault(0), frames.ElementAtOrDefault(1), library);
         if (_known.TryGetValue(key, out var site) || _known.Count == MaxSites) return site;
 
-        var places = ListFrames(withLines: true).Where(IsApplicationFrame).Take(FramesPerSite).Select(Describe).ToList();
-        var place = places.Count > 0 ? $"at {string.Join(", called at ", places)}" : $"by {library?.DeclaringType?.Name ?? "a library"}";
+        var locations = ListFrames(withLines: true).Where(IsApplicationFrame).Take(FramesPerSite).Select(Describe).ToList();
+        var location = locations.Count > 0
+            ? $"at {string.Join(", called at ", locations)}"
+            : $"by {library?.DeclaringType?.Name ?? "a library"}";
         var line = frames is [{ Offset: not NoOffset } inner, ..] ? $"{operation} {inner}" : null;
-        return _known[key] = new(kind, $"{text} {place}", isForApplication) { Line = line, HasCaller = frames.Count > 1 };
+        return _known[key] = new(kind, $"{text} {location}", isForApplication) { Line = line, HasCaller = frames.Count > 1 };
     }
 
     /// <summary>

@@ -55,8 +55,8 @@ internal sealed class LibraryContext(UserProcess process, ClientLink link, Simul
         };
     }
 
-    public IChannel Open(string address, TokenSource? tokens, ClusterHeaderSource marks) =>
-        new SimulatedChannel(Router, link, () => process.Process, address, tokens, marks);
+    public IChannel Open(string address, TokenSource? tokens, ClusterHeaderSource getClusterFingerprint) =>
+        new SimulatedChannel(Router, link, () => process.Process, address, tokens, getClusterFingerprint);
 
     public IStoreGateway Decorate(IStoreGateway gateway) => new UserGateway(gateway, process);
 }

@@ -15,13 +15,13 @@ namespace ActorQuorum.TestKit.Cluster.UserCode;
 /// </summary>
 internal sealed partial class ProgramCallTracker(UserProcess process) : ILockObserver
 {
-    private readonly List<TimelineEntry> _open = [];
+    private readonly List<TimelineEntry> _pendingEntries = [];
     private readonly Dictionary<QuorumLock, TimelineEntry> _held = [];
     private readonly HashSet<string> _lockNames = [];
 
     /// <summary>Describes the locks that the program holds, and the locks and responses that it is waiting for.</summary>
     public IEnumerable<string> PendingOperations =>
-        _open.CountBy(entry => entry.Kind == TimelineEntryKind.Call ? $"awaits {entry.Text}" : entry.Text)
+        _pendingEntries.CountBy(entry => entry.Kind == TimelineEntryKind.Call ? $"awaits {entry.Text}" : entry.Text)
         .Select(same => same.Value == 1 ? same.Key : $"{same.Key} ({same.Value} times)");
 
     private Simulation Simulation => process.Host.Cluster.Simulation;
@@ -34,7 +34,7 @@ internal sealed partial class ProgramCallTracker(UserProcess process) : ILockObs
     public Task<CommandResult> Track(ReadOnlyMemory<byte> command, CallKind kind, Func<Task<CommandResult>> send)
     {
         WriteEnvelope.Open(command, out var inner);
-        var call = CallText.Read(inner);
+        var call = CallText.Parse(inner);
         if (call.Kind is CommandKind.LeaseKeepAlive or CommandKind.LeaseTimeToLive or CommandKind.LeaseKeys || IsLockKey(call.Key))
             return send();
 
@@ -105,7 +105,7 @@ internal sealed partial class ProgramCallTracker(UserProcess process) : ILockObs
 
     public void OnEnded()
     {
-        foreach (var entry in _open.ToList()) End(entry, "the process has ended");
+        foreach (var entry in _pendingEntries.ToList()) End(entry, "the process has ended");
     }
 
     private static string Describe(Exception? error) =>
@@ -130,9 +130,9 @@ internal sealed partial class ProgramCallTracker(UserProcess process) : ILockObs
     {
         // A program that still makes calls after its main function has returned is a long-running service.
         process.IsService |= process.IsCompleted;
-        _open.Add(Simulation.Timeline.Begin(Simulation.Now, kind, process.Name, text));
+        _pendingEntries.Add(Simulation.Timeline.Begin(Simulation.Now, kind, process.Name, text));
         Simulation.Trace.Writer?.WriteLine(TimelineText.Format(Simulation.Now, $"{process.Name}: {text}"));
-        return _open[^1];
+        return _pendingEntries[^1];
     }
 
     private void End(QuorumLock held, string result)
@@ -142,7 +142,7 @@ internal sealed partial class ProgramCallTracker(UserProcess process) : ILockObs
 
     private void End(TimelineEntry entry, string? result)
     {
-        _open.Remove(entry);
+        _pendingEntries.Remove(entry);
         Simulation.Timeline.End(Simulation.Now, entry, result);
         if (result is null) return;
         Simulation.Trace.Writer?.WriteLine(TimelineText.Format(Simulation.Now, $"{process.Name}: … {entry.Summary}"));

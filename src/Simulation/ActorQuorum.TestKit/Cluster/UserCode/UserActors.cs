@@ -17,14 +17,15 @@ namespace ActorQuorum.TestKit.Cluster.UserCode;
 /// </summary>
 internal sealed class UserActors(UserProcess process)
 {
-    private const string Dispatchers = "akka.persistence.dispatchers.default";
+    private const string PersistenceDispatcherPrefix = "akka.persistence.dispatchers.default";
 
     /// <summary>
     /// Dispatchers that Akka's modules add to the configuration on first use, and that must therefore be overridden in advance.
     /// </summary>
-    private static readonly string[] s_laterDispatchers =
+    private static readonly string[] s_lateDispatchers =
     [
-        $"{Dispatchers}-plugin-dispatcher", $"{Dispatchers}-replay-dispatcher", $"{Dispatchers}-stream-dispatcher",
+        $"{PersistenceDispatcherPrefix}-plugin-dispatcher", $"{PersistenceDispatcherPrefix}-replay-dispatcher",
+        $"{PersistenceDispatcherPrefix}-stream-dispatcher",
         "akka.actor.default-blocking-io-dispatcher", "akka.actor.default-fork-join-dispatcher", "akka.actor.task-dispatcher",
     ];
 
@@ -57,7 +58,7 @@ internal sealed class UserActors(UserProcess process)
     public static Config CreateOverrides(Config config)
     {
         var simulated = $"type = Dispatcher, executor = \"{SimulatedProcess.ExecutorName}\", throughput-deadline-time = 0ms";
-        var dispatchers = s_laterDispatchers.Union(config.IsEmpty ? [] : FindDispatchers("", config.Root))
+        var dispatchers = s_lateDispatchers.Union(config.IsEmpty ? [] : FindDispatchers("", config.Root))
             .Select(path => $"{path} {{ {simulated} }}");
         return ConfigurationFactory.ParseString($$"""
             akka { loglevel = INFO, coordinated-shutdown { run-by-actor-system-terminate = off, exit-clr = off } }

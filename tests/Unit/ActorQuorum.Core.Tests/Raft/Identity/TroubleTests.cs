@@ -20,7 +20,7 @@ public sealed class TroubleTests
     public void A_member_without_an_entry_that_it_acknowledged_stops_counting(long index, long term, bool isLost)
     {
         var reply = Beat(Leader.Beats(2, commit: index) with { CommitTerm = term });
-        (reply.Trouble, reply.CanVote).ShouldBe((isLost ? MemberTrouble.LostEntries : MemberTrouble.None, !isLost));
+        (reply.HealthIssue, reply.CanVote).ShouldBe((isLost ? MemberHealthIssue.LostEntries : MemberHealthIssue.None, !isLost));
     }
 
     [Fact]
@@ -54,9 +54,9 @@ public sealed class TroubleTests
     [Fact]
     public void A_directory_is_superseded_only_while_a_leader_says_so()
     {
-        Beat(Leader.Beats(2, commit: 3) with { KnownIncarnation = _node.Options.Incarnation + 1 }).Trouble
-            .ShouldBe(MemberTrouble.Superseded);
-        Beat(Leader.Beats(3) with { KnownIncarnation = _node.Options.Incarnation }).Trouble.ShouldBe(MemberTrouble.None);
+        Beat(Leader.Beats(2, commit: 3) with { KnownIncarnation = _node.Options.Incarnation + 1 }).HealthIssue
+            .ShouldBe(MemberHealthIssue.Superseded);
+        Beat(Leader.Beats(3) with { KnownIncarnation = _node.Options.Incarnation }).HealthIssue.ShouldBe(MemberHealthIssue.None);
     }
 
     [Fact]
@@ -64,17 +64,17 @@ public sealed class TroubleTests
     {
         Beat(Leader.Beats(2));
         _node.Receive(Leader.Appends(2, 2, 1, [2]));
-        var reported = new List<MemberTrouble>();
+        var reported = new List<MemberHealthIssue>();
         for (var beat = 0; beat < 10; beat++)
         {
             Pass(timeouts: 0.5);
             _node.Receive(Leader.Beats(2));
-            reported.Add(Leader.Take<HeartbeatReply>().Trouble);
+            reported.Add(Leader.Take<HeartbeatReply>().HealthIssue);
         }
 
-        reported.ShouldBe([.. Enumerable.Repeat(MemberTrouble.None, 9), MemberTrouble.DiskHung]);
+        reported.ShouldBe([.. Enumerable.Repeat(MemberHealthIssue.None, 9), MemberHealthIssue.DiskHung]);
         _node.Sync();
-        Beat(Leader.Beats(2)).Trouble.ShouldBe(MemberTrouble.None);
+        Beat(Leader.Beats(2)).HealthIssue.ShouldBe(MemberHealthIssue.None);
     }
 
     [Fact]
@@ -83,7 +83,7 @@ public sealed class TroubleTests
         Beat(Leader.Beats(2));
         _node.Receive(Leader.Appends(2, 2, 1, [2]));
         Pass(timeouts: 10);
-        _node.Core.Trouble.ShouldBe(MemberTrouble.None);
+        _node.Core.HealthIssue.ShouldBe(MemberHealthIssue.None);
     }
 
     [Fact]

@@ -43,7 +43,7 @@ public sealed class WipedMemberTests
         Beat(node);
         node.Receive(InSession(found.Confirms(1, 0, canVote: false), 2));
         node.Change(8, Promote(4));
-        node.ChangesRefused.ShouldHaveSingleItem().Refusal.ShouldBe(MembershipRefusal.LearnerNotReady);
+        node.ChangesRefused.ShouldHaveSingleItem().Refusal.ShouldBe(MembershipRejection.LearnerNotReady);
         node.Receive(InSession(lost.Acknowledges(1, 3), 2));
         node.Change(9, Promote(4));
         node.ChangesRefused.Count.ShouldBe(2, "a late message from the lost data directory is ignored");

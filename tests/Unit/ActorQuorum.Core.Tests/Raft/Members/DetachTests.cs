@@ -17,7 +17,7 @@ public sealed class DetachTests
         leader.Change(7, Detach(1));
         cluster.Run(TimeSpan.FromSeconds(1));
         leader.Role.ShouldBe(Role.Follower);
-        leader.ChangesRefused.ShouldHaveSingleItem().Refusal.ShouldBe(MembershipRefusal.NotLeader);
+        leader.ChangesRefused.ShouldHaveSingleItem().Refusal.ShouldBe(MembershipRejection.NotLeader);
         var next = cluster.Nodes.Single(n => n.Role == Role.Leader);
         next.Term.ShouldBe(2);
         GetVoters(next).ShouldBe([1, 2, 3]);

@@ -157,7 +157,7 @@ public sealed class JointConsensusTests
         node.Core.Membership.IsJoint.ShouldBeFalse();
         GetVoters(node).ShouldBe([1, 2, 3]);
         var refused = node.ChangesRefused.ShouldHaveSingleItem();
-        refused.Refusal.ShouldBe(MembershipRefusal.OutcomeUnknown);
+        refused.Refusal.ShouldBe(MembershipRejection.OutcomeUnknown);
         node.Configurations[^1].Latest.ShouldBe(node.Core.Membership);
     }
 
@@ -169,7 +169,7 @@ public sealed class JointConsensusTests
         Heartbeats(node, 2, 3);
         node.Change(7, Detach(3));
         node.Change(8, Learn(4));
-        node.ChangesRefused.Select(r => r.Refusal).ShouldBe([MembershipRefusal.NotReady, MembershipRefusal.NotReady]);
+        node.ChangesRefused.Select(r => r.Refusal).ShouldBe([MembershipRejection.NotReady, MembershipRejection.NotReady]);
         node.Receive(node.Peer(2).Acknowledges(1, 1));
         Heartbeats(node, 2, 3);
         node.Change(9, Detach(3));
@@ -186,7 +186,7 @@ public sealed class JointConsensusTests
         Commit(node, 2);
         node.Receive(node.Peer(4).Introduces(FoundingPhase.Gathering));
         node.Change(8, Learn(5));
-        node.ChangesRefused.ShouldHaveSingleItem().Refusal.ShouldBe(MembershipRefusal.NotReady);
+        node.ChangesRefused.ShouldHaveSingleItem().Refusal.ShouldBe(MembershipRejection.NotReady);
     }
 
     [Fact]
@@ -199,7 +199,7 @@ public sealed class JointConsensusTests
         node.Change(8, Learn(4));
         Commit(node, 2);
         node.Change(9, Learn(4));
-        node.ChangesRefused.Select(r => r.Refusal).ShouldBe([MembershipRefusal.ChangeInProgress, MembershipRefusal.ChangeInProgress]);
+        node.ChangesRefused.Select(r => r.Refusal).ShouldBe([MembershipRejection.ChangeInProgress, MembershipRejection.ChangeInProgress]);
         Commit(node, 2);
         node.Change(10, Learn(4));
         node.ChangesRefused.Count.ShouldBe(2);
@@ -212,7 +212,7 @@ public sealed class JointConsensusTests
         var node = CoreCluster.Of(3)[1];
         node.Receive(node.Peer(2).Beats(1));
         node.Change(7, Learn(4));
-        node.ChangesRefused.ShouldHaveSingleItem().Refusal.ShouldBe(MembershipRefusal.NotLeader);
+        node.ChangesRefused.ShouldHaveSingleItem().Refusal.ShouldBe(MembershipRejection.NotLeader);
     }
 
     [Fact]
@@ -223,7 +223,7 @@ public sealed class JointConsensusTests
         cluster[2].IsUp = false;
         cluster.Run(TimeSpan.FromSeconds(1));
         leader.Change(7, Detach(3));
-        leader.ChangesRefused.ShouldHaveSingleItem().Refusal.ShouldBe(MembershipRefusal.NoMajority);
+        leader.ChangesRefused.ShouldHaveSingleItem().Refusal.ShouldBe(MembershipRejection.NoMajority);
         GetVoters(leader).ShouldBe([1, 2, 3]);
         leader.Change(8, Detach(2));
         cluster.Settle();
@@ -237,7 +237,7 @@ public sealed class JointConsensusTests
         Candidates.MakeLeader(node);
         node.Receive(node.Peer(2).Acknowledges(1, 1));
         node.Change(7, Detach(2));
-        node.ChangesRefused.ShouldHaveSingleItem().Refusal.ShouldBe(MembershipRefusal.NotReady);
+        node.ChangesRefused.ShouldHaveSingleItem().Refusal.ShouldBe(MembershipRejection.NotReady);
         for (var beat = 0; beat < 8; beat++)
         {
             node.Cluster.Advance(CoreCluster.Heartbeat, node);
@@ -245,7 +245,7 @@ public sealed class JointConsensusTests
         }
 
         node.Change(8, Detach(2));
-        node.ChangesRefused[^1].Refusal.ShouldBe(MembershipRefusal.NoMajority);
+        node.ChangesRefused[^1].Refusal.ShouldBe(MembershipRejection.NoMajority);
         Heartbeats(node, 3);
         node.Change(9, Detach(2));
         node.Core.Membership.IsJoint.ShouldBeTrue();
@@ -260,7 +260,7 @@ public sealed class JointConsensusTests
         node.Change(7, Detach(3));
         node.Tick();
         node.Change(8, Detach(3));
-        node.ChangesRefused.Select(refused => refused.Refusal).ShouldBe([MembershipRefusal.NotReady, MembershipRefusal.NotReady]);
+        node.ChangesRefused.Select(refused => refused.Refusal).ShouldBe([MembershipRejection.NotReady, MembershipRejection.NotReady]);
         Heartbeats(node, 2);
         node.Change(9, Detach(3));
         node.Core.Membership.IsJoint.ShouldBeTrue();

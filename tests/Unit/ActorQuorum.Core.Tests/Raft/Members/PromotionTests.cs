@@ -99,7 +99,7 @@ public sealed class PromotionTests
         cluster.Run(TimeSpan.FromSeconds(1));
         leader.Change(9, Promote(4));
         leader.ChangesRefused[^1].Text.ShouldContain("does not respond");
-        leader.ChangesRefused.ShouldAllBe(r => r.Refusal == MembershipRefusal.LearnerNotReady);
+        leader.ChangesRefused.ShouldAllBe(r => r.Refusal == MembershipRejection.LearnerNotReady);
         GetLearners(leader).ShouldBe([4]);
     }
 

@@ -89,7 +89,7 @@ public sealed class NodeActorTests
         _node.Turn(NodeFixture.Self);
         var (request, reply) = _node.Change(new DetachMembers([NodeFixture.Other]));
         _node.TakeChanges().ShouldBe([request.Id]);
-        _node.RefuseChange(new(request.Id, MembershipRefusal.NotReady, "the leader was just elected"));
+        _node.RefuseChange(new(request.Id, MembershipRejection.NotReady, "the leader was just elected"));
         _node.TakeChanges().ShouldBeEmpty();
         _node.Advance(Tick);
         _node.TakeChanges().ShouldBe([request.Id]);

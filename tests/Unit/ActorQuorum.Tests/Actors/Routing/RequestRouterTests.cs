@@ -90,7 +90,7 @@ public sealed class RequestRouterTests
         _node.Flush();
         if (hasNewLeader) _node.Elect(s_peer, term: 2);
         if (isRead) _node.Refuse(call.Request.Id);
-        else _node.Decide(new([], [new(call.Request.Id, MembershipRefusal.NotLeader, "refused")], null));
+        else _node.Decide(new([], [new(call.Request.Id, MembershipRejection.NotLeader, "refused")], null));
         _node.Flush().Count.ShouldBe(hasNewLeader ? 1 : 0);
         _node.Tick();
         _node.Flush().Count.ShouldBe(hasNewLeader ? 0 : 1);

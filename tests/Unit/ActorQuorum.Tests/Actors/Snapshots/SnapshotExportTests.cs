@@ -16,7 +16,7 @@ public sealed class SnapshotExportTests
         var callers = RequestExport(3);
         _fixture.Storage.ShouldContain(SnapshotRequested.Instance);
         _fixture.Take(9);
-        foreach (var caller in callers) caller.Export!.Head.Index.ShouldBe(9);
+        foreach (var caller in callers) caller.Export!.Header.Index.ShouldBe(9);
         _fixture.Files.ShouldHaveSingleItem();
     }
 
@@ -31,7 +31,7 @@ public sealed class SnapshotExportTests
         first.Export.ShouldNotBeNull();
         late.Export.ShouldBeNull("the snapshot began before the request");
         _fixture.Take(12);
-        late.Export!.Head.Index.ShouldBe(12);
+        late.Export!.Header.Index.ShouldBe(12);
     }
 
     [Fact]

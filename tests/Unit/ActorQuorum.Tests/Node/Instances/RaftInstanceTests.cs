@@ -29,7 +29,7 @@ public sealed class RaftInstanceTests
 
         if (fails)
         {
-            node.Actors.Context.Node.Tell(new object());
+            node.Actors.Host.Node.Tell(new object());
             await Should.ThrowAsync<InvalidOperationException>(() => node.Completion.InTime());
         }
 

@@ -6,7 +6,7 @@ namespace ActorQuorum.Tests.StateMachine.Auth;
 [Trait("Kind", "gate")]
 public sealed class AuthTokensTests
 {
-    private static readonly TimeSpan s_almostLifetime = AuthTokens.Lifetime - TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan s_almostLifetime = AuthTokens.DefaultIdleTime - TimeSpan.FromSeconds(1);
 
     private readonly AuthFixture _fixture = AuthFixture.Enabled();
     private readonly ManualTime _time = new();
@@ -50,7 +50,7 @@ public sealed class AuthTokensTests
         }
 
         _other.Find(_fixture.State, token).ShouldBeNull("the token was not used on this member");
-        _time.Advance(AuthTokens.Lifetime + TimeSpan.FromSeconds(1));
+        _time.Advance(AuthTokens.DefaultIdleTime + TimeSpan.FromSeconds(1));
         _issuer.Find(_fixture.State, token).ShouldBeNull();
         _issuer.Find(_fixture.State, token).ShouldBeNull("an expired token stays invalid");
     }
@@ -108,7 +108,7 @@ public sealed class AuthTokensTests
     public void The_cache_releases_idle_tokens()
     {
         var idle = UseOnce();
-        _time.Advance(2 * AuthTokens.Lifetime);
+        _time.Advance(2 * AuthTokens.DefaultIdleTime);
 
         UseOnce();
 

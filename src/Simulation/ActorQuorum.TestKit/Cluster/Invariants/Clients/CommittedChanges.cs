@@ -62,9 +62,9 @@ internal sealed class CommittedChanges(CommittedIsDurable committed, AppliedOnce
         var content = new SortedDictionary<string, (long, string)>(StringComparer.Ordinal);
 
         // The keys of the Akka.Persistence journal are skipped, because no simulated watcher covers them.
-        foreach (var slot in keys)
-            if (!CompactionWatermark.IsJournal(slot.Key) && slot.Key.Length <= MaxWatchedKeyBytes)
-                content.Add(ToText(slot.Key), (slot.Newest.ModRevision, ToText(slot.Newest.Value.Span)));
+        foreach (var keyEntry in keys)
+            if (!CompactionWatermark.IsJournal(keyEntry.Key) && keyEntry.Key.Length <= MaxWatchedKeyBytes)
+                content.Add(ToText(keyEntry.Key), (keyEntry.Newest.ModRevision, ToText(keyEntry.Newest.Value.Span)));
         foreach (var key in _content.Keys.Union(content.Keys).Order(StringComparer.Ordinal))
         {
             var (old, now) = (_content.GetValueOrDefault(key), content.GetValueOrDefault(key));

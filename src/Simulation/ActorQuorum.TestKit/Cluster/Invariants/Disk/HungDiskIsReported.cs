@@ -26,7 +26,7 @@ internal sealed class HungDiskIsReported(CoverageCounts coverage) : ClusterInvar
             // A longer gap between two clock ticks means that the process was paused.
             if (now - wait.LastTick is { } gap && gap <= node.ElectionTimeout / 2) wait.Duration += gap;
             wait.LastTick = now;
-            if (wait.Duration > node.ElectionTimeout * MaxTimeouts && node.Core.Trouble == MemberTrouble.None)
+            if (wait.Duration > node.ElectionTimeout * MaxTimeouts && node.Core.HealthIssue == MemberHealthIssue.None)
                 Require(false, $"{node.Name} reports no trouble after waiting {wait.Duration.TotalSeconds:F3} s for its disk");
         }
     }

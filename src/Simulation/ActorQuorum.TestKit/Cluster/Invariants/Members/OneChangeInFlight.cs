@@ -9,13 +9,13 @@ namespace ActorQuorum.TestKit.Cluster.Invariants.Members;
 internal sealed class OneChangeInFlight(CoverageCounts coverage) : ClusterInvariant
 {
     /// <summary>The log index of each node's latest configuration at the previous check, by node number.</summary>
-    private readonly SortedDictionary<int, long> _seen = [];
+    private readonly SortedDictionary<int, long> _configurationIndexes = [];
 
     public override void Changed(SimulatedNode node, CoreView before)
     {
         var core = node.Core;
-        var last = _seen.GetValueOrDefault(node.Number);
-        _seen[node.Number] = core.MembershipIndex;
+        var last = _configurationIndexes.GetValueOrDefault(node.Number);
+        _configurationIndexes[node.Number] = core.MembershipIndex;
         var isStillLeader = core.Role == Role.Leader && before.Role == Role.Leader && before.Term == core.Term;
         if (!isStillLeader || core.MembershipIndex == last) return;
         coverage.Changes++;
@@ -28,5 +28,5 @@ internal sealed class OneChangeInFlight(CoverageCounts coverage) : ClusterInvari
             $"{node.Name} changes the members at {core.MembershipIndex} in term {core.Term}, but has not committed an entry of that term");
     }
 
-    public override void Crashed(SimulatedNode node) => _seen.Remove(node.Number);
+    public override void Crashed(SimulatedNode node) => _configurationIndexes.Remove(node.Number);
 }

@@ -3,7 +3,7 @@ namespace ActorQuorum.Core.Raft.Messages;
 /// <summary>
 /// The storage fault that a follower reports to the leader in its heartbeat replies. The numeric values are part of the wire format.
 /// </summary>
-internal enum MemberTrouble
+internal enum MemberHealthIssue
 {
     None = 0,
 

@@ -9,7 +9,7 @@ namespace ActorQuorum.Cli.Offline;
 /// The options <c>--give-up</c> and <c>--give-up-all</c> of <c>aq solo</c> and <c>aq recover</c>. A node that continues alone cannot repair
 /// corrupt data from other members, so the operator must explicitly agree to discard the affected keys.
 /// </summary>
-internal sealed class GiveUpOptions
+internal sealed class DiscardOptions
 {
     private const int MaxNamedInAdvice = 5;
 

@@ -20,44 +20,45 @@ namespace ActorQuorum.Client.Sessions;
 /// <item>Switch to the successor, unless the client would lose its login there.</item>
 /// </list>
 /// </remarks>
-internal sealed class ClusterSurvey(Session session, HomeCluster home)
+internal sealed class ClusterProbe(Session session, HomeCluster home)
 {
     private static readonly TimeSpan s_timeout = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan s_timeoutForStreams = TimeSpan.FromSeconds(6);
     private static readonly TimeSpan s_loginTimeout = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan s_trialPause = TimeSpan.FromMilliseconds(100);
-    private static readonly TimeSpan s_periodWithStranger = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan s_periodWithForeignCluster = TimeSpan.FromMilliseconds(500);
     private static readonly TimeSpan s_periodInDoubt = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan s_period = TimeSpan.FromMinutes(1);
 
     private readonly Lock _gate = new();
     private volatile Task _running = Task.CompletedTask;
     private long _endedAt = Scheduler.Time.GetTimestamp();
-    private long _refusedAt;
-    private volatile string _seen = "";
+    private long _rejectedAt;
+    private volatile string _seenClustersText = "";
 
     /// <summary>Why the client could not switch to the successor, as a clause for an error message. Otherwise null.</summary>
-    private volatile string? _obstacle;
+    private volatile string? _loginProblem;
 
     /// <summary>
     /// Whether a call must wait for <see cref="AdmitAsync"/>, because no cluster is chosen yet, or because nothing else would reveal a
     /// foreign node. The latter applies to a single idle endpoint with etcd or an older release (bootstrap ID 0), which ignores the
     /// expected cluster in a request.
     /// </summary>
-    public bool MustAsk =>
-        (home.Current is not { } cluster || (cluster.Mark.BootstrapId == 0 && session.Endpoints.Count == 1 && session.Responsive is null))
-        && !WasRefused;
+    public bool NeedsProbeBeforeCall =>
+        (home.Current is not { } cluster
+            || (cluster.Fingerprint.BootstrapId == 0 && session.Endpoints.Count == 1 && session.Responsive is null))
+        && !WasRecentlyRejected;
 
     /// <summary>
     /// Whether the member list was recently denied, as some servers and proxies do before a login. Calls then proceed unchecked.
     /// </summary>
-    private bool WasRefused => Volatile.Read(ref _refusedAt) != 0 && Scheduler.Time.GetElapsedTime(_refusedAt) < s_periodInDoubt;
+    private bool WasRecentlyRejected => Volatile.Read(ref _rejectedAt) != 0 && Scheduler.Time.GetElapsedTime(_rejectedAt) < s_periodInDoubt;
 
     /// <summary>Makes an endpoint expect the home cluster, and report foreign nodes to this survey.</summary>
     public Endpoint Attach(Endpoint endpoint)
     {
         endpoint.Home = home;
-        endpoint.OnForeignNode = OnStranger;
+        endpoint.OnForeignNode = OnForeignNode;
         return endpoint;
     }
 
@@ -66,53 +67,54 @@ internal sealed class ClusterSurvey(Session session, HomeCluster home)
     public async Task AdmitAsync(Endpoint endpoint, CallRules rules, CancellationToken cancellationToken)
     {
         if (rules.RetryMode == RetryMode.Stream) rules = rules with { Deadline = Deadline.After(s_timeoutForStreams) };
-        if (await TryAskAsync(endpoint, rules, cancellationToken).AnyContext() is not { } answer) return;
+        if (await TryIdentifyClusterAsync(endpoint, rules, cancellationToken).AnyContext() is not { } identified) return;
         if (home.Current is null)
         {
             // If the cluster has too few members to account for most of the addresses, another cluster may be behind the rest, so wait
             // longer for them.
-            var patience = 2 * answer.Members.Length > session.Endpoints.Count ? s_timeout / 2 : s_timeout;
-            var timeout = TimeSpan.FromTicks(Math.Min(patience.Ticks, rules.Deadline.Remaining.Ticks / 3));
-            await Start(answer, timeout).WaitAsync(cancellationToken).AnyContext();
+            var maxWait = 2 * identified.Members.Length > session.Endpoints.Count ? s_timeout / 2 : s_timeout;
+            var timeout = TimeSpan.FromTicks(Math.Min(maxWait.Ticks, rules.Deadline.Remaining.Ticks / 3));
+            await Start(identified, timeout).WaitAsync(cancellationToken).AnyContext();
         }
 
-        if (home.Current?.Mark.Matches(answer.Mark) != true) throw endpoint.TranslateException(Endpoint.OtherCluster());
+        if (home.Current?.Fingerprint.Matches(identified.Fingerprint) != true) throw endpoint.TranslateException(Endpoint.OtherCluster());
     }
 
     /// <summary>Called for each response from the home cluster. Starts the periodic survey if it is due.</summary>
-    public void OnAnswered()
+    public void OnResponse()
     {
         if (home.Current is not { } cluster) return;
 
         // A new cluster raises its feature level (the features that all members support) after its first election, so check it again soon.
-        var isNew = cluster.IsBlank || (cluster.Mark.BootstrapId != 0 && !cluster.ReportsProgress);
-        var isInDoubt = isNew || home.IsUnlisted || home.Mismatch.Warning is not null || !cluster.HasMostOf(session.Endpoints.Count);
-        StartAfter(isInDoubt ? s_periodInDoubt : s_period);
+        var isNew = cluster.IsBlank || (cluster.Fingerprint.BootstrapId != 0 && !cluster.ReportsProgress);
+        var isInDoubt = isNew || home.IsUnlisted || home.Mismatch.Warning is not null
+            || !cluster.RespondsAtMajorityOf(session.Endpoints.Count);
+        StartIfDue(isInDoubt ? s_periodInDoubt : s_period);
     }
 
     /// <summary>
     /// Called when a node of a foreign cluster has responded. Starts a survey if one is due, and returns the error message.
     /// </summary>
-    public string OnStranger()
+    public string OnForeignNode()
     {
         if (home.Current is not { } cluster)
-            return $"the endpoints belong to different clusters ({_seen}). Remove the wrong ones, or stop their nodes";
-        StartAfter(cluster.Mark.BootstrapId == 0 ? s_trialPause : s_periodWithStranger);
-        return $"this node belongs to another cluster{_obstacle}, and the client stays with cluster {cluster.Mark}. "
+            return $"the endpoints belong to different clusters ({_seenClustersText}). Remove the wrong ones, or stop their nodes";
+        StartIfDue(cluster.Fingerprint.BootstrapId == 0 ? s_trialPause : s_periodWithForeignCluster);
+        return $"this node belongs to another cluster{_loginProblem}, and the client stays with cluster {cluster.Fingerprint}. "
             + "If that cluster is permanently gone, restart the client";
     }
 
     public void OnEndpointsChanged()
     {
-        if (home.Current is not null) StartAfter(TimeSpan.Zero);
+        if (home.Current is not null) StartIfDue(TimeSpan.Zero);
     }
 
-    private static async Task<SeenCluster?> AskAsync(
-        Endpoint endpoint, Func<Endpoint, CallOptions, AsyncUnaryCall<MemberListResponse>> question, TimeSpan timeout)
+    private static async Task<SeenCluster?> ProbeAsync(
+        Endpoint endpoint, Func<Endpoint, CallOptions, AsyncUnaryCall<MemberListResponse>> probe, TimeSpan timeout)
     {
         try
         {
-            return SeenCluster.From(endpoint.Address, await endpoint.CallAsync(question, timeout).AnyContext());
+            return SeenCluster.From(endpoint.Address, await endpoint.CallAsync(probe, timeout).AnyContext());
         }
         catch (Exception e) when (e is CallFailedException or ObjectDisposedException)
         {
@@ -123,23 +125,23 @@ internal sealed class ClusterSurvey(Session session, HomeCluster home)
     private async Task<bool> IsServingAsync(SeenCluster cluster, TimeSpan timeout)
     {
         var checks = session.Endpoints.Where(endpoint => cluster.Addresses.Contains(endpoint.Address))
-            .Select(endpoint => AskAsync(endpoint, Endpoint.StartQuorumProbe, timeout));
+            .Select(endpoint => ProbeAsync(endpoint, Endpoint.StartQuorumProbe, timeout));
         return (await Task.WhenAll(checks).AnyContext()).Any(response => response is not null);
     }
 
     /// <summary>Returns the endpoint's cluster, or null if the endpoint denies the member list.</summary>
-    private async Task<SeenCluster?> TryAskAsync(Endpoint endpoint, CallRules rules, CancellationToken cancellationToken)
+    private async Task<SeenCluster?> TryIdentifyClusterAsync(Endpoint endpoint, CallRules rules, CancellationToken cancellationToken)
     {
         try
         {
-            var question = new CallRules(RetryMode.Idempotent, rules.Deadline, Supervision.Hedges);
-            var attempt = new SupervisedAttempt<MemberListResponse>(session, endpoint, Endpoint.StartClusterProbe, question);
+            var probe = new CallRules(RetryMode.Idempotent, rules.Deadline, Supervision.Hedges);
+            var attempt = new SupervisedAttempt<MemberListResponse>(session, endpoint, Endpoint.StartClusterProbe, probe);
             return SeenCluster.From(endpoint.Address, await attempt.RunAsync(cancellationToken).AnyContext());
         }
         catch (CallFailedException e)
             when (e.Code != ErrorCode.OldToken && (e.Failure is CallFailure.Rejected or CallFailure.WrongEndpoint || e.LacksMethod))
         {
-            Volatile.Write(ref _refusedAt, Scheduler.Time.GetTimestamp());
+            Volatile.Write(ref _rejectedAt, Scheduler.Time.GetTimestamp());
             return null;
         }
         catch (CallFailedException e) when (e.MayHaveEffect && rules.RetryMode is RetryMode.Deduplicated or RetryMode.AfterNoEffect)
@@ -149,7 +151,7 @@ internal sealed class ClusterSurvey(Session session, HomeCluster home)
         }
     }
 
-    private void StartAfter(TimeSpan period)
+    private void StartIfDue(TimeSpan period)
     {
         if (_running.IsCompleted && Scheduler.Time.GetElapsedTime(Volatile.Read(ref _endedAt)) >= period) _ = Start(first: null, s_timeout);
     }
@@ -186,46 +188,47 @@ internal sealed class ClusterSurvey(Session session, HomeCluster home)
 
     private async Task SurveyAsync(SeenCluster? first, TimeSpan timeout)
     {
-        var stay = home.Stay;
+        var epoch = home.Epoch;
         var endpoints = session.Endpoints;
         var seen = await FindClustersAsync(endpoints, first, timeout).AnyContext();
-        if (stay.HasEnded) return;
-        _seen = string.Join(" and ", seen);
-        if (home.OnSurveyed(seen, [.. endpoints.Select(endpoint => endpoint.Address)]) is not { } successor) return;
-        _obstacle = home.HasLogin
-            ? await TryLogInAsync(endpoints.First(endpoint => endpoint.Address == successor.Addresses[0]), successor.Mark).AnyContext()
+        if (epoch.HasEnded) return;
+        _seenClustersText = string.Join(" and ", seen);
+        if (home.OnProbed(seen, [.. endpoints.Select(endpoint => endpoint.Address)]) is not { } successor) return;
+        _loginProblem = home.HasLogin
+            ? await TryLogInAsync(endpoints.First(endpoint => endpoint.Address == successor.Addresses[0]), successor.Fingerprint)
+                .AnyContext()
             : null;
-        if (_obstacle is null) home.MoveTo(successor, stay);
+        if (_loginProblem is null) home.MoveTo(successor, epoch);
     }
 
     private async Task<List<SeenCluster>> FindClustersAsync(IReadOnlyList<Endpoint> endpoints, SeenCluster? first, TimeSpan timeout)
     {
-        List<SeenCluster> answers = first is null ? [] : [first];
-        var open = endpoints.Where(next => next.Address != first?.Addresses[0])
-            .Select(next => AskAsync(next, Endpoint.StartClusterProbe, timeout)).ToList();
-        while (open.Count > 0 && !IsChoiceClear(answers, endpoints.Count))
+        List<SeenCluster> responses = first is null ? [] : [first];
+        var pending = endpoints.Where(next => next.Address != first?.Addresses[0])
+            .Select(next => ProbeAsync(next, Endpoint.StartClusterProbe, timeout)).ToList();
+        while (pending.Count > 0 && !IsChoiceClear(responses, endpoints.Count))
         {
-            var asked = await Task.WhenAny(open).AnyContext();
-            open.Remove(asked);
-            if (await asked.AnyContext() is { } answer) answers.Add(answer);
+            var completed = await Task.WhenAny(pending).AnyContext();
+            pending.Remove(completed);
+            if (await completed.AnyContext() is { } identified) responses.Add(identified);
         }
 
         // The nodes at most of the addresses may be a minority of their cluster, with its recovered successor at another address. Wait for
         // the remaining responses unless they prove to have a quorum.
-        var seen = SeenCluster.Group(answers);
-        if (open.Count > 0 && !seen[0].HasMostOf(seen[0].Members.Length))
+        var seen = SeenCluster.Group(responses);
+        if (pending.Count > 0 && !seen[0].RespondsAtMajorityOf(seen[0].Members.Length))
         {
-            var remaining = Task.WhenAll(open);
+            var remaining = Task.WhenAll(pending);
             var isServing = IsServingAsync(seen[0], timeout);
             if (await Task.WhenAny(isServing, remaining).AnyContext() == remaining || !await isServing.AnyContext())
-                seen = SeenCluster.Group([.. answers, .. (await remaining.AnyContext()).OfType<SeenCluster>()]);
+                seen = SeenCluster.Group([.. responses, .. (await remaining.AnyContext()).OfType<SeenCluster>()]);
         }
 
         return [.. await Task.WhenAll(seen.Select(CheckQuorumAsync)).AnyContext()];
 
         async Task<SeenCluster> CheckQuorumAsync(SeenCluster cluster)
         {
-            var isHome = home.Current?.Mark.Matches(cluster.Mark) == true;
+            var isHome = home.Current?.Fingerprint.Matches(cluster.Fingerprint) == true;
             var mayBeReplaced = isHome ? seen.Count > 1 : cluster.FindRecovery(seen) is not null;
             return mayBeReplaced ? cluster with { IsServing = await IsServingAsync(cluster, timeout).AnyContext() } : cluster;
         }
@@ -235,9 +238,10 @@ internal sealed class ClusterSurvey(Session session, HomeCluster home)
     /// Whether the survey can end early, so that a hung node does not delay the waiting calls. One cluster must have most of the addresses,
     /// and the survey must be making the first choice or learning the home cluster's missing bootstrap ID.
     /// </summary>
-    private bool IsChoiceClear(List<SeenCluster> answers, int addresses) =>
-        SeenCluster.Group(answers) is [var largest, ..] && largest.HasMostOf(addresses)
-        && (home.Current is not { Mark: var mark } || (mark.BootstrapId == 0 && mark != largest.Mark && mark.Matches(largest.Mark)));
+    private bool IsChoiceClear(List<SeenCluster> responses, int addresses) =>
+        SeenCluster.Group(responses) is [var largest, ..] && largest.RespondsAtMajorityOf(addresses)
+        && (home.Current is not { Fingerprint: var mark }
+            || (mark.BootstrapId == 0 && mark != largest.Fingerprint && mark.Matches(largest.Fingerprint)));
 
     /// <summary>Returns why the client cannot log in to the successor, as a clause for an error message, or null if it can.</summary>
     private static async Task<string?> TryLogInAsync(Endpoint endpoint, ClusterFingerprint cluster)
@@ -247,7 +251,7 @@ internal sealed class ClusterSurvey(Session session, HomeCluster home)
             var headers = new Metadata { { ClusterFingerprint.Header, cluster.ToString() } };
             var request = endpoint.Login?.ReadCredentials() ?? new();
             await endpoint.CallAsync(
-                (node, options) => node.Calls.AsyncUnaryCall(EtcdMethods.Authenticate, null, options.WithHeaders(headers), request),
+                (target, options) => target.Calls.AsyncUnaryCall(EtcdMethods.Authenticate, null, options.WithHeaders(headers), request),
                 s_loginTimeout).AnyContext();
             return null;
         }
