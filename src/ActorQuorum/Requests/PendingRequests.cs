@@ -271,7 +271,8 @@ internal sealed class PendingRequests(Replica replica)
     {
         { Stage: RequestStage.Waiting, Hold: { Reason: { } reason } hold } when !leader.IsNone => (hold.Error, reason),
         { Stage: RequestStage.Waiting } when !leader.IsNone && leader != replica.Self => (QuorumError.LeaderUnreachable,
-            $"the leader {replica.NameOf(leader)} could not be reached within {timeout}; check the network between this node and the leader"),
+            $"the leader {replica.NameOf(leader)} could not be reached within {timeout}; check the network between this node "
+            + "and the leader"),
         { Stage: RequestStage.Waiting } => (QuorumError.NoLeader,
             $"no leader could be reached within {timeout}; check that a majority of the members is running and connected"),
         { IsQuery: true } => (QuorumError.TimedOut, $"no response within {timeout}; you can safely retry the request"),

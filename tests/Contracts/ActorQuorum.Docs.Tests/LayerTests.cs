@@ -42,7 +42,8 @@ public sealed partial class LayerTests
 
         FolderGraph.Read("ActorQuorum")
             .Where(use => index.Contains(use.To) && !contract.Contains(use.Used.Split('.')[^1]) && !owners.Contains(use.From))
-            .Where(use => TopOf(use.From) is "StateMachine" or "Requests" || use.From is "Node" or "Actors/Routing")
+            .Where(use => TopOf(use.From) is "StateMachine" or "Requests" || use.From is "Node" or "Actors/Routing"
+                || use.User == "ActorQuorum.Actors.NodeActor")
             .ShouldBeEmpty();
     }
 
@@ -52,13 +53,13 @@ public sealed partial class LayerTests
         string[] folders =
             ["Actors/Indexes", "Actors/Snapshots", "Actors/Maintenance", "Actors/Values", "StateMachine/Lsm", "StateMachine/Lsm/Merges"];
         string[] snapshots = ["StoreFiles", "SnapshotTrigger", "SnapshotImport", "ValueImport"];
-        string[] room = ["StoreSpace", "PublishedState", "Compactions", "SpaceAlarms", "Backlog"];
+        string[] room = ["StoreSpace", "PublishedState", "Compactions", "SpaceAlarms", "IndexMaintenanceBacklog"];
         var root = Path.Combine(Repository.Root, "src", "ActorQuorum");
 
         Directory.EnumerateFiles(root, "*.cs", SearchOption.AllDirectories)
             .Where(file => File.ReadAllText(file).Contains("HasFiles", StringComparison.Ordinal))
             .Where(file => !folders.Contains(Path.GetRelativePath(root, Path.GetDirectoryName(file)!).Replace('\\', '/')))
-            .Select(Path.GetFileNameWithoutExtension).Except([.. snapshots, .. room]).ShouldBeEmpty();
+            .Select(Path.GetFileNameWithoutExtension).Except([.. snapshots, .. room, "MaintenanceActor"]).ShouldBeEmpty();
     }
 
     private static string TopOf(string folder) => folder.Split('/')[0];

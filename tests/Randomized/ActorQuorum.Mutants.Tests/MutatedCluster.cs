@@ -25,7 +25,7 @@ internal sealed class MutatedCluster
         {
             { FillsStore: true } => "ActorQuorum.Proofs.FullStoreRun",
             { UnderPressure: true } => "ActorQuorum.Proofs.Pressure.PressureRun",
-            { HasSickMembers: true } => "ActorQuorum.Proofs.SickMinorities.SickMinorityRun",
+            { HasSickMembers: true } => "ActorQuorum.Proofs.SickMinorities.DegradedMinorityRun",
             { HasOperator: true } => "ActorQuorum.Proofs.JournalOperators.JournalOperatorRun",
             { HasSeveralClusters: true } => "ActorQuorum.Proofs.JournalClusters.JournalClustersRun",
             _ => simulation + "Run",

@@ -26,7 +26,7 @@ internal static class CoverageGate
     {
         // The tool rewrites the assemblies, so it gets a copy.
         var program = ProgramCopy.Create(s_folder);
-        var assemblies = MeasuredCode.Files.Keys.Select(path => $"[{path.Split('/')[1]}]*").Distinct();
+        var assemblies = MeasuredCode.Projects.Select(project => $"[{Path.GetFileName(project)}]*");
         using var run = Process.Start("dotnet",
         [
             "test", program, "--collect", "XPlat Code Coverage", "--results-directory", s_folder, "--test-adapter-path", FindCoverlet(),
@@ -66,9 +66,11 @@ internal static class CoverageGate
     /// <summary>Returns the folders of the measured projects that do not count. They run faster without the tool.</summary>
     private static IEnumerable<string> FindOtherFolders()
     {
-        var projects = MeasuredCode.Files.Keys.Select(path => Path.Combine(Repository.Root, "src", path.Split('/')[1])).Distinct();
+        var projects = MeasuredCode.Projects.Select(project => Path.Combine(Repository.Root, project));
         return projects.SelectMany(project => Directory.EnumerateFiles(project, "*.cs", SearchOption.AllDirectories))
-            .Select(MeasuredCode.ToRelative).Except(MeasuredCode.Files.Keys).Select(path => path[..path.LastIndexOf('/')]).Distinct();
+            .Select(MeasuredCode.ToRelative).Select(GetFolder).Except(MeasuredCode.Files.Keys.Select(GetFolder));
+
+        static string GetFolder(string path) => path[..path.LastIndexOf('/')];
     }
 
     private static string FindCoverlet() => (string)AppContext.GetData("Coverlet")!;

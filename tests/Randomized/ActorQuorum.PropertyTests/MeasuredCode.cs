@@ -25,6 +25,8 @@ internal static class MeasuredCode
     /// <summary>The paths in the repository, with their areas. The first matching folder counts.</summary>
     public static SortedDictionary<string, string> Files { get; } = FindFiles();
 
+    public static IEnumerable<string> Projects => Files.Keys.Select(Repository.FindProjectOf).Distinct();
+
     public static string ToRelative(string path) => Path.GetRelativePath(Repository.Root, path).Replace('\\', '/');
 
     public static SyntaxNode Parse(string path) =>
@@ -56,6 +58,7 @@ internal static class MeasuredCode
             foreach (var path in paths.Select(ToRelative).Where(path => !path.Split('/').Contains("obj"))) files.TryAdd(path, area);
         }
 
+        files.Add("src/ActorQuorum/Actors/NodeActor.cs", "requests");
         return files;
     }
 }

@@ -31,7 +31,7 @@ internal sealed record Mutation(SyntaxNode Node, string Effect)
 
     private string Path => Node.SyntaxTree.FilePath;
 
-    private ProjectCompiler Compiler => ProjectCompiler.ForProject(string.Join('/', Path.Split('/').Take(2)));
+    private ProjectCompiler Compiler => ProjectCompiler.ForProject(Repository.FindProjectOf(Path));
 
     /// <summary>Each possible mutation has the same chance. One that does not compile, or overlaps another, is passed over.</summary>
     /// <remarks>The variable MUTATION_NAMES can have a pattern, to try the mutations of one file, or a survivor again.</remarks>

@@ -50,7 +50,8 @@ internal sealed class BackupCoverageMonitor(NodeOptions options, Func<Replica> g
         {
             replica.View.Problems.Set(new(
                 ProblemKind.BackupsEnded, $"No member of the cluster of {replica.Name} takes automatic backups any more.",
-                $"Set backup.directory on a member, and restart that member. If you want no backups, delete {MarkerPath} on {replica.Name}."));
+                $"Set backup.directory on a member, and restart that member. "
+                + $"If you want no backups, delete {MarkerPath} on {replica.Name}."));
         }
     }
 }

@@ -20,7 +20,8 @@ internal sealed class SettingsMismatch
     /// </summary>
     public void Update(SeenCluster home, SeenCluster? chosen) => _warning = chosen is null
         ? null
-        : $"The configured endpoints lead to cluster {chosen.Fingerprint}, but this client stays with cluster {home.Fingerprint}, which still responds. "
+        : $"The configured endpoints lead to cluster {chosen.Fingerprint}, but this client stays with cluster "
+            + $"{home.Fingerprint}, which still responds. "
             + "A restarted replica would use the other cluster, so two replicas could hold the same lock. "
             + "Correct the endpoints, or stop the cluster that should no longer be used.";
 

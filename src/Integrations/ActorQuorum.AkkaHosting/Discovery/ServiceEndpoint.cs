@@ -23,7 +23,8 @@ internal sealed record ServiceEndpoint(string Host, int? Port, string? PortName)
         if (host is null || portText is null)
         {
             throw new ConfigurationException(
-                $"There is no address to register in {sectionDescription}: set public-hostname and public-port, enable Akka.Remote, or set read-only.");
+                $"There is no address to register in {sectionDescription}: set public-hostname and public-port, enable "
+                + "Akka.Remote, or set read-only.");
         }
 
         return ushort.TryParse(portText, NumberStyles.None, CultureInfo.InvariantCulture, out var port) && port > 0

@@ -32,6 +32,7 @@ internal static class TimeToLiveSetting
         }
 
         throw new ConfigurationException(
-            $"{Name} in {sectionDescription} is '{section.GetString(Name)}': set it to a duration between 2 seconds and 1 day, such as 30s.");
+            $"{Name} in {sectionDescription} is '{section.GetString(Name)}': set it to a duration between 2 seconds and 1 "
+            + "day, such as 30s.");
     }
 }

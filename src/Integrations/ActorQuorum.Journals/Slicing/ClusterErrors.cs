@@ -25,7 +25,8 @@ internal static class ClusterErrors
 
     public static QuorumException Restored(JournalPart part) => Reject(
         part, $"was restored, recovered or copied, and can lack events. "
-        + $"If it replaces the former cluster, stop that one, and run {FormatAcceptCommand(part)}. For a copy, use `aq journal restore --copy`");
+        + $"If it replaces the former cluster, stop that one, and run {FormatAcceptCommand(part)}. "
+        + "For a copy, use `aq journal restore --copy`");
 
     public static QuorumException Replaced(JournalPart part) => Reject(
         part, "was replaced while it was down, and these endpoints lead to the former cluster. Use the endpoints of its replacement. "
@@ -42,7 +43,8 @@ internal static class ClusterErrors
         + "build on. It was restored, or an erasure did not finish. Erase the ID, and import the events that it should have");
 
     public static QuorumException LostReplacement(IEnumerable<JournalPart> suspects, JournalPart former) => new(
-        QuorumError.Refused,
+        "
+        + "QuorumError.Refused,
         $"cluster {FormatNames(suspects)} was restored to a time before this ID deleted its old events or snapshots in cluster '{former.Name}'. "
         + "The snapshot that replaced them is lost. Erase the ID, and import the events that it should have");
 

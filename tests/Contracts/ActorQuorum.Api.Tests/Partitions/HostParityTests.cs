@@ -101,11 +101,12 @@ public sealed class HostParityTests
         var byType = registrations.ToLookup(service => service.ServiceType);
         var configuredOptions = byType.Select(same => same.Key).Where(type => type.Name == typeof(IConfigureOptions<>).Name)
             .Select(type => type.GenericTypeArguments[0]);
-        var addedClient = registrations.Single(service => service.ServiceType.Name == "AddedClient").ImplementationInstance!;
+        var addedClient = registrations.Single(service => service.ServiceType.Name == "ClientRegistration")
+            .ImplementationInstance!;
         var options = configuredOptions
             .Select(type => services.GetRequiredService(typeof(IOptions<>).MakeGenericType(type)))
             .Select(wrapper => wrapper.GetType().GetProperty(nameof(IOptions<>.Value))!.GetValue(wrapper)!)
-            .Append(addedClient.GetType().GetProperty("Final", Instance)!.GetValue(addedClient)!)
+            .Append(addedClient.GetType().GetProperty("EffectiveOptions", Instance)!.GetValue(addedClient)!)
             .Append(services.GetRequiredService<IHostEnvironment>());
         return
         [

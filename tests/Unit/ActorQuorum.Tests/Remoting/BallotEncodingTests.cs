@@ -28,7 +28,7 @@ public class BallotEncodingTests
         GetDecodeError(new Wire.Ballot { Beat = new() { Sequence = ulong.MaxValue } }).ShouldContain("out of range");
         GetDecodeError(new Wire.Ballot { Goodbye = new() { EpochFoundedMs = ulong.MaxValue } }).ShouldContain("out of range");
         GetDecodeError(new Wire.Ballot { JoinRefused = new() }).ShouldContain("no reason");
-        GetDecodeError(new Wire.Ballot { JoinRefused = new() { Why = (Wire.JoinRefusedReason)3 } }).ShouldContain("RefusalReason 3");
+        GetDecodeError(new Wire.Ballot { JoinRefused = new() { Why = (Wire.JoinRefusedReason)3 } }).ShouldContain("RejectionReason 3");
     }
 
     [Theory]

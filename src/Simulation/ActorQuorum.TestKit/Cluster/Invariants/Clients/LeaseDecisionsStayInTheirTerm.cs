@@ -36,7 +36,8 @@ internal sealed class LeaseDecisionsStayInTheirTerm(CoverageCounts coverage) : C
             var elapsed = (now - leadership.Since).TotalMilliseconds;
             Require(
                 remainingMilliseconds + elapsed >= initialMilliseconds,
-                $"{node.Name} leaves lease {id} {remainingMilliseconds} of {initialMilliseconds} ms, but has led term {core.Term} for {elapsed:F0} ms");
+                $"{node.Name} leaves lease {id} {remainingMilliseconds} of {initialMilliseconds} ms, but has led term "
+                + $"{core.Term} for {elapsed:F0} ms");
         }
     }
 
