@@ -27,15 +27,15 @@ internal static class RecordErrors
             ? $"another writer has stored events up to sequence number {stored.Head}, but this one knows only {knownHead}. "
                 + "Run one actor for each persistence ID, and restart this actor so that it recovers"
             : $"another writer has stored other events up to sequence number {stored.Head}, after an erasure or a restore. "
-                + $"{RestartAdvice}");
+                + RestartAdvice);
     }
 
     public static QuorumException Changed() =>
         Reject("another writer has concurrently deleted, erased or replaced events of this persistence ID. Try again");
 
-    public static QuorumException LostSnapshot(long sequenceNr) => "
-    + "Reject(
-        $"the snapshot {sequenceNr} that this actor relies on is gone. The cluster may have been restored, or the ID erased. {RestartAdvice}");
+    public static QuorumException LostSnapshot(long sequenceNr) => Reject(
+        $"the snapshot {sequenceNr} that this actor relies on is gone. The cluster may have been restored, or the ID erased. "
+        + RestartAdvice);
 
     public static QuorumException MissingSnapshot(long deletedTo, string? cluster = null) => Reject(
         $"the events up to {deletedTo} are deleted, and the snapshot that replaced them is missing. A restore may have lost it"

@@ -43,9 +43,9 @@ internal static class ClusterErrors
         + "build on. It was restored, or an erasure did not finish. Erase the ID, and import the events that it should have");
 
     public static QuorumException LostReplacement(IEnumerable<JournalPart> suspects, JournalPart former) => new(
-        "
-        + "QuorumError.Refused,
-        $"cluster {FormatNames(suspects)} was restored to a time before this ID deleted its old events or snapshots in cluster '{former.Name}'. "
+        QuorumError.Refused,
+        $"cluster {FormatNames(suspects)} was restored to a time before this ID deleted its old events or snapshots "
+        + $"in cluster '{former.Name}'. "
         + "The snapshot that replaced them is lost. Erase the ID, and import the events that it should have");
 
     private static string FormatNames(IEnumerable<JournalPart> suspects) => string.Join(" or ", suspects.Select(part => $"'{part.Name}'"));

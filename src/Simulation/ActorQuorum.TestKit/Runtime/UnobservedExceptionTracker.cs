@@ -69,9 +69,8 @@ internal sealed class UnobservedExceptionTracker
         || tolerates?.Invoke(error) == true || (error.InnerException is { } cause && IsAllowed(cause, tolerates));
 
     public static string Describe(ThrownException unobserved) => FormattableString.Invariant(
-        $"{unobserved.Program} threw an exception after {unobserved.At.TotalSeconds:0.###} s "
-        + $"{UserSite.Of(unobserved.Error)}, and nothing awaited ")
-        + $"its task: {unobserved.Error.GetType().Name}: {unobserved.Error.Message}"
+        $"{unobserved.Program} threw an exception after {unobserved.At.TotalSeconds:0.###} s {UserSite.Of(unobserved.Error)}, ")
+        + $"and nothing awaited its task: {unobserved.Error.GetType().Name}: {unobserved.Error.Message}"
         + (EndsInStream(unobserved.Error) ? "\nIf the stream recovers from it, allow it with SearchOptions.Tolerates." : "");
 
     private static bool EndsInStream(Exception error) =>

@@ -29,15 +29,14 @@ internal sealed class LeaseDecisionsStayInTheirTerm(CoverageCounts coverage) : C
             return;
         }
 
-        foreach (var (id, remainingMilliseconds) in times)
+        foreach (var (id, remainingMs) in times)
         {
             if (node.View.Keys.Leases.Find(id) is not { } lease) continue;
-            var initialMilliseconds = lease.RemainingMilliseconds > 0 ? lease.RemainingMilliseconds : lease.TtlMilliseconds;
+            var initialMs = lease.RemainingMilliseconds > 0 ? lease.RemainingMilliseconds : lease.TtlMilliseconds;
             var elapsed = (now - leadership.Since).TotalMilliseconds;
             Require(
-                remainingMilliseconds + elapsed >= initialMilliseconds,
-                $"{node.Name} leaves lease {id} {remainingMilliseconds} of {initialMilliseconds} ms, but has led term "
-                + $"{core.Term} for {elapsed:F0} ms");
+                remainingMs + elapsed >= initialMs,
+                $"{node.Name} leaves lease {id} {remainingMs} of {initialMs} ms, but has led term {core.Term} for {elapsed:F0} ms");
         }
     }
 
