@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Threading.Channels;
+using ActorQuorum.Core.Raft;
 using ActorQuorum.Transport;
 
 namespace OldPrograms;
