@@ -81,8 +81,8 @@ public sealed partial record NodeStatus
     internal int SpareVoters { get; init; }
 
     /// <summary>
-    /// The node that produced this status. An application's own wrapper around <see cref="IQuorumNode"/> passes the status through, so the
-    /// wrapped node can still be found and used for watches.
+    /// The node that produced this status. If an application wraps a node in its own <see cref="IQuorumNode"/>, the library uses this
+    /// property to find the real node, which it needs for watches.
     /// </summary>
     internal object? Origin { get; init; }
 }

@@ -59,7 +59,8 @@ internal readonly ref struct Block
             var row = OpenRow(middle);
             var shared = (int)row.Number();
 
-            // A row that shares more with the first key than the searched key does sorts before the searched key, as the first key does.
+            // Here the searched key is not smaller than the first key, and matches its first "common" bytes. A row that matches more bytes
+            // of the first key is therefore smaller than the searched key, and needs no comparison.
             var order = shared > common ? -1 : row.Bytes().SequenceCompareTo(key[shared..]);
             if (order < 0 || (order == 0 && row.Number() > revision)) low = middle + 1;
             else high = middle;

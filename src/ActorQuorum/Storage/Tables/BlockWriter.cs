@@ -9,7 +9,7 @@ namespace ActorQuorum.Durability.Tables;
 /// <see cref="DiskFullException"/> rather than use the disk's reserved space.
 /// </summary>
 /// <param name="store">The store in which the file is created.</param>
-/// <param name="keptFreeBytes">The space to leave on the disk, besides the reserve.</param>
+/// <param name="keptFreeBytes">The disk space to leave free, in addition to the store's configured reserve.</param>
 internal sealed class BlockWriter(ValueStore store, long keptFreeBytes)
 {
     private const int BlocksPerWrite = 24;

@@ -15,7 +15,10 @@ namespace ActorQuorum.Durability.Tables;
 /// </remarks>
 internal sealed class Table(ValueStore store, ValueFile file, BlockAddress root)
 {
-    /// <summary>The revision of a lower bound that comes before all rows of its key.</summary>
+    /// <summary>
+    /// The revision in a branch row whose lower bound must sort before all rows of its key. It is the largest number, because the rows of a
+    /// key are ordered by descending revision.
+    /// </summary>
     public const long BeforeAll = long.MaxValue;
 
     /// <summary>The address of the root block. Its length is zero if the table is empty.</summary>
@@ -148,7 +151,10 @@ internal sealed class Table(ValueStore store, ValueFile file, BlockAddress root)
 
         public bool MoveNext() => Advance(_leaf);
 
-        /// <summary>Frees a large leaf after its last row, because a merge has many cursors. The current row becomes invalid.</summary>
+        /// <summary>
+        /// Frees the buffer of an oversized leaf once the cursor is on its last row. A merge (LSM compaction) keeps many cursors open, and
+        /// would otherwise hold a large buffer for each. The current row becomes invalid.
+        /// </summary>
         public void ReleaseLargeLeaf()
         {
             if (_leaf!.Length > LargeBlockBytes && _leaf.At == _leaf.Count - 1) _leaf.Release();

@@ -57,8 +57,9 @@ internal sealed class TableWriter(BlockWriter output, bool hasFilter = false, by
     }
 
     /// <summary>
-    /// Returns whether the block should end before the next row. The first row's size is not counted, so that a branch holds at least two
-    /// rows however long they are. A leaf also ends rather than hold two oversized rows.
+    /// Returns whether the block should end before the next row, which happens in two cases. First, the rows after the first have reached
+    /// the block size; the first row is not counted, so that a branch holds at least two rows however long they are. Second, this is a
+    /// leaf, and both its first row and the next row's key are as large as a block.
     /// </summary>
     private bool IsFull(int addedBytes) =>
         _rows.WrittenCount - _firstRowEnd >= output.BlockBytes || (level == 0 && Math.Min(addedBytes, _firstRowEnd) >= output.BlockBytes);

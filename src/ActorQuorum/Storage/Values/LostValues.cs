@@ -54,7 +54,10 @@ internal sealed class LostValues
         lock (_gate) return _values.ContainsKey(value);
     }
 
-    /// <summary>Removes the values that have moved or are no longer in use, and returns the others. This can take long.</summary>
+    /// <summary>
+    /// Removes the values that are no longer in use, or whose location on disk has changed since they were lost, and returns the others.
+    /// This can be slow.
+    /// </summary>
     public List<StoredValue> Prune(Func<StoredValue, bool> isInUse)
     {
         KeyValuePair<StoredValue, long>[] all;

@@ -35,10 +35,12 @@ internal abstract class StoredValue
 {
     private const int PrefetchedValues = 32;
 
-    /// <summary>From this size on, a value that nearly fills its command's array keeps that array instead of being copied.</summary>
+    /// <summary>
+    /// A value of at least this size that nearly fills the array it arrived in keeps that array, instead of being copied.
+    /// </summary>
     private const int LargeBytes = 16 << 10;
 
-    /// <summary>The array may be longer than the value by the value's length divided by this number.</summary>
+    /// <summary>Defines "nearly fills" for <see cref="LargeBytes"/>: the array may be up to 1/16 longer than the value.</summary>
     private const int SlackDivisor = 16;
 
     /// <summary>

@@ -32,7 +32,9 @@ internal sealed class ValueCache
     /// <summary>The associativity of the table: a location can be in any of this many adjacent slots.</summary>
     private const int Ways = 8;
 
-    /// <summary>The admission filter of <see cref="Offer"/> has one element for this many slots.</summary>
+    /// <summary>
+    /// The admission filter of <see cref="Offer"/> remembers recently offered locations. It has one element for this many slots.
+    /// </summary>
     private const int SlotsPerOffer = 64;
 
     private readonly Lock _gate = new();
@@ -42,7 +44,8 @@ internal sealed class ValueCache
     private readonly int _maxSlots;
     private volatile Slot[] _slots = new Slot[Ways];
 
-    // The positions in the ring. They begin at the second block, because zero marks an empty slot.
+    // The positions of the oldest byte in the ring and of the next byte to append. Both begin at the second block, because position zero
+    // marks an empty slot.
     private long _start;
     private long _end;
 
@@ -65,7 +68,7 @@ internal sealed class ValueCache
 
     /// <summary>
     /// Limits the ring to twice the size of the store, and frees the oldest blocks. All live data then fits in the newer half, so a larger
-    /// ring would only retain compacted values.
+    /// ring would only retain values that MVCC compaction has already removed.
     /// </summary>
     public void FitTo(long storeBytes)
     {
@@ -85,6 +88,8 @@ internal sealed class ValueCache
         if (position < Volatile.Read(ref _start)) return false;
         if (GetBlock(position, out var offset) is not { } block) return false;
         block.AsSpan(offset, into.Length).CopyTo(into);
+
+        // Check the position again, because a writer may have reused the block during the copy.
         Volatile.ReadBarrier();
         if (position < Volatile.Read(ref _start)) return false;
 

@@ -39,7 +39,10 @@ internal sealed class ValueCopier(ValueStore store, Action<long> requireFreeSpac
         return reference;
     }
 
-    /// <summary>Returns true if a sealed file already has exactly these bytes at the reference, and then pins that file.</summary>
+    /// <summary>
+    /// Returns true if a sealed (complete) file already has exactly these bytes at the reference. That file is then pinned, so that the new
+    /// snapshot can refer to it instead of a copy.
+    /// </summary>
     public bool TryShare(ValueReference known, ReadOnlySpan<byte> value)
     {
         if (known.Length != value.Length || store.Files.Find(ValueFiles.GetNumber(known.Location)) is not { } file) return false;

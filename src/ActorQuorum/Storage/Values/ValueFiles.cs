@@ -54,7 +54,8 @@ internal sealed class ValueFiles : IDisposable
     public long SizeBytes => _files.Sum(file => file.Value.SizeBytes);
 
     /// <summary>
-    /// How many times <see cref="Hold"/> has pinned a sealed file. A change invalidates any earlier measurement of garbage.
+    /// How many times <see cref="Hold"/> has pinned a sealed file. A pinned file's values may come back into use, so a change of this count
+    /// invalidates any earlier measurement of unused space.
     /// </summary>
     public long HoldCount { get; private set; }
 
@@ -125,7 +126,9 @@ internal sealed class ValueFiles : IDisposable
 
     public ValueFile? Find(int number) => _files.GetValueOrDefault(number);
 
-    /// <summary>Keeps a sealed file from being reclaimed, because a snapshot that is not installed yet refers to it.</summary>
+    /// <summary>
+    /// Keeps a sealed (complete) file from being garbage collected, because a snapshot that is not installed yet refers to it.
+    /// </summary>
     public void Hold(ValueFile file)
     {
         file.Hold();
@@ -186,7 +189,10 @@ internal sealed class ValueFiles : IDisposable
         Leftovers.Delete(GetPath(file.Number));
     }
 
-    /// <summary>Deletes the files that the snapshot does not refer to. Replaying the log writes their values again.</summary>
+    /// <summary>
+    /// Deletes the files that the loaded snapshot has not registered through <c>Open</c> or <see cref="OpenIndex"/>. Their values are not
+    /// lost, because replaying the log writes them again.
+    /// </summary>
     public void DeleteUnopened()
     {
         foreach (var name in _fileSystem.ListIfExists(_directory))

@@ -96,8 +96,8 @@ internal sealed class ValueStore : ValueSource, IDisposable
     {
         DiskReads.CountBlock();
 
-        // After one miss, report every block as missing. A read with two passes must not find a block in the second that it missed in the
-        // first.
+        // Inside TryReadFromCache, report every block as missing after the first miss. Otherwise a read that visits the index twice (for
+        // example to measure and then to copy) could find a block the second time that it missed the first time.
         if (DiskReads.HasMissed) return false;
         if (Cache.TryCopy(file.CacheLocation + offset, into)) return true;
         if (DiskReads.AreForbidden)
@@ -152,7 +152,9 @@ internal sealed record ValueStoreOptions
     /// <summary>New values are written when they have reached this total size, or for a snapshot.</summary>
     public int BatchBytes { get; init; } = 256 << 10;
 
-    /// <summary>How much one step of reclaiming or merging handles: 1 MiB by default.</summary>
+    /// <summary>
+    /// The number of bytes that one step of value garbage collection or of a merge (LSM compaction) processes: 1 MiB by default.
+    /// </summary>
     public int StepBytes => 4 * BatchBytes;
 
     /// <summary>The size at which a small store starts a new file.</summary>
@@ -169,7 +171,7 @@ internal sealed record ValueStoreOptions
     /// <summary>The disk reserve: values are not written if less than this would remain free on the disk.</summary>
     public long ReserveBytes { get; init; }
 
-    /// <summary>An SSTable is ended when the rows that its writer must sort take this much memory.</summary>
+    /// <summary>The writer of an SSTable starts a new file when the rows that it buffers for sorting take this much memory.</summary>
     public long SortBytes => Math.Max(IndexMemoryBytes / 4, 4L * StepBytes);
 
     /// <summary>A delete whose tombstones would take this much memory is recorded as a single range tombstone instead.</summary>

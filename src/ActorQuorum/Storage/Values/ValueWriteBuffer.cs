@@ -27,8 +27,8 @@ internal sealed class ValueWriteBuffer(ValueWriter writer, int batchBytes)
     public bool IsDiskFull => _isDiskFull;
 
     /// <summary>
-    /// Whether the state machine must pause (backpressure). It continues on a full disk, because only deletes and compactions can free
-    /// space there. The cluster rejects puts in the meantime.
+    /// Whether the state machine must pause (backpressure). It does not pause while the disk is full, because it must then still apply the
+    /// deletes and compactions that free space. The buffer stops growing in that case, because the cluster rejects puts.
     /// </summary>
     public bool IsFull => SizeBytes > (long)MaxBatches * batchBytes && !_isDiskFull;
 

@@ -73,7 +73,8 @@ internal sealed class ValueWriter(ValueStore store, bool holdsFiles)
     }
 
     /// <summary>
-    /// Allows garbage collection of the files. All their values that are still needed must be reachable from a view of the store by then.
+    /// Allows garbage collection of the files written so far. The collector keeps only values that the store's published state refers to,
+    /// so the caller must have published them by then.
     /// </summary>
     public void Release()
     {

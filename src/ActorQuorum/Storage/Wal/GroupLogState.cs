@@ -12,7 +12,10 @@ internal sealed class GroupLogState
     /// <summary>The first index of each term after <see cref="Base"/>, in ascending order.</summary>
     private readonly List<LogPosition> _terms = [];
 
-    /// <summary>True if <see cref="Base"/> was taken from a segment's start position and no snapshot record has confirmed it yet.</summary>
+    /// <summary>
+    /// True if <see cref="Base"/> is only a stand-in. When old segment files have been deleted, recovery starts from the position stored at
+    /// the start of the first remaining one, until a later record supplies the snapshot's real position.
+    /// </summary>
     private bool _isBaseProvisional;
 
     /// <summary>The last entry that was replaced by a snapshot, or (0, 0) if the log has never been compacted.</summary>
@@ -26,6 +29,7 @@ internal sealed class GroupLogState
 
     public LogPosition Last => new(LastIndex, LastTerm);
 
+    /// <summary>The Raft hard state, which includes the current term and the vote.</summary>
     public HardState State { get; private set; } = HardState.Initial;
 
     public long StateTerm => State.Term;
@@ -78,7 +82,8 @@ internal sealed class GroupLogState
             if (!_isBaseProvisional)
                 return $"a truncation from entry {fromIndex} on, but a snapshot has replaced the entries up to {Base.Index}";
 
-            // The truncation reaches back into deleted segments. A later snapshot record or segment start supplies the real base.
+            // During recovery, a truncation can remove entries that were in segments deleted since. Move the base back, with term 0 for
+            // "unknown". A later snapshot record or segment start supplies the real base.
             Base = new LogPosition(fromIndex - 1, 0);
         }
 
@@ -107,7 +112,8 @@ internal sealed class GroupLogState
     /// <summary>Discards the whole log and restarts it after the snapshot at <paramref name="position"/>.</summary>
     public string? Reset(LogPosition position)
     {
-        // A provisional base can lie among the uncommitted entries that the snapshot discards.
+        // A snapshot may be older than a provisional base, because that base is just where the log ended when a segment began, which can be
+        // an uncommitted entry that this reset discards.
         if (position.Index < Base.Index && !_isBaseProvisional)
             return $"the log should continue after entry {position.Index}, but a snapshot has replaced the entries up to {Base.Index}";
         if (position.Term > StateTerm)

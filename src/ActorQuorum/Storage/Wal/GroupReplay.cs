@@ -25,7 +25,9 @@ internal sealed class GroupReplay(bool isPrefixDeleted, long memoryBytes)
     /// </summary>
     public Func<ReadOnlySpan<byte>, bool>? IsNotable { get; init; }
 
-    /// <summary>The end of the log after the applied records.</summary>
+    /// <summary>
+    /// The bounds and hard state of the log after the records applied so far. Its <c>Base</c> is the position just before the first entry.
+    /// </summary>
     public GroupLogState Tail { get; } = new();
 
     public EntryPositions Positions { get; } = new();
@@ -81,9 +83,14 @@ internal sealed class GroupReplay(bool isPrefixDeleted, long memoryBytes)
         }
     }
 
+    /// <summary>
+    /// Handles the record that says where the log ended when a segment began. It starts the log if earlier segments were deleted, and is
+    /// otherwise checked against the replayed entries.
+    /// </summary>
     private string? Begin(LogPosition position)
     {
-        // A truncation into deleted segments leaves the last term unknown.
+        // If a truncation reached back into deleted segments, the log's last index is known but its term is not. The position then has the
+        // same index, and supplies the missing term.
         bool suppliesTerm = Tail.Last != position && Tail.CanEndAt(position);
         if (_needsStartPosition || suppliesTerm)
             Tail.BeginProvisional(position);

@@ -47,7 +47,8 @@ internal sealed class LogReader(IFileSystem files, string directory, Dictionary<
         Span<byte> header = stackalloc byte[SegmentHeader.SizeBytes];
         _ = SegmentHeader.Read(header[..file.Read(0, header)], path, out var crc);
 
-        // Check the last record's length against the file, so that a corrupt length cannot determine the size of the buffer.
+        // The buffer must reach to the end of the last record. If that record's length field points past the end of the file, it is
+        // corrupt, so leave the record out rather than allocate a huge buffer.
         file.Read(offsets[^1], header[..sizeof(uint)]);
         var lastBytes = Record.PrefixBytes + (long)BinaryPrimitives.ReadUInt32LittleEndian(header);
         var size = offsets[^1] - offsets[0] + (int)(lastBytes <= file.Length - offsets[^1] ? lastBytes : 0);

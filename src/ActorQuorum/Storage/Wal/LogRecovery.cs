@@ -59,7 +59,8 @@ internal sealed class LogRecovery(IFileSystem files, string directory, WriteAhea
         {
             string path = GetPath(segment);
             using SegmentWindow bytes = OpenSegment(path);
-            // The last segment may be copied. Read it at once, so that the copy has exactly the bytes that were verified.
+            // Read the last segment into memory in one piece. RecoverLast may rewrite it, and must write exactly the bytes that were
+            // verified.
             CheckHeader(bytes.Read(0, segment == segments[^1] ? bytes.Length : SegmentHeader.SizeBytes), path, segment, previousBytes);
             previousBytes = bytes.Length;
             Segments.Begin(segment, Tails);
@@ -163,9 +164,10 @@ internal sealed class LogRecovery(IFileSystem files, string directory, WriteAhea
     }
 
     /// <summary>
-    /// Returns whether this is the oldest remaining segment, but lacks the record that says where the log starts. That happens if the node
-    /// crashed just after creating the segment, and later crashed again while deleting old segments, so that this one became the oldest.
-    /// Recovery skips it, and <c>LogSnapshotReconciler</c> checks that a snapshot covers its entries.
+    /// Returns whether this is the oldest remaining segment, but lacks the record that says where the log starts. This takes two crashes.
+    /// The first comes just after the segment is created, before that record is written. The second interrupts a later deletion of old
+    /// segments, leaving this one as the oldest. Recovery skips the segment, and <c>LogSnapshotReconciler</c> checks that a snapshot covers
+    /// its entries.
     /// </summary>
     private bool IsOldestWithoutStartPosition(SegmentWindow bytes)
     {
@@ -255,9 +257,9 @@ internal sealed class LogRecovery(IFileSystem files, string directory, WriteAhea
 
         CheckStartPosition(path, Segment);
 
-        // Data that no sync mark covers may exist only in the page cache. If an earlier flush failed, flushing again would not write that
-        // data, so copy the segment to a new file instead. This is needed even after a clean stop, because the final flush may have
-        // failed.
+        // Reuse the file only if sync marks prove that all of it is durable. Other data may exist only in the page cache, and if an earlier
+        // flush failed, flushing again would not write it. Copy the segment to a new file instead. This is needed even after a clean stop,
+        // because the final flush may have failed.
         if (corruption is null && end == SyncedBytes)
             return files.Open(path, create: false);
         IFile copy = SegmentFile.WriteAtomically(files, directory, Path.GetFileName(path), bytes[..end]);

@@ -24,7 +24,8 @@ internal enum RecordKind
     Snapshot = 6,
 
     /// <summary>
-    /// An entry that raises the feature level. It has its own kind, because version 0.1.0 does not check the kind of an entry.
+    /// An entry that raises the feature level (the cluster-wide format version). Release 0.1.0 would silently accept such an entry in an
+    /// <see cref="Entry"/> record, whereas an unknown record kind makes it reject the log.
     /// </summary>
     LevelEntry = 7,
 }

@@ -27,7 +27,8 @@ internal sealed partial class WriteAheadLog
 
     private void BeginBatch()
     {
-        // A reset makes all existing segments obsolete. Start a new segment now, so that they can be deleted soon.
+        // Start a new segment if this one is full, if a snapshot has replaced the whole log (so that the now obsolete segments can be
+        // deleted soon), or if EndSegment has asked for it.
         if (_file.Length >= _options.SegmentSizeBytes || _wasReset || _segment == _endedSegment)
         {
             Roll();
@@ -40,7 +41,9 @@ internal sealed partial class WriteAheadLog
         }
     }
 
-    /// <summary>Flushes the segment, then appends a <see cref="SyncMark"/> that covers everything written so far.</summary>
+    /// <summary>
+    /// Flushes the segment, then appends a <see cref="SyncMark"/>, which tells recovery that everything written so far was flushed.
+    /// </summary>
     private void AddMark(RecordKind kind)
     {
         FlushFile();
@@ -102,6 +105,8 @@ internal sealed partial class WriteAheadLog
     {
         if (_buffer.Count == 0)
             return;
+
+        // Preallocate more space when a small write would go past the preallocated end. Large writes skip this.
         if (_buffer.Count < PreallocationBytes / 4 && _file.Length + _buffer.Count > _preallocatedEnd)
         {
             _file.Preallocate(PreallocationBytes);

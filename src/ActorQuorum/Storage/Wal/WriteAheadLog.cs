@@ -44,7 +44,9 @@ internal sealed partial class WriteAheadLog : ILogStore
     /// <summary>Whether the last record is a clean-stop record.</summary>
     private bool _endsClean;
 
-    /// <summary>Whether a <see cref="SyncMark"/> has been written since the last batch.</summary>
+    /// <summary>
+    /// Whether a <see cref="SyncMark"/> (a record of how much of the segment has been flushed) has been written since the last batch.
+    /// </summary>
     private bool _hasFinalSyncMark;
 
     /// <summary>Whether a snapshot has replaced a group's whole log since the current segment began.</summary>
@@ -149,7 +151,8 @@ internal sealed partial class WriteAheadLog : ILogStore
 
     public Action? TakeTrimJob()
     {
-        // Segments may be deleted only once the snapshot record that covers them is durable, so everything must have been flushed.
+        // Segments may be deleted only once the snapshot record that covers them is durable. Do nothing while the log is closed or failed,
+        // or has unflushed or buffered bytes.
         if (_isClosed || _failure is not null || _syncedBytes != _file.Length || _buffer.Count > 0)
             return null;
         IReadOnlyList<string> unneeded = _segments.TakeUnneeded(_encodedTails);
@@ -223,7 +226,8 @@ internal sealed partial class WriteAheadLog : ILogStore
     }
 
     /// <summary>
-    /// Throws if the current segment was deleted or changed externally. It runs before each write, because a write could hide a truncation.
+    /// Throws if the current segment file was deleted or changed externally. It runs before each write, because appending to a file that
+    /// another process has shortened could hide the loss.
     /// </summary>
     private void CheckSegment()
     {

@@ -107,8 +107,8 @@ internal enum CommandKind : byte
     HashKV = 30,
 
     /// <summary>
-    /// A command for a sharded journal: stores a marker when events are deleted in one cluster because of a snapshot in another, so that a
-    /// recovery can detect that a restore has lost the snapshot.
+    /// A command for a journal that is sharded over several clusters. It records that events in one cluster were deleted because a snapshot
+    /// in another cluster covered them. If a restore later loses that snapshot, the actor's recovery sees the record and detects the gap.
     /// </summary>
     NoteDelete = 31,
 
@@ -186,6 +186,8 @@ internal static class Command
     public static bool TryDecode(ReadOnlyMemory<byte> command, out CommandKind kind, out ReadOnlyMemory<byte> request, out Caller caller)
     {
         (kind, request, caller) = (default, default, default);
+
+        // A higher format byte starts an envelope, which holds the headers that deduplicate retries.
         if (command.Span is [> ProcessFormat, ..]) WriteEnvelope.Open(command, out command);
         if (command.Length < PrefixBytes) return false;
         kind = (CommandKind)command.Span[1];

@@ -12,9 +12,9 @@ namespace ActorQuorum.Commands;
 /// The lowest number for which the sender still awaits a response. The cluster discards the cached results of lower numbers.
 /// </param>
 /// <param name="Since">
-/// A log index that was committed before the first attempt, so that the write can only have been applied after it. If the cluster has no
-/// result for the write, and has expired no result after this index, the write was never applied. A session therefore needs no log entry to
-/// register it.
+/// A log index that was committed before the first attempt, so the write can only have been applied after it. It lets the cluster tell a
+/// new write from one whose result has expired: if no result from after this index has expired, a write without a stored result must be
+/// new. A session therefore needs no log entry to register it.
 /// </param>
 internal readonly record struct WriteNumber(long Session, long Number, long Floor, long Since)
 {

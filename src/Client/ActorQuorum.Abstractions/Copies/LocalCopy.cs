@@ -171,7 +171,9 @@ public sealed class LocalCopy : IAsyncDisposable, IDisposable
             MarkStale(problem);
             previous?.NextRead.TrySetResult();
 
-            // Back off, so that a watch that keeps failing immediately does not reload all keys in a tight loop.
+            // Back off, so that a watch that keeps failing does not reload all keys in a tight loop. Use the short backoff after a routine
+            // interruption, or if the cluster was unavailable for the read, and the long backoff after any other error. Skip the delay if
+            // the watch had been running long enough.
             var backoff = problem is null || (!wasWatching && IsOutage(problem)) ? outageBackoff : rejectionBackoff;
             var steadyAfter = backoff == outageBackoff ? s_stableWatchDuration : s_maxBackoffAfterRejection;
             if (wasWatching && _time.GetElapsedTime(_readAt) > steadyAfter) backoff.Reset();
@@ -183,8 +185,8 @@ public sealed class LocalCopy : IAsyncDisposable, IDisposable
     }
 
     /// <summary>
-    /// Detects process pauses. After a missed tick it cancels the watch to force a reload, and the copy is reported as stale until that
-    /// reload succeeds.
+    /// Detects process pauses. After a missed tick it cancels the watch to force a reload. It also stops recording ticks, so that
+    /// <see cref="Current"/> reports the copy as stale until the reload succeeds.
     /// </summary>
     private void OnTick()
     {
@@ -194,6 +196,7 @@ public sealed class LocalCopy : IAsyncDisposable, IDisposable
 
     private async Task ReadAndWatchAsync(Attempt attempt, Attempt? previous)
     {
+        // This token is cancelled when the client finds that its cluster was restored or replaced.
         var clusterChanged = _store.Gateway.Epoch?.Ended ?? CancellationToken.None;
 
         // A slow response may already be outdated, so read again. A second slow response is accepted, because the link may just be slow.

@@ -46,8 +46,8 @@ internal sealed class FallbackLeaseRenewal : IDisposable
     }
 
     /// <summary>
-    /// Whether the pool has neither completed work nor renewed the lease for longer than the stall limit. The stall is measured first,
-    /// because measuring starts the sampling, which must begin long before its result is needed.
+    /// Whether the pool has neither completed work nor renewed the lease for longer than the stall limit. Keep the order of the two checks:
+    /// calling <c>MeasurePoolStall</c> starts the sampling of the pool, which must run for a while before its result is meaningful.
     /// </summary>
     public bool IsPoolHung() =>
         Scheduler.MeasurePoolStall() > _maxStall && _time.GetElapsedTime(Volatile.Read(ref _poolRenewedAt)) > _maxStall;

@@ -136,7 +136,8 @@ internal sealed class HeldKeyMonitor
 
     private async Task CheckAsync()
     {
-        // List the keys before the request, because the response may lack a key that is added later.
+        // Copy the held keys before sending the request. A key that is added while the request is in flight may be absent from the
+        // response, and must not be reported as lost.
         HashSet<ByteString> missingKeys;
         lock (_gate) missingKeys = [.. _onLost.Keys];
         if (missingKeys.Count == 0) return;

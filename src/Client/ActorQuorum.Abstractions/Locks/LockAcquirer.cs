@@ -55,7 +55,8 @@ internal sealed class LockAcquirer(QuorumStore store, QuorumLockOptions options,
             }
             catch (QuorumException e) when (e.Error == QuorumError.OutcomeUnknown && attempt < MaxAttempts && HasTime())
             {
-                // The leader has changed. Retrying is safe, because the failed attempt's key has been or will be deleted.
+                // The request may or may not have created the waiter's key, typically because the leader changed. Retrying with a new key
+                // is safe, because the session deletes the old one.
             }
         }
 
@@ -75,13 +76,15 @@ internal sealed class LockAcquirer(QuorumStore store, QuorumLockOptions options,
             var session = await getSession().WaitAsync(cancellationToken).AnyContext();
             var number = Interlocked.Increment(ref _lastNumber);
 
-            // The first key of the aq command has no suffix, because scripts expect NAME/LEASE.
+            // When the aq command line takes its first lock, the key is plain NAME/LEASE, because scripts expect that form. Other keys get
+            // a suffix, because they share one lease.
             var uniqueSuffix = options.CliOverrides is not null && number == 1 ? "" : LockWaiterKey.CreateSuffix(number, sharing);
             var key = LockWaiter.CreateKey(nameBytes, session.Lease.Id, uniqueSuffix);
             if (!session.TryAdd(key)) continue;
             var joined = await JoinAsync(session, nameBytes, key, sharing, wait, cancellationToken).AnyContext();
 
-            // With a valid lease, null means that a try-lock found no free slot. Otherwise the lease was lost, so retry with a new session.
+            // No key was created. If the lease is still valid, this was a try-lock that found no free slot. Otherwise the lease was lost,
+            // so retry with a new session.
             if (joined is null)
             {
                 session.Remove(key);
@@ -91,6 +94,8 @@ internal sealed class LockAcquirer(QuorumStore store, QuorumLockOptions options,
 
             (joined, var isAdmitted) = await FindPositionAsync(session, joined, sharing, cancellationToken).AnyContext();
             var remaining = wait == Timeout.InfiniteTimeSpan ? wait : wait - options.Time.GetElapsedTime(start);
+
+            // A waiter that holds the lock already need not wait. Any other waits if time remains, and otherwise times out immediately.
             var result = isAdmitted ? WaitResult.Acquired : wait == Timeout.InfiniteTimeSpan || remaining > TimeSpan.Zero
                 ? await WaitAsync(session, joined, sharing, remaining, cancellationToken).AnyContext()
                 : WaitResult.TimedOut;

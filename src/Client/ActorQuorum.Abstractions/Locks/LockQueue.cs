@@ -86,7 +86,7 @@ internal sealed class LockQueue(QuorumStore store)
         var interval = new KeyInterval(key.Memory, default);
         await foreach (var changes in store.WatchAsync(interval, afterRevision + 1, WatchKind.Lock, cancellationToken).AnyContext())
         {
-            // A key that was overwritten without its lease has left the queue too.
+            // The waiter has left if its key was deleted, or was overwritten so that it no longer has a lease that fits the key's name.
             if (changes.Changes[0].Entry is not { } entry || !LockWaiterKey.HasLeaseSuffix(key.Span, entry.Lease)) return;
         }
     }

@@ -35,8 +35,8 @@ internal sealed class LockQueueScanner(QuorumStore store)
             var (first, _) = await ScanAsync(name, long.MaxValue, cancellationToken).AnyContext();
             if (first is null) return (null, oldest, revision);
 
-            // All waiters that existed at the first read have left. A paged scan can miss the oldest of those that joined since, so start
-            // over.
+            // The oldest waiter found joined after the first read. The pages of the scan are read at different revisions, so it may have
+            // missed another new waiter that is older. Start over.
             if (first.CreateRevision > revision) continue;
             (found, revision) = await store.RangeAsync(new RangeRequest { Key = first.Key }, cancellationToken).AnyContext();
             if (found.Kvs is [var current] && current.CreateRevision == first.CreateRevision) return (current, null, revision);

@@ -68,7 +68,8 @@ internal sealed record LockWaiter(ByteString Name, ByteString Key, long CreateRe
 
     /// <summary>Builds a transaction that changes the key's value, unless the key has since been deleted or re-created.</summary>
     /// <remarks>
-    /// The key keeps its current lease if attaching <paramref name="lease"/> would stop it from being recognized as a waiter's key.
+    /// A key counts as a waiter's only if its name fits its lease (see <see cref="LockWaiterKey.HasLeaseSuffix"/>). The key therefore moves
+    /// to <paramref name="lease"/> only if the name still fits, and otherwise keeps its current lease.
     /// </remarks>
     public static TxnRequest Change(ByteString key, long createRevision, long lease, ByteString value) => new()
     {

@@ -50,8 +50,8 @@ internal static class LockWaiterKey
             id = id[..dash];
         }
 
-        // An election leader can move its key to another lease, so any generated ID is accepted. The Go client writes signed hexadecimal,
-        // and etcd3 for Node.js writes decimal.
+        // Accept four forms: any hexadecimal number as long as a generated ID (an election leader can move its key to another lease), or
+        // this lease's ID in unsigned hexadecimal, in signed hexadecimal (the Go client), or in decimal (etcd3 for Node.js).
         return (id.Length is >= MinIdDigits and <= MaxIdDigits && IsHex(id))
             || id == lease.ToString("x", CultureInfo.InvariantCulture)
             || (lease < 0 && id == "-" + unchecked(-lease).ToString("x", CultureInfo.InvariantCulture))
@@ -63,8 +63,8 @@ internal static class LockWaiterKey
 
     /// <summary>
     /// Returns the -NUMBER suffix of a key. A reader's number starts with a zero. Any other number has the <see cref="HasLimit"/> flag in
-    /// bit 63, the holder limit in bits 32 to 62, and the counter in the lower 32 bits. They share one number because earlier releases
-    /// recognize only a single number of up to 16 digits.
+    /// bit 63, the holder limit in bits 32 to 62, and the counter in the lower 32 bits. These fields are packed together because earlier
+    /// releases recognize only a single number of up to 16 digits.
     /// </summary>
     public static string CreateSuffix(long number, LockSharing sharing)
     {

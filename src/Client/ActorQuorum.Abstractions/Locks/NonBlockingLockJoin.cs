@@ -33,7 +33,8 @@ internal sealed class NonBlockingLockJoin(QuorumStore store, LockQueue queue)
             var (response, joinedAt) = await store.CommitAsync(request, cancellationToken).AnyContext();
             if (response.Succeeded) return JoinedWaiter.Read(name, key, value, response, joinedAt);
 
-            // Unrelated keys under the name also fail the condition. In that case, join unconditionally.
+            // The transaction failed because a newer key exists under the name. If the newest keys are application data rather than
+            // waiters, nobody has taken the slot, so join unconditionally.
             if (!response.Responses[0].ResponseRange.Kvs.Any(other => LockWaiterKey.Matches(name, other))) break;
             if (sharing == LockSharing.Exclusive) return null;
         }

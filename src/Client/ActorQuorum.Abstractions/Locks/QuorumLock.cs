@@ -105,6 +105,7 @@ public sealed class QuorumLock : IAsyncDisposable
         _session.Lease.SignalNow(_lost);
     }
 
+    /// <summary>Logs the loss once, and remembers its cause.</summary>
     private void LogLoss()
     {
         if (Interlocked.CompareExchange(ref _lossCause, LossCause, null) is null) _session.LogLoss(Name, LossCause);

@@ -87,10 +87,10 @@ internal sealed class RenewedLease : IAsyncDisposable
         _renewalTask = RenewAsync();
     }
 
-    /// <summary>Raised after each renewal on the thread pool, by one thread at a time.</summary>
+    /// <summary>Raised after each regular renewal, which runs on the thread pool, by one thread at a time.</summary>
     public event Action? Renewed;
 
-    /// <summary>Raised after each renewal, on the thread pool or not, because it moves the <see cref="Deadlines"/>.</summary>
+    /// <summary>Raised after every renewal, whether regular or fallback, to report that the <see cref="Deadlines"/> have moved.</summary>
     public event Action? Extended;
 
     /// <summary>Raised after each fallback renewal that bypassed the thread pool. A handler may block its thread.</summary>
@@ -196,7 +196,8 @@ internal sealed class RenewedLease : IAsyncDisposable
         if (source.IsCancellationRequested) return;
         Signal(source);
 
-        // CancelAsync is only the fallback, because it leaves the callbacks, and therefore all linked tokens, to the thread pool.
+        // If the dedicated thread has not cancelled the token in time, use CancelAsync. It is not the first choice, because it runs the
+        // callbacks (which cancel linked tokens) on the thread pool, which may be starved.
         if (!SpinWait.SpinUntil(() => source.IsCancellationRequested, s_maxSignalWait)) _ = source.SignalAsync();
     }
 
@@ -261,8 +262,9 @@ internal sealed class RenewedLease : IAsyncDisposable
     }
 
     /// <summary>
-    /// Cancels a token on a dedicated thread. During disposal it uses <c>CancelAsync</c> instead, which marks the token synchronously,
-    /// because that must happen before the revocation lets the next holder acquire the lock.
+    /// Cancels a token on a dedicated thread. With a fake clock or during disposal, it uses <c>CancelAsync</c> instead, which marks the
+    /// token as cancelled before returning. Disposal needs that, because the holder must see the cancellation before the revoked lease lets
+    /// another process take the lock.
     /// </summary>
     private void Signal(CancellationTokenSource source)
     {
@@ -292,7 +294,7 @@ internal sealed class RenewedLease : IAsyncDisposable
             if (isRenewed) RenewedWithoutPool?.Invoke();
             if (exists != false) return;
 
-            // The timers cancel the tokens without the pool.
+            // The lease no longer exists. Cancel the tokens through their timers, which do not need the thread pool.
             _failure = ExpiredReason;
             lock (_gate) _isLost = true;
             _atRisk.CancelAfter(TimeSpan.Zero);

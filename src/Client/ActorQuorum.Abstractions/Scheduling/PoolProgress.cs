@@ -72,8 +72,8 @@ internal static class PoolProgress
     }
 
     /// <summary>
-    /// Records progress, if the thread that completed the work has existed since <paramref name="threadSeenAt"/> for long enough to be
-    /// established.
+    /// Records progress if the thread that completed the work, known to exist since <paramref name="threadSeenAt"/>, is old enough to count
+    /// as established.
     /// </summary>
     private static void OnCompleted(long threadSeenAt)
     {

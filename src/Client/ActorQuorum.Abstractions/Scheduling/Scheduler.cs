@@ -18,8 +18,9 @@ internal static class Scheduler
     public static string? ProcessName => Context?.ProcessName;
 
     /// <summary>
-    /// <see cref="TaskCreationOptions.RunContinuationsAsynchronously"/>, except under an ambient simulation context, which defers
-    /// continuations itself.
+    /// The options for a <c>TaskCompletionSource</c> whose continuations must not run inline. They are empty under a simulation's
+    /// <see cref="SchedulingContext.Ambient"/> context (one that is set for the thread without being its synchronization context), which
+    /// defers continuations itself.
     /// </summary>
     public static TaskCreationOptions ContinueLater =>
         SchedulingContext.Ambient is null ? TaskCreationOptions.RunContinuationsAsynchronously : TaskCreationOptions.None;
@@ -123,8 +124,9 @@ internal static class Scheduler
         items.ConfigureAwait(Context is not null);
 
     /// <summary>
-    /// Returns whether an await must capture the context, which is the case only in a simulation. If the await will suspend, an ambient
-    /// context is first installed as the current one, which lasts until the method yields.
+    /// Returns whether an await must capture the synchronization context, which is the case only in a simulation. An await can capture only
+    /// the current context, so if it is about to suspend, the simulation's ambient context is first made current. That lasts until the
+    /// awaiting method yields.
     /// </summary>
     private static bool PrepareCapture(bool continuesSynchronously)
     {

@@ -7,9 +7,10 @@ namespace ActorQuorum.Scheduling;
 internal abstract class SchedulingContext : SynchronizationContext
 {
     /// <summary>
-    /// A context that applies to this thread without being <see cref="SynchronizationContext.Current"/>. Simulated application code needs
-    /// this, because a current context would capture continuations that belong on an actor's scheduler, and would send those after
-    /// <c>ConfigureAwait(false)</c> to the real thread pool.
+    /// A context that applies to this thread without being <see cref="SynchronizationContext.Current"/>. It is used for simulated
+    /// application code, where a current context would cause two problems. It would capture continuations that belong on an actor's
+    /// scheduler. And a continuation after <c>ConfigureAwait(false)</c> would escape to the real thread pool, because .NET does not run it
+    /// inline while a context is current.
     /// </summary>
     [field: ThreadStatic]
     public static SchedulingContext? Ambient { get; set; }

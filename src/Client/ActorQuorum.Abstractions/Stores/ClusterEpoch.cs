@@ -17,8 +17,8 @@ internal sealed record ClusterEpoch(Task Settled, CancellationToken Ended)
     public bool HasEnded => Ended.IsCancellationRequested;
 
     /// <summary>
-    /// The timestamp at which the client noticed that the cluster had lost writes which the client had seen, if this epoch began for that
-    /// reason.
+    /// If this epoch began because the cluster had lost writes that the client had already seen, the timestamp at which the client noticed.
+    /// Otherwise null.
     /// </summary>
     public long? RolledBackAt { get; init; }
 

@@ -57,7 +57,7 @@ internal interface IStoreGateway : IWatchSource
     ClusterEpoch? Epoch => null;
 
     /// <summary>
-    /// Why no node currently accepts requests, or null. It is used in the error message of a request that its caller timed out.
+    /// Why no node currently accepts requests, or null. A caller whose own timeout expires uses this to explain the failure.
     /// </summary>
     QuorumException? Outage => null;
 
@@ -90,7 +90,10 @@ internal sealed class NodeGateway(IQuorumNode node) : IStoreGateway
 
     public ulong ClusterId => node.Status.ClusterId;
 
-    /// <summary>Reports no response if the node is an application's wrapper, because all requests must pass through the wrapper.</summary>
+    /// <summary>
+    /// Reports no response unless the node itself can serve the query without the pool. An application's wrapper around a node cannot, and
+    /// is not bypassed, because it expects to see every request.
+    /// </summary>
     public void QueryWithoutPool(UrgentQuery query)
     {
         if (node is IUrgentQueryHandler handler) handler.QueryWithoutPool(query);

@@ -10,9 +10,10 @@ namespace ActorQuorum.Stores;
 /// from the store, which cannot return that write because the transaction is not committed yet.
 /// </summary>
 /// <remarks>
-/// The handler's own reads are recognized through an <see cref="AsyncLocal{T}"/>, on any store object. That context does not flow into
-/// actors, so reads that the handler may have delegated to an actor are observed on the transaction's store instead, and are only reported
-/// as suspected.
+/// A projection is a consumer that builds a read model from journal events. Its handler's own reads are recognized through an
+/// <see cref="AsyncLocal{T}"/>, and set <see cref="IsFound"/>. If the handler asks an actor to read for it, the <c>AsyncLocal</c> does not
+/// flow there. The detector therefore also observes all other reads of the same store, but a match among those only sets
+/// <see cref="IsSuspected"/>.
 /// </remarks>
 /// <param name="transaction">The uncommitted transaction.</param>
 /// <param name="mayBeDelegated">

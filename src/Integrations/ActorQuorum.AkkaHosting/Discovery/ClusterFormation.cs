@@ -67,7 +67,8 @@ internal sealed class ClusterFormation : IExtension
             if (_lease is { } lease)
                 await new MemberKeyMonitor(_cluster, _keys, lease, contact).RunAsync(_stopping.Token).ConfigureAwait(false);
 
-            // The member was downed, but its actor system keeps running. Release its key, which would prevent a new cluster from forming.
+            // The monitor returns when this member has been downed. If the actor system is configured to keep running then, no shutdown
+            // releases the key, so do it here. A remaining key would prevent a new cluster from forming.
             if (!_cluster.Settings.RunCoordinatedShutdownWhenDown) await ReleaseAsync().ConfigureAwait(false);
         }
         catch (OperationCanceledException) when (_stopping.IsCancellationRequested)
@@ -118,7 +119,8 @@ internal sealed class ClusterFormation : IExtension
         if (!shouldBootstrap) await _keys.AddAsync(lease.Id, _stopping.Token).ConfigureAwait(false);
         else if (!await _keys.TryAddFirstAsync(lease.Id, _stopping.Token).ConfigureAwait(false)) return false;
 
-        // The response may be outdated, for example after a process pause. A lease is "at risk" once its renewal is overdue.
+        // If the lease's renewal is overdue ("at risk"), for example after a process pause, the key that was just written may be about to
+        // expire. Give up this attempt.
         if (lease.WasAtRisk) return false;
         lease.AbortSystemWhenLost();
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(_stopping.Token, lease.AtRisk);

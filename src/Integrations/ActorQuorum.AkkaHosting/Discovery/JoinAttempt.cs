@@ -55,8 +55,8 @@ internal sealed class JoinAttempt(Cluster cluster, MemberKeys keys, JoinDelay jo
         // rejects the new one.
         cluster.Join(cluster.SelfAddress.WithSystem($"{cluster.SelfAddress.System}-cancelled-join"));
 
-        // The cluster extension handles messages in order, so this state is from after the cancellation, whereas Cluster.State can be
-        // older.
+        // Ask the cluster actor for its state instead of reading Cluster.State, which can be outdated. The actor handles messages in order,
+        // so its response reflects the cancellation.
         var isMember = new TaskCompletionSource<bool>(TaskCreationOptions.RunContinuationsAsynchronously);
         cluster.System.SystemActorOf(Props.Create(() => new StateQuery(cluster, isMember)).WithDeploy(Deploy.Local));
         return await isMember.Task.WaitAsync(cancellationToken).ConfigureAwait(false);

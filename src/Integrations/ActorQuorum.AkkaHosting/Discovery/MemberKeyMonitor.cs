@@ -41,6 +41,9 @@ internal sealed class MemberKeyMonitor(Cluster cluster, MemberKeys keys, MemberL
         }
     }
 
+    /// <summary>
+    /// Publishes this member as a contact point on the first call. Returns the reason why the member must be downed, or null.
+    /// </summary>
     private async Task<string?> FindProblemAsync(CancellationToken cancellationToken)
     {
         if (!_isPublished)
@@ -52,8 +55,9 @@ internal sealed class MemberKeyMonitor(Cluster cluster, MemberKeys keys, MemberL
             lease.MonitorKey(key, onLost: () => Down(deleted));
         }
 
-        // If the contact stopped before it gossiped this member to the others, they would ignore this member forever. The status is checked
-        // again after the read, because the join may have completed meanwhile.
+        // Report a problem if this member is still joining and its contact's key has disappeared. The contact may have stopped before it
+        // told the other members about this one, and they would then ignore it forever. The status is checked a second time, because the
+        // join may have completed during the read.
         return contact is not null && IsJoining() && !await keys.ExistsAsync(contact.Key, cancellationToken).ConfigureAwait(false)
             && IsJoining()
                 ? $"the member {contact.Address} ended before the join was complete"

@@ -38,7 +38,8 @@ internal sealed class GatedQueue(IMessageQueue inner, MessageGate gate, ActorCel
     {
         if (Volatile.Read(ref _terminationMessage) is { } last)
         {
-            // Deliver the termination message despite the closed gate. The mailbox processes the stop right after this message.
+            // When the lease is lost, Akka's singleton manager sends its singleton a termination message. Deliver it despite the closed
+            // gate, and stop the actor. The mailbox processes the stop right after this message.
             (envelope, _terminationMessage) = (last.Value, null);
             actor.Stop();
             return true;

@@ -65,6 +65,9 @@ internal sealed class LeaseGate(QuorumLock heldLock, ActorCell owner, TimeProvid
     /// </summary>
     public override bool IsTerminationMessage(IActorRef? sender) => _isSingleton && Owner.Equals(sender) && IsLost;
 
-    /// <summary>Keeps the gate open if the lock is still held, because a singleton works until its handover is complete.</summary>
+    /// <summary>
+    /// Called before a voluntary release. If the lock is still held, the gate stays open from then on, because a singleton keeps working
+    /// until its handover is complete.
+    /// </summary>
     public void BeforeRelease() => _isReleased = heldLock.IsHeld;
 }

@@ -35,8 +35,8 @@ internal sealed class LeaseRequest(QuorumLocks locks, string name, TimeSpan time
     // The interval between lookups. It must exceed one second, because a lease's remaining time is reported in whole seconds.
     private static readonly TimeSpan s_lookupInterval = TimeSpan.FromSeconds(1.1);
 
-    // A new leader resets the timers of all leases, which looks like a renewal. Renewals therefore count only within one term.
-    // Two are required, because the term can change before the timers are reset.
+    // How many renewals within one Raft term prove that the holder is alive. A new leader resets the TTL of every lease, which looks like
+    // one renewal and can be seen after the term has changed. A second renewal must come from the holder.
     private const int RequiredRenewals = 2;
 
     private readonly TimeProvider _time = Scheduler.Time;
@@ -102,8 +102,9 @@ internal sealed class LeaseRequest(QuorumLocks locks, string name, TimeSpan time
         var (term, renewals) = (locks.Term, 0);
         while (true)
         {
-            // Reads can succeed while writes fail, so also limit how long the lock may stay free. The limit adds one TTL to allow a second
-            // attempt, because a lease grant that gets no response times out only near the end of its TTL.
+            // The store may serve these lookups but fail every write, so that the lock is never granted. Time out if the lock stays free
+            // for too long. The limit includes one extra TTL, because a lease grant without a response takes almost a TTL to fail before it
+            // can be retried.
             _freeSince = previousHolder is null ? _freeSince ?? _time.GetTimestamp() : null;
             await PauseAsync(s_lookupInterval, _freeSince, timeout + locks.TimeToLive, cancellationToken).AnyContext();
             var holder = await FindHolderAsync(cancellationToken).AnyContext();
@@ -113,6 +114,8 @@ internal sealed class LeaseRequest(QuorumLocks locks, string name, TimeSpan time
             if (locks.Term != term) (term, renewals) = (locks.Term, 0);
 
             else if (holder?.Remaining >= previousHolder?.Remaining) renewals++;
+
+            // Another process is alive if the lock has passed to a new holder, or the same holder has renewed its lease often enough.
             if (holder is not null && previousHolder is not null && (holder.Id != previousHolder.Id || renewals == RequiredRenewals))
                 return true;
             previousHolder = holder;

@@ -96,6 +96,11 @@ public sealed class QuorumLease : Lease
     }
 
     /// <inheritdoc/>
+    /// <summary>
+    /// Returns whether this instance holds the lease. For the split-brain resolver's lease, it also requires that all unreachable members
+    /// are recorded in the store as removed, so that each new partition makes the resolver call <c>Acquire</c> again.
+    /// </summary>
+    /// <returns>True if the lease is held.</returns>
     public override bool CheckLease() => (_decision?.CheckRecorded() ?? true) && _heldLock is { IsHeld: true };
 
     private async Task<bool> AcquireAsync(Action<Exception> onLost, ActorCell? owner, Task mutexEntered, CancellationToken release)

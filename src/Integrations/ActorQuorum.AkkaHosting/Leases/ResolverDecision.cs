@@ -29,9 +29,9 @@ internal sealed class ResolverDecision(ClusterMembership membership, TimeSpan ti
     private UniqueAddress[] _unreachableAtDecision = [];
 
     /// <summary>
-    /// Returns whether all unreachable members are already recorded as removed, and remembers them for <see cref="AcquireAsync"/>. They
-    /// must be remembered because the resolver checks its lease when it decides, but may request the lease seconds later, and then downs
-    /// these members even if they are reachable again.
+    /// Returns whether this member is still in the cluster and all unreachable members are already recorded as removed. It also remembers
+    /// those members for <see cref="AcquireAsync"/>. The resolver checks its lease at the moment it decides whom to down, but may request
+    /// the lease seconds later, and then downs those members even if they have become reachable again.
     /// </summary>
     public bool CheckRecorded()
     {
@@ -52,8 +52,8 @@ internal sealed class ResolverDecision(ClusterMembership membership, TimeSpan ti
     {
         UniqueAddress[] losers = [.. Interlocked.Exchange(ref _unreachableAtDecision, []).Union(GetUnreachable())];
 
-        // The resolver runs on a joining member only if no full member is on its side. The other side may not know this member,
-        // so the record cannot tell whether that side has already won.
+        // Deny the lease to a member that is still joining. It acts as the resolver only if its side of the partition has no full member.
+        // The other side may never have heard of it, and so may have won without recording it as removed.
         if (losers.Length > 0 && membership.Cluster.SelfMember.Status is MemberStatus.Joining or MemberStatus.WeaklyUp) return false;
         try
         {
@@ -75,8 +75,9 @@ internal sealed class ResolverDecision(ClusterMembership membership, TimeSpan ti
     }
 
     /// <summary>
-    /// Delays the denial of the lease until this member has shut down, if it can still reach a surviving member. A denied resolver downs
-    /// all members that it can reach, which includes survivors when only some links are broken.
+    /// Delays the denial of the lease until this member has shut down, if this member is recorded as removed but can still reach a member
+    /// that is not. A resolver that is denied its lease downs every member that it can reach, and in a partial partition that would include
+    /// members of the surviving side.
     /// </summary>
     public async Task DelayDenialAsync(CancellationToken release)
     {

@@ -70,7 +70,8 @@ internal sealed class ClusterMembership : IExtension
     {
         if (_record is null) return !IsRemoved;
 
-        // A downed member must not record others, because a resolver that downs all members decides only for its own side of the partition.
+        // A member that is already downed records nobody. Its resolver may have downed all members, and that decision must affect only its
+        // own side of the partition, not the survivors on the other side.
         string[] ids = IsRemoved ? [] : [.. members.Select(GetId)];
         if (!await _record.Value.TryAddAsync(ids, cancellationToken).ConfigureAwait(false)) DownSelf();
         return !IsRemoved;
@@ -131,7 +132,8 @@ internal sealed class ClusterMembership : IExtension
         if (Interlocked.Exchange(ref _hasLoggedRemoval, 1) == 0)
             _system.Log.Error("The Akka.Cluster has removed {0}, so it is shutting down. Restart it to join again", cluster.SelfAddress);
 
-        // The surviving side may not know the members that are still joining. They must not stay behind as a second cluster.
+        // Before downing itself, this member downs those that are recorded as removed, and the reachable ones that are still joining. The
+        // surviving side may not know the joining members, which would otherwise stay behind as a second cluster.
         var state = cluster.State;
         foreach (var member in state.Members.Where(member => member.UniqueAddress != cluster.SelfUniqueAddress))
         {

@@ -30,7 +30,8 @@ internal sealed class RemovalListener(ClusterMembership membership) : UntypedAct
                 _unreachable.Remove(member.UniqueAddress);
                 break;
             case ClusterEvent.MemberRemoved { Member: var member, PreviousStatus: var status }:
-                // A member that left gracefully while it was reachable knows about its removal, so it need not be recorded.
+                // Record a member that was downed, or that was unreachable while it left. A member that left gracefully while it was
+                // reachable already knows about its removal.
                 var wasUnreachable = _unreachable.Remove(member.UniqueAddress);
                 if (status == MemberStatus.Down || (status == MemberStatus.Exiting && wasUnreachable))
                     membership.RecordLater(member.UniqueAddress);

@@ -45,8 +45,8 @@ internal sealed class RemovalRecord(QuorumStore store, Bytes key, string self)
             var entry = await store.GetAsync(key, cancellationToken: cancellationToken).ConfigureAwait(false);
             var removed = RemovedMembers.From(entry);
 
-            // Each update is a numbered decision, and the list keeps only the latest ones. If it has dropped a decision that this member
-            // never read, assume that the decision removed this member.
+            // This member is removed if it is listed, or if it might have been. Each update of the list is a numbered "decision", and only
+            // the latest ones are kept. If one was dropped before this member read it, assume that it named this member.
             if (removed.Contains(self) || removed.LatestDropped > previous?.Latest) _isSelfRemoved = true;
             _lastRead = removed;
             if (_isSelfRemoved) break;

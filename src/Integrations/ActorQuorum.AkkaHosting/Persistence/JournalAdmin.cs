@@ -114,7 +114,8 @@ public sealed class JournalAdmin
         ArgumentNullException.ThrowIfNull(name);
         foreach (var router in _routers)
         {
-            // The usual router rejects a restored cluster's outdated map of slices, so use one that accepts any map.
+            // Each cluster stores a copy of the map that assigns slices to clusters. A restored cluster's copy is outdated, and the usual
+            // router would reject it, so use a router that accepts any map.
             var tolerant = new JournalRouter(_connections.Clusters, router.Keys) { AcceptsAnyMap = true };
             if (router.Current?.Map is { } known) await tolerant.AdoptAsync(known).ConfigureAwait(false);
             var growth = new JournalGrowth(tolerant) { KnowsOriginal = router.Current?.Map is not null };
@@ -155,8 +156,8 @@ public sealed class JournalAdmin
 
         async Task<ErasedId> RunAsync()
         {
-            // First delete an unused ID to test the other plugin, so that a broken plugin fails the call before the real ID becomes
-            // unrecoverable.
+            // Test the other snapshot plugin first, by deleting an unused ID. If that plugin is broken, the call then fails before it has
+            // begun to erase the real ID, which could not recover while half erased.
             if (hasForeign) await DeleteAsync($"probe-{Scheduler.NewId()}", "This call has erased nothing").ConfigureAwait(false);
             var eraser = new IdEraser(_routers[0], persistenceId)
             {

@@ -26,7 +26,8 @@ internal sealed class LeadershipGate(ISingletonNode node, long term, Bytes key, 
     private readonly HashSet<GatedQueue> _waiting = [];
     private long _openUntil = long.MinValue;
 
-    // The sole member of a cluster has no time limit (long.MaxValue). Its gate closes when a second member is added.
+    // In a single-member cluster, SuccessorWorkDelay is zero and the gate has no time limit (long.MaxValue). Adding a second member makes
+    // the delay positive, which closes the gate until the next confirmation.
     public override bool IsOpen => Volatile.Read(ref _openUntil) is var until
         && (until == long.MaxValue ? node.SuccessorWorkDelay == TimeSpan.Zero : time.GetTimestamp() < until);
 

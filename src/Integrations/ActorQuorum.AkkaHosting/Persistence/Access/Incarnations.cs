@@ -41,7 +41,10 @@ internal static class Incarnations
         return incarnation;
     }
 
-    /// <summary>Begins a recovery. Unfinished work of the actor's previous incarnation keeps its own entry.</summary>
+    /// <summary>
+    /// Begins a recovery, and makes its incarnation the actor's current one. It continues the incarnation that has loaded the snapshot, if
+    /// any. Operations that began before the actor restarted keep using the previous <see cref="Incarnation"/> object.
+    /// </summary>
     public static Incarnation BeginReplay(IActorRef actor, string persistenceId)
     {
         if (!s_loaded.Remove(actor, out var incarnation) || incarnation.PersistenceId != persistenceId) incarnation = new(persistenceId);

@@ -33,7 +33,8 @@ internal sealed class PluginConnections
     public ClusterConnections Clusters { get; }
 
     /// <summary>
-    /// Serializes the deletion of an actor's events with the deletion of its last snapshot, which Akka sends to two different plugins.
+    /// Prevents the deletion of an actor's events from overlapping with the deletion of its last snapshot. The queue is shared, because
+    /// Akka sends these two requests to different plugins.
     /// </summary>
     public PersistenceIdQueue Deletes { get; } = new();
 

@@ -79,7 +79,8 @@ internal sealed class CopyRun
             await foreach (var id in Read(query.CurrentPersistenceIds()))
                 ids.Add(id);
 
-        // ActorQuorum's keys contain only the hash of a long ID, so such an ID must already be known by name.
+        // Add the IDs that have snapshots in the source. For an ID of over 64 bytes, ActorQuorum's snapshot keys contain only a hash, which
+        // cannot be turned back into the ID. Fail unless that hash matches an ID that is already listed.
         var hashes = ids.Select(KeyName.Of).Where(name => name.IsHashed).Select(name => Convert.ToHexString(name.Span)).ToHashSet();
         await foreach (var name in (_from.SnapshotIds ?? AsyncEnumerable.Empty<KeyName>()).ConfigureAwait(false))
         {
@@ -88,7 +89,8 @@ internal sealed class CopyRun
                 throw new ArgumentException("An ID of over 64 bytes has only snapshots, which store its hash. Add it to PersistenceIds.");
         }
 
-        // Include IDs that have only snapshots in the target, because the source may have deleted those snapshots since the last run.
+        // Add the IDs that have only snapshots in the target. The source may have deleted those snapshots since the last run, and the
+        // verification must report that difference.
         await foreach (var name in (_to.SnapshotIds ?? AsyncEnumerable.Empty<KeyName>()).ConfigureAwait(false))
             if (name.Text is { } id && await _to.ReadHighestAsync(id).ConfigureAwait(false) == 0)
                 ids.Add(id);
@@ -179,6 +181,8 @@ internal sealed class CopyRun
         while (_copied[id] < highest && await _source.ReadAsync(id, _copied[id] + 1, highest).ConfigureAwait(false) is { Count: > 0 } rest)
             await WriteAsync(rest).ConfigureAwait(false);
         var page = await _source.ReadAsync(id, 1, highest).ConfigureAwait(false);
+
+        // If the source has no events left, write a placeholder to carry its highest sequence number over. It is deleted below.
         if (page.Count == 0 && _copied[id] < highest)
             await _to.WriteAsync([new(new Persistent(Placeholder, highest, id, writerGuid: "copy"), [])], _copied).ConfigureAwait(false);
         var isLastEventSkipped = page.Count > 0 && _source.SkipsEvent(id, highest);
@@ -187,8 +191,11 @@ internal sealed class CopyRun
         // Everything before the source's first remaining event was deleted there.
         var deletedTo = page is [var first, ..] ? first.Event.SequenceNr - 1 : highest;
         if (deletedTo > 0) await _to.DeleteAsync(id, deletedTo).ConfigureAwait(false);
+
+        // No snapshot covers all deleted events, so this actor can recover only part of its state.
         if (deletedTo > Math.Max(0, newestSnapshot)) _progress.Count(counts => counts with { IncompleteIds = counts.IncompleteIds + 1 });
 
+        // Verify all events, page by page. The first page has already been read.
         for (var from = 1L; from <= highest;)
         {
             if (from > 1) page = await _source.ReadAsync(id, from, highest).ConfigureAwait(false);
@@ -202,6 +209,7 @@ internal sealed class CopyRun
             from = to + 1;
         }
 
+        // If the user has skipped the last event, the target ends at the last one that was copied.
         var expected = isLastEventSkipped ? _copied[id] : highest;
         if (await _to.ReadHighestAsync(id).ConfigureAwait(false) is var stored && stored != expected)
             throw Differs(id, $"the highest sequence number is {stored} instead of {expected}");

@@ -40,6 +40,8 @@ internal sealed class CopySettings(Config systemConfig, PersistencePlugins plugi
         var read = systemConfig.GetString($"{queries}.write-plugin") is { Length: > 0 } id
             ? id
             : systemConfig.GetString("akka.persistence.journal.plugin");
+
+        // The read journal must read the journal that is being copied: the same plugin class and, for ActorQuorum, the same key prefix.
         if (FindClass(read) != journal || (journal == typeof(QuorumJournal) && GetKeyPrefix(read) != GetKeyPrefix(plugins.Journal)))
         {
             throw new ArgumentException(
@@ -53,7 +55,8 @@ internal sealed class CopySettings(Config systemConfig, PersistencePlugins plugi
         // Akka's replay filter would drop the events of an old writer that wrote again after a newer one.
         yield return $"{plugins.Journal}.replay-filter.mode = off";
 
-        // Akka caches the first serializer that it finds for a type, so a query must select the same serializer as a replay.
+        // Make the read journal use the same serializer as the journal. Akka caches the first serializer that it finds for a type, so a
+        // query that chose another one would also change how later replays read the events.
         var serializer = systemConfig.GetString($"{plugins.Journal}.serializer");
         if (plugins.ReadJournal is not null && serializer is not null) yield return $"{plugins.ReadJournal}.serializer = \"{serializer}\"";
     }

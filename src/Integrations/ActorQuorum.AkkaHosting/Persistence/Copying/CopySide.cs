@@ -78,6 +78,10 @@ internal sealed class CopySide
     /// <summary>The persistence IDs that have snapshots, or null if the snapshot store is not ActorQuorum's.</summary>
     public IAsyncEnumerable<KeyName>? SnapshotIds { get; }
 
+    /// <summary>
+    /// Whether this side can list every persistence ID, including those with only snapshots or deleted events. Only ActorQuorum's plugins
+    /// can.
+    /// </summary>
     public bool ListsAllIds => Queries is QuorumReadJournal && (_snapshots is null || SnapshotIds is not null);
 
     public bool ReadsTags => Queries is ICurrentEventsByPersistenceIdQuery;
@@ -173,14 +177,17 @@ internal sealed class CopySide
     {
         var item = new JournalItem(snapshot.Metadata.PersistenceId, snapshot.Metadata.SequenceNr, IsSnapshot: true);
 
-        // Check only for ActorQuorum's store. Other stores may choose a different serializer, so only the comparison after the save can
-        // verify them.
+        // If the store is ActorQuorum's (only then is SnapshotIds set), check first that serialization preserves the snapshot. Other stores
+        // may choose a different serializer, so only the comparison after the save can verify them.
         if (SnapshotIds is not null) _verifier.RequireRoundTrip(snapshot.Snapshot, item);
         var saving = AskAsync(_snapshots!, _ => new SaveSnapshot(snapshot.Metadata, snapshot.Snapshot));
         await CopyErrors.AddContextAsync(saving, $"save {item}").ConfigureAwait(false);
         RequireBytesWereRead(snapshot.Snapshot, item);
     }
 
+    /// <summary>
+    /// Throws if a plugin has stored a raw payload without asking for its bytes, which means that it stored the wrapper object instead.
+    /// </summary>
     private static void RequireBytesWereRead(object payload, JournalItem item)
     {
         if (payload is not StoredPayload { WereBytesRead: false }) return;

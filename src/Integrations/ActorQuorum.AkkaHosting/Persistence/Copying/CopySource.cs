@@ -69,7 +69,8 @@ internal sealed class CopySource(CopySide side, IReadOnlyCollection<JournalItem>
     }
 
     /// <summary>
-    /// Whether the error is an unknown serializer ID, which <see cref="JournalCopy"/> handles by restarting with that ID added.
+    /// Whether the error is only an unknown serializer ID while raw bytes are copied (in an auxiliary actor system instead of the
+    /// caller's). The item is not unreadable then, because <see cref="JournalCopy"/> adds that ID and restarts.
     /// </summary>
     private bool IsFixedByRestart(Exception error, JournalItem item) =>
         systems.Of(item) != systems.Caller && RawPayloadSystem.FindUnknownId(error) is not null;

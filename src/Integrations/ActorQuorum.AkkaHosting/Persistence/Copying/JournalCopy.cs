@@ -39,15 +39,16 @@ public sealed class JournalCopy
         var counter = new CopyProgressTracker(system.Log, options);
         var caller = (ExtendedActorSystem)system;
 
-        // An in-memory plugin holds objects that another actor system cannot reach, so it cannot be copied as bytes.
+        // Raw bytes are copied in a second actor system, with its own instances of the plugins. That system cannot see the contents of an
+        // in-memory plugin, so those are copied as objects.
         var copiesEventBytes = !options.CopiesObjects && !from.HasEventsInMemory && !to.HasEventsInMemory;
         var copiesSnapshotBytes =
             !options.CopiesObjects && options.From.SnapshotStore is not null && !from.HasSnapshotsInMemory && !to.HasSnapshotsInMemory;
         if (!copiesEventBytes && !copiesSnapshotBytes)
             return await new CopyRun(new(caller, caller, caller), options, counter, cancellationToken).RunAsync().ConfigureAwait(false);
 
-        // The source can contain serializer IDs that the caller no longer has. Each shows up only as an error, so add the ID and restart
-        // the copy.
+        // The source can contain serializer IDs that the caller's system does not configure. Such an ID is discovered only when a read
+        // fails, so add it to the second system and restart the copy.
         for (HashSet<int> extraSerializerIds = []; ; counter.BeginAgain())
         {
             var rawSystem = RawPayloadSystem.Start(caller, [from, to], extraSerializerIds);
@@ -62,8 +63,8 @@ public sealed class JournalCopy
             }
             catch (InvalidDataException e) when (copiesSnapshotBytes && RawPayloadSystem.NeedsObject(e))
             {
-                // Copy snapshots as objects instead. Akka unwraps a PersistentFSM snapshot whose row has no serializer ID, and that wrapper
-                // cannot hold raw bytes.
+                // Restart, and copy the snapshots as objects. For a PersistentFSM snapshot that was stored without a serializer ID, Akka
+                // needs the deserialized state and rejects the raw bytes.
                 copiesSnapshotBytes = false;
             }
             finally

@@ -32,8 +32,8 @@ internal sealed class PayloadVerifier(CopySystems systems)
         if (target is not StoredPayload copy) return "the form of the payload";
         var part = bytes.Compare(copy);
 
-        // Tolerate a missing manifest. An earlier run that copied objects omits the manifest of an old row if the serializer does not need
-        // one.
+        // Accept a copy that only lacks the manifest, if it deserializes to an equal object. An earlier run that copied objects instead of
+        // bytes will have dropped a manifest that the serializer does not need.
         return part is not null && bytes.EqualsWithoutManifest(copy) && AreEqualAsObjects(source, target) ? null : part;
     }
 

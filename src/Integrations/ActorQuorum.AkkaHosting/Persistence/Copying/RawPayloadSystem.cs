@@ -37,8 +37,9 @@ internal static partial class RawPayloadSystem
         List<SerializerDetails> known = [.. ListConfigured(original), .. own.CreateSerializers(original)];
         HashSet<int> ids = [.. known.Select(details => details.Serializer.Identifier), .. extraSerializerIds];
 
-        // A row that has no serializer ID selects its serializer by type, so the pass-through serializers take over the type bindings. A
-        // serializer that a plugin uses for its own wrapper around events must stay in place.
+        // For an event stored without a serializer ID, Akka selects the serializer by type, so pass-through serializers must also take over
+        // the real serializers' names and type bindings. Leave out a persistence plugin's own serializer (one from its assembly, with no
+        // explicit types), which the plugin needs for its wrapper around each event.
         var pluginAssemblies = sides.SelectMany(side => side.ListClasses()).Append(typeof(Persistent)).Select(type => type.Assembly)
             .ToHashSet();
         var replaced = known.GroupBy(details => details.Alias).Select(sameName => sameName.Last())

@@ -17,8 +17,8 @@ internal sealed class DirectReplies(IActorRef journal)
     private readonly Dictionary<IActorRef, Queue<Pending>> _pending = [];
 
     /// <summary>
-    /// Whether the base class has responded to all writes that it received before the switch. Until then, responses are held back to keep
-    /// each actor's order.
+    /// Whether the base class has responded to all writes that it received before this class took over. Until then, responses are held back
+    /// to keep each actor's order.
     /// </summary>
     private bool _hasBaseFinished;
 

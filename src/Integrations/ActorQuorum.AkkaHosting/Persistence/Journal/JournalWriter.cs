@@ -61,13 +61,19 @@ internal sealed class JournalWriter(
             }
         }
 
-        // A rejected last write has used up sequence numbers, so the actor's next write may leave that gap.
+        // If the last write was rejected, the actor has still used up its sequence numbers. Record the gap, so that the actor's next write
+        // is accepted.
         if (rejections?[^1] is not null) Gaps.Add(id, writerGuid, writes[^1].HighestSequenceNr + 1, highest);
+
+        // Use the state from the actor's recovery (its incarnation), if it recovered from this journal.
         var actor = Incarnations.Find(requester, id) is { } known && known.Journal == router ? known : null;
         return _queue.RunAsync(id, () => StoreAsync(records, rejections, actor, isImport));
     }
 
-    /// <summary>Whether a write fits into a record, within the size limit and with one transaction operation for each tag.</summary>
+    /// <summary>
+    /// Whether a write can be added to a record without exceeding the size limit or the limit on tags, each of which takes one operation of
+    /// the transaction.
+    /// </summary>
     private bool Fits(RecordWrite record, SerializedWrite write) =>
         record.SizeBytes + write.SizeBytes <= _maxCombinedRecordBytes
             && record.TagCount + (write.Tags?.Count ?? 0) <= Txn.MaxFlatOperations / 2;
@@ -85,7 +91,8 @@ internal sealed class JournalWriter(
                 }
                 catch (QuorumException) when (isImport && record == records[0] && record.ConflictingHead == 0)
                 {
-                    // The journal has no events for this ID, so an import may start at this sequence number.
+                    // The first record was rejected because it does not follow the ID's highest stored sequence number (ConflictingHead),
+                    // which is 0 for a new ID. An import may start at any number, so write the record again as the ID's first.
                     await writer.WriteAsync(record.AsFirst()).ConfigureAwait(false);
                 }
             }

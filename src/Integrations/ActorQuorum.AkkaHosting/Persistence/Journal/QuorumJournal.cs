@@ -112,7 +112,8 @@ internal sealed class QuorumJournal : AsyncWriteJournal
         _requester = (message as WriteMessages)?.PersistentActor ?? (message as DeleteMessagesTo)?.PersistentActor;
         _isImport = !Incarnations.MayBePersistent(_requester);
 
-        // Only a journal with several clusters has a map. Without one, the base class handles the writes.
+        // The base class handles everything except the writes of a journal that is sharded over several clusters. Only such a journal has a
+        // Map, which assigns persistence IDs to clusters.
         if (message is not WriteMessages write || !_parts.IsValueCreated || _parts.Value.Router.Current?.Map is null)
             return _replies?.TryHandle(message) == true || base.AroundReceive(receive, message);
         if (_replies is null)
@@ -131,7 +132,8 @@ internal sealed class QuorumJournal : AsyncWriteJournal
 
     protected override async Task DeleteMessagesToAsync(string persistenceId, long toSequenceNr, CancellationToken cancellationToken)
     {
-        // A delete may go beyond the last stored event only for an import, for "delete all", or within a known gap.
+        // A delete normally must not go beyond the last stored event (the head). That is allowed only for an import, for "delete all"
+        // (long.MaxValue), or up to a number that the actor has legitimately skipped (see SequenceGaps).
         var mayBeAhead = _isImport || toSequenceNr == long.MaxValue;
         var actor = Incarnations.Find(_requester, persistenceId);
         try
@@ -171,7 +173,8 @@ internal sealed class QuorumJournal : AsyncWriteJournal
     {
         var replay = s_replay.Value ?? new(new(persistenceId));
 
-        // Without a snapshot, the recovered state depends on which events remain, so wait for the deletes of the previous incarnation.
+        // An actor without a snapshot rebuilds its state from whichever events remain, so first wait for any deletes that it requested
+        // before it restarted.
         if (replay.Actor.Snapshot is null) await PluginConnections.Of(_system).Deletes.WaitAsync(persistenceId).ConfigureAwait(false);
         return replay.Recovery = await IdRecovery.BeginAsync(_parts.Value.Router, replay.Actor, cancellationToken).ConfigureAwait(false);
     }

@@ -10,12 +10,12 @@ using Akka.Event;
 namespace ActorQuorum.AkkaHosting.Persistence.Journal;
 
 /// <summary>
-/// Logs a warning when the journal retains deleted events for a projection that no replica runs any more, and again whenever the retained
-/// size has doubled.
+/// Logs a warning when the journal retains deleted events for an abandoned projection (an event consumer that no replica runs any more),
+/// and again whenever the retained size has doubled.
 /// </summary>
 /// <remarks>
-/// Deleted events are retained until each registered projection has handled them. <see cref="QuorumJournal"/> runs this check after its
-/// deletes, because an application that has removed its last projection runs no projection code that could.
+/// Deleted events are retained until each registered projection has handled them. <see cref="QuorumJournal"/> triggers this check after its
+/// deletes. The projection code cannot do so, because it does not run at all once the application has removed its last projection.
 /// </remarks>
 internal sealed class RetentionMonitor(ILoggingAdapter log)
 {

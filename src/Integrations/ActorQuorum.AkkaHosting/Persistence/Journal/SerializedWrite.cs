@@ -23,7 +23,10 @@ internal readonly record struct SerializedWrite(StoredEvent[] Events, HashSet<st
     /// <summary>Each tag takes one of the 4,096 operations that fit into a transaction.</summary>
     public const int MaxTags = 4000;
 
-    /// <summary>The position of an event within its transaction must fit into <see cref="Epoch.PositionBits"/>.</summary>
+    /// <summary>
+    /// An event's query offset reserves only <see cref="Epoch.PositionBits"/> bits for its position within the transaction, which limits
+    /// the number of events.
+    /// </summary>
     public const int MaxEvents = 1_000_000;
 
     private const int KeyOverheadBytes = 80;
@@ -37,12 +40,15 @@ internal readonly record struct SerializedWrite(StoredEvent[] Events, HashSet<st
         var (count, now, idBytes) = (0, Scheduler.UtcNow.Ticks, GetSize(write.PersistenceId));
         var keyBytes = KeyOverheadBytes + keyPrefixBytes + Math.Min(idBytes, KeyName.MaxBytes);
 
-        // Allow for the keys that any write can touch (such as its record, head and index entry), and for the ID's full text.
+        // Allow for up to five keys that any write can touch (such as the events' own key, the key with the ID's highest sequence number,
+        // and an index entry), and for two copies of the ID's full text.
         var sizeBytes = (5 * keyBytes) + (2 * idBytes);
         foreach (var message in (IEnumerable<IPersistentRepresentation>)write.Payload)
         {
             var next = events[count] = Serialize(system, message, now);
             sizeBytes += EventOverheadBytes + next.Payload.Bytes.Length;
+
+            // Metadata (writer, manifests and tags) is counted only when it differs from the previous event's.
             if (count++ > 0 && next.HasSameMetadata(events[count - 2])) continue;
             sizeBytes += EventOverheadBytes + GetSize(next.WriterGuid) + GetSize(next.Manifest) + GetSize(next.Payload.Manifest);
             foreach (var tag in next.Tags)

@@ -91,8 +91,8 @@ internal sealed class HostedProjection(
             await process.Started.WaitAsync(s_outageCheckPeriod, Scheduler.Time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             if (process.Started.IsCompleted) return;
 
-            // Return as soon as every cluster has the registration. The Started task also waits for a crashed replica's lease to expire,
-            // which would use up the shared time limit.
+            // Return as soon as the projection is registered in every cluster (there is one registrar for each). The Started task can take
+            // longer, because it also waits for a crashed replica's lease to expire, and that would use up the shared time limit.
             if (process.Status.Registrars is [_, ..] registrars && registrars.All(next => next.Latest is { Exists: true })) return;
         }
 
@@ -107,6 +107,8 @@ internal sealed class HostedProjection(
         var lag = process.Lag;
         var problem = process.Problem;
         var status = problem is null ? HealthStatus.Healthy : HealthStatus.Degraded;
+
+        // Report the configured failure status if the lag exceeds its limit, or the problem needs an operator's decision.
         if (process.IsLate || problem?.NeedsDecision == true) status = context.Registration.FailureStatus;
         var text = FormattableString.Invariant($"The projection '{name}' is {lag.TotalSeconds:0.#} s behind. {problem?.Text}").TrimEnd();
         Dictionary<string, object> data = new() { ["lag-seconds"] = lag.TotalSeconds, ["workers"] = process.Workers };
@@ -115,7 +117,7 @@ internal sealed class HostedProjection(
 
     private async Task RunAsync(ActorSystem system, ProjectionProcess process, CancellationToken stop, CancellationToken abort)
     {
-        // A meter would keep a simulated process in memory after its crash.
+        // Create no meter in a simulation (where ProcessName is set), because it would keep a simulated process in memory after its crash.
         using var meter = Scheduler.ProcessName is not null ? null : new Meter(new MeterOptions(MeterName) { Scope = system });
         KeyValuePair<string, object?> tag = new("projection", name);
         meter?.CreateObservableGauge(

@@ -53,8 +53,8 @@ internal sealed class QuorumSnapshotStore : SnapshotStore
             if (await snapshots.LoadAsync(actor, Convert(criteria), cancellationToken).ConfigureAwait(false) is not var (found, payload))
                 return null;
 
-            // Record the snapshot only after it has been deserialized, because with snapshot-is-optional, Akka recovers without an
-            // unreadable snapshot.
+            // Tell the journal which snapshot the actor recovers from, but only once it has been deserialized. If that fails and
+            // snapshot-is-optional is set, Akka recovers without a snapshot.
             actor.Snapshot = null;
             var state = payload.Deserialize(_system, "snapshot", persistenceId, found.SequenceNr);
             actor.Snapshot = found;
@@ -97,8 +97,9 @@ internal sealed class QuorumSnapshotStore : SnapshotStore
     /// <summary>Deletes one snapshot. If the metadata has a timestamp, the snapshot's timestamp must match it.</summary>
     protected override Task DeleteAsync(SnapshotMetadata metadata, CancellationToken cancellationToken)
     {
-        // Ignore the delete that Akka sends after a failed save. If only the response was lost, the new snapshot has replaced an earlier
-        // one whose events may be deleted. Keeping it is safe, because an incomplete snapshot is never visible.
+        // After a failed save, Akka asks to delete that snapshot. Ignore the request, because the save may have succeeded with only its
+        // response lost. The snapshot may then have overwritten an older one with the same number, and be the only record of events that
+        // were deleted. A save that really failed needs no delete, because an incomplete snapshot is never visible.
         if (_failedSaves.Remove(metadata)) return Task.CompletedTask;
         var latest = metadata.Timestamp == DateTime.MinValue ? DateTime.MaxValue : metadata.Timestamp;
         return DeleteAsync(
@@ -112,7 +113,8 @@ internal sealed class QuorumSnapshotStore : SnapshotStore
         {
             var deleter = new SnapshotDeleter(snapshots, persistenceId, actor);
 
-            // Deleting the last snapshot must not overlap with a delete of events that relies on it.
+            // If no snapshot is known to survive this delete, queue it with the journal's deletes of events, because such a delete may be
+            // relying on one of these snapshots.
             var keepsOne = deleter.FindSurvivingSnapshot(Convert(criteria)) is not null;
             return keepsOne ? DeleteAsync() : PluginConnections.Of(_system).Deletes.RunAsync(persistenceId, DeleteAsync);
 
