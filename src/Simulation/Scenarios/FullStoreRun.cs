@@ -37,7 +37,8 @@ internal sealed class FullStoreRun
     {
         _random = new(options.Seed ^ 0xF011_D15C);
 
-        // With a limit of zero, a node installs a snapshot by restarting from its disk.
+        // InstallBytes limits the memory for installing a received snapshot in a running node. A third of the seeds set it to zero, so that
+        // a node must restart and load the snapshot from its disk.
         long? installBytes = _random.Below(3) == 0 ? 0 : null;
         Cluster = new(3, options.Seed, node => node with
         {
@@ -88,6 +89,9 @@ internal sealed class FullStoreRun
     private void Fill()
     {
         var wantedBytes = Cluster.Nodes.Min(node => node.Disk.CapacityBytes) / 2;
+
+        // Stop after two failed puts in a row. While the store is still too small, allow up to ten, because the nodes may still be freeing
+        // space.
         for (var rejections = 0; rejections < 2 || (rejections < 10 && Cluster.Leader?.Actors!.View.State.StoreBytes < wantedBytes);)
         {
             var key = $"key{_random.Below(MaxKeys)}-{++_puts}";
@@ -121,6 +125,7 @@ internal sealed class FullStoreRun
 
     private void CrashAndRejoin(SimulatedNode node)
     {
+        // The incarnation identifies the node's data directory, so it changes if the node discards its data.
         var incarnation = node.Incarnation;
         Cluster.Crash(node);
         ReplaceKeys(every: 1 + (int)_random.Below(3));
@@ -147,6 +152,7 @@ internal sealed class FullStoreRun
         Converge();
     }
 
+    /// <summary>Turns a member into a new single-node cluster (<i>solo</i>), and checks that it has kept its data.</summary>
     private void ContinueSolo(SimulatedNode node)
     {
         var content = node.Content;

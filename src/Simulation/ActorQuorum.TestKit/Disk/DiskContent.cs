@@ -38,7 +38,10 @@ internal sealed class DiskContent
     /// <summary>Preallocates zeros after the end of the file. They become visible only after a crash.</summary>
     public void Preallocate(int bytes) => _preallocatedEnd = Length + bytes;
 
-    /// <summary>Makes the preallocated zeros part of the file, because only the crashed process knew where the data ended.</summary>
+    /// <summary>
+    /// Makes the preallocated zeros part of the file's length after a crash. A real file already includes them, and only the crashed
+    /// process knew where its data ended.
+    /// </summary>
     public void ExposePreallocated()
     {
         if (_preallocatedEnd > Length) Append(new byte[_preallocatedEnd - Length]);

@@ -17,8 +17,8 @@ internal sealed class RecordedLog(ILogStore inner, DurableState recovered, IEnum
     private long _flushedBytes;
 
     /// <summary>
-    /// The value that <see cref="MarkedBytes"/> will have after the next flush. Each batch also acts as a sync mark for what was flushed
-    /// before it.
+    /// The value that <see cref="MarkedBytes"/> will have after the next flush. Writing a batch raises it, because each batch also records
+    /// how many bytes were flushed before it.
     /// </summary>
     private long _pendingMarkedBytes;
     private long _batchStart;
@@ -27,8 +27,9 @@ internal sealed class RecordedLog(ILogStore inner, DurableState recovered, IEnum
     private LogBase _base = recovered.Base;
 
     /// <summary>
-    /// Runs a trim (the deletion of old segments) and checks that the log is still recoverable. It is used for the first few trims after a
-    /// truncation, because the truncation's record may refer to a deleted segment.
+    /// Runs a trim (the deletion of old segments) and checks that the log is still recoverable. Only the first few trims after a truncation
+    /// are checked, because they may delete the segment that holds the truncated entries, and recovery must then still be able to replay
+    /// the truncation.
     /// </summary>
     public Action<Action>? CheckTrim { get; init; }
 
@@ -60,8 +61,8 @@ internal sealed class RecordedLog(ILogStore inner, DurableState recovered, IEnum
     public long SizeBytes => inner.SizeBytes;
 
     /// <summary>
-    /// The last index that is guaranteed to survive a crash. It can be lower than <see cref="LastIndex"/>, because an unflushed
-    /// truncation may already have reached the disk.
+    /// The last index that is guaranteed to survive a crash. It can be lower than <see cref="LastIndex"/>, because an unflushed truncation,
+    /// or an unflushed reset of the log to a received snapshot, may already have reached the disk.
     /// </summary>
     public long GuaranteedIndex =>
         _unflushed.Where(persist => persist.TruncateFrom > 0).Select(persist => persist.TruncateFrom - 1)

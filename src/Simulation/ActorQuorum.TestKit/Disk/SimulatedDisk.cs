@@ -37,7 +37,7 @@ internal sealed class SimulatedDisk(ulong seed, long capacityBytes = long.MaxVal
     private long _writableBytes = long.MaxValue;
     private int _stepsLeft = int.MaxValue;
 
-    /// <summary>The number of calls that change the disk, as counted by <see cref="LosePowerAfter"/>.</summary>
+    /// <summary>The number of operations so far that change the disk. <see cref="LosePowerAfter"/> counts in the same unit.</summary>
     public int Steps { get; private set; }
 
     /// <summary>The size of all writes so far.</summary>
@@ -347,7 +347,8 @@ internal sealed class SimulatedDisk(ulong seed, long capacityBytes = long.MaxVal
             ThrowIfNotWritable();
             disk.BeginOperation("prepare " + path);
 
-            // Preallocated zeros count as used space only after a crash. Skip them on a nearly full disk, which they could then overfill.
+            // This disk counts preallocated zeros as used space only once a crash has made them part of the file. Do not preallocate on a
+            // nearly full disk, because a crash could then push the used space above the capacity.
             if (disk.GetFreeBytes(path) > 4L * bytes) content.Preallocate(bytes);
         }
 

@@ -32,6 +32,7 @@ internal static class MessageDescriptions
         Wire.SnapshotOffer offer => new SnapshotOffer { Term = offer.Term, Index = offer.Index, SizeBytes = offer.SizeBytes },
         Wire.SnapshotChunk chunk => new SnapshotChunk { Offset = chunk.Offset, SizeBytes = chunk.Bytes.Length },
         Wire.SnapshotProgress progress => new SnapshotProgress { Offset = progress.Offset },
+        // A batch can carry both forwarded requests and responses. It counts as a Forward if it has at least one request.
         Wire.Forward or Wire.RequestBatch { Forwards.IsEmpty: false } => new Forward(),
         Wire.ForwardReply or Wire.RequestBatch => new ForwardReply(),
         _ => new MemberMessage(),

@@ -40,7 +40,8 @@ internal sealed partial class FaultActions
     }
 
     /// <summary>
-    /// Makes a flush fail. The next flush is nearly always the log's, so half of the faults target the next flush of a value file instead.
+    /// Makes a flush fail. The next flush is nearly always the log's, so half of the faults target the next flush of a value file (a file
+    /// that holds large values) instead.
     /// </summary>
     private void FailFlush(SimulatedNode node)
     {
@@ -49,8 +50,9 @@ internal sealed partial class FaultActions
     }
 
     /// <summary>
-    /// Cuts the power during space reclamation. It polls until the node is writing an index file or has marked a value file for deletion,
-    /// so that the crash hits while values are being moved, a snapshot is being written or files are being deleted.
+    /// Cuts the power while the node reclaims the disk space of compacted values. It polls until the node is writing an index file (an
+    /// SSTable) or has marked a value file for deletion (<c>Retired</c>). The crash then hits while values are being copied, a snapshot is
+    /// being written or files are being deleted.
     /// </summary>
     private void InterruptReclaim(SimulatedNode node, TimeSpan deadline, TimeSpan duration)
     {
@@ -117,10 +119,11 @@ internal sealed partial class FaultActions
         var (path, length) = segments[(int)random.Below(segments.Count)];
         if (length < MinLogBytesToCorrupt) return;
 
-        // An offset in the first quarter of the segment is usually durable.
+        // Choose an offset in the first quarter of the segment, because those bytes have usually been flushed.
         var (offset, bit) = (random.Below(length / 4), (int)random.Below(8));
 
-        // All segments except the last are known to be durable.
+        // A node detects corruption only in bytes that it knows were durable. That holds for all earlier segments, but in the last segment
+        // only up to the latest sync mark.
         if (path == segments[^1].Path)
         {
             var recordedLog = node.RecordedLog!;
@@ -158,12 +161,13 @@ internal sealed partial class FaultActions
     }
 
     /// <summary>
-    /// Corrupts a value in memory. The key is one that no client reads, because reads return the wrong value until the corruption
-    /// is detected.
+    /// Corrupts a value in memory, after creating its key if necessary. No client reads that key, because a read would return the wrong
+    /// value until the corruption is detected.
     /// </summary>
     private void FlipBit(SimulatedNode node)
     {
-        // Require an odd number of members. Snapshots can spread the corruption, and a tie would not show which state is correct.
+        // Require an odd number of members. The cluster decides by majority which state is intact, and a snapshot can copy the corrupt
+        // value to other members, so an even number could end in a tie.
         if (!CanSurviveDiskLoss(node) || cluster.Members.Count % 2 == 0) return;
         if (node.Read(MemoryCorruption.Key) is not null)
         {

@@ -18,7 +18,10 @@ internal sealed partial class FaultActions
         if (_fileLoss.TryBegin(duration)) _downNodes.Add(node.Number);
     }
 
-    /// <summary>Resets the disk. The node rejoins under its old name and never forms a new cluster.</summary>
+    /// <summary>
+    /// Resets the node's data directory, as <c>aq reset</c> does. The node rejoins under its old name and never forms a new cluster. Like
+    /// the other faults here, this needs a node that stores its data on disk (<c>IsDurable</c>).
+    /// </summary>
     private void Reset(SimulatedNode node, TimeSpan duration)
     {
         if (!CanSurviveDiskLoss(node) || !node.IsDurable) return;

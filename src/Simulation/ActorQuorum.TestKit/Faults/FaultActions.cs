@@ -16,8 +16,8 @@ namespace ActorQuorum.TestKit.Faults;
 internal sealed partial class FaultActions(SimulatedCluster cluster, SplitMix64 random, Action<TimeSpan, Action> after)
 {
     /// <summary>
-    /// A <c>Doublings</c> constant of N means that a minimum is doubled between 0 and N - 1 times, so that small values are as likely as
-    /// large ones.
+    /// The <c>Doublings</c> constants spread a random value over several orders of magnitude: a constant of N doubles a minimum between 0
+    /// and N - 1 times. For example, 9 gives a latency of 4, 8, 16, and so on up to 1,024 ms.
     /// </summary>
     private const int LatencyDoublings = 9;
     private const int MinTurnDelayMilliseconds = 10;
@@ -29,7 +29,10 @@ internal sealed partial class FaultActions(SimulatedCluster cluster, SplitMix64 
     private static readonly TimeSpan MaxWallClockError = TimeSpan.FromDays(60 * 365);
     private readonly SortedSet<int> _downNodes = [];
 
-    /// <summary>For each node number, the time until which a fault may delay that node's background work.</summary>
+    /// <summary>
+    /// For each node number, the time until which a fault may delay that node's background work. The log corruption fault uses it to tell
+    /// whether a node has had time to become idle.
+    /// </summary>
     private readonly Dictionary<int, TimeSpan> _delayedUntil = [];
 
     /// <summary>Whether a fault has stopped the node, and will restart it.</summary>
@@ -69,12 +72,16 @@ internal sealed partial class FaultActions(SimulatedCluster cluster, SplitMix64 
             case FaultKind.Wipe: Wipe(node); break;
             case FaultKind.DamageLog: CorruptLog(node, duration); break;
             case FaultKind.Reset: Reset(node, duration); break;
+
+            // A solo node leaves its cluster and runs as a new single-node cluster for a while.
             case FaultKind.Solo: MakeSolo(node, duration); break;
             case FaultKind.Starvation: Starve(node, duration); break;
             case FaultKind.HandOver: if (node.IsRunning) cluster.HandOver(node); break;
             case FaultKind.InterruptedChange: InterruptChanges(duration); break;
             case FaultKind.FlipBit: FlipBit(node); break;
             case FaultKind.CleanStop: StopCleanly(node, duration); break;
+
+            // Restarts the node from an older copy of its data directory.
             case FaultKind.OldCopy: new OldCopyFault(cluster, random, after, this, node).Begin(duration); break;
             case FaultKind.HungDisk: HangDisk(node, duration * 2, isOnlyLog: random.Below(2) == 0); break;
             case FaultKind.WallClock: SetWallClock(node); break;
@@ -88,7 +95,7 @@ internal sealed partial class FaultActions(SimulatedCluster cluster, SplitMix64 
         }
     }
 
-    /// <summary>Ends all faults and restarts every stopped node that is still in service.</summary>
+    /// <summary>Ends all faults and restarts every stopped node, except those that the test has taken out of service on purpose.</summary>
     public void EndAll()
     {
         cluster.Heal();
@@ -226,6 +233,7 @@ internal sealed partial class FaultActions(SimulatedCluster cluster, SplitMix64 
         cluster.Invariants.Recorder?.FaultInjected("wall-clock", node);
     }
 
+    /// <summary>Simulates CPU starvation: each run of an actor's mailbox (a <i>turn</i>) starts after a random delay.</summary>
     private void Starve(SimulatedNode node, TimeSpan duration)
     {
         node.MaxTurnDelay = TimeSpan.FromMilliseconds(MinTurnDelayMilliseconds << (int)random.Below(TurnDelayDoublings));

@@ -14,14 +14,14 @@ internal static class FaultSelection
     /// <summary>Returns the allowed faults.</summary>
     /// <remarks>
     /// <list type="bullet">
-    /// <item>Bit flips in memory are not combined with membership changes, because a corrupt leader could pass its state to new members,
-    /// which would then outvote the intact ones.</item>
-    /// <item>Bit flips are not combined with faults that split off a single-node cluster, because that node has no peers to compare its
-    /// state with.</item>
-    /// <item>Restoring a stale copy is not combined with membership changes, because a re-added member is trusted with whatever data
-    /// directory it has.</item>
-    /// <item>Corrupt values and lost files are not combined with membership changes, because the members with the intact copies could be
-    /// removed.</item>
+    /// <item><c>FlipBit</c> (corruption in memory) is not combined with membership changes (<c>options.Changes</c>), because a corrupt
+    /// leader could pass its state to new members, which would then outvote the intact ones.</item>
+    /// <item><c>FlipBit</c> is not combined with <c>Solo</c> and <c>Restore</c>, which split off a single-node cluster, because that node
+    /// has no peers to compare its state with.</item>
+    /// <item><c>OldCopy</c> (a restart from a stale copy of the data directory) is not combined with membership changes, because the
+    /// cluster accepts whatever directory a re-added member has, and so could not detect the stale copy.</item>
+    /// <item><c>DamageValues</c> and <c>LoseFiles</c> are not combined with membership changes, because the members with the intact copies
+    /// could be removed.</item>
     /// </list>
     /// </remarks>
     public static ImmutableArray<FaultKind> GetAllowed(SimulationOptions options, bool hasValueFiles)
@@ -32,7 +32,8 @@ internal static class FaultSelection
                 kind is FaultKind.FlipBit or FaultKind.OldCopy or FaultKind.DamageValues or FaultKind.LoseFiles);
         if (!faults.Contains(FaultKind.FlipBit) || !faults.Any(LeavesCluster)) return faults;
 
-        // The two groups exclude each other, so one seed in three keeps the bit flips. The constant is an arbitrary salt.
+        // FlipBit and the faults that split off a node exclude each other, so one seed in three keeps FlipBit. The XOR constant is an
+        // arbitrary salt.
         var flipsBits = new SplitMix64(options.Seed ^ 0xF11B_B175).Below(SeedsPerBitFlips) == 0;
         return flipsBits ? faults.RemoveAll(LeavesCluster) : faults.Remove(FaultKind.FlipBit);
     }

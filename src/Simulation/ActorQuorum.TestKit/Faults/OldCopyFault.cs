@@ -36,7 +36,8 @@ internal sealed class OldCopyFault(
 
     private void Restart(DirectoryCopy copy, TimeSpan duration)
     {
-        // A copy with another incarnation (directory ID) is always safe to restore, because the cluster can recognize it as replaced.
+        // Roll back in two cases. If the node was reset since the copy, the copy has another incarnation (directory ID), so the cluster
+        // recognizes it as outdated. Otherwise the cluster cannot tell, so the rollback must be harmless.
         if (!node.HasProcess && (copy.Incarnation != node.Incarnation || IsSafeToRollBack(copy))) cluster.RestoreCopy(node, copy);
         actions.StartNode(node);
 
@@ -45,10 +46,14 @@ internal sealed class OldCopyFault(
     }
 
     /// <summary>
-    /// Whether rolling back to the copy loses no vote, and no entry that a majority depends on. The fault is limited to that case, because
-    /// a new leader cannot distinguish a rolled-back member from a lagging one, so no algorithm is safe beyond it (see
-    /// docs/internals/protocols.md).
+    /// Whether rolling back to the copy loses no vote, and no entry that a majority depends on. That holds if the term and the vote are
+    /// unchanged since the copy, the node's snapshot is not ahead of its log, and every node is a registered voter (<c>Proven</c>) that has
+    /// stored this node's last entry.
     /// </summary>
+    /// <remarks>
+    /// No algorithm is safe in other cases, because a new leader cannot distinguish a rolled-back member from a lagging one (see
+    /// docs/internals/protocols.md).
+    /// </remarks>
     private bool IsSafeToRollBack(DirectoryCopy copy) =>
         node.RecordedLog is { } log && log.State.Term == copy.State.Term && log.State.Vote == copy.State.Vote
         && node.SnapshotIndex <= log.LastIndex

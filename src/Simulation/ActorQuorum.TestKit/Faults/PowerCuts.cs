@@ -55,7 +55,8 @@ internal sealed class PowerCuts(SimulatedCluster cluster, SplitMix64 random, Act
         }
         catch (IOException failure)
         {
-            // Ignoring the exception hides no bug, because any cause other than the power cut also fails the next start.
+            // The power cut causes this exception. If a bug caused it instead, the node's next start, which is not interrupted here, fails
+            // the test.
             cluster.TraceFault($"the start of {node.Name} ends with {failure.GetType().Name}");
         }
 

@@ -119,7 +119,8 @@ internal sealed class RandomMembershipChanges
     }
 
     /// <summary>
-    /// Usually starts an added node after a random delay, but sometimes leaves it stopped. A former member may keep its old disk.
+    /// Usually starts an added node after a random delay, but sometimes leaves it stopped. A former member may keep its old disk. A node is
+    /// skipped if it is already in service, or if its disk is in use by a separate single-node cluster (<c>SoloNode</c>).
     /// </summary>
     private void MaybeStartLater(SimulatedNode node)
     {
@@ -157,11 +158,13 @@ internal sealed class RandomMembershipChanges
     }
 
     /// <summary>
-    /// Whether any voter has lost its disk. The voter being removed is ignored if it has left to run as a single-node cluster.
+    /// Whether any voter has lost its disk, which shows in a data directory that the cluster has not registered yet. The voter being
+    /// removed is ignored if it has left to run as a single-node cluster (<c>SoloNode</c>).
     /// </summary>
     private bool HasLostDisk(Membership members, MemberId removedId) => members.Voters.Select(voter => FindNode(voter.Id)).Any(
         node => node is not { IsDirectoryRegistered: true } && (node?.SoloNode is null || node.Id != removedId));
 
+    /// <summary>Whether the leader lists the node as a member. Without a leader this is unknown, and the node counts as a member.</summary>
     private bool IsMember(SimulatedNode node) => _cluster.Leader is not { } leader || leader.Core.Membership.Find(node.Id) is not null;
 
     private SimulatedNode? FindNode(MemberId id) => _cluster.Nodes.FirstOrDefault(node => node.Id == id);

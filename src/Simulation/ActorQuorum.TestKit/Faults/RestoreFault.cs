@@ -18,7 +18,8 @@ internal sealed class RestoreFault(SimulatedCluster cluster, SplitMix64 random, 
     {
         if (!source.IsRunning) return;
 
-        // A restart replaces the actors. Only the first backup that can be read is restored, and failures to open one are ignored.
+        // Remember the node's actors, which a restart replaces, so that Read can detect a restart. Only the first backup that can be read
+        // is restored. The empty callback ignores a failure to open a backup.
         var actors = source.Actors!;
         for (var reader = 0; reader < Readers; reader++)
         {
@@ -36,6 +37,8 @@ internal sealed class RestoreFault(SimulatedCluster cluster, SplitMix64 random, 
             {
                 export.Read(0, backup);
             }
+
+            // A backup may fail if another fault has corrupted one of the node's value files.
             catch (QuorumException rejection) when (rejection.Error == QuorumError.Refused && source.Values.WasCorrupted)
             {
                 return;
@@ -49,6 +52,9 @@ internal sealed class RestoreFault(SimulatedCluster cluster, SplitMix64 random, 
     private void Restore(byte[] backup, TimeSpan duration)
     {
         var node = cluster.Nodes[(int)random.Below(cluster.Nodes.Count)];
+
+        // The restore destroys the node's data, which the cluster must be able to survive. The node must also store its data on disk, and
+        // be an initial member.
         if (!actions.CanSurviveDiskLoss(node) || !node.IsDurable || node.Identity.IsJoining) return;
         actions.StopForMaintenance(node);
         actions.RunSolo(cluster.RestoreBackup(node, backup), duration);

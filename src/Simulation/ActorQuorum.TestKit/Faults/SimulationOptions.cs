@@ -47,10 +47,16 @@ public sealed record SimulationOptions
     /// <summary>Whether the nodes start with the previous release, and are upgraded and sometimes downgraded during the run.</summary>
     internal bool Upgrades { get; init; }
 
-    /// <summary>Whether the storage limits are so small that values are moved to files. If null, a third of the seeds do this.</summary>
+    /// <summary>
+    /// Whether the storage limits are so small that values are moved out of memory into <i>value files</i>. If null, a third of the seeds
+    /// do this.
+    /// </summary>
     internal bool? ValueFiles { get; init; }
 
-    /// <summary>Whether a run with value files and snapshots also stores the key index on disk. If null, half of those runs do.</summary>
+    /// <summary>
+    /// Whether a run with value files and snapshots also stores the key index on disk, in <i>index files</i> (SSTables). If null, half of
+    /// those runs do.
+    /// </summary>
     internal bool? IndexFiles { get; init; }
 
     /// <summary>Whether the disks behave like those of Windows. If null, a quarter of the seeds with faults do.</summary>
@@ -78,13 +84,13 @@ public sealed record SimulationOptions
     internal bool SlowReaders { get; init; }
 
     /// <summary>
-    /// Whether runs with value files, but without index files, add so much data that the rate limiter pauses in the middle of writing a
-    /// snapshot.
+    /// Whether the run adds so much data that the rate limiter pauses in the middle of writing a snapshot. This applies only to runs that
+    /// have value files but no index files.
     /// </summary>
     internal bool LargeSnapshots { get; init; }
 
     /// <summary>
-    /// Whether partitions silently drop the packets of half of the simulated applications instead of resetting their connections, so that
+    /// Whether half of the simulated applications experience a partition as silently dropped packets instead of a connection reset, so that
     /// their requests time out.
     /// </summary>
     internal bool SilentCuts { get; init; }

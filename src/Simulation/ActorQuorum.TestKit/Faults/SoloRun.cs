@@ -80,8 +80,8 @@ internal sealed class SoloRun(SimulatedCluster cluster, SplitMix64 random, Actio
     }
 
     /// <summary>
-    /// Compares the store with the log. This is done only when the whole log is applied, because otherwise the store may be ahead
-    /// of the core's applied index.
+    /// Checks that the store's hash equals the hash that replaying the log gives. The check needs the whole log to be applied, because
+    /// otherwise the store may already contain entries that the Raft core does not yet count as applied.
     /// </summary>
     private void RequireSameState()
     {

@@ -21,6 +21,8 @@ internal sealed class StalledActorFault(SimulatedCluster cluster, SplitMix64 ran
         cluster.Invariants.Recorder?.FaultInjected("stalled-actor", node);
         node.Machine.Clock.Process!.Stall(actor.Path, duration);
         if (node.Role != Role.Leader) return;
+
+        // Transfer the leadership to another node, and later back to this one.
         after(duration / 4, () => actors.Election.Tell(HandOver.Instance));
         after(duration * 3 / 4, () => cluster.Leader?.Actors!.HandOver(node.Id));
     }

@@ -26,7 +26,8 @@ internal sealed class StraySnapshotFault(
 
     /// <summary>
     /// Isolates the leader and hangs its disk while it appends many uncommitted entries. By the time those writes complete, a snapshot or
-    /// the next leader's entries have replaced them.
+    /// the next leader's entries have replaced them. Half of the time, <c>AppendEntries</c> to the deposed leader are dropped, so that the
+    /// snapshot arrives first.
     /// </summary>
     private void Depose(SimulatedNode leader, TimeSpan duration)
     {

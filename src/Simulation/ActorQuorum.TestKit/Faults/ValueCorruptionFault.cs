@@ -7,8 +7,9 @@ using ActorQuorum.TestKit.Cluster;
 namespace ActorQuorum.TestKit.Faults;
 
 /// <summary>
-/// The simulator's <see cref="FaultKind.DamageValues"/> fault: flips bits in, truncates or deletes the value files or index files of a
-/// running or stopped node. It acts only while all other members have intact copies, so that the node can repair itself from them.
+/// The simulator's <see cref="FaultKind.DamageValues"/> fault: flips bits in, truncates or deletes the value files (which hold large
+/// values) or index files (the SSTables of the key index) of a running or stopped node. It acts only while all other members have intact
+/// copies, so that the node can repair itself from them.
 /// </summary>
 internal sealed class ValueCorruptionFault(
     SimulatedCluster cluster, SplitMix64 random, Action<TimeSpan, Action> after, FaultActions actions, SimulatedNode node)
@@ -16,14 +17,17 @@ internal sealed class ValueCorruptionFault(
     private const int MaxFlips = 8;
 
     /// <summary>
-    /// A key that no simulated client uses. The clients overwrite their own values too quickly for a write ever to have to read one from
-    /// disk.
+    /// The key that <see cref="BlockWrite"/> corrupts. It needs a value that is only on disk, and the simulated clients overwrite their own
+    /// keys too quickly for that, so no client uses this key.
     /// </summary>
     private const string Key = "fragile";
     private const string Value = "a value that is too large to stay in memory";
 
     private static readonly TimeSpan s_writeTime = TimeSpan.FromSeconds(1);
 
+    /// <summary>
+    /// Whether this fault has chosen an index file, after which <see cref="ListFiles"/> returns index files as well as value files.
+    /// </summary>
     private bool _includesIndex;
 
     public void Begin(TimeSpan duration)
@@ -49,8 +53,9 @@ internal sealed class ValueCorruptionFault(
     }
 
     /// <summary>
-    /// Corrupts a value and then sends a compare-and-set that must read it, which keeps the node from applying its log. Usually the repair
-    /// responses are also dropped until the other members have compacted the value, so that the node needs a snapshot.
+    /// Corrupts a value and then sends a compare-and-set that must read it, which keeps the node from applying its log. Usually the peers'
+    /// copies of the value (<c>ValueReply</c>) are also dropped for a while. If the peers compact the value meanwhile, only a snapshot can
+    /// repair the node.
     /// </summary>
     private void BlockWrite(TimeSpan duration)
     {
@@ -69,7 +74,7 @@ internal sealed class ValueCorruptionFault(
         var flipsBits = random.Below(2) == 0;
         if (flipsBits) FlipBits();
 
-        // If the key index has SSTables on disk, sometimes corrupt one of those too.
+        // Index.Older holds the on-disk layers of the key index. If it has SSTables, sometimes corrupt one of those too.
         if (node.Actors!.View.State.View.Index.Older.Files is [_, ..] indexes && random.Below(3) == 0)
             FlipBit(indexes[(int)random.Below(indexes.Length)].File);
         if (!stopsNode)
@@ -88,7 +93,8 @@ internal sealed class ValueCorruptionFault(
         [.. node.Disk.FilesUnder(node.ValueDirectory).Where(file => _includesIndex || Path.GetExtension(file.Path) == ValueFiles.Suffix)];
 
     /// <summary>
-    /// Whether the node has finished writing a file. Without index files, only the last file can be open, and the caller skips that one.
+    /// Whether the node has finished writing a file, so that it has no handle for appending. If the node has no index files, every file
+    /// counts as complete, because only the last value file can then be open and the caller skips it.
     /// </summary>
     private bool IsComplete((string Path, int Length) file) => !node.View.Index.HasFiles
         || node.Values.Store!.Files.Find(ValueFiles.ParseNumber(Path.GetFileName(file.Path))!.Value) is { AppendHandle: null };
@@ -127,7 +133,8 @@ internal sealed class ValueCorruptionFault(
 
     /// <summary>Truncates a random half of the files.</summary>
     /// <remarks>
-    /// Do not pass a file that is being written, because a simulated file, unlike a real one, would continue at its new end.
+    /// Do not pass a file that is being written. The simulated disk would append at the shortened end, whereas a real process would keep
+    /// writing at its old offset.
     /// </remarks>
     private void Truncate(IEnumerable<(string Path, int Length)> files)
     {

@@ -50,6 +50,8 @@ internal sealed class WindowsDisks
             holders.AdvanceTime(s_period);
             if (_random.Below(4) != 0 || node.Disk.Paths is not [_, ..] paths) continue;
             var path = paths[(int)_random.Below(paths.Length)];
+
+            // Simulate a backup tool. It cannot exclude writers from a file that the node already has open.
             holders.Hold(path, _random.Between(s_period, s_maxBackup), allowsWriters: node.Disk.IsOpen(path) || _random.Below(2) == 0);
         }
 
@@ -65,6 +67,7 @@ internal sealed class WindowsDisks
         };
         holders.DeleteWaits = (path, time) =>
         {
+            // A running node may wait for a short virus scan, but not for a backup tool that holds a log, snapshot, value or index file.
             if (node.IsRunning && time > s_maxScan && Path.GetExtension(path) is ".wal" or ".snap" or ".val" or ".idx")
                 throw new GuaranteeViolationException("HeldFilesDelayNothing", $"{node.Name} waits {time} to delete {path}");
         };

@@ -105,7 +105,8 @@ public record CoverageCounts
     internal long LateAcknowledgements { get; set; }
 
     /// <summary>
-    /// The number of lease expiries and TTL checkpoints that a leader decided in one term but that reached its Raft core in a later one.
+    /// The number of lease commands (expiries and TTL checkpoints) that a leader created in one term, but that reached its Raft core only
+    /// in a later term.
     /// </summary>
     internal long StaleLeaseDecisions { get; set; }
 
@@ -192,6 +193,10 @@ public record CoverageCounts
         WatchesCompacted += other.WatchesCompacted;
     }
 
+    /// <summary>
+    /// Counts the elections, step-downs, truncations and commits between two states of a node's Raft core. <c>Generation</c> rises with
+    /// each truncation of the log.
+    /// </summary>
     internal void Changed(CoreView before, CoreView now)
     {
         if (now.Role == Role.Leader && before.Role != Role.Leader) Elections++;

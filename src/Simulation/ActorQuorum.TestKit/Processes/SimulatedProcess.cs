@@ -110,8 +110,8 @@ internal sealed class SimulatedProcess
     public TimeSpan PausedUntil => Host is { } host && host._pausedUntil > _pausedUntil ? host._pausedUntil : _pausedUntil;
 
     /// <summary>
-    /// How long the simulated thread pool has made no progress: zero while the backlog of <see cref="FloodPool"/> lasts, and the maximum
-    /// value if the pool was never flooded.
+    /// The time since the simulated thread pool last completed backlog work. It is zero while the backlog of <see cref="FloodPool"/> lasts,
+    /// and <see cref="TimeSpan.MaxValue"/> if the pool was never flooded.
     /// </summary>
     public TimeSpan PoolStall => _busyUntil > _simulation.Now ? TimeSpan.Zero : (_simulation.Now - _busyUntil) ?? TimeSpan.MaxValue;
 
@@ -122,8 +122,8 @@ internal sealed class SimulatedProcess
         $"{typeof(SimulatedExecutorConfigurator).FullName}, {typeof(SimulatedExecutorConfigurator).Assembly.GetName().Name}";
 
     /// <summary>
-    /// Creates the host of a node's actors. The size of each mailbox batch is random, up to <paramref name="turnLimit"/>, so that runs
-    /// cover different batch boundaries.
+    /// Creates the runtime that a node's actors share. An actor handles its messages in batches (<i>turns</i>). The size of each batch is
+    /// random, up to <paramref name="turnLimit"/>, so that runs cover different batch boundaries.
     /// </summary>
     public ActorHost CreateActorHost(int turnLimit, Func<string, DiskLatency> latency) =>
         new(System, Clock, Lifetime, name => new SimulatedDiskThread(this, () => latency(name)))
@@ -191,6 +191,9 @@ internal sealed class SimulatedProcess
     internal void RunMailbox(IRunnable mailbox)
     {
         if (IsStopped) return;
+
+        // Defer the mailbox until its actor's stall ends, if it is the stalled actor, or else until the pause ends. A starved thread pool
+        // can defer it further.
         var until = _simulation.Now < _stall.Until && AkkaInternals.FindPath(mailbox) == _stall.Actor ? _stall.Until : PausedUntil;
         if (_blockedUntil > until) until = _blockedUntil;
         if (_simulation.Now < until)
@@ -228,7 +231,10 @@ internal sealed class SimulatedProcess
         EndStep();
     }
 
-    /// <summary>Ends a step. Any exception in an actor stops its node, but a broken invariant must stop the whole run.</summary>
+    /// <summary>
+    /// Ends a step. An exception in an actor normally stops only its node, but a violated invariant is rethrown so that it stops the whole
+    /// simulation.
+    /// </summary>
     private void EndStep()
     {
         if (Failure is GuaranteeViolationException violation) throw violation;

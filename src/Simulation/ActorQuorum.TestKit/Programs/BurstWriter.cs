@@ -56,6 +56,9 @@ internal sealed class BurstWriter(SimulatedCluster cluster, SplitMix64 random, C
         var value = $"{_puts.Count}";
         List<SimulatedRequest> attempts = [];
         _puts.Add(attempts);
+
+        // Send a plain put, which is never retried. Retries are used only in harsh runs, and need a cluster version (feature level) that
+        // has write sessions. Harsh runs also give some plain puts a short timeout, or cancel them.
         if (!isHarsh || node.Level < FeatureLevel.WriteSessions || random.Below(2) == 0)
         {
             attempts.Add(cluster.Put(node, key, value, isHarsh && random.Below(4) == 0 ? RandomDelay().TotalSeconds : 5));
@@ -63,8 +66,8 @@ internal sealed class BurstWriter(SimulatedCluster cluster, SplitMix64 random, C
             return;
         }
 
-        // Number the put in a write session of this workload, so that the cluster deduplicates the retry. Results below the floor may be
-        // forgotten.
+        // Give the put a sequence number in this workload's write session, so that the cluster recognizes the retry and applies it once.
+        // The cluster may forget the results of puts that are numbered below Floor.
         var number = new WriteNumber(
             Session: long.MaxValue, _puts.Count, Floor: Math.Max(0, _puts.Count - MaxOutstandingPuts), node.AppliedIndex);
         var command = WriteEnvelope.AddNumber(StringCommands.Put(key, value).Span, number);
@@ -72,7 +75,8 @@ internal sealed class BurstWriter(SimulatedCluster cluster, SplitMix64 random, C
         if (random.Below(2) == 0) Send(node);
         else cluster.Simulation.After(RandomDelay(), () => Send(cluster.Nodes[(int)random.Below(cluster.Nodes.Count)]));
 
-        // Serializable turns off the check for a current revision, because a retried write receives its original response.
+        // For a write, Serializable only turns off the simulator's check that the response has a current revision. A retry would fail that
+        // check, because it receives the response of the first attempt.
         void Send(SimulatedNode to)
         {
             if (!_isStopped && to.IsRunning) attempts.Add(cluster.Send(to, RequestKind.Command, Consistency.Serializable, command));
@@ -95,6 +99,8 @@ internal sealed class BurstWriter(SimulatedCluster cluster, SplitMix64 random, C
         var acknowledgedRevisions = attempts.Where(put => put.Result is { IsSuccess: true }).Select(put => put.Result!.Revision).Distinct()
             .ToList();
         var isInDoubt = acknowledgedRevisions.Count == 0 && attempts.Exists(put => put.Error == QuorumError.OutcomeUnknown);
+
+        // The put must be committed at most once, and at exactly the acknowledged revision, unless its outcome is unknown.
         if (revisions.Length <= 1 && (isInDoubt || acknowledgedRevisions.SequenceEqual(revisions))) return;
         var responses = string.Join(" and ", attempts.Select(put => put.Result?.ToString() ?? $"{put.Error}: {put.Message}"));
         throw new GuaranteeViolationException(

@@ -54,13 +54,15 @@ internal sealed class IdempotencyKeyWorkload(SimulatedCluster cluster, SplitMix6
     {
         var node = cluster.Nodes[(int)random.Below(cluster.Nodes.Count)];
 
-        // Skip older feature levels, at which a delayed duplicate of a retried write is applied if it arrives after its key has expired.
+        // Skip cluster versions (feature levels) before KeyedRepeats. They apply a duplicate again if the network delays it until its
+        // idempotency key has expired.
         if (_isStopped || !node.IsRunning || node.Level < FeatureLevel.KeyedRepeats) return;
         var value = random.Below(Attempts) == 0 ? "other" : "usual";
         var command = WriteEnvelope.AddKey(StringCommands.Put(StoreKey, value).Span, Encoding.UTF8.GetBytes(write.Key));
         var knownUntil = write.BeganAt + (node.Actors!.Replica.Options.Limits.IdempotencyKeyTime * GuaranteedLifetimeFraction);
 
-        // Serializable turns off the check for a current revision, because a retried write receives its original response.
+        // For a write, Serializable only turns off the simulator's check that the response has a current revision. A retry would fail that
+        // check, because it receives the response of the first attempt.
         var request = cluster.Send(node, RequestKind.Command, Consistency.Serializable, command);
         _pending++;
         request.Completed = () =>
@@ -78,6 +80,8 @@ internal sealed class IdempotencyKeyWorkload(SimulatedCluster cluster, SplitMix6
         else if (write.First is null) write.First = (value, result.Revision);
         else cluster.ClientCoverage.DeduplicatedWrites++;
         if (write.First is not { } first) return;
+
+        // The value that succeeded first must never be rejected, and every other success must report that value and its revision.
         if (write.Rejected.Contains(first.Value) || (result.IsSuccess && (value, result.Revision) != first))
         {
             throw new GuaranteeViolationException(Guarantee, FormattableString.Invariant(

@@ -119,6 +119,7 @@ internal sealed class JournalWorkload(ProgramSet programs) : IWorkload
             missing.ExceptWith(page.Select(next => (id, next.SequenceNr)));
         }
 
+        // Deleted events may be missing, but the highest sequence number must still cover them.
         missing.RemoveWhere(key => IsDeleted(key) && key.SequenceNr <= highest);
         Require(missing.Count == 0, "RecoveriesMissNothing", $"a recovery lacks {missing.FirstOrDefault()}");
         return highest;
@@ -134,7 +135,8 @@ internal sealed class JournalWorkload(ProgramSet programs) : IWorkload
         var batch = writes.ConvertAll(next => next.Write);
         if (batch.Count == 0) return;
 
-        // Sharing (Auto, On or Off) controls whether the committer packs the index entries of several writes together.
+        // A random IndexPacking (Auto, On or Off) controls whether the committer stores the query index entries of several writes under one
+        // key.
         if (usesTransactions) await new TxnCommitter(store, s_keys).CommitAsync(batch);
         else await new RecordCommitter(store, s_keys, (IndexPacking)programs.Random.Below(3)).CommitAsync(batch);
         foreach (var (write, events) in writes.Where(next => next.Write.Task.Exception is null))
@@ -142,6 +144,8 @@ internal sealed class JournalWorkload(ProgramSet programs) : IWorkload
             var id = write.PersistenceId;
             Array.ForEach(events, next => RecordEvent(id, next));
             _acknowledged++;
+
+            // After a quarter of the writes, delete all but the last few events, except for the first persistence ID.
             if (id == s_ids[0] || programs.Random.Below(4) > 0) continue;
             _deletedTo[id] = Math.Max(_deletedTo.GetValueOrDefault(id), events[^1].SequenceNr - programs.Random.Below(4));
             await new EventDeleter(store, s_keys).DeleteAsync(write.Id, _deletedTo[id], default);
@@ -190,8 +194,9 @@ internal sealed class JournalWorkload(ProgramSet programs) : IWorkload
     }
 
     /// <summary>
-    /// If a node currently runs as its own cluster, writes new events there, and resumes a projection from an offset of the original
-    /// cluster. The projection must get those events, or the offset must be rejected as unknown.
+    /// If a node currently runs as its own cluster (<c>SoloNode</c>), writes new events there, and resumes a projection from an offset of
+    /// the original cluster. The projection must get those events. The offset may be rejected as unknown instead, but only if that node has
+    /// no event at the offset.
     /// </summary>
     private async Task CheckRestoredClusterAsync(ProgramProcess program)
     {

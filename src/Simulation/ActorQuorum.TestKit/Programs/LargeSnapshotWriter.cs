@@ -6,8 +6,8 @@ namespace ActorQuorum.TestKit.Programs;
 
 /// <summary>
 /// A simulator workload that makes each snapshot so large that the rate limiter writes it in two pieces, with a pause between them. It
-/// stores one huge key and keeps overwriting a few small ones, so that the first piece refers to values that space reclamation can move
-/// during the pause. The keys are outside the ranges of all watchers.
+/// stores one huge key, and keeps overwriting a few small keys that sort before it. The first piece then refers to values on disk, which
+/// the node may relocate during the pause when it reclaims space. No watcher observes these keys.
 /// </summary>
 internal sealed class LargeSnapshotWriter(SimulatedCluster cluster) : IWorkload
 {
@@ -41,6 +41,7 @@ internal sealed class LargeSnapshotWriter(SimulatedCluster cluster) : IWorkload
 
     private void Put(SimulatedNode leader)
     {
+        // Write the huge key first, and retry a few times if that put fails.
         if (_longPut is null or { Error: not null } && _longPuts < MaxLongPuts)
         {
             _longPuts++;

@@ -10,7 +10,10 @@ namespace ActorQuorum.TestKit.Programs;
 /// </summary>
 internal sealed class LockWorkload(ProgramSet programs) : IWorkload
 {
-    /// <summary>The lock's keys have the prefix of the lease workload, so that the run checks that no key outlives its lease.</summary>
+    /// <summary>
+    /// The lock's name starts with the key prefix of the lease workload, so that the run's check that no key outlives its lease also covers
+    /// the lock's keys.
+    /// </summary>
     public const string LockName = SimulatedLeaseHolder.KeyPrefix + "turns";
 
     private const int ProgramCount = 3;
@@ -81,7 +84,10 @@ internal sealed class LockWorkload(ProgramSet programs) : IWorkload
         }
     }
 
-    /// <summary>Works for a random time. If the key was deleted, the work continues until the lock reports the loss.</summary>
+    /// <summary>
+    /// Works while holding the lock, until the lock is lost or for a random time that lasts at least until <paramref name="atLeastUntil"/>.
+    /// If the simulated operator has deleted the lock's key, the work continues until the lock reports the loss.
+    /// </summary>
     private async Task WorkAsync(ProgramProcess program, QuorumLock held, TimeSpan timeToLive, TimeSpan atLeastUntil)
     {
         var holder = new LockTenure(LockName, program, held);
@@ -90,8 +96,8 @@ internal sealed class LockWorkload(ProgramSet programs) : IWorkload
             if (!held.IsHeld) return;
             _invariant.RecordWork(holder);
 
-            // Two holders would overlap only if an outage came at exactly the wrong moment, so also check directly that the client's
-            // deadline is not later than the lease's earliest possible expiry.
+            // A client that trusts its lease for too long overlaps with the next holder only if an outage comes at exactly the wrong
+            // moment. So also check directly that the client's deadline (LostAt) is not later than the lease's earliest possible expiry.
             var timeLeft = program.Time.GetElapsedTime(program.Time.GetTimestamp(), held.LostAt);
             if (programs.Cluster.Invariants.Leases.CanExpireWithin(held.LeaseId, timeToLive, timeLeft))
                 throw new GuaranteeViolationException("AtMostOneHolder", $"{holder} relies on its lease for longer than it must last");

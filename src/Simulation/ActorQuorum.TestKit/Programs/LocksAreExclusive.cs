@@ -41,10 +41,11 @@ internal sealed class LocksAreExclusive(Simulation simulation, CoverageCounts co
         coverage.LocksTaken++;
         if (history.Latest is { } latest)
         {
-            // An evicted holder may receive the response to its acquisition only after its successor has acquired the lock.
+            // A lower token is allowed for a holder that may have been evicted, because the response that grants it the lock can arrive
+            // after its successor has acquired the lock.
             if (holder.Token < latest.Token && MayBeEvicted(holder)) return;
 
-            // A singleton that restarts within a term keeps its token.
+            // An equal token is allowed when a singleton restarts on the same node (its process's Host) within one Raft term.
             var isRestart = holder.Program.Process.Host is { } node && node == latest.Program.Process.Host && holder.Token == latest.Token;
             if (holder.Token <= latest.Token && !isRestart)
                 throw new GuaranteeViolationException("TokensOnlyRise", $"{holder} holds {holder.Name} after {latest}");

@@ -18,13 +18,14 @@ internal sealed class NondeterministicHandler
     public const string Key = "processed";
 
     /// <summary>
-    /// A payload with this suffix makes the handler deterministic. That is required at older feature levels, at which every member executes
-    /// each command itself.
+    /// A payload with this suffix makes the handler deterministic. Older cluster versions (feature levels) require that, because every
+    /// member then runs the handler itself.
     /// </summary>
     public const string DeterministicSuffix = " carefully";
 
     /// <summary>
-    /// With the small message limit of some seeds, a value of this length splits the handler's outcome across several log entries.
+    /// Some seeds configure a small message size limit. A value of this length then splits the handler's outcome across several log
+    /// entries.
     /// </summary>
     private const int LongValueLength = 700;
 
@@ -56,6 +57,8 @@ internal sealed class NondeterministicHandler
     private Bytes Handle(ProcessorTransaction store, Bytes payload)
     {
         var text = payload.ToString();
+
+        // A null process switches off all flaws, because each depends on the process that runs the handler.
         var process = text.EndsWith(DeterministicSuffix, StringComparison.Ordinal) ? null : SimulatedProcess.Running;
         var build = process is null ? new(Version: 0, LacksLibrary: false) : GetBuild(process);
         var number = int.Parse(text.Split(' ')[0], CultureInfo.InvariantCulture);

@@ -53,6 +53,9 @@ internal sealed class ProcessorWorkload(SimulatedCluster cluster, SplitMix64 ran
     private static void Check(int number, SimulatedRequest command, CommittedChange[] changes)
     {
         var response = ReadResponse(command);
+
+        // A successful command must have made exactly one change, which matches its response. A command with an unknown outcome may have
+        // made one change, and a command that failed must have made none.
         var isConsistent = response is not null ? changes is [var only] && only.Revision == command.Result!.Revision
             && only.Value == response
             : command.Error == QuorumError.OutcomeUnknown ? changes.Length <= 1
@@ -83,17 +86,20 @@ internal sealed class ProcessorWorkload(SimulatedCluster cluster, SplitMix64 ran
     }
 
     /// <summary>
-    /// Creates a command. Some have an idempotency key, and some have an invalid write session, so that the store rejects them after the
-    /// handler has run.
+    /// Creates a command. Some have an idempotency key. Others have an invalid write session (the client's numbering of its writes), so
+    /// that the store rejects them after the handler has run.
     /// </summary>
     private ReadOnlyMemory<byte> CreateCommand(SimulatedNode node)
     {
+        // Before the cluster version (feature level) Outcomes, every member runs the handler itself instead of replicating the leader's
+        // result, so the handler must be deterministic.
         var suffix = node.Level < FeatureLevel.Outcomes ? NondeterministicHandler.DeterministicSuffix : "";
         var payload = Encoding.UTF8.GetBytes(_commands.Count.ToString(CultureInfo.InvariantCulture) + suffix);
         var command = ProcessFields.Encode(NondeterministicHandler.Name, payload);
         return random.Below(8) switch
         {
-            // The session claims to have started at a log index that the cluster has not reached, which makes it invalid.
+            // Since is the log index at which the session claims to have started. The cluster has not reached it, which makes the session
+            // invalid.
             0 => WriteEnvelope.AddNumber(command.Span, new(Session: 1, _commands.Count, Floor: 0, Since: int.MaxValue)),
             < 4 => WriteEnvelope.AddKey(command.Span, payload),
             _ => command,

@@ -68,7 +68,8 @@ internal sealed class ProgramSet(SimulatedCluster cluster, SimulationOptions opt
 
     /// <summary>
     /// Sometimes pauses or disconnects a program that has just acquired a lock, because random faults seldom hit a holder for long enough.
-    /// The connection is slowed down before it is cut, so that the last keep-alive is already old when it arrives.
+    /// The connection is slowed down before it is cut, so that the response to the last keep-alive arrives late, which tests that the
+    /// client measures the TTL from when it sent the request.
     /// </summary>
     /// <returns>The time until which the holder should keep working, or zero if no fault was scheduled.</returns>
     public TimeSpan MaybeInjectHolderFault(ProgramProcess program, ProgramClient client)
@@ -86,8 +87,8 @@ internal sealed class ProgramSet(SimulatedCluster cluster, SimulationOptions opt
     public QuorumStore Embed(SimulatedNode node) => new(Adapt(new NodeGateway(new SimulatedNodeAdapter(cluster, node))));
 
     /// <summary>
-    /// Connects a running program to another cluster, or only to the node <paramref name="only"/>, which has left its cluster or was
-    /// restored from a backup.
+    /// Connects a running program to the cluster <paramref name="other"/>. If <paramref name="only"/> is set, the client uses just that
+    /// node, which has left its cluster or was restored from a backup.
     /// </summary>
     public QuorumClient Connect(ProgramProcess program, SimulatedCluster other, SimulatedNode? only) =>
         new ClientRouter(other, only is null ? ClientRouterKind.Direct : ClientRouterKind.Balancer, only)
@@ -116,6 +117,7 @@ internal sealed class ProgramSet(SimulatedCluster cluster, SimulationOptions opt
             case FaultKind.Partition: client.Link.CutUntil = cluster.Now + duration; break;
             case FaultKind.Delay: client.Link.SlowUntil = cluster.Now + duration; break;
             default:
+                // ClockDrift: the clock becomes as slow as allowed, exact, or as fast as allowed.
                 program.Process.Clock.DriftPerMillion = (Random.Below(3) - 1) * LeasesLastTheirTtl.MaxDriftPerMillion;
                 break;
         }

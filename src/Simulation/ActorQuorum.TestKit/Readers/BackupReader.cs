@@ -46,6 +46,8 @@ internal sealed class BackupReader(SimulatedCluster cluster, SlowReads slowReads
         var restore = store.BeginRestore();
         SnapshotFile.ReadState(reader, restore, null, []);
         restore.Install();
+
+        // Undo any bit flip that a fault has made in the node's memory, because the log does not contain it.
         MemoryCorruption.Repair(store);
         return ContentDigest.Compute(store.View);
     }
@@ -74,6 +76,7 @@ internal sealed class BackupReader(SimulatedCluster cluster, SlowReads slowReads
             }
             catch (QuorumException failure)
             {
+                // A backup may fail if the disk is full, or if a fault has corrupted one of the node's value files.
                 var isExpected = failure.Error == QuorumError.NoSpace || (failure.Error == QuorumError.Refused && node.Values.WasCorrupted);
                 if (!isExpected) throw Violation(node, $"fails although the node is running: {failure.InnerException?.Message}");
             }

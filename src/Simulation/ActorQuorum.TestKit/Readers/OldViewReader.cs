@@ -44,7 +44,9 @@ internal sealed class OldViewReader(SimulatedCluster cluster, SlowReads slowRead
 
     public void Finish(double withinSeconds) => _isStopped = true;
 
-    /// <summary>Hashes all versions of one key that the view has kept since the last compaction (its watermark).</summary>
+    /// <summary>
+    /// Hashes the versions of one key between the view's compaction revision (<c>Watermark</c>) and its current revision.
+    /// </summary>
     private static byte[] Hash(KeyValueView view, IndexSlot keyEntry)
     {
         using var hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);

@@ -108,6 +108,8 @@ internal sealed class PoolCapture
     {
         if (_placeholder is not var (guest, slots, index)) return;
         _placeholder = null;
+
+        // The item went to the local queue if it has overwritten the placeholder, or has made that queue grow into a new array.
         if (slots[index] != guest || slots != GetSlots())
         {
             guest.Dismiss();

@@ -30,12 +30,14 @@ internal sealed class PoolGuest
     private static PoolGuest? s_running;
 
     private readonly long _id;
+
+    /// <summary>Completes with the argument of <see cref="Run"/>, or with null if the guest was dismissed.</summary>
     private readonly TaskCompletionSource<Func<IDisposable>?> _permissionToRun = new();
     private readonly TaskCompletionSource<Exception?> _ended = new();
     private IDisposable? _scope;
 
-    // An unhandled exception in such work would terminate the whole test process. Fail one test instead, and block the thread forever so
-    // that the runtime never gets to terminate the process.
+    // An unhandled exception in a guest would terminate the whole test process. Fail one test instead, and block the thread forever so that
+    // the runtime never gets to terminate the process.
     static PoolGuest() => AppDomain.CurrentDomain.UnhandledException += (_, unhandled) =>
     {
         if (s_running is null) return;
@@ -72,8 +74,9 @@ internal sealed class PoolGuest
     }
 
     /// <summary>
-    /// Returns control to the simulation, unless the work item has left its context only for a nested call into the test and will continue
-    /// afterwards.
+    /// Called when a thread leaves the application's execution context. That normally means that the work item has finished, so control
+    /// returns to the simulation. If <see cref="NestedRun"/> is on the stack, the item is only running a callback in another context, and
+    /// will continue afterwards.
     /// </summary>
     public static void OnContextLeft()
     {

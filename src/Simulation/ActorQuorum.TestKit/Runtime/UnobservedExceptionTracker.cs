@@ -50,12 +50,15 @@ internal sealed class UnobservedExceptionTracker
         var suspects = _thrown.Values.Where(thrown => !thrown.HasCrashed.Value && new UserSite(new(thrown.Error)).HasUserCode).ToList();
         if (suspects.Count == 0) return null;
 
-        // Akka.Streams catches exceptions without rethrowing them. If code had awaited the stream's result, the stack trace would extend
-        // beyond the stream.
+        // Akka.Streams catches exceptions without rethrowing them. An await of the stream's result would rethrow the exception and add
+        // frames, so a stack trace that ends inside Akka.Streams means that nothing has awaited it.
         if (suspects.Find(thrown => EndsInStream(thrown.Error) && !IsAllowed(thrown.Error, tolerates)) is { } inStream) return inStream;
         GC.Collect();
         GC.WaitForPendingFinalizers();
         var kept = UnobservedTasks.FindExceptions(new[] { run?.Target, test?.Target });
+
+        // An exception is unobserved if its task is still in memory and was never inspected (kept), or if .NET reported the task when it
+        // collected it.
         return suspects.Find(thrown =>
             (kept.Contains(thrown.Error) || s_unobserved.TryGetValue(thrown.Error, out _)) && tolerates?.Invoke(thrown.Error) != true);
     }

@@ -39,13 +39,14 @@ internal static class UserAssemblies
         var words = name.Split('.');
         if (words[^1].EndsWith("Tests", StringComparison.Ordinal)) return (AssemblyOrigin.Application, isOptimized);
 
-        // The company attribute defaults to the assembly name, which distinguishes a user's project such as Akka.Shop from a published Akka
-        // package.
+        // A project's company attribute defaults to its assembly name, while published packages set their own. This tells a user's project
+        // named Akka.Shop from a real Akka package.
         var isPublished = assembly.GetCustomAttribute<AssemblyCompanyAttribute>()?.Company != name;
         if ((isPublished && s_platform.Contains(words[0])) || s_assertions.Contains(words[0]))
             return (AssemblyOrigin.Platform, isOptimized);
 
-        // A build copies the symbols of projects to its output, but not those of packages.
+        // The assembly is the user's if it is a debug build, has no file of its own, or has a .pdb file beside it. A build copies the
+        // symbols of projects to its output, but not those of packages.
         var isBuiltHere = !isOptimized || assembly.Location.Length == 0 || File.Exists(Path.ChangeExtension(assembly.Location, "pdb"));
         return (isBuiltHere ? AssemblyOrigin.Application : AssemblyOrigin.Package, isOptimized);
     }

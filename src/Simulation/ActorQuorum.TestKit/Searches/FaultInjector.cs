@@ -22,8 +22,8 @@ internal sealed class FaultInjector
     private readonly FaultActions _actions;
 
     /// <summary>
-    /// The targets that currently have a fault. Each node and each program has at most one at a time, and so has the network between the
-    /// nodes, which this object represents in the set.
+    /// The targets that currently have a fault. Each node, each program and the network between the nodes can have only one fault at a
+    /// time. The injector adds itself (<c>this</c>) to stand for the network.
     /// </summary>
     private readonly HashSet<object> _faultedTargets = [];
 
@@ -51,6 +51,9 @@ internal sealed class FaultInjector
         var random = new SplitMix64(fault.Seed);
         var duration = ChooseDuration(fault, random);
         var end = _cluster.Now + duration;
+
+        // Node faults hit the node that the program last used. A third hit a random node instead, unless the fault must isolate the program
+        // together with its own node.
         var node = program.Link.LastNode ?? _cluster.Leader ?? _cluster.Nodes[0];
         if (fault.Effect != FaultEffect.DisconnectWithNode && random.Below(3) == 0)
             node = _cluster.Nodes[(int)random.Below(_cluster.Nodes.Count)];
@@ -89,11 +92,13 @@ internal sealed class FaultInjector
         var longest = LongestFault;
         if (fault.IsShort) return Min(random.Between(s_shortest, longest / 8), longest);
 
-        // Most supervisors restart a process at once, but some bugs need other replicas to work while it is down.
+        // A killed or stopped program usually stays down only briefly, as under most supervisors. A quarter stay down eight times as long,
+        // because some bugs appear only if other replicas work in the meantime.
         if (fault.Effect is FaultEffect.Kill or FaultEffect.Stop)
             return random.Between(longest / 2, longest) / (random.Below(4) == 0 ? 2 : 16);
 
-        // Faults that drop requests or responses usually end just after the request timeout, so that several fit into one seed.
+        // Three quarters of the faults that drop requests or responses end just after the request timeout, so that several fit into one
+        // seed. The remaining faults last at least that long, and at least half of the longest duration.
         var beyondTimeout = Min(RequestTimeout * 1.1, longest);
         return fault.Effect is FaultEffect.DropResponses or FaultEffect.DropRequests && random.Below(4) > 0
             ? beyondTimeout

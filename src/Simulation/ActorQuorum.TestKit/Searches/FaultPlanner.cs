@@ -62,7 +62,8 @@ internal sealed class FaultPlanner(SearchFaults allowed, TimeSpan duration, IRea
         var defaultSeedsPerEffect = occurrencesPerCycle * SearchOptions.DefaultSeeds / _cycle.Length;
         if (effect is null) return PlanStorm(occurrence, random);
 
-        // The client hides most single-node faults from the application, so these are only added to other faults, in a third of the seeds.
+        // Plan the seed's main effect. A third of the seeds then add a short fault of a single node. Such faults get no seeds of their own,
+        // because the client hides most of them from the application.
         var plan = PlanSingleEffect(effect.Value, occurrence, defaultSeedsPerEffect, random);
         var nodeEffects = Array.FindAll(_effects, other => other is CrashNode or PauseNode or DisconnectNode);
         if (nodeEffects.Length == 0 || random.Below(3) > 0) return plan;
@@ -104,6 +105,9 @@ internal sealed class FaultPlanner(SearchFaults allowed, TimeSpan duration, IRea
         var targets = new FaultTargets(effect, baseline);
         if (targets.PerPass == 0) return [];
         var perSeed = Math.Min((targets.PerPass + defaultSeedsPerEffect - 1) / defaultSeedsPerEffect, MaxTargetsPerSeed);
+
+        // Two thirds of the seeds that pause or disconnect a program keep their faults from overlapping, so that another replica can take
+        // over.
         var isExclusive = effect is Pause or Disconnect or DisconnectWithNode && random.Below(3) > 0;
         List<PlannedFault> plan = [];
         for (var index = occurrence * perSeed; index < (occurrence + 1) * perSeed; index++)
@@ -115,8 +119,8 @@ internal sealed class FaultPlanner(SearchFaults allowed, TimeSpan duration, IRea
             });
         }
 
-        // A single fault is enough for most bugs, and a later fault can hide its effect, so a quarter of the seeds do not hit their targets
-        // again.
+        // The loop below repeats the planned faults one to three calls later. A quarter of the seeds skip that, because a single fault is
+        // enough for most bugs, and a later fault can hide its effect.
         if (random.Below(4) == 0) return plan;
         for (var index = 0; index < Math.Max(perSeed, FaultsPerSeed - perSeed); index++)
         {
@@ -131,7 +135,7 @@ internal sealed class FaultPlanner(SearchFaults allowed, TimeSpan duration, IRea
 
     /// <summary>
     /// Plans a storm: many overlapping faults with random effects. Storms cycle through all call sites, beginning with those that the other
-    /// seeds seldom target.
+    /// seeds seldom target: lease calls first, and then other calls that a library makes by itself.
     /// </summary>
     private List<PlannedFault> PlanStorm(int occurrence, SplitMix64 random)
     {
@@ -141,6 +145,8 @@ internal sealed class FaultPlanner(SearchFaults allowed, TimeSpan duration, IRea
         while (plan.Count < FaultsPerStorm)
         {
             var fault = new PlannedFault(_effects[random.Below(_effects.Length)], random.Next()) { IsShort = random.Below(3) > 0 };
+
+            // Once the plan has as many faults as there are sites, half of the further faults start at a random time instead of at a call.
             if (sites.Count == 0 || (plan.Count >= sites.Count && random.Below(2) == 0))
             {
                 plan.Add(fault with { Time = random.Between(TimeSpan.Zero, duration) });

@@ -48,6 +48,9 @@ public static class FaultSearch
         search.Statics.Include(test);
         var end = options.FirstSeed + (ulong)options.Seeds;
         var includesBaselineSeed = options.FirstSeed <= SearchContext.BaselineSeed && SearchContext.BaselineSeed < end;
+
+        // The baseline run, which has no faults, finds the call sites. Its failure is reported only if its seed is among the requested
+        // ones.
         if (options.Faults != SearchFaults.None && search.RunBaseline() is { Failure: not null } baseline && includesBaselineSeed)
             throw Report(baseline, search, name);
 
@@ -59,7 +62,8 @@ public static class FaultSearch
             summary.Add(outcome.Coverage);
             if (outcome.Failure is not null)
             {
-                // If this failure needs many faults, one of the next seeds may show it with fewer.
+                // Shrink the failure. If it still needs more than FewFaults faults, the loop tries some further seeds, which may fail with
+                // fewer.
                 var shrunk = Shrink(outcome, only => SeedOutcome.Run(search, outcome.Seed, only));
                 if (simplest is null || shrunk.Faults.Count < simplest.Faults.Count) simplest = shrunk;
                 end = Math.Min(end, seed + MaxFurtherSeeds);
@@ -86,8 +90,9 @@ public static class FaultSearch
     }
 
     /// <summary>
-    /// Runs a seed again to check that it is deterministic. A static semaphore that programs share is reported only if both runs show it,
-    /// because a test that runs in parallel can use that semaphore too.
+    /// Runs a seed again to check that it is deterministic. This also confirms a <c>SharedMutex</c>, a static semaphore on which two
+    /// programs have waited for each other. It is reported only if both runs show it, because a test that runs in parallel can use that
+    /// semaphore too.
     /// </summary>
     private static void CheckSecondRun(SeedOutcome first, SearchContext search, string name)
     {

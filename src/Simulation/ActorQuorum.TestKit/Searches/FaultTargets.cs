@@ -12,9 +12,10 @@ namespace ActorQuorum.TestKit.Searches;
 internal readonly record struct FaultTarget(CallSite Site, CallMoment Moment, int Count);
 
 /// <summary>
-/// The infinite sequence in which a <see cref="FaultSearch"/> aims one kind of fault at the application's call sites. Each pass contains
-/// all primary targets, where that fault most often reveals a bug, followed by the next few secondary targets, so that a library's many
-/// calls cannot crowd out the application's own.
+/// The infinite sequence in which a <see cref="FaultSearch"/> aims one kind of fault at the application's call sites. <i>Primary</i>
+/// targets are the application's own calls at which that fault most often reveals a bug. <i>Secondary</i> targets are less promising calls,
+/// and those that a library makes by itself. The sequence consists of passes, each with all primary targets and only the next few secondary
+/// ones, so that a library's many calls cannot crowd out the application's.
 /// </summary>
 internal sealed class FaultTargets
 {
@@ -62,6 +63,7 @@ internal sealed class FaultTargets
     public static bool IsApplicationWork(SiteCalls calls) =>
         calls.Site.IsForApplication || (calls.Site.Kind == Write && calls.Started >= MinRecurringCalls);
 
+    /// <summary>Whether this fault at this moment of a call often reveals a bug. The comment on each line names that bug.</summary>
     private static bool IsPrimary(FaultEffect effect, CallKind kind, CallMoment moment) => (effect, kind, moment) is
         (DropResponses or DropAllResponses, Write, Before) // a retry that is not idempotent
         or (DropRequests, Write or Read, Before) // an error that is ignored, or that ends a loop

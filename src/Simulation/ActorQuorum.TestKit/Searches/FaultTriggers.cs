@@ -104,11 +104,12 @@ internal sealed class FaultTriggers(SimulatedCluster cluster, SearchContext sear
         if (hasSucceeded) calls.Succeeded = Math.Max(calls.Succeeded, earlierCalls + 1);
         else calls.Started = Math.Max(calls.Started, earlierCalls + 1);
 
-        // Faults delay the application, so a site may never reach the planned call number. In the second half of the period, any call
-        // therefore triggers a pending fault.
+        // Earlier faults delay the application, so a site may never reach the planned call number. Once a fault has occurred and half of
+        // the period has passed, any call at the site therefore triggers its pending fault.
         var isOverdue = Coverage.Faults.Count > 0 && _faultsEnd - cluster.Now < search.Options.Duration / 2;
 
-        // A fault without a site matches any site that the baseline run without faults did not reach.
+        // A fault is due if the moment matches (before the call, or after its success), enough calls have been skipped, and the site
+        // matches. A fault without a site matches any site that the baseline run (the run without faults) did not reach.
         var due = _pending.Find(fault => (fault.Moment != CallMoment.Before) == hasSucceeded
             && (earlierCalls >= fault.SkippedCalls || isOverdue)
             && (fault.Site is null ? search.Planner?.IsInBaseline(site) == false : fault.Site == site));

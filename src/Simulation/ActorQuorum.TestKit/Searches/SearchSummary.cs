@@ -88,8 +88,9 @@ public sealed class SearchSummary
     }
 
     /// <summary>
-    /// Whether no fault hit a call site. A retry after an await appears as a separate site without a known caller, so it counts as hit if a
-    /// fault hit the same source line.
+    /// Whether no fault hit a call site. After an await, the stack no longer shows a method's caller, so one source line can appear both as
+    /// a site with a caller and as a site without one, for example in a retry loop. The site without a caller counts as hit if a fault hit
+    /// the other.
     /// </summary>
     private bool IsMissed(CallSite site) => !_isHit[site]
         && (site.HasCaller || site.Line is null

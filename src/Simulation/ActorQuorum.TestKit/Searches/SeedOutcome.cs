@@ -42,8 +42,8 @@ internal sealed record SeedOutcome(
     {
         var (outcome, cluster) = RunCluster(search, seed, only);
 
-        // Report an unobserved exception even if the run has failed, because it often explains the failure. It is only appended then,
-        // because a run that was cut short might have awaited it later.
+        // An unobserved exception fails a run that has otherwise passed. If the run has already failed, the exception is only appended as a
+        // possible explanation, because the run was cut short and might have awaited it later.
         if (outcome.Exceptions.FindFirst(search.Options.Tolerates, cluster, search.Test) is not { } unobserved) return outcome;
         var description = UnobservedExceptionTracker.Describe(unobserved);
         return outcome with

@@ -19,7 +19,9 @@ internal sealed class StaticStateMonitor
     private readonly CodeScan _scan = new();
     private readonly List<StaticField> _fields = [];
 
-    /// <summary>The static semaphores with one permit, each with the process that has taken it.</summary>
+    /// <summary>
+    /// The <i>mutexes</i>: static semaphores with one permit, each with the program that has taken it, or null if it is free.
+    /// </summary>
     private readonly Dictionary<StaticField, (SemaphoreSlim Semaphore, string? Holder)> _mutexes = [];
     private int _checks;
 
@@ -72,14 +74,16 @@ internal sealed class StaticStateMonitor
 
     /// <summary>Detects two programs that contend for a static semaphore. Called after each step of a program.</summary>
     /// <remarks>
-    /// A release passes the permit directly to a waiter, so a semaphore that becomes free in a step of a program other than its holder was
-    /// contended.
+    /// If A releases the semaphore while B waits, the permit passes directly to B and the count stays zero, so A remains the recorded
+    /// holder. The semaphore then becomes free in a step of B, and that mismatch reveals the contention.
     /// </remarks>
     public void CheckMutexes(string program, TimeSpan now)
     {
         foreach (var (field, (semaphore, holder)) in _mutexes)
         {
             var isTaken = semaphore.CurrentCount == 0;
+
+            // Skip a semaphore whose state has not changed in this step.
             if (isTaken == (holder is not null)) continue;
             Changed.Add(field.Name);
             _mutexes[field] = (semaphore, isTaken ? program : null);

@@ -54,6 +54,9 @@ internal sealed class SimulatedVoter
 
     public DiskLatency DiskLatency { get; set; } = DiskLatency.Fast;
 
+    /// <summary>
+    /// The maximum random delay before an actor handles a batch of messages (a <i>turn</i>), which simulates a busy machine.
+    /// </summary>
     public TimeSpan MaxTurnDelay { get; set; }
 
     public long ClockDriftPerMillion
@@ -79,6 +82,9 @@ internal sealed class SimulatedVoter
     /// <summary>Whether the node is acting as master, according to its own clock.</summary>
     public bool IsActing => IsRunning && Core.IsActing(Age);
 
+    /// <summary>
+    /// Whether the node is configured to wait, instead of electing a master, while it can reach only a minority of the members.
+    /// </summary>
     public bool WaitsInMinority { get; private set; }
 
     public VotingActors? Actors { get; private set; }

@@ -100,7 +100,8 @@ internal sealed class VotingCluster
     {
         if (Masters.ToArray() is not [var master]) return false;
 
-        // The roster is the member list, and its stamp is its version. An epoch is this election's counterpart of a Raft term.
+        // The roster is the master's member list. It must be stable and contain exactly the running nodes. Each node must follow that
+        // master, in the master's epoch (the counterpart of a Raft term), and have the same version (Stamp) of the roster.
         var roster = master.Core.Roster;
         return !roster.IsChanging && roster.Members.Length == Running.Count()
             && Running.All(voter => voter.Core.Master?.Id == master.Self!.Id && voter.Core.Epoch == master.Core.ActingEpoch
@@ -116,7 +117,8 @@ internal sealed class VotingCluster
         _stoppedMembers.Add(voter.Self!.Id);
         switch (voter.Stop!.Reason)
         {
-            // A dispatched node has left gracefully.
+            // Dispatched means that the node has left gracefully, MoreLostThanLive that it was in a minority, and NoMajority that a vote
+            // was split. The remaining reason is that its name was taken.
             case VotingStopReason.Dispatched: Coverage.Dispatches++; break;
             case VotingStopReason.MoreLostThanLive: Coverage.MinorityStops++; break;
             case VotingStopReason.NoMajority: Coverage.SplitStops++; break;

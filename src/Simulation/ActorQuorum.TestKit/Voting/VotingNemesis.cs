@@ -21,6 +21,10 @@ internal sealed class VotingNemesis
     private readonly VotingCluster _cluster;
     private readonly SplitMix64 _random;
     private readonly Func<VotingOptions, VotingOptions> _configure;
+
+    /// <summary>
+    /// The faults that this seed has enabled. Each appears one, two or four times, which is its weight in a random choice.
+    /// </summary>
     private readonly ImmutableArray<VotingFaultKind> _weighted;
     private readonly SortedSet<int> _pendingRestarts = [];
     private int _duplicateNames;
@@ -87,6 +91,8 @@ internal sealed class VotingNemesis
         {
             case VotingFaultKind.Crash: TakeDown(voter, duration, voter.Port); break;
             case VotingFaultKind.Restart: TakeDown(voter, TimeSpan.FromMilliseconds(_random.Below(300)), voter.Port); break;
+
+            // Move restarts the node on another port.
             case VotingFaultKind.Move: TakeDown(voter, duration / 4, 8000 + (int)_random.Below(1000)); break;
             case VotingFaultKind.Pause: voter.Pause(duration / 2); break;
             case VotingFaultKind.Partition: Partition(duration); break;
@@ -102,6 +108,8 @@ internal sealed class VotingNemesis
                 voter.DiskLatency = new(TimeSpan.FromMilliseconds(5), TimeSpan.FromMilliseconds(10 + _random.Below(900)));
                 break;
             case VotingFaultKind.Starve: Starve(voter, duration); break;
+
+            // Dispatch is a graceful shutdown.
             case VotingFaultKind.Dispatch: voter.Leave(); break;
             case VotingFaultKind.Twin: StartNodeWithSameName(voter); break;
             default: throw new InvalidOperationException($"unknown fault {fault}");
@@ -153,6 +161,7 @@ internal sealed class VotingNemesis
         After(duration, () => _cluster.Network.MaxLatency = TimeSpan.FromMilliseconds(2));
     }
 
+    /// <summary>Simulates CPU starvation: each run of an actor's mailbox (a <i>turn</i>) starts after a random delay.</summary>
     private void Starve(SimulatedVoter voter, TimeSpan duration)
     {
         voter.MaxTurnDelay = TimeSpan.FromMilliseconds(_random.Below(120));

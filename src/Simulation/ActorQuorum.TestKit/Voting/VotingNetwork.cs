@@ -69,6 +69,8 @@ internal sealed class VotingNetwork(Simulation simulation, bool encodesMessages)
         if (!_endpoints.TryGetValue(to, out var target)) return false;
         if (IsCut(source, target)) return true;
         var isReordered = simulation.Random.Below(1000) < ReorderedPerThousand;
+
+        // A reordered message bypasses the link's queue. Half of those are also delivered in order, which duplicates them.
         if (isReordered) Deliver(source, target, message, simulation.Random.Between(MinLatency, s_maxReorderDelay));
         if (!isReordered || simulation.Random.Below(2) == 0) DeliverInOrder(source, target, message);
         return true;

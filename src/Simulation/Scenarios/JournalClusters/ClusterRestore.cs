@@ -56,6 +56,8 @@ internal sealed class ClusterRestore(ClusterSet clusters, EventLedger ledger)
     private async Task CheckAsync(JournalProgram program)
     {
         var adminRouter = program.CreateRouter(configuresAll: true, acceptsAnyMap: true);
+
+        // The view is the current routing of persistence IDs to clusters, and each part is one cluster.
         var (view, _) = await adminRouter.PollAllAsync(part => adminRouter.RefreshMapAsync(part, default), default);
         foreach (var id in ledger.Ids.Where(id => view.GetOwner(KeyName.Of(id)).Name == Name))
         {
@@ -70,7 +72,8 @@ internal sealed class ClusterRestore(ClusterSet clusters, EventLedger ledger)
         var map = await new JournalGrowth(adminRouter).AcceptAsync(Name, endpoints: null, default);
         var mapRecord = await adminRouter.VerifyAsync(adminRouter.Current!.Parts[map.Find(Name)], default);
 
-        // The accepted cluster must serve a version of the routing map that skips those that the restore may have lost.
+        // The routing map assigns persistence IDs to clusters. Accepting a restored cluster must advance the map's version by
+        // MissedVersions, so that the cluster which it replaced is recognized as outdated if it ever comes back.
         var expected = view.Version + ReplacementCheck.MissedVersions;
         Require(
             mapRecord!.Version == expected, "RestoresKeepTheSeals", $"cluster {Name} serves with version {mapRecord.Version} of the map");
@@ -87,7 +90,10 @@ internal sealed class ClusterRestore(ClusterSet clusters, EventLedger ledger)
         Require(isNamed, "RestoresAreNamed", $"cluster {Name} is restored, but {what} has got: {error}");
     }
 
-    /// <summary>Recovers a persistence ID, and checks that events are missing only if the surviving history has deleted them.</summary>
+    /// <summary>
+    /// Recovers a persistence ID, and checks that each gap in its events is explained by a delete. A delete counts only if the restore has
+    /// kept all events that its writer knew of. The recovery may also fail, with an error that names the restored cluster.
+    /// </summary>
     private async Task RecoverAsync(JournalRouter router, string id)
     {
         List<long> numbers = [0];

@@ -37,8 +37,8 @@ internal sealed class ErasureWorkload(ClusterSet clusters, EventLedger ledger)
         var highest = 0L;
         for (var round = 0; round < 3; round++)
         {
-            // With Sharing.On, writing two persistence IDs together packs them into the same index keys. Some payloads are large enough to
-            // go to a value file.
+            // With IndexPacking.On, two persistence IDs that are written together share the keys of the query index, so the erasure must
+            // remove one ID from a shared key. Some payloads are large enough to be stored in a separate value file.
             var payload = Encoding.ASCII.GetBytes(secret.PadRight((int)clusters.Random.Below(200)));
             var write = ledger.CreateWrite(id, highest, out var events, payload);
             await writer.WriteInOrderAsync([write, ledger.CreateWrite($"near {_number} {round}", 0, out _)]);

@@ -107,6 +107,9 @@ internal sealed class SlicedProjections(ClusterSet clusters, EventLedger ledger)
 
         public HashSet<(string Id, long SequenceNr)> Seen { get; } = [];
 
+        /// <summary>
+        /// Whether an event matches this projection's persistence ID, tag and slices. A null ID or tag matches every event.
+        /// </summary>
         public bool Wants(string id, bool hasTag) =>
             (Id ?? id) == id && (Tag is null || hasTag) && Slices.Contains(SliceRange.GetSlice(id));
     }

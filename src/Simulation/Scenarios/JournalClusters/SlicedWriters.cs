@@ -31,12 +31,16 @@ internal sealed class SlicedWriters(ClusterSet clusters, EventLedger ledger)
     {
         var router = program.CreateRouter(configuresAll: clusters.Random.Below(2) == 0);
 
-        // Sharing (Auto, On or Off) controls whether the writer packs the index entries of several writes together.
+        // A random IndexPacking (Auto, On or Off) controls whether the writer stores the query index entries of several writes under one
+        // key.
         var writer = new SlicedWriter(router, (IndexPacking)clusters.Random.Below(3));
         Dictionary<string, long> highestSequenceNrs = [];
         return async () =>
         {
             if (IsStopping) return;
+
+            // Occasionally make every endpoint lead to the wrong cluster, but only once the router knows the routing map (which assigns
+            // persistence IDs to clusters).
             program.EndpointShift = usesWrongEndpoints && router.Current?.Map is not null && clusters.Random.Below(6) == 0 ? 1 : 0;
             var ids = ledger.Ids.Where(_ => clusters.Random.Below(3) == 0).ToList();
             await Task.WhenAll(ids.Select(id => RequireServedAsync(program, () => WriteAsync(router, writer, highestSequenceNrs, id))));
@@ -44,7 +48,8 @@ internal sealed class SlicedWriters(ClusterSet clusters, EventLedger ledger)
     }
 
     /// <summary>
-    /// Checks that a correctly configured application has a write rejected only because of a conflict with another writer.
+    /// Runs a write, and checks that it is rejected only because of a conflict with another writer, or because the application is using the
+    /// wrong endpoints.
     /// </summary>
     private static async Task RequireServedAsync(JournalProgram program, Func<Task> work)
     {

@@ -17,7 +17,11 @@ internal sealed class ClusterOperator(OperatorRunContext context)
     private static readonly string[] s_names = ["b", "c", "d"];
 
     private readonly List<Backup> _backups = [];
+
+    /// <summary>The clusters that were restored, and that the journal does not use until the operator accepts them.</summary>
     private readonly HashSet<string> _unaccepted = [];
+
+    /// <summary>The unaccepted clusters that were restored at a new address.</summary>
     private readonly HashSet<string> _moved = [];
 
     /// <summary>A quarter of the seeds never restore, so that every acknowledged write must survive in those runs.</summary>
@@ -25,6 +29,7 @@ internal sealed class ClusterOperator(OperatorRunContext context)
 
     private string? _adding;
 
+    /// <summary>The number of clusters that were added. Each addition moves some persistence IDs to the new cluster.</summary>
     public int Moves { get; private set; }
 
     public int Copies { get; private set; }
@@ -40,7 +45,10 @@ internal sealed class ClusterOperator(OperatorRunContext context)
         _ => FinishAsync(),
     };
 
-    /// <summary>Tells the journal to accept the restored clusters, and completes any interrupted addition or move.</summary>
+    /// <summary>
+    /// Tells the journal to accept the restored clusters, completes an interrupted addition of a cluster, and finishes moving persistence
+    /// IDs to their new clusters.
+    /// </summary>
     public async Task FinishAsync()
     {
         foreach (var name in _unaccepted.ToList())
@@ -59,7 +67,8 @@ internal sealed class ClusterOperator(OperatorRunContext context)
     {
         var router = Network.Route(keys, context.Addresses, acceptsAnyMap: true);
 
-        // There is nothing to accept if this key prefix has no routing map, or the map does not list the cluster.
+        // There is nothing to accept if this key prefix (the journal's or the snapshot store's) has no routing map, or the map does not
+        // list the cluster.
         if (!((await router.GetViewAsync(default)).Map?.Find(name) >= 0)) return;
         var endpoints = _moved.Contains(name) ? context.Addresses[name] : null;
         await context.RunInterruptiblyAsync(token => new JournalGrowth(router).AcceptAsync(name, endpoints, token));
@@ -72,7 +81,7 @@ internal sealed class ClusterOperator(OperatorRunContext context)
         context.Trace($"add {name}");
         if (context.Addresses.TryAdd(name, name)) Network.Clusters[name] = Network.Create();
 
-        // The snapshot store may have its own routing map, which can assign slices differently from the journal's map.
+        // The snapshot store may have its own routing map, which can assign persistence IDs differently from the journal's map.
         foreach (var router in context.Connect().Routers)
         {
             var sourceCluster = name == s_names[0] && context.Random.Below(3) == 0 ? JournalMap.FirstClusterName : null;
@@ -99,8 +108,8 @@ internal sealed class ClusterOperator(OperatorRunContext context)
             .ToList();
         var current = GetVersions(Network.Clusters[context.Addresses[name]]);
 
-        // For each key prefix, the current version of the map must survive in the backup or on another cluster. A version of zero means no
-        // map.
+        // Apply the two rules from the class remarks. For each key prefix, the current version of the map must survive in the backup or on
+        // another cluster. And the first cluster must not go back from having a map to having none (version zero).
         var keepsMap = current.Index().All(now => others.Append(versions).Max(next => next[now.Index]) >= now.Item);
         if (!keepsMap || (name == JournalMap.FirstClusterName && versions.Zip(current).Any(pair => pair is (0, > 0)))) return;
 
@@ -156,6 +165,7 @@ internal sealed class ClusterOperator(OperatorRunContext context)
         foreach (var address in addresses.Values) Network.Clusters.Remove(address);
     }
 
+    /// <summary>Returns the version of the cluster's routing map for each key prefix, or zero where it has no map.</summary>
     private long[] GetVersions(FakeCluster cluster) => Array.ConvertAll(context.Keys, keys => cluster.FindShare(keys)?.Version ?? 0);
 
     /// <summary>A backup of one cluster, with the version of the routing map for each key prefix.</summary>

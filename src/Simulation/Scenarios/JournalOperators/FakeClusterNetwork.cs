@@ -62,6 +62,9 @@ internal sealed class FakeClusterNetwork(SplitMix64 random)
             var cluster = Cluster;
             var revision = cluster.Revision;
             var result = cluster.Propose(command, Scheduler.Time.GetUtcNow());
+
+            // An application that is configured for a copy may change a copy, but a command that it sends to an original cluster must
+            // change nothing.
             var isHarmless = !isForCopy || cluster.IsCopy || cluster.Revision == revision;
             Require(isHarmless, "CopiesStayApart", $"a program of a copy has changed the original at {address}");
             await network.DelayAsync(cancellationToken).AnyContext();

@@ -3,7 +3,10 @@ using static ActorQuorum.Proofs.JournalClusters.EventLedger;
 
 namespace ActorQuorum.Proofs.JournalOperators;
 
-/// <summary>What one <see cref="JournalOperatorRun"/> exercised, for coverage reports.</summary>
+/// <summary>
+/// What one <see cref="JournalOperatorRun"/> exercised, for coverage reports. <c>Moves</c> counts the added clusters, and <c>Copies</c> the
+/// copies of the journal that ran next to the original.
+/// </summary>
 internal readonly record struct OperatorCounts(int Events, int Recoveries, int Erasures, int Imports, int Moves, int Restores, int Copies);
 
 /// <summary>
@@ -77,7 +80,7 @@ internal sealed class JournalOperatorRun
 
     /// <summary>
     /// Starts an actor that randomly recovers, saves a snapshot or persists. With <paramref name="isRare"/> it idles for long periods, so
-    /// that its cached state becomes stale through the operators' commands.
+    /// that an operator's command can make its in-memory state stale.
     /// </summary>
     private void StartActor(string name, PluginProcess program, string id, bool isRare)
     {

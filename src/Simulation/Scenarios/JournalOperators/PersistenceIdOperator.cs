@@ -66,6 +66,8 @@ internal sealed class PersistenceIdOperator(OperatorRunContext context)
         var import = new JournalImport(program.Journal, program.Snapshots, () => file.Items);
         var wasUnfinished = !Unfinished.Add(id);
         await context.Ledger.DisturbAsync(id, isImport: true, () => context.RunInterruptiblyAsync(import.RunAsync));
+
+        // The import leaves a usable ID only if the ID was intact before, and the export was complete.
         if (!wasUnfinished && !file.IsUnfinished) Unfinished.Remove(id);
         Imports++;
     }

@@ -36,7 +36,8 @@ internal sealed class ProjectionChecks
     }
 
     /// <summary>
-    /// Reports the projection's progress to each journal cluster, and resumes the projection if an import or a restore has halted it.
+    /// Reports the first projection's progress to each journal cluster, which keeps deleted events until the projection has handled them.
+    /// Also resumes the projection if an import or a restore has halted it.
     /// </summary>
     public async Task ReportAsync()
     {
@@ -44,7 +45,8 @@ internal sealed class ProjectionChecks
         var admin = new ProjectionAdmin(plan.Journal);
         var all = await admin.ReadAsync(plan.Name, default);
 
-        // An order without a target tells a halted projection to continue.
+        // An order is an operator's request to move a projection to a target offset. Without a target, it tells a halted projection to
+        // continue where it stopped.
         if (all.Any(stored => stored.Halt != Halt.None || stored.HasOrder)) await admin.OrderAsync(plan.Name, target: null, default);
         for (var cluster = 0; cluster < all.Length; cluster++)
         {
@@ -111,7 +113,8 @@ internal sealed class ProjectionChecks
     {
         var results = await _store.ReadAllAsync(StoreRange.StartingWith(Results)).ToListAsync();
 
-        // Duplicates are allowed after a restore, because it can bring back events that an earlier restore lost.
+        // A key with a version above 1 was written twice, so its event was handled twice. That is allowed after a restore, which can bring
+        // back events that an earlier restore lost.
         var repeated = _context.Ledger.Restores > 0 ? null : results.Find(entry => entry.Version > 1);
         Require(repeated is null, "ProjectionsCountOnce", $"the runner has stored {repeated?.Key} twice");
         var seen = results.Select(entry => entry.Key.ToString()).ToHashSet();
@@ -124,6 +127,8 @@ internal sealed class ProjectionChecks
             }
         }
 
+        // Without a restore, the runner must also have handled the events that actors have since deleted (Untouched includes them), and the
+        // journal must have released those events.
         if (_context.Ledger.Restores > 0) return null;
         var serials = seen.Select(name => int.Parse(name.Split('/')[^1], CultureInfo.InvariantCulture));
         if (_context.Ledger.Untouched.Except(serials).ToList() is [var deleted, ..]) return $"the runner lacks the deleted event {deleted}";
@@ -158,7 +163,10 @@ internal sealed class ProjectionChecks
         _mustRebuild |= error.InnerException is UnknownOffsetException;
     }
 
-    /// <summary>Deletes the read model together with the offsets, which also fences the workers that are still running.</summary>
+    /// <summary>
+    /// Deletes the read model together with the offsets. Workers that are still running can then no longer commit, because the offset keys
+    /// that they have claimed no longer exist.
+    /// </summary>
     private async Task RebuildAsync()
     {
         Require(_context.Ledger.Restores > 0, "ProjectionsMissNothing", $"the runner asks for a rebuild without a restore");

@@ -38,6 +38,8 @@ internal sealed class SimulatedActor
         }
 
         var recovery = await IdRecovery.BeginAsync(program.Journal, actor._incarnation, default);
+
+        // Head is the journal's highest sequence number, so there is nothing to replay after the snapshot.
         if (from > recovery.Head) return actor;
         await foreach (var page in recovery.ReplayAsync(from, recovery.Head, default))
             actor.State = [.. actor.State, .. page.Select(ReadSerial)];

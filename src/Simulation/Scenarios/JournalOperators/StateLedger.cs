@@ -7,9 +7,9 @@ namespace ActorQuorum.Proofs.JournalOperators;
 /// are real, current and not erased.
 /// </summary>
 /// <remarks>
-/// An event is a unique serial number, and a state is a list of events. The last event therefore identifies the only valid state, and the
-/// first event identifies the incarnation of the persistence ID between erasures. An erasure, import or restore is called a disturbance,
-/// and voids earlier acknowledgements.
+/// An event is a unique serial number, and a state is a list of events. A state's last event therefore determines what the whole state must
+/// be. Its first event identifies the <i>incarnation</i>: the life of a persistence ID between two erasures. A <i>disturbance</i> is an
+/// erasure, import or restore, after which earlier acknowledged writes need not survive.
 /// </remarks>
 internal sealed class StateLedger
 {
@@ -67,12 +67,13 @@ internal sealed class StateLedger
         var known = Get(id);
         var startEpoch = RewriteEpoch;
 
-        // Only an acknowledged incarnation counts as erased, because an in-flight first event can be stored after the erasure and start a
-        // new one.
+        // Remember the first event of the acknowledged state, which must never reappear. An unacknowledged first event does not count,
+        // because its write can arrive after the erasure and legitimately start a new incarnation.
         var incarnation = known.Acknowledged.Take(1).ToList();
         Disturb(known);
         return () =>
         {
+            // An import or restore that overlapped the erasure may have brought the events back.
             if (startEpoch == RewriteEpoch && known.Imports == 0) known.Erased.UnionWith(incarnation);
         };
     }
@@ -139,6 +140,7 @@ internal sealed class StateLedger
 
         public List<int> Untouched { get; } = [];
 
+        /// <summary>The number of imports that are in progress.</summary>
         public int Imports { get; set; }
     }
 }

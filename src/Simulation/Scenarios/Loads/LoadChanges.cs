@@ -17,8 +17,8 @@ internal sealed record LoadChange(long Revision, string Key, string? Value)
 
 /// <summary>
 /// The events that watchers of the generated load must receive, ordered by revision and then by key. They are derived from the committed
-/// Raft entries, so that they are independent of the MVCC history under test. A private store is used only to learn which commands created
-/// a revision.
+/// Raft entries, so that they are independent of the MVCC history under test. This class replays the entries on its own store, but only to
+/// learn which commands created a revision.
 /// </summary>
 internal sealed class LoadChanges(CommittedIsDurable committed)
 {

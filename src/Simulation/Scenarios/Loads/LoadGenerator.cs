@@ -102,7 +102,8 @@ internal sealed class LoadGenerator(LoadShape shape, int writer)
         var txn = new TxnRequest();
         for (var level = 0; level < chainLength; level++) txn = Nest(txn, 1);
 
-        // The operation limit applies to the sum of the widths along one nesting path, plus the put.
+        // The limit on a transaction's operations applies to the sum of the widths along one nesting path. The chain and the put use part
+        // of it, and the three wide levels share the rest.
         var maxWidth = (LoadShape.UsualTxnOperations - MaxNestedChain - 1) / 3;
         var width = Math.Min(maxWidth, (int)Math.Cbrt((double)availableBytes / (NestedLevelBytes * (chainLength + 3))));
         txn = Nest(Nest(Nest(txn, width), width), width);
@@ -117,6 +118,8 @@ internal sealed class LoadGenerator(LoadShape shape, int writer)
         {
             yield return NextPuts(lease: 0);
             var newHead = Math.Max(head, _puts - shape.KeyCount);
+
+            // A range delete contains two keys, which must both fit into one request.
             var canFitTwoKeys = 2 * shape.KeyBytes < shape.Scale.PayloadBytes;
             if (shape.Deletes == DeleteStyle.Single || !canFitTwoKeys)
             {
@@ -175,7 +178,8 @@ internal sealed class LoadGenerator(LoadShape shape, int writer)
             yield break;
         }
 
-        // Deleting a full store key by key would take most of the run, so range deletes remove the rest.
+        // With DeleteStyle.Single, only the last few keys are deleted one by one, because deleting a full store that way would take most of
+        // the run. Range deletes then remove each group.
         var singles = shape.Deletes == DeleteStyle.Single ? Math.Min(_puts, MaxSingleDeletes) : 0;
         for (var put = _puts - singles; put < _puts; put++)
         {

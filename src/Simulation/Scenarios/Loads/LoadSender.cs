@@ -91,7 +91,8 @@ internal sealed class LoadSender(ProgramProcess program, ProgramClient client)
         // The NOSPACE alarm can enter the log just before this command, which then fails when it is applied.
         if (result.Error == EtcdErrors.NoSpace) throw new QuorumException(QuorumError.NoSpace, result.Error);
 
-        // A write that was retried after a crash has taken effect, even if its result is no longer stored.
+        // The client has retried a write that had already taken effect, and after a crash the cluster no longer has its result. This counts
+        // as a success.
         if (result.Error == Rejection.ResponseNotKept.Error) return;
 
         // These errors are expected: a lease can expire before its put arrives, and a retried grant, revocation or compaction may already

@@ -11,10 +11,14 @@ internal sealed class DiskAccountingChecks(PressureContext context, PressureFaul
 {
     private const string Guarantee = "AccountsCountAll";
 
-    /// <summary>The garbage that background maintenance may leave in a store of any size.</summary>
+    /// <summary>
+    /// The garbage (bytes of compacted data that still occupy files) that background maintenance may leave in a store of any size.
+    /// </summary>
     private const int GarbageBytes = PressureSettings.SegmentBytes;
 
-    /// <summary>Tolerance for free space that the node measured between two of this checker's samples.</summary>
+    /// <summary>
+    /// The tolerance for a node's figure of its free space, which it may have measured between two of this checker's samples.
+    /// </summary>
     private const int UnmeasuredBytes = PressureSettings.SegmentBytes / 8;
 
     /// <summary>
@@ -23,15 +27,16 @@ internal sealed class DiskAccountingChecks(PressureContext context, PressureFaul
     private const int MaxWriteAmplification = 20;
 
     /// <summary>
-    /// An allowance of whole-disk rewrites, because a fault can make a node fetch or rewrite its entire store regardless of the load.
+    /// How many times a node may additionally write its whole disk, because a fault can make it fetch or rewrite its entire store
+    /// regardless of the load.
     /// </summary>
     private const int DiskRewrites = 10;
 
     private static readonly TimeSpan s_samplePeriod = TimeSpan.FromMilliseconds(500);
 
     /// <summary>
-    /// How long files must stay unchanged to count as idle. It exceeds both maintenance's wait for a snapshot and the interval between disk
-    /// measurements.
+    /// How long files must stay unchanged to count as idle. This is longer than background maintenance waits for a snapshot, and longer
+    /// than the interval at which a node measures its disk.
     /// </summary>
     private static readonly TimeSpan s_idleTime = TimeSpan.FromSeconds(7);
 
@@ -94,6 +99,8 @@ internal sealed class DiskAccountingChecks(PressureContext context, PressureFaul
     {
         if (!node.IsRunning || faults.IsShared(node)) return true;
         var index = node.View.Index;
+
+        // Older holds the on-disk layers of the key index. A sorted run with pending inputs is the output of an unfinished merge.
         var isMerging = index.Older.All.Any(layer => layer is SortedRun { PendingInputs: > 0 });
         return isMerging || index.Journals.LastChange > index.Journals.Compacted;
     }
@@ -106,7 +113,8 @@ internal sealed class DiskAccountingChecks(PressureContext context, PressureFaul
         var state = node.Actors!.View.State;
         var fileBytes = node.Disk.FilesUnder(node.ValueDirectory).Sum(file => (long)file.Length);
 
-        // Value files are reclaimed only when their garbage is half as large as the values in use.
+        // The files may exceed the node's own figure (FootprintBytes) by half the size of the values in use, because a node reclaims value
+        // files only once their garbage reaches that size.
         if (fileBytes > state.FootprintBytes + (state.View.Keys.Sizes.DiskBytes / 2) + GarbageBytes)
             context.Report(Guarantee, $"{node.Name} counts {state.FootprintBytes} bytes for its store, but the files take {fileBytes}");
         var diskSpace = node.Actors.Replica.Disk!;

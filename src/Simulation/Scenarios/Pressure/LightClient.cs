@@ -26,6 +26,7 @@ internal sealed class LightClient(PressureContext context)
         CommandKind.Range,
         new RangeRequest { Key = ByteString.CopyFromUtf8(LoadKeys.Prefix), RangeEnd = ByteString.CopyFromUtf8("load0"), Limit = 3 });
 
+    /// <summary>Whether the run has no adverse condition that could legitimately delay a read.</summary>
     private readonly bool _checksLatency = context.Shape.AdverseConditions.All(
         condition => condition is AdverseCondition.PastWatchers or AdverseCondition.SlowMerges);
 

@@ -145,7 +145,8 @@ internal sealed class LoadWriters(PressureContext context, PressureFaults faults
         context.RejectedAt = context.Now;
         if (FreesSpace(operation))
         {
-            // The rejection is allowed if another application had recently left a disk almost full while no majority was healthy.
+            // The rejection is allowed if, shortly before the request, another application had almost filled a disk while no majority of
+            // the members was healthy (LowSpaceAt).
             var isExcused = faults.LowSpaceAt >= sentAt - s_propagationDelay;
             if (!isExcused) context.Report("FreeingNeedsNoSpace", $"a request that frees space is refused: {LastFailure}");
             return;

@@ -70,6 +70,8 @@ internal sealed class PastWatchers(PressureContext context)
         }
         catch (ValueUnavailableException failure)
         {
+            // A read may fail on a corrupt value only if corruption was injected, and on a missing value only if its revision has been
+            // compacted.
             var hasReason = failure.Problem == ValueProblem.Corrupt ? node.Values.WasCorrupted : first <= node.CompactedRevision;
             if (!hasReason) context.Report(Guarantee, $"a watch from {first} on {node.Name} fails: {failure.Message}");
             return WatchState.Closed;

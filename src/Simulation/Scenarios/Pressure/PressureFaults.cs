@@ -34,18 +34,26 @@ internal sealed class PressureFaults(PressureContext context, bool cutsAtDiskCal
     /// </summary>
     private readonly SimulatedNode _victim = context.Cluster.Nodes[(int)context.Random.Below(context.Cluster.Nodes.Count)];
 
-    /// <summary>The member whose power has just been cut, and which crashes at the same virtual time.</summary>
+    /// <summary>The member whose power has just been cut. It is set only until the crash, which follows at the same virtual time.</summary>
     private SimulatedNode? _unpowered;
 
     private bool _hasEnded;
 
-    /// <summary>The last time at which a member was down, corrupt or behind a slow link, or several disks were shared.</summary>
+    /// <summary>
+    /// The last time at which a member was down, corrupt or behind a slow link, or several disks were shared. It excuses lost locks and
+    /// failed lock requests.
+    /// </summary>
     public TimeSpan? DisturbedAt { get; private set; }
 
-    /// <summary>The last time at which a shared disk had less than a quarter of its reserve free while no majority was healthy.</summary>
+    /// <summary>
+    /// The last time at which a shared disk was almost full (less than a quarter of the node's reserve was free) while two members were
+    /// unhealthy. It excuses rejected deletes.
+    /// </summary>
     public TimeSpan? LowSpaceAt { get; private set; }
 
-    /// <summary>The last time at which one member was down and a second was down or almost out of space.</summary>
+    /// <summary>
+    /// The last time at which one member was down and a second was down or almost out of space. It excuses failed reads and keep-alives.
+    /// </summary>
     public TimeSpan? LackedMajorityAt { get; private set; }
 
     public TimeSpan? CrashedAt { get; private set; }

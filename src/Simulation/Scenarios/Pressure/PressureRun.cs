@@ -118,7 +118,8 @@ internal sealed class PressureRun
     private bool IsFull() => Cluster.Now - _writers.FullSince >= s_fullTime;
 
     /// <summary>
-    /// Checks that a store that is full of old key versions, with few live keys, compacts itself and accepts writes again.
+    /// Called when the store is full. If the keys' latest versions take at most a sixteenth of the disk, the rest is history, so the store
+    /// must compact itself and accept writes again.
     /// </summary>
     private void OnFull()
     {

@@ -31,7 +31,8 @@ internal sealed class ServiceProbes(PressureContext context, PressureFaults faul
         });
         Start(new("ReadsAreServed", "read", node => _cluster.Get(node, MissingKey), () => faults.LackedMajorityAt));
 
-        // Delete a missing key, which creates no revision, so that the run's compaction is still at the latest revision.
+        // Delete a key that does not exist, so that the probe creates no revision. The run later compacts at the latest revision, and the
+        // probe must not move that.
         Start(new("DeletesAreServed", "delete", node => _cluster.Delete(node, MissingKey), () => faults.LowSpaceAt));
     }
 
@@ -44,6 +45,9 @@ internal sealed class ServiceProbes(PressureContext context, PressureFaults faul
     private void Send(Probe probe, int iteration)
     {
         var now = context.Now;
+
+        // A crash shortly before or since the last success adds the time of an election. A recent fault that excuses this kind of request
+        // suspends the check.
         var maxWait = faults.CrashedAt > probe.ServedAt - s_electionTime ? s_maxWait + s_electionTime : s_maxWait;
         var isExcused = probe.GetExcusedAt() > now - s_maxWait - s_electionTime;
         if (now - probe.ServedAt > maxWait && !isExcused)

@@ -79,7 +79,7 @@ internal sealed class DegradedMinorityRun
         _programs.Start("user of all", (program, client) => UseAsync(program, client.Store, 2 * MaxOutage, holdsLock: false));
         Cluster.RunFor(_programs.Random.Between(s_maxRound, 3 * s_maxRound));
 
-        // Some runs are long, because a node lowers its estimate of the disk's size only after a minute.
+        // Some runs last more than a minute, because a node takes that long to notice that less of its disk is available to it.
         var duration = TimeSpan.FromSeconds(_programs.Random.Below(6) == 0 ? 75 : 16);
         var hasSecondFault = _programs.Random.Below(2) == 0;
         foreach (var member in _degraded) member.Begin(hasSecondFault ? duration + MaxOutage + s_secondFaultDuration : duration);
@@ -117,8 +117,8 @@ internal sealed class DegradedMinorityRun
     }
 
     /// <summary>
-    /// Sends requests until the run ends. It limits the total outage time rather than when outages occur, because a nearly full disk can
-    /// fill up at any time.
+    /// Sends requests until the run ends. The total time of all failed requests must stay within <paramref name="maxOutage"/> for each
+    /// degraded member. Failures are allowed at any moment, because a nearly full disk can fill up long after its fault began.
     /// </summary>
     private async Task UseAsync(ProgramProcess program, QuorumStore store, TimeSpan maxOutage, bool holdsLock)
     {
@@ -163,6 +163,8 @@ internal sealed class DegradedMinorityRun
         for (var end = Cluster.Now + duration; Cluster.Now < end;)
         {
             Cluster.RunFor(ReturnMonitor.Period);
+
+            // The check for members that serve again too early applies only while a majority of the voters has never stopped.
             var hasLostQuorum = _degraded.Count(member => member.HasStopped && _voters.Contains(member.Node)) > _voters.Count / 2;
             if (_returns.Sample() is { } early && !hasLostQuorum) throw Violation("DrainedMembersCatchUpFirst", $"{early}");
         }
@@ -170,6 +172,7 @@ internal sealed class DegradedMinorityRun
 
     private void RequireDrained(DegradedMember member)
     {
+        // A degraded member must drain, unless it has stopped at some point and been restarted, or has a fault that still lets it serve.
         var mayServe = member.HasStopped || member.Degradation is Degradation.CrowdedDisk or Degradation.NoDescriptors;
         if (!mayServe && IsServing(member.Node)) throw Violation("UnfitMembersWithdraw", $"{member.Node.Name} is still ready");
     }

@@ -25,6 +25,9 @@ internal sealed class ReturnMonitor(SimulatedCluster cluster)
         var views = cluster.Nodes.Where(node => node.IsRunning).Select(node => node.Actors!.View).ToList();
         _samples.Enqueue((cluster.Now, views.Max(view => view.State.AppliedIndex)));
         while (cluster.Now - _samples.Peek().Time > s_maxLag) _requiredIndex = _samples.Dequeue().AppliedIndex;
+
+        // A view is a running node's published status. Look for a node that was drained at the last sample (it reported the problem
+        // Withdrawn), is serving now, and is still behind.
         var early = views.Find(view => _drained.Contains(view) && view.DrainReason is null && view.State.AppliedIndex < _requiredIndex);
         _drained = views.FindAll(view => view.Problems.Find(ProblemKind.Withdrawn) is not null);
         return early is null

@@ -6,7 +6,8 @@ namespace ActorQuorum.TestKit.Cluster.Scripts;
 
 /// <summary>
 /// Runs a user's test against a simulated cluster for one seed, and turns a failure into a <see cref="SimulationFailedException"/> with the
-/// seed and the last events. It implements <see cref="SimulatedCluster.Replay"/>, and the fault search shares its helpers.
+/// seed and the last events. It implements <see cref="SimulatedCluster.Replay"/>. The fault search (the randomized test <c>FaultSearch</c>)
+/// shares its helpers.
 /// </summary>
 internal static class SeededTest
 {
@@ -34,6 +35,9 @@ internal static class SeededTest
         }
 
         WarnOfLostException(cluster);
+
+        // HasUserCode means that the test has run application code inside the simulation. A nondeterministic command handler in that code
+        // can make the members' stores diverge.
         if (cluster.HasUserCode && FindDisagreement(cluster) is { } disagreement) cluster.UserHost.ReportSuspicious(disagreement);
     }
 
@@ -60,7 +64,7 @@ internal static class SeededTest
 
     /// <summary>
     /// Compares the stores of running nodes that have applied the same entries, and describes the first difference, or returns null. If a
-    /// store cannot be read because of corrupt values, this throws in a fault search (strict mode), and otherwise describes the error.
+    /// store cannot be read because of corrupt values, this throws in a fault search (<c>IsStrict</c>), and otherwise describes the error.
     /// </summary>
     public static string? FindDisagreement(SimulatedCluster cluster)
     {

@@ -82,7 +82,8 @@ internal sealed class CallSiteRegistry
         var isForApplication = frames.Count > 0 || kind == CallKind.Lock || operation == nameof(CommandKind.Append);
         var library = frames.Count > 0 ? null : stack.Select(frame => frame.GetMethod()!.DeclaringType!).FirstOrDefault(IsLibraryMethod);
 
-        // After a helper's first await, the stack no longer shows its caller, so the key must tell the callers apart.
+        // The frames identify the site only if both have an IL offset. Otherwise, for example when an await has removed the caller from the
+        // stack, the first word of the store key is used to tell the callers apart.
         var hasLines = frames is [{ Offset: not NoOffset }, { Offset: not NoOffset }];
         var key = (operation, hasLines ? "" : keyWord, frames.ElementAtOrDefault(0), frames.ElementAtOrDefault(1), library);
         if (_known.TryGetValue(key, out var site) || _known.Count == MaxSites) return site;

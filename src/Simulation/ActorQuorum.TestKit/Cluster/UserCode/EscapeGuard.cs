@@ -23,6 +23,9 @@ internal static class EscapeGuard
     /// </summary>
     public static bool IsStartOfStream(UserSite site) => site.GoesThrough("Akka.Streams.Implementation.ActorMaterializerImpl");
 
+    /// <summary>
+    /// Whether a real timer belongs to a library that only uses it as a long internal timeout, so that it is not reported.
+    /// </summary>
     public static bool IsWatchdog(UserSite site) =>
         IsStartOfStream(site) || site.GoesThrough("Microsoft.Extensions.Http.DefaultHttpClientFactory")
         || s_watchdogs.Any(library => site.Caller.StartsWith(library, StringComparison.Ordinal));

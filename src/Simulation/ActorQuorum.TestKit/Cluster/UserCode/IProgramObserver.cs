@@ -8,7 +8,10 @@ internal interface IProgramObserver
 {
     CallSiteRegistry Sites { get; }
 
-    /// <summary>Whether calls belong to the test's checks after a period of faults, where reading their stacks would be wasted.</summary>
+    /// <summary>
+    /// Whether a period of faults has ended, so that calls come from the test's checks. No fault targets those calls, so the caller can
+    /// skip the slow lookup of their call site.
+    /// </summary>
     bool IsAfterFaults { get; }
 
     /// <summary>Called before the request is sent. If this kills or pauses the program, the request is dropped or delayed.</summary>

@@ -32,6 +32,7 @@ internal sealed class LibraryContext(UserProcess process, ClientLink link, Simul
 
     public override ulong NewId() => process.Host.Random.Next();
 
+    /// <summary>Replaces a random ID, such as a GUID, with one that is the same in every run of this seed.</summary>
     public override string Stabilize(string id) => process.Host.Stabilize(id);
 
     public override void Cancel(CancellationTokenSource source) => process.Run(context: null, source.Cancel);

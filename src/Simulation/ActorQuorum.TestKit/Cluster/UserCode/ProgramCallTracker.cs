@@ -11,7 +11,8 @@ namespace ActorQuorum.TestKit.Cluster.UserCode;
 
 /// <summary>
 /// Tracks the cluster calls and locks of one simulated program (application process). It writes them to the timeline that a failed test
-/// prints, and reports them to the fault search, if one is running, so that the search can inject faults around them.
+/// prints. If a fault search (a randomized test) is running, it also reports them to the search's <c>Observer</c>, which injects faults
+/// around them.
 /// </summary>
 internal sealed partial class ProgramCallTracker(UserProcess process) : ILockObserver
 {
@@ -29,7 +30,8 @@ internal sealed partial class ProgramCallTracker(UserProcess process) : ILockObs
     public void Note(string text) => Simulation.Timeline.Note(Simulation.Now, TimelineEntryKind.Note, process.Name, text);
 
     /// <summary>
-    /// Sends a read or write with <paramref name="send"/> and records it. The library's own lease and lock requests are not recorded.
+    /// Sends a read or write with <paramref name="send"/> and records it. Lease keep-alives, lease queries and requests for a lock's own
+    /// keys are sent without being recorded.
     /// </summary>
     public Task<CommandResult> Track(ReadOnlyMemory<byte> command, CallKind kind, Func<Task<CommandResult>> send)
     {
@@ -164,7 +166,8 @@ internal sealed partial class ProgramCallTracker(UserProcess process) : ILockObs
         // Look for changes to static fields, which all simulated processes share.
         process.Host.Statics?.Sample();
 
-        // A watch or a wait for a lock can last into the next period of faults.
+        // Calls after a period of faults need no site, because no fault targets them. Watches and waits for a lock are the exception,
+        // because they can last into the test's next period of faults.
         if (observer.IsAfterFaults && kind is not (CallKind.Watch or CallKind.Lock)) return null;
         var site = observer.Sites.Find(kind, operation, FirstWord().Match(key).Value, text);
         if (site is not null) observer.OnCalling(process.Name, site);

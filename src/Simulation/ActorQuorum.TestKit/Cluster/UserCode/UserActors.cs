@@ -112,7 +112,7 @@ internal sealed class UserActors(UserProcess process)
     /// </summary>
     public void ReportFailedChildren(IRunnable mailbox)
     {
-        // Only a fault search (a randomized test) is strict about swallowed exceptions.
+        // Only a fault search (a randomized test) sets IsStrict. Other tests may let a supervisor handle a failure silently.
         if (!process.Host.IsStrict) return;
         foreach (var error in AkkaInternals.FindFailuresOfChildren(mailbox))
             process.OnSwallowedException(error, isUserError: error is ActorInitializationException);

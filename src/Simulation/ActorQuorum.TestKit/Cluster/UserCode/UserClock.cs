@@ -48,6 +48,8 @@ internal sealed class UserClock(UserProcess process) : TimeProvider
 
         public void Dispose()
         {
+            // Suppress the pending wait if the process has ended, or if the finalizer is calling. Otherwise the program itself is disposing
+            // its timer.
             if (process.Process.IsStopped || (!process.Host.Thread.IsCurrent && IsInFinalizer())) _isSignaled.SetValue(state, true);
             else inner.Dispose();
 

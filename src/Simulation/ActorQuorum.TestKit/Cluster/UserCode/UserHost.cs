@@ -61,7 +61,9 @@ internal sealed class UserHost
     /// <summary>Objects to dispose after the test. They would otherwise keep the cluster in memory.</summary>
     public List<IDisposable> Resources { get; } = [];
 
-    /// <summary>Whether suspicious behaviour fails the run, as in a fault search, instead of causing a warning.</summary>
+    /// <summary>
+    /// Whether suspicious behaviour fails the test instead of causing a warning. A fault search (the TestKit's randomized test) sets it.
+    /// </summary>
     public bool IsStrict { get; set; }
 
     /// <summary>Selects the exceptions that the test allows a supervisor or a logger to swallow.</summary>
@@ -111,8 +113,8 @@ internal sealed class UserHost
     }
 
     /// <summary>
-    /// If the caller is the test itself and the simulation is not running, queues the work for the next run and returns true. This is
-    /// needed because an async test can continue on any thread.
+    /// If the caller is the test itself and the simulation is not running, queues the work for the next <see cref="RunUntil"/> and returns
+    /// true. An async test can continue on any thread, so its work must wait until the simulation's thread runs it.
     /// </summary>
     public bool TryDeferWorkFromTest(Action work)
     {
@@ -165,7 +167,10 @@ internal sealed class UserHost
         if (UserSite.Of(root) is { HasUserCode: true } site) Observer.OnLoggedError($"{root.GetType().Name} {site}");
     }
 
-    /// <summary>Fails the run at the end of the step.</summary>
+    /// <summary>
+    /// Records a failure, which <see cref="ThrowIfFailed"/> throws at the end of the current simulation step. Only the first failure is
+    /// kept.
+    /// </summary>
     public void Fail(string description, Exception? cause)
     {
         if (_failure is null) Fail(SeededTest.CreateFailure(Cluster, description, cause));

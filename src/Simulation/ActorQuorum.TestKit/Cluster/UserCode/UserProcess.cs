@@ -9,11 +9,11 @@ namespace ActorQuorum.TestKit.Cluster.UserCode;
 
 /// <summary>
 /// One lifetime of a <see cref="SimulatedProgram"/>, from a start until it crashes or exits. It runs the user's tasks, timers and actors
-/// deterministically on the simulation's thread.
+/// deterministically on the simulation's thread, in <i>steps</i> (one mailbox run or one scheduled action each).
 /// </summary>
 /// <remarks>
 /// The user's main function and timer callbacks run with a synchronization context. Actors and ActorQuorum's libraries run without one,
-/// because <c>ReceiveAsync</c> must continue in its actor.
+/// because the context would move the continuations of <c>ReceiveAsync</c> off their actor's scheduler.
 /// </remarks>
 internal sealed class UserProcess
 {
@@ -35,6 +35,7 @@ internal sealed class UserProcess
         Library = new(this, link, urgent: CreateProcess(within: Process));
     }
 
+    /// <summary>The state that all simulated programs of the cluster share. It is unrelated to .NET's generic host.</summary>
     public UserHost Host { get; }
 
     public string Name { get; }
@@ -60,7 +61,7 @@ internal sealed class UserProcess
     /// </summary>
     public bool IsService { get; set; }
 
-    /// <summary>Whether the process is building or starting a host.</summary>
+    /// <summary>Whether the process is building or starting a .NET generic host.</summary>
     public bool IsStartingHost { get; set; }
 
     /// <summary>The implicit sender while the test runs its own code in this process, such as Akka.TestKit's TestActor.</summary>
@@ -111,8 +112,8 @@ internal sealed class UserProcess
     }
 
     /// <summary>
-    /// Kills the process. Unlike <see cref="Exit"/>, this tells the tracker of unobserved exceptions that the process could not finish its
-    /// work.
+    /// Kills the process. Unlike <see cref="Exit"/>, this also excuses its unobserved exceptions, because the process might have awaited
+    /// their tasks later.
     /// </summary>
     public void Crash()
     {
@@ -128,7 +129,7 @@ internal sealed class UserProcess
 
     /// <summary>
     /// Handles an unhandled exception, which would terminate a real process. It fails the test, unless a cluster outage caused it and the
-    /// fault search restarts the program.
+    /// fault search (a randomized test) restarts the program.
     /// </summary>
     public void Fail(Exception error)
     {
@@ -160,6 +161,8 @@ internal sealed class UserProcess
     private bool Accepts(IRunnable? mailbox)
     {
         if (mailbox is null) return Host.Thread.CheckCurrent();
+
+        // On another thread the mailbox never runs now: either it is deferred, or CheckCurrent records the wrong thread and returns false.
         if (!Host.Thread.IsCurrent) return !Host.TryDeferWorkFromTest(() => Process.Execute(mailbox)) && Host.Thread.CheckCurrent();
         Actors.Inspect(mailbox);
         return true;

@@ -54,6 +54,8 @@ internal sealed class UserThreads(UserProcess owner) : IThreadObserver
         {
             // A crashed process drops its queued work. Guests must still run, because each occupies a real pool thread.
             if (owner.Process.IsStopped) _pool.Ready.Clear();
+
+            // Any ready item can run next. Guests run in their queue's order, so together they are one more choice, the last one.
             var choices = _pool.Ready.Count + Math.Min(_pool.Guests.Count, 1);
             if (choices == 0) return;
             var choice = choices == 1 ? 0 : Host.TaskOrder.Next(choices);
@@ -87,6 +89,9 @@ internal sealed class UserThreads(UserProcess owner) : IThreadObserver
     public void OnEscape(EscapeKind kind)
     {
         var isWait = kind == EscapeKind.BlockingWait;
+
+        // Ignore code that is not part of a program. Blocking waits are always inspected, and so is every escape in a fault search (a
+        // randomized test, which sets IsStrict). Other escapes count towards the limit.
         if (!Host.Thread.IsInProgram || (!isWait && !Host.IsStrict && ++_inspections > MaxInspections)) return;
         if (kind == EscapeKind.Timer && EscapeGuard.IsWatchdog(UserSite.Here(withLines: false))) return;
         var site = UserSite.Here();
@@ -102,6 +107,8 @@ internal sealed class UserThreads(UserProcess owner) : IThreadObserver
         }
 
         Host.ReportSuspicious($"{owner.Name} {EscapeGuard.Explain(kind, site)}");
+
+        // The test has failed, so interrupt the wait, which could otherwise block the simulation forever.
         if (isWait && Host.IsStrict) Host.Blocked.Interrupt();
     }
 

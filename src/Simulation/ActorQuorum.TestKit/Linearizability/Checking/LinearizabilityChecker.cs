@@ -49,6 +49,7 @@ public static class LinearizabilityChecker
                 earliestFailure = (key, ShortestPrefix<TState, TInput, TOutput>.Find(model, timeline, result, maxSteps, cancellationToken));
         }
 
+        // A violation in any key decides the verdict. Without one, the history is linearizable unless the search of some key gave up.
         return earliestFailure is { } found
             ? new(Verdict.NotLinearizable, steps, null, CounterexampleWriter.Write(model, found.Key, found.Prefix, giveUpMessage is null))
             : giveUpMessage is not null ? new(Verdict.GivenUp, steps, giveUpMessage, null) : new(Verdict.Linearizable, steps, null, null);

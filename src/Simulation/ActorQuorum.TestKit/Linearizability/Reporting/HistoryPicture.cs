@@ -19,6 +19,8 @@ internal static class HistoryPicture
         DrawRows(page, layout, client => FormattableString.Invariant($"client {client}"));
         foreach (var operation in operations)
         {
+            // The CSS class highlights the operation that could not be linearized, the one that ends the failing prefix, and those that
+            // have not returned.
             var kind = operation == counterexample.Unplaced ? "bar unplaced" : operation == counterexample.Last ? "bar last"
                 : operation.ReturnEvent is null ? "bar open" : "bar";
             DrawBar(page, layout, operation, kind, $"#{operation.Number} {operation.Text}");

@@ -70,6 +70,8 @@ internal sealed class PictureLayout
         var freeFrom = new List<int>();
         for (var i = 0; i < operations.Count; i++)
         {
+            // A bar normally ends at its return event. Without one, it extends to the right edge if the operation returns after the part
+            // that is shown, or is the client's last. Otherwise it ends at the client's next call.
             var extendsToEnd = operations[i].ReturnTime is not null || i + 1 == operations.Count;
             var end = operations[i].ReturnEvent ?? (extendsToEnd ? _lastEvent + 1 : operations[i + 1].CallEvent);
             var lane = freeFrom.FindIndex(free => free <= operations[i].CallEvent);

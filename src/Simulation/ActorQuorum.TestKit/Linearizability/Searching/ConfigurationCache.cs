@@ -5,7 +5,8 @@ namespace ActorQuorum.TestKit.Linearizability.Searching;
 /// linearized so far, and the resulting model state. The order of those operations does not affect the rest of the search.
 /// </summary>
 /// <remarks>
-/// Configuration A covers B if B differs only by additional operations with an unknown outcome. This is a hand-written hash table over a
+/// Configuration A <i>covers</i> B if they are equal, or if B has only placed additional operations with an unknown outcome. B then need
+/// not be searched, because such operations are optional, so A has every continuation that B has. This is a hand-written hash table over a
 /// few growing arrays, which avoids an allocation per configuration.
 /// </remarks>
 internal sealed class ConfigurationCache<TState>(IEqualityComparer<TState> states)

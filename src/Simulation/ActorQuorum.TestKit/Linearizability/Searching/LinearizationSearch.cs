@@ -73,8 +73,8 @@ internal sealed class LinearizationSearch<TState, TInput, TOutput>
     }
 
     /// <summary>
-    /// For each operation with an unknown outcome, finds the previous such operation with the same input. These twins are
-    /// interchangeable, so they are placed only in call order.
+    /// For each operation with an unknown outcome, finds its <i>twin</i>: the previous operation with an unknown outcome and the same
+    /// input, or -1. Twins are interchangeable, so they are placed only in call order.
     /// </summary>
     private static int[] FindTwins(RankedOperation<TInput, TOutput>[] operations, int completed)
     {
@@ -114,7 +114,8 @@ internal sealed class LinearizationSearch<TState, TInput, TOutput>
         PlaceReads();
         (_event, _nextUnknown) = (_events.First, 0);
 
-        // If this configuration was visited before, undo the placement. That always succeeds, so the result is then false.
+        // Add returns false if this configuration was visited before. Backtrack then undoes the placement and returns true, so this method
+        // returns false.
         return _visited.Add(_placed, _state) || !Backtrack();
     }
 
@@ -170,13 +171,16 @@ internal sealed class LinearizationSearch<TState, TInput, TOutput>
         return false;
     }
 
+    /// <summary>
+    /// Whether an operation with an unknown outcome is still unplaced, and its earlier twin, if it has one, is already placed.
+    /// </summary>
     private bool IsNextOfTwins(int operation) =>
         !_placed.HasUnknown(operation - _completedCount)
             && (_twin[operation] < 0 || _placed.HasUnknown(_twin[operation] - _completedCount));
 
     /// <summary>
-    /// Whether this placement can be pruned. It can if the operation has an unknown outcome and leaves the state unchanged, or if
-    /// the previous operation has an unknown outcome and could be omitted with the same result.
+    /// Whether this placement can be pruned. That is the case if the operation has an unknown outcome and leaves the state unchanged. It is
+    /// also the case if the previously placed operation has an unknown outcome, and this operation reaches the same state without it.
     /// </summary>
     private bool IsRedundant(int operation, TState next)
     {

@@ -24,8 +24,8 @@ internal sealed record ShortestPrefix<TState, TInput, TOutput>(
         var best = new ShortestPrefix<TState, TInput, TOutput>(history, failedSearch, returns[^1], IsShortest: true);
         var (low, high) = (Array.BinarySearch(returns, failedSearch.FurthestReturn), returns.Length - 1);
 
-        // The first probe is the lower bound, which is usually the answer. At least one prefix must be searched, even if the bounds are
-        // equal.
+        // The first probe is the lower bound, which is usually the answer. The first condition keeps the loop going until a prefix has
+        // replaced the whole history as the best result, even if the bounds are equal.
         for (var middle = low; best.Timeline == history || low < high; middle = low + ((high - low) / 2))
         {
             var prefix = history.UpTo(returns[middle]);

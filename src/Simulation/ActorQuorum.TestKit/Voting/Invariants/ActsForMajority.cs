@@ -9,7 +9,10 @@ namespace ActorQuorum.TestKit.Voting.Invariants;
 /// </summary>
 internal sealed class ActsForMajority(VotingCluster cluster) : VotingInvariant
 {
+    /// <summary>The epoch that each member has stored most recently.</summary>
     private readonly SortedDictionary<MemberId, VotingEpoch> _latest = [];
+
+    /// <summary>Every epoch that each member has ever stored. A member ID identifies one start of a node.</summary>
     private readonly SortedSet<(MemberId Start, FormationId Formation, long Counter)> _stored = [];
 
     public override void Stepped(SimulatedVoter voter, VoterView before, VoterView now)
@@ -21,7 +24,8 @@ internal sealed class ActsForMajority(VotingCluster cluster) : VotingInvariant
         {
             var hasAccepted = _stored.Contains((entry.Id, now.Acting.Formation, now.Acting.Counter));
 
-            // Skip members that have left, unless they accepted the epoch first.
+            // A member that has accepted the epoch always counts. Any other member is left out of the total if it has left gracefully, has
+            // joined another formation, or has dropped out of this one (HasLeft).
             if (!hasAccepted
                 && (cluster.HasAnnouncedLeaving(entry.Id) || IsInOtherFormation(_latest.GetValueOrDefault(entry.Id), now.Acting)
                     || HasLeft(entry)))
@@ -36,8 +40,9 @@ internal sealed class ActsForMajority(VotingCluster cluster) : VotingInvariant
     }
 
     /// <summary>
-    /// Whether a member belongs to no formation and cannot return under this roster entry. This happens if it left after a split
-    /// vote, or asked to join again after the entry was created.
+    /// Whether a running member belongs to no formation (it has no epoch) and cannot return under this roster entry. Either it has stored
+    /// an epoch earlier, and so has left after a split vote, or its current request to join (<c>OpenSince</c>) is newer than the one that
+    /// created the entry (<c>Since</c>).
     /// </summary>
     private bool HasLeft(RosterEntry entry)
     {

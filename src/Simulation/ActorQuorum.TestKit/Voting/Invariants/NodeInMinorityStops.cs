@@ -11,8 +11,8 @@ internal sealed class NodeInMinorityStops(VotingCluster cluster) : VotingInvaria
     private static readonly TimeSpan s_checkInterval = TimeSpan.FromMilliseconds(200);
 
     /// <summary>
-    /// The time that a node in the minority has to stop. It is longer than the node's timeout for a member that has never
-    /// responded.
+    /// How long a node may remain in the minority before it must stop. This exceeds the time for which a node waits for a member that has
+    /// never responded.
     /// </summary>
     private static readonly TimeSpan s_timeout = TimeSpan.FromSeconds(3);
     private readonly SortedDictionary<int, (MemberId Member, TimeSpan CheckedAt, TimeSpan Since)> _seen = [];
@@ -41,7 +41,8 @@ internal sealed class NodeInMinorityStops(VotingCluster cluster) : VotingInvaria
         {
             if (!other.IsInRoster) continue;
 
-            // A member also counts as live if it has restarted under a new ID, and that new process is live.
+            // A member that is only Known (neither live nor lost) also counts as live if it has restarted under a new ID, and that new
+            // process is live.
             var hasReturned = other.State == MemberState.Known
                 && core.Others.Any(candidate => candidate.State == MemberState.Live && candidate.Member.IsRestartOf(other.Member));
             if (other.State == MemberState.Live || hasReturned) live++;

@@ -33,6 +33,9 @@ internal sealed class VotingInvariantSet(VotingCluster cluster)
         _storedEpochs[voter.Number] = voter.StoredEpoch;
         _oneActing.Stepped(voter, before, now);
         _minorityStops.Stepped(voter, before, now);
+
+        // The two checks above depend on the passage of time, so they run at every step. The remaining ones run only when the node's state
+        // has changed.
         if (now == before) return;
         _lastViews[voter.Number] = now;
         cluster.Simulation.Trace.Add(
