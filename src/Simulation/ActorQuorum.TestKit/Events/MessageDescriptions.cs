@@ -13,6 +13,10 @@ internal static class MessageDescriptions
 
     private static object Unwrap(Wire.PeerMessage message) => message is Wire.Consensus(var raft) ? raft : message;
 
+    /// <summary>
+    /// Returns the public counterpart of a message. A <c>RequestBatch</c> can carry both forwarded requests and responses, and counts as a
+    /// <c>Forward</c> if it has at least one request.
+    /// </summary>
     private static MemberMessage DescribeContent(object message) => message switch
     {
         Raft.RequestVote vote => new RequestVote
@@ -32,7 +36,6 @@ internal static class MessageDescriptions
         Wire.SnapshotOffer offer => new SnapshotOffer { Term = offer.Term, Index = offer.Index, SizeBytes = offer.SizeBytes },
         Wire.SnapshotChunk chunk => new SnapshotChunk { Offset = chunk.Offset, SizeBytes = chunk.Bytes.Length },
         Wire.SnapshotProgress progress => new SnapshotProgress { Offset = progress.Offset },
-        // A batch can carry both forwarded requests and responses. It counts as a Forward if it has at least one request.
         Wire.Forward or Wire.RequestBatch { Forwards.IsEmpty: false } => new Forward(),
         Wire.ForwardReply or Wire.RequestBatch => new ForwardReply(),
         _ => new MemberMessage(),
