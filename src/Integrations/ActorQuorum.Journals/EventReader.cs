@@ -29,7 +29,8 @@ internal sealed class EventReader(StoreReader reader, PersistenceKeys keys)
         if (found.Kvs is not [var stored] || EventRecord.TryDecode(stored, out _) is not { } record) return null;
         var (entry, _) = await reader.GetAsync(keys.IndexKey(null, record.Epoch, id, record.LastSequenceNr), default).AnyContext();
 
-        // If the record has no index key of its own, its entry is in a key that it shares with other records.
+        // To save space, several records of one transaction can share an index key. If the record has no key of its own, search for that
+        // shared key.
         var search = SharedIndexEntry.GetSearchRange(keys.AllIndex, record.Epoch, stored.CreateRevision, id, record.LastSequenceNr);
         entry ??= (await reader.RangeAsync(StoreReader.Request(search, 1), default).AnyContext()).Response.Kvs.FirstOrDefault();
         if (entry is null) return null;

@@ -48,14 +48,15 @@ internal sealed class IndexCursor(StoreReader reader, ByteString index, int epoc
                 var truncatedEpoch = Epoch.GetNumber(entries[^1].LastOffset);
                 if (Epoch.GetNumber(entries[0].LastOffset) == truncatedEpoch)
                 {
-                    // One later epoch fills the page. Move to it only if it began by toRevision, because otherwise the current epoch may
-                    // still have entries after toRevision.
+                    // The whole page belongs to one later epoch, and is not sorted by revision, so that epoch must be read by itself. If it
+                    // began after toRevision, stay in the current epoch, which may have further entries for the next call.
                     var first = await ReadFirstRevisionAsync(truncatedEpoch, cancellationToken).AnyContext();
                     if (first > toRevision) break;
                     if (first is not null) _epoch = truncatedEpoch;
                     continue;
                 }
 
+                // The page ends in the middle of its last epoch, so return only the complete epochs.
                 entries.RemoveAll(entry => Epoch.GetNumber(entry.LastOffset) == truncatedEpoch);
             }
 

@@ -13,11 +13,12 @@ namespace ActorQuorum.Journals;
 /// sequences of pages. A current query ends with the events that were stored when it began, while a live query waits for new ones.
 /// </summary>
 /// <remarks>
-/// <para>Live queries always read the latest revision, and use a watch only as a signal to read again, so MVCC compaction cannot make them
-/// miss events.</para>
-/// <para>Each pass of an index query first reads which offsets the cluster has issued. A restore from backup starts a new era (a separate
-/// range of offsets), so an offset that the restore has lost fails with <see cref="UnknownOffsetException"/> instead of silently skipping
-/// events.</para>
+/// <para>An index query reads the index of all events or of one tag, in which each entry points to a stored record of events. Live queries
+/// always read the latest revision, and use a watch only as a signal to read again, so MVCC compaction cannot make them miss events.</para>
+/// <para>A cluster can lose events in two ways. A restore from backup starts a new era (a separate range of offsets), so each pass of an
+/// index query first reads which offsets the cluster has issued, and fails with <see cref="UnknownOffsetException"/> if its own offset is
+/// lost. A rollback (a return to older data under the same cluster ID) starts no era, so after a rollback the query checks that its last
+/// event still exists.</para>
 /// </remarks>
 internal sealed class JournalQueries(QuorumStore store, PersistenceKeys keys, bool isLive)
 {
@@ -57,8 +58,8 @@ internal sealed class JournalQueries(QuorumStore store, PersistenceKeys keys, bo
     public Func<IndexEntry, bool>? EntryFilter { get; init; }
 
     /// <summary>
-    /// Returns the deleted events that are retained for a projection, after the first given offset and up to the second. The query calls it
-    /// for each part of the index that it has read, and merges the results.
+    /// Returns the deleted events that the cluster retains for a projection, within a range of offsets (exclusive start, inclusive end).
+    /// The query calls it for each range that it has read from the index, and merges those events into its results.
     /// </summary>
     public Func<long, long, CancellationToken, Task<List<FoundEvent>>>? ReadRetainedEvents { get; init; }
 
@@ -69,8 +70,8 @@ internal sealed class JournalQueries(QuorumStore store, PersistenceKeys keys, bo
     public long KnownHighest { get; set; }
 
     /// <summary>
-    /// Changes when the client detects that the cluster's state was rolled back. Unlike a restore from backup, a rollback starts no new era
-    /// of offsets, so it needs its own check.
+    /// When the client last detected a rollback of the cluster, or null. The gateway's <c>Epoch</c> tracks the client's connection to the
+    /// cluster, and is unrelated to the epochs of the index.
     /// </summary>
     private long? RolledBackAt => store.Gateway.Epoch?.RolledBackAt;
 
@@ -88,6 +89,8 @@ internal sealed class JournalQueries(QuorumStore store, PersistenceKeys keys, bo
         while (from <= to)
         {
             var (head, revision) = await _reader.GetAsync(keys.Head(id), cancellationToken).AnyContext();
+
+            // The head key holds the ID's highest sequence number. If it has changed across a rollback, returned events may be lost.
             if (knownRollback != RolledBackAt && knownHead?.Equals(head) == false) throw CreateRestoredError(persistenceId, from - 1);
             knownRollback = RolledBackAt;
             knownHead = head;
@@ -204,7 +207,8 @@ internal sealed class JournalQueries(QuorumStore store, PersistenceKeys keys, bo
     /// </summary>
     public async Task<long> FindFromEndAsync(string? tag, int count, CancellationToken cancellationToken)
     {
-        // count + 1 entries include the event before the wanted ones, unless a delete has left entries without events.
+        // Searching count + 1 index entries normally finds the event before the wanted ones. If deletes have left entries without events,
+        // double the number until it suffices.
         long? offset = null;
         for (var entries = count + 1L; offset is null; entries *= 2)
             offset = await FindFromEndAsync(tag, count + 1L, entries, cancellationToken).AnyContext();
@@ -313,12 +317,14 @@ internal sealed class JournalQueries(QuorumStore store, PersistenceKeys keys, bo
         var eras = found.Kvs.FirstOrDefault(entry => entry.Key == keys.Eras) ?? new();
         var last = found.Kvs.FirstOrDefault(entry => entry.Key == keys.LastWrite) ?? new();
 
-        // If the key of the last write has no content, the current epoch must be read from its own key.
+        // The append command stores its last offset in the last-write key. A plain transaction of an older release leaves that key empty,
+        // and its last offset must be computed from the current epoch, which has its own key.
         var epoch = last.Value == PackedWriter.Empty
             ? Epoch.Read((await _reader.RangeAsync(new() { Key = keys.Epoch }, cancellationToken).AnyContext()).Response)
             : Epoch.First;
 
-        // An append between the two reads has moved the epoch far ahead, to offsets that were never issued, so read both again.
+        // An append has started a new epoch between the two reads. Combining it with the older last write would yield offsets that were
+        // never issued, so read both again.
         if (epoch.Start > revision) return await ReadOffsetsAsync(cancellationToken).AnyContext();
         return (IssuedOffsets.Decode(keys, eras.Value.Span, last.Value.Span, last.ModRevision, epoch), revision);
     }
@@ -338,7 +344,8 @@ internal sealed class JournalQueries(QuorumStore store, PersistenceKeys keys, bo
     }
 
     /// <summary>
-    /// Offsets are derived from the leader's clock, so events written after a rollback have higher offsets than the lost ones.
+    /// Creates the error for an event that a rollback has lost. The reader can resume from the same offset, because offsets are derived
+    /// from the leader's clock, so events written after the rollback have higher offsets than the lost ones.
     /// </summary>
     private UnknownOffsetException CreateRolledBackError(long offset) => new(
         $"The journal '{keys.Prefix}' was rolled back, and no longer has the event at offset {offset}. "

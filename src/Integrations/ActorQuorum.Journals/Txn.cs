@@ -13,7 +13,8 @@ internal static class Txn
     public const int MaxFlatOperations = TxnFields.OperationLimit;
 
     /// <summary>
-    /// The size of each nested transaction. A nested transaction may use only the part of the operation limit that its parent leaves.
+    /// The number of operations in each nested transaction. As in etcd, a parent and each of its children share one operation limit, so
+    /// each gets half.
     /// </summary>
     private const int GroupSize = MaxFlatOperations / 2;
 

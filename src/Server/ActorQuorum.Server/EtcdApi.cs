@@ -38,7 +38,10 @@ internal sealed class EtcdApi : IServiceProvidersFeature, IDisposable
     private readonly JsonGateway _gateway;
     private readonly MonitorPages _pages;
 
-    /// <summary>The same pages for the monitoring addresses, where they are not restricted to the admin address.</summary>
+    /// <summary>
+    /// The health and metrics pages for the monitoring addresses. Unlike <see cref="_pages"/>, they serve metrics even if an admin address
+    /// is configured.
+    /// </summary>
     private readonly MonitorPages _monitoringPages;
     private readonly BrowserCheck _browsers;
     private readonly OpenApiWarning _openWarning;
@@ -89,7 +92,9 @@ internal sealed class EtcdApi : IServiceProvidersFeature, IDisposable
         var request = context.Request;
         var route = HttpProtocol.IsHttp2(request.Protocol) ? _routes.Find(request) : null;
 
-        // Only browsers send an Origin header. Check their gRPC calls too, because the host's CORS policy may allow them.
+        // A route means a gRPC call. Only browsers send an Origin header, and their gRPC calls must pass the browser check too, because the
+        // host's CORS policy may allow them. Validate returns null if it accepts the request. An accepted call goes to the key-value fast
+        // path (StoreKind is set), to the keep-alive fast path, or to the gRPC framework as a short or long call.
         if (route is not null && (request.Headers.Origin.Count == 0 || _browsers.Validate(request) is null))
             return route.StoreKind is not null ? _keyValueFastPath.HandleAsync(context, route)
                 : route.IsKeepAlive ? _keepAliveFastPath.HandleAsync(context, route)

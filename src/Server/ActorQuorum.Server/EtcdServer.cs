@@ -163,6 +163,8 @@ public sealed partial class EtcdServer : IAsyncDisposable
         tls?.Node?.Certificates?.Clients = tls.Files;
         api.Instruments.ObserveConnections(() => clients.Port.Connections);
         var endPoints = listeners.ConvertAll(listener => listener.IPEndPoint!);
+
+        // Unless every client needs a certificate, warn while addresses other than loopback accept unauthenticated clients.
         if (server.Tls is not { ClientCertificates: ClientCertificates.Required, AllowsPlain: false })
         {
             api.WarnWhileOpen(

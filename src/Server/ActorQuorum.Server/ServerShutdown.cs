@@ -34,7 +34,7 @@ internal sealed class ServerShutdown(IQuorumNode node, PortListener clients, Por
         var wait = new DrainWait(node, CallDrain.Timeout, TimeProvider.System, cancellationToken);
         api.Calls.Begin();
 
-        // Wait at least one period, so that handshakes in progress can complete.
+        // Wait until the listen backlog is empty, but for at least one polling period, so that TCP handshakes in progress can complete.
         clients.Sockets.IgnoreNewConnections();
         var startedAt = Stopwatch.GetTimestamp();
         await wait.UntilAsync(() => Stopwatch.GetElapsedTime(startedAt) is var elapsed

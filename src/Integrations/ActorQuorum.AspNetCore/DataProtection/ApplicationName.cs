@@ -11,9 +11,10 @@ namespace ActorQuorum.AspNetCore.DataProtection;
 /// application's folder, which can differ between replicas, so it is replaced with <see cref="IHostEnvironment.ApplicationName"/>.
 /// </summary>
 /// <remarks>
-/// An application can also set the folder path as its name explicitly, to keep its existing cookies valid. That name is respected, but
-/// version 0.10 replaced it too. For compatibility, such an application's key ring therefore stays under the host's name, and a
-/// <see cref="FallbackProtector"/> still reads payloads that were protected with the host's name.
+/// An application can also set its name to the folder path explicitly, to keep its existing cookies valid. This class leaves such a name in
+/// place, but version 0.10 replaced it with the host's name, and stored the key ring under that name. To stay compatible, the key ring of
+/// such an application remains stored under the host's name, and a <see cref="FallbackProtector"/> can still unprotect the payloads of
+/// version 0.10.
 /// </remarks>
 internal static class ApplicationName
 {
@@ -25,6 +26,9 @@ internal static class ApplicationName
         services.Replace(ServiceDescriptor.Singleton(host => AddFormerName(host, create)));
     }
 
+    /// <summary>
+    /// Returns the name under which the key ring is stored: the application name, or the host's name in place of a folder path.
+    /// </summary>
     public static string GetKeyRingName(IServiceProvider services) =>
         GetHostNameForFolder(GetName(services), services) ?? GetName(services) ?? "";
 
@@ -55,6 +59,10 @@ internal static class ApplicationName
         return options.ApplicationDiscriminator is not null;
     }
 
+    /// <summary>
+    /// Creates the provider. If the application has set the folder path as its name, the provider also gets a fallback that unprotects with
+    /// the host's name.
+    /// </summary>
     private static IDataProtectionProvider AddFormerName(IServiceProvider services, Func<IServiceProvider, object> create)
     {
         var current = (IDataProtectionProvider)create(services);

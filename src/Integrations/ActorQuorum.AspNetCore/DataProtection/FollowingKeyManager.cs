@@ -28,8 +28,9 @@ internal sealed class FollowingKeyManager(IKeyManager inner, ILogger<FollowingKe
     public void Dispose() => ExpireCache();
 
     /// <summary>
-    /// Returns the keys, without those that cannot be decrypted and are newer than the newest usable key. Otherwise Data Protection would
-    /// create a replacement key, which a replica with a different certificate would replace in turn, endlessly.
+    /// Returns the keys, but hides those that this replica cannot decrypt and that are newer than its newest usable key. If Data Protection
+    /// saw such a key, it would create a replacement. A replica with a different certificate could not decrypt the replacement and would
+    /// create another one, endlessly.
     /// </summary>
     public IReadOnlyCollection<IKey> GetAllKeys()
     {

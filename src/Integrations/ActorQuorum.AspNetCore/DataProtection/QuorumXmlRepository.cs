@@ -64,8 +64,11 @@ internal sealed class QuorumXmlRepository(QuorumStore store, string prefix) : IX
     /// </summary>
     private T Wait<T>(Func<Task<T>> work)
     {
+        // The local copy's last error reveals an outage, unless the cluster has merely rejected its request.
         if (Copy.Current.Problem is QuorumException { Error: not (QuorumError.Refused or QuorumError.TooLarge) } outage)
             throw new QuorumException(outage.Error, outage.Message, outage) { Cause = outage.Cause };
+
+        // Outage is the client's error while no node accepts requests, and null otherwise.
         if (_abandoned is { IsCompleted: false } && store.Leases.Outage is { } lasting) throw lasting;
 
         // The thread pool avoids a deadlock on the caller's synchronization context.

@@ -32,7 +32,8 @@ internal sealed class KnownReplicas
         {
             var state = copy.Current;
 
-            // The grace period restarts whenever the loaded copy is, or just was, out of date.
+            // Restart the grace period if the copy is out of date now, or was out of date at the previous update. Revision zero means that
+            // the copy had not been loaded yet, which is no outage.
             if (_seen is { Revision: > 0 } && !(_seen.IsCurrent && state.IsCurrent)) _graceStartedAt = Scheduler.Time.GetTimestamp();
             _seen = state;
             var former = _graceStartedAt is { } time && Scheduler.Time.GetElapsedTime(time) < Grace ? _services : [];

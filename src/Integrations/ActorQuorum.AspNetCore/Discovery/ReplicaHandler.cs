@@ -77,7 +77,8 @@ internal sealed class ReplicaHandler(Lazy<HttpMessageInvoker> resolver, ReplicaH
         if (target.IsSuspect && peers.Exists(CanTakeOver)) return true;
         return target.IsFailing && peers.Exists(peer => !peer.IsFailing && !peer.IsUnreachable) && !target.TryTakeTurn(peers);
 
-        // A peer with errors may be fast only because it fails on the route that is slow on the target.
+        // If the target is silent only because one route is slow, do not prefer a peer with recent errors. That peer may seem faster only
+        // because it fails immediately on the same route.
         bool CanTakeOver(ReplicaHealth peer) => !peer.IsSuspect && !peer.IsFailing && !(target.ServesSlowRoute && peer.HasRecentError);
     }
 
@@ -94,7 +95,7 @@ internal sealed class ReplicaHandler(Lazy<HttpMessageInvoker> resolver, ReplicaH
             if (sending.IsCompleted) return false;
             if (target.ResponseCount != responseCount) continue;
 
-            // Mark it only once, so that one long request does not keep its replica excluded.
+            // Mark the replica only after the first pause, so that one long request does not keep it excluded.
             if (pause == s_maxSilence) target.MarkSuspect(isUnreachable: false);
             if (!canRetry) return false;
             var probing = target.IsHostDownAsync();
@@ -110,6 +111,8 @@ internal sealed class ReplicaHandler(Lazy<HttpMessageInvoker> resolver, ReplicaH
         var target = health.Of(url);
         var others = replicas.Where(next => next.Scheme == url.Scheme).Select(health.Of)
             .Where(other => other != target && !failover.Failed.Contains(other));
+
+        // Skip a replica that has already failed this request if any other is left. Otherwise, decide by the replica's health.
         var hasBetter = failover.Failed.Contains(target) ? others.Any() : ShouldSkip(target, others);
         if (hasBetter && ++failover.Skips < MaxSkips) return s_tryNextReplica;
 
@@ -118,7 +121,8 @@ internal sealed class ReplicaHandler(Lazy<HttpMessageInvoker> resolver, ReplicaH
         var isReadOnly = request.Content is null && (request.Method == HttpMethod.Get || request.Method == HttpMethod.Head);
         var canRetry = failover.HasAlternative && isReadOnly;
 
-        // Probe before sending a request that cannot be retried, because an idle pooled connection can lead to a host that is down.
+        // Probe the host before sending a request that cannot be retried. The pool may hold an idle connection to a host that has gone
+        // down, and a request sent over that connection would be lost.
         if (failover.HasAlternative && !isReadOnly && !target.WasJustSeen
             && await target.IsHostDownAsync().WaitAsync(caller).ConfigureAwait(false))
         {
@@ -127,8 +131,8 @@ internal sealed class ReplicaHandler(Lazy<HttpMessageInvoker> resolver, ReplicaH
             return s_tryNextReplica;
         }
 
-        // Add empty content, because .NET resends a request without content when its connection closes. A refused connection would then not
-        // prove that the request was never sent.
+        // Give the request empty content, because .NET silently resends a request without content when its connection closes. If that
+        // second connection were refused, the request would look unsent although the replica may have received it.
         if (request.Method == HttpMethod.Post || request.Method == HttpMethod.Patch) request.Content ??= new ByteArrayContent([]);
 
         // A request with content keeps the caller's token, because its upload can continue after the response has begun.
@@ -149,7 +153,7 @@ internal sealed class ReplicaHandler(Lazy<HttpMessageInvoker> resolver, ReplicaH
             if (!ReferenceEquals(request.RequestUri, url) && !isAbandoned) throw;
             failover.Failed.Add(target);
 
-            // A handler's ConnectTimeout has this inner exception.
+            // When a handler's ConnectTimeout expires, it throws a cancellation whose inner exception is a TimeoutException.
             var isUnsent = error is HttpRequestException failure ? IsUnsent(failure) : error.InnerException is TimeoutException;
             target.MarkSuspect(isUnreachable: isUnsent || isAbandoned);
             if (failover.HasAlternative && (isUnsent || isAbandoned)) return s_tryNextReplica;

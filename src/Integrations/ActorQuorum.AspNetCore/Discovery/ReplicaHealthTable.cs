@@ -52,6 +52,8 @@ internal sealed class ReplicaHealth(DnsEndPoint endpoint)
     private long _responseCount;
     private long _calls;
     private long _peerCallsAtLastTurn;
+
+    /// <summary>The response count at which the last server error is no longer among the recent responses.</summary>
     private long _recoversAtResponseCount;
 
     /// <summary>One bit for each recent response, which is set for an error.</summary>
@@ -59,6 +61,8 @@ internal sealed class ReplicaHealth(DnsEndPoint endpoint)
     private long _failedAt;
     private long _seenAt;
     private long _slowResponseAt;
+
+    /// <summary>Whether the replica was marked as suspect since its last response. This is unrelated to <see cref="IsFailing"/>.</summary>
     private volatile bool _hasFailed;
     private volatile bool _hasNoConnection;
 
@@ -71,10 +75,12 @@ internal sealed class ReplicaHealth(DnsEndPoint endpoint)
     public long ResponseCount => Volatile.Read(ref _responseCount);
 
     /// <summary>
-    /// Whether the replica has recently returned a server error or was overloaded. Errors are fast, so a failing replica must not attract
-    /// the traffic of slower replicas. A healthy replica also returns errors such as 404, so those count only if they make up at least half
-    /// of its recent responses.
+    /// Whether the replica responds with errors. That is the case if any of its recent responses was a server error or HTTP 429, or if at
+    /// least half of them were errors of any kind. A healthy replica also returns errors such as 404, so a few of those do not count.
     /// </summary>
+    /// <remarks>
+    /// Error responses are fast, so without this state a failing replica would attract the traffic of slower, healthy ones.
+    /// </remarks>
     public bool IsFailing =>
         ResponseCount < Volatile.Read(ref _recoversAtResponseCount)
             || 2 * byte.PopCount(_recentErrors) >= Math.Clamp(ResponseCount, 1, RecentResponses);
@@ -90,6 +96,7 @@ internal sealed class ReplicaHealth(DnsEndPoint endpoint)
     public bool ServesSlowRoute =>
         Volatile.Read(ref _slowResponseAt) is not 0 and var respondedAt && Scheduler.Time.GetElapsedTime(respondedAt) < s_slowRouteMemory;
 
+    /// <summary>Whether the replica has responded so recently that its host need not be probed.</summary>
     public bool WasJustSeen => Scheduler.Time.GetElapsedTime(Volatile.Read(ref _seenAt)) < s_justSeenWindow;
 
     public bool IsSuspect => _hasFailed && Scheduler.Time.GetElapsedTime(Volatile.Read(ref _failedAt)) < s_suspectDuration;
@@ -137,6 +144,8 @@ internal sealed class ReplicaHealth(DnsEndPoint endpoint)
         lock (_gate) _recentErrors = unchecked((byte)((_recentErrors << 1) | (isError ? 1 : 0)));
         if (response.StatusCode is >= HttpStatusCode.InternalServerError or HttpStatusCode.TooManyRequests)
             Volatile.Write(ref _recoversAtResponseCount, ResponseCount + 1 + RecentResponses);
+
+        // The replica was suspect although it was reachable, and has now responded, so it was probably just slow.
         if (_hasFailed && !_hasNoConnection) Volatile.Write(ref _slowResponseAt, Scheduler.Time.GetTimestamp());
         Volatile.Write(ref _seenAt, Scheduler.Time.GetTimestamp());
         Interlocked.Increment(ref _responseCount);

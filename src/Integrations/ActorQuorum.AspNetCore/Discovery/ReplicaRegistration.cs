@@ -89,8 +89,8 @@ internal sealed class ReplicaRegistration(
     }
 
     /// <summary>
-    /// Whether this replica itself is unhealthy. An ActorQuorum outage can fail the health checks of all replicas at once, so a failure
-    /// counts only if it occurs twice and the store responds after each check.
+    /// Whether this replica itself is unhealthy. An ActorQuorum outage can fail the health checks of all replicas at once, which must not
+    /// deregister them all. The checks must therefore fail twice in a row, and the store must respond to a read after each failure.
     /// </summary>
     private async Task<bool> IsLocallyUnhealthyAsync()
     {
@@ -126,7 +126,8 @@ internal sealed class ReplicaRegistration(
     };
 
     /// <summary>
-    /// Deletes the key explicitly, because a delete is retried for longer than a lease revocation, and therefore survives an election.
+    /// Deletes the key instead of relying on the revocation of its lease. The client retries a delete for longer than a revocation, so the
+    /// delete also succeeds during a leader election.
     /// </summary>
     private async Task LeaveAsync()
     {

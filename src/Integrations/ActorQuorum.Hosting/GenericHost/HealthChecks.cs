@@ -17,6 +17,8 @@ internal sealed class HostReadyCheck(HostedQuorum quorum, IServiceProvider servi
     {
         var result = await CheckQuorumAsync(context, cancellationToken).ConfigureAwait(false);
         if (result.Status != HealthStatus.Healthy) return result;
+
+        // Home is the cluster that the client is pinned to. It has a warning while the configured endpoints lead to another cluster.
         if (services.GetService<ClientRegistration>()?.EffectiveOptions.Home?.Mismatch.Warning is { } mismatch)
             return HealthCheckResult.Degraded(mismatch);
         if (services.GetService<RejectedSettings>() is not { } rejected) return result;

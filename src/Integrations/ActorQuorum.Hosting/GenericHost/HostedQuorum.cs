@@ -68,7 +68,8 @@ internal sealed class ClientRegistration(QuorumClientOptions options)
 
     /// <summary>
     /// The options for the built host. They differ from <see cref="Options"/> if a configuration source that was added later overrides the
-    /// connection.
+    /// connection. In that case they get a new <c>Home</c>, which is the object that pins all clients of a host to one cluster.
+    /// <c>ReadAgain</c> reads the options from the current configuration.
     /// </summary>
     public QuorumClientOptions EffectiveOptions => field ??= Options.ReadAgain?.Invoke() is { } now && Differ(Options, now)
         ? now with { ReadAgain = Options.ReadAgain, Home = new() }

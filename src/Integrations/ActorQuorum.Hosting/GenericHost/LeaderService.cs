@@ -21,7 +21,9 @@ internal sealed class LeaderService<T> : BackgroundService, IHostedLifecycleServ
     private static readonly TimeSpan s_maxBackoff = TimeSpan.FromMinutes(1);
     private static readonly TimeSpan s_stopTimeout = TimeSpan.FromSeconds(5);
 
-    /// <summary>The backoff delay from which a replica releases the lock. The third consecutive failure reaches it.</summary>
+    /// <summary>
+    /// When the backoff delay reaches this value, which happens at the third consecutive failure, the replica releases the lock.
+    /// </summary>
     private static readonly TimeSpan s_stepAsideThreshold = TimeSpan.FromSeconds(4);
 
     private readonly IServiceProvider _services;
@@ -92,6 +94,7 @@ internal sealed class LeaderService<T> : BackgroundService, IHostedLifecycleServ
                 return;
             }
 
+            // A failure after a long run does not count as consecutive, so reset the backoff.
             if (_time.GetElapsedTime(startTime) > s_maxBackoff) pause = s_initialBackoff;
             _log.LogError(error, "{Service} failed and will restart in {Pause} s", typeof(T).Name, pause.TotalSeconds);
             var next = pause * 2 < s_maxBackoff ? pause * 2 : s_maxBackoff;

@@ -73,7 +73,8 @@ public static class QuorumClientHostingExtensions
         // Create a throwaway client, so that an invalid address or certificate fails at registration instead of at first use.
         new QuorumClient(options).Dispose();
 
-        // A shared Home pins all clients of this host to the same cluster.
+        // Home remembers the cluster that a client has first connected to. Sharing one instance pins all clients of this host to that
+        // cluster. ReadFrom stays null if the options do not come from the configuration, and so cannot change.
         var registration = new ClientRegistration(options with { Home = new() })
         {
             ReadFrom = options.ReadAgain is null || read is null ? null : from => TryRead(() => read(from)),

@@ -39,6 +39,7 @@ internal static class TestClusterOverride
     /// <remarks>The simulator replaces the endpoints later, so a simulated host starts even without a valid connection string.</remarks>
     public static QuorumClientOptions ResolveOptions(Func<QuorumClientOptions> read, IConfiguration? configuration = null)
     {
+        // The ambient context is a client network only inside the TestKit's deterministic simulator.
         if (SchedulingContext.Ambient is not { } simulator || simulator is not IClientNetwork)
             return FindClientOptions(configuration) ?? read();
         try

@@ -9,6 +9,8 @@ namespace ActorQuorum.Hosting.LiveSettings;
 /// Detects collection items that the configuration binder has silently dropped, for <c>KeepLastValid</c>. The binder swallows any error
 /// within an item and omits that item, so this class walks the bound options and compares each collection with its configuration section.
 /// </summary>
+/// <param name="stored">Knows which settings are stored in the cluster. Only their sections are checked.</param>
+/// <param name="merged">The application's configuration from all sources.</param>
 [UnconditionalSuppressMessage("Trimming", "IL2026", Justification = OptionsShapeValidator.TrimmingJustification)]
 [UnconditionalSuppressMessage("Trimming", "IL2067", Justification = OptionsShapeValidator.TrimmingJustification)]
 internal sealed class DroppedItemDetector(OptionsShapeValidator stored, IConfiguration merged)
@@ -35,8 +37,8 @@ internal sealed class DroppedItemDetector(OptionsShapeValidator stored, IConfigu
     private static List<object> ToList(object? items) => [.. (items as IEnumerable)?.OfType<object>() ?? []];
 
     /// <summary>
-    /// Whether the item overrides <c>ToString</c>, as records do. Records are compared by that text, because record equality compares
-    /// nested lists by reference.
+    /// Whether the item overrides <c>ToString</c>, as records do. Only such items can be recognized as default items, by comparing their
+    /// text. Record equality would not work, because it compares nested lists by reference.
     /// </summary>
     private static bool IsRecord(object item) => $"{item}" != $"{item.GetType()}";
 

@@ -31,11 +31,11 @@ internal static class MalformedJson
     /// <summary>Matches text that continues after its first bracket has closed, such as <c>{Level} {Message}</c>.</summary>
     private static readonly Regex s_template = new("""^[{\[]+[^{}\[\]"]+[}\]]+[^,}\]]""", RegexOptions.NonBacktracking);
 
-    /// <summary>Whether the text is a malformed document, when this process has seen no earlier document in the key.</summary>
+    /// <summary>Whether the text is a malformed document. Use this if no earlier valid document is known for the key.</summary>
     /// <param name="text">The key's value.</param>
     /// <param name="isOverwritten">
-    /// Whether the key has had another value. Only then does <c>{Discount: 20}</c> count as malformed, because it may have replaced a valid
-    /// document.
+    /// Whether the key has had another value before. An unquoted object such as <c>{Discount: 20}</c> counts as malformed only in that
+    /// case, because it may have replaced a valid document.
     /// </param>
     public static bool IsMalformed(string text, bool isOverwritten) =>
         s_meantAsJson.IsMatch(text) || (isOverwritten && IsUnquotedObject(text) && s_jsonValue.IsMatch(text));
@@ -44,8 +44,8 @@ internal static class MalformedJson
     public static bool IsUnquotedObject(string text) => s_unquotedObject.IsMatch(text);
 
     /// <summary>
-    /// Like <see cref="IsMalformed"/>, for text that replaces a document. Such text is also malformed if it has lost a bracket, or if the
-    /// document's brackets still enclose several words, as in <c>[eve,bob]</c>.
+    /// Whether text that replaces a valid document is a failed edit of it. In addition to the cases of <see cref="IsMalformed"/>, that is
+    /// so if a bracket is missing, or if the document's outer brackets still enclose several words, as in <c>[eve,bob]</c>.
     /// </summary>
     public static bool IsFailedEdit(string text, bool wasArray)
     {
@@ -53,7 +53,8 @@ internal static class MalformedJson
         if (s_enclosedWord.IsMatch(text) && IsBalanced(text)) return false;
         return IsUnquotedObject(text) || IsBroken(text.Trim()) || IsBroken(s_comment.Replace(text, "").Trim());
 
-        // Broken text has unbalanced brackets, or keeps the previous document's outer brackets without being a template.
+        // The first line matches text that starts or ends like JSON but has unbalanced brackets. The second line matches text that has the
+        // previous document's outer brackets, unless it is a template without quotes.
         bool IsBroken(string value) =>
             (value is ['{' or '[' or '/' or '*', ..] or [.., '}' or ']'] && value.Any("{}[]".Contains) && !IsBalanced(value))
             || ((wasArray ? value is ['[', .., ']'] : value is ['{', .., '}']) && (value.Contains('"') || !s_template.IsMatch(value)));

@@ -11,6 +11,9 @@ namespace ActorQuorum.Hosting.LiveSettings;
 /// Checks by reflection that the settings stored in the cluster have the shape of an options type, for <c>KeepLastValid</c>. For example,
 /// it finds plain text in place of a list, which the configuration binder would silently skip, leaving the property at its default.
 /// </summary>
+/// <param name="settings">The settings that are stored in the cluster, by name.</param>
+/// <param name="names">Knows which stored values are plain text, and which are JSON objects or arrays (documents).</param>
+/// <param name="merged">The application's configuration from all sources.</param>
 [UnconditionalSuppressMessage("Trimming", "IL2026", Justification = TrimmingJustification)]
 [UnconditionalSuppressMessage("Trimming", "IL2067", Justification = TrimmingJustification)]
 [UnconditionalSuppressMessage("Trimming", "IL2072", Justification = TrimmingJustification)]
@@ -77,6 +80,8 @@ internal sealed class OptionsShapeValidator(IDictionary<string, string?> setting
         var isStored = settings.TryGetValue(name, out var value);
         var hasChildren = _children.Contains(name);
         var allowsNull = !type.IsValueType || Nullable.GetUnderlyingType(type) is not null;
+
+        // There is nothing to check if the setting is absent, or is a stored null that the type allows.
         if (value is null && !hasChildren && (!isStored || allowsNull)) return null;
         var converter = TypeDescriptor.GetConverter(type);
         if (converter.CanConvertFrom(typeof(string)))
@@ -85,7 +90,8 @@ internal sealed class OptionsShapeValidator(IDictionary<string, string?> setting
             value = merged[name];
             var plain = Nullable.GetUnderlyingType(type) ?? type;
 
-            // Only a complex type can be bound from child keys alone.
+            // A setting without a value has only child keys, from which the binder can build only a complex type. TimeSpan has the type
+            // code Object too, but is a scalar.
             var fits = value is null ? Type.GetTypeCode(plain) == TypeCode.Object
                 && plain != typeof(TimeSpan) : CanConvert(converter, value);
             return fits ? null : (name, $"a value of the type {plain.Name}");
@@ -93,6 +99,8 @@ internal sealed class OptionsShapeValidator(IDictionary<string, string?> setting
 
         var item = FindItemType(type, out var key);
         var isEmptyArray = item is not null && value == "";
+
+        // The type is an object or a collection, so it needs child keys, a JSON document, or the empty string that stands for [].
         if (names.IsText(name) || !(hasChildren || names.IsDocument(name) || isEmptyArray))
             return (name, item is null ? ExpectedObject : "a JSON array or object, such as []");
 

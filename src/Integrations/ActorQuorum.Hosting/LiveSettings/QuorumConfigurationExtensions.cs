@@ -49,7 +49,8 @@ public static class QuorumConfigurationExtensions
         var replacement = TestClusterOverride.FindClientOptions(builder.Configuration);
         if (registration is not null) provider.Connect = () => WithOwnedClient(new(replacement ?? registration.Options));
 
-        // If the first read fails, try the connection string that a source added only during Build would supply, as in a test host.
+        // Adding the provider makes its first read. If that read fails, find the connection string that the built host would have, because
+        // a test host adds its sources only during Build. The fallback returns null if that connection string is the same.
         provider.Fallback = () =>
             registration?.ReadFrom is { } read && ConfigurationPreviewBuilder.Read(builder, read) is { } late
                 && ClientRegistration.Differ(registration.Options, late)

@@ -35,10 +35,15 @@ internal sealed class QuorumConfigurationProvider(string prefix, JsonSettings js
     private IReadOnlyDictionary<Bytes, StoreEntry>? _published;
     private QuorumStore? _store;
 
-    /// <summary>Identifies the cluster that the published settings came from, in order to detect its replacement.</summary>
+    /// <summary>
+    /// The period in which the client followed the cluster that the published settings came from. It ends when that cluster is restored or
+    /// replaced.
+    /// </summary>
     private ClusterEpoch? _sourceCluster;
 
-    /// <summary>The entries of the previous cluster that its empty replacement does not have yet. They stay in use.</summary>
+    /// <summary>
+    /// After the cluster was replaced by an empty one, the previous entries that the new cluster does not have yet. They stay in use.
+    /// </summary>
     private volatile StoreEntry[] _retainedEntries = [];
 
     /// <summary>
@@ -71,7 +76,8 @@ internal sealed class QuorumConfigurationProvider(string prefix, JsonSettings js
     /// <inheritdoc cref="Start"/>
     public override void Load()
     {
-        // A change listener of this provider can call Reload while the lock is held, and must not wait then.
+        // Load is also called for a reload. A change listener can request one while this thread holds the publish lock, and waiting for a
+        // read under that lock would block all updates, so the read is skipped then.
         if (_copy is not { } copy) Start();
         else if (!_publishLock.IsHeldByCurrentThread && Scheduler.TryWait(Scheduler.Run(copy.ReadAgainAsync), s_maxReload)) Publish(copy);
     }
@@ -211,6 +217,7 @@ internal sealed class QuorumConfigurationProvider(string prefix, JsonSettings js
     /// </summary>
     private void Publish(LocalCopy copy)
     {
+        // Ignore a copy that SwitchTo has replaced, and one that has not been loaded yet (revision zero).
         lock (_publishLock)
             if (copy == _copy && copy.Current is { Revision: > 0 } state)
                 Publish(state);

@@ -33,7 +33,7 @@ internal sealed class SettingNames(JsonSettings json)
 
     private volatile HashSet<string> _plainTextNames = [];
 
-    /// <summary>Whether the first document in each existing key was an array.</summary>
+    /// <summary>Whether the first document in each existing key was an array. It reveals an array that has replaced an object.</summary>
     private Dictionary<(Bytes Key, long CreatedAt), bool> _beganAsArray = [];
 
     /// <summary>
@@ -94,9 +94,14 @@ internal sealed class SettingNames(JsonSettings json)
 
             // A key that was deleted and created again does not inherit the earlier document.
             var previous = _documents.TryGetValue(name, out var known) && known.CreatedAt == entry.CreateRevision ? known : null;
+
+            // A value that does not parse is ordinary text, unless it looks like a document with a typo. That test is stricter if the key
+            // held a valid document before.
             var isPlainValue = problem == NotADocument && !(previous is null
                 ? MalformedJson.IsMalformed(text, isOverwritten: entry.Version > 1)
                 : MalformedJson.IsFailedEdit(text, previous.IsArray));
+
+            // Warn if the text resembles JSON anyway, in case the guess is wrong.
             if (isPlainValue && (previous is null ? MalformedJson.IsUnquotedObject(text) : text is ['{' or '[', ..]))
                 warnings.Add($"'{entry.Key}' is read as plain text, because {problem}");
             if (isPlainValue) problem = null;
@@ -113,6 +118,8 @@ internal sealed class SettingNames(JsonSettings json)
                 hasRejected = true;
             }
 
+            // Record what the setting is. Null values mean that it is not a document. It is then plain text, unless it is an empty key that
+            // was never overwritten and only serves as a folder.
             var id = (entry.Key, entry.CreateRevision);
             if (values is not null || _beganAsArray.ContainsKey(id)) beganAsArray[id] = _beganAsArray.GetValueOrDefault(id, isArray);
             if (values is not null) documents[name] = new(entry.CreateRevision, isArray, beganAsArray[id], values);

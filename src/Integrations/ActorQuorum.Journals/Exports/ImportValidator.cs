@@ -23,7 +23,10 @@ internal sealed class ImportedId(IdLocation location)
     /// <summary>The writer fingerprint (a hash that identifies the actor incarnation) of the journal's last event.</summary>
     public int Writer { get; set; } = location.Record.Writer;
 
-    /// <summary>Whether the journal had no events for this ID, or only those from an earlier run of the same import.</summary>
+    /// <summary>
+    /// Whether the journal had no events for this ID, or only those from an earlier run of the same import. That run has recorded the
+    /// file's highest sequence number as <c>ImportedTo</c>.
+    /// </summary>
     public bool HasOnlyImportedEvents => location.Record.Head == 0 || location.Record.ImportedTo == Highest;
 
     /// <summary>The ID's closing line in the file, which describes its deleted events, or null.</summary>
@@ -53,11 +56,15 @@ internal sealed class ImportedId(IdLocation location)
 
     public long Highest => Math.Max(Last, DeletedTo);
 
+    /// <summary>
+    /// Whether the operator has edited the ID's events in the file, so that they no longer match the closing line's checksum.
+    /// </summary>
     public bool IsEdited => Record is not null && Record.Checksum != Checksum;
 
     /// <summary>
-    /// Whether to import the snapshot with this sequence number. A snapshot would hide edits of earlier events, so an edited ID keeps only
-    /// the oldest snapshot that covers its deleted events.
+    /// Whether to import the snapshot with this sequence number. An actor that recovers from a snapshot skips the earlier events, and would
+    /// not see edits to them. An edited ID therefore gets only the oldest snapshot that covers its deleted events, or none if no events are
+    /// deleted.
     /// </summary>
     public bool ShouldImportSnapshot(long snapshot) =>
         !IsEdited || (DeletedTo > 0 && snapshot == Snapshots.Where(number => number >= DeletedTo).DefaultIfEmpty(-1).Min());
@@ -100,13 +107,16 @@ internal sealed class ImportValidator(ChainReader reader)
         foreach (var id in Ids.Values.Where(id => id.Head > 0 && id.Highest > id.Head))
         {
             var line = (ExportItem?)id.First ?? id.Record!;
+
+            // The file starts at its first event or, without events, after the deleted ones. The journal must reach that point.
             if ((id.First?.Event.SequenceNr - 1 ?? id.DeletedTo) > id.Head)
             {
                 throw new InvalidLineException(
                     line, $"would leave a gap, because the journal ends at event {id.Head}. Import the earlier events too");
             }
 
-            // Events were deleted while the export ran. A snapshot can replace them only for an ID that is new to the journal.
+            // The file lacks later events, because they were deleted while the export ran. The file's snapshot could replace them only if
+            // the ID were new to the journal.
             if (id.ContinuedTo < id.DeletedTo)
             {
                 throw new InvalidLineException(
@@ -119,8 +129,8 @@ internal sealed class ImportValidator(ChainReader reader)
     }
 
     /// <summary>
-    /// Whether the file's history includes the last stored event. A file with only later events does not identify their predecessor, so it
-    /// is trusted.
+    /// Whether the file has the same writer as the journal for the journal's last event. If the file does not name that writer (zero), it
+    /// is trusted only if it has no closing line, and thus merely adds later events.
     /// </summary>
     private async Task<bool> ContinuesAsync(ImportedId id, CancellationToken cancellationToken)
     {

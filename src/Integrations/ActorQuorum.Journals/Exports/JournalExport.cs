@@ -143,11 +143,15 @@ internal sealed class JournalExport(JournalRouter router, SlicedSnapshots snapsh
             var later = await FindAsync(persistenceId, cancellationToken).AnyContext();
             var wasRecreated = later.Part.Name == location.Part.Name && record.Head > 0 && later.Record.CreatedAt != record.CreatedAt;
 
-            // Revisions of different clusters are not comparable, so after a move only the last event's writer reveals an erasure.
+            // Create revisions of different clusters are not comparable. If the ID has moved to another cluster, an erasure is instead
+            // assumed when the record's writer has changed, and the last exported event is not from the original record's writer either.
             var hasDifferentLastWriter = later.Part != location.Part && later.Record.Writer != record.Writer
                 && progress.Last.SequenceNr == record.Head && progress.Last.Writer != record.Writer && record.Writer != 0;
             if (wasRecreated || hasDifferentLastWriter || later.Record.Head < record.Head)
                 throw Fail(persistenceId, RecordErrors.Changed());
+
+            // The record says that a snapshot replaces the deleted events, but none was exported. That is fine if the snapshot was deleted
+            // on purpose.
             var lacksSnapshot = record.NeedsSnapshot && progress.NewestSnapshot < record.DeletedTo;
             if (lacksSnapshot && await _reader.IsSnapshotDeletedAsync(location, cancellationToken).AnyContext())
             {
@@ -155,7 +159,9 @@ internal sealed class JournalExport(JournalRouter router, SlicedSnapshots snapsh
                 record = record with { NeedsSnapshot = false };
             }
 
-            // A snapshot can hold state that no event has, so an actor that is replacing its snapshots must not be exported without any.
+            // Decide whether to read the ID again. That is necessary if it has moved, if more events were deleted, or if a missing snapshot
+            // may exist by now. It is also necessary if no snapshot was exported because the actor kept replacing them, since a snapshot
+            // can hold state that no event has.
             var isReplacingSnapshots = progress.HasMissedSnapshot || (progress.HasNewerSnapshot && later.Record != record);
             var mayHaveSnapshot = later.Record != record || (progress.HasMissedSnapshot && attempt < MaxAttempts);
             var hasMoved = later.Part.Name != location.Part.Name;
@@ -174,8 +180,9 @@ internal sealed class JournalExport(JournalRouter router, SlicedSnapshots snapsh
     }
 
     /// <summary>
-    /// Returns an error if events are missing whose replacing snapshot was lost, as the markers that deletes leave in other clusters show.
-    /// Otherwise returns null.
+    /// Returns an error if a restore has lost the snapshot that replaced the missing events, and otherwise null. The evidence is the marker
+    /// that a delete leaves in a cluster that formerly owned the ID. The first branch handles missing events that the record does not know
+    /// as deleted, and the second handles deletes that were copied into the record when the ID moved.
     /// </summary>
     private Task<QuorumException?> FindLossAsync(
         IdLocation location, IdRecord record, IdProgress progress, CancellationToken cancellationToken) =>
@@ -206,6 +213,7 @@ internal sealed class JournalExport(JournalRouter router, SlicedSnapshots snapsh
     /// </summary>
     private ExportItem? CreateClosingItem(string persistenceId, IdRecord record, EventChain chain, IdProgress progress)
     {
+        // An earlier cluster has lost events. If an exported snapshot covers them, export them as deleted, and otherwise as lost.
         if (chain.Problem is { } problem)
         {
             var unavailableTo = Math.Max(chain.LostTo, progress.GetMissingTo(record));
@@ -282,8 +290,9 @@ internal sealed class JournalExport(JournalRouter router, SlicedSnapshots snapsh
         public long NewestSnapshot => Snapshots.DefaultIfEmpty(-1).Max();
 
         /// <summary>
-        /// Returns the sequence number up to which the export lacks events. It can exceed the record's deleted range, because a restore can
-        /// bring back events that were deleted earlier.
+        /// Returns the sequence number up to which the export lacks events. That is normally the number before the first exported event. It
+        /// is the ID's highest number if no event was exported, or if the last events are missing and a snapshot covers them. The result
+        /// can exceed the record's <c>DeletedTo</c>, because a restore can bring back a record from before a delete.
         /// </summary>
         public long GetMissingTo(IdRecord record) =>
             First == 0 || (Last.SequenceNr < record.Head && NewestSnapshot >= record.Head) ? record.Head : First - 1;

@@ -86,7 +86,8 @@ internal sealed class JournalImport(JournalRouter router, SlicedSnapshots snapsh
         await validator.FinishAsync(cancellationToken).AnyContext();
         _ids = validator.Ids;
 
-        // Every cluster lists the projections, so ask one that the import needs anyway. If there are none, no other cluster is needed.
+        // Check whether the journal has any projections. Every cluster lists them all, so ask a cluster that the import writes to anyway.
+        // Without projections, the import then works even while the other clusters are down.
         if (_ids.Values.FirstOrDefault(id => id.Last > id.Head) is { } growing
             && await ProjectionRegistration.ListNamesAsync(growing.Location.Part, cancellationToken).AnyContext() is [_, ..])
         {
@@ -97,12 +98,16 @@ internal sealed class JournalImport(JournalRouter router, SlicedSnapshots snapsh
         }
 
         var newIds = _ids.Where(id => id.Value.Head == 0 && id.Value.Highest > 0).ToList();
+
+        // A new ID whose first events are deleted cannot deliver them to projections, so record a gap in the affected projections.
         var truncatedIds = newIds.FindAll(id => id.Value.DeletedTo > 0 || id.Value.First?.Event.SequenceNr > 1).ConvertAll(id => id.Key);
         if (truncatedIds.Count > 0
             && await ProjectionRegistration.ListNamesAsync(_ids[truncatedIds[0]].Location.Part, cancellationToken).AnyContext() is [_, ..])
             IncompleteProjections = await new ProjectionAdmin(router).MarkGapsAsync(truncatedIds, cancellationToken).AnyContext();
 
-        // Finish any pending move of the IDs' slices (hash partitions) between clusters. One ID per kind of location is enough.
+        // If the IDs' slices (hash partitions) are still moving between clusters, finish the move, so that no late copy of an old record
+        // can arrive during the import. One call covers all slices of a cluster, so pick one ID per cluster. A chain of several clusters
+        // means that the slice has had a former owner.
         foreach (var location in newIds.Select(id => id.Value.Location)
             .DistinctBy(location => (location.Part, location.View.GetChain(location.Id).Count > 1)))
             await new RecordMover(router).SettleSliceAsync(location.Id, cancellationToken).AnyContext();
@@ -154,8 +159,8 @@ internal sealed class JournalImport(JournalRouter router, SlicedSnapshots snapsh
     }
 
     /// <summary>
-    /// Creates the record that marks a new persistence ID as being imported. A cluster below the feature level of such records gets only
-    /// the events and snapshots.
+    /// Creates the record that marks a new persistence ID as being imported. If the cluster runs a release that is too old for such
+    /// records, the result is null, and only the events and snapshots are imported.
     /// </summary>
     private async Task BeginAsync(string persistenceId, ImportedId id, CancellationToken cancellationToken)
     {
@@ -233,12 +238,14 @@ internal sealed class JournalImport(JournalRouter router, SlicedSnapshots snapsh
 
             if (hasNewer && !id.IsEdited) continue;
 
-            // An earlier import with the same number of events may have stored different ones.
+            // The ID already had events, possibly from an import of a different file with the same number of events. Skip a snapshot that
+            // does not match them.
             if (!id.IsEdited && id.Location.Record.Head > 0 && whole.Basis is { } snapshotBasis && snapshotBasis.SequenceNr <= id.Highest
                 && !await _reader.HasAsync(location, snapshotBasis, cancellationToken).AnyContext())
                 continue;
 
-            // Drop or weaken a basis that a recovery could not match with the imported events.
+            // A recovery rejects a snapshot whose basis differs from the stored event. Unless the basis is confirmed, remove it if it lies
+            // beyond the imported events, and clear its writer if the events were edited, so that the writer is not compared.
             var adjustedBasis = !isConfirmed && whole.Basis?.SequenceNr > id.Highest ? null : whole.Basis;
             if (id.IsEdited && !isConfirmed && adjustedBasis is { } editedBasis) adjustedBasis = editedBasis with { Writer = 0 };
             var manifest = whole with { Basis = adjustedBasis, Journal = router.Keys.Prefix, LongId = name.IsHashed ? persistenceId : "" };
@@ -251,6 +258,8 @@ internal sealed class JournalImport(JournalRouter router, SlicedSnapshots snapsh
             {
                 var found = await _reader.FindAsync(name, cancellationToken).AnyContext();
                 var record = found.Record;
+
+                // The record must have the expected writer, an unknown writer (zero), or this import's target sequence number.
                 var isSame = record.Writer == id.Writer || record.Writer == 0 || record.ImportedTo == id.Highest;
                 return isSame && record.Head >= id.Head && !record.IsErasing ? found : throw RecordErrors.Changed();
             }

@@ -1,13 +1,15 @@
 namespace ActorQuorum.Journals.PersistenceIds;
 
 /// <summary>
-/// Remembers the snapshots that this process has deleted for callers other than their actors, so that a running actor does not mistake its
-/// missing snapshot for data lost in a restore.
+/// Remembers the snapshots that this process has deleted on request of other code than the persistent actor that owns them. Before an actor
+/// deletes events, the journal checks that the actor's last snapshot still exists, and treats a missing one as lost in a restore. A
+/// snapshot in this set is exempt from that check, because it was deleted on purpose.
 /// </summary>
 internal sealed class DeletedSnapshots
 {
     /// <summary>
-    /// The set is cleared at this size. An actor whose deleted snapshot is forgotten cannot delete events until it saves a new snapshot.
+    /// The set is cleared at this size. A snapshot that was in it then looks lost, so its actor's requests to delete events fail until the
+    /// actor saves a new snapshot.
     /// </summary>
     private const int MaxCount = 100_000;
 

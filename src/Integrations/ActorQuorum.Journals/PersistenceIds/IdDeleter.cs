@@ -12,12 +12,14 @@ namespace ActorQuorum.Journals.PersistenceIds;
 /// some of them.
 /// </summary>
 /// <remarks>
-/// The delete must be recorded before events disappear, so that a recovery fails instead of producing a wrong state if a restore later
-/// loses the snapshot that replaced them:
+/// <para>In a journal on several clusters, an ID can move to another cluster (its owner) while its earlier events stay in the former
+/// owners.</para>
+/// <para>The delete must be recorded before events disappear, so that a recovery fails instead of producing a wrong state if a restore
+/// later loses the snapshot that replaced them:</para>
 /// <list type="number">
-/// <item>Record the delete, and whether a snapshot replaces the events, in the <see cref="IdRecord"/> of the cluster that owns the
-/// ID.</item>
-/// <item>In each former owner, record the same (or write a delete marker if it has no records), and delete its events.</item>
+/// <item>Record the delete, and whether a snapshot replaces the events, in the owner's <see cref="IdRecord"/> (the ID's metadata).</item>
+/// <item>In each former owner, record the same and delete its events. A cluster that is too old for such records gets a marker key
+/// instead.</item>
 /// <item>Delete the owner's events.</item>
 /// </list>
 /// If only the owner has events, the record is updated in the same command that deletes them.
@@ -56,6 +58,8 @@ internal sealed class IdDeleter(JournalRouter router, string persistenceId, Inca
 
     private async Task DeleteAsync(IdLocation location, long to, CancellationToken cancellationToken)
     {
+        // If the actor's snapshot replaces the deleted events, it must still exist. The delete command checks a snapshot in the same
+        // cluster itself, and any other snapshot is checked beforehand.
         var snapshot = actor?.Snapshot is { } known && known.SequenceNr >= to ? known : null;
         var step = new DeleteEventsStep(_id, location.Record.CreatedAt, to)
         {
@@ -70,7 +74,9 @@ internal sealed class IdDeleter(JournalRouter router, string persistenceId, Inca
             .AnyContext();
         foreach (var (part, record, _, last) in formerOwners)
         {
-            // An owner that cannot record the delete copies this record later, so the record must demand a snapshot only if one exists.
+            // If the owner has recorded the delete, always flag the former owner's record, so that a recovery notices when a restore makes
+            // the owner forget the delete. Otherwise the owner will copy this record later, so set the flag only if a snapshot really
+            // exists.
             var needsSnapshot = isRecorded || step.NeedsSnapshot;
             var inFormer = new DeleteEventsStep(_id, record.CreatedAt, Math.Min(last, record.Head)) { NeedsSnapshot = needsSnapshot };
             if (inFormer.To == to) inFormer = inFormer with { Writer = step.Writer };
@@ -81,6 +87,8 @@ internal sealed class IdDeleter(JournalRouter router, string persistenceId, Inca
 
         if (!location.IsAtOwner) return;
         await DeleteInAsync(location.Part, step, isRecorded || to <= location.Record.DeletedTo, cancellationToken).AnyContext();
+
+        // Earlier.Head is the ID's last sequence number in the former owners.
         if (!isRecorded || !(location.Record.Earlier?.Head <= to)) return;
 
         // All events in former owners are deleted, so the ID no longer depends on those clusters.
@@ -89,7 +97,8 @@ internal sealed class IdDeleter(JournalRouter router, string persistenceId, Inca
     }
 
     /// <summary>
-    /// Finds the writer of the last deleted event, which the record keeps so that a snapshot from before an erasure cannot pass as a match.
+    /// Finds the writer (a hash of the actor incarnation) of the last deleted event, or zero. The record keeps it, so that a recovery can
+    /// still reject a snapshot that has the same sequence number but was taken before the ID was erased and reused.
     /// </summary>
     private async Task<int> FindWriterAsync(IdLocation location, long to, CancellationToken cancellationToken)
     {

@@ -9,7 +9,10 @@ using ActorQuorum.StateMachine.Journal;
 
 namespace ActorQuorum.Journals.PersistenceIds;
 
-/// <summary>Implements <c>aq journal erase</c>: removes every trace of a persistence ID from all clusters of a journal.</summary>
+/// <summary>
+/// Implements <c>aq journal erase</c>: removes every trace of a persistence ID from all clusters (parts) of a journal. The ID's chain
+/// consists of the cluster that owns it, followed by the clusters that owned it earlier.
+/// </summary>
 /// <remarks>
 /// <list type="number">
 /// <item>Wait for the projections that still need the ID's events.</item>
@@ -74,13 +77,14 @@ internal sealed class IdEraser(JournalRouter router, string persistenceId)
     }
 
     /// <summary>
-    /// Erases the snapshot store and the journal. If slices move meanwhile, both are erased again, because the ID may have been reused and
-    /// saved a snapshot.
+    /// Erases the snapshot store and then the journal. If the ID moves to another cluster meanwhile, the router runs this whole method
+    /// again, because the ID may have been reused and may have saved a new snapshot.
     /// </summary>
     private async Task<List<JournalPart>> EraseJournalAndSnapshotsAsync(
         JournalView view, bool searchesIndexes, CancellationToken cancellationToken)
     {
-        // Mark the records only once. A second marking could hit a reused ID, whose new snapshots would then be left behind.
+        // Mark the records once, before the snapshots are erased. If they were marked again afterwards, the mark could hit an ID that was
+        // reused in between, and erase its new events but not its new snapshots.
         var marked = await MarkAsErasingAsync(view, cancellationToken).AnyContext();
         if (Snapshots is not { } store) return await EraseAsync(view, marked, searchesIndexes, cancellationToken).AnyContext();
         var eraser = new IdEraser(store, persistenceId);
@@ -186,6 +190,8 @@ internal sealed class IdEraser(JournalRouter router, string persistenceId)
         var reader = new StoreReader(part.NonUrgent);
         var deleter = new EventDeleter(part.NonUrgent, _keys) { TrySendWithRecord = isMarked ? SendAsync : null };
         var (head, revision) = record;
+
+        // The record has lost its erasure mark, so another erasure has finished and the ID is in use again.
         if (isMarked && head is not null && head.Value.Span is not [IdRecord.ErasingFormat, ..])
             throw CreateConcurrentChangeError("begun again");
         var unchanged = Txn.ModifiedAt(_keys.Head(_id), head?.ModRevision ?? 0);

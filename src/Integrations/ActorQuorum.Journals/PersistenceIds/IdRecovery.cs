@@ -79,8 +79,9 @@ internal sealed class IdRecovery
 
         if (first > to) yield break;
 
-        // Contiguous events that end with the record's writer are known to match the record. Otherwise, read the record again to check that
-        // the history has not changed during the replay.
+        // If the events have no gap and the last one has the record's writer (a hash of the actor incarnation), they match the record. A
+        // replay that stops before the last event needs only the first condition. Otherwise, read the record again to check that the
+        // history has not changed during the replay.
         var isVerified = !hasGap && last.SequenceNr == to && (to < record.Head || record.Writer == last.Writer);
         if (!isVerified || _unverifiedBasis is not null)
         {
@@ -122,7 +123,8 @@ internal sealed class IdRecovery
         // The application has switched to a new journal, but has kept its snapshot store.
         if (record.Head == 0 && snapshot.Journal != _location.Part.Keys.Prefix) return;
 
-        // If events are replayed anyway, the replay compares the snapshot's last event without an extra request.
+        // IsIn returns null if only the stored event can confirm the basis. If that event is in the owner's cluster and later events are
+        // replayed anyway, let the replay compare it, which saves a request. Earlier.Head is the last event in previous clusters.
         var isReplayed = snapshot.SequenceNr < record.Head && basis.SequenceNr > (record.Earlier?.Head ?? 0);
         if (basis.IsIn(record) is null && isReplayed) _unverifiedBasis = basis;
         else if (!await _reader.HasAsync(_location, basis, cancellationToken).AnyContext())
@@ -130,7 +132,9 @@ internal sealed class IdRecovery
     }
 
     /// <summary>
-    /// Checks the delete markers when the first events are missing, because older releases delete events without updating the record.
+    /// Checks for a lost snapshot when the first events are missing although the record does not list them as deleted. An older release
+    /// deletes events in a former owner without updating the record, and leaves a marker key instead, which reveals whether the replacing
+    /// snapshot was lost.
     /// </summary>
     private async Task CheckDeleteMarkersAsync(long start, CancellationToken cancellationToken)
     {

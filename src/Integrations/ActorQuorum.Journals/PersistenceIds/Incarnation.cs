@@ -27,10 +27,14 @@ internal sealed class Incarnation(string persistenceId)
     /// <summary>Whether the actor has requested its latest snapshot, so that having none means that none exists.</summary>
     public bool HasRequestedSnapshot { get; set; }
 
-    /// <summary>The clusters of the snapshot store, once the actor has queried it.</summary>
+    /// <summary>
+    /// The snapshot store's routing table (its list of clusters) when the actor last loaded a snapshot, or null before that.
+    /// </summary>
     public JournalView? SnapshotView { get; set; }
 
-    /// <summary>The snapshot that the actor last loaded or saved, or null if this process has deleted it.</summary>
+    /// <summary>
+    /// The snapshot that the actor last loaded or saved. Null if there is none, or if this process has since deleted it on purpose.
+    /// </summary>
     public KnownSnapshot? Snapshot
     {
         get => field is { } known && known.Deleted?.Contains(persistenceId, known) != true ? known : null;
@@ -99,6 +103,8 @@ internal sealed class Incarnation(string persistenceId)
             ? IdLocation.FindAsync(Journal!, id, isUrgent: false, cancellationToken)
             : IdLocation.FindAsync(Journal!, view, id, isUrgent: false, cancellationToken)).AnyContext();
         var stored = location.Record;
+
+        // The last stored event is accepted if its writer is unknown (zero), is the one that this actor last saw, or is this actor itself.
         var isOwn = stored.Writer == 0 || stored.Writer == known.Writer || stored.Writer == _ownWriter;
         if (isOwn && stored.Head >= known.Head && !stored.IsErasing) return (location, long.MaxValue);
         var last = FindBasis(known.Head);

@@ -21,7 +21,9 @@ internal sealed record KnownSnapshot(
     /// <summary>The key prefix of the journal that contains <see cref="Basis"/>.</summary>
     public string Journal { get; init; } = "";
 
-    /// <summary>The snapshots that this process has deleted for callers other than actors, or null.</summary>
+    /// <summary>
+    /// The snapshots that this process has deleted on request of other code than their actors, or null. These do not count as lost.
+    /// </summary>
     public DeletedSnapshots? Deleted { get; init; }
 
     public JournalPart Part => Router.Current!.Parts[Cluster];

@@ -12,8 +12,9 @@ namespace ActorQuorum.Journals.PersistenceIds;
 /// record points to.
 /// </summary>
 /// <remarks>
-/// One index key can hold the entries of several IDs, and is named after one of them. Deletes below feature level 9 could leave a key named
-/// after a deleted entry, so the scan also renames all such keys, because they may reveal an ID that was erased earlier.
+/// One index key can hold the entries of several IDs, and its name contains one of those IDs. Older releases (below feature level 9) could
+/// delete that ID's entry but keep the key's name. Such a name may reveal an ID that was erased earlier, so the scan also renames every key
+/// that no longer holds the entry that it is named after.
 /// </remarks>
 internal sealed class OrphanedIndexEntryEraser(JournalPart part, KeyName erased)
 {
@@ -50,6 +51,8 @@ internal sealed class OrphanedIndexEntryEraser(JournalPart part, KeyName erased)
         var entries = SharedIndexEntry.Read(index, stored);
         var name = SharedIndexEntry.ReadName(index, stored);
         var unwanted = entries.FindAll(entry => entry.Id.Span.SequenceEqual(erased.Span));
+
+        // Deleting the entry that a key is named after makes the cluster rename the key, even if that entry is already gone.
         if (!entries.Exists(entry => entry.RefersTo(name.Id, name.LastSequenceNr))) unwanted.Add(name);
         return unwanted.Select(entry => (entry.Id, new DeletedEntry(tag, epoch, entry.Revision, entry.LastSequenceNr)));
     }

@@ -112,6 +112,8 @@ internal sealed class SlicedWriter(JournalRouter router, IndexPacking sharing = 
     /// </summary>
     private async Task<bool> FollowRedirectAsync(JournalView view, RecordWrite write, StaleRouteException redirect)
     {
+        // OtherCluster means that the cluster does not own the slice. EarlierHead means that it does, but that the ID may have events in a
+        // former owner.
         if (redirect.Result == AppendResult.OtherCluster && view == router.Current)
             await GetPipeline(view.GetOwner(write.Id)).SyncMapAsync(router, view).AnyContext();
         if (redirect.Result != AppendResult.EarlierHead) return false;
@@ -119,6 +121,9 @@ internal sealed class SlicedWriter(JournalRouter router, IndexPacking sharing = 
         {
             var location = await IdLocation.FindAsync(router, view, write.Id, isUrgent: true, write.CancellationToken).AnyContext();
             var earlier = location.Record;
+
+            // The stored history must end where the write expects, must not be in the middle of an import or an erasure, and must have the
+            // expected last writer if both sides know it.
             var isKnown = earlier.Head == write.KnownHighest && earlier.Head >= earlier.ImportedTo && !earlier.IsErasing
                 && (earlier.Writer == 0 || (write.KnownWriter ?? earlier.Writer) == earlier.Writer);
             if (!isKnown) write.Reject(earlier);

@@ -16,12 +16,16 @@ internal sealed class BatchRunner(ProjectionPlan plan, SliceRange slices)
 {
     private const int BatchesBeforeGrowth = 8;
 
-    /// <summary>Only a warning, because a batch of one event cannot be split further, and version 0.11 allowed such a read.</summary>
+    /// <summary>
+    /// Logged when a batch of one event reads its own uncommitted write. This is not an error, because the batch cannot be split further,
+    /// and version 0.11 allowed such a read.
+    /// </summary>
     private const string ReadAfterWriteWarning =
         "Its handler has read a key after writing it for the same stored event. That read has missed the write.";
 
     /// <summary>
-    /// Only a warning, because the actor may be unrelated to the handler, and repeating a batch would repeat its external effects.
+    /// Logged when some actor reads a key that the running batch writes. The batch is not split and repeated in that case, because the
+    /// actor may be unrelated to the handler, and a repetition would duplicate the handler's external effects.
     /// </summary>
     private const string ActorReadWarning =
         "An actor has read a key that an uncommitted batch writes. If the handler reads through that actor, set BatchSize to 1.";
@@ -70,7 +74,8 @@ internal sealed class BatchRunner(ProjectionPlan plan, SliceRange slices)
             var readDetector = new PendingWriteReadDetector(writes, plan.IsInActor);
             await readDetector.ObserveAsync(plan.Store, () => HandleAsync(events, writes, abort)).AnyContext();
 
-            // The handler has read a key that its uncommitted transaction writes, so the read was stale.
+            // IsFound means that the handler has read a key that its uncommitted transaction writes, so the read was stale. IsSuspected
+            // means that an actor has made such a read, possibly for the handler.
             if (readDetector.IsFound && events.Count > 1) return Shrink(events);
             if (readDetector.IsFound) WarnOnce(ReadAfterWriteWarning);
             if (readDetector.IsSuspected && events.Count > 1) WarnOnce(ActorReadWarning);

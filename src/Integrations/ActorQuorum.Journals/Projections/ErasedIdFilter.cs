@@ -44,7 +44,8 @@ internal sealed class ErasedIdFilter(HashSet<long> hashes, bool isComplete)
     {
         HashSet<long> hashes = [];
 
-        // Count the erasures that are accounted for: those from before the read model began, plus one for each write of a hash key.
+        // Count the erasures that the filter knows of: those before the read model began (its Origin), plus one for each write of a hash
+        // key. The filter is complete if that count reaches the cluster's own, and no restore has changed the Raft cluster ID.
         var erasures = registration.Origin.Erasures;
         var reader = new StoreReader(registration.Part.NonUrgent);
         await foreach (var page in reader.ReadPagesAsync(GetRange(registration), FirstPageKeys, cancellationToken).AnyContext())

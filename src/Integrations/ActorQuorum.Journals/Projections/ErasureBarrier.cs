@@ -24,7 +24,9 @@ internal sealed class ErasureBarrier(JournalRouter router, string persistenceId)
     private readonly KeyName _id = KeyName.Of(persistenceId);
     private readonly long _startedAt = Scheduler.Time.GetTimestamp();
 
-    /// <summary>The batch whose handler has started this erasure, if any. Waiting for its projection would deadlock.</summary>
+    /// <summary>
+    /// The running batch of the projection handler that has called this erasure, or null. Waiting for that projection would deadlock.
+    /// </summary>
     private readonly RunningBatch? _callingBatch =
         BatchRunner.Current?.Plan.Journal.Keys.Prefix == router.Keys.Prefix ? BatchRunner.Current : null;
 
@@ -41,8 +43,11 @@ internal sealed class ErasureBarrier(JournalRouter router, string persistenceId)
                 var stored = await ProjectionRegistration.ReadAsync(part, listed.Name, stop).AnyContext();
                 var progress = await ProjectionProgress.ReadAsync(router, stored, stop).AnyContext();
 
-                // Stop waiting if the projection cannot make progress, or has handled the ID's last event.
+                // Stop waiting if the projection is stopped, has no running replica or awaits an operator's decision, or if it no longer
+                // needs the ID's last event.
                 if (stored.Halt != Halt.None || !progress.IsRunning || progress.AwaitsDecision || !progress.Slot.Needs(_id, last)) break;
+
+                // Also stop if the event is in a long-running batch of this process, whose handler may be awaiting this erasure.
                 if (RunningBatch.FindBlocked(router, stored.Name).Any(batch => batch.Contains(persistenceId, last))) break;
                 await Task.Delay(s_pollInterval, Scheduler.Time, stop).AnyContext();
             }

@@ -65,17 +65,20 @@ internal sealed class ProjectionAdmin(JournalRouter router)
 
         ProjectionRegistration Order(ProjectionRegistration stored, int cluster)
         {
-            // OrderedIn marks the order as pending. A gap means that deleted events could not be retained for the projection.
+            // OrderedIn marks the order as pending, and holds the Raft cluster ID so that a restore can be detected.
             var next = stored with { Halt = Halt.None, Problem = "", IsIdle = false, OrderedIn = stored.RaftId };
 
-            // Merely resuming a stopped projection does not accept a gap, because the operator may not know of it.
+            // An order also acknowledges problems: losses (deleted events that could not be retained for the projection) and other defects.
+            // An order that merely resumes a stopped projection does not acknowledge the losses, nor the defects after an operator's own
+            // stop, because the operator may not know of them.
             if (target is not null || stored.Halt == Halt.None) next = next with { AcceptedLosses = stored.Counters.Losses };
             if (target is not null || stored.Halt != Halt.ByOperator) next = next with { Defects = Defects.None, ErasedInBatches = [] };
 
             // Record the Raft cluster ID and the erasure count from which the read model starts.
             if (!stored.Exists) next = next with { Origin = (stored.RaftId, 0) };
 
-            // Retain all deleted events until the application reports its query and its limit.
+            // The slot tells the cluster which deleted events to retain, and a limit of zero means that it is inactive. Retain all deleted
+            // events until the application reports its query and its limit.
             if (stored.Slot.MaxKeptBytes == 0)
                 next = next with { Slot = stored.Slot with { Tag = null, MaxKeptBytes = ProjectionPlan.DefaultMaxKeptBytes } };
 
@@ -155,9 +158,9 @@ internal sealed class ProjectionAdmin(JournalRouter router)
         (stored, erased) => SelectIds(events, stored).Any(erased.MayContain), stored => Stop(stored, Halt.AfterImport), cancellationToken);
 
     /// <summary>
-    /// Like <see cref="StopForImportAsync"/>, for a file that shares no persistence ID with the journal. Only an ID that is known to be
-    /// erased stops a projection then. If unknown IDs have vanished, the projection continues with a defect, because only the operator can
-    /// tell whether the file has those.
+    /// Like <see cref="StopForImportAsync"/>, for a file that shares no persistence ID with the journal. A projection is stopped only if
+    /// one of the file's IDs is known to have been erased. If it is unknown which IDs an earlier restore or erasure has removed, the
+    /// projection keeps running and reports a defect, because only the operator can tell whether the file contains those IDs.
     /// </summary>
     public async Task<List<string>> StopForForeignImportAsync(
         IReadOnlyCollection<(string Id, string? Tag)> events, CancellationToken cancellationToken)
@@ -172,8 +175,9 @@ internal sealed class ProjectionAdmin(JournalRouter router)
     }
 
     /// <summary>
-    /// Records a gap (as -1 accepted losses) for each projection whose retained events were erased, because the imported persistence IDs in
-    /// <paramref name="ids"/> lack their deleted events. Returns the names of those projections.
+    /// Flags the projections that may never see some events of <paramref name="ids"/>, and returns their names. The import lacks the
+    /// deleted events of those IDs, and an erasure has removed the copies that were retained for the projection. Setting the accepted
+    /// losses to -1 makes the projection report a gap.
     /// </summary>
     public Task<List<string>> MarkGapsAsync(IReadOnlyCollection<string> ids, CancellationToken cancellationToken) => ChangeAffectedAsync(
         (stored, erased) => stored.RetainedErasures > 0 && ids.Any(erased.MayContain), stored => stored with { AcceptedLosses = -1 },
@@ -228,6 +232,8 @@ internal sealed class ProjectionAdmin(JournalRouter router)
         };
         var (issued, _) = await queries.ReadOffsetsAsync(cancellationToken).AnyContext();
         var start = slot.Positions.Min(slices => slices.Offset);
+
+        // If a restore has lost the projection's offset, continue after the last offset that survived that restore.
         if (!issued.Contains(start)) start = issued.FindEndOfEra(start);
         await foreach (var page in queries.ByTagAsync(slot.Tag, start, cancellationToken).AnyContext())
             foreach (var found in page.Where(found => slot.Needs(KeyName.Of(found.PersistenceId), found.Offset)))

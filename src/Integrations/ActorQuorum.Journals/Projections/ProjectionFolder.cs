@@ -29,17 +29,18 @@ internal sealed record ProcessClaim(string Id, List<SliceRange> Slices, string P
 /// The ID of the Raft cluster that stored the offsets, which a restore changes. Zero while an operator still has to choose the first
 /// position.
 /// </param>
-/// <param name="Order">The last <see cref="ProjectionRegistration.Order"/> that was carried out.</param>
+/// <param name="Order">The ID of the last operator command (to resume or reposition the projection) that was carried out.</param>
 internal sealed record OffsetSource(string KeyPrefix, long RaftId, long Order)
 {
     /// <summary>
-    /// Replaces <see cref="RaftId"/> after a rollback, which does not change the cluster's ID, so that replicas of every release stop as
-    /// they do after a restore.
+    /// The value of <see cref="RaftId"/> after a rollback (a return of the cluster to older data). A rollback keeps the cluster's ID, so
+    /// this value forces the mismatch that makes replicas of every release stop, as they do after a restore.
     /// </summary>
     public const long RolledBack = -1;
 
     /// <summary>
-    /// The cluster's ID before the last restore, or zero. It is kept because the registrations learn the new ID only later.
+    /// The cluster's ID before the last restore, or zero. The projection's registrations in the journal still name that ID until they are
+    /// updated, and must still be recognized as belonging to these offsets.
     /// </summary>
     public long FormerRaftId { get; init; }
 
@@ -139,8 +140,8 @@ internal sealed class ProjectionFolder
             if (inner.Source is not null) return inner;
             var isFirst = outer.Source is null && await outer.BelongsToAsync(plan, stop).AnyContext();
 
-            // Existing events may be copies of the other journal's, which the read model already has, so an operator must choose the
-            // position.
+            // The name is already used for another journal. This journal's events may be copies of that journal's, which the read model
+            // already contains, so an operator must choose the position.
             var needsPosition = !isFirst && await HasEventsAsync(plan.Journal, stop).AnyContext();
             var raftId = needsPosition ? 0 : await outer.FindOriginAsync(plan, stop).AnyContext();
             await (isFirst ? outer : inner).TrySetAsync(new(keyPrefix, raftId, 0), null, stop).AnyContext();
@@ -223,8 +224,9 @@ internal sealed class ProjectionFolder
     }
 
     /// <summary>
-    /// Returns the cluster ID to record in a new source. The folder may be missing because a restored backup predates it. A journal in the
-    /// same cluster keeps the former ID until its next write, which reveals that restore.
+    /// Returns the cluster ID to record in a new source. That is normally the current ID. But the projection may only seem new because the
+    /// cluster was restored from a backup that predates its keys. If the journal is in the same cluster, it still names the ID from before
+    /// the restore until its next write, and recording that ID makes the projection stop as after any restore.
     /// </summary>
     private async Task<long> FindOriginAsync(ProjectionPlan plan, CancellationToken stop)
     {
@@ -234,7 +236,8 @@ internal sealed class ProjectionFolder
             if (stored.RaftId != RaftId) continue;
             var (issued, _) = await new JournalQueries(part.Unqueued, part.Keys, isLive: false).ReadOffsetsAsync(stop).AnyContext();
 
-            // Each restore starts a new era (a separate range of offsets).
+            // Each restore starts a new era (a separate range of offsets), so several eras show an earlier restore. An era with marker zero
+            // only holds the writes of old releases, and does not count.
             var wasRestored = issued.ClusterId == RaftId && issued.Eras.Count(era => era.Marker != 0) > 1;
             if (wasRestored && !plan.ContinuesAfterRestore) plan.Failed?.Invoke(new(NewAfterRestoreWarning));
             if (issued.ClusterId != 0) return issued.ClusterId;
@@ -248,6 +251,8 @@ internal sealed class ProjectionFolder
     {
         var positions = ReadPositions();
         var clusters = (await plan.Journal.RequireAllAsync(stop).AnyContext()).Parts.Length;
+
+        // An unknown offset without a point to resume from cannot be explained by a restore, so it is another journal's.
         for (var cluster = 0; cluster < clusters; cluster++)
             if (await new LostOffsets(plan.Journal).FindAsync(positions, cluster, stop).AnyContext() is { ResumeOffset: 0 })
                 return false;

@@ -18,7 +18,8 @@ namespace ActorQuorum.Journals.Projections;
 /// <item>Stop the workers that now belong to another process.</item>
 /// <item>Claim the assigned slices that no other process claims, and start their workers.</item>
 /// </list>
-/// If a claim has expired with its lease while its worker still runs, the new worker fences it through <see cref="WorkerOffsets"/>.
+/// A worker can still be running after its claim has expired with its lease. Its successor then rewrites the offset key, which makes the
+/// old worker's commits fail (see <see cref="WorkerOffsets"/>).
 /// </remarks>
 internal sealed class ProjectionProcess
 {
@@ -95,6 +96,8 @@ internal sealed class ProjectionProcess
     {
         while (!stop.IsCancellationRequested)
         {
+            // The decision needs the coordination keys and, if an older replica exists, the query that is registered in the first cluster.
+            // A registrar polls that registration.
             var isKnown = await TryAsync(ReadAsync).AnyContext() && (!folder.HasOlderReplica || Status.Registrars[0].Latest is not null);
             if (isKnown && !Status.WaitsForOlderReplicas) return;
             _started.TrySetResult();
@@ -128,7 +131,8 @@ internal sealed class ProjectionProcess
         var problem = Status.OwnProblem?.StoredText is { } text and not ProjectionStatus.Starting ? text : "";
         await _workerPool.StopAsync().AnyContext();
 
-        // Resolve a rollback now. It has ended the lease, and the process could be restarted in the seconds until the next lease.
+        // Resolve a pending rollback before leaving. Only this process remembers which offsets it had reached, and a rollback also ends its
+        // lease, so that knowledge would be lost if the process were restarted before it gets a new lease.
         if (_rollbackGuard.IsPending) await TryAsync(() => _rollbackGuard.ResolveAsync(folder, stop)).AnyContext();
         await following.AnyContext(ConfigureAwaitOptions.SuppressThrowing);
         if (!lost.IsCancellationRequested) await LeaveAsync(folder, lease, problem).AnyContext(ConfigureAwaitOptions.SuppressThrowing);
@@ -157,8 +161,11 @@ internal sealed class ProjectionProcess
         Volatile.Write(ref _readingSince, 0);
         _rollbackGuard.OnRead(folder);
 
-        // The source is missing if somebody has deleted all keys to start over, or if a restored backup predates it.
+        // The source records the journal and the Raft cluster ID that the offsets belong to, and a different ID stops the projection. The
+        // source is missing if somebody has deleted all keys to start over, or if a restored backup predates it.
         var source = folder.Source ?? new(_plan.Journal.Keys.Prefix, Status.Source?.RaftId ?? folder.RaftId, Order: 0);
+
+        // Accept a restore automatically if that is configured. Zero means that an operator must still choose the first position.
         if (_plan.ContinuesAfterRestore && source.RaftId != 0) source = source.MoveTo(folder.RaftId);
         if (source != folder.Source)
         {

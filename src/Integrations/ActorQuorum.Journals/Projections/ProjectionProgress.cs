@@ -44,6 +44,7 @@ internal sealed record ProjectionProgress(bool IsRunning, ProjectionSlot Slot)
             // Fall back to the last report, because a user of the journal may lack permission for the projection's keys.
         }
 
+        // OffsetsIn is zero until an application has reported, and after the projection was removed.
         return new(stored.OffsetsIn != 0 && !stored.IsIdle, stored.Slot);
     }
 

@@ -49,13 +49,20 @@ internal sealed class ProjectionStatus(ProjectionPlan plan, ProjectionWorkerPool
     /// <summary>Whether this replica's query differs from that of a replica whose release is too old to follow such a change.</summary>
     public bool WaitsForOlderReplicas => _hasOlderReplica && Registrations.Any(stored => stored.Exists && stored.Slot.Tag != plan.Tag);
 
-    /// <summary>The problem that this process publishes to the other processes and to the operator.</summary>
+    /// <summary>
+    /// The problem that this process publishes to the other processes and to the operator. It is the first of these that applies: the
+    /// projection is halted, a worker has failed, the lag exceeds its limit, or a worker is still starting.
+    /// </summary>
     public ProjectionProblem? OwnProblem => Halt
         ?? workerPool.Workers.Select(worker => worker.Problem).FirstOrDefault(problem => problem is not null)
         ?? (Lag <= plan.MaxLag ? null
             : new ProjectionProblem(IsLate ? "A worker is further behind than MaxLag." : CatchingUp))
         ?? (workerPool.Workers.All(worker => worker.KnowsLag) ? null : new ProjectionProblem(Starting));
 
+    /// <summary>
+    /// The problem that the health check reports, or null. This process's own findings come first, then outdated information, and then the
+    /// problems of other processes.
+    /// </summary>
     public ProjectionProblem? Problem =>
         Combine(Halt, OtherStoreProblem, Defect, PendingOrderProblem, Halt is null ? OwnProblem : null, Failure) ?? StaleStateProblem
             ?? OtherProcessProblem;
@@ -74,6 +81,9 @@ internal sealed class ProjectionStatus(ProjectionPlan plan, ProjectionWorkerPool
         get
         {
             var text = Registrations.Select(plan.Remedies.FindHalt).FirstOrDefault(halt => halt is not null);
+
+            // The source records the Raft cluster ID under which the offsets were stored. Zero means that another journal has used the
+            // projection's name, and any other mismatch means a restore.
             if (!HasOrder && _reading?.Folder is { Source: { } source } folder && source.RaftId != folder.RaftId)
                 text = source.RaftId == 0 ? plan.Remedies.SharedName : plan.Remedies.Restored;
             return text is null ? QueryMismatchProblem : new(text) { NeedsDecision = true };
@@ -101,7 +111,11 @@ internal sealed class ProjectionStatus(ProjectionPlan plan, ProjectionWorkerPool
     private ProjectionProblem? Failure =>
         _failure ?? Registrars.Select(registrar => registrar.Problem).FirstOrDefault(problem => problem is not null);
 
-    /// <summary>Reports stale information. A registrar polls only after the coordination keys were read, so its age covers both.</summary>
+    /// <summary>
+    /// Reports that this process's information is outdated, or else that some slices have no worker. The information is outdated until
+    /// every other process has renewed its claim since this one joined, and whenever a registrar's last poll is too old. A registrar polls
+    /// only after the coordination keys were read, so its age also covers those keys.
+    /// </summary>
     private ProjectionProblem? StaleStateProblem =>
         _reading?.Folder.IsConfirmedFor(processId) != true || Registrars.Any(registrar => registrar.Age > s_maxAge)
             ? new("Its state is not known, because a cluster or a replica has not responded.")
@@ -144,7 +158,9 @@ internal sealed class ProjectionStatus(ProjectionPlan plan, ProjectionWorkerPool
         LogChange();
     }
 
-    /// <summary>Combines problems so that none hides another, because an operator's decision accepts all of them.</summary>
+    /// <summary>
+    /// Joins the texts of all problems. The operator must see them all, because one command such as <c>--continue</c> accepts them all.
+    /// </summary>
     private static ProjectionProblem? Combine(params ProjectionProblem?[] problems) => problems.Aggregate((first, next) =>
         first is null || next is null ? first ?? next : first with { Text = $"{first.Text} {next.Text}" });
 

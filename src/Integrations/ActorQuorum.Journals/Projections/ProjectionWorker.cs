@@ -61,8 +61,8 @@ internal sealed class ProjectionWorker(ProjectionPlan plan, string offsetPrefix,
                 _batch = [];
                 _registrations.Clear();
 
-                // An erasure leaves a marker for each event that only a running batch still holds. Discarding that batch turns the marker
-                // into a reported defect.
+                // If an event is erased while it is in a running batch, the erasure leaves a marker in the projection's registration. This
+                // restart discards that batch, so the event is missed, and its marker becomes a defect that is reported to the operator.
                 await _batchRunner.Running.ResolveMarkersAsync(isDropping: true, abort).AnyContext();
                 await WorkAsync(stop, abort).AnyContext();
             }
@@ -96,6 +96,9 @@ internal sealed class ProjectionWorker(ProjectionPlan plan, string offsetPrefix,
         };
         var problem = ProjectionProblem.From(subject, error);
         var storedSubject = _batch is [var first, ..] ? FormattableString.Invariant($"It fails from the offset {first.Offset}") : subject;
+
+        // The stored text must not contain event data, which an erasure would not remove. Only a cluster error outside a batch is safe to
+        // store in full.
         Problem = _batch.Count == 0 && error is QuorumException
             ? problem
             : problem with { StoredText = $"{storedSubject}: {error.GetType().Name}. See the application's log." };
@@ -104,7 +107,8 @@ internal sealed class ProjectionWorker(ProjectionPlan plan, string offsetPrefix,
 
     private async Task WorkAsync(CancellationToken stop, CancellationToken abort)
     {
-        // Do not cancel the claim on stop: an abandoned request could still arrive later, and fence the next worker.
+        // Do not cancel the claim on stop. An abandoned claim could still be applied later, and would then take the offsets away from this
+        // worker's successor.
         var offsets = await WorkerOffsets.ClaimAsync(plan.Store, offsetPrefix, slices, abort).AnyContext();
         var queries = new SlicedQueries(plan.Journal, IsLive: true)
         {
@@ -118,8 +122,9 @@ internal sealed class ProjectionWorker(ProjectionPlan plan, string offsetPrefix,
                 List<FoundEvent> events = [.. page];
                 if (events.Count == 0) OnCaughtUp();
 
-                // Slices whose stored offset is ahead of the query skip events. Check those offsets once per cluster and era (the offsets
-                // between two restores), so that a lost offset does not hide the events written after a restore.
+                // After a takeover from several workers, the slices have different offsets, and each slice skips the events up to its own.
+                // If a restore has lost such an offset, new events could be skipped. So validate the offsets at the first event of each
+                // cluster and era (the offsets between two restores, identified by a marker within the offset).
                 foreach (var found in offsets.Positions.Count > 1 ? events : [])
                 {
                     if (checkedEras.Add((found.Cluster, Epoch.GetMarker(found.Offset)))
@@ -132,10 +137,13 @@ internal sealed class ProjectionWorker(ProjectionPlan plan, string offsetPrefix,
         }
         catch (UnknownOffsetException unknown) when (_batch.Count == 0)
         {
-            // The query may have been ahead of the stored offsets when the restore happened, so check those too.
+            // The query's own offset is lost, but it can be ahead of the stored offsets. Only a lost stored offset needs an operator.
+            // Otherwise the worker simply restarts from the stored offsets.
             if (plan.ContinuesAfterRestore) await _lostOffsets.RewindAsync(offsets, unknown.Cluster, stop).AnyContext();
             if (await _lostOffsets.FindAsync(offsets.Positions, unknown.Cluster, stop).AnyContext() is { } loss)
                 throw new QuorumException(QuorumError.Refused, plan.Remedies.UnknownOffsets, loss);
+
+            // A restart cannot help if the offsets name more clusters than the journal has.
             if (offsets.Start.Offsets.Length > plan.Journal.Current!.Parts.Length) throw;
         }
     }
@@ -173,8 +181,9 @@ internal sealed class ProjectionWorker(ProjectionPlan plan, string offsetPrefix,
         _skipped.TryGetValue(plan.Journal.Current!.Parts[found.Cluster].Name, out var offsets) && offsets.Contains(found.Offset);
 
     /// <summary>
-    /// Checks the registration, and returns the deleted events that are retained for the projection. An import stops the projection before
-    /// it stores events, and this check follows the query's read, so imported events never reach the handler unnoticed.
+    /// Checks that the projection may still run, and returns the deleted events that are retained for it. An import marks the registration
+    /// as stopped before it stores any events, and the query calls this method after reading each page, so a page with imported events is
+    /// always stopped here.
     /// </summary>
     private async Task<List<FoundEvent>> ReadRetainedAsync(JournalPart part, long after, long last, CancellationToken stop)
     {

@@ -69,8 +69,9 @@ internal sealed class Registrar(ProjectionPlan plan, int cluster)
     }
 
     /// <summary>
-    /// Writes the position and status to the registration. <paramref name="folder"/> must have been read after <paramref name="stored"/>,
-    /// because a position from before an order could free events that are needed again.
+    /// Writes the position and status to the registration, whose slot tells the cluster which deleted events to retain.
+    /// <paramref name="folder"/> (the projection's offsets and claims) must have been read after <paramref name="stored"/>. Otherwise it
+    /// could hold a position from before an operator's rewind, and reporting that would free events that are needed again.
     /// </summary>
     private async Task ReportAsync(ProjectionRegistration stored, ProjectionFolder folder, CancellationToken stop)
     {
@@ -78,7 +79,7 @@ internal sealed class Registrar(ProjectionPlan plan, int cluster)
         var handledOffsets = folder.ReadHandledOffsets(cluster);
         var next = stored with { IsIdle = folder.IsIdle, Problem = folder.Claims.Find(claim => claim.Problem.Length > 0)?.Problem ?? "" };
 
-        // An erased event that only a batch of a dead process still held has been missed.
+        // An event that was erased while it was in a running batch counts as missed if the batch's process has lost its lease.
         next = next.ResolveErasedEvents(erased => !folder.Claims.Exists(claim => claim.Lease == erased.Lease), isCommitted: false);
 
         // False after a restore, until an operator has decided how to continue.
@@ -90,10 +91,13 @@ internal sealed class Registrar(ProjectionPlan plan, int cluster)
             if (ownsOffsets) next = next with { OffsetsIn = folder.RaftId };
         }
 
+        // Origin is the Raft cluster ID and erasure count at which the read model began. Set it for a new registration, unless the
+        // projection has progress from before a restore.
         if (!stored.Exists && (ownsOffsets || handledOffsets.TrueForAll(slices => slices.Offset == 0)))
             next = next with { Origin = (stored.RaftId, 0) };
 
-        // A read model that was restored together with its events contains no lost event that an import could deliver again.
+        // If the offsets are in the journal's cluster and the projection continues after a restore, the read model was restored together
+        // with its events. It then contains no lost event that an import could deliver again, so move its origin to the new cluster ID.
         if (plan.ContinuesAfterRestore && folder.RaftId == stored.RaftId && stored.Origin.RaftId != 0)
             next = next with { Origin = (stored.RaftId, stored.Origin.Erasures) };
         await stored.TryReplaceAsync(next, stop).AnyContext();
@@ -115,13 +119,16 @@ internal sealed class Registrar(ProjectionPlan plan, int cluster)
 
     /// <summary>
     /// Carries out an operator's order once all clusters have it and all workers have stopped. <paramref name="folder"/> must have been
-    /// read before the order, so that its write fails if a later order has been carried out meanwhile.
+    /// read before the order was. Its conditional write then fails if another reporter has carried out a later order meanwhile.
     /// </summary>
     private async Task ExecuteOrderAsync(ProjectionFolder folder, CancellationToken stop)
     {
         var parts = plan.Journal.Current!.Parts;
         var all = await Task.WhenAll(parts.Select(part => ProjectionRegistration.ReadAsync(part, plan.Name, stop))).AnyContext();
         var own = all[cluster];
+
+        // Wait unless the order is pending and was stored since the last restore, every cluster has the same order, and all registrations
+        // name this offset store.
         if (own.OrderedIn != own.RaftId || all.Any(other => other.Order != own.Order || !folder.Owns(other))) return;
         if (folder.Source?.Order != own.Order)
         {

@@ -30,8 +30,8 @@ internal sealed class RetainedEvents(JournalPart part, string name)
             var retained = new RetainedEvents(part, name);
             var isNeeded = await retained.HasUnhandledAsync(id, cancellationToken).AnyContext();
 
-            // Increment the counter before the delete, so that it survives an interruption, and again afterwards, so that a worker that
-            // read the copies in between discards them.
+            // Workers discard the events that they have read when the registration's erasure counter changes. Increment it before the
+            // delete, in case the erasure is interrupted, and again afterwards, in case a worker read the copies in between.
             if (isNeeded) await ProjectionRegistration.ChangeAsync(part, name, IncrementErasures, cancellationToken).AnyContext();
             await retained.ReleaseAsync(long.MaxValue, IsErased, modifiedAt: 0, cancellationToken).AnyContext();
             if (isNeeded) await ProjectionRegistration.ChangeAsync(part, name, IncrementErasures, cancellationToken).AnyContext();
@@ -95,8 +95,9 @@ internal sealed class RetainedEvents(JournalPart part, string name)
     }
 
     /// <summary>
-    /// Returns the key range for a range of offsets. A key without a persistence ID sorts before all others of the same offset, and an
-    /// overflow of the highest offset still yields a higher key.
+    /// Returns the key range of the offsets after <paramref name="after"/>, up to and including <paramref name="last"/>. Both bounds omit
+    /// the persistence ID, so they sort before all real keys of their offset. If <paramref name="last"/> is <c>long.MaxValue</c>, the
+    /// addition overflows, but the encoded key still sorts last.
     /// </summary>
     private KeyInterval GetRange(long after, long last) =>
         new(_keys.GetRetainedKey(after + 1).Memory, _keys.GetRetainedKey(unchecked(last + 1)).Memory);

@@ -17,8 +17,8 @@ namespace ActorQuorum.Journals.Projections;
 internal sealed class RollbackGuard(ProjectionPlan plan)
 {
     /// <summary>
-    /// A jump in the revision above this size suggests a start from copied data directories, which skips revisions. Ordinary writes add far
-    /// fewer between two commits of a projection.
+    /// A cluster that starts from copied data directories skips many revisions. If the revision has advanced by more than this since the
+    /// offsets were stored, such a start is assumed, because ordinary writes add far fewer.
     /// </summary>
     private const long MinSkippedRevisions = 500_000_000;
 
@@ -83,7 +83,8 @@ internal sealed class RollbackGuard(ProjectionPlan plan)
         _highestOffsets.Clear();
         Volatile.Write(ref _resolvedAt, detectedAt);
 
-        // An import could deliver the lost events again, unless the read model was rolled back together with them.
+        // Clearing the origin records that the read model may contain lost events, so that an import, which could deliver them again, stops
+        // the projection. That is unnecessary if the read model is in the same cluster and was rolled back with the events.
         ProjectionRegistration MarkLoss(ProjectionRegistration stored) =>
             plan.ContinuesAfterRestore && stored.RaftId == folder.RaftId ? stored : stored with { Origin = default };
     }
@@ -113,8 +114,9 @@ internal sealed class RollbackGuard(ProjectionPlan plan)
             if (reached == 0) continue;
             if (!stored.Exists(next => next.Cluster == cluster && next.Offset >= reached)) return false;
 
-            // The event may have been deleted, but if exactly its offset is stored in the same cluster, the event was not lost, because the
-            // offset was written later in the same log. A higher offset could be from after the rollback.
+            // If exactly this offset is still stored in the event's own cluster, the event has survived, because the offset was written
+            // after it in the same Raft log. That test also works for an event that was deleted since. A higher stored offset proves
+            // nothing, because it could have been written after the rollback.
             var isSameCluster = (await ProjectionRegistration.ReadAsync(part, plan.Name, stop).AnyContext()).RaftId == folder.RaftId;
             if (stored.Contains((cluster, reached)) && isSameCluster) continue;
             var queries = new JournalQueries(part.Unqueued, part.Keys, isLive: false);

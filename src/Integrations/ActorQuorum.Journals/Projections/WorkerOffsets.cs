@@ -4,13 +4,16 @@ using ActorQuorum.Stores;
 namespace ActorQuorum.Journals.Projections;
 
 /// <summary>
-/// Stores the offsets of one projection worker, and fences the workers that handled its slices (hash partitions of the persistence IDs)
-/// before.
+/// Stores the offsets of one projection worker, which handles a range of slices (hash partitions of the persistence IDs). It also fences
+/// earlier workers of those slices, so that they can no longer commit.
 /// </summary>
 /// <remarks>
-/// A projection's offset keys together cover each slice exactly once. A key is named after its first slice, and lists the positions of its
-/// slices. A worker starts by splitting and merging keys until one key holds exactly its own slices. Every commit is a compare-and-swap on
-/// the worker's key, so that rewrite fences each earlier worker that had any of the slices, even if the number of workers has changed.
+/// <para>A projection's offset keys together cover each slice exactly once. A key is named after its first slice, and lists the positions
+/// of its slices. A position has one offset per cluster of the journal. Its <c>PassedMoves</c> counts the moves of slices between clusters
+/// for which the query has finished reading the source cluster.</para>
+/// <para>A new worker splits and merges keys until one key holds exactly its own slices. This modifies or deletes every key that had any of
+/// those slices. Each commit is a compare-and-swap on the worker's key, so the next commit of an earlier worker fails, even if the number
+/// of workers has changed.</para>
 /// </remarks>
 internal sealed class WorkerOffsets
 {
@@ -32,8 +35,8 @@ internal sealed class WorkerOffsets
     }
 
     /// <summary>
-    /// The positions in the order of their slices. After taking over from several workers, there are several until the query has passed
-    /// them all.
+    /// The positions in the order of their slices. A worker that has taken over from several others starts with one position from each.
+    /// They are merged into one when its query has passed the highest of them.
     /// </summary>
     public List<JournalPosition> Positions { get; private set; }
 

@@ -9,10 +9,10 @@ namespace ActorQuorum.Journals.Querying;
 /// order.
 /// </summary>
 /// <remarks>
-/// When slices (hash partitions of the IDs) move, their earlier events stay in the source cluster, which is sealed against further writes
-/// for them. A destination cluster is therefore opened only after the sources of its moves have been read to their end once. The merge is
-/// valid for one version of the map. If a cluster has a newer map, the merge ends, and the caller starts a new one from
-/// <see cref="Position"/>.
+/// A move reassigns slices (hash partitions of the IDs) to another cluster. Their earlier events stay in the source cluster, which is
+/// sealed against further writes for them. A destination cluster is therefore opened only after each of its moves is passed, which means
+/// that the move's source has been read to its end once. The position counts these moves as <c>PassedMoves</c>. The merge is valid for one
+/// version of the map. If a cluster has a newer map, the merge ends, and the caller starts a new one from <see cref="Position"/>.
 /// </remarks>
 /// <param name="view">The map of the journal's clusters and moves.</param>
 /// <param name="start">The position to resume from.</param>
@@ -83,7 +83,8 @@ internal sealed class IndexMerge(
     private bool IsPassed(SliceMove move) => !move.LeavesData || !AffectsQuery(move) || _caughtUp.Contains(move.From);
 
     /// <summary>
-    /// Opens the clusters whose incoming moves have all been passed. All moves to a cluster precede those from it, so this cannot deadlock.
+    /// Opens the clusters whose incoming moves have all been passed. Clusters cannot wait for each other in a cycle, because a cluster
+    /// receives all its slices before any slice moves away from it.
     /// </summary>
     private void OpenReadyClusters()
     {

@@ -150,7 +150,8 @@ internal sealed record SlicedQueries(JournalRouter Router, bool IsLive)
     }
 
     /// <summary>
-    /// Creates the queries for one cluster. A caller that overrides <paramref name="isLive"/> gets no empty pages for having caught up.
+    /// Creates the queries for one cluster. By default, they return an empty page whenever they have caught up, which
+    /// <see cref="IndexMerge"/> needs. Passing <paramref name="isLive"/> overrides <see cref="IsLive"/>, and also turns those pages off.
     /// </summary>
     private JournalQueries Open(JournalView view, JournalPart part, bool? isLive = null) =>
         new(part.NonUrgent, Router.Keys, isLive ?? IsLive)
@@ -173,7 +174,8 @@ internal sealed record SlicedQueries(JournalRouter Router, bool IsLive)
         {
             var reader = new ChainReader(Router, isUrgent: false) { ToleratesHoles = ToleratesHoles };
             var location = await reader.FindAsync(id, cancellationToken).AnyContext();
-            // Accepting a restored cluster changes the map, which restarts the query here. Check that the last returned event has survived.
+            // When an operator accepts a restored cluster back into the journal, the map changes, and a live query restarts at this point.
+            // Check that the event it returned last has survived the restore.
             if (IsLive && !await reader.HasAsync(location, lastReturned, cancellationToken).AnyContext())
             {
                 throw new UnknownOffsetException(
@@ -185,6 +187,8 @@ internal sealed record SlicedQueries(JournalRouter Router, bool IsLive)
             var highest = location.Record.Head;
             await foreach (var page in reader.ReadAsync(location, from, Math.Min(to, highest), cancellationToken).AnyContext())
                 yield return page.Select(next => new FoundEvent(next.SequenceNr, persistenceId, next));
+
+            // Continue in the ID's current cluster to wait for new events, or to report that the ID is being erased.
             if (!location.Record.IsErasing && (!IsLive || highest >= to)) yield break;
             from = Math.Max(from, highest + 1);
             owner.KnownHighest = highest;
@@ -206,8 +210,8 @@ internal sealed record SlicedQueries(JournalRouter Router, bool IsLive)
     }
 
     /// <summary>
-    /// Verifies that the journal has the clusters and moves that a position refers to. It refreshes the map first if necessary, because the
-    /// position can come from a process with a newer one.
+    /// Verifies that the journal has as many clusters and moves (reassignments of slices) as a position refers to. The position can come
+    /// from a process with a newer map, so this asks each cluster for its map before it fails.
     /// </summary>
     private async Task RequireKnownAsync(JournalPosition position, CancellationToken cancellationToken)
     {

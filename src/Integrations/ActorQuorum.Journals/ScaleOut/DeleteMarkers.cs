@@ -7,7 +7,11 @@ using ActorQuorum.StateMachine.Journal;
 
 namespace ActorQuorum.Journals.ScaleOut;
 
-/// <summary>Detects data loss when a restore from backup undoes half of a delete that spans two clusters.</summary>
+/// <summary>
+/// Detects data loss when a restore from backup undoes half of a delete that spans two clusters. In a sharded journal, a persistence ID can
+/// move from one cluster (its owner) to another, while its data stays behind. The ID's chain lists its current owner first, and then its
+/// former owners.
+/// </summary>
 /// <remarks>
 /// <para>An actor deletes old events and snapshots because it has newer ones. If its persistence ID has moved, the newer data is in the
 /// current owner and the deleted data was in a former one, so restoring the current owner loses both. To detect that, a
@@ -53,19 +57,27 @@ internal static class DeleteMarkers
         ?? (HasOwnPrefix(snapshots, location) ? await FindSnapshotLossAsync(location, snapshots, cancellationToken).AnyContext() : null);
 
     /// <summary>
-    /// Checks for a lost snapshot when a delete by an older release was copied into the record during a move. The move sees neither the new
-    /// owner's snapshots nor those under another key prefix, so the record may wrongly say that no snapshot is needed.
+    /// Returns an error if a snapshot is lost although the ID's record does not say that one is needed. This can happen when an older
+    /// release deleted the events, and the ID then moved. The move copies the delete into the record, but cannot see snapshots in the new
+    /// owner or under another key prefix, so it may wrongly conclude that there is none.
     /// </summary>
     public static async Task<QuorumException?> FindMovedLossAsync(
         IdLocation location, long snapshotAt, JournalView? snapshots, CancellationToken cancellationToken)
     {
         var (view, _, id, record) = location;
+
+        // The record can be trusted if it requires a snapshot, or if a current release made the delete and recorded its writer. Nothing is
+        // lost either if the loaded snapshot covers the deleted events.
         if (record.NeedsSnapshot || record.DeletedWriter != 0 || snapshotAt >= record.DeletedTo) return null;
+
+        // The owner's record can also be trusted if the snapshots share the journal's prefix, or if the delete goes beyond the events in
+        // former owners (Earlier), and so was made after the move.
         if (location.IsAtOwner && (!HasOwnPrefix(snapshots, location) || record.DeletedTo > record.Earlier?.Head)) return null;
         if (await FindLossAsync(location, snapshots, cancellationToken).AnyContext() is { } loss) return loss;
         if (record.Earlier is not { } earlier) return null;
 
-        // The move also recorded the delete in the former cluster. If that entry is gone, a restore may have lost the snapshot too.
+        // The move also recorded the delete in the former owner that held the events. If that cluster's record no longer shows the delete,
+        // the cluster was restored, and may have lost the snapshot too.
         foreach (var former in view.GetChain(id).Skip(1))
         {
             var (stored, _) = await new StoreReader(former.Urgent).GetAsync(former.Keys.Head(id), cancellationToken).AnyContext();

@@ -24,7 +24,8 @@ internal sealed class JournalGrowth(JournalRouter router)
     public string FirstEndpoints { get; init; } = "";
 
     /// <summary>
-    /// Whether this process obtained the map from a cluster that was serving the journal, so that a restored cluster cannot be a mere copy.
+    /// Whether this process obtained the map from a cluster that was serving the journal. If so, a restored cluster is known to be a
+    /// replacement, and not a copy whose original is still running.
     /// </summary>
     public bool KnowsOriginal { get; init; }
 
@@ -81,7 +82,8 @@ internal sealed class JournalGrowth(JournalRouter router)
         if (await router.RefreshMapAsync(view.Parts[number], cancellationToken).AnyContext() is null)
             throw ClusterErrors.ForeignData(view.Parts[number]);
 
-        // A running application may know of a seal that no cluster has kept, so seal all planned moves before accepting writes.
+        // A running application may have seen a seal that the restore has removed from every cluster, and may already write to the move's
+        // destination. Seal all planned moves before the restored cluster accepts writes, so that no slice has two owners.
         await FinishMovesAsync(cancellationToken).AnyContext();
         if (endpoints is not null && View.Map is { NextMove: null } settled && settled.Clusters[number].Endpoints != endpoints)
             await CommitStepAsync(View.Parts[0], MapStep.Update, settled.WithEndpoints(number, endpoints), cancellationToken).AnyContext();
@@ -138,8 +140,8 @@ internal sealed class JournalGrowth(JournalRouter router)
         }
         else
         {
-            // Replacing a cluster advances the map's version in large leaps. An interrupted run may have joined this cluster before such a
-            // leap, so update it, or it would look replaced.
+            // An interrupted run may have joined this cluster before another cluster was replaced. A replacement advances the map's version
+            // by large leaps, and a cluster that far behind is taken for a replaced one, so bring its version up to date.
             if (map.Version - share.Version >= ReplacementCheck.Leap)
                 await router.Open(newCluster with { Id = share.Id }).ChangeAsync(MapStep.Update, map, cancellationToken).AnyContext();
             await ProjectionRegistration.CopyAllAsync(View.Parts[0], router.Open(newCluster with { Id = share.Id }), cancellationToken)

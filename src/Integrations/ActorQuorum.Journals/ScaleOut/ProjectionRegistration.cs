@@ -59,7 +59,10 @@ internal sealed record ProjectionRegistration(JournalPart Part, string Name, Pro
     /// <summary>The random ID of the operator's last order.</summary>
     public long Order { get; init; }
 
-    /// <summary>The Raft cluster ID under which the last order was stored, or zero once the order has been carried out.</summary>
+    /// <summary>
+    /// Nonzero while an order is pending. The value is the Raft cluster ID at the time of the order, so it differs from
+    /// <see cref="RaftId"/> after a restore.
+    /// </summary>
     public long OrderedIn { get; init; }
 
     /// <summary>The position that the order moves the projection to, or null to continue from the current one.</summary>
@@ -114,8 +117,8 @@ internal sealed record ProjectionRegistration(JournalPart Part, string Name, Pro
     public bool HasOrder => OrderedIn != 0;
 
     /// <summary>
-    /// Whether a worker may still be running. Stopping a projection clears <see cref="Problem"/>, so a later problem comes from a running
-    /// application that is still waiting for a worker to stop.
+    /// Whether a worker may still be running. A projection with a pending order counts as not working, and so does a stopped one unless it
+    /// has a <see cref="Problem"/>. The stop clears that text, so a new one must come from an application whose worker has not stopped yet.
     /// </summary>
     public bool MayBeWorking => Exists && !IsIdle && !HasOrder && (Halt == Halt.None || Problem.Length > 0);
 

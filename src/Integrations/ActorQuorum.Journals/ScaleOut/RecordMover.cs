@@ -74,12 +74,15 @@ internal sealed class RecordMover(JournalRouter router)
     public async Task<bool> TryMoveAsync(JournalView view, KeyName id, CancellationToken cancellationToken)
     {
         var (location, snapshotClusters, newestSnapshot) = await FindInFormerOwnersAsync(view, id, cancellationToken).AnyContext();
+
+        // No former owner has a record or a snapshot of the ID, so there is nothing to copy.
         if (location is null && snapshotClusters == 0) return true;
         var (persistenceId, record) = location is { Record: { Head: > 0, IsErasing: false } }
             ? await BuildMovedRecordAsync(location, newestSnapshot, cancellationToken).AnyContext()
             : ("", location?.Record ?? IdRecord.None);
 
-        // Record the detected deletes in the former cluster too, so that they survive a restore of the owner.
+        // Building the record may have revealed deletes by an older release. Record them in the former cluster too, so that they survive a
+        // restore of the owner. If a write is waiting, do that only when something new was found.
         if (location is { Record.IsErasing: false } && (!IsForWrite || record.DeletedTo != location.Record.DeletedTo))
         {
             var found = new DeleteEventsStep(id, location.Record.CreatedAt, record.DeletedTo) { NeedsSnapshot = record.NeedsSnapshot };
@@ -98,6 +101,9 @@ internal sealed class RecordMover(JournalRouter router)
     public async Task<IdLocation> CompleteAsync(IdLocation location, CancellationToken cancellationToken)
     {
         var (view, part, id, record) = location;
+
+        // The chain lists the owner and the former owners. A record's Earlier names the cluster with the earlier events, and is set only
+        // once the record has been copied.
         var isMoving = view.GetChain(id).Count > 1 && part.Share?.IsSettled(Slices.Of(id)) != true;
         if (!isMoving || !location.IsAtOwner || record.Earlier is not null) return location;
         var reads = await ConfirmedReads.OpenAsync(router, view, part, isUrgent: false, cancellationToken).AnyContext();
@@ -120,8 +126,8 @@ internal sealed class RecordMover(JournalRouter router)
             if (slices.Count == 0 && share.Settled is not null) return true;
             var formerOwners = slices.SelectMany(slice => view.Map.GetChain(slice).Skip(1)).Distinct().Order().ToList();
 
-            // Send no copies while an outdated cluster prevents the settlement, because only the settlement keeps a delayed copy from
-            // reviving an erased ID.
+            // With several former owners, first check that none is too old to let the settlement finish, and send no copies if one is. A
+            // delayed copy could recreate the record of an erased ID, and the owner rejects such copies only once the slices are settled.
             foreach (var former in formerOwners.Count > 1 ? formerOwners : [])
                 if (await PreventsSettlementAsync(view, view.Parts[former], slices, cancellationToken).AnyContext())
                     return false;
@@ -229,21 +235,28 @@ internal sealed class RecordMover(JournalRouter router)
         var persistenceId = id.Text ?? (idEntry is null ? "" : new PackedReader(idEntry).Text());
         if (record.IsSnapshotColocated)
         {
-            // The snapshot stays in the former cluster. If it is gone, a delete marker shows that a newer one has replaced it since the
-            // move.
+            // The record expects its snapshot in the same cluster, which no longer holds after the move. A snapshot is still required if it
+            // exists, or if a delete marker shows that a newer snapshot in the new owner has replaced it. Otherwise it was deleted on
+            // purpose.
             var (deleteMarker, _) = await reader.GetAsync(part.Keys.DeleteMarkerKey(id), cancellationToken).AnyContext();
             record = record
                 with { IsSnapshotColocated = false, NeedsSnapshot = newestSnapshot >= record.DeletedTo || deleteMarker is not null };
         }
 
-        // A cluster without records has only markers for its deletes, and a restore may have lost the snapshot that justified them.
+        // An older release records a delete only in marker keys. If those show that a restore has lost the snapshot that replaced the
+        // events, require that snapshot, so that a recovery fails instead of producing a wrong state.
         if (record is { DeletedTo: > 0, NeedsSnapshot: false }
             && await DeleteMarkers.FindLossAsync(view, id, cancellationToken).AnyContext() is not null)
             record = record with { NeedsSnapshot = true };
+
+        // The ID wrote no events in this cluster, so its link to the earlier cluster stays valid.
         if (record.Earlier?.Head == record.Head) return (persistenceId, record);
 
         var (oldest, _) = await reader.RangeAsync(StoreReader.Request(part.Keys.Records(id, 0), 1), cancellationToken).AnyContext();
         var beganHere = Head.DecodeEarlier(idEntry) == 0;
+
+        // If no event is left here, all are deleted. If the ID began here, the events before the first stored one are deleted. Otherwise
+        // they may be in an earlier cluster, so nothing can be concluded.
         var deletedTo = oldest.Kvs is [var first]
             ? (beganHere ? EventRecord.TryDecode(first, out _)?.Events[0].SequenceNr - 1 : null) ?? 0
             : record.Head;

@@ -20,7 +20,8 @@ internal static class RestoredCopyGuard
     public static async Task RequireNoCopyAsync(
         JournalRouter router, JournalView view, string accepted, bool isDeclared, CancellationToken cancellationToken)
     {
-        // Fail if another cluster has been replaced, because giving it the newest map would let it serve again.
+        // Fail if the endpoints of another cluster lead to an instance that was itself replaced earlier. Accepting sends the newest map to
+        // all clusters, after which that instance would no longer look outdated, and would serve again.
         foreach (var other in view.Parts.Where(part => part.Name != accepted))
         {
             var share = await router.RefreshMapAsync(other, cancellationToken).AnyContext();
@@ -29,6 +30,9 @@ internal static class RestoredCopyGuard
 
         var named = view.Parts.Where(part => router.Connections.IsConfigured(part.Name)).ToList();
         var belongs = await Task.WhenAll(named.Select(part => BelongsAsync(router, part, cancellationToken))).AnyContext();
+
+        // Accept if the caller has declared a replacement, if a named cluster demonstrably belongs to the journal, or if the operator has
+        // named every cluster, so that no endpoints from the map are used.
         if (isDeclared || belongs.Contains(true) || named.Count == view.Parts.Length) return;
         throw new QuorumException(
             QuorumError.Refused,

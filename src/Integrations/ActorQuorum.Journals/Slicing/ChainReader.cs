@@ -47,6 +47,8 @@ internal sealed class ChainReader(JournalRouter router, bool isUrgent)
             // A delete between the reads of two clusters looks like data loss, so read the record again to tell them apart.
             var latestRecord = await FindAsync(location.Id, cancellationToken).AnyContext();
             if (HasSameEvents(location.Record, latestRecord.Record, from)) throw problem;
+
+            // Continue after the deleted events only if the delete explains all missing ones. A recovery cannot skip events at all.
             if (SnapshotAt is not null || latestRecord.Record.DeletedTo < chain.LostTo) throw RecordErrors.Changed();
             from = latestRecord.Record.DeletedTo + 1;
             chain = await FindChainAsync(location, from, to, cancellationToken).AnyContext();
@@ -87,14 +89,15 @@ internal sealed class ChainReader(JournalRouter router, bool isUrgent)
     {
         var (_, part, _, latestRecord) = await FindAsync(location.Id, cancellationToken).AnyContext();
 
-        // If the ID has written to a new cluster meanwhile, the record there can lack an earlier delete.
+        // The ID has moved to another cluster and written there meanwhile. Its new record may not include the earlier deletes yet, so the
+        // two records cannot be compared.
         if (part.Name != location.Part.Name && latestRecord.Head != location.Record.Head) return null;
         return HasSameEvents(location.Record, latestRecord, from) ? latestRecord : null;
     }
 
     /// <summary>
-    /// Whether the snapshot that replaced the deleted events was deleted on purpose. That is the case if it is missing from the same
-    /// cluster as the record, because a restore could not lose it alone.
+    /// Whether the snapshot that replaced the deleted events was deleted on purpose, rather than lost in a restore. That is certain if the
+    /// snapshot was stored in the same cluster as the record, because a restore would have reverted both together.
     /// </summary>
     public async Task<bool> IsSnapshotDeletedAsync(IdLocation location, CancellationToken cancellationToken)
     {
@@ -119,10 +122,13 @@ internal sealed class ChainReader(JournalRouter router, bool isUrgent)
     {
         if (wanted.IsIn(location.Record) is { } known) return known;
         var chain = await FindChainAsync(location, wanted.SequenceNr, wanted.SequenceNr, cancellationToken).AnyContext();
+
+        // A former owner's record has a delete that has not been copied to the new owner yet, so let that record decide.
         if (chain.UnmovedRecord is { } unmoved) return wanted.IsIn(unmoved) != false;
         if (chain.Problem is not null)
         {
-            // The event may just have been deleted. Also, the record of a moved ID can lack the writer that would have confirmed the event.
+            // The event's cluster does not have it. If it has just been deleted, the latest record knows its writer. Otherwise, accept it
+            // only if it was the ID's last event before a move (Earlier) that recorded no writer to compare with.
             var latestRecord = await ReadAgainAsync(location, wanted.SequenceNr + 1, cancellationToken).AnyContext();
             if (latestRecord?.DeletedTo == wanted.SequenceNr) return wanted.IsIn(latestRecord) == true;
             return location.Record.Earlier is { Writer: 0 } earlier && earlier.Head == wanted.SequenceNr;
@@ -143,8 +149,8 @@ internal sealed class ChainReader(JournalRouter router, bool isUrgent)
     }
 
     /// <summary>
-    /// Like <see cref="HasAsync"/>, but requires positive evidence, so it returns false for a deleted event whose writer was not recorded,
-    /// as after a delete by version 0.11 or up to a gap.
+    /// Like <see cref="HasAsync"/>, but requires positive evidence. It returns false for a deleted event whose writer was not recorded.
+    /// That is the case after a delete by version 0.11, and after a delete up to a sequence number that no event had.
     /// </summary>
     public async Task<bool> ConfirmsAsync(IdLocation location, EventFingerprint wanted, CancellationToken cancellationToken)
     {
@@ -156,7 +162,8 @@ internal sealed class ChainReader(JournalRouter router, bool isUrgent)
             if (stored.DeletedTo < wanted.SequenceNr) return true;
         }
 
-        // Older releases stored no writer fingerprints at all.
+        // A deleted event can be confirmed only if it is the last deleted one, and its writer matches one in the record. A record without
+        // any writers is from an older release, and is trusted.
         return stored.DeletedTo == wanted.SequenceNr
             && (wanted.Writer == stored.DeletedWriter || wanted.Writer == stored.Writer || stored is { DeletedWriter: 0, Writer: 0 });
     }

@@ -65,13 +65,16 @@ internal sealed class ConfirmedReads
     {
         var share = Share!;
 
-        // Only a cluster that checks tokens records settled slices. The token travels in the request's revision field.
+        // The cluster checks tokens if its share has a list of settled slices, because the same feature level introduced both. The token
+        // travels in the request's revision field.
         var isCheckedByCluster = share.Settled is not null;
         if (isCheckedByCluster) request.Revision = share.Token;
         var result = await _store.RangeAsync(request, cancellationToken).AnyContext();
 
         // A restored cluster has the same share but a different Raft cluster ID.
         if (isCheckedByCluster && _part.GetRaftId(result.Response) == share.RaftId) return result;
+
+        // Reading the share throws for a restored cluster. A cluster that does not check tokens must still have the same share.
         var current = await ReadShareAsync(_router, _part, _store, cancellationToken).AnyContext();
         return !isCheckedByCluster && current?.Token == share.Token ? result : throw new StaleRouteException();
     }

@@ -19,8 +19,9 @@ internal readonly record struct EventRange(JournalPart Part, IdRecord Record, lo
 internal sealed record EventChain(List<EventRange> Ranges, long LostTo = 0, QuorumException? Problem = null)
 {
     /// <summary>
-    /// A former cluster's record with a delete that the next cluster does not know of yet. That is normal during a move, and is a problem
-    /// only for a reader that lacks the snapshot.
+    /// A former owner's record that lists a delete, if that record has not been copied to the next cluster yet. Otherwise null. This state
+    /// is normal while the ID is moving, so <see cref="Problem"/> then applies only to a reader that lacks the snapshot of the deleted
+    /// events.
     /// </summary>
     public IdRecord? UnmovedRecord { get; init; }
 
@@ -40,6 +41,9 @@ internal sealed record EventChain(List<EventRange> Ranges, long LostTo = 0, Quor
         while (from <= to)
         {
             knownDeletedTo = Math.Max(knownDeletedTo, record.DeletedTo);
+
+            // Earlier is the link to the previous cluster, with the last sequence number there. It is set when the record is copied during
+            // a move.
             var wasRecordMoved = record.Earlier is not null;
             var earlier = record.Earlier ?? (formerOwners.Count > 0 ? await ReadLinkFromIdListAsync().AnyContext() : null);
             var earlierHead = earlier?.Head ?? 0;
@@ -49,7 +53,8 @@ internal sealed record EventChain(List<EventRange> Ranges, long LostTo = 0, Quor
             var consulted = await ReadPreviousRecordAsync(earlier).AnyContext();
             if (!earlier.Matches(record))
             {
-                // A cluster that was restored to an earlier point of the same history still has the first events.
+                // The previous cluster's record contradicts the link, so events are lost. If that cluster was merely restored to an earlier
+                // point of the same history, it still has the first events, and the search continues.
                 var isBehind = record.Head < earlier.Head && (earlier with { Head = record.Head, Writer = 0 }).Matches(record);
                 var hole = ClusterErrors.Hole(consulted, isBehind ? Math.Max(from, record.Head + 1) : from, to);
                 if (!chain.HasLoss) chain = new(chain.Ranges, Math.Max(chain.LostTo, to), hole);
@@ -57,7 +62,8 @@ internal sealed record EventChain(List<EventRange> Ranges, long LostTo = 0, Quor
             }
             else if (record.NeedsSnapshot && record.DeletedTo > knownDeletedTo && !chain.HasLoss)
             {
-                // Any later owner of the ID could have lost the snapshot that replaced the deleted events.
+                // The previous cluster has deleted events that no later cluster knows as deleted. If the record was already copied, one of
+                // the later owners was restored and has lost the snapshot that replaced them. Otherwise the copy is still pending.
                 var suspects = view.GetChain(id).TakeWhile(next => next != part);
                 var problem = wasRecordMoved
                     ? ClusterErrors.LostReplacement(suspects, part)

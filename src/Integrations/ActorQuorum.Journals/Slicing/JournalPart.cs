@@ -35,6 +35,7 @@ internal sealed class JournalPart
         NonUrgent = Open(isUrgent: false);
         Unqueued = Open(isUrgent: null);
 
+        // Null opens the store without a queue. The circuit breaker and the replacement check use that store themselves, so it has neither.
         QuorumStore Open(bool? isUrgent) =>
             new(new JournalClusterGateway(cluster.Name, isMapped, () => Connect(isUrgent), () => onMisrouted(this))
         {

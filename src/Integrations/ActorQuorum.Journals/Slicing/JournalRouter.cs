@@ -108,8 +108,12 @@ internal sealed class JournalRouter
         try
         {
             var share = part.FindShare(found);
+
+            // The share records the Raft cluster ID under which it was written, and a restore changes that ID.
             var isRestored = share is not null && share.RaftId != part.GetRaftId(found);
             await RefreshMapAsync(part, share, adoptsMap: !isRestored || AcceptsAnyMap, cancellationToken).AnyContext();
+
+            // A restored cluster is tolerated only while a tool with AcceptsAnyMap makes its first contact, before it has a map.
             if (isRestored && (part.IsMapped || !AcceptsAnyMap)) throw ClusterErrors.Restored(part);
             if (await part.Replacement.IsReplacedAsync(share, cancellationToken).AnyContext()) throw ClusterErrors.Replaced(part);
             return part.IsMapped ? part.Share = share ?? throw ClusterErrors.NoShare(part) : share;

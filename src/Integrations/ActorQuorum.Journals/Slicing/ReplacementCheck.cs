@@ -4,13 +4,14 @@ using ActorQuorum.StateMachine.Journal;
 namespace ActorQuorum.Journals.Slicing;
 
 /// <summary>
-/// Fences a cluster of a journal that was replaced by a restored one while it was down, and has since come back. Any thread can use this
-/// class.
+/// Keeps a journal from using an old cluster that was replaced by a restored one while it was down, and has since come back. Any thread can
+/// use this class.
 /// </summary>
 /// <remarks>
-/// The old cluster's own state still looks valid, so only the other clusters can expose it: accepting a replacement advances the version of
-/// the journal's map in two large leaps. After a cluster's first response, and after five seconds without one, this class reads the other
-/// clusters' versions, and rejects the response if the cluster is about two leaps behind.
+/// The old cluster's own state still looks valid, so only the other clusters can expose it. Each cluster stores a version of the journal's
+/// map (its list of clusters), and accepting a replacement advances that version by two large leaps. This class reads the other clusters'
+/// versions at a cluster's first response, and at each response that follows five seconds of silence. It rejects the response if the
+/// cluster is about two leaps behind.
 /// </remarks>
 internal sealed class ReplacementCheck(JournalRouter router, JournalPart part)
 {
@@ -24,7 +25,8 @@ internal sealed class ReplacementCheck(JournalRouter router, JournalPart part)
     public const long MissedVersions = 2 * Leap;
 
     /// <summary>
-    /// The detection threshold. It is lower because the replaced cluster may have committed a version that no other cluster knows.
+    /// A cluster that is at least this far behind counts as replaced. The value is below <see cref="MissedVersions"/>, because the old
+    /// cluster may have committed a few versions that the others never learned of.
     /// </summary>
     private const long MinMissedVersions = MissedVersions - (Leap / 2);
 
@@ -53,12 +55,13 @@ internal sealed class ReplacementCheck(JournalRouter router, JournalPart part)
     }
 
     /// <summary>
-    /// Runs after each response, not before the request, because a request can wait through a whole outage. It sends nothing extra while
-    /// the cluster responds regularly.
+    /// Throws if the cluster that has just responded was replaced. The check follows the response instead of preceding the request, because
+    /// a request can wait through a whole outage and then reach the old cluster. It sends no extra requests while the cluster responds
+    /// regularly.
     /// </summary>
     public async Task OnResponseAsync(bool isWrite)
     {
-        // A restore works on a single cluster, without a map of the others.
+        // Without a map there are no other clusters to ask, as when the restore command works on a single cluster.
         if (router.Current?.Map is null) return;
         await PollAfterSilenceAsync().AnyContext();
         if (router.Current!.Version - (part.Share?.Version ?? 0) < MinMissedVersions) return;

@@ -101,7 +101,8 @@ internal sealed class SlicedSnapshots(JournalRouter router, int chunkBytes, Func
             if (await Open(part).ReadPayloadAsync(manifest, isUrgent: true, cancellationToken).AnyContext() is { } payload)
                 return (ToKnown(view.Parts.IndexOf(part), sequenceNr, createdAt, manifest), payload);
 
-            // Chunks can vanish because the snapshot was replaced, but not twice for the same upload.
+            // Chunks are missing. That is normal if the snapshot was replaced during the read, but the next attempt then finds a different
+            // upload. Finding the same upload again means that it is corrupt.
             if (manifest.Upload == incomplete)
             {
                 throw new InvalidDataException(
@@ -115,9 +116,10 @@ internal sealed class SlicedSnapshots(JournalRouter router, int chunkBytes, Func
     }
 
     /// <summary>
-    /// Finds the latest matching snapshot that fits the ID's events. A snapshot that is stored beside the ID's record always fits, because
-    /// both are erased and restored together. Any other may be left over from a different history, and is then skipped. If the journal has
-    /// no events at all, it may have moved, so the recovery decides.
+    /// Finds the latest matching snapshot whose basis (the last event that it includes) is part of the ID's history. A snapshot in the same
+    /// cluster and key prefix as the ID's record needs no check, because both are erased and restored together. Any other snapshot may be
+    /// left over from before an erasure or a restore, and is skipped if it does not match. If the journal has no events for the ID, the
+    /// snapshot is returned and the recovery decides, because the application may have switched journals.
     /// </summary>
     private async Task<ListedSnapshot?> FindAsync(
         JournalView view, KeyName id, SnapshotCriteria criteria, CancellationToken cancellationToken)
@@ -129,7 +131,8 @@ internal sealed class SlicedSnapshots(JournalRouter router, int chunkBytes, Func
             var reader = new ChainReader(GetJournal(listed.Manifest.Journal), isUrgent: true);
             var location = (await reader.FindAsync(id, cancellationToken).AnyContext()).RequireNotErasing();
 
-            // A delayed save can have put an older snapshot into a newer cluster.
+            // Skip a snapshot that does not cover the deleted events. A delayed save can put such a snapshot into the current owner, which
+            // is searched first, while the required one is in a former owner.
             var isTooOld = location.Record is { NeedsSnapshot: true, IsSnapshotColocated: false }
                 && listed.SequenceNr < location.Record.DeletedTo;
             if (isTooOld && criteria == SnapshotCriteria.All) continue;

@@ -28,7 +28,9 @@ internal sealed class SnapshotDeleter(SlicedSnapshots snapshots, string persiste
             var surviving = FindSurvivingSnapshot(criteria);
             var deletesNewest = toDelete.Exists(listed => listed.SequenceNr >= (surviving?.SequenceNr ?? 0));
 
-            // A restore of one cluster can lose the events behind a snapshot in another, so verify the actor's state in that case too.
+            // Verify that the actor's history is still the stored one before deleting its newest snapshot. Do the same if the surviving
+            // snapshot is in another cluster than the deleted ones, because a restore of one cluster may have lost the events that it was
+            // built from.
             var spansClusters = surviving is not null && toDelete.Exists(listed => !surviving.IsIn(listed.Part));
             if ((deletesNewest || spansClusters) && actor?.Journal is not null)
             {
@@ -50,8 +52,8 @@ internal sealed class SnapshotDeleter(SlicedSnapshots snapshots, string persiste
         cancellationToken);
 
     /// <summary>
-    /// Returns the actor's current snapshot if this delete leaves it in place. Otherwise it returns null, and no delete of events may run
-    /// concurrently.
+    /// Returns the actor's current snapshot if this delete leaves it in place, and otherwise null. After a null result, the caller must not
+    /// run a delete of events concurrently, because that delete would rely on the snapshot.
     /// </summary>
     public KnownSnapshot? FindSurvivingSnapshot(SnapshotCriteria criteria) =>
         actor?.Snapshot is { } known && !criteria.Matches(known.SequenceNr, known.Timestamp) ? known : null;
@@ -70,7 +72,9 @@ internal sealed class SnapshotDeleter(SlicedSnapshots snapshots, string persiste
         if (surviving is not null && condition is null) await surviving.RequireAsync(_id, cancellationToken).AnyContext();
         var hasOwnPrefix = actor?.Journal is { } journal && journal.Keys.Prefix != part.Keys.Prefix;
 
-        // A delete marker lets a recovery detect that a restore of the owner has lost the newer snapshot.
+        // In a former owner, write a delete marker, which lets a recovery detect that a restore of the owner has lost the newer snapshot.
+        // The ID's records normally reveal that, but not if they are still being copied, are under another key prefix, or expect the
+        // snapshot in the former owner.
         if (part != owner && (!isSettled || hasOwnPrefix || await IsSnapshotColocatedAsync(view, part, cancellationToken).AnyContext()))
             await DeleteMarkers.WriteAsync(view, part, _id, cancellationToken).AnyContext();
         foreach (var listed in toDelete)
@@ -90,8 +94,9 @@ internal sealed class SnapshotDeleter(SlicedSnapshots snapshots, string persiste
     }
 
     /// <summary>
-    /// Whether a former owner's record still expects its snapshot in the same cluster, as it can after a restore has undone a move's
-    /// changes. A delete marker is then needed to show why the snapshot is gone.
+    /// Whether a former owner's record still says that its snapshot is in the same cluster. Moving the ID clears that flag, but a restore
+    /// of the former owner can bring it back. Without a delete marker, the missing snapshot would then look as if the actor no longer
+    /// needed any.
     /// </summary>
     private async Task<bool> IsSnapshotColocatedAsync(JournalView view, JournalPart former, CancellationToken cancellationToken)
     {
@@ -127,7 +132,8 @@ internal sealed class SnapshotDeleter(SlicedSnapshots snapshots, string persiste
         var replacements = await snapshots.ListMetadataAsync(view, _id, replacing, cancellationToken).AnyContext();
         if (replacements.Exists(listed => !criteria.Matches(listed.SequenceNr, listed.Manifest.Timestamp))) return;
 
-        // Repeat, because the slice can move again while its records are being copied.
+        // Only the owner's record can be changed, so finish copying the records there. Repeat that once per owner, because the ID can move
+        // again meanwhile.
         HashSet<string> settled = [];
         while (!location.IsAtOwner && settled.Add(location.View.GetOwner(_id).Name))
         {

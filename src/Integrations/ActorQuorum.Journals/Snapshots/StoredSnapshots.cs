@@ -22,8 +22,8 @@ internal sealed class StoredSnapshots(JournalPart part, int chunkBytes)
 
     /// <summary>Saves a snapshot, and returns the create revision of its key, or null if a condition is false.</summary>
     /// <remarks>
-    /// It calls <paramref name="check"/> before it replaces an existing snapshot, which could belong to a persistence ID that was erased
-    /// and reused.
+    /// Before it replaces an existing snapshot, it calls <paramref name="check"/>, which throws if the saver is outdated. The persistence
+    /// ID may have been erased and reused, and the existing snapshot would then belong to the new actor.
     /// </remarks>
     public async Task<long?> TrySaveAsync(
         KeyName id, long sequenceNr, SnapshotManifest whole, List<Compare> conditions, Func<Task>? check,
@@ -31,8 +31,8 @@ internal sealed class StoredSnapshots(JournalPart part, int chunkBytes)
     {
         var bytes = whole.Payload.Bytes;
 
-        // Require that the cluster belongs to the journal. An emptied cluster would accept the write, and the data would then keep it from
-        // rejoining.
+        // In a multi-cluster journal, each member cluster has a share key with its identity. Require that key, because a cluster that was
+        // emptied would otherwise accept the write, and a cluster with stray data cannot rejoin the journal.
         Compare[] isMember = part.IsMapped ? [Txn.Exists(_keys.Share)] : [];
         var txn = new TxnRequest { Compare = { conditions, isMember } };
         if (bytes.Length <= Uploads.ChunkBytes)

@@ -27,7 +27,9 @@ internal static class CommandSender
             var result = await store.SendAsync(kind, request.Written, cancellationToken).AnyContext();
             if (result.Code == Rejection.UnknownCommand.Code) return null;
 
-            // An older release rejects a newer form of a known command as malformed. The cluster's name can precede that error.
+            // An older release rejects a newer form of a known command as malformed, which also means unsupported. The newer forms are an
+            // append above the first feature level, and a change to a projection. Search the whole error text, because the cluster's name
+            // can precede it.
             var isMalformed = EtcdErrors.Mentions(result.Error, ErrorCode.Malformed);
             if (isMalformed && kind == CommandKind.Append && AppendBatch.GetLevel(request.Written) > FeatureLevel.Appends) return null;
             if (isMalformed && kind == CommandKind.ChangeJournal && JournalChange.Read(request.Written.ToArray())?.IsForProjection == true)

@@ -23,8 +23,9 @@ internal sealed class EventDeleter(QuorumStore store, PersistenceKeys keys)
     private readonly StoreReader _reader = new(store);
 
     /// <summary>
-    /// Sends each command, which deletes whole event records or trims the first events from one, together with an update of the persistence
-    /// ID's state. If it returns false because the cluster is too old for that, the command is sent alone.
+    /// An optional sender that combines each delete with an update of the persistence ID's metadata. It receives either a batch of whole
+    /// event records, or a trim of the first events of one record. It returns false if the cluster is too old for the combined command, and
+    /// the delete is then sent alone.
     /// </summary>
     public Func<DeleteBatch?, RecordTrim?, Task<bool>>? TrySendWithRecord { get; init; }
 
@@ -60,7 +61,8 @@ internal sealed class EventDeleter(QuorumStore store, PersistenceKeys keys)
                     return;
                 }
 
-                // The empty tag stands for the record itself. It comes last, because a retried delete needs the record to find its tags.
+                // Add one entry per tag, and then one with an empty tag (default), which deletes the record itself. The record goes last,
+                // because a retried delete must read it to find its tags.
                 var recordEntries = GetEntries(entry, record, [.. record.GetTags().Select(KeyName.Of), default]);
                 sizeBytes += entry.Value.Length;
                 if (deletes.Entries.Count + recordEntries.Count > EntriesPerDelete || sizeBytes > RecordBytesPerDelete)

@@ -118,6 +118,7 @@ internal sealed class RecordCommitter(QuorumStore store, PersistenceKeys keys, I
     {
         while (writes.Count > 0)
         {
+            // A transaction holds at most one write per persistence ID, and needs one operation for the journal's last-write key.
             var (ids, operations) = (new HashSet<string>(), 1);
             bool Fits(RecordWrite write) => ids.Add(write.PersistenceId) && (operations += write.OperationCount) <= Txn.MaxFlatOperations;
             var count = Math.Max(1, writes.TakeWhile(Fits).Count());

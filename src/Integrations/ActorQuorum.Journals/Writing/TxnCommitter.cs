@@ -62,10 +62,13 @@ internal sealed class TxnCommitter(QuorumStore store, PersistenceKeys keys)
             var (response, _) = await store.CommitAsync(Build(writes, epoch), CancellationToken.None).AnyContext();
             if (response.Succeeded) return true;
 
-            // The failure branch has read the current epoch and the journal's last write.
+            // The failure branch has read the current epoch and the journal's last write. An epoch covers a limited range of revisions, so
+            // start the next one if the last write has reached its end.
             var current = Epoch.Read(response.Responses[0].ResponseRange);
             if (response.Responses[1].ResponseRange.Kvs is [var lastWrite] && lastWrite.ModRevision >= current.End)
                 current = await StartEpochAfterAsync(current).AnyContext();
+
+            // The cached epoch was still valid, so a sequence number must have conflicted.
             if (current == epoch) return false;
             _epoch = current;
         }
@@ -88,8 +91,8 @@ internal sealed class TxnCommitter(QuorumStore store, PersistenceKeys keys)
     }
 
     /// <summary>
-    /// Builds the transaction. It stays flat and uses single keys where possible, so that the nodes need no cost estimate and the response
-    /// stays below 2 KiB.
+    /// Builds the transaction. It avoids nesting and key ranges where possible, because a node must estimate the cost of such transactions
+    /// before it runs them. This also keeps the response below 2 KiB.
     /// </summary>
     private TxnRequest Build(IReadOnlyList<RecordWrite> writes, Epoch epoch)
     {

@@ -58,6 +58,7 @@ internal sealed class WriteBatcher(RecordCommitter committer)
 
     private async Task SendAsync()
     {
+        // This loop sends the writes of many callers, so it must not run under the trace of the one that started it.
         Activity.Current = null;
         while (TakeBatch() is { } batch)
         {
@@ -66,7 +67,8 @@ internal sealed class WriteBatcher(RecordCommitter committer)
             if (batch.Count == 0) continue;
             var failure = await committer.CommitAsync(batch).AnyContext();
 
-            // Otherwise the waiting writes would run into Akka's timeout, which does not name the cause.
+            // If the cluster has no leader, fail the waiting writes with the same error. They would otherwise run into Akka's timeout,
+            // which does not name the cause.
             if (failure is QuorumException { Error: QuorumError.NoLeader or QuorumError.LeaderUnreachable })
                 foreach (var write in TakeAll()) write.TrySetException(failure);
         }

@@ -22,10 +22,12 @@ internal sealed class ConnectionMemory(ConnectionBudget connectionBudget, Action
     /// <summary>Blocks are charged in groups of this size. The first group is included in the connection's fixed cost.</summary>
     public const int StepBlocks = 4;
 
-    /// <summary>The charge per group. Each block counts double, because it can keep a whole stream object alive.</summary>
+    /// <summary>
+    /// The charge per group. Each block is charged twice its size, because it can also keep the objects of an HTTP/2 stream alive.
+    /// </summary>
     private const int StepBytes = 2 * StepBlocks * BlockBytes;
 
-    /// <summary>The value of the charged bytes once the connection has closed.</summary>
+    /// <summary>The sentinel value of <see cref="_chargedBytes"/> after the connection has closed.</summary>
     private const long Closed = -1;
 
     /// <summary>A connection counts as fast if it has transferred this many blocks within a second.</summary>
@@ -129,7 +131,8 @@ internal sealed class ConnectionMemory(ConnectionBudget connectionBudget, Action
             }
 
             var isUpdated = Interlocked.CompareExchange(ref _chargedBytes, needed, charged) == charged;
-            // Return the surplus after a successful decrease, or undo the reservation after an increase that lost the race.
+            // Return the difference to the budget in two cases: a decrease was stored, or an increase was reserved above but another thread
+            // changed the charge first.
             if (isUpdated == needed < charged) connectionBudget.Budget.Return(Math.Abs(needed - charged));
         }
     }

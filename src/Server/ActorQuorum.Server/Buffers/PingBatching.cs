@@ -87,8 +87,8 @@ internal sealed class PingBatching(IDuplexPipe transport, TimeProvider time) : P
         _lastAckAt = time.GetTimestamp();
         if (!isFrequent) return false;
 
-        // Never delay the following flush, even if the timer flushes first, so that Kestrel still gets backpressure from a client that does
-        // not read.
+        // Make sure that the next flush is not delayed too, even if the timer flushes first. Kestrel gets backpressure only from a real
+        // flush, and needs it when a client sends pings but does not read.
         _beginsWithAck = false;
         lock (_gate)
         {

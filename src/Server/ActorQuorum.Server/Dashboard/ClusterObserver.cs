@@ -102,7 +102,8 @@ internal static class ElectionTimeline
             .Take(MaxElections)
             .Select(term =>
             {
-                // Prefer the most complete record. Among those, the oldest is closest to the actual time of the election.
+                // Prefer a record that names the leader and the cause. Among those, take the earliest, because it was made closest to the
+                // actual election.
                 var (from, record) = term.OrderByDescending(entry => !entry.Record.Leader.IsNone)
                     .ThenByDescending(entry => entry.Record.Cause != ElectionCause.Unknown)
                     .ThenByDescending(entry => entry.Record.Age).First();
