@@ -10,6 +10,10 @@ internal sealed partial class LoadConnection
     private const byte Padded = 0x8;
     private const byte Priority = 0x20;
 
+    /// <summary>
+    /// Handles all complete frames, and keeps a partial frame for the next read. Once half of the receive window is used, grants those
+    /// bytes to the server again.
+    /// </summary>
     private void HandleFrames(Workload load, long measureFrom)
     {
         var input = _input.AsSpan(0, _inputLength);

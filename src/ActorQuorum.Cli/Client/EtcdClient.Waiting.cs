@@ -51,8 +51,9 @@ internal sealed partial class EtcdClient
             }
             catch (CallFailedException e) when (e.MayHaveEffect && Time.GetElapsedTime(startedAt) > timeout)
             {
-                // A stream that stayed open for longer than the timeout counts as progress even without messages. A rejected call does not
-                // count, because a node without a leader can delay a call before it rejects the call.
+                // A stream that stayed open for longer than the timeout counts as progress even without messages, which restarts the time
+                // allowed for reconnecting. MayHaveEffect excludes calls that the node rejected, because a node without a leader can hold a
+                // call for a long time before rejecting it.
                 attempt.OnProgress();
                 throw;
             }
@@ -90,7 +91,8 @@ internal sealed partial class EtcdClient
 
     private Task<T> StreamAsync<T>(Func<StreamAttempt, Task<T>> runAttempt, TimeSpan retryTimeout, CancellationToken cancellationToken)
     {
-        // The affinity ends when the session switches to a cluster with another ID, where the stream cannot be resumed.
+        // This object tracks the session's tie to its current cluster (its "home"). The tie ends when the session switches to a cluster
+        // with another ID, where the stream cannot be resumed.
         var clusterAffinity = _session.Home.Epoch;
         var rules = new CallRules(RetryMode.Stream, new(Time.GetTimestamp(), retryTimeout));
         return TranslateAsync(_session.Runner.StreamAsync(AttemptAsync, rules, Time, cancellationToken));

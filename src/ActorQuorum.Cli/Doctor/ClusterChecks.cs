@@ -69,6 +69,10 @@ internal sealed class ClusterChecks(IReadOnlyList<ExaminedMember> members, DateT
         return check;
     }
 
+    /// <summary>
+    /// Checks that every member knows a leader and is ready. A readiness failure is left out if it only repeats a problem that the member
+    /// reports anyway.
+    /// </summary>
     private Check CheckLeader()
     {
         var check = ClaimProblems(new("leader"), ProblemKind.NoQuorum, ProblemKind.NoLeader);

@@ -95,7 +95,8 @@ internal sealed class JournalChecks(
             var members = await new MemberExaminer(client, timeout).ExamineAllAsync();
             List<Check> checks = [.. cluster.Name == connection.EntryName ? [] : runClusterChecks(client, members)];
 
-            // Applications find the first cluster through their own settings, and only the others through the endpoints in the map.
+            // Warn if the map lists only one member of a multi-member cluster, which is a single point of failure. The first cluster is
+            // exempt, because applications find it through their own settings instead of the map.
             var isFoundByMap = cluster.Name != JournalMap.FirstClusterName && members.Length > 1;
             if (isFoundByMap && cluster.Endpoints is [var only] && Array.Exists(members, member => member.Address == only))
             {

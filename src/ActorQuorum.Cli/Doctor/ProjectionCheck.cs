@@ -18,7 +18,7 @@ internal static class ProjectionCheck
         var registrations = await Task.WhenAll(view.Parts.Select(part => ProjectionRegistration.ListAsync(part, default)));
         var check = new Check("projections");
 
-        // A projection has one registration (its stored offset and state) in each cluster of the journal.
+        // A journal can span several clusters (its parts), and each stores a registration of the projection with its offset and state.
         foreach (var perCluster in registrations.SelectMany(own => own).GroupBy(stored => stored.Name))
         {
             var subject = $"The projection '{perCluster.Key}' of journal '{router.Keys.Prefix}'";

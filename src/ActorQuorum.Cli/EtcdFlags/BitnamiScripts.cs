@@ -45,8 +45,8 @@ internal static class BitnamiScripts
 
     /// <summary>
     /// Prints whether this node is still a member, in etcd's words. Before each restart, the scripts run the node until it logs that it has
-    /// either connected to a peer or been removed. They delete the data in the second case, so only a response from a quorum of the node's
-    /// own cluster is trusted.
+    /// either connected to a peer or been removed. The scripts delete the data of a removed node, so this method reports a removal only if
+    /// a quorum of the node's own cluster confirms it.
     /// </summary>
     public static async Task ReportMembershipAsync(NodeOptions options)
     {

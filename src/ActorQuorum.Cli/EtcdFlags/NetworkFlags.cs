@@ -29,9 +29,9 @@ internal sealed class NetworkFlags(FlagTranslation translation)
         if (_flags["initial-cluster-state"] is { Text: not ("new" or "existing") } state)
             throw state.Error($"must be new or existing, but is \"{state.Text}\".");
 
-        // To join, etcd contacts the other members at their peer addresses. Here those speak only Akka.Remote, so guess the client
-        // addresses: members on different hosts normally share the client port, and members on one host normally have the same offset
-        // between client and peer port.
+        // A joining etcd node contacts the other members at their peer addresses. ActorQuorum needs their client addresses instead, which
+        // no flag provides, so they are guessed. A member on another host is assumed to use this node's client port. A member on this host
+        // is assumed to have the same offset between its client and peer ports as this node.
         translation.JoinAddresses =
         [
             .. from other in members
@@ -47,7 +47,8 @@ internal sealed class NetworkFlags(FlagTranslation translation)
     {
         EtcdUrl[] listen = [.. Urls("listen-client-urls", EtcdDefaults.ClientUrl), .. EtcdUrl.ReadAll(_flags["listen-client-http-urls"])];
 
-        // Line 0 means that the value is from a flag or an environment variable, not from the YAML file.
+        // As in etcd, --advertise-client-urls is required unless the listen URLs come from the YAML file. Line 0 means a flag or an
+        // environment variable.
         if (_flags["listen-client-urls"] is { Origin.Line: 0 } given && _flags["advertise-client-urls"] is null)
             throw given.Error("needs --advertise-client-urls, the URL that clients use.");
         var advertised = Urls("advertise-client-urls", EtcdDefaults.ClientUrl);
@@ -92,7 +93,8 @@ internal sealed class NetworkFlags(FlagTranslation translation)
     }
 
     /// <summary>
-    /// Translates <c>--host-whitelist</c> and <c>--cors</c>. Without them, every host name and origin is accepted as in etcd, unless the
+    /// Translates <c>--host-whitelist</c> and <c>--cors</c> into one list of allowed hosts, which always includes the advertised hosts.
+    /// Every host is allowed if the given flags all contain <c>*</c>. Without these flags, every host is allowed as in etcd, unless the
     /// node listens only on loopback addresses.
     /// </summary>
     private void TranslateHosts(EtcdUrl[] listen, EtcdUrl[] advertised)

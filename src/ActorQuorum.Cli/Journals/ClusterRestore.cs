@@ -34,7 +34,7 @@ internal static class ClusterRestore
         if (restore.FindSpaceWarning() is { } warning) ErrorLine.Write(warning);
         if (index.Endpoints.Count == 1) return;
 
-        // Start the node only to rewrite the map, without a client-facing server and without role scripts.
+        // Start the node only to rewrite the map. It serves no clients, and the user's scripts for role changes (Roles) are turned off.
         using var timeout = new CancellationTokenSource(s_timeout);
         try
         {
@@ -49,8 +49,8 @@ internal static class ClusterRestore
     }
 
     /// <summary>
-    /// Rewrites the cluster map of one key prefix. It retries, because the node must first elect itself and, for an older backup, raise the
-    /// feature level.
+    /// Rewrites the cluster map of one journal (key prefix). It retries, because the node must first elect itself and, for a backup from an
+    /// older release, enable the newer storage features (raise its feature level).
     /// </summary>
     private static async Task SeparateAsync(
         QuorumStore store, PersistenceKeys keys, BackupIndex index, IReadOnlyDictionary<string, string> endpoints,

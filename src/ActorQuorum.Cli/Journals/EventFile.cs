@@ -92,8 +92,8 @@ internal static class EventFile
         long.TryParse(text, NumberStyles.HexNumber, CultureInfo.InvariantCulture, out var number) ? number : throw new FormatException();
 
     /// <summary>
-    /// Reads the fingerprint that identifies an event: its sequence number in the property <paramref name="name"/>, and the number that
-    /// identifies its writer.
+    /// Reads an event's fingerprint: its sequence number, from the property <paramref name="name"/>, and a hash of the actor incarnation
+    /// that wrote it.
     /// </summary>
     private static EventFingerprint GetFingerprint(JsonElement json, string name) =>
         new(GetCount(json, name), Get(json, "last_writer", "a whole number", value => value.GetInt32()));

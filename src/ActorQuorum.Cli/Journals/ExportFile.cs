@@ -18,6 +18,10 @@ internal static class ExportFile
     /// Exports one persistence ID, or all of them if <paramref name="id"/> is null. Prints a warning for each persistence ID whose actor
     /// could not recover from the file.
     /// </summary>
+    /// <remarks>
+    /// An <see cref="ExportedRecord"/> holds a persistence ID's metadata, including how far its events are deleted. If the record requires
+    /// a snapshot, the export itself reports a missing one as a problem. Otherwise deleted events without a snapshot only get a notice.
+    /// </remarks>
     public static async Task<(long Events, long Snapshots)> WriteAsync(
         JournalRouter router, SlicedSnapshots snapshots, string? id, Stream stream)
     {

@@ -39,10 +39,13 @@ internal sealed class JournalConnection : IDisposable
 
     public JournalRouter Router { get; }
 
+    /// <summary>Connects to the journal's clusters.</summary>
     /// <param name="entry">Any cluster of the journal. The caller disposes it.</param>
     /// <param name="keys">The journal's key prefix.</param>
     /// <param name="given">The endpoints of other clusters that were given on the command line.</param>
-    /// <param name="acceptsAnyMap">See <see cref="JournalRouter.AcceptsAnyMap"/>.</param>
+    /// <param name="acceptsAnyMap">
+    /// Whether to continue if the entry cluster was restored from a backup, although its map may still list the original clusters.
+    /// </param>
     public static async Task<JournalConnection> OpenAsync(EtcdClient entry, PersistenceKeys keys, NamedClusters given, bool acceptsAnyMap)
     {
         var (name, map, isRestored) = await IdentifyAsync(entry.Store(), keys);
@@ -73,7 +76,8 @@ internal sealed class JournalConnection : IDisposable
     }
 
     /// <summary>
-    /// Connects with the login to those endpoints that are trusted. If none is, connects to all of them without the login.
+    /// Connects with the login to the trusted endpoints, which are those from the command line, or all with <c>--trust-map</c>. If none is
+    /// trusted, connects to all of them without the login.
     /// </summary>
     private EtcdClient Connect(IReadOnlyList<string> endpoints)
     {

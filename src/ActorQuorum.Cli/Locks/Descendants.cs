@@ -36,7 +36,8 @@ internal static partial class Descendants
 
     /// <summary>Creates the tree of all descendants.</summary>
     /// <remarks>
-    /// A zombie counts as a descendant until it is reaped, so a scan cannot miss a process that forks and exits during the scan.
+    /// A descendant may fork and exit while the tree is being scanned. Its zombie stays visible until the next scan reaps it, so the tree
+    /// does not look empty while the new child is running.
     /// </remarks>
     /// <param name="isWork">Selects the processes that must end with the lock.</param>
     /// <param name="command">The child whose exit code .NET reads, so that it is not reaped here, or null.</param>

@@ -38,7 +38,7 @@ internal static class GuardedProcess
     private static async Task<int> RunSupervisedAsync(string[] command, RenewedLease lease, Func<ProcessStartInfo, Process> start)
     {
         // A shell can leave this process with children of its own, such as a "tee" for its output. In that case orphans are not adopted,
-        // because their descendants would be mistaken for the command's.
+        // because this process could not tell the command's descendants from those children, and would kill both.
         var adoptsOrphans = !Descendants.Exist;
         if (adoptsOrphans) Descendants.AdoptOrphans();
         using var deadlines = new DeadlineWriter(lease);

@@ -59,7 +59,8 @@ internal static partial class Supervisor
         var exited = command.WaitForExitAsync();
         var mustTerminate = !await WaitAsync(lease.GetTimeUntilAtRisk);
 
-        // A command that ends by itself may have started a daemon on purpose.
+        // A command that ends by itself may have started a daemon on purpose, so daemons are then spared. There is nothing to stop if the
+        // command has exited and left no descendants, or if it exited normally and the rest end within the settle time.
         var hasExitedNormally = !mustTerminate && !signals.HasSignal && !IsSignalExit(command.ExitCode);
         var tree = Descendants.CreateTree(isWork: process => !hasExitedNormally || !process.IsDaemon(self), command);
         if (!mustTerminate && (!Descendants.Exist || (hasExitedNormally && await tree.WaitAsync(s_settleTime, () => lease.IsAtRisk))))
@@ -67,7 +68,8 @@ internal static partial class Supervisor
 
         if (hasExitedNormally) ErrorLine.Write("stopping the command's background processes; start them with setsid or nohup to keep them");
 
-        // Skip the graceful SIGTERM if the lease is already lost, because another holder may be running.
+        // Skip the graceful SIGTERM if the lease is already lost, because another holder may be running. Then kill whatever remains when
+        // the lease is lost or the grace period ends.
         if (!lease.IsLost) tree.Signal(ProcessEntry.Terminate);
         if (!await WaitAsync(lease.GetTimeUntilLost) || !await tree.WaitAsync(s_grace, () => lease.IsLost))
             await Descendants.KillAsync(tree);

@@ -45,7 +45,8 @@ internal static class LogSetup
     }
 
     /// <summary>
-    /// Applies <c>logging.levels.roles</c> to role changes. That needs a filter, because they are logged in the election's category.
+    /// Applies <c>logging.levels.roles</c> to role changes. They are logged at Information in the election's category, so that category
+    /// must let Information through, and a filter then applies the right level to each line.
     /// </summary>
     private static void FilterRoleChanges(LoggerConfiguration log, CategoryLevels levels, LogEventLevel general)
     {

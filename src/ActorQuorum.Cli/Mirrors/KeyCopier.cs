@@ -22,7 +22,8 @@ internal sealed class KeyCopier(MirrorSide source, MirrorSide target, MirrorStat
     public long Keys { get; private set; }
 
     /// <summary>
-    /// Whether the target's key is an up-to-date copy. It must have no lease, which an interrupted <c>--finish</c> may have attached.
+    /// Whether the target's key is an up-to-date copy. A key with a lease does not count: an interrupted <c>--finish</c> attached that
+    /// lease, and the key must be rewritten before it expires.
     /// </summary>
     public static bool IsCopy(KeyValue expected, KeyValue actual) => expected.Value == actual.Value && actual.Lease == 0;
 
@@ -85,7 +86,9 @@ internal sealed class KeyCopier(MirrorSide source, MirrorSide target, MirrorStat
             ExitCode.Failed, "the source has Akka.Persistence keys, which depend on their revisions. Migrate it with a snapshot instead.");
 
     /// <summary>
-    /// Records the lease of each key, and remembers the newest key version as the state's <see cref="VersionFingerprint"/>.
+    /// Records the lease of each key. Also stores a fingerprint of the newest key version in the mirror's state, which later reveals
+    /// whether the source was restored or replaced. <paramref name="mayClearCache"/> is false during <c>--finish</c>, which still needs the
+    /// cached TTLs.
     /// </summary>
     private async ValueTask<IEnumerable<KeyValue>> RecordLeasesAsync(IReadOnlyCollection<KeyValue> pairs, bool mayClearCache)
     {

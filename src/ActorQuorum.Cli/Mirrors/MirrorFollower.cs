@@ -38,8 +38,8 @@ internal sealed class MirrorFollower(MirrorSide source, MirrorSide target, Mirro
     {
         while (true)
         {
-            // The pages can be newer than this revision. That is harmless, because the watch replays their changes and arrives at the same
-            // values.
+            // The comparison reads the latest data, which can be newer than this revision. That is harmless, because the watch starts at
+            // this revision, replays those changes and arrives at the same values.
             var revision = await history.CheckAsync();
             state.Save(revision, isComplete: false);
             copier.Leases.Clear();
@@ -111,7 +111,7 @@ internal sealed class MirrorFollower(MirrorSide source, MirrorSide target, Mirro
         }
         catch (QuorumException)
         {
-            // The next call waits for the source, and reports it if it does not return.
+            // The connection failed. The mirror's next call to the source retries, and fails the command if the source stays unreachable.
         }
 
         return "The connection to the source was lost.";
@@ -128,7 +128,7 @@ internal sealed class MirrorFollower(MirrorSide source, MirrorSide target, Mirro
         {
             foreach (var change in response.Events) changes[change.Kv.Key] = change.Kv;
 
-            // The next fragment can have more changes of the last revision.
+            // A fragment may end in the middle of a revision, so only the previous revision is known to be complete.
             if (response.Events is [.., var last]) revision = last.Kv.ModRevision - (response.Fragment ? 1 : 0);
         }
 

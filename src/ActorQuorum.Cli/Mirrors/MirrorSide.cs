@@ -164,8 +164,9 @@ internal sealed class MirrorSide(string option, Session endpoints, Session pages
         (await CallAsync((node, options) => EtcdMethods.KeepAlive(node.Calls, id, options))).TTL > 0;
 
     /// <summary>
-    /// Whether two sides with the same cluster ID are really one cluster. The ID is derived from names, so separate clusters can share it.
-    /// The test grants a temporary lease on one side and looks for it on the other, which changes neither keys nor the revision.
+    /// Whether two sides with the same cluster ID are really one cluster. The ID is derived from the cluster's configured names, so
+    /// separate clusters can share it. The test grants a temporary lease on one side and looks for it on the other, which changes neither
+    /// keys nor the revision.
     /// </summary>
     public async Task<bool> IsSameClusterAsync(MirrorSide other)
     {

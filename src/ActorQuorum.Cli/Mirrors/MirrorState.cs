@@ -93,6 +93,10 @@ internal sealed class MirrorState : IDisposable
     /// <summary>Whether the source was found to be restored or replaced.</summary>
     public bool IsSourceReplaced { get; private set; }
 
+    /// <summary>
+    /// Identifies the target in the file. If both clusters have the same ID, the hash of the target's addresses is used, so that swapping
+    /// <c>--from</c> and <c>--to</c> is detected.
+    /// </summary>
     private ulong StoredTarget => Source == Target ? _targetAddressHash : Target;
 
     public void SaveSourceAsReplaced()
@@ -112,7 +116,8 @@ internal sealed class MirrorState : IDisposable
         _file.Write(Encoding.ASCII.GetBytes($"{line,-(LineBytes - 1)}\n"));
         _file.SetLength(LineBytes);
 
-        // Mere progress needs no flush, because resuming from an older revision only copies some changes again.
+        // Flush only when a comparison of all keys begins or ends, or the mirror finishes. Ordinary progress needs no flush, because
+        // resuming from an older revision only copies some changes again.
         if (!isComplete || !IsComplete) Flush();
         Revision = revision;
         IsComplete = isComplete;

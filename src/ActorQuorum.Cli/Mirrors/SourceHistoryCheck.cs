@@ -54,6 +54,7 @@ internal sealed class SourceHistoryCheck
     private CommandFailedException OtherHistoryAt(long revision) =>
         StopPermanently($"has a different history at revision {revision}, so it was restored or replaced");
 
+    /// <summary>Whether the source provably lacks the sample key version. Returns false if that cannot be determined.</summary>
     private async Task<bool> ContradictsAsync(VersionFingerprint fingerprint)
     {
         var request = new RangeRequest { Key = fingerprint.Key, Revision = fingerprint.Revision, Limit = MaxCandidates };
@@ -79,7 +80,8 @@ internal sealed class SourceHistoryCheck
             throw StopPermanently($"has gone back from revision {_highestRevision} to {header.Revision}, so it has lost data");
         var seenRevision = Math.Max(_highestRevision, _state.Revision);
 
-        // A restored ActorQuorum cluster jumps far ahead in revisions, so after such a jump ask whether it still has the history.
+        // A restored ActorQuorum cluster skips many revisions, so its revision does not decrease. After a jump of that size, ask the source
+        // whether it has lost the revision that the mirror saw last.
         var mayHaveSkipped = seenRevision > 0 && header.Revision - seenRevision >= RollbackDetector.MinSkippedRevisions;
         if (mayHaveSkipped && await _source.HasLostAsync(seenRevision)) throw OtherHistoryAt(seenRevision);
         _highestRevision = header.Revision;

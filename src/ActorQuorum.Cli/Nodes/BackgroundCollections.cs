@@ -12,8 +12,8 @@ namespace ActorQuorum.Cli.Nodes;
 internal sealed class BackgroundCollections(TimeSpan electionTimeout)
 {
     /// <summary>
-    /// A blocking collection takes about one second per GiB, and a heap counts as large if that would exceed a third of the election
-    /// timeout.
+    /// The heap size that counts as large, per second of election timeout. A blocking collection takes about one second per GiB, and must
+    /// not take more than a third of the timeout.
     /// </summary>
     private const double LargeBytesPerSecond = (1 << 30) / 3.0;
 
@@ -43,6 +43,9 @@ internal sealed class BackgroundCollections(TimeSpan electionTimeout)
         return new Timer(_ => collections.Check(TimeProvider.System.GetElapsedTime(startedAt)), null, s_period, s_period);
     }
 
+    /// <summary>
+    /// Whether to trigger a collection: the heap is large, the GC's background thread is about to end, and the node was busy recently.
+    /// </summary>
     /// <param name="now">The time since the start.</param>
     /// <param name="heapBytes">The size of the heap.</param>
     /// <param name="allocatedBytes">All allocations since the start.</param>

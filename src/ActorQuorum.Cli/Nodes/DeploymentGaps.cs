@@ -21,7 +21,8 @@ internal static class DeploymentGaps
     private static readonly string[] s_peerRules = ["min-version", "cipher-suites", "allowed-common-names", "allowed-hostnames"];
 
     /// <summary>
-    /// Adds a warning for each gap, and returns the settings with the affected features turned off, so that the rest can be validated.
+    /// Adds a warning for each missing or unusable file, and for unprotected peer connections. Returns the settings with the affected
+    /// features turned off, so that the rest can be validated.
     /// </summary>
     public static NodeOptions DowngradeToWarnings(NodeOptions options, List<string> warnings)
     {

@@ -87,8 +87,8 @@ internal sealed class NodeProcess : IAsyncDisposable
     }
 
     /// <summary>
-    /// Stops the node without removing it from the cluster. After the drain, it waits up to <see cref="StopTimeout"/>, or longer if a
-    /// role script is still running.
+    /// Stops the node without removing it from the cluster. After the drain, it waits up to <see cref="StopTimeout"/>, or longer if a role
+    /// script (a user's command that runs when the node gains or loses leadership) is still running.
     /// </summary>
     /// <param name="request">Whether to drain the requests and transfer leadership first.</param>
     /// <param name="requestedAgain">Completes on a second stop request, such as another Ctrl-C, which cuts the wait short.</param>

@@ -10,7 +10,7 @@ internal sealed class ServiceManager
     private readonly SystemdNotifier _notifier = new();
     private string? _progress;
 
-    // Role scripts and child nodes must not inherit the socket, or they would report the state of the whole service.
+    // Child processes, such as the user's scripts, must not inherit the socket, or they would report the state of the whole service.
     public ServiceManager() => Environment.SetEnvironmentVariable("NOTIFY_SOCKET", null);
 
     public bool IsListening => _notifier.IsEnabled;

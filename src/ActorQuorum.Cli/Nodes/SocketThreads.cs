@@ -31,7 +31,7 @@ internal static class SocketThreads
         }
         finally
         {
-            // Role scripts must not inherit them.
+            // Child processes, such as the user's scripts, must not inherit these variables.
             Environment.SetEnvironmentVariable(Inline, null);
             Environment.SetEnvironmentVariable(Count, null);
         }

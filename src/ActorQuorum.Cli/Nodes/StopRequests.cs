@@ -76,7 +76,8 @@ internal sealed class StopRequests : IDisposable
 
     private void Request()
     {
-        // When Windows shuts down, a service gets both a signal and a request of the service manager.
+        // A second request cuts the shutdown short, except in a Windows service. When Windows shuts down, a service gets both a signal and
+        // a request from the service manager, which are really one request.
         if (!_requested.TrySetResult(StopRequest.Signal) && !WindowsService.Stopping.CanBeCanceled)
             _requestedAgain.TrySetResult();
     }

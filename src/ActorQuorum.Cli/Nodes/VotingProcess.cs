@@ -80,7 +80,10 @@ internal sealed class VotingProcess
         return ExitCode.Ok;
     }
 
-    /// <summary>Waits for the node to stop. If a role script is still running, also waits until it exits or times out.</summary>
+    /// <summary>
+    /// Waits for the node to stop. If a role script (the user's program for becoming master or slave) is still running, also waits until it
+    /// exits or times out.
+    /// </summary>
     private async Task WaitForStopAsync(Task stopTask, Task requestedAgain)
     {
         if (await Task.WhenAny(stopTask, requestedAgain, Task.Delay(StopTimeout)) == stopTask

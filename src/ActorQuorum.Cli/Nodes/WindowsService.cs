@@ -12,7 +12,9 @@ namespace ActorQuorum.Cli.Nodes;
 /// </summary>
 internal static class WindowsService
 {
-    /// <summary>How long a stop may take, with the drain and the role scripts.</summary>
+    /// <summary>
+    /// How long a stop may take, including draining requests and waiting for the user's scripts that run on a role change.
+    /// </summary>
     private static readonly TimeSpan s_stopTimeout = TimeSpan.FromMinutes(2);
 
     /// <summary>Signalled when the service manager asks the node to stop.</summary>

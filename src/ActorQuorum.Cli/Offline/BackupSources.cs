@@ -36,7 +36,8 @@ internal sealed class BackupSources(Session session, TimeSpan timeout, Cancellat
     {
         try
         {
-            // This class verifies each endpoint itself (AdmitAsync), so the session must not do that first.
+            // This class checks each endpoint's cluster ID itself (AdmitAsync), so the session must not probe the endpoints first. The
+            // first two catch clauses below start steps 2 and 3: clearing the revisions makes every node eligible.
             var rules = CallRules.Read(timeout) with { SkipsProbes = true, AdmitsItself = true };
             return await session.Runner.StreamAsync(
                 attempt => TryEndpointAsync(attempt.Endpoint, download, acceptsStale), rules, TimeProvider.System, cancellationToken);

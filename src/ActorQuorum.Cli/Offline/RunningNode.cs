@@ -32,7 +32,7 @@ internal sealed class RunningNode : IDisposable
         // No lock is needed, because the file is always replaced atomically.
         _identity = IdentityFile.Read(new LocalFileSystem(), options.DataDirectory);
 
-        // The advertised address may not be reachable from the node's own machine.
+        // Prefer an address that the node listens on, because its advertised address may not be reachable from its own machine.
         var listening = options.Server.AdminAddress ?? (options.Server.ListenAddresses is [var first, ..] ? first : null)
             ?? options.Members.Single(member => member.Name == options.Name).ClientAddress;
         var address = HostAndPort.Parse(listening).OrLoopback().ToString();

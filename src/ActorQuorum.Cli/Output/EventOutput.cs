@@ -45,7 +45,10 @@ internal sealed class EventOutput(Stream output, OutputFormat format, bool hasOf
         output.WriteByte((byte)'\n');
     }
 
-    /// <summary>Writes one line of an export. Every item except an event has a <c>kind</c> property.</summary>
+    /// <summary>
+    /// Writes one line of an export. Every item except an event has a <c>kind</c> property: <c>snapshot</c>, <c>record</c> (the metadata of
+    /// a persistence ID) or <c>loss</c> (data that could not be exported).
+    /// </summary>
     public void Write(ExportItem item)
     {
         if (item is ExportedEvent next)

@@ -6,7 +6,8 @@ namespace ActorQuorum.Cli.Output;
 
 /// <summary>
 /// Prints the results of the <c>aq journal</c> subcommands in the chosen output format: persistence IDs, sizes, clusters, exports and
-/// erasures.
+/// erasures. A slice is a hash bucket of persistence IDs. A cluster's former slices have moved to another cluster, and its planned slices
+/// have yet to move to it.
 /// </summary>
 internal static class JournalOutput
 {

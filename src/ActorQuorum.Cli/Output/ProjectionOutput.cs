@@ -58,8 +58,9 @@ internal static class ProjectionOutput
 
     private static Row Summarize(ProjectionReport report)
     {
-        // A projection has one stored registration in each cluster of the journal. A halt is a stop that waits for an operator, an order is
-        // a pending instruction to resume at another offset, and Next is the first unhandled event.
+        // A journal can span several clusters, and each stores its own registration of the projection. A halt is a stop that waits for an
+        // operator, and an order is a pending instruction to resume at another offset (shown as "moving"). Idle means that the projection
+        // is not running, a slot holds its stored offsets, and Next is the first unhandled event.
         var all = report.Clusters;
         var first = all.First(stored => stored.Exists);
         var remedies = new Remedies(first.Name, first.Part.Keys.Prefix);
@@ -68,7 +69,8 @@ internal static class ProjectionOutput
         if (report.Next is { } failing && reported?.Contains($"offset {failing.Offset}:", StringComparison.Ordinal) == true)
             reported += $" That offset is event {failing.Event.SequenceNr} of '{failing.PersistenceId}'.";
 
-        // For a projection that the operator stopped, prefer the application's own report, which may mention a restore.
+        // Normally show why the projection is halted. If the operator stopped it, prefer the problem that the application reported, because
+        // that may say more, for example that a cluster was restored from a backup.
         var problem = first is { Halt: Halt.ByOperator, IsIdle: true } ? reported ?? halt : halt ?? reported;
         if (remedies.FindDefects(all) is { } defects) problem = $"{defects} {problem}".TrimEnd();
         var state = first.Halt == Halt.Removed ? "removed"

@@ -33,8 +33,8 @@ internal static class DoctorCommand
             var members = await new MemberExaminer(etcd, timeout).ExamineAllAsync();
             List<Check> checks = [.. RunClusterChecks(etcd, members)];
 
-            // Check the Akka.Persistence journals only if one of the given endpoints is ready, because otherwise the reads would just time
-            // out.
+            // Check the Akka.Persistence journals only if one of the given endpoints knows a leader and is ready (or has no readiness
+            // check), because otherwise the reads would just time out.
             var membersAtEndpoints = members.Where(member => etcd.Endpoints.Any(endpoint => endpoint.Address == member.Address));
             if (membersAtEndpoints.Any(member => member is { Status.Leader: > 0, Readiness: { Failure: null } or { IsUnsupported: true } }))
                 checks.AddRange(await new JournalChecks(etcd, clusters.GetValue(parsed), timeout, RunClusterChecks).RunAsync());

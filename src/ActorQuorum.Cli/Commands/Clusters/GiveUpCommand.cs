@@ -49,7 +49,7 @@ internal static class GiveUpCommand
 
     /// <summary>
     /// Sends the request to each endpoint until one reports lost keys, because a member knows only about the corruption that it has
-    /// detected itself.
+    /// detected itself. The outcome is unknown if a response is lost, or if a call fails after some keys have already been handled.
     /// </summary>
     private static async Task RunAsync(EtcdClient etcd, GiveUpRequest request, TimeSpan timeout, OutputFormat format)
     {

@@ -136,7 +136,7 @@ internal static class MirrorCommand
                 var login = parsed.GetValue(_user) is { } user ? Login.Parse(user) : null;
                 var home = new HomeCluster();
 
-                // The second session limits the response size, for paged reads.
+                // The second session limits the response size, for paged reads. Both share one HomeCluster, which pins the cluster ID.
                 return new(name, Open(maxResponseBytes: null), Open(MirrorSide.MaxPageBytes), timeout, stop);
 
                 Session Open(int? maxResponseBytes) =>

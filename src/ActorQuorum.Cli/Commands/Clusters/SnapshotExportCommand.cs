@@ -107,6 +107,10 @@ internal static class SnapshotExportCommand
         foreach (var file in Directory.GetFiles(temporaryFolder).Where(file => Path.GetFileName(file) != LockName)) File.Delete(file);
     }
 
+    /// <summary>
+    /// Writes the etcd snapshot. etcd orders key versions by revision, so an external merge sort reorders them, using numbered temporary
+    /// files (<c>runs</c>).
+    /// </summary>
     private static void Write(BackupFile backup, string path, string temporaryFolder, Dictionary<string, string> passwords)
     {
         var (view, runs) = (backup.Store.View, 0);

@@ -150,7 +150,8 @@ internal sealed class SnapshotRestoreCommand
     {
         if (!IsConfigured(parsed)) return;
 
-        // Set the name and the directory explicitly, because with only -n the node could append its name to the data directory.
+        // Set the name and the directory explicitly, because a node started with only -n may append its name to the data directory, and
+        // would then miss the restored files.
         List<string> settings = [$"node.data-dir={options.DataDirectory}"];
         if (_configuration.GetName(parsed) is not null) settings.Insert(0, $"node.name={options.Name}");
         Console.WriteLine("The configuration names a different data directory. Change it, or always start the node with this command:");

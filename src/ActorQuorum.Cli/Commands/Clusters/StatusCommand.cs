@@ -196,8 +196,9 @@ internal static class StatusCommand
         status.ProductVersion.Length > 0 ? status.ProductVersion : $"etcd {status.Version}";
 
     /// <summary>
-    /// Returns the cluster's feature level and the highest level that the node supports, or null if the server is not an ActorQuorum node.
-    /// A release that predates feature levels reports zeros.
+    /// Returns the cluster's feature level (the set of commands and formats that all members understand) and the highest level that the
+    /// node supports, or null if the server is not an ActorQuorum node. A release that predates feature levels reports zeros, which stand
+    /// for the initial level.
     /// </summary>
     private static (uint Level, uint Supported)? GetLevels(StatusResponse status) => status.ProductVersion.Length > 0
         ? (Math.Max(status.FeatureLevel, FeatureLevel.Initial), Math.Max(status.SupportedFeatureLevel, FeatureLevel.Initial))

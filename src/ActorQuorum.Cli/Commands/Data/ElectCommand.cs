@@ -63,8 +63,8 @@ internal static class ElectCommand
         var request = new LeaderRequest { Name = name };
         return etcd.FollowAsync((node, options) => node.Election.Observe(request, options), response =>
         {
-            // Skip a repeated leader, with which a new stream starts after a failover, and keys under the same prefix that are not
-            // candidates of this election.
+            // Skip the leader that was printed last, because a new stream repeats it after a failover. Also skip keys that share the
+            // election's prefix but are not candidates.
             if (response.Kv.Equals(last) || !LockWaiterKey.Matches(name, response.Kv)) return;
             last = response.Kv;
             output.Print(

@@ -62,17 +62,21 @@ internal static class JournalBackupCommands
     }
 
     /// <summary>
-    /// Backs up the clusters one after another while actors keep writing, and fails if the journal's set of clusters changes meanwhile. The
-    /// oldest cluster is saved first, so that the backup never contains a deletion of events without the actor snapshot that preceded the
-    /// deletion.
+    /// Backs up the clusters one after another while actors keep writing, and fails if the journal's set of clusters changes meanwhile.
+    /// Other journals on the same clusters are listed in the backup too, if it covers them completely.
     /// </summary>
+    /// <remarks>
+    /// The oldest cluster is saved first. An actor may save a snapshot in its current cluster and then delete its events from an older one,
+    /// and the opposite order could capture that deletion without the snapshot.
+    /// </remarks>
     private static async Task BackUpAsync(OpenJournal journal, string folder)
     {
         if (Path.Exists(folder)) throw UsageError($"{folder} already exists. Choose a new folder");
         NewFile.Check(folder);
         List<JournalConnection> connections = [.. new[] { journal.Connection, journal.SnapshotConnection }.OfType<JournalConnection>()];
 
-        // A view lists a journal's clusters (its parts) according to its cluster map. NextMove is set while a cluster is being added.
+        // A view lists a journal's clusters (its parts) according to its stored cluster map. There is one view for the journal, and a
+        // second if the snapshot store has its own key prefix. NextMove is set while a cluster is being added.
         var views = await Task.WhenAll(connections.Select(connection => connection.Router.RequireAllAsync(CancellationToken.None)));
         var names = views[0].Parts.Select(part => part.Name).ToList();
         if (Array.Exists(views, view => view.Map?.NextMove is not null || !view.Parts.Select(part => part.Name).SequenceEqual(names)))
@@ -141,6 +145,10 @@ internal static class JournalBackupCommands
         return found;
     }
 
+    /// <summary>
+    /// Restores the chosen clusters. Each cluster's endpoints come from <c>--cluster</c> if given, otherwise from the node configurations
+    /// if all clusters are restored at once, and otherwise from the backup.
+    /// </summary>
     private static async Task<int> RestoreAsync(string folder, string[] nodes, Dictionary<string, string[]> given, bool isCopy)
     {
         var index = BackupIndex.Read(folder);

@@ -126,7 +126,8 @@ internal static class JournalClusterCommands
 
     /// <summary>
     /// Warns, and pauses for Ctrl-C, if the new cluster requires a login or certificates. To find out, it reads from the cluster without
-    /// credentials, as an application without <c>ConfigureClient</c> would.
+    /// credentials, as an application that has configured none (with <c>ConfigureClient</c>) would. A cluster that is already part of the
+    /// journal is not checked.
     /// </summary>
     private static async Task WarnIfLoginRequiredAsync(OpenJournal journal, string name)
     {

@@ -61,8 +61,9 @@ internal sealed class JournalOptions(OutputFormat defaultFormat)
     public bool FailsIfEmpty { get; init; }
 
     /// <summary>
-    /// Whether to follow even the cluster map of a restored cluster, which could lead from a copy of the journal to its original. Only the
-    /// commands that show and accept clusters set this.
+    /// Whether to use the cluster map (the stored list of the journal's clusters) even if it comes from a cluster that was restored from a
+    /// backup. Such a map may still list the original clusters, so a command meant for a copy could change the original. Only <c>aq journal
+    /// clusters</c> and <c>aq journal accept</c> set this.
     /// </summary>
     public bool AcceptsAnyMap { get; init; }
 

@@ -55,6 +55,9 @@ internal sealed class JournalProjectionCommand
 
     private static CommandFailedException UsageError(string problem) => new(ExitCode.Usage, problem);
 
+    /// <summary>
+    /// Requests a stop, and waits until the application's processes (its replicas) report in every cluster that no worker is running.
+    /// </summary>
     private static async Task StopAsync(ProjectionAdmin admin, string name)
     {
         await admin.StopAsync(name, default);
@@ -145,8 +148,8 @@ internal sealed class JournalProjectionCommand
         if (position is null) throw UsageError("--from needs 'end', or an offset from `aq journal show`.");
         if (position.Slices == SliceRange.All && position.Offsets.All(offset => offset == 0)) position = JournalPosition.Start;
 
-        // A running worker would write into the read model that the operator has just prepared, which would then receive those events
-        // twice.
+        // The operator prepares the read model for the new offset, for example by emptying it. A worker that is still running would add
+        // events to it that are then replayed. Resuming at the end replays nothing, so it needs no check.
         if (text != "end" && (await admin.ReadAsync(projection.Name, default)).Any(stored => stored.MayBeWorking))
         {
             throw new CommandFailedException(

@@ -57,14 +57,15 @@ internal static class EtcdCommand
         };
         var options = NodeOptionsReader.Load(sources) with { ReportsClientAddress = true };
 
-        // The flag --client-cert-auth enables remote administration, on the assumption that every client has a certificate. Disable it
-        // again if an environment variable overrides the flag and admits clients without one.
+        // The flag --client-cert-auth enables remote administration, because it guarantees that every client has a certificate. An
+        // environment variable can break that guarantee by allowing plaintext or making certificates optional, so remote administration is
+        // then disabled again.
         if (options.Server.Tls is { AllowsPlain: true } or not { ClientCertificates: ClientCertificates.Required }
             && flags["client-cert-auth"] is { IsOn: true })
             options = options with { Server = options.Server with { AllowsRemoteAdministration = false } };
 
-        // As in etcd, the --initial-* flags apply only to the first start. Afterwards the stored identity wins, whether or not the operator
-        // keeps the flags up to date.
+        // As in etcd, the --initial-* flags apply only to the first start. Afterwards the identity stored in the data directory wins. The
+        // state "existing" therefore makes the node join only if it has no stored identity, or has other members but no data yet.
         var stored = FindIdentity(options);
         if (stored is not null) options = ApplyStoredIdentity(options, stored, flags);
         var state = flags["initial-cluster-state"];
@@ -76,8 +77,8 @@ internal static class EtcdCommand
 
     private static NodeOptions ApplyStoredIdentity(NodeOptions options, IdentityFile stored, FlagSet flags)
     {
-        // A single etcd node is usually restored with only --data-dir, so it has the default name while its deployment manifest still
-        // passes --name.
+        // An operator usually restores a single etcd node with only --data-dir, which stores etcd's default name. The deployment then
+        // starts the node with its usual --name, and that mismatch must not prevent the start.
         if (StoredIdentity.Rename(options, stored, EtcdDefaults.Name, EtcdDefaults.Token) is { } renamed)
         {
             if (renamed.Name != options.Name) flags.Ignore(flags["name"], $"the data directory belongs to the member {renamed.Name}");

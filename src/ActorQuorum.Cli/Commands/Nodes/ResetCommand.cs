@@ -47,6 +47,9 @@ internal static class ResetCommand
         return ExitCode.Ok;
     }
 
+    /// <summary>
+    /// Resets a running node. Fetching its state dump first verifies that the node at the address is the one that owns the data directory.
+    /// </summary>
     private static async Task<int> ResetAsync(OfflineNode node, ParseResult parsed, NodeOptions options, RunningNode running)
     {
         using var connection = running;

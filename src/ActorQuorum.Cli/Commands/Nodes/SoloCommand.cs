@@ -90,8 +90,9 @@ internal static class SoloCommand
         OfflineNode.WarnAboutClock(new(DateTimeOffset.UtcNow));
         node.Confirm(parsed, warning(state));
 
-        // The new cluster ID encodes whether the node split off from a cluster that is still serving. If the node is already alone, aq solo
-        // copies that flag from the current ID, and aq recover clears it.
+        // The new cluster ID carries a flag that says whether the node split off from a cluster that is still serving, so that other
+        // members and clients do not mistake it for that cluster's successor. If the node has no other members to ask, aq solo keeps the
+        // flag of its current ID, and aq recover clears it.
         var oldId = store.Identity.ClusterId;
         var isSplitOff = others.Length == 0 ? !isRecovery && SoloClusterId.Matches(oldId) : clusters.Any(cluster => cluster.Id == oldId);
         ulong NewClusterId() => isSplitOff ? SoloClusterId.From(OfflineNode.NewClusterId()) : OfflineNode.NewClusterId();
@@ -110,7 +111,10 @@ internal static class SoloCommand
         return ExitCode.Ok;
     }
 
-    /// <summary>Rejects a recovery if the cluster still has a quorum, or if another member has already been recovered.</summary>
+    /// <summary>
+    /// Rejects a recovery if one of the other members serves in this node's own cluster, which therefore still has a quorum, or in a
+    /// cluster that was rebuilt from one of those members.
+    /// </summary>
     private static void ThrowIfClusterIsServing(NodeOptions options, IdentityFile identity, MemberId[] others, ServingCluster[] clusters)
     {
         foreach (var cluster in clusters)

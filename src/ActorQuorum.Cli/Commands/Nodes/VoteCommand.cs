@@ -172,7 +172,8 @@ internal static class VoteCommand
             DiscoveryWindow = DiscoveryWindow.GetValue(parsed),
             Lost = LostTimeout.GetValue(parsed),
 
-            // Scale with --lost, so that an isolated master always steps down before the other nodes can replace it.
+            // StopActing is how long an isolated master keeps its role. It scales with --lost, so that the master always steps down before
+            // the other nodes can replace it.
             StopActing = Defaults.Election.StopActing * (LostTimeout.GetValue(parsed) / Defaults.Election.Lost),
         },
     };
@@ -197,7 +198,10 @@ internal static class VoteCommand
     private static string Quote(string path) =>
         $"\"{path.Replace("\\", "\\\\", StringComparison.Ordinal).Replace("\"", "\\\"", StringComparison.Ordinal)}\"";
 
-    /// <summary>Validates the role scripts here, so that errors refer to command-line options instead of configuration keys.</summary>
+    /// <summary>
+    /// Validates the role scripts (the programs that run when the node becomes master or slave) here, so that errors refer to command-line
+    /// options instead of configuration keys.
+    /// </summary>
     private static RoleOptions CreateRoleOptions(ParseResult parsed)
     {
         try

@@ -16,6 +16,9 @@ internal sealed class ClientOptions(OutputFormat defaultFormat)
 
     private readonly OutputOption _output = new(defaultFormat);
 
+    /// <summary>
+    /// Remembers the ID of the first cluster that responds, so that all clients of a command reject endpoints of any other cluster.
+    /// </summary>
     private readonly HomeCluster _home = new();
 
     // Shared by all clients of a command, so that the password is prompted for only once.
@@ -49,7 +52,10 @@ internal sealed class ClientOptions(OutputFormat defaultFormat)
 
     public EtcdClient Connect(ParseResult parsed) => Connect(parsed, _timeout.GetValue(parsed));
 
-    /// <summary>Creates a client whose total timeout overrides <c>--timeout</c>.</summary>
+    /// <summary>
+    /// Creates a client whose total timeout overrides <c>--timeout</c>. If the user gave <c>--timeout</c> explicitly, the client also waits
+    /// for a node that is not listening yet.
+    /// </summary>
     public EtcdClient Connect(ParseResult parsed, TimeSpan timeout) =>
         new(Endpoints(parsed), timeout, _login ??= GetLogin(parsed.GetValue(_user)), _endpoints.LoadTls(parsed), _home)
         {

@@ -62,8 +62,8 @@ internal sealed class EndpointOptions(string description)
         }
         catch (ConfigurationException) when (!NamesCluster(_configuration.GetSources(parsed)))
         {
-            // The environment variables may hold only part of an application's settings, with the rest in a file that this command was not
-            // given.
+            // Fall back to the default endpoints. The environment variables may hold only part of an application's settings, with the rest
+            // in a file that this command was not given.
         }
 
         return (node?.Endpoints ?? EndpointList.Default, node);
