@@ -53,8 +53,8 @@ public sealed partial class VotingNode : IAsyncDisposable
     public VotingStatus Status => _actors.View.Status;
 
     /// <summary>
-    /// Completes when the node has stopped. Faults with a <see cref="VotingEndedException"/> if the node had to leave the election,
-    /// or with the original exception if the node failed.
+    /// Completes when the node has stopped. Faults with a <see cref="VotingEndedException"/> if the node had to leave the election, or with
+    /// the original exception if the node failed.
     /// </summary>
     public Task Completion => _completion.Task;
 
@@ -181,7 +181,8 @@ public sealed partial class VotingNode : IAsyncDisposable
         _actors.StopClock();
         _actors.View.Close();
 
-        // Stop the role scripts first, because this node is no longer the master. The rest of the shutdown runs concurrently.
+        // Stop the role scripts (the user's commands for the master role) first, because this node is no longer the master. The rest of the
+        // shutdown runs concurrently.
         var scripts = _roles.StopAsync();
         try
         {
@@ -199,6 +200,7 @@ public sealed partial class VotingNode : IAsyncDisposable
         }
     }
 
+    /// <summary>Waits until the latest epoch (the counterpart of a Raft term) is on disk, or until an actor fails.</summary>
     private async Task StopEpochsAsync()
     {
         var stopped = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -206,6 +208,10 @@ public sealed partial class VotingNode : IAsyncDisposable
         await Task.WhenAny(stopped.Task, _environment.Lifetime.Completion).ConfigureAwait(false);
     }
 
+    /// <summary>
+    /// Completes <see cref="Completion"/>. The node stopped normally if there is no reason (<see cref="StopAsync"/>) or if it left on
+    /// request (<c>Dispatched</c>).
+    /// </summary>
     private void Complete(VotingStop? stop, Exception? failure)
     {
         if (failure is not null)

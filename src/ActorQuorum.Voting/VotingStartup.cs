@@ -141,8 +141,9 @@ internal static class VotingStartup
     }
 
     /// <summary>
-    /// Ticks only twice per heartbeat, so that an idle node rarely wakes up. A deadline can be detected up to one tick late, so the
-    /// interval is capped at a third of the margin between the <c>stop-acting</c> and <c>lost</c> timeouts.
+    /// Returns half a heartbeat interval, so that an idle node rarely wakes up. A master can notice the end of its lease
+    /// (<c>stop-acting</c>) one tick late, but must resign before its followers give up on it (<c>lost</c>). The interval is therefore
+    /// capped at a third of the margin between those two timeouts.
     /// </summary>
     private static TimeSpan GetTickInterval(VotingElectionOptions election)
     {

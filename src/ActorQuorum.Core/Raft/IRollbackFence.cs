@@ -12,7 +12,8 @@ internal interface IRollbackFence
 
     /// <summary>Returns the command that makes the state machine skip revisions.</summary>
     /// <param name="mayBeMove">
-    /// True if the members run on copied data directories, which may be complete. False if they were restored from a snapshot.
+    /// True if the members run on copied data directories, so that the operator may only have moved the files and nothing may be lost.
+    /// False if they were restored from a backup.
     /// </param>
     ReadOnlyMemory<byte> CreateSkipCommand(bool mayBeMove);
 }

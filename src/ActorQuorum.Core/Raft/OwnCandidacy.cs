@@ -20,7 +20,9 @@ internal sealed class OwnCandidacy(RaftOptions options)
     /// </summary>
     private const int DeadlinesPerAttempt = 3;
 
-    /// <summary>A response to a probe is valid for one election timeout, so a single lost probe does not matter.</summary>
+    /// <summary>
+    /// The number of probes per election timeout. A response stays valid for a whole timeout, so a single lost probe does not matter.
+    /// </summary>
     private const int ProbesPerTimeout = 3;
 
     private readonly SortedDictionary<MemberId, TimeSpan> _lastResponseAt = [];
@@ -31,7 +33,10 @@ internal sealed class OwnCandidacy(RaftOptions options)
 
     public void LeaderHeard() => _deadlines = 0;
 
-    /// <summary>Counts an election deadline (Raft §5.2). Returns true if this member leaves the election to the others.</summary>
+    /// <summary>
+    /// Counts an election deadline (Raft §5.2). Returns true if this member leaves the election to the others, which a member with a slow
+    /// disk or priority 0 does at two of every three deadlines.
+    /// </summary>
     public bool SkipDeadline(bool isSlow) =>
         (isSlow || options.Priority == 0) && (_deadlines = (_deadlines + 1) % DeadlinesPerAttempt) != 0;
 

@@ -5,14 +5,18 @@ using ActorQuorum.Core.Raft.Messages;
 namespace ActorQuorum.Core.Raft;
 
 /// <summary>
-/// The leader's view of one follower's progress (Raft figure 2: nextIndex and matchIndex), including in-flight messages.
+/// The leader's view of one follower's progress (Raft figure 2: nextIndex and matchIndex), including in-flight messages. As in etcd, the
+/// leader is in one of three states per follower: probing for the point where the logs match, streaming entries, or sending a snapshot.
 /// </summary>
 internal sealed class Progress(MemberId id, long session, long nextIndex, TimeSpan now)
 {
     /// <summary>The last index of each unacknowledged AppendEntries.</summary>
     private readonly Queue<long> _inFlight = new();
 
-    /// <summary>The index that completes the current catch-up round (see <see cref="HasCaughtUp"/>).</summary>
+    /// <summary>
+    /// The index that completes the current catch-up round. A round replicates all entries that were in the log when the round began, and
+    /// its duration shows whether the follower keeps up (see <see cref="HasCaughtUp"/>).
+    /// </summary>
     private long _roundEnd;
     private TimeSpan _roundBegan = now;
 
@@ -62,7 +66,7 @@ internal sealed class Progress(MemberId id, long session, long nextIndex, TimeSp
 
     /// <summary>
     /// Whether a probe with large entries was sent at <see cref="NextIndex"/> and may still be in flight. Further probes are then sent
-    /// without entries.
+    /// without entries, so that copies of those entries do not pile up on a slow link.
     /// </summary>
     public bool HasLargeProbe { get; set; }
 
@@ -102,7 +106,10 @@ internal sealed class Progress(MemberId id, long session, long nextIndex, TimeSp
     /// <summary>The follower's last reply to a heartbeat; null before the first.</summary>
     public HeartbeatReply? LastReply { get; set; }
 
-    /// <summary>The leader priority that the follower has reported, or -1 if it has not replied yet or is too unhealthy to lead.</summary>
+    /// <summary>
+    /// The follower's priority as a future leader, from its last heartbeat reply. A reply without a <see cref="Candidacy"/> (the follower's
+    /// report on its suitability) means the default priority. -1 if the follower has not replied yet or is too unhealthy to lead.
+    /// </summary>
     public int Priority => LastReply is { HealthIssue: MemberHealthIssue.None, Candidacy: null or { IsFit: true } } reply
         ? reply.Candidacy?.Priority ?? Candidacy.DefaultPriority
         : -1;
@@ -203,6 +210,9 @@ internal sealed class Progress(MemberId id, long session, long nextIndex, TimeSp
         Probe();
     }
 
+    /// <summary>
+    /// Records that the follower has caught up after a snapshot, so that the leader no longer retains extra entries for it.
+    /// </summary>
     public void MarkCaughtUp() => IsCatchingUp = false;
 
     public void MarkRemoved(long index, TimeSpan deadline)
@@ -221,6 +231,10 @@ internal sealed class Progress(MemberId id, long session, long nextIndex, TimeSp
 
     public void ConfirmRound(long round) => ConfirmedRound = Math.Max(ConfirmedRound, round);
 
+    /// <summary>
+    /// Completes the catch-up round if the follower has reached its end, and begins the next. The very first round has no end index, so its
+    /// duration does not count.
+    /// </summary>
     private void MeasureRound(long lastIndex, TimeSpan now)
     {
         if (MatchIndex < _roundEnd) return;

@@ -27,7 +27,9 @@ internal sealed partial class RaftCore
             || (FindProgress(id) is { } other && other != follower
                 && CountsForQuorum(other) && IsReachable(other) && other.NextIndex > CommitIndex));
 
-    /// <summary>Counts old entries against the rate limit, even if the limit did not apply to this follower.</summary>
+    /// <summary>
+    /// Counts already committed entries against the rate limit, even if this follower was exempt because the quorum needs it.
+    /// </summary>
     private void CountCatchUp(Progress follower, ReadOnlySpan<Entry> entries)
     {
         if (follower.NextIndex > CommitIndex) return;

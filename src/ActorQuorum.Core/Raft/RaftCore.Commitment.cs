@@ -35,7 +35,8 @@ internal sealed partial class RaftCore
     private Func<MemberId, long> GetMatchIndex => field ??= FindMatchIndex;
 
     /// <summary>
-    /// Returns a member's match index, or zero if it does not count for quorums yet. For the leader itself, only durable entries count.
+    /// Returns a member's match index, or zero if it does not count for quorums because the cluster has not recorded its data directory
+    /// yet. For the leader itself, only durable entries count.
     /// </summary>
     private long FindMatchIndex(MemberId id)
     {
@@ -43,6 +44,10 @@ internal sealed partial class RaftCore
         return FindProgress(id) is { } follower && CountsForQuorum(follower) ? follower.MatchIndex : 0;
     }
 
+    /// <summary>
+    /// Advances the commit index. If the committed entries include the configuration that records this member's data directory (its
+    /// "binding"), the member may start voting.
+    /// </summary>
     private void Commit(long index)
     {
         if (index <= CommitIndex) return;

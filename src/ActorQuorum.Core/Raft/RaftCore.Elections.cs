@@ -3,9 +3,11 @@ using ActorQuorum.Core.Raft.Messages;
 
 namespace ActorQuorum.Core.Raft;
 
-// Leader election (Raft §5.1, §5.2, §5.4.1), with pre-vote (dissertation §9.6) and leader stickiness (dissertation §6.2). In addition to
-// the paper, a vote counts only if it comes from the data directory (the "incarnation") that the log records for the voter.
-// RaftCore.Identity.cs explains that rule, and RaftCore.Trouble.cs the rules for copied data directories.
+// Leader election (Raft §5.1, §5.2, §5.4.1), with pre-vote (dissertation §9.6) and leader stickiness (dissertation §6.2). Two rules go
+// beyond the paper. (1) A vote counts only if it comes from the data directory (the "incarnation") that the log records for the voter, so
+// that a member that lost its disk cannot vote twice. (2) A member may run on a "copy" of its data directory, such as a volume snapshot,
+// that lacks entries which the member acknowledged. A majority that needs the vote of a copy is normally not enough, unless an operator has
+// confirmed the copy. RaftCore.Identity.cs and RaftCore.Trouble.cs have the details.
 internal sealed partial class RaftCore
 {
     private readonly SortedDictionary<MemberId, bool> _votes = [];
@@ -39,8 +41,8 @@ internal sealed partial class RaftCore
     {
         var supporters = Supporters();
 
-        // After a restore from a backup or a copied disk, later terms may already have been used. The fence then supplies a term beyond
-        // them.
+        // After a restore from a backup or a copied disk, later terms may already have been used. The "rollback fence" then supplies a term
+        // beyond them. It is null in a normal election.
         var fence = isTransfer ? null : FindRollbackFence();
         ChangeState(_state with { Term = fence?.GetNextTerm(Term) ?? Term + 1, Vote = Self });
         ChangeRole(Role.Candidate, cause, _lastLeader, supporters);
@@ -58,7 +60,7 @@ internal sealed partial class RaftCore
 
     private void OnRequestVote(RequestVote request)
     {
-        // The request can prove that this member's copied data directory is complete.
+        // The request can prove that this member's files were only moved and lack nothing, so that they no longer count as a copy.
         ConfirmMove(request);
         if (HasActiveLeader && !request.IsTransfer)
         {

@@ -16,8 +16,8 @@ internal sealed partial class RaftCore
     private readonly SortedDictionary<MemberId, Introduction> _introductions = [];
 
     /// <summary>
-    /// The index after which the cluster's own log begins: zero, or the last index of the restored snapshot that all initial members start
-    /// from.
+    /// The index after which the cluster's own log begins. It is zero, unless the cluster was bootstrapped from a backup (the "seed"), in
+    /// which case it is the backup's last index.
     /// </summary>
     private readonly long _seedIndex;
     private bool _isReplaced;
@@ -54,8 +54,8 @@ internal sealed partial class RaftCore
     }
 
     /// <summary>
-    /// Whether the cluster has already been bootstrapped. A node that has heard from a leader or has log entries never bootstraps a second
-    /// cluster, even if it is contacted by initial members that were removed and then lost their disks.
+    /// Whether the cluster has already been bootstrapped: this node was told to join, replaces an initial member, has heard from a leader
+    /// or has log entries. Such a node must never bootstrap a second cluster, even if other members that lost their disks invite it to.
     /// </summary>
     private bool IsFoundingOver => _options.IsJoining || _isReplaced || !_lastLeader.IsNone || _log.LastIndex > _seedIndex;
 
@@ -80,7 +80,9 @@ internal sealed partial class RaftCore
     }
 
     /// <summary>
-    /// A member that can vote replies and, as the leader, binds the sender. A member that cannot vote yet continues the bootstrap.
+    /// Handles another member's announcement of its incarnation. If this node is proven, it replies to an unproven sender and, as the
+    /// leader, binds the sender. A proven sender is bound only if the configuration has no incarnation for it, as after it was removed and
+    /// added again. If this node is not proven yet, it continues the bootstrap.
     /// </summary>
     private void OnIntroduction(Introduction introduction)
     {
@@ -119,9 +121,13 @@ internal sealed partial class RaftCore
 
     /// <summary>Whether a message proves that a different cluster uses the same cluster ID.</summary>
     /// <remarks>
-    /// A heartbeat carries the hash of its cluster's initial members, which can be compared. A RequestVote does not, so it counts only if
-    /// its sender is unknown and has a longer log than this node, in two cases: this node is the leader (a removed member's log is never
-    /// ahead of the leader's), or it is a sole initial member with an empty log.
+    /// A heartbeat carries the hash of its cluster's initial members, which can be compared. A RequestVote has no hash, so it is proof only
+    /// if three conditions hold:
+    /// <list type="number">
+    /// <item>The sender is unknown.</item>
+    /// <item>This node is the leader, or is a sole initial member with an empty log.</item>
+    /// <item>The sender's log is ahead of this node's, which rules out a removed member of this cluster.</item>
+    /// </list>
     /// </remarks>
     public bool IsFromOtherCluster(RaftMessage message) => message switch
     {
@@ -141,7 +147,10 @@ internal sealed partial class RaftCore
         && introduction.Contact?.PeerAddress != stored
         && FindProgress(introduction.From)?.Incarnation != introduction.Incarnation;
 
-    /// <summary>Whether the node is a member, or an initial member that may have to learn that it was removed.</summary>
+    /// <summary>
+    /// Whether the node is a member, or was an initial member. A removed initial member still gets replies, so that it learns that the
+    /// bootstrap is over.
+    /// </summary>
     private bool IsKnown(MemberId id)
     {
         foreach (var founder in FoundingView)
@@ -228,8 +237,9 @@ internal sealed partial class RaftCore
     }
 
     /// <summary>
-    /// Appends an entry that binds a member to a new incarnation and records the name and addresses that the member reported.
-    /// The member does not count toward the quorum that commits this entry.
+    /// Appends an entry that binds a member to a new incarnation and records the name and addresses that the member reported. The member
+    /// does not count toward the quorum that commits this entry. Like any membership change, it needs a leader that has committed an entry
+    /// in its term, with no transfer or other change in progress.
     /// </summary>
     private void Bind(MemberId id, ulong incarnation, MemberContact? reportedContact)
     {
@@ -251,10 +261,10 @@ internal sealed partial class RaftCore
 
     /// <summary>Lets this member vote once the entry that binds its incarnation is committed and locally durable.</summary>
     /// <remarks>
-    /// <para>The member may have voted in this term before it lost its data directory, so it records a vote for the leader to avoid voting
-    /// again. It must therefore wait for a leader, even if a restored snapshot already shows that the entry is committed.</para>
-    /// <para>The actual initial members replace any list that this member stored during an unfinished bootstrap. Otherwise it could pass on
-    /// the wrong list, and other wiped members on that list would start voting.</para>
+    /// <para>The member may have voted in this term before it lost its data directory. To avoid voting again, it waits until it knows the
+    /// leader, and records that leader as its vote.</para>
+    /// <para>It also overwrites its list of initial members with the list from the log. A list left over from an unfinished bootstrap would
+    /// otherwise reach other wiped members, which would find themselves on it and start voting.</para>
     /// </remarks>
     private void AllowVoteByBinding()
     {

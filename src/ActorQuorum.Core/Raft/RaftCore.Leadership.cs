@@ -4,7 +4,9 @@ using ActorQuorum.Core.Raft.Messages;
 namespace ActorQuorum.Core.Raft;
 
 // The leader's basic work: accepting proposals, exchanging heartbeats with the followers, and stepping down when a quorum stops replying
-// (CheckQuorum, dissertation §6.2). An "incarnation" identifies a member's data directory; see RaftCore.Identity.cs.
+// (CheckQuorum, dissertation §6.2). An "incarnation" identifies a member's data directory, and to "bind" it is to record it in the
+// configuration. A "session" is the index of the entry that added a member. "Founding" is a hash of the cluster's initial members, which
+// exposes messages from another cluster.
 internal sealed partial class RaftCore
 {
     private Progress[] _followers = [];
@@ -99,6 +101,10 @@ internal sealed partial class RaftCore
         });
     }
 
+    /// <summary>
+    /// Follows the heartbeat's sender. The heartbeat also shows what the leader knows about this member, which reveals whether the member's
+    /// data directory has lost acknowledged entries (<see cref="CheckDirectory"/>).
+    /// </summary>
     private void OnHeartbeat(Heartbeat heartbeat)
     {
         if (HasOtherInitialMembers(heartbeat.Founding)) return;
@@ -143,7 +149,8 @@ internal sealed partial class RaftCore
     }
 
     /// <summary>
-    /// Records a reply and returns the sender's progress. Returns null if the reply is stale or this node is no longer the leader.
+    /// Records a reply and returns the sender's progress. Returns null if this node is no longer the leader, or if the reply is stale: it
+    /// comes from an earlier term, from the sender's previous data directory, or from before the sender was removed and added again.
     /// </summary>
     private Progress? AcceptReply(RaftMessage reply, bool canVote, long session)
     {
@@ -162,8 +169,9 @@ internal sealed partial class RaftCore
         follower.CanVote = canVote;
         follower.LastHeard = _now;
 
-        // A member that was removed and re-added with the same data directory still remembers its votes. If its name is already known,
-        // record its incarnation now, because its Introduction message would add nothing.
+        // A member that was removed and added again with the same data directory can still vote, but the configuration has no incarnation
+        // for it. Normally the leader waits for the member's Introduction message, which also carries its name. If the name is already
+        // known, the leader binds the incarnation now.
         if (canVote && _memberships.Latest.Find(reply.From) is { Incarnation: 0, Contact.Name.Length: > 0 })
             Bind(reply.From, reply.Incarnation, null);
         return follower;

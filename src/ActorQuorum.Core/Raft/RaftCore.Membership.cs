@@ -46,8 +46,8 @@ internal sealed partial class RaftCore
 
         if (!IsSettled || _changeRequest is not null)
         {
-            // If the change in progress is the leader's own, such as an automatic promotion, NotReady lets the request be retried, because
-            // the caller could not foresee it.
+            // Without a request ID, the leader started the current change itself, for example to promote a learner. The caller could not
+            // foresee that, so it gets NotReady, which is retried, instead of ChangeInProgress.
             var refusal = _changeRequest is null ? MembershipRejection.NotReady : MembershipRejection.ChangeInProgress;
             RejectChange(request, refusal, "another membership change is in progress");
             return;
@@ -73,7 +73,7 @@ internal sealed partial class RaftCore
         if (change is PromoteMembers promote && RejectIfLagging(promote.Members) is { } refusal) return refusal;
         if (HasHealthyMajority(next)) return plan;
 
-        // A new leader has not heard from most members yet.
+        // No majority seems reachable, but a leader that was just elected or paused may simply not have read the members' replies yet.
         if (_now - _leaderSince < _options.ElectionTimeout)
             return new(null, MembershipRejection.NotReady, "the leader has just been elected");
         if (WasRecentlyPaused) return new(null, MembershipRejection.NotReady, "the leader was paused");
@@ -82,6 +82,9 @@ internal sealed partial class RaftCore
             "the leader cannot reach a majority of the new voters, so the change could never complete");
     }
 
+    /// <summary>
+    /// Starts a leadership transfer, and defers this leader's own removal. If no successor is available, the removal begins immediately.
+    /// </summary>
     private void HandOverBefore(ChangeMembers request, Membership next)
     {
         OnHandOver(next);
@@ -202,6 +205,10 @@ internal sealed partial class RaftCore
         _followers = [.. followers.OrderBy(follower => follower.Id)];
     }
 
+    /// <summary>
+    /// Keeps a member's progress unless the member was removed and added again, which gives it a new session (the index of the entry that
+    /// added it).
+    /// </summary>
     private Progress GetOrCreateProgress(ClusterMember member) =>
         FindProgress(member.Id) is { } known && known.Session == member.Session
             ? known
@@ -228,8 +235,9 @@ internal sealed partial class RaftCore
     private bool IsReachable(Progress follower) => _now - follower.LastHeard < _options.ElectionTimeout;
 
     /// <summary>
-    /// Learners and removed members cannot start an election. A voter whose removal is not committed yet still can, because it may be
-    /// the only node able to complete the change (dissertation §4.2.2).
+    /// Whether this member may start an election. It may not while it installs a snapshot, if its data directory has been replaced by a
+    /// newer one or has lost entries, or if it is a learner or has been removed. A voter whose removal is not committed yet still may,
+    /// because it can be the only node able to complete the change (dissertation §4.2.2).
     /// </summary>
     public bool CanCampaign =>
         _installing is null && !IsSuperseded && !_hasLostEntries

@@ -9,7 +9,8 @@ namespace ActorQuorum.Core.Raft;
 internal sealed partial class RaftCore
 {
     /// <summary>
-    /// If a promotion has no timeout, how long a member waits for the others that were added with it before it can be promoted alone.
+    /// Members that were added together are normally promoted together. If their promotion never times out, a member that has caught up is
+    /// promoted alone after this time, so that an absent member cannot block it forever.
     /// </summary>
     private static readonly TimeSpan s_groupPromotionTimeout = TimeSpan.FromMinutes(10);
 
@@ -52,6 +53,7 @@ internal sealed partial class RaftCore
         bool IsIncluded(ClusterMember member) => isAlone ? member.Id == pending.Id : member.IsPending && member.Session == pending.Session;
     }
 
+    /// <summary>Leaves the members of a group as learners. A zero timeout means that no promotion is pending.</summary>
     private void CancelPromotion(long session) =>
         AppendConfiguration(_memberships.Latest.Select(
             member => member.Session == session ? member with { Timeout = TimeSpan.Zero } : member));

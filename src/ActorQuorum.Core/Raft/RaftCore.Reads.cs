@@ -12,6 +12,8 @@ internal sealed partial class RaftCore
 
     /// <summary>The request IDs of the reads that the round in progress will confirm. Empty if no round is in progress.</summary>
     private ImmutableArray<long> _roundReads = [];
+
+    /// <summary>The number of the heartbeat round that a quorum must acknowledge to confirm <see cref="_roundReads"/>.</summary>
     private long _readRound;
     private long _readIndex;
     private TimeSpan _readRoundAt;
@@ -21,8 +23,9 @@ internal sealed partial class RaftCore
     private bool _isReadUrgent;
 
     /// <summary>
-    /// Queues a read for the next heartbeat round, unless the leader and the forwarding follower (the witness) already form a quorum. A
-    /// read that can wait triggers a round only if no read round has started within the last heartbeat interval.
+    /// Queues a read for the next heartbeat round, unless the leader and the follower that forwarded the read (the witness) already form a
+    /// quorum. A read normally triggers a round immediately. A low-priority read (<c>CanWait</c>) does so only if no read round has started
+    /// within the last heartbeat interval, and otherwise waits for the next regular heartbeat.
     /// </summary>
     private void OnRead(Read read)
     {
@@ -87,6 +90,7 @@ internal sealed partial class RaftCore
                 SendHeartbeat(follower, _round);
     }
 
+    /// <summary>Whether a member is among those that confirmed the previous read round, counting the leader itself.</summary>
     private bool ConfirmsReads(MemberId id) =>
         id == Self || (FindProgress(id) is { HasConfirmedLastReads: true } follower && CountsForQuorum(follower));
 

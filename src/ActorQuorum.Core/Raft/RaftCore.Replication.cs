@@ -74,7 +74,10 @@ internal sealed partial class RaftCore
         follower.IsProbeInFlight = true;
     }
 
-    /// <summary>Returns the follower's next entries, or none while they are read from the disk or replaced by a snapshot.</summary>
+    /// <summary>
+    /// Returns the follower's next entries. Returns none while they are being read from the disk, or if they are unusable (for example
+    /// corrupt), in which case the follower will get a snapshot.
+    /// </summary>
     private ImmutableArray<Entry> TakeEntries(Progress follower, int sizeBytes) =>
         follower.NextIndex <= _unusableIndex
             ? []
@@ -93,6 +96,10 @@ internal sealed partial class RaftCore
         });
     }
 
+    /// <summary>
+    /// The follower's side of AppendEntries. A leader with another hash of initial members (<c>Founding</c>) belongs to another cluster,
+    /// and is ignored.
+    /// </summary>
     private void OnAppendEntries(AppendEntries append)
     {
         if (HasOtherInitialMembers(append.Founding)) return;
@@ -126,7 +133,8 @@ internal sealed partial class RaftCore
     }
 
     /// <summary>
-    /// Raft §5.3: removes a conflicting entry (same index, different term) and all that follow it. Matching entries are kept.
+    /// Raft §5.3: removes a conflicting entry (same index, different term) and all that follow it. Matching entries are kept. An entry with
+    /// the same index and term but other content also conflicts, because a cluster whose disks were rolled back can use a term twice.
     /// </summary>
     private void AppendFromLeader(ImmutableArray<Entry> entries)
     {
@@ -201,6 +209,10 @@ internal sealed partial class RaftCore
         }
     }
 
+    /// <summary>
+    /// Backtracks to the follower's hint. In a rejection, <c>MatchIndex</c> is the previous index of the rejected request. The rejection is
+    /// stale if it is not for the current probe, or if the follower has acknowledged that index since.
+    /// </summary>
     private void OnAppendRejected(Progress follower, AppendEntriesReply rejection)
     {
         var isStale = follower.IsProbing ? rejection.MatchIndex != follower.NextIndex - 1 : rejection.MatchIndex <= follower.MatchIndex;
@@ -243,8 +255,9 @@ internal sealed partial class RaftCore
             return;
         }
 
-        // In-flight messages may have been lost. A follower that has not acknowledged anything to this leader may still have almost all
-        // entries, so probe it before sending it the whole log or a snapshot.
+        // In-flight messages may have been lost, so resume after the last acknowledged entry. If there is no such entry in the log, probe
+        // at the current position instead. The follower may have almost all entries, and going back would send it the whole log or a
+        // snapshot.
         var matchesInLog = follower.MatchIndex > 0 && follower.MatchIndex >= _log.BaseIndex;
         follower.BackOff(matchesInLog ? follower.MatchIndex + 1 : follower.NextIndex);
         follower.IsProbeInFlight = true;

@@ -54,11 +54,16 @@ internal sealed partial class RaftCore
         Compact();
     }
 
-    /// <summary>
-    /// Removes entries covered by the snapshot, except for a tail kept for slow followers. The tail is longer while a follower is
-    /// receiving a snapshot or catching up afterwards, because that follower would otherwise need another snapshot immediately.
-    /// In both cases, the tail is limited by entry count and size.
-    /// </summary>
+    /// <summary>Removes the entries that the snapshot covers, except for a tail that is kept for slow followers.</summary>
+    /// <remarks>
+    /// <list type="number">
+    /// <item>The normal tail is bounded by the <c>Trailing</c> limits.</item>
+    /// <item>A follower that is receiving a snapshot or catching up afterwards extends the tail, up to the larger <c>Held</c> limits,
+    /// because it would otherwise need another snapshot immediately.</item>
+    /// <item>Unusable entries are removed regardless, once a snapshot covers them.</item>
+    /// <item>Entries that are not durable yet are never removed.</item>
+    /// </list>
+    /// </remarks>
     private void Compact()
     {
         var index = MinIndexWithin(_options.TrailingEntries, _options.TrailingSizeBytes);
@@ -77,15 +82,18 @@ internal sealed partial class RaftCore
         Math.Max(_snapshotIndex - entries, _log.MinIndexWithin(_snapshotIndex, sizeBytes));
 
     /// <summary>
-    /// Whether compaction should keep entries for this follower. A silent follower with entries in flight still qualifies, because a large
-    /// entry may be crossing a slow link; a lost connection would have cleared them.
+    /// Whether compaction should keep entries for this follower: it is receiving a snapshot, or is catching up after one and still
+    /// connected. A silent follower counts as connected while it has entries in flight, because a large entry may be crossing a slow link.
     /// </summary>
     private bool NeedsRetainedEntries(Progress follower) =>
         follower.IsSnapshotting || (follower.IsCatchingUp && (IsReachable(follower) || follower.InFlightCount > 0));
 
     private bool NeedsSnapshot(Progress follower) => follower.NextIndex <= _log.BaseIndex;
 
-    /// <summary>Skips unreachable followers, because reading the snapshot from disk would be wasted work.</summary>
+    /// <summary>
+    /// Asks the node to send a snapshot, unless the last attempt failed recently. Followers that have never replied (incarnation zero) or
+    /// are unreachable are skipped, because reading the snapshot from disk would be wasted work.
+    /// </summary>
     private void RequestSnapshot(Progress follower)
     {
         if (follower.Incarnation == 0 || !IsReachable(follower) || _now < follower.SnapshotRetryAt) return;
@@ -130,7 +138,8 @@ internal sealed partial class RaftCore
 
     /// <summary>
     /// Handles a snapshot from the leader (Raft §7, figure 13). If its last entry is already committed or in the log, the snapshot is only
-    /// acknowledged, and the log is kept. It is installed anyway if the state machine is corrupt or cannot apply its next entry.
+    /// acknowledged, and the log is kept. It is installed anyway if the state machine is corrupt or cannot apply its next entry. A snapshot
+    /// from an earlier term or from another cluster (one with other initial members) is ignored.
     /// </summary>
     private void OnSnapshotArrived(SnapshotArrived arrived)
     {
@@ -150,6 +159,10 @@ internal sealed partial class RaftCore
         _effects.InstallSnapshot = metadata;
     }
 
+    /// <summary>
+    /// Moves the log and the indexes to the installed snapshot. Its configuration may record this member's data directory (its "binding"),
+    /// which lets the member start voting.
+    /// </summary>
     private void OnSnapshotInstalled(SnapshotInstalled installed)
     {
         var metadata = installed.Metadata;

@@ -26,6 +26,10 @@ internal sealed partial class RaftCore
     /// <summary>Whether this process was paused so recently that replies from other members may still be unread.</summary>
     private bool WasRecentlyPaused => _now < _graceEnd || _now - _lastTick > PauseTolerance;
 
+    /// <summary>
+    /// Checks all deadlines. In any role, a member also checks whether its copied data directory has caught up (<see cref="ConfirmCopy"/>),
+    /// and keeps announcing its data directory until the cluster has recorded ("bound") it.
+    /// </summary>
     private void OnTick()
     {
         ExtendDeadlinesAfterPause();
@@ -47,8 +51,8 @@ internal sealed partial class RaftCore
     }
 
     /// <summary>
-    /// Sends a heartbeat, which also confirms any waiting reads. The next heartbeat is scheduled from the previous deadline rather than
-    /// from the current time. Otherwise each interval would be up to one tick too long.
+    /// Sends the heartbeat that is due. If reads are waiting, their ReadIndex round serves as that heartbeat. The next heartbeat is
+    /// scheduled from the previous deadline rather than from the current time, or each interval would be up to one tick too long.
     /// </summary>
     private void ScheduleNextHeartbeat()
     {
@@ -96,6 +100,7 @@ internal sealed partial class RaftCore
         else if (!CanVote || !CanCampaign) ForgetLeader();
     }
 
+    /// <summary>Starts an election, unless this member's slow disk or priority 0 makes it leave this one to the others.</summary>
     private void BeginOrSkipElection()
     {
         if (_candidacy.SkipDeadline(isSlow: SlowDisk is not null)) ForgetLeader();

@@ -2,11 +2,11 @@ using ActorQuorum.Core.Raft.Messages;
 
 namespace ActorQuorum.Core.Raft;
 
-// Handles storage faults that the Raft paper rules out. (1) A hung disk, which is reported to the leader. (2) An outdated data directory:
-// each heartbeat shows which entry this member has acknowledged and which directory (incarnation) the leader knows. If either contradicts
-// the disk, the member stops taking part and eventually starts over with an empty directory. (3) A "copy": a data directory that was
-// copied, for example from a volume snapshot, and may lack acknowledged entries. The vote of a copy has limited weight until the member has
-// caught up with a leader.
+// Handles storage faults that the Raft paper rules out. (1) A hung disk, which is reported to the leader. (2) An outdated data directory,
+// which lacks an entry that this member has acknowledged, or has been superseded by a newer directory (a higher "incarnation"). The
+// leader's heartbeats reveal both. The member then stops taking part, and eventually starts over with an empty directory. (3) A "copy": a
+// data directory that was copied, for example from a volume snapshot, and may or may not lack acknowledged entries. Until the member has
+// caught up with a leader, its vote normally cannot decide an election.
 internal sealed partial class RaftCore
 {
     /// <summary>How long a member waits for a write to complete before it considers its disk hung, in election timeouts.</summary>
@@ -30,8 +30,9 @@ internal sealed partial class RaftCore
     private long _checkedTerm;
 
     /// <summary>
-    /// Whether this member's term can help confirm a linearizable read (<see cref="ReadWitness"/>). A heartbeat of this term must have
-    /// validated the data directory first, because an old copy may have an old term.
+    /// Whether a leader may count a read that this follower forwards as a confirmation of its term, in place of a heartbeat reply
+    /// (<see cref="ReadWitness"/>). A heartbeat of this term must have validated the data directory first, because a directory restored
+    /// from an earlier time may have an old term.
     /// </summary>
     public bool CanWitness => _checkedTerm == Term && CanVote && HealthIssue == MemberHealthIssue.None;
 
@@ -60,8 +61,8 @@ internal sealed partial class RaftCore
         Role == Role.Follower && HasActiveLeader && _leaderLastHeard - _outdatedSince >= _options.ElectionTimeout * ReplacementTimeouts;
 
     /// <summary>
-    /// Whether the cluster was restored from a backup and has not skipped revisions yet. The first entry after the restored snapshot is the
-    /// configuration, and the second is the skip.
+    /// Whether the cluster was restored from a backup and has not yet skipped the revisions that the lost history may have used. The backup
+    /// ends at <see cref="_seedIndex"/>. The next entry is the configuration, and the one after it is the command that skips revisions.
     /// </summary>
     private bool IsFreshlyRestored => _options.IsSeededFromBackup && _log.LastIndex <= _seedIndex + 1;
 
@@ -71,9 +72,13 @@ internal sealed partial class RaftCore
     private bool IsDiskHung => _persistSequence > _durableSequence && _now - _diskLastHeard >= _options.ElectionTimeout * HungDiskTimeouts;
 
     /// <summary>
-    /// Whether the election must not succeed yet, because its majority needs the vote of a copy that no operator has confirmed. That copy
-    /// may have forgotten an acknowledged entry that only an absent voter still has. The election succeeds anyway if all voters agree, or
-    /// if the operator is moving the whole cluster and copies alone form a majority.
+    /// Whether the election must not succeed yet, because it relies on a copy, which may have forgotten an acknowledged entry that only an
+    /// absent voter still has. The election may succeed in any of three cases:
+    /// <list type="number">
+    /// <item>The supporters are a majority even without the copies that no operator has confirmed.</item>
+    /// <item>The operator is moving the whole cluster to new disks, and the supporting copies alone are a majority.</item>
+    /// <item>All voters support the candidate.</item>
+    /// </list>
     /// </summary>
     private bool DependsOnCopy()
     {
@@ -105,9 +110,9 @@ internal sealed partial class RaftCore
     private bool RunsOnUnconfirmedCopy(MemberId id) => RunsOnCopy(id) && !(id == Self ? _options.IsCopyConfirmed : _copies[id]);
 
     /// <summary>
-    /// Stops treating the data directory as a copy if a peer confirms that no process of this member ran between the one that closed the
-    /// files and this one. The copy is then complete, as when an operator stops a member, moves its files to a new disk and starts it
-    /// again.
+    /// Stops treating the data directory as a copy if its files were merely moved, as when an operator stops a member, moves its files to a
+    /// new disk and starts it again. A matching restart ID from a peer proves this: no process of this member ran between the one that
+    /// closed the files and this one.
     /// </summary>
     private void ConfirmMove(RequestVote request)
     {
@@ -128,6 +133,10 @@ internal sealed partial class RaftCore
     /// Compares the data directory with what the leader knows of it. The commit index in a heartbeat never exceeds what this member has
     /// acknowledged, so a voting member must have that entry. If it does not, it may also have forgotten votes.
     /// </summary>
+    /// <param name="heartbeat">The leader's heartbeat. A commit term of zero means unknown, so only the index is compared.</param>
+    /// <param name="hadLeader">
+    /// Whether this leader was already active. If not, the wait before discarding an outdated directory starts again.
+    /// </param>
     private void CheckDirectory(Heartbeat heartbeat, bool hadLeader)
     {
         var hasEntry = heartbeat.CommitTerm == 0

@@ -167,7 +167,8 @@ internal sealed partial class RaftCore
         // Raft §6: accept any sender, because it may belong to a configuration that this node has not seen yet.
         if (message.Group != _options.Group || message.To != Self) return;
 
-        // A member that has lost entries neither votes nor acknowledges anything until it has a new data directory.
+        // A member whose disk lacks entries that it once acknowledged (for example, an old disk image) handles only heartbeats. It must
+        // neither vote nor acknowledge anything until it has a new data directory.
         if (_hasLostEntries && message is not Heartbeat) return;
         switch (message)
         {
@@ -231,8 +232,8 @@ internal sealed partial class RaftCore
     }
 
     /// <summary>
-    /// Evicts most entries that are applied and fully replicated from memory, because every garbage collection would copy them. They are
-    /// needed again only for a follower that is behind after the next election.
+    /// Evicts most entries that are applied and replicated to all followers ("settled") from memory, because every garbage collection would
+    /// copy them. They are needed again only for a follower that is behind after the next election.
     /// </summary>
     private void LimitLogMemory()
     {
@@ -242,6 +243,10 @@ internal sealed partial class RaftCore
         _log.LimitMemory(Math.Min(_options.LogMemoryBytes, Math.Max(neededBytes, _options.SettledLogMemoryBytes)));
     }
 
+    /// <summary>
+    /// Handles a completed write. Two things may have waited for it: a new member's right to vote, which needs the entry that records its
+    /// data directory, and a candidate's own vote.
+    /// </summary>
     private void OnPersisted(Persisted persisted)
     {
         _durableSequence = Math.Max(_durableSequence, persisted.Sequence);
@@ -262,8 +267,8 @@ internal sealed partial class RaftCore
     }
 
     /// <summary>
-    /// Collects the entries that are committed and locally durable, up to the apply window. Nothing is applied while a snapshot is
-    /// being installed.
+    /// Collects the entries that are committed and locally durable for the state machine. The entries that wait to be applied are limited
+    /// in number and in bytes. Nothing is applied while a snapshot is being installed.
     /// </summary>
     private void CollectApply()
     {

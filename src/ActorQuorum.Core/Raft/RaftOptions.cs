@@ -33,15 +33,15 @@ internal sealed record RaftOptions
     public bool IsCopy { get; init; }
 
     /// <summary>
-    /// Whether the operator allows the vote of this copied directory to complete a majority. The elected leader still uses the
-    /// <see cref="RollbackFence"/>.
+    /// Whether the operator allows the vote of this copied directory to complete a majority, accepting that entries may be lost. The
+    /// elected leader still skips terms and revisions (<see cref="RollbackFence"/>).
     /// </summary>
     public bool IsCopyConfirmed { get; init; }
 
     /// <summary>
-    /// Identifies this restart: the XOR of the random IDs of the process that closed the data directory and of this process. If a peer
-    /// computes the same value, no other process of this member ran in between, so a copied directory is complete. Null unless the
-    /// directory was closed cleanly.
+    /// Lets a member prove that its files were moved intact, rather than copied earlier. It is the XOR of two random process IDs: that of
+    /// the process that closed the data directory, and that of this process. A peer computes the same value from the last two processes of
+    /// this member that it saw, so a match means that no other process ran in between. Null unless the directory was closed cleanly.
     /// </summary>
     public ulong? RestartId { get; init; }
 

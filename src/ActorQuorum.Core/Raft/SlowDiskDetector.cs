@@ -44,6 +44,10 @@ internal sealed class SlowDiskDetector
         if (_timed is { CommittedAt: null } write && write.LastIndex <= index) _timed = write with { CommittedAt = now };
     }
 
+    /// <summary>
+    /// Completes the timed write. A late write adds its lag to the total, and any other write resets the total. If the disk is already
+    /// marked as slow, this also checks whether it has recovered.
+    /// </summary>
     public void OnDurable(long sequence, TimeSpan now)
     {
         if (_timed is not { } write || write.Sequence > sequence) return;
@@ -81,6 +85,10 @@ internal sealed class SlowDiskDetector
         _lastSlowAt = now;
     }
 
+    /// <summary>
+    /// The write being timed. Its quorum time runs from its start to its commit, and its lag from its commit to now. Both are zero until it
+    /// is committed.
+    /// </summary>
     private readonly record struct TimedWrite(long Sequence, long LastIndex, TimeSpan BegunAt, TimeSpan? CommittedAt)
     {
         public TimeSpan QuorumTime => (CommittedAt ?? BegunAt) - BegunAt;

@@ -4,8 +4,8 @@ namespace ActorQuorum.Core.Voting;
 
 /// <summary>
 /// What a <see cref="VotingCore"/> (one node of the broadcast election) knows about another node. A beat is the periodic heartbeat that
-/// carries a node's vote, a formation is a group of nodes that elects one master, and its roster lists the members that count toward a
-/// majority. Times use this node's clock unless stated otherwise.
+/// carries a node's vote, and an epoch is one master's tenure. A formation is a group of nodes that elects one master, and its roster lists
+/// the members that count toward a majority. Times use this node's clock unless stated otherwise.
 /// </summary>
 internal sealed class Peer(VotingMember member, TimeSpan discoveredAt)
 {
@@ -31,7 +31,10 @@ internal sealed class Peer(VotingMember member, TimeSpan discoveredAt)
     /// <summary>When this node sent the most recent <see cref="Beat"/> that the peer has acknowledged.</summary>
     public TimeSpan AcknowledgedAt { get; set; } = Never;
 
-    /// <summary>Like <see cref="AcknowledgedAt"/>, but counts only acknowledgements sent while the peer followed this node.</summary>
+    /// <summary>
+    /// Like <see cref="AcknowledgedAt"/>, but counts only acknowledgements sent while the peer followed this node as master. The master's
+    /// lease is computed from these times.
+    /// </summary>
     public TimeSpan FollowedAt { get; set; } = Never;
 
     /// <summary>The send time of the peer's latest message, by the peer's clock. The next beat to the peer echoes it.</summary>
@@ -73,7 +76,8 @@ internal sealed class Peer(VotingMember member, TimeSpan discoveredAt)
     public bool ClaimsToAct => Last?.ClaimState == ClaimState.Acting;
 
     /// <summary>
-    /// Whether the peer can help bootstrap a new formation, because it has no formation or its formation has no majority.
+    /// Whether the peer can help bootstrap a new formation: it has no formation, or is <c>Waiting</c> because its formation has lost its
+    /// majority. A peer that abstains after a split vote cannot help.
     /// </summary>
     public bool IsUnbound =>
         Last is { } last && last.Participation != Participation.Abstaining

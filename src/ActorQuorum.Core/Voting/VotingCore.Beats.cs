@@ -4,7 +4,9 @@ namespace ActorQuorum.Core.Voting;
 
 // The heartbeats ("beats") of the broadcast election. Each node sends its vote and epoch to every peer once per heartbeat interval and
 // after any change. A follower replies to its master's beat immediately, instead of sending its next regular beat, so that the master
-// renews its lease within one round trip. A formation is a group of nodes with one master, and its roster is its member list.
+// renews its lease within one round trip. A formation is a group of nodes with one master, and its roster is its member list. An epoch is
+// one master's tenure in a formation, and the epoch's "owner" is the node that claimed it. Beats keep announcing the previous epoch
+// (AnnouncedClaim) until a newly accepted one (_epoch) is durable.
 internal sealed partial class VotingCore
 {
     /// <summary>
@@ -27,12 +29,22 @@ internal sealed partial class VotingCore
 
     private AnnouncedState CurrentAnnouncement => new(AnnouncedClaim, AnnouncedStamp, _vote, AnnouncedJoining, _participation);
 
-    /// <summary>The roster stamp to announce. After this node switches formations, it is empty until the new epoch is durable.</summary>
+    /// <summary>
+    /// The roster version to announce. It is empty while this node has switched formations but still announces its old epoch, because the
+    /// roster already belongs to the new formation.
+    /// </summary>
     private RosterStamp AnnouncedStamp => AnnouncedClaim.Epoch.Formation == _epoch.Formation ? _roster.Stamp : default;
 
-    /// <summary>The formation that this node asks to join. Once admitted, the node keeps asking until the new epoch is durable.</summary>
+    /// <summary>
+    /// The formation that this node asks to join. Once admitted, the node keeps naming that formation here until its new epoch is durable
+    /// and can be announced instead.
+    /// </summary>
     private FormationId AnnouncedJoining => AnnouncedClaim.Epoch.Formation == _epoch.Formation ? _joining : _epoch.Formation;
 
+    /// <summary>
+    /// Records a peer's beat. Each beat echoes the send time of the last message from this node, which serves as an acknowledgement. If the
+    /// sender follows this node as master, that time also renews the lease.
+    /// </summary>
     private void OnBeat(Peer peer, Beat beat)
     {
         if (!IsPlausible(beat.Counter) || !IsPlausible(beat.Epoch.Counter) || !TryRecordMessage(peer, beat.Sequence, beat.SentAt)) return;

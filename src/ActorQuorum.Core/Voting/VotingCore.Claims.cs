@@ -5,16 +5,23 @@ namespace ActorQuorum.Core.Voting;
 
 // The second phase of the broadcast election. The vote only picks a candidate; epochs guarantee a single master, like terms in Raft §5.2.
 // (1) The winner of the vote claims the next epoch, and sends it with its roster (the member list) in a RosterUpdate. (2) A peer accepts
-// and stores the epoch, unless it has promised to follow another master or has a newer roster. (3) The claimant becomes master once a
-// majority has accepted the epoch, and abandons the claim after a timeout or a higher epoch. The first claim among a group of nodes also
-// creates their formation, which is the group's identity.
+// and stores the epoch, unless it has promised to follow another master or has a newer roster. (3) The claimant becomes the acting master
+// once a majority has accepted the epoch, and abandons the claim after a timeout or a higher epoch. The first claim among a group of nodes
+// also creates their formation, which is the group's identity. A beat is a heartbeat, and a stamp is a roster's version.
 internal sealed partial class VotingCore
 {
     private TimeSpan _claimedAt;
 
-    /// <summary>The epoch counter that this node last claimed. It stays the same when the node, as master, raises its epoch.</summary>
+    /// <summary>
+    /// The epoch counter with which this node began its latest tenure. A master can raise its counter without a new election, which does
+    /// not change this value.
+    /// </summary>
     private long _tenureStart;
 
+    /// <summary>
+    /// Claims the next epoch. If this node has no formation that can elect a master, the claim also creates a new formation and its first
+    /// roster (<c>electors</c>, which is otherwise null).
+    /// </summary>
     private void Claim()
     {
         var counter = NextCounter;
@@ -32,8 +39,8 @@ internal sealed partial class VotingCore
     }
 
     /// <summary>
-    /// Creates the roster of a new formation. It includes lost nodes, so the first master needs a majority of all nodes that it has ever
-    /// been connected to.
+    /// Creates the roster of a new formation. It includes nodes that have gone silent (unless they have restarted under a new ID), so the
+    /// first master needs a majority of all nodes that it has ever been connected to.
     /// </summary>
     private Roster CreateInitialRoster(long counter)
     {
@@ -96,7 +103,9 @@ internal sealed partial class VotingCore
             return;
         }
 
-        // _epochOwner is the node whose epoch this node has accepted, and IsBound means that the promise to follow it still holds.
+        // _epochOwner is the node whose epoch this node has accepted, and IsBound means that the promise to follow it still holds. The
+        // cases are: (1) this node's own master sent a roster; (2) a master has removed this node; (3) a rival won the epoch that this node
+        // accepted; (4) the sender has a higher epoch. While the promise holds, only the owner's updates count.
         if (peer.Id == _epochOwner && update.Epoch == _epoch) OnOwnMasterRoster(update);
         else if (IsRemovedBy(update) && (!IsBound || peer.Id == _epochOwner)) LeaveFormation();
         else if (update.Epoch == _epoch && update.ClaimState == ClaimState.Acting && !IsBound) FollowWinner(peer, update);
@@ -138,7 +147,8 @@ internal sealed partial class VotingCore
         var entry = update.Roster.Find(Self.Id);
         if (entry is null) return;
 
-        // Within this formation, reject a claimant with an older roster. Another formation's epoch must pass the rules for switching.
+        // In this node's own formation, reject a claimant with an older roster, but always accept an acting master. For another formation,
+        // CanSwitchFormation checks that this node has asked to join it or is free to.
         if (isOurs ? !isActing && update.Roster.Stamp.CompareTo(_roster.Stamp) < 0 : !CanSwitchFormation(update, entry, isActing)) return;
         var from = _epoch.Formation;
         if (!isOurs) _roster = Roster.Empty;
@@ -150,6 +160,10 @@ internal sealed partial class VotingCore
         if (isActing) Report(new FormationJoined(from, update.Epoch.Formation, peer.Member));
     }
 
+    /// <summary>
+    /// Replaces this node's roster and connects to its members. A new member gets a grace period in which to connect before it counts as
+    /// lost.
+    /// </summary>
     private void AdoptRoster(Roster roster)
     {
         foreach (var entry in roster.Members)

@@ -3,8 +3,9 @@ using ActorQuorum.Core.Voting.Members;
 namespace ActorQuorum.Core.Voting;
 
 // Peer discovery by gossip in the broadcast election. Each heartbeat (beat) carries a hash of the sender's live peers. A node sends its
-// list of peers to new peers and, with exponential backoff, to peers whose hash differs, so a node that reaches one peer finds all the
-// others. This file also bounds the peer list, but never evicts members of the roster, which count toward the majority.
+// list of peers (its "contacts") to new peers and, with exponential backoff, to peers whose hash differs, so a node that reaches one peer
+// finds all the others. This file also bounds the peer list. It never evicts the master that this node follows (_epochOwner), or members of
+// the roster, which count toward the majority.
 internal sealed partial class VotingCore
 {
     private static readonly TimeSpan s_minContactsPause = TimeSpan.FromSeconds(1);
@@ -117,8 +118,9 @@ internal sealed partial class VotingCore
     }
 
     /// <summary>
-    /// Forgets peers that have left or have been silent for a long time. Lost peers are kept, because they count toward the majority.
-    /// Silent roster members are kept too, because their last beat determines whether their roster entry is still valid.
+    /// Forgets peers that have said goodbye or have been silent for a long time. A silent peer is kept if it counts toward the majority,
+    /// because forgetting it would shrink the majority. It is also kept if it is in the roster, because its last beat shows whether it has
+    /// joined another group of nodes.
     /// </summary>
     private void ForgetSilentPeers()
     {

@@ -4,7 +4,9 @@ namespace ActorQuorum.Core.Voting;
 
 // Graceful leaving (called "dispatch") in the broadcast election. The node sends a Goodbye, and resends it until every live peer has
 // acknowledged it or a short timeout expires. Only then does it stop, so the message cannot be lost in its own send queue. Unlike a lost
-// node, a node that has left no longer counts toward the majority.
+// (silent) node, a node that has left no longer counts toward the majority. One exception protects the master's lease: a follower promises
+// to support only its master (_epochOwner) for a while, and is "bound" until then and "free" afterwards. A departed node keeps counting
+// until it is free.
 internal sealed partial class VotingCore
 {
     private const int MaxRemembered = 1024;
@@ -67,8 +69,9 @@ internal sealed partial class VotingCore
     }
 
     /// <summary>
-    /// Whether this node is the master and the departing member was following it. If so, no other master's lease depends on the member, and
-    /// it is excluded from majorities immediately. Without this rule, a master could lose its majority when one of its followers leaves.
+    /// Whether this node is the master and the departing member was following it, which means that the member's epoch (term) is within this
+    /// master's tenure. If so, no other master's lease depends on the member, and it is excluded from majorities immediately. Without this
+    /// rule, a master could lose its majority when one of its followers leaves.
     /// </summary>
     private bool WasFollowingThisMaster(Goodbye goodbye) =>
         IsActingNow && goodbye.Epoch.Formation == _epoch.Formation

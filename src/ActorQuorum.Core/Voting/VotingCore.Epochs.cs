@@ -8,6 +8,8 @@ namespace ActorQuorum.Core.Voting;
 internal sealed partial class VotingCore
 {
     private readonly SortedSet<FormationId> _formerFormations = [];
+
+    /// <summary>The last accepted epoch, which may not be durable yet.</summary>
     private VotingEpoch _epoch;
     private VotingEpoch _persisting;
 
@@ -17,6 +19,8 @@ internal sealed partial class VotingCore
 
     /// <summary>What to announce while the new epoch is not durable yet.</summary>
     private EpochClaim _previousClaim;
+
+    /// <summary>The epoch in which this node acts as master, or none.</summary>
     private VotingEpoch _actingEpoch;
 
     /// <summary>The highest epoch counter that this node has accepted.</summary>
@@ -34,8 +38,8 @@ internal sealed partial class VotingCore
     private bool _isReleased;
 
     /// <summary>
-    /// The claim to announce in beats. Until a new epoch is durable, the node keeps announcing the previous epoch. If the master has
-    /// changed, the announcement no longer includes the previous master.
+    /// The claim to announce in heartbeats (beats). Until a new epoch is durable, the node keeps announcing the previous epoch. If the new
+    /// epoch has a different owner, that announcement names no master, because this node no longer follows the previous one.
     /// </summary>
     private EpochClaim AnnouncedClaim => _isEpochDurable ? new(_epoch, _epochOwner, _claimState) : _previousClaim;
 
@@ -60,9 +64,11 @@ internal sealed partial class VotingCore
 
     private long NextCounter => Math.Max(_counter, _seenCounter) + 1;
 
+    /// <summary>Whether a counter from a message is in range. A corrupt, huge value would use up all epoch numbers.</summary>
     private bool IsPlausible(long counter) =>
         counter >= 0 && counter < MaxCounter && counter <= Math.Max(_counter, _seenCounter) + MaxCounterLeap;
 
+    /// <summary>Accepts a higher epoch, which binds this node to its owner, and requests that the epoch be stored.</summary>
     private void Accept(VotingEpoch epoch, MemberId epochOwner, ClaimState claimState)
     {
         Invariant.Check(epoch.Counter > _counter, $"epoch {epoch} was accepted after counter {_counter}");
@@ -112,7 +118,9 @@ internal sealed partial class VotingCore
         }
     }
 
-    /// <summary>Discards the formation's epoch and roster. Afterwards, only the formation's acting master can readmit this node.</summary>
+    /// <summary>
+    /// Discards the formation's epoch and roster (its member list). Afterwards, only the formation's acting master can readmit this node.
+    /// </summary>
     private void LeaveFormation()
     {
         if (!HasFormation) return;
@@ -124,13 +132,15 @@ internal sealed partial class VotingCore
         _previousClaim = default;
         _roster = Roster.Empty;
 
-        // Treat the next message as a new join request, which invalidates this node's old roster entries.
+        // _openSince is the sequence number of the message with which this node's latest join request began. Advancing it invalidates the
+        // roster entries that other nodes hold for earlier requests.
         _openSince = _sequence + 1;
         _isDirty = true;
     }
 
     /// <summary>
-    /// Records that this node left a formation. Only the newest formations are kept, because old formations no longer hold elections.
+    /// Records that this node left a formation, so that only that formation's acting master can readmit it. The list is bounded by dropping
+    /// the oldest formation.
     /// </summary>
     private void RecordFormerFormation(FormationId formation)
     {

@@ -37,7 +37,8 @@ internal sealed partial class VotingCore
     private TimeSpan GetSilence(Peer peer) => _now - SilenceStart(peer, peer.HeardAt);
 
     /// <summary>
-    /// A peer is live if messages get through in both directions. A one-way failure takes slightly longer to detect.
+    /// Whether messages get through in both directions: the peer has sent something recently, and has recently acknowledged a heartbeat of
+    /// this node. The second check allows two more heartbeat intervals for the round trip.
     /// </summary>
     private bool IsLiveNow(Peer peer)
     {
@@ -98,8 +99,9 @@ internal sealed partial class VotingCore
     }
 
     /// <summary>
-    /// A peer counts toward the majority if it has a valid roster entry, or if this node has no formation and the peer could help bootstrap
-    /// one.
+    /// Whether a peer counts toward the majority. A roster member counts unless it has moved on to another formation (its entry is
+    /// obsolete). Other peers count only if this node has no formation, and the peer has been live and is free to help bootstrap one
+    /// (<c>IsUnbound</c>).
     /// </summary>
     private bool IsCounted(Peer peer)
     {
@@ -108,6 +110,10 @@ internal sealed partial class VotingCore
         return !HasFormation && peer.WasLive && peer.IsUnbound;
     }
 
+    /// <summary>
+    /// Counts the nodes that make up the majority. A member that is still being added to the roster counts only while it is live, and a
+    /// member that has restarted under a new ID counts as live.
+    /// </summary>
     private MemberCounts CountMembers()
     {
         var (live, lost, expected) = (1, 0, 0);
@@ -170,8 +176,9 @@ internal sealed partial class VotingCore
     }
 
     /// <summary>
-    /// If this node's formation has lost its majority or never had a master, the node offers to help bootstrap a new formation. It remains
-    /// a member of the old formation until it accepts another epoch.
+    /// Decides whether this node offers to help bootstrap a new formation (<c>Waiting</c>). It does so if it is not a master or a candidate
+    /// with a pending claim, has not promised to follow a master (<see cref="IsBound"/>), and its formation either never had a master or
+    /// can no longer reach a majority. It remains a member of the old formation until it accepts the new formation's epoch (its term).
     /// </summary>
     private void UpdateParticipation()
     {

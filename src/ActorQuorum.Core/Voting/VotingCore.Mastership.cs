@@ -2,10 +2,12 @@ using ActorQuorum.Core.Voting.Members;
 
 namespace ActorQuorum.Core.Voting;
 
-// The master's lease in the broadcast election. It lasts for StopAfter from when the master sent the last heartbeat that a majority
-// acknowledged. Each of those members rejects other masters for the longer LostAfter from when it received that heartbeat. The old master
-// therefore stops before a new master starts, regardless of message delays, provided that no clock drifts by more than
-// VotingOptions.DriftBound.
+// The master's lease in the broadcast election. The lease lasts for StopAfter (500 ms by default) from when the master sent the last
+// heartbeat that a majority acknowledged. Each member of that majority promises to reject other masters for LostAfter (800 ms by default)
+// after it received that heartbeat. The old master therefore stops before a new master starts, regardless of message delays, provided that
+// no clock drifts by more than VotingOptions.DriftBound. An epoch is like a Raft term, and belongs to a formation (a group of nodes that
+// elects one master). _epoch is the last epoch that this node accepted, _epochOwner the node that claimed it, and _actingEpoch the epoch in
+// which this node is master.
 internal sealed partial class VotingCore
 {
     private readonly List<TimeSpan> _followedAt = [];
@@ -28,7 +30,10 @@ internal sealed partial class VotingCore
         _actingUntil = (_roster.IsChanging ? GetLeaseStart(_roster.Before) : GetLeaseStart(_roster.Members.Select(entry => entry.Id)))
             + _options.StopAfter;
 
-    /// <summary>Returns the latest time at which a majority followed this node.</summary>
+    /// <summary>
+    /// Returns the send time of the latest heartbeat that a majority of <paramref name="members"/> acknowledged as followers. Members that
+    /// have left are not counted.
+    /// </summary>
     private TimeSpan GetLeaseStart(IEnumerable<MemberId> members)
     {
         _followedAt.Clear();
@@ -64,7 +69,10 @@ internal sealed partial class VotingCore
         UpdateRole(cause);
     }
 
-    /// <summary>Resigns once a majority has settled on another candidate, which can then claim the next epoch.</summary>
+    /// <summary>
+    /// Resigns once a majority has settled on another candidate, so that the candidate can claim the next epoch. The master waits until no
+    /// change of roster or epoch is in progress, and the candidate is live and has the current epoch and roster.
+    /// </summary>
     private void ResignInFavourOf(MemberId winner)
     {
         if (winner.IsNone || winner == Self.Id || !IsSettled || _roster.IsChanging || _actingEpoch != _epoch) return;
@@ -74,8 +82,8 @@ internal sealed partial class VotingCore
     }
 
     /// <summary>
-    /// Moves this master to a higher epoch (its term number), so that a node that has already accepted an equal or higher epoch can follow
-    /// it.
+    /// Moves this master to a higher epoch without a new election. A node accepts only epochs higher than its own, so a node whose counter
+    /// has overtaken the master's could not follow it otherwise.
     /// </summary>
     private void RaiseEpoch()
     {
@@ -104,7 +112,10 @@ internal sealed partial class VotingCore
     /// <summary>The epoch of the last reported role change.</summary>
     private VotingEpoch _roleEpoch;
 
-    /// <summary>Returns the acting master that this node has promised to follow, or null.</summary>
+    /// <summary>
+    /// Returns the acting master that this node follows, or null. This node's promise to the master must still hold (<see cref="IsBound"/>)
+    /// and be part of its heartbeats, and the master's own heartbeats must say that it acts in the same formation.
+    /// </summary>
     private VotingMember? FollowedMaster() =>
         _epochOwner != Self.Id && IsBound && AnnouncedClaim.Master == _epochOwner && _peers.TryGetValue(_epochOwner, out var peer)
         && peer.ClaimsToAct && peer.Formation == AnnouncedClaim.Epoch.Formation ? peer.Member : null;

@@ -4,7 +4,7 @@ namespace ActorQuorum.Core.Voting;
 
 // Resolves duplicate node names in the broadcast election. If two live nodes have the same name, one keeps it, and the other is rejected
 // and stops. These criteria pick the winner, in order: belonging to a formation (a group that elects a master), the older formation, the
-// higher epoch, the newer roster (member list), being in the roster, and the earlier start.
+// higher epoch (term), the newer version (stamp) of the roster (member list), being in the roster, and the earlier start.
 internal sealed partial class VotingCore
 {
     private void ResolveNameConflicts()
@@ -18,8 +18,9 @@ internal sealed partial class VotingCore
     }
 
     /// <summary>
-    /// Whether <paramref name="one"/> wins a name conflict with <paramref name="other"/>. The decision uses only what both nodes have
-    /// announced. Otherwise two nodes with different rosters could reject each other, and both would stop.
+    /// Whether <paramref name="one"/> wins a name conflict with <paramref name="other"/>. The decision uses only the epochs and stamps that
+    /// both nodes have announced in their heartbeats (beats). Otherwise two nodes with different rosters could reject each other, and both
+    /// would stop.
     /// </summary>
     private bool HasPriority(VotingMember one, VotingEpoch epoch, RosterStamp stamp, VotingMember other, Beat otherBeat)
     {

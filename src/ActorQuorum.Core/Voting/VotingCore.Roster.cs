@@ -6,11 +6,16 @@ namespace ActorQuorum.Core.Voting;
 // Membership changes in the broadcast election. The roster lists the members of a formation (a group of nodes with one master) that count
 // toward a majority. Only the acting master changes it, one change at a time, by joint consensus (Raft §6): a change completes when
 // majorities of both the old and the new members have the new roster. The minority side of a partition therefore cannot gain a majority by
-// adding nodes.
+// adding nodes. A stamp is a roster's version, an epoch is like a Raft term, and peer.Last is the peer's latest heartbeat. A roster entry's
+// Since and a heartbeat's OpenSince are message sequence numbers, which show whether the entry reflects the node's latest join request.
 internal sealed partial class VotingCore
 {
     private Roster _roster = Roster.Empty;
 
+    /// <summary>
+    /// Runs on the node that claimed the current epoch. A master that has just raised its epoch keeps acting in the previous one
+    /// (<see cref="_actingEpoch"/>), and changes nothing until a majority has accepted the new one.
+    /// </summary>
     private void MaintainRoster()
     {
         if (_epochOwner != Self.Id || !_isEpochDurable) return;
@@ -25,7 +30,8 @@ internal sealed partial class VotingCore
     }
 
     /// <summary>
-    /// Raises the epoch if a member has a higher counter after a failed claim. That member could not follow this master otherwise.
+    /// Raises this master's epoch if a member's epoch counter is higher, which happens after that member failed to become master. The
+    /// member could not follow this master otherwise. Returns whether there is such a member.
     /// </summary>
     private bool RaiseAboveMembers()
     {
@@ -40,7 +46,10 @@ internal sealed partial class VotingCore
         return false;
     }
 
-    /// <summary>Starts or completes a change, once a majority has the current roster.</summary>
+    /// <summary>
+    /// Starts or completes a change, once a majority has the current roster. A change completes only if the new members alone would keep
+    /// the master's lease valid.
+    /// </summary>
     private void ChangeRoster()
     {
         if (_roster.IsChanging && DropDeadNewcomers()) return;
@@ -71,7 +80,10 @@ internal sealed partial class VotingCore
     private bool HoldsRoster(MemberId id) =>
         id == Self.Id || (_peers.TryGetValue(id, out var peer) && peer.Last is { } last && IsFollower(last) && last.Stamp == _roster.Stamp);
 
-    /// <summary>Starts a change that removes departed members and adds those that ask to join. Does nothing if there are none.</summary>
+    /// <summary>
+    /// Starts a change that removes departed members and adds those that ask to join. Does nothing if there are none. If a joining node's
+    /// epoch counter is not below this master's, the master raises its epoch first, because a node accepts only higher epochs.
+    /// </summary>
     private void BeginChange()
     {
         var members = _roster.Members.ToList();
@@ -134,8 +146,8 @@ internal sealed partial class VotingCore
     }
 
     /// <summary>
-    /// A joining node is sent the roster only once the roster reflects its latest join request. A removed member is sent the roster, so
-    /// that it learns of its removal.
+    /// Whether to send the roster to a peer. A peer that already has it needs none. A listed peer gets it unless its entry is obsolete, and
+    /// an unlisted peer that still names this formation gets it so that it learns of its removal.
     /// </summary>
     private bool NeedsRoster(Peer peer)
     {
@@ -148,9 +160,9 @@ internal sealed partial class VotingCore
     private bool IsObsolete(RosterEntry entry) => _peers.TryGetValue(entry.Id, out var peer) && IsObsolete(entry, peer);
 
     /// <summary>
-    /// Whether a roster entry is obsolete and no longer counts, because the member has since joined another formation or sent a new join
-    /// request. Messages received before this node learned of the entry are ignored, because <see cref="CreateInitialRoster"/> deliberately
-    /// includes lost nodes, whatever they last announced.
+    /// Whether a roster entry is obsolete and no longer counts, because the member has since sent a new join request or become an ordinary
+    /// member of another formation. Only heartbeats received after this node learned of the entry are evidence, because a new formation's
+    /// first roster deliberately includes silent nodes, whatever they last announced.
     /// </summary>
     private bool IsObsolete(RosterEntry entry, Peer peer)
     {

@@ -14,8 +14,9 @@ internal sealed partial class VotingCore
     private TimeSpan SplitTimeout => _options.LostAfter + _options.Settle;
 
     /// <summary>
-    /// Withdraws this node if it is on the losing side of a split. <paramref name="undecided"/> counts the nodes that abstain or have yet
-    /// to connect.
+    /// Withdraws this node if it is on the losing side of a split. It waits while any nodes abstain or have yet to connect
+    /// (<paramref name="undecided"/>). A node outside a formation (a group that has elected a master) also waits during its discovery
+    /// period, and while it sees a formation that it could join.
     /// </summary>
     private void ResolveSplit(int undecided)
     {
@@ -33,6 +34,10 @@ internal sealed partial class VotingCore
         if (winner != _vote) LeaveSplit(winner);
     }
 
+    /// <summary>
+    /// Whether all voters rank candidates by the same criterion. If not, ties are broken by start time, so that all nodes pick the same
+    /// winner.
+    /// </summary>
     private bool AllUseSameMetric()
     {
         foreach (var peer in _peers.Values)
@@ -43,6 +48,10 @@ internal sealed partial class VotingCore
     private VotingMember? FindMember(MemberId id) =>
         id == Self.Id ? Self : _peers.TryGetValue(id, out var peer) ? peer.Member : _roster.Find(id)?.Member;
 
+    /// <summary>
+    /// Stops this node, or makes it leave its formation and abstain. Advancing <see cref="_openSince"/> invalidates its entries in other
+    /// nodes' member lists, so that it no longer counts toward their majority.
+    /// </summary>
     private void LeaveSplit(MemberId winner)
     {
         var cause = $"no node has a majority: {_votesByCandidate[_vote]} voted like this node, "

@@ -20,6 +20,10 @@ internal sealed partial class VotingCore
     /// <summary>Whether this node votes within its formation. Otherwise it votes to bootstrap a new one.</summary>
     private bool VotesInFormation => HasFormation && _participation == Participation.Ordinary;
 
+    /// <summary>
+    /// Votes within this node's formation if possible, otherwise within the oldest formation that can elect a master, and otherwise for the
+    /// master of a new formation. A node that is joining a formation, or abstains after a split vote, casts no vote.
+    /// </summary>
     private void ChooseVote()
     {
         _vote = MemberId.None;
@@ -31,9 +35,9 @@ internal sealed partial class VotingCore
     }
 
     /// <summary>
-    /// Returns the best candidate among the formation's members that have the newest roster. A vote for any other node would be wasted,
-    /// because its claim would be rejected (Raft §5.4.1). A peer with a newer roster qualifies even if this node's roster does not list it
-    /// yet. A node without a formation also calls this method, to vote in the formation that it expects to join.
+    /// Returns the best candidate among the formation's members that have the newest roster version (stamp). A vote for any other node
+    /// would be wasted, because its claim would be rejected (Raft §5.4.1). A node without a formation also calls this method, to vote in
+    /// the formation that it expects to join.
     /// </summary>
     private MemberId FindBestCandidate(FormationId formation)
     {
@@ -51,6 +55,10 @@ internal sealed partial class VotingCore
         return best?.Id ?? MemberId.None;
     }
 
+    /// <summary>
+    /// Whether the peer is a live, ordinary member of the formation according to its last heartbeat, and is not leaving for another. In
+    /// this node's own formation, the peer must also be in this node's roster or have a newer one.
+    /// </summary>
     private bool IsCandidateOf(FormationId formation, Peer peer) =>
         peer.IsLive && peer.Formation == formation && peer.Last!.Participation == Participation.Ordinary && peer.Last.Joining.IsNone
         && (formation != _epoch.Formation || _roster.Contains(peer.Id) || peer.Last.Stamp.CompareTo(_roster.Stamp) > 0);
@@ -64,7 +72,10 @@ internal sealed partial class VotingCore
         return best.Id;
     }
 
-    /// <summary>Whether the peer's vote counts: it has a valid roster entry, or both nodes are free to bootstrap a new formation.</summary>
+    /// <summary>
+    /// Whether the peer's vote counts. A roster member counts unless it has moved on to another formation (its entry is obsolete). Another
+    /// peer counts only if both nodes are free to bootstrap a new formation, and the peer does not lose its name to a duplicate.
+    /// </summary>
     private bool IsElector(Peer peer)
     {
         if (_departed.ContainsKey(peer.Id)) return false;
@@ -72,6 +83,10 @@ internal sealed partial class VotingCore
         return !VotesInFormation && peer.WasLive && peer.IsUnbound && !LosesNameConflict(peer);
     }
 
+    /// <summary>
+    /// Whether the peer has the same name as this node, or as another peer that has priority. A node that is not live cannot take the name
+    /// from a live one.
+    /// </summary>
     private bool LosesNameConflict(Peer peer)
     {
         if (peer.Member.Name == Self.Name) return true;
@@ -108,8 +123,9 @@ internal sealed partial class VotingCore
         foreach (var (candidate, votes) in _votesByCandidate)
             if (HasMajority(candidate, votes, electors)) winner = candidate;
 
-        // A master or a claimant continues in its role. A node that has promised to follow a master (IsBound), is storing an epoch or is
-        // joining a formation does nothing.
+        // A master resigns if another node has won, and a node that has claimed mastership waits for a majority to accept the claim. A node
+        // does nothing while it has promised to follow a master (IsBound), is storing an epoch (its term) or is joining a formation.
+        // Otherwise the winner claims mastership; outside a formation, it first waits for the discovery period, in case a master exists.
         if (IsActingNow) ResignInFavourOf(winner);
         else if (_claimState == ClaimState.Claiming) PursueClaim();
         else if (IsBound || !_isEpochDurable || !_joining.IsNone) return;

@@ -58,12 +58,18 @@ internal sealed partial class VotingCore
     /// <summary>The known acting master, or null.</summary>
     public VotingMember? Master { get; private set; }
 
-    /// <summary>The last accepted epoch, or none if this node does not belong to a formation.</summary>
+    /// <summary>
+    /// The last accepted epoch, or none if this node does not belong to a formation. It may not be on disk yet, unlike
+    /// <see cref="DurableEpoch"/>.
+    /// </summary>
     public VotingEpoch Epoch => _epoch;
 
     public VotingEpoch DurableEpoch { get; private set; }
 
-    /// <summary>The epoch in which this node acts as master, or none.</summary>
+    /// <summary>
+    /// The epoch in which this node acts as master, or none. When a master raises its epoch, this lags behind <see cref="Epoch"/> until a
+    /// majority has accepted the new one.
+    /// </summary>
     public VotingEpoch ActingEpoch => _actingEpoch;
 
     /// <summary>When the master's lease expires unless it is renewed. Valid only while this node acts as master.</summary>
@@ -118,6 +124,10 @@ internal sealed partial class VotingCore
     /// <summary>Clears the effects of the last turn after they were carried out.</summary>
     public void BeginTurn() => _effects.Clear();
 
+    /// <summary>
+    /// Goodbyes, with which nodes leave gracefully, are always handled. Other messages count only if the sender is known, and neither node
+    /// has said goodbye.
+    /// </summary>
     private void OnMessage(VotingMessage message)
     {
         if (message.To != Self.Id) return;

@@ -108,7 +108,10 @@ internal sealed record VotingSetup
 /// </summary>
 internal sealed class VotingScripts
 {
-    /// <summary>The fencing token with which the current master was elected.</summary>
+    /// <summary>
+    /// The fencing token at the start of the current master's tenure. A master can raise its epoch, and thus its token, without a new
+    /// election.
+    /// </summary>
     private Fence _tenureStart;
 
     /// <summary>Returns the node's role after a change. A master that only raises its epoch is not reported as newly elected.</summary>

@@ -8,8 +8,9 @@ using CoreChange = ActorQuorum.Core.Voting.VotingRoleChange;
 namespace ActorQuorum.Voting.Actors;
 
 /// <summary>
-/// Logs the events of a broadcast election, each with this node's name. Rejections of other nodes are rate limited, because a rejected node
-/// keeps retrying. The lines are listed in docs/reference/broadcast-election.md.
+/// Logs the events of a broadcast election, each with this node's name. A formation is a group of nodes with one master, and a node is
+/// "dispatched" when it leaves gracefully. Rejections of other nodes are rate limited, because a rejected node keeps retrying. The lines
+/// are listed in docs/reference/broadcast-election.md.
 /// </summary>
 internal sealed class VotingLogger(ILogger logger, string self, LogThrottle throttle)
 {

@@ -32,8 +32,8 @@ internal sealed class ActorMailbox(Settings settings, Config config)
         public void Enqueue(IActorRef receiver, Envelope envelope)
         {
             // Optionally drop messages that Akka handles itself, such as PoisonPill and Identify, because they would let external code stop
-            // the actor. They also bypass TurnActor.Receive, so the actor might never call EndTurn to finish its current batch of messages.
-            // Terminated is kept, because DeathWatch needs it.
+            // the actor. The node's actors also work in batches, which they finish when they find the mailbox empty. An actor never sees
+            // these messages, so a batch that ends with one might never be finished. Terminated is kept, because DeathWatch needs it.
             if (dropsAutoReceived && envelope.Message is IAutoReceivedMessage and not Terminated) return;
             if (load is not null && SizeOf(envelope.Message) is >= 0 and var size) load.Add(size);
             _messages.Enqueue(envelope);

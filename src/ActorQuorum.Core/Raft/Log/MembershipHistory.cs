@@ -4,7 +4,8 @@ using ActorQuorum.Core.Raft.Members;
 namespace ActorQuorum.Core.Raft.Log;
 
 /// <summary>
-/// All configurations in the log. A configuration takes effect as soon as it is appended, and is rolled back if truncated (Raft §6).
+/// All cluster configurations in the Raft log, starting with the initial ("founding") configuration at index zero. A configuration takes
+/// effect as soon as it is appended, and is rolled back if truncated (Raft §6).
 /// </summary>
 internal sealed class MembershipHistory(Membership founding)
 {
@@ -18,8 +19,8 @@ internal sealed class MembershipHistory(Membership founding)
     public long LatestIndex => _configurations[^1].Index;
 
     /// <summary>
-    /// The cluster's initial members: the voters in the first leader's configuration, or the single member of a forced new cluster
-    /// (<see cref="ClusterOfOne"/>). Snapshots store them too, because compaction removes the entry that lists them.
+    /// The cluster's initial members, from the first source that has them: the latest entry that forced a new single-member cluster
+    /// (<see cref="ClusterOfOne"/>), the list saved from a snapshot or a compaction, or the first configuration entry in the log.
     /// </summary>
     public ImmutableArray<Voter> Founders
     {
@@ -67,8 +68,8 @@ internal sealed class MembershipHistory(Membership founding)
     }
 
     /// <summary>
-    /// Starts a new history with the configuration in a snapshot. If the snapshot is the restored backup that a new cluster starts from,
-    /// the initial configuration applies instead.
+    /// Starts a new history with the configuration in a snapshot. If the snapshot has none, or is a "seed" (a restored backup that a new
+    /// cluster starts from), the initial configuration applies instead.
     /// </summary>
     public void Restart(SnapshotMetadata metadata)
     {

@@ -76,7 +76,8 @@ internal sealed class RaftLog
     public bool Matches(long index, long term) => index < BaseIndex || (index <= LastIndex && TermAt(index) == term);
 
     /// <summary>
-    /// Whether a different entry with the same index and term is in memory. Members whose disks were rolled back can use a term twice.
+    /// Whether an entry with the same index and term but a different payload is in memory. Raft rules this out, but a cluster whose disks
+    /// were restored to an earlier state can use a term twice.
     /// </summary>
     public bool HasOtherContent(Entry entry) =>
         entry.Index >= FirstLoadedIndex && entry.Index <= LastIndex && TermAt(entry.Index) == entry.Term
@@ -237,6 +238,7 @@ internal sealed class RaftLog
 
     private long SizeUpTo(long index) => index == BaseIndex ? _compactedSizeBytes : _sizes[(int)(index - BaseIndex - 1)];
 
+    /// <summary>Whether a cached slice is still in memory, and has not been replaced after a truncation.</summary>
     private bool IsCurrent(ImmutableArray<Entry> slice) =>
         !slice.IsEmpty && slice[0].Index >= FirstLoadedIndex && slice[^1].Index <= LastIndex
         && ReferenceEquals(this[slice[^1].Index], slice[^1]);

@@ -17,8 +17,8 @@ internal sealed record SnapshotMetadata(long Index, long Term, Membership Member
     public static SnapshotMetadata None { get; } = new(0, 0, Membership.Empty, []);
 
     /// <summary>
-    /// Whether the snapshot is a restored backup that a new cluster starts from. It predates the bootstrap, so it records no member's data
-    /// directory.
+    /// Whether the snapshot is a restored backup that a new cluster starts from. It predates that cluster's bootstrap, so it has no initial
+    /// members, and no member has an incarnation (the ID of its data directory) yet.
     /// </summary>
     public bool IsSeed => Index > 0 && Founding.IsEmpty && Membership.Members.All(member => member.Incarnation == 0);
 
@@ -74,6 +74,7 @@ internal sealed record SnapshotMetadata(long Index, long Term, Membership Member
         return true;
     }
 
+    /// <summary>Compares only the index and the term, which identify a snapshot's last entry (Raft §5.3).</summary>
     public bool Equals(SnapshotMetadata? other) => other is not null && Index == other.Index && Term == other.Term;
 
     public override int GetHashCode() => unchecked((int)((Index * 31) + Term));

@@ -3,8 +3,8 @@ using System.Collections.Immutable;
 namespace ActorQuorum.Core.Raft.Members;
 
 /// <summary>
-/// The members of a cluster, with their roles and data directories. During joint consensus (Raft §6), a quorum is a majority of both
-/// configurations. All quorum calculations are in this class.
+/// A Raft cluster configuration: the members, with their roles and their incarnations (the IDs of their data directories). During joint
+/// consensus (Raft §6), a quorum is a majority of both configurations. All quorum calculations are in this class.
 /// </summary>
 internal sealed class Membership
 {
@@ -59,8 +59,9 @@ internal sealed class Membership
     public ulong GetIncarnation(MemberId id) => Find(id)?.Incarnation ?? 0;
 
     /// <summary>
-    /// Whether this configuration, stored at <paramref name="index"/>, starts a new cluster (<c>ClusterOfOne</c>). That is the only
-    /// case in which an entry adds a member directly as a voter. Normal changes add it as a learner first.
+    /// Whether this configuration, stored at <paramref name="index"/>, was written to force a new single-member cluster
+    /// (<c>ClusterOfOne</c>). It is recognized by a voter that this same entry added (<c>Session</c> is the index of the entry that added a
+    /// member), because normal changes add a member as a learner first.
     /// </summary>
     public bool IsFoundedAt(long index) => Members.Any(member => member.IsVoter && member.Session == index);
 
@@ -104,7 +105,8 @@ internal sealed class Membership
     }
 
     /// <summary>
-    /// Whether <paramref name="predicate"/> is true for a majority of the voters. The total includes voters that cannot vote yet.
+    /// Whether <paramref name="predicate"/> is true for a majority of the voters. The total includes voters whose data directory the
+    /// cluster has not recorded yet, although they cannot vote.
     /// </summary>
     private static bool IsMajority(ImmutableArray<Voter> voters, Func<MemberId, bool> predicate)
     {

@@ -83,6 +83,10 @@ internal static class MembershipEncoding
         return true;
     }
 
+    /// <summary>
+    /// Whether the original format can describe the member: an initial voter (session zero), outside joint consensus, with no name or
+    /// addresses.
+    /// </summary>
     private static bool IsPlain(ClusterMember member) =>
         member is { IsVoter: true, IsOutgoing: false, Session: 0 } && member.Contact == MemberContact.Unknown;
 

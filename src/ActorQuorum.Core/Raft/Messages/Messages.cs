@@ -25,8 +25,9 @@ internal sealed record RequestVote(
     : RaftMessage(Group, From, To, Term, Incarnation)
 {
     /// <summary>
-    /// The receiver's last restart as the sender observed it (<see cref="RaftOptions.RestartId"/>), or zero. A match proves to the receiver
-    /// that its copied data directory is complete.
+    /// Identifies the receiver's last restart as the sender observed it (<see cref="RaftOptions.RestartId"/>), or zero. A receiver whose
+    /// data directory was copied compares it with its own value. A match proves that no process ran between the copy and this start, so the
+    /// copy lacks nothing.
     /// </summary>
     public ulong RestartId { get; init; }
 }
@@ -38,12 +39,14 @@ internal sealed record RequestVoteReply(
     : RaftMessage(Group, From, To, Term, Incarnation)
 {
     /// <summary>
-    /// Whether the sender runs on a copied data directory (<see cref="RaftCore.IsCopy"/>) that no operator has confirmed.
+    /// Whether the sender runs on a copied data directory (<see cref="RaftCore.IsCopy"/>), which may lack acknowledged entries, and no
+    /// operator has allowed its vote to complete a majority.
     /// </summary>
     public bool IsCopy { get; init; }
 
     /// <summary>
-    /// Whether the sender runs on a copied data directory that an operator has confirmed. Earlier releases treat it as an original.
+    /// Whether the sender runs on a copied data directory whose vote an operator has allowed to complete a majority. Earlier releases
+    /// ignore this field, and count the vote normally.
     /// </summary>
     public bool IsConfirmedCopy { get; init; }
 }
