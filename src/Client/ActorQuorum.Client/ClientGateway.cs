@@ -62,7 +62,10 @@ internal sealed class ClientGateway : IStoreGateway
 
     public long Term => Volatile.Read(ref _term);
 
-    /// <summary>The current period in which the client follows one history of one cluster. A restore or rollback ends it.</summary>
+    /// <summary>
+    /// The period since the client last found its cluster restored, replaced or rolled back. Revisions and leases are valid only within one
+    /// such epoch. <c>Home</c> is the cluster that the client is pinned to.
+    /// </summary>
     public ClusterEpoch Epoch => _session.Home.Epoch;
 
     public QuorumException? Outage => _session.Outage is { } failure
@@ -70,8 +73,8 @@ internal sealed class ClientGateway : IStoreGateway
         : null;
 
     /// <summary>
-    /// How long a shutdown waits to release a lease or lock: a fifth of the request timeout, between 2 and 10 seconds. A client that is cut
-    /// off makes one quick attempt.
+    /// How long a shutdown waits to release a lease or lock: a fifth of the request timeout, between 2 and 10 seconds. A client that cannot
+    /// reach its cluster waits only 200 ms.
     /// </summary>
     public TimeSpan LeaveTimeout =>
         TimeSpan.FromSeconds(_session.State == QuorumClientState.CutOff ? 0.2 : Math.Clamp(_timeout.TotalSeconds / 5, 2, 10));
@@ -103,8 +106,8 @@ internal sealed class ClientGateway : IStoreGateway
         _watches.ReadAsync(keys, fromRevision, kind, _startRevisions, cancellationToken);
 
     /// <summary>
-    /// Delays a write until earlier watches that start at the current revision have read that revision, because they would otherwise miss
-    /// the write.
+    /// Delays a write until the watches that were started "from now" have fetched their start revision. Otherwise a caller that starts a
+    /// watch and then writes could miss its own write.
     /// </summary>
     private async Task<CommandResult> WriteAfterWatchesAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken)
     {
@@ -156,7 +159,8 @@ internal sealed class ClientGateway : IStoreGateway
         new(0, null, 0, ProcessResponse.Parser.ParseFrom(response).Result.Memory);
 
     /// <summary>
-    /// Reads the current revision by counting the first of <paramref name="keys"/>, which a user who may watch them is allowed to read.
+    /// Fetches the store's current revision for a watch on <paramref name="keys"/>. It counts the range's first key, because a user who may
+    /// watch the range is also permitted to read that key.
     /// </summary>
     private async Task<long> ReadRevisionAsync(KeyInterval keys)
     {
@@ -197,7 +201,8 @@ internal sealed class ClientGateway : IStoreGateway
     }
 
     /// <summary>
-    /// Records which member has responded at a sole endpoint. With several endpoints, their probes provide that information.
+    /// If the client has only one endpoint, records which member responded, so that a load balancer at that address can be detected. With
+    /// several endpoints, their status probes record this.
     /// </summary>
     private void RecordMember(ResponseHeader header)
     {
@@ -220,7 +225,7 @@ internal sealed class ClientGateway : IStoreGateway
         var floor = _session.Rollbacks.GetFloor();
         var reading = _session.Runner.CallAsync(new RawCall(CommandKind.Range, s_range, message), rules, cancellationToken);
 
-        // A serializable read may return any older revision, and must not wait for a quorum.
+        // A serializable read may legitimately return an old revision, so it gets a floor of 0, which disables the rollback detection.
         return needsLeader
             ? CompleteCallAsync(reading, _parseResponse, query, isWrite: false, floor, (rules.Deadline, cancellationToken))
             : CompleteCallAsync(reading, _parseResponse, query, isWrite: false, floor with { Revision = 0 });
@@ -257,9 +262,11 @@ internal sealed class ClientGateway : IStoreGateway
 
     /// <summary>Awaits a call, and translates its response or failure.</summary>
     /// <remarks>
-    /// <paramref name="floor"/> is the highest revision seen before the call, so a lower revision suggests that the cluster was rolled back
-    /// to older data. Only a linearizable read passes <paramref name="checkLimits"/>, and then waits for the rollback check, so that its
-    /// caller never mistakes data from after a rollback for a continuation of the lost history.
+    /// This method also detects that the cluster was rolled back to older data. <paramref name="floor"/> is the highest revision that the
+    /// client had seen before the call, so a lower revision in the response is suspicious. So is a very large jump ahead, because a
+    /// restored cluster skips revisions. After such a jump, a linearizable read (the only caller that passes
+    /// <paramref name="checkLimits"/>) asks the cluster whether it has lost history before it returns, so that its caller learns of a
+    /// rollback before it sees the new data.
     /// </remarks>
     private async Task<CommandResult> CompleteCallAsync<T>(
         Task<T> call, Func<T, CommandResult> parse, ReadOnlyMemory<byte> command, bool isWrite, RevisionFloor floor,

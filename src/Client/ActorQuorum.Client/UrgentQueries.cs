@@ -28,6 +28,8 @@ internal sealed class UrgentQueries(Session session)
         var endpoints = session.Endpoints;
         var (dialNumber, endpointIndex) = Math.DivRem(failures, (uint)endpoints.Count);
         var endpoint = endpoints[(int)endpointIndex];
+
+        // The home cluster is the one that the client is pinned to. A response from any other cluster counts as a failure.
         var cluster = session.Home.Current?.Fingerprint;
         Transmit(OnFirstResponse);
 

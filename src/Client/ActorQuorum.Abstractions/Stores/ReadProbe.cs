@@ -12,8 +12,8 @@ namespace ActorQuorum.Stores;
 internal static class ReadProbe
 {
     /// <summary>
-    /// A reserved start revision that marks a watch request as a ping, to which the node responds only after <see cref="IsUpToDateAsync"/>
-    /// has succeeded.
+    /// A reserved start revision that turns a watch request into a ping. Clients send it to check a watch stream, and the node responds
+    /// only after <see cref="IsUpToDateAsync"/> has succeeded.
     /// </summary>
     public const long StrictPing = -2;
 
@@ -40,7 +40,8 @@ internal static class ReadProbe
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, cancellationToken);
         try
         {
-            // An overloaded node rejects the read. In that case it is enough that the node keeps applying writes.
+            // An overloaded node rejects the read although it may be current. Retry until the read succeeds, or the node's applied index
+            // advances, which shows that it still receives writes.
             var applied = node.Status.AppliedIndex;
             while (!await TryReadAsync(node, ended.Token).AnyContext() && node.Status.AppliedIndex == applied)
                 await Task.Delay(s_pause, time, ended.Token).AnyContext();

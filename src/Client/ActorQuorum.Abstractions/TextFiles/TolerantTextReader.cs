@@ -118,8 +118,8 @@ internal sealed class TolerantTextReader(Stream stream, int maxBytes) : TextRead
         {
             var length = stream.Read(_bytes);
 
-            // Detecting the encoding needs four bytes, which a pipe can deliver in pieces. Stop early at an LF, which cannot be part of a
-            // byte order mark.
+            // On the first read, keep reading until there are the four bytes needed to detect the encoding, because a pipe can deliver them
+            // in pieces. Stop early at the end of the input or at an LF, so that a short first line does not block.
             for (var more = length; _decoder is null && more > 0 && length < 4 && _bytes[length - 1] != '\n'; length += more)
                 more = stream.Read(_bytes.AsSpan(length));
             _totalBytes += length;

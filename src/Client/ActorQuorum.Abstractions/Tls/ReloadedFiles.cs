@@ -129,7 +129,7 @@ internal sealed class ReloadedFiles<T>
         {
             try
             {
-                // A named pipe has no length, and opening it would block.
+                // Do not open a file of length zero, because it may be a named pipe, and opening a pipe would block.
                 var file = new FileInfo(path);
                 var target = (FileInfo?)file.ResolveLinkTarget(returnFinalTarget: true) ?? file;
                 if (target is { Exists: true, Length: 0 }) return default;

@@ -30,14 +30,18 @@ internal static class TrustAnchors
             var element = chain.ChainElements[i];
             if (element.ChainElementStatus.Any(status => (status.Status & ~tolerated) != 0)) return false;
 
-            // OpenSSL does not check the dates of the last certificate in a partial chain.
+            // The chain has reached a trusted CA. Check that CA's validity dates here, because OpenSSL skips them for the last certificate
+            // in a partial chain.
             if (i > 0 && IsAnchor(chain, element)) return ignoresTime || IsCurrent(element.Certificate);
         }
 
         return false;
     }
 
-    /// <summary>Whether a built chain reaches a trusted CA. The chain can still be invalid.</summary>
+    /// <summary>
+    /// Whether a built chain reaches a trusted CA: it contains a CA from the custom trust store, or .NET reports neither a partial chain
+    /// nor an untrusted root. The chain can still be invalid.
+    /// </summary>
     public static bool HasAnchor(this X509Chain chain) => chain.ChainElements.Any(element => IsAnchor(chain, element))
         || !chain.ChainStatus.Any(each => (each.Status & (X509ChainStatusFlags.PartialChain | X509ChainStatusFlags.UntrustedRoot)) != 0);
 

@@ -63,22 +63,23 @@ internal sealed class CallFailedException(CallFailure failure, string message, E
     public ErrorCode Code => EtcdErrors.Read(Status?.Detail ?? Message);
 
     /// <summary>
-    /// Whether the state machine itself rejected a write. That result is final, because the state machine first checks that no earlier
-    /// attempt has succeeded.
+    /// Whether the replicated state machine itself rejected a write, for example because its lease does not exist. The write then had no
+    /// effect in any attempt, because the state machine would have returned the stored result of an earlier attempt that succeeded.
     /// </summary>
     public bool IsFromStateMachine => Failure == CallFailure.Rejected && Status?.StatusCode switch
     {
         StatusCode.NotFound or StatusCode.OutOfRange or StatusCode.Aborted => true,
         StatusCode.FailedPrecondition => Code != ErrorCode.NeedsUpgrade,
 
-        // A node of version 0.9 rejects every attempt of a newer kind of journal append (a strict append) as malformed, so that result is
-        // final too.
+        // Malformed counts too. Release 0.9 reports a newer kind of journal append as malformed, and does so for every attempt, so none can
+        // have succeeded.
         _ => Code is ErrorCode.NoSuchKey or ErrorCode.Malformed,
     };
 
     /// <summary>
-    /// Whether the server lacks the method or the required feature level. An application that embeds an older release passes the unknown
-    /// path to its own HTTP routes, so most HTTP statuses count too.
+    /// Whether the server lacks the gRPC method or the feature level (cluster-wide version) that it needs. Most plain HTTP responses below
+    /// 500 also mean that, because an application that embeds an older node passes an unknown gRPC path to its own HTTP routes. A combined
+    /// failure lacks the method if any endpoint does.
     /// </summary>
     public bool LacksMethod => Status?.StatusCode == StatusCode.Unimplemented || Code == ErrorCode.NeedsUpgrade
         // A timeout (408), an oversized request (413) and throttling (429) say nothing about the method.
@@ -89,8 +90,9 @@ internal sealed class CallFailedException(CallFailure failure, string message, E
     private List<CallFailedException> Causes { get; init; } = [];
 
     /// <summary>
-    /// Whether the failure is probably transient. A stopping node and a proxy without a node return the status Unavailable, whereas an
-    /// internal error does not.
+    /// Whether this endpoint's failure is probably transient. Two kinds are not: a node that belongs to no cluster, and an internal server
+    /// error. The latter is classified as <see cref="CallFailure.Unavailable"/>, but lacks the gRPC status Unavailable that a stopping node
+    /// or a proxy returns.
     /// </summary>
     private bool IsTransient =>
         Code != ErrorCode.NoCluster && (Failure != CallFailure.Unavailable || Status?.StatusCode == StatusCode.Unavailable);

@@ -169,7 +169,10 @@ internal sealed class Endpoint : IDisposable
         endpoint.Calls.AsyncUnaryCall(
         EtcdMethods.MemberList, null, options.WithHeaders(s_anyCluster), new MemberListRequest { Linearizable = true });
 
-    /// <summary>Returns the rejection that a foreign node would have sent if it had checked the cluster ID in the request.</summary>
+    /// <summary>
+    /// Returns the error with which a node rejects a request for another cluster. The client raises it itself for servers that do not make
+    /// this check.
+    /// </summary>
     public static RpcException OtherCluster() => new(new(StatusCode.Unavailable, EtcdErrors.OtherCluster));
 
     /// <summary>Marks the endpoint as removed from the settings, and closes its connections once their calls have completed.</summary>
@@ -210,13 +213,15 @@ internal sealed class Endpoint : IDisposable
             CreateException(CallFailure.NotAccepted, status.Detail, e),
         { StatusCode: StatusCode.Unavailable } => CreateException(CallFailure.Unavailable, GetMessage(e), e),
 
-        // A web application responds to an unknown method with a web page, and would do so again.
+        // gRPC reports Cancelled both for a reset stream and for a web page (HTTP 200) in place of a gRPC response. A web page is a
+        // permanent failure, because a retry would get the same page.
         { StatusCode: StatusCode.Cancelled } => new(CallFailure.ResponseLost, GetMessage(e), e)
         {
             Address = Address, IsPermanent = NonGrpcResponse.GetHttpStatus(e) is not null,
         },
 
-        // A denial that concerns the user has one of etcd's messages, so this one concerns the address or the machine.
+        // A permission error with one of ActorQuorum's own messages rejects this address or this client machine, so another endpoint may
+        // work. Errors about the user have etcd's messages.
         { StatusCode: StatusCode.PermissionDenied } status when code == ErrorCode.OtherActorQuorumError =>
             CreateException(CallFailure.WrongEndpoint, status.Detail, e),
         var status when code == ErrorCode.Internal || NonGrpcResponse.GetHttpStatus(e) >= 500 =>

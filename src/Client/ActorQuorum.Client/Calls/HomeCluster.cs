@@ -29,14 +29,14 @@ internal sealed class HomeCluster
     private const int MaxRememberedClusters = 64;
 
     /// <summary>
-    /// The trial period: how long the home cluster must stay absent while its successor responds, because a load balancer may still have
-    /// nodes of the home cluster.
+    /// The trial period: how long a successor must keep responding, with the home cluster unavailable, before the client switches. The
+    /// delay matters behind a load balancer, which may still lead to nodes of the home cluster.
     /// </summary>
     private static readonly TimeSpan s_trialPeriod = TimeSpan.FromSeconds(2);
 
     /// <summary>
-    /// The outage required before switching to a successor that has not taken over the addresses, or that was already running beside the
-    /// home cluster.
+    /// How long the home cluster must be unavailable in the doubtful cases: the successor has not taken over the home cluster's addresses,
+    /// or was already running before the outage.
     /// </summary>
     private static readonly TimeSpan s_longOutage = TimeSpan.FromSeconds(20);
 
@@ -130,9 +130,13 @@ internal sealed class HomeCluster
     {
         lock (_gate)
         {
-            // A blank cluster is an empty node that is still waiting for its cluster, so it does not bind the client.
+            // A "blank" cluster is a node without data that is still waiting to join. A client whose home is blank may choose again, and
+            // any other client ignores blank clusters.
             var hasNoHome = _current is not { IsBlank: false };
             if (!hasNoHome) seen = seen.FindAll(cluster => !cluster.IsBlank);
+
+            // Below, "chosen" is the cluster that a new client would pick, "homeAsSeen" is the home cluster's response (null if there was
+            // none), and "other" is the chosen cluster if it is not the home cluster.
             var configured = _configured ?? addresses;
             var chosen = SeenCluster.Choose(seen, configured);
             if ((hasNoHome ? chosen : _current) is not { } home) return null;
@@ -144,24 +148,31 @@ internal sealed class HomeCluster
             if (_firstSeenAt.Count >= MaxRememberedClusters) _firstSeenAt.Clear();
             foreach (var cluster in seen) _firstSeenAt.TryAdd(cluster.Fingerprint, Scheduler.Time.GetTimestamp());
 
-            // The trial ends here, unless the last lines of this method continue it.
+            // Reset the trial timer. The end of this method restores it if there is still a successor.
             var trialSince = Interlocked.Exchange(ref _trialSince, 0);
 
-            // A client that started during an outage may have pinned itself to a member that had lost its disk and bootstrapped alone.
-            // Switch to the real cluster at once.
+            // If the home cluster is really a member of the other cluster that lost its disk and bootstrapped alone, switch at once. A
+            // client can have chosen such a node by starting while the real cluster was down.
             if (other is not null && other.RespondsAtMajorityOf(addresses.Length) && home.IsLostMemberOf(other)) return other;
+
+            // The home cluster responds and is not known to lack a quorum, so keep it.
             if (homeAsSeen is { LacksQuorum: false })
             {
                 Adopt(home.UpdateFrom(homeAsSeen, addresses), other);
                 return null;
             }
 
+            // Find a successor: the other cluster if it has taken over most of the home cluster's addresses, or else one that was restored
+            // later.
             var isDisplaced = other is not null && home.HasLostMostAddresses(other, configured);
             if ((isDisplaced ? other : home.FindRecovery(seen)) is not { } next) return null;
 
-            // A restored cluster that was already running before the outage is a restore drill, not a replacement.
+            // A restored cluster that was already running before the outage, and has not taken over the addresses, is probably a test of
+            // the backups. Do not switch to it.
             var ranBeforeOutage = _firstSeenAt[next.Fingerprint] < Volatile.Read(ref _outageSince);
             if (ranBeforeOutage && !isDisplaced) return null;
+
+            // Switch once both the required outage and the trial period have passed. The trial starts so that the two can end together.
             var outage = isDisplaced && !ranBeforeOutage ? s_trialPeriod : s_longOutage;
             if (GetElapsed(_outageSince) >= outage && GetElapsed(trialSince) >= s_trialPeriod) return next;
             if (GetElapsed(_outageSince) >= outage - s_trialPeriod)

@@ -12,7 +12,8 @@ namespace ActorQuorum.Client.Calls;
 /// </summary>
 internal sealed class Login(string name, string password, TimeProvider time)
 {
-    // How long a token is cached. A node rejects a token that is over five minutes old, unless that node has seen it before.
+    // How long a token is cached. It is renewed before it is five minutes old, because after a failover the next node would reject an older
+    // token that it has never seen.
     private static readonly TimeSpan s_tokenLifetime = TimeSpan.FromMinutes(4);
 
     // A login has its own deadline, because it serves all waiting calls. Each call stops waiting at its own deadline.

@@ -16,8 +16,8 @@ namespace ActorQuorum.Client.Calls;
 internal sealed record SeenCluster(ClusterFingerprint Fingerprint, string[] Addresses, ulong[] Members, ulong Term, uint FeatureLevel)
 {
     /// <summary>
-    /// The term jumps by at least this much when a cluster is restored from backup, recovered after losing its quorum, or split off as a
-    /// single node (a solo). A higher term therefore identifies the later cluster.
+    /// The Raft term jumps by at least this much when a cluster is restored from backup, recovered after losing its quorum, or split off as
+    /// a single node with <c>aq solo</c>. Of two such clusters, the one with the higher term is therefore the more recent.
     /// </summary>
     private const ulong MinRestoredTerm = 1_000_000_000;
 
@@ -29,8 +29,8 @@ internal sealed record SeenCluster(ClusterFingerprint Fingerprint, string[] Addr
     public bool? IsServing { get; init; }
 
     /// <summary>
-    /// Whether the read failed and at most half of the members responded. With a majority responding, a failed read may only mean an
-    /// election.
+    /// Whether the read in <see cref="IsServing"/> failed and at most half of the members responded. With a majority responding, a failed
+    /// read may only mean an election.
     /// </summary>
     public bool LacksQuorum => IsServing == false && !RespondsAtMajorityOf(Members.Length);
 
@@ -84,8 +84,8 @@ internal sealed record SeenCluster(ClusterFingerprint Fingerprint, string[] Addr
     public bool RespondsAtMajorityOf(int addresses) => 2 * Addresses.Length > addresses;
 
     /// <summary>
-    /// Returns the latest cluster that was recovered or restored after this one, or null. A single node that was split off (a solo) does
-    /// not count while this cluster still responds.
+    /// Returns the most recent cluster that was recovered or restored after this one, or null. While this cluster still responds, a single
+    /// node that <c>aq solo</c> has split off from it does not count as its replacement.
     /// </summary>
     public SeenCluster? FindRecovery(List<SeenCluster> seen)
     {
@@ -100,8 +100,9 @@ internal sealed record SeenCluster(ClusterFingerprint Fingerprint, string[] Addr
         !IsRestored && Members is [var only] && other.Members.Length > 1 && other.Members.Contains(only);
 
     /// <summary>
-    /// Whether most of this cluster's addresses were removed from the settings, or now lead to <paramref name="other"/>. A much smaller
-    /// cluster takes no address, because a single stray node can be all that responds behind a load balancer.
+    /// Whether most of this cluster's addresses were removed from the settings, or now lead to <paramref name="other"/>. Addresses that
+    /// lead to <paramref name="other"/> count only if it has more than half as many members as this cluster. A smaller one may be a stray
+    /// node that happens to respond behind the same load balancer.
     /// </summary>
     public bool HasLostMostAddresses(SeenCluster other, string[] configured)
     {

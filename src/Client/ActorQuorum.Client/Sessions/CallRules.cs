@@ -46,8 +46,8 @@ internal readonly record struct CallRules(RetryMode RetryMode, Deadline Deadline
     public bool NeedsLeader { get; init; }
 
     /// <summary>
-    /// Whether the method requires a feature level, which a cluster reaches once all its members are upgraded. Below that level, no attempt
-    /// can have had an effect.
+    /// Whether the method exists only from a certain feature level (a version that the cluster reaches once all its members are upgraded).
+    /// If the cluster reports a lower level, no earlier attempt can have had an effect either.
     /// </summary>
     public bool IsNewMethod { get; init; }
 
@@ -58,8 +58,8 @@ internal readonly record struct CallRules(RetryMode RetryMode, Deadline Deadline
     public bool SkipsProbes { get; init; }
 
     /// <summary>
-    /// Whether a stream verifies the endpoint's cluster itself with <see cref="Session.AdmitAsync"/>, because it needs to observe each
-    /// failure.
+    /// Whether the stream's own code checks that the endpoint belongs to the client's cluster (with <see cref="Session.AdmitAsync"/>),
+    /// instead of leaving that to the runner. A watch stream does so, because it must see every failure.
     /// </summary>
     public bool AdmitsItself { get; init; }
 

@@ -35,6 +35,9 @@ internal sealed class CallRunner(Session session)
     public async Task<ByteString> CallAsync(RawCall call, CallRules rules, CancellationToken cancellationToken)
     {
         var isWrite = rules.RetryMode == RetryMode.Deduplicated;
+
+        // The fast path needs a recently responsive endpoint with an open stream. A write also needs an open write session for its sequence
+        // number, and must have no idempotency key.
         var target = rules.IdempotencyKey is null && session.Responsive is { SmallCalls.HasStream: true } responsive ? responsive : null;
         using var number = isWrite && target is not null ? _writeNumbers.TryBegin() : null;
         var startedCall = isWrite && number is null
@@ -151,7 +154,8 @@ internal sealed class CallRunner(Session session)
         {
             while (true)
             {
-                // A write that may have taken effect in one cluster must not be retried after the client has switched to another.
+                // The epoch ends when the client's cluster (its "home") is replaced or rolled back. If an earlier attempt of a write may
+                // have taken effect (InDoubtFailure), do not retry it in a new epoch, where it could not be deduplicated.
                 if (failover.InDoubtFailure is null) epoch = session.Home.Epoch;
                 else if (epoch.HasEnded) throw failover.InDoubtFailure;
                 session.RefreshEndpoints();
@@ -198,8 +202,8 @@ internal sealed class CallRunner(Session session)
         session.Current = endpoint;
         try
         {
-            // Skip the cluster check for an attempt that the fast path may already have sent, because a failed check reports the request as
-            // never sent.
+            // Check that the endpoint belongs to the client's cluster, unless it is the preselected First endpoint. The fast path may
+            // already have sent the request there, and a failed check would wrongly report it as never sent.
             if (rules.First is null) await AdmitAsync(endpoint, rules, cancellationToken).AnyContext();
             var response = await (rules.Supervision == Supervision.None
                 ? endpoint.CallAsync(start, rules.Deadline.Remaining, cancellationToken)
@@ -213,7 +217,8 @@ internal sealed class CallRunner(Session session)
         {
             session.Demote(endpoint);
 
-            // Check the endpoint's health here, because calls that fail quickly or have short deadlines end before they would check it.
+            // Start a health check if the request was sent, and either failed or was cancelled with no recent response from the cluster. A
+            // slow call checks the endpoint by itself, but one that fails quickly or has a short deadline ends before that.
             var wasSent = e is not CallFailedException { Failure: CallFailure.NotSent };
             if (wasSent && (!session.HasRecentResponse || e is CallFailedException)) _ = endpoint.Health.CheckAsync();
             throw;
@@ -243,7 +248,8 @@ internal sealed class CallRunner(Session session)
         {
             session.Demote(endpoint);
 
-            // Near the end of a request, the probe had too little time to justify replacing the connection.
+            // Replace the connection only if the probe had its full timeout. Near the request's deadline it gets less, and its failure
+            // proves little.
             if (timeout >= Session.UsualProbeTimeout) endpoint.Link.Replace(generation);
             var hasTimedOut = e.Status?.StatusCode == StatusCode.DeadlineExceeded;
             failover.OnProbed(endpoint, hasTimedOut ? ProbeResult.TimedOut : ProbeResult.Unreachable, e);

@@ -9,8 +9,9 @@ namespace ActorQuorum.Client.Sessions;
 
 /// <summary>
 /// Probes all endpoints of a session to learn which cluster each belongs to, so that <see cref="HomeCluster"/> can pin the client to one
-/// cluster (its home cluster) and notice when a successor, such as a restore from backup, has replaced it. A survey runs before the first
-/// call, after a node of a foreign cluster has responded, and periodically while the session is in use.
+/// cluster (its home cluster) and notice when a successor, such as a restore from backup, has replaced it. One such pass over all endpoints
+/// is a <i>survey</i>. It runs before the first call, after a node of another (foreign) cluster has responded, and periodically while the
+/// session is in use.
 /// </summary>
 /// <remarks>
 /// <list type="number">
@@ -40,9 +41,9 @@ internal sealed class ClusterProbe(Session session, HomeCluster home)
     private volatile string? _loginProblem;
 
     /// <summary>
-    /// Whether a call must wait for <see cref="AdmitAsync"/>, because no cluster is chosen yet, or because nothing else would reveal a
-    /// foreign node. The latter applies to a single idle endpoint with etcd or an older release (bootstrap ID 0), which ignores the
-    /// expected cluster in a request.
+    /// Whether a call must first wait for <see cref="AdmitAsync"/>. That is necessary in two cases. Either no cluster is chosen yet, or the
+    /// server is etcd or an older release (bootstrap ID 0) at a single endpoint that has not responded recently. Such a server ignores the
+    /// expected cluster ID in a request, so only a probe would reveal that it was replaced.
     /// </summary>
     public bool NeedsProbeBeforeCall =>
         (home.Current is not { } cluster
@@ -54,7 +55,7 @@ internal sealed class ClusterProbe(Session session, HomeCluster home)
     /// </summary>
     private bool WasRecentlyRejected => Volatile.Read(ref _rejectedAt) != 0 && Scheduler.Time.GetElapsedTime(_rejectedAt) < s_periodInDoubt;
 
-    /// <summary>Makes an endpoint expect the home cluster, and report foreign nodes to this survey.</summary>
+    /// <summary>Makes an endpoint expect the home cluster, and report foreign nodes to this object.</summary>
     public Endpoint Attach(Endpoint endpoint)
     {
         endpoint.Home = home;
@@ -70,8 +71,8 @@ internal sealed class ClusterProbe(Session session, HomeCluster home)
         if (await TryIdentifyClusterAsync(endpoint, rules, cancellationToken).AnyContext() is not { } identified) return;
         if (home.Current is null)
         {
-            // If the cluster has too few members to account for most of the addresses, another cluster may be behind the rest, so wait
-            // longer for them.
+            // Survey the other endpoints before choosing. Wait longer for them if this cluster has at most half as many members as there
+            // are addresses, because a different cluster may then be behind most of them.
             var maxWait = 2 * identified.Members.Length > session.Endpoints.Count ? s_timeout / 2 : s_timeout;
             var timeout = TimeSpan.FromTicks(Math.Min(maxWait.Ticks, rules.Deadline.Remaining.Ticks / 3));
             await Start(identified, timeout).WaitAsync(cancellationToken).AnyContext();
@@ -85,7 +86,9 @@ internal sealed class ClusterProbe(Session session, HomeCluster home)
     {
         if (home.Current is not { } cluster) return;
 
-        // A new cluster raises its feature level (the features that all members support) after its first election, so check it again soon.
+        // Survey more often if the cluster is new (it has no data yet, or has yet to raise its feature level after the first election), if
+        // it is missing from the configured addresses, if those lead to another cluster, or if it has responded at no more than half of the
+        // endpoints.
         var isNew = cluster.IsBlank || (cluster.Fingerprint.BootstrapId != 0 && !cluster.ReportsProgress);
         var isInDoubt = isNew || home.IsUnlisted || home.Mismatch.Warning is not null
             || !cluster.RespondsAtMajorityOf(session.Endpoints.Count);
@@ -213,8 +216,8 @@ internal sealed class ClusterProbe(Session session, HomeCluster home)
             if (await completed.AnyContext() is { } identified) responses.Add(identified);
         }
 
-        // The nodes at most of the addresses may be a minority of their cluster, with its recovered successor at another address. Wait for
-        // the remaining responses unless they prove to have a quorum.
+        // The loop may have ended early with a cluster of which only a minority has responded. That cluster may have lost its quorum and
+        // been recovered at one of the remaining addresses, so wait for those too, unless it proves to have a quorum.
         var seen = SeenCluster.Group(responses);
         if (pending.Count > 0 && !seen[0].RespondsAtMajorityOf(seen[0].Members.Length))
         {
@@ -229,21 +232,28 @@ internal sealed class ClusterProbe(Session session, HomeCluster home)
         async Task<SeenCluster> CheckQuorumAsync(SeenCluster cluster)
         {
             var isHome = home.Current?.Fingerprint.Matches(cluster.Fingerprint) == true;
+
+            // Check the quorum of the home cluster if any other cluster has responded, and that of another cluster if a later restore has
+            // responded.
             var mayBeReplaced = isHome ? seen.Count > 1 : cluster.FindRecovery(seen) is not null;
             return mayBeReplaced ? cluster with { IsServing = await IsServingAsync(cluster, timeout).AnyContext() } : cluster;
         }
     }
 
     /// <summary>
-    /// Whether the survey can end early, so that a hung node does not delay the waiting calls. One cluster must have most of the addresses,
-    /// and the survey must be making the first choice or learning the home cluster's missing bootstrap ID.
+    /// Whether the survey can end early, so that a hung node does not delay the waiting calls. One cluster must have responded at most of
+    /// the addresses. In addition, either no home cluster is chosen yet, or the responses supply the home cluster's bootstrap ID (the part
+    /// of its fingerprint that was still unknown).
     /// </summary>
     private bool IsChoiceClear(List<SeenCluster> responses, int addresses) =>
         SeenCluster.Group(responses) is [var largest, ..] && largest.RespondsAtMajorityOf(addresses)
         && (home.Current is not { Fingerprint: var mark }
             || (mark.BootstrapId == 0 && mark != largest.Fingerprint && mark.Matches(largest.Fingerprint)));
 
-    /// <summary>Returns why the client cannot log in to the successor, as a clause for an error message, or null if it can.</summary>
+    /// <summary>
+    /// Logs in to the successor. Returns null on success, and otherwise the reason as a clause for an error message. A cluster without
+    /// authentication counts as a failure, because the client's own cluster required a login.
+    /// </summary>
     private static async Task<string?> TryLogInAsync(Endpoint endpoint, ClusterFingerprint cluster)
     {
         try

@@ -107,7 +107,8 @@ internal sealed class Failover(CallRules rules, IEndpointOrder session, TimeProv
 
         if (_next is { } chosen) return Send(chosen);
 
-        // Do not start another round if the pause has left too little time for it.
+        // Between rounds, give up if too little time is left for another one. Streams are exempt, and so is a write that may have taken
+        // effect, which keeps trying to learn its outcome.
         if (_round is null && _previousRound is not null && !IsStream && Elapsed + (s_minRoundTime / 2) > Limit && InDoubtFailure is null)
             return new FailoverStep.GiveUp(CreateFinalFailure());
 
@@ -179,7 +180,8 @@ internal sealed class Failover(CallRules rules, IEndpointOrder session, TimeProv
         // The write session has expired, so the cluster no longer knows whether an earlier attempt took effect.
         { Code: ErrorCode.SessionExpired } => new(CallFailure.ResponseLost, failure.Message, failure) { Address = failure.Address },
 
-        // A proxy without a route also appears to lack the method, but that does not prove that an earlier attempt had no effect.
+        // The cluster is too old for this method, so the write had no effect. After an attempt that may have taken effect, trust only the
+        // cluster's own NeedsUpgrade error, because a proxy without a route also appears to lack the method.
         { LacksMethod: true } when rules.IsNewMethod && (InDoubtFailure is null || failure.Code == ErrorCode.NeedsUpgrade) =>
             CallFailedException.UpgradeNeeded(),
         { IsFromStateMachine: true } or { Code: ErrorCode.TookEffect } => failure,
@@ -208,7 +210,8 @@ internal sealed class Failover(CallRules rules, IEndpointOrder session, TimeProv
     }
 
     /// <summary>
-    /// Starts a round in the session's order, which reflects only unary calls, so a stream moves its own last failed endpoint to the end.
+    /// Starts a round in the session's order of preference. Only unary calls update that order, so a stream itself moves the endpoint on
+    /// which it last failed to the end.
     /// </summary>
     private Round BeginRound() =>
         new(IsStream ? session.InOrder().OrderBy(endpoint => endpoint == _lastFailed) : session.InOrder(), Elapsed);
@@ -231,6 +234,9 @@ internal sealed class Failover(CallRules rules, IEndpointOrder session, TimeProv
         _round = null;
 
         var pause = (_backoff ??= Backoff.Quick()).Next();
+
+        // A stream continues until its timeout. A write with an unknown outcome continues while there is time for the pause and an attempt.
+        // Any other call continues only if a retry could help and a whole round fits.
         var continues = IsStream ? Elapsed <= Limit
             : InDoubtFailure is not null ? Elapsed + (2 * pause) < Limit
             : MayRetrySucceed(round, earlierOutage) && HasTimeForRound(round, pause, isFirst: earlierOutage is null);
@@ -251,7 +257,8 @@ internal sealed class Failover(CallRules rules, IEndpointOrder session, TimeProv
     /// </summary>
     private bool HasTimeForRound(Round last, TimeSpan pause, bool isFirst)
     {
-        // After failed connections, the first round's duration is no guide, because it includes the client's startup.
+        // Expect the next round to take a little longer than the last. Ignore a first round in which no connection succeeded, because its
+        // duration is mostly the client's own startup.
         var expected = isFirst && Outage!.IsUnreachable ? TimeSpan.Zero : 1.25 * (Elapsed - last.StartedAfter);
         return Elapsed + pause + expected + s_minRoundTime <= Limit;
     }

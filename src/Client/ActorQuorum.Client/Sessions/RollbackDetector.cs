@@ -19,10 +19,11 @@ internal readonly record struct RevisionFloor(ClusterEpoch Epoch, long Revision)
 /// <remarks>
 /// Either of two facts proves a rollback:
 /// <list type="number">
-/// <item>A revision that the leader has confirmed is lower than one that the client saw before the request. Members cannot detect this
+/// <item>The leader has confirmed a revision that is lower than one the client saw before the request. Members cannot detect this
 /// themselves when whole disks were rolled back.</item>
-/// <item>The client's highest revision was skipped. A leader jumps far ahead in its revisions when members that started from copied data
-/// directories have elected it.</item>
+/// <item>The cluster has skipped over the client's highest revision. When members notice that they started from copies of their data
+/// directories, their leader jumps far ahead, so that revisions are not reused. For example, if it jumps from 90 to 1,000,090, a client
+/// that saw revision 100 has seen writes that are lost.</item>
 /// </list>
 /// Other responses only raise a suspicion, because a follower can lag and a busy cluster can be far ahead. The detector then checks both
 /// facts with one linearizable request.
@@ -30,7 +31,8 @@ internal readonly record struct RevisionFloor(ClusterEpoch Epoch, long Revision)
 internal sealed class RollbackDetector(Session session)
 {
     /// <summary>
-    /// A leader that skips revisions advances by a million for each second since its previous skip, so a smaller step cannot be a skip.
+    /// The smallest step between revisions that may be a deliberate jump. A leader jumps by a million revisions for each second since its
+    /// previous jump.
     /// </summary>
     public const long MinSkippedRevisions = 100_000;
 
@@ -86,7 +88,8 @@ internal sealed class RollbackDetector(Session session)
         }
         catch (CallFailedException e) when (e.Failure is CallFailure.Rejected or CallFailure.WrongEndpoint || e.LacksMethod)
         {
-            // A proxy that does not forward this method must not make other requests fail.
+            // Treat a rejected check as passed, so that a proxy that does not forward this method cannot fail other requests. Overload is
+            // the exception, because a later check can succeed.
             if (e.Code == ErrorCode.TooManyRequests) throw;
         }
 
@@ -94,8 +97,9 @@ internal sealed class RollbackDetector(Session session)
     }
 
     /// <summary>
-    /// Whether the leader has confirmed the result's revision. A write with an idempotency key can return an earlier result, and any
-    /// member evaluates a transaction without operations by itself.
+    /// Whether the result's revision is known to be the cluster's current one. That holds for reads, puts, deletes and transactions, with
+    /// two exceptions. A write with an idempotency key can return the stored result of an earlier request, and a transaction without
+    /// operations is evaluated by a member that may lag.
     /// </summary>
     private static bool IsConfirmed(ReadOnlyMemory<byte> command, CommandResult result)
     {

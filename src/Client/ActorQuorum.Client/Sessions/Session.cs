@@ -67,6 +67,7 @@ internal sealed class Session : IEndpointOrder, IDisposable
     /// <summary>Why all endpoints failed for a request or stream, or null if one has responded since.</summary>
     public CallFailedException? Outage { get; set; }
 
+    /// <summary>Whether a call tries each endpoint only once, and skips the check of which cluster it belongs to.</summary>
     public bool TriesOnce { get; init; }
 
     public QuorumClientState State

@@ -34,7 +34,8 @@ internal sealed class SessionEndpoints(
         var addresses = source.Read()?.Endpoints.SelectMany(EndpointAddress.Split).Select(EndpointAddress.Parse).Distinct().ToList();
         if (addresses is null or [] || addresses.Contains(null)) return;
 
-        // Keep the former addresses until the client's cluster has responded at one of the new ones.
+        // If the cluster that the client is pinned to (its home) has not responded at any of the new addresses yet, OnConfigured returns
+        // its former addresses, which are kept too.
         addresses.AddRange(home.OnConfigured([.. addresses.OfType<string>()]).Order(StringComparer.Ordinal));
         lock (_gate)
         {

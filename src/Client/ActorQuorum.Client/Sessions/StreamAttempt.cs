@@ -4,8 +4,8 @@ using ActorQuorum.Client.Transport;
 namespace ActorQuorum.Client.Sessions;
 
 /// <summary>
-/// One attempt of a streaming call, such as a watch, on one endpoint. <see cref="CallRunner"/> passes it to the stream's code, which
-/// reports when the stream works, and replaces the attempt's connection when it ends.
+/// One attempt of a streaming call, such as a watch, on one endpoint. <see cref="CallRunner"/> passes it to the stream's code, which calls
+/// <see cref="OnProgress"/> once the stream works. When the attempt is over, the runner calls <see cref="End"/>.
 /// </summary>
 internal sealed class StreamAttempt(Endpoint endpoint, Action onEstablished)
 {
@@ -36,7 +36,8 @@ internal sealed class StreamAttempt(Endpoint endpoint, Action onEstablished)
         _link.Replace(_generation);
         if (endpoint.Login?.IsPendingOn(endpoint.Calls) != true) return;
 
-        // A login is pending on the connection for unary calls, so check that connection too.
+        // The stream may have failed because it was waiting for a login, which uses the connection for unary calls. Check that connection
+        // too.
         _ = endpoint.Health.CheckAsync();
         endpoint.Login.AbandonSlowAttempt(endpoint.Calls);
     }

@@ -44,7 +44,10 @@ internal sealed class SupervisedAttempt<T>(
 
     private bool IsResponseArriving => _original?.ResponseHeadersAsync.IsCompletedSuccessfully == true;
 
-    /// <summary>A write that may have taken effect in one cluster must not be hedged after the client has switched to another.</summary>
+    /// <summary>
+    /// Whether a copy may be sent. A read always may. A write may not once the client has switched to another cluster (which ends the
+    /// epoch), because it could then take effect in both.
+    /// </summary>
     private bool IsSafeToHedge => rules.RetryMode == RetryMode.Idempotent || !_epoch.HasEnded;
 
     /// <summary>Runs the attempt, and returns the first response.</summary>
@@ -134,8 +137,9 @@ internal sealed class SupervisedAttempt<T>(
     }
 
     /// <summary>
-    /// Whether hedging can help: several nodes are known behind the address, or the node that passed the health check may not be the one
-    /// that has the call, because it was unidentified or the connection was replaced.
+    /// Whether a copy could reach a different node than the stuck call. That is so if several nodes are known behind the address. It is
+    /// also possible if a health check has passed but may have reached another node, because no node was identified when the call began, or
+    /// the connection was replaced since. In that uncertain case, hedging waits for <see cref="UncertainHedgeFraction"/> of the timeout.
     /// </summary>
     private bool MayReachAnotherNode()
     {
@@ -167,8 +171,8 @@ internal sealed class SupervisedAttempt<T>(
     }
 
     /// <summary>
-    /// Whether the original call may have caused a copy's rejection, by using up the node's capacity or by producing a result that was too
-    /// large to keep for duplicates.
+    /// Whether a copy was rejected only because of the original call, in which case the rejection is ignored. The original may have used up
+    /// the node's capacity, or may have succeeded with a result too large to be stored for its duplicates.
     /// </summary>
     private static bool IsDueToOriginal(CallFailedException e) =>
         e.Status?.StatusCode == StatusCode.ResourceExhausted || e.Code == ErrorCode.TookEffect;

@@ -69,8 +69,9 @@ internal sealed class CallStream(TimeSpan maxIdleTime)
     public bool IsClosing => _isClosing;
 
     /// <summary>
-    /// Whether to send a batch now. New calls wait for the woken callers, which may add theirs, but only until they make up half of all
-    /// calls, so that the node works on one half while this process works on the other.
+    /// Whether to send a batch now. Cancellations are sent at once. New calls are held back while woken callers (see
+    /// <see cref="_wokenCallers"/>) may still add to the batch, but only until the unsent calls are half of all calls in progress. The node
+    /// can then work on one half while this process works on the other.
     /// </summary>
     private bool ShouldSend =>
         _cancelled.Count > 0 || (_unsent.Count > 0 && (_wokenCallers == 0 || 2 * _unsent.Count >= _open.Count + _wokenCallers));
@@ -170,8 +171,8 @@ internal sealed class CallStream(TimeSpan maxIdleTime)
         catch (Exception e)
             when (e is RpcException or IOException or HttpRequestException or InvalidOperationException or OperationCanceledException)
         {
-            // Usually the reader fails too. But if .NET has retried the request on a new connection, only the writer still uses the old
-            // one, so let the timer reset the stream.
+            // Sending has failed. Usually receiving fails too, which ends the stream. But if .NET has silently reopened the stream on a new
+            // connection, only the sending side is broken, so have the timer reset the stream.
             lock (_gate)
             {
                 _isClosing = true;
@@ -260,7 +261,8 @@ internal sealed class CallStream(TimeSpan maxIdleTime)
     }
 
     /// <summary>
-    /// Fails the calls that were sent as having an unknown outcome, whatever the stream's status says, and declines the unsent ones.
+    /// Ends all calls after the stream has ended. A call that was sent fails with an unknown outcome, whatever the stream's status says. An
+    /// unsent call is declined, so that its caller sends it as a unary call.
     /// </summary>
     private void End(Exception failure)
     {
@@ -276,8 +278,8 @@ internal sealed class CallStream(TimeSpan maxIdleTime)
     }
 
     /// <summary>
-    /// Resets a stream that never opened, cannot send or has no waiting callers, because its node might never end it. Otherwise checks the
-    /// calls.
+    /// Resets the stream if it never opened, can no longer send, or is closing with no caller still waiting, because its node might never
+    /// end it. Otherwise checks the calls.
     /// </summary>
     private void OnTimer(AsyncDuplexStreamingCall<CallBatch, AnswerBatch> stream)
     {

@@ -57,7 +57,8 @@ internal sealed class SmallCallSender(CallInvoker calls)
     /// </summary>
     public AsyncUnaryCall<ByteString> Start(in RawCall call, PendingCall? streamedCall, CallOptions options)
     {
-        // A stream can carry a write only if the sequence number is its only header. A server without write sessions has no streams either.
+        // A read can use the stream. A write can only if it has exactly one header, its sequence number. A second header is an idempotency
+        // key, which the stream cannot carry, and no header means an older server without streams.
         var wantsStream = CanStream(call) && (call.Kind == CommandKind.Range || options.Headers is { Count: 1 });
         if (streamedCall is null && !wantsStream) return calls.AsyncUnaryCall(call.Method, null, options, call.Request);
         var unary = new UnaryAttempt();

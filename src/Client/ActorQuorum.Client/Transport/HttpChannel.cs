@@ -76,7 +76,8 @@ internal sealed class HttpChannel : HttpMessageHandler, IChannel
             connection.OnResponse();
             NonGrpcResponse.ConvertToGrpcError(response);
 
-            // A call without a deadline relies on keep-alive pings, which stop when the connection is disposed.
+            // A call without a deadline (a stream) detects a hung node only through keep-alive pings. Those stop when the connection is
+            // disposed, so keep it alive until the call ends.
             if (!hasDeadline) connection.HoldUntilDisposed(response);
             return response;
         }

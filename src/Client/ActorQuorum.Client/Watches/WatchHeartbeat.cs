@@ -43,14 +43,14 @@ internal sealed class WatchHeartbeat(WatchKind kind = WatchKind.Ordinary)
         new() { CreateRequest = new(Ping.CreateRequest) { StartRevision = ReadProbe.StrictPing } };
 
     /// <summary>
-    /// Whether the node has been quiet for a ping interval plus the time allowed for the reply. <see cref="OnEnded"/> can double that
-    /// limit.
+    /// Whether the node has been quiet for a ping interval plus the time allowed for the reply. On a connection that has had a response,
+    /// that limit is doubled for each recent silence (see <see cref="OnEnded"/>).
     /// </summary>
     public bool IsSilent => _quietTicks >= (TicksPerPing + TicksForPong) << (_hasReceivedResponse ? _timeoutDoublings : 0);
 
     /// <summary>
-    /// A fail-fast stream, which keeps a local copy (a client-side cache) current, pings more often, because its node may have been lagging
-    /// for a while before it fell silent.
+    /// A fail-fast stream pings more often. It feeds a client-side cache that must report staleness quickly, and its node may already have
+    /// been lagging before it fell silent.
     /// </summary>
     private int TicksPerPing => kind == WatchKind.FailFast ? 1 : 2;
 
@@ -78,8 +78,8 @@ internal sealed class WatchHeartbeat(WatchKind kind = WatchKind.Ordinary)
     }
 
     /// <summary>
-    /// Requests a progress notification if the store's revision has changed, because an idle watch that lags behind could not resume after
-    /// a compaction.
+    /// Handles a ping reply. If the store's revision has changed, a progress notification is requested, which advances the resume revision
+    /// of idle watches. Without that, a compaction could remove the revision from which they would resume.
     /// </summary>
     public void OnPong(long revision)
     {

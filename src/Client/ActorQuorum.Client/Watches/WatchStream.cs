@@ -26,7 +26,8 @@ internal sealed class WatchStream(Session session, WatchBuffers buffers, WatchKi
     private const int MaxUnconfirmed = 1024;
 
     /// <summary>
-    /// The limit per client. Beyond it, a stream with an expired token moves all its watches to a new connection instead of splitting off.
+    /// The most split-off streams that a client may have. Beyond this limit, a stream with an expired token reconnects with all its watches
+    /// instead.
     /// </summary>
     private const int MaxSplitOffStreams = 64;
 
@@ -44,7 +45,10 @@ internal sealed class WatchStream(Session session, WatchBuffers buffers, WatchKi
     private readonly WatchHeartbeat _heartbeat = new(kind);
     private bool _isRunning;
 
-    /// <summary>The fragmented watch, which cannot be paused, whose reader the stream is waiting for. Otherwise null.</summary>
+    /// <summary>
+    /// The watch whose reader must catch up before the stream reads on, or null. Only a watch that allows fragments (one revision split
+    /// over several responses) blocks the stream, because it cannot be paused in the middle of a revision.
+    /// </summary>
     private SharedWatch? _blockingWatch;
 
     /// <summary>Whether the stream accepts no new watches, and therefore closes with its last one.</summary>
@@ -173,6 +177,9 @@ internal sealed class WatchStream(Session session, WatchBuffers buffers, WatchKi
     private async Task ServeAsync(StreamAttempt attempt)
     {
         await session.AdmitAsync(attempt.Endpoint, new(RetryMode.Stream, default), CancellationToken.None).AnyContext();
+
+        // The floor is the highest revision seen so far, for detecting a rollback. Its epoch ends when the client's cluster (its "home") is
+        // replaced or rolled back, which also ends this connection.
         var floor = session.Rollbacks.GetFloor();
         var epoch = floor.Epoch;
         var channel = attempt.UseWatchLink();
@@ -275,6 +282,8 @@ internal sealed class WatchStream(Session session, WatchBuffers buffers, WatchKi
 
         // Wake the sender once half of the create requests are confirmed, so that it sends more.
         if (response.Created && _nodeWatches.Unconfirmed == MaxUnconfirmed / 2) _hasRequests.Set();
+
+        // Request progress notifications only from a cluster that is known to send them in order with the events.
         if (id == NodeWatches.PingId && session.Home.Current is { ReportsProgress: true }) _heartbeat.OnPong(response.Header.Revision);
         if (_nodeWatches.Find(id) is not { } watch) return true;
         if (response.Canceled)
