@@ -96,8 +96,8 @@ internal sealed class ValueStore : ValueSource, IDisposable
     {
         DiskReads.CountBlock();
 
-        // Inside TryReadFromCache, report every block as missing after the first miss. Otherwise a read that visits the index twice (for
-        // example to measure and then to copy) could find a block the second time that it missed the first time.
+        // Inside TryReadFromCache, report every block as missing after the first miss. Otherwise a read that makes two passes over the
+        // index could find a block in the second pass that it missed in the first, and get inconsistent results.
         if (DiskReads.HasMissed) return false;
         if (Cache.TryCopy(file.CacheLocation + offset, into)) return true;
         if (DiskReads.AreForbidden)
