@@ -41,7 +41,7 @@ internal sealed record ServiceHost(MemoryBudget Budget, ServerInstruments Instru
     /// <summary>Tests whether a local endpoint is the admin address. Null if the server has no separate admin address.</summary>
     public Func<IPEndPoint?, bool>? IsAdminAddress { get; init; }
 
-    /// <summary>If this is null, client URLs are reported with the scheme of the current call.</summary>
+    /// <summary>Whether the member list reports client URLs with https. If this is null, they get the scheme of the current call.</summary>
     public bool? IsTls { get; init; }
 
     /// <summary>Cancelled when the node begins to stop.</summary>
@@ -98,12 +98,15 @@ internal sealed class NodeServices : IDisposable
 
     public StartupGate Startup { get; }
 
+    /// <summary>Enforces etcd's require-leader header.</summary>
     public LeaderRequirement Leader { get; }
 
+    /// <summary>Sends clients to other members while this member is unhealthy or removed.</summary>
     public DrainGate DrainGate { get; }
 
     public CallAccess Access { get; }
 
+    /// <summary>Writes responses with backpressure, and disconnects clients that stop reading.</summary>
     public SlowClientGuard Clients { get; }
 
     public CallErrors Errors { get; }
@@ -128,7 +131,7 @@ internal sealed class NodeServices : IDisposable
         registry.Add(new AuthService(_node, Access, new PasswordQueue()), Etcd.Wire.Auth.BindService);
         registry.Add(new MaintenanceService(_node, Access, _host.Time), Maintenance.BindService);
 
-        // Locks and elections need watches, which only a full node provides.
+        // Locks and elections need watches, which only a node that implements IServedNode provides.
         if (IServedNode.Of(_node) is not null)
         {
             registry.Add(new LockService(_node, CreateWaiter), Etcd.Wire.V3Lock.Lock.BindService);
@@ -138,6 +141,9 @@ internal sealed class NodeServices : IDisposable
         registry.Add(new WriteService(_node, Access, _memory), Writes.BindService);
         registry.Add(
             new CallService(streamed, Access, Startup, DrainGate, _host.Budget, Clients, _host.Stopping), Etcd.Wire.Calls.BindService);
+
+        // Operator tools: dumping the Raft state, making this node a single-node cluster ("solo"), and discarding keys whose values are
+        // lost.
         registry.Add(new DebugService(_node), Debug.Wire.Debug.BindService);
         registry.Add(new SoloService(_node), Solo.Wire.Solo.BindService);
         registry.Add(new LostKeyService(_node), Solo.Wire.LostKeys.BindService);

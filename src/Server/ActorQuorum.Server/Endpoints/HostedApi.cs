@@ -56,7 +56,8 @@ internal sealed class HostedApi : IDisposable
         AcceptUrlsAsAuthority(hostServices);
         _services = hostServices;
 
-        // The node's own server exports the metrics, if there is one.
+        // hasOwnServer means that the application has also called AddActorQuorumServer, which serves the API on a separate port. That
+        // server already exports the metrics, so this instance must not.
         _options = hasOwnServer ? options with { Metrics = new() } : options;
         _loggers = hostServices.GetRequiredService<ILoggerFactory>();
         _log = _loggers.CreateLogger<EtcdServer>();
@@ -74,6 +75,7 @@ internal sealed class HostedApi : IDisposable
         GatewayRoutes.Prefix + "{**path}", GatewayRoutes.LegacyPrefix + "{**path}",
     ];
 
+    /// <summary>The paths of the monitoring endpoints, such as <c>/health</c> and <c>/metrics</c>.</summary>
     public static IEnumerable<string> PagePaths => MonitorPages.Paths;
 
     /// <exception cref="InvalidOperationException">No node is registered, or it has settings that need a standalone server.</exception>
@@ -127,8 +129,8 @@ internal sealed class HostedApi : IDisposable
             // it.
             if (!context.WritesToKestrel()) await context.Response.BodyWriter.FlushAsync(CancellationToken.None);
 
-            // Yield before returning to the host's middleware, which may block. This thread completes a batch of responses, so blocking it
-            // would delay the others.
+            // Yield before returning to the host's middleware, which may block. The node completes many requests in a row on the current
+            // thread, so blocking it would delay their responses.
             await Task.Yield();
         }
         finally
@@ -144,6 +146,10 @@ internal sealed class HostedApi : IDisposable
         _stopped.TrySetResult();
     }
 
+    /// <summary>
+    /// Throws if a setting would have no effect on the application's Kestrel. The two listen settings are allowed if the node also has its
+    /// own server, which uses them.
+    /// </summary>
     private static void RejectStandaloneSettings(ServerOptions server, bool hasOwnServer)
     {
         var setting = server.Tls is not null ? "server.tls"
@@ -171,7 +177,10 @@ internal sealed class HostedApi : IDisposable
         _services.GetRequiredService<IQuorumNode>(), _options.Limits, _options.Metrics, _options.Server,
         admin: null, isTls: null, TimeProvider.System, _log, _loggers);
 
-    /// <summary>Limits how long Kestrel waits for this API's calls. It would otherwise wait for open watches until its timeout.</summary>
+    /// <summary>
+    /// At shutdown, cancels watches and lock waits, gives the other calls a short time to finish, and then aborts any that remain. Kestrel
+    /// would otherwise wait for open watches until its own timeout.
+    /// </summary>
     private async Task DrainAsync()
     {
         if (_api.IsValueCreated && _api.Value.Calls is var calls)
@@ -196,6 +205,8 @@ internal sealed class HostedApi : IDisposable
         api.WarnWhileOpen(
             OpenEndpoints.FindAddresses(_services, addresses),
             "Use AddActorQuorumServer to serve it on its own port, or add RequireAuthorization (docs/dotnet/embed-aspnetcore.md)");
+
+        // Log a hint if the member advertises a client port on which this application does not listen.
         var port = client[(client.LastIndexOf(':') + 1)..];
         if (!hasOwnServer && client.Length > 0 && addresses.Count > 0
             && !addresses.Any(address => address.TrimEnd('/').EndsWith($":{port}", StringComparison.Ordinal)))

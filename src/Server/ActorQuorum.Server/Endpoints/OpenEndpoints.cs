@@ -13,7 +13,7 @@ namespace ActorQuorum.Server.Endpoints;
 /// </summary>
 internal static class OpenEndpoints
 {
-    /// <summary>The metadata of the endpoints that can change keys.</summary>
+    /// <summary>The endpoint metadata that marks the routes through which a client can change keys.</summary>
     public static object Marker { get; } = new();
 
     /// <summary>Returns the non-loopback listening addresses, or an empty list if all marked endpoints require authorization.</summary>
@@ -27,6 +27,10 @@ internal static class OpenEndpoints
         return endpoints.Any(endpoint => endpoint.Metadata.Contains(Marker) && IsOpen(endpoint.Metadata, hasFallback)) ? remote : [];
     }
 
+    /// <summary>
+    /// Whether an endpoint explicitly allows anonymous access, or is covered by neither its own authorization policy nor the application's
+    /// fallback policy.
+    /// </summary>
     private static bool IsOpen(EndpointMetadataCollection metadata, bool hasFallback) =>
         metadata.GetMetadata<IAllowAnonymous>() is not null
         || !(hasFallback || metadata.Any(item => item is IAuthorizeData or AuthorizationPolicy or IAuthorizationRequirementData));

@@ -27,6 +27,8 @@ public static class QuorumWebHostBuilderExtensions
     {
         ArgumentNullException.ThrowIfNull(builder);
         var served = Task.Run(() => ServedTestNode.StartAsync(node)).GetAwaiter().GetResult();
+
+        // Until the services are configured, also redirect the clients that the application's startup code creates itself.
         var endRedirect = TestClusterOverride.Redirect(served.Address);
         return builder.UseSetting(TestClusterOverride.Setting, served.Address).ConfigureServices(services =>
         {
@@ -35,6 +37,8 @@ public static class QuorumWebHostBuilderExtensions
             // Register the server first, so that the container creates it first and disposes it last.
             services.Insert(0, ServiceDescriptor.Singleton<IHostedService>(_ => served));
             services.RemoveAll<QuorumClient>().AddSingleton(_ => new QuorumClient(TestClusterOverride.CreateClientOptions(served.Address)));
+
+            // A LazyNodeStarter is registered only if the application embeds a node. Switch that node to memory too.
             if (services.FirstOrDefault(service => service.ServiceType == typeof(LazyNodeStarter)) is not { } embedded) return;
             if (node is not null)
                 throw new InvalidOperationException("This application embeds its own node, so do not pass a node to UseInMemoryQuorum.");

@@ -35,8 +35,8 @@ internal sealed class GatewayResponseWriter(HttpResponse response, SlowClientGua
         GatewayJson.Write(message, line);
         line.Write("}\n"u8);
 
-        // Small lines are not charged to the memory budget. Neither are backups, which are limited in number and must not fail because
-        // other clients have used the memory.
+        // Do not charge small lines or backup chunks to the memory budget. Only a few backups can run at once, and a backup must not fail
+        // because other clients have used up the memory.
         var isCharged = line.Capacity > MaxUnchargedLineBytes && message is not SnapshotResponse;
         if (isCharged && !budget.TryReserveRequest(line.Capacity)) throw ErrorTable.TooManyRequests.ToException();
         using var memory = isCharged ? new MemoryReservation(budget, line.Capacity) : null;
@@ -72,7 +72,7 @@ internal sealed class GatewayResponseWriter(HttpResponse response, SlowClientGua
 
     public async Task CompleteAsync()
     {
-        // Writing no further bytes flushes the final chunk.
+        // If the terminating chunk needs a flush, request one with an empty write.
         if (Chunks?.Complete() == true && !response.HttpContext.RequestAborted.IsCancellationRequested)
             await clients.WriteAsync(HttpCall.Of(response.HttpContext), rest: default);
     }
@@ -85,6 +85,8 @@ internal sealed class GatewayResponseWriter(HttpResponse response, SlowClientGua
         }
 
         Chunks?.Begin(line.Length);
+
+        // Stop if the client has disconnected, or if there is no chunk to close. Otherwise close the chunk and flush it.
         if (!await clients.WriteAsync(HttpCall.Of(response.HttpContext), line, memory) || Chunks is null) return;
         Chunks.End();
         await clients.WriteAsync(HttpCall.Of(response.HttpContext), rest: default);

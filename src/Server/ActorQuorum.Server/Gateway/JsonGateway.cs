@@ -82,6 +82,7 @@ internal sealed class JsonGateway(
             return await FailAsync(context, ErrorTable.NoLeader);
         }
 
+        // Reserve the fixed memory of a stream or of a unary call. Null means that the budget is exhausted.
         using var memory = method.IsStream ? node.Streams.TryOpen(HttpCall.Of(context))
             : budget.TryReserve(MemoryBudget.CallBytes) ? new MemoryReservation(budget, MemoryBudget.CallBytes)
             : null;
@@ -110,8 +111,8 @@ internal sealed class JsonGateway(
     }
 
     /// <summary>
-    /// Writes a large response piece by piece, by transcoding <paramref name="head"/> and then the remaining protobuf-encoded fields to
-    /// JSON.
+    /// Streams a large response as JSON, piece by piece. <paramref name="head"/> is a message with the first fields, and
+    /// <paramref name="rest"/> holds the remaining fields, which are still protobuf-encoded.
     /// </summary>
     private async Task WriteLongAsync(HttpContext context, IMessage head, ReadOnlyMemory<byte> rest)
     {
@@ -122,6 +123,8 @@ internal sealed class JsonGateway(
         {
             json.Write(rest.Span, ref offset, body, SlowClientGuard.PieceBytes);
             if (offset == rest.Length) json.End(body);
+
+            // An empty write flushes the piece, and returns false if the client has disconnected.
             if (!await node.Clients.WriteAsync(HttpCall.Of(context), rest: default)) return;
         }
     }
@@ -216,7 +219,7 @@ internal sealed class JsonGateway(
         if (isLarge) await s_largeParsers.WaitAsync(cancellationToken);
         try
         {
-            // Report the parser's temporary arrays, so that many large ones trigger a garbage collection.
+            // Tell the budget about the parser's large temporary arrays. It starts a garbage collection when too many have piled up.
             budget.RecordArrays(body.Bytes.Length, count: 2);
             return GatewayJson.Read(body.Bytes, method.Descriptor.InputType, budget);
         }

@@ -64,6 +64,7 @@ internal sealed class GrpcMiddleware(
         var admittedFrom = time.GetTimestamp();
         try
         {
+            // Each of the following checks can replace this OK status with the error that rejects the call.
             var rejection = Status.DefaultSuccess;
             var isStarting = node.Startup.IsStarting;
             if (!isStarting && node.Leader.ShouldReject(call))
@@ -86,6 +87,7 @@ internal sealed class GrpcMiddleware(
                 rejection = stream is null ? ErrorTable.TooManyRequests : Status.DefaultSuccess;
             }
 
+            // etcd's Go client gives up after "too many requests" on a stream or a login, so send an error that it retries.
             if ((!isUnary || route.IsLogin) && rejection.Equals(ErrorTable.TooManyRequests)) rejection = ErrorTable.TryAgain(rejection);
             if (isStarting && rejection.StatusCode == StatusCode.OK) rejection = await node.Handler.WaitForStartAsync(call, route.Method);
             var elapsed = timeBefore + time.GetElapsedTime(admittedFrom);
@@ -98,17 +100,22 @@ internal sealed class GrpcMiddleware(
             else if (isUnary)
             {
                 await route.HandleAsync(context);
+
+                // For a large response, the service has written only the start of the message. Send the remainder.
                 if (call.LargeResponse is { } rest) await node.Clients.WriteAsync(call, rest);
             }
             else
             {
+                // etcd's client resets a lease keep-alive stream after one renewal, so treat a reset as a normal end.
                 if (route.IsKeepAlive) reset = ResetTolerantReader.Install(context);
+
+                // If the client requires a leader, cancel the stream when this node loses its leader.
                 await using var supervision = node.Leader.Supervise(call);
                 await route.HandleAsync(context);
             }
 
-            // CallHandler gives every error a specific status, so UNKNOWN before the handler has started means that the request could not
-            // be parsed.
+            // Grpc.AspNetCore reports UNKNOWN if it cannot parse the request, in which case the handler never starts and nothing has been
+            // sent. Replace that status with a specific error.
             if (!call.HasBegun && !context.Response.HasStarted && context.Response.Headers[StatusHeader] == Unknown)
             {
                 // Parsing also fails if the client resets the stream, in which case this read throws.

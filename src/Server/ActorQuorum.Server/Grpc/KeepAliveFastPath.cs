@@ -24,11 +24,12 @@ internal sealed class KeepAliveFastPath(
     private const int PrefixBytes = RequestLimits.FrameHeaderBytes;
 
     /// <summary>
-    /// How long to wait for the client's first request, and later for it to close the stream. A second keep-alive can be delayed by this
-    /// much.
+    /// How long to wait for the client's first request, and later for the client to close the stream. If the client sends a second
+    /// keep-alive instead, that keep-alive can be delayed by this much.
     /// </summary>
     private static readonly TimeSpan s_clientTime = TimeSpan.FromMilliseconds(20);
 
+    /// <summary>How long the fast path waits for a renewal before it passes the request to the standard path.</summary>
     private static readonly TimeSpan s_renewalTime = TimeSpan.FromSeconds(1);
 
     public async Task HandleAsync(HttpContext context, GrpcRoute route)
@@ -36,6 +37,8 @@ internal sealed class KeepAliveFastPath(
         var startedAt = Stopwatch.GetTimestamp();
         var call = HttpCall.Of(context);
         instruments.RecordStart(route.Metrics);
+
+        // The fast path does not enforce the client's deadline, so the call must have none, or one that outlasts the wait for the renewal.
         var isEligible = keyValueFastPath.IsEligible(call, out var timeout) && (timeout == default || timeout > s_renewalTime);
         if (isEligible && !drain.Begun.IsCompleted && await TryServeAsync(call, route) is { } code)
             instruments.RecordCall(ServerInstruments.Grpc, route.Method.FullName, code, startedAt, isStream: true);
@@ -103,6 +106,7 @@ internal sealed class KeepAliveFastPath(
             await ((Task)renewal).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             if (!renewal.IsCompletedSuccessfully) return null;
 
+            // The renewal has succeeded, so consume the request, which has only been peeked at so far.
             var read = await body.ReadAsync(CancellationToken.None);
             var hasMore = read.Buffer.Length > requestBytes;
             body.AdvanceTo(read.Buffer.GetPosition(requestBytes));

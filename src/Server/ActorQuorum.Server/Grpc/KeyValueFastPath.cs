@@ -28,6 +28,7 @@ internal sealed class KeyValueFastPath(
 {
     private const int PrefixBytes = RequestLimits.FrameHeaderBytes;
 
+    /// <summary>Stands for a response with an empty payload, and saves an allocation.</summary>
     private static readonly StoreResponse s_headerOnly = new(default, default, 0);
 
     public async Task HandleAsync(HttpContext context, GrpcRoute route)
@@ -59,7 +60,7 @@ internal sealed class KeyValueFastPath(
             call.Begin(route.Method.FullName, DateTime.MaxValue, cancellationToken);
             if (!isComplete) ExpectEnd(body, await body.ReadAsync(cancellationToken));
 
-            // Check the deadline explicitly, because the cancellation timer can fire late on a busy machine.
+            // GetTimeLeft throws if the deadline has passed. Check it here, because the cancellation timer can fire late on a busy machine.
             if (deadline is not null) GetTimeLeft(timeout, startedAt);
             route.Metrics.RecordReceived(RequestBuffer.GetMessage(message).Length);
 
@@ -67,7 +68,8 @@ internal sealed class KeyValueFastPath(
             var request = node.Keys.Prepare(route.StoreKind!.Value, message, call);
             var sending = node.Keys.SendAsync(request, cancellationToken);
 
-            // The node does not cancel a running query, so enforce a read's deadline here.
+            // The node does not cancel a running query, so stop waiting at the deadline if this is a read (request.Read is null for a
+            // write).
             var result = await (deadline is null || request.Read is null ? sending : new(sending.AsTask().WaitAsync(cancellationToken)));
 
             // The response to most writes consists only of a header.
@@ -81,7 +83,8 @@ internal sealed class KeyValueFastPath(
             route.Metrics.RecordSent(Write(isHeaderOnly ? node.Keys.CreateHeader(result) : response.Header, response, context));
             var rest = response.Payload[response.WrittenBytes..];
 
-            // Only a read's buffer returns to the pool, because the result of a write may be retained for deduplicating retries.
+            // Send the remainder of a large response. Then return its buffer to the pool, but only for a read, because the node may keep a
+            // write's result in order to answer a retry.
             if (!rest.IsEmpty && await node.Clients.WriteAsync(call, rest) && request.Read is not null)
                 PooledResponseBuffer.Return(response.Payload);
             code = StatusCode.OK;
@@ -135,8 +138,9 @@ internal sealed class KeyValueFastPath(
     }
 
     /// <summary>
-    /// Whether the headers and the node's state allow the fast path. Traced requests are excluded, because Grpc.AspNetCore adds tags to
-    /// their activity.
+    /// Whether a call may use the fast path. It must be plain gRPC with a valid timeout or none, and must not be traced, because
+    /// Grpc.AspNetCore adds tags to the trace. The standard path must also have no reason to delay or reject it: a starting or drained
+    /// (unhealthy) node, a missing leader that the client requires, a call meant for another cluster, or arrival at the admin address.
     /// </summary>
     public bool IsEligible(HttpCall call, out TimeSpan timeout)
     {

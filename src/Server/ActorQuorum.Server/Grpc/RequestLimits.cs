@@ -42,13 +42,16 @@ internal sealed class RequestLimits(int messageLimitBytes, MemoryBudget budget, 
                 var isSmall = result.TakenBytes <= MemoryBudget.CallBytes + MemoryBudget.SmallBytes;
                 var isComplete = bytes.Length >= FrameBytes(result.TakenBytes);
 
-                // Once bytes are marked as examined, the next reader may not see them until the body ends. This is harmless, because
-                // gRPC waits for the end anyway.
+                // Leave the bytes unconsumed. If an earlier iteration has marked some as examined, mark them all. The next read may then
+                // wait until the body ends, which is harmless, because gRPC waits for the end of a unary request anyway.
                 body.AdvanceTo(bytes.Start, isExamined ? bytes.End : bytes.Start);
 
-                // The message's memory is reserved here, so do not charge it to the connection too.
+                // A large message has its own reservation, so exempt its buffers from the connection's memory limit, or they would be
+                // counted twice.
                 if (!isSmall && call is not null && ConnectionMemory.Exempt(call, result.TakenBytes) is { } exemption)
                     call.Response.RegisterForDispose(exemption);
+
+                // There is nothing to wait for if the body has ended, the call is rejected, or a small message has fully arrived.
                 return read.IsCompleted || result.Refusal.StatusCode != StatusCode.OK || (isSmall && isComplete)
                     ? result
                     : await ReceiveAsync(body, result.TakenBytes, cancellationToken);
@@ -91,6 +94,9 @@ internal sealed class RequestLimits(int messageLimitBytes, MemoryBudget budget, 
 
     public static bool IsGzip(HttpContext? call) => call is not null && call.Request.Headers.GrpcEncoding == LimitedGzip.Name;
 
+    /// <summary>
+    /// Returns the size of the gRPC frame for a reservation, which consists of the message length plus a fixed overhead per call.
+    /// </summary>
     private static int FrameBytes(int reservedBytes) => FrameHeaderBytes + reservedBytes - MemoryBudget.CallBytes;
 
     /// <summary>Waits for the end of the body. Slow clients time out, so that they cannot hold memory that other calls need.</summary>
@@ -102,7 +108,7 @@ internal sealed class RequestLimits(int messageLimitBytes, MemoryBudget budget, 
         {
             var status = await ReadToEndAsync(body, memory, FrameBytes(reservedBytes), cancellationToken);
 
-            // The budget has taken the reservation back from this slow client.
+            // An empty reservation means that the budget has reclaimed the memory for other calls, because this client was too slow.
             if (memory.SizeBytes == 0) status = RequestBodyTimeout.Reclaimed;
             isAdmitted = status.StatusCode == StatusCode.OK;
             return (isAdmitted ? reservedBytes : 0, status);
@@ -140,6 +146,8 @@ internal sealed class RequestLimits(int messageLimitBytes, MemoryBudget budget, 
     {
         Span<byte> header = stackalloc byte[FrameHeaderBytes];
         frameHeader.CopyTo(header);
+
+        // The first byte is the compression flag. It must be 0, or 1 if the call uses gzip.
         if (header[0] > (isGzip ? 1 : 0))
         {
             return (0, header[0] == 1

@@ -14,7 +14,7 @@ namespace ActorQuorum.Server.Http;
 /// </summary>
 internal sealed class CallDrain : IDisposable
 {
-    /// <summary>How long short calls may continue.</summary>
+    /// <summary>How long short calls may continue after the shutdown has begun.</summary>
     public static readonly TimeSpan Timeout = TimeSpan.FromSeconds(3);
 
     /// <summary>How long clients get to read the last responses before their connections are aborted.</summary>
@@ -69,7 +69,7 @@ internal sealed class CallDrain : IDisposable
         });
     }
 
-    /// <summary>Call <see cref="EndShortCall"/> when the response is complete.</summary>
+    /// <summary>Counts a short call as running. Call <see cref="EndShortCall"/> when its response is complete.</summary>
     public void BeginShortCall(HttpContext context)
     {
         if (_closesConnections) context.Connection.RequestClose();
@@ -122,7 +122,8 @@ internal sealed class CallDrain : IDisposable
         var headers = response.HasStarted ? context.Features.Get<IHttpResponseTrailersFeature>()?.Trailers : response.Headers;
         if (headers is null or { IsReadOnly: true }) return;
 
-        // A unary call that has succeeded keeps its result, such as a lock. A stream that ends with OK may have been cut short.
+        // Replace the status only if it is missing, is CANCELLED, or is OK on a stream, which the shutdown may have cut short. A unary call
+        // that has succeeded keeps its result, such as an acquired lock.
         var code = headers["grpc-status"];
         if (code.Count > 0 && code != Format(StatusCode.Cancelled) && !(isStream && code == Format(StatusCode.OK))) return;
         var stopped = ErrorTable.ToStatus(QuorumError.Stopped);

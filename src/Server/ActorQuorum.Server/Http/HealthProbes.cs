@@ -28,8 +28,8 @@ internal sealed class HealthProbes(IQuorumNode node, CallDrain drain)
     public IReadOnlyList<MemberProblem> Problems => node.Status.Problems;
 
     /// <summary>
-    /// Whether the cluster is out of space. The NOSPACE alarm alone is not enough, because it is a log entry, which full disks may be
-    /// unable to commit.
+    /// Whether the cluster is out of space, even if no NOSPACE alarm is active. Raising that alarm takes a Raft log entry, which a cluster
+    /// with full disks may be unable to commit.
     /// </summary>
     private bool LacksSpace => Problems.Any(problem => problem.Is(ProblemKind.NoSpace));
 
@@ -43,6 +43,9 @@ internal sealed class HealthProbes(IQuorumNode node, CallDrain drain)
         var alarms = await ReadAlarmsAsync(cancellationToken);
         var alarm = alarms.Select(active => active.Alarm.ToString().ToUpperInvariant())
             .FirstOrDefault(name => !excludedAlarms.Contains(name));
+
+        // Report the first failure in this order: an alarm, this member's own health, the four checks that the serializable form skips
+        // (shutdown, no leader, no space, other problems), and finally the test read.
         return alarm is not null ? $"ALARM {alarm}"
             : node.Status.HealthIssue is not MemberHealthIssue.None and var issue ? $"MEMBER {issue}"
             : !isSerializable && drain.Begun.IsCompleted ? "STOPPING"
@@ -105,10 +108,12 @@ internal sealed class HealthProbes(IQuorumNode node, CallDrain drain)
     /// <summary>Reads a key as a test. Returns the error, or null.</summary>
     private async Task<string?> ReadAsync(Consistency consistency, CancellationToken cancellationToken)
     {
-        // Stay live during startup: a slow log entry can delay even a serializable read, and a restart would only begin the replay again.
+        // Pass the liveness check while the node replays its log at startup. A slow log entry can delay even a serializable read, and a
+        // restart would only begin the replay again.
         if (consistency == Consistency.Serializable && IServedNode.Of(node)?.Starting is not null) return null;
 
-        // Stay live while diverged state is being repaired, because a restart would interrupt the repair.
+        // Also pass it while this node's state differs from the other members' and is being repaired, because a restart would interrupt the
+        // repair.
         if (consistency == Consistency.Serializable && node.Status.GetOwnProblems().Any(problem => problem.Is(ProblemKind.StateDiffers)))
             return null;
         using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);

@@ -21,7 +21,9 @@ internal sealed class HealthService(HealthProbes probes, CallDrain drain, TimePr
     /// <summary>The trailer in which <c>Check</c> says why the node is not serving, in UTF-8.</summary>
     public const string ProblemTrailer = "actorquorum-problem-bin";
 
-    /// <summary>The trailer that repeats for each of <see cref="NodeStatus.Problems"/>, in UTF-8.</summary>
+    /// <summary>
+    /// The trailer that is sent once for each problem that the node reports to its operator (<see cref="NodeStatus.Problems"/>), in UTF-8.
+    /// </summary>
     public const string NoticeTrailer = "actorquorum-notice-bin";
 
     /// <summary>
@@ -66,7 +68,8 @@ internal sealed class HealthService(HealthProbes probes, CallDrain drain, TimePr
 
     private async Task WatchAsync(string service, IServerStreamWriter<HealthCheckResponse> responses, ServerCallContext call)
     {
-        // Detach from the request's token, because a shutdown cancels it, and gRPC would then not write the final status.
+        // A shutdown cancels the request's token, after which gRPC refuses to write. Hide that token from gRPC, so that the final
+        // NOT_SERVING response can still be sent.
         var ended = call.CancellationToken;
         call.GetHttpContext().RequestAborted = CancellationToken.None;
         var sent = ServingStatus.Unknown;
@@ -80,6 +83,8 @@ internal sealed class HealthService(HealthProbes probes, CallDrain drain, TimePr
 
             // Wake up early when the shutdown begins, so that the client is told at once.
             await Task.WhenAny(pause, isStopping ? pause : drain.Begun);
+
+            // A cancellation without a shutdown means that the client has ended the call.
             if (pause.IsCanceled && !drain.Begun.IsCompleted) return;
         }
     }

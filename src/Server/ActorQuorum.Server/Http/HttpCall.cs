@@ -53,6 +53,7 @@ internal sealed class HttpCall(HttpContext http) : ClientCall
 
     public override void CloseConnection(TimeSpan after)
     {
+        // An HTTP/2 connection closes only after the grace period. An HTTP/1 connection has no CloseRequest, and closes without one.
         if (http.Features.Get<CloseRequest>()?.IsDue(after) != false) http.Connection.RequestClose();
     }
 }

@@ -25,11 +25,14 @@ internal sealed class OpenApiWarning(IQuorumNode node, TimeProvider time, ILogge
 
         void Check()
         {
-            // A node knows whether authentication is enabled only after it has applied the cluster's log.
+            // Skip the check while the node cannot know whether authentication is enabled: it is still replaying changes to users, has
+            // applied nothing yet, or is a voter that the cluster has not accepted yet.
             var served = IServedNode.Of(node);
             if (served is { IsReplayingAuth: true } || node.Status is { AppliedIndex: 0 } or { CanVote: false, Self.IsLearner: false })
                 return;
             var isOpen = served is not { Auth.IsEnabled: true };
+
+            // Warn only when the API changes from protected (or unchecked) to open.
             if (Interlocked.Exchange(ref _wasOpen, isOpen) || !isOpen) return;
             log.LogWarning(
                 "etcd's API is open without authentication at {Addresses}: anyone who can connect can read, change and delete all keys. "

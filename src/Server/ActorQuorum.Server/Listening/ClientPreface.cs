@@ -29,7 +29,8 @@ internal readonly record struct ClientPreface(int? Settings, bool HasRequest)
                 var result = await input.ReadAsync(deadline.Token);
                 preface = Parse(result.Buffer);
 
-                // Stop early if the first frame is not SETTINGS, because bytes examined here would not wake Kestrel to reject it.
+                // Stop at once if a first frame has arrived but no complete SETTINGS frame. If this loop marked those bytes as examined,
+                // Kestrel would wait for more data instead of rejecting an invalid preface.
                 var lacksSettings = preface.Settings is null && result.Buffer.Length >= MagicBytes + FrameHeaderBytes;
                 var isDone = isEnough(preface) || lacksSettings || result.IsCompleted || result.Buffer.Length >= MaxBytes;
                 input.AdvanceTo(result.Buffer.Start, isDone ? result.Buffer.Start : result.Buffer.End);

@@ -17,8 +17,8 @@ namespace ActorQuorum.Server.Listening;
 internal sealed class ClientTls : IDisposable
 {
     /// <summary>
-    /// The length of the prefix of a rejection reason that the log groups by. It is long enough to tell the reasons apart, and too short to
-    /// include text from the client.
+    /// Log messages are throttled per kind of rejection, and the kind is this many leading characters of the reason. That is enough to tell
+    /// the reasons apart, and too short to include text from the client.
     /// </summary>
     private const int KindLength = 24;
 
@@ -45,7 +45,7 @@ internal sealed class ClientTls : IDisposable
 
     public PortTls Files { get; }
 
-    /// <summary>Null while the node loads its data.</summary>
+    /// <summary>The node, which is needed to recognize the certificates of other members. Null while the node loads its data.</summary>
     public IServedNode? Node { get; init; }
 
     public void Dispose() => Files.Dispose();
@@ -78,6 +78,9 @@ internal sealed class ClientTls : IDisposable
         try
         {
             await stream.AuthenticateAsServerAsync(handshake, cancellationToken);
+
+            // A handshake that succeeded despite a validation error belongs to a cluster member (see Accepts), which gets restricted
+            // access.
             var memberAccess = validationError is null ? null : new MemberAccess(() => Close(connection, validationError));
             return new TlsConnection(connection, stream, memberAccess)
             {
@@ -117,9 +120,14 @@ internal sealed class ClientTls : IDisposable
             // The certificate is not valid for a client. Unless it is revoked, accept it if it is this node's own or another member's.
             if (files.Rules.CheckRevocation(presentedChain) is not null) return false;
             if (presented.RawDataMemory.Span.SequenceEqual(files.Certificate.TargetCertificate.RawDataMemory.Span)) return true;
+
+            // If members do not use TLS among themselves, recognize a member by a valid certificate for its client host. Otherwise apply
+            // the rules for peer certificates.
             if (Node?.Certificates?.Peers is not { } peers) return errors == SslPolicyErrors.None && HasMemberHost(presented);
             var verdict = peers.Loaded.ValidateMember(presented, chain);
             memberChain = verdict.Chain;
+
+            // A certificate that lists no host names may be a user's, so it must also be valid for some member's peer host.
             return verdict.Rejection is null && (presented.ListsHosts() || HasPeerHost(presented));
         }
     }

@@ -18,15 +18,18 @@ internal sealed class GracefulConnection(ConnectionContext inner, PipeReader soc
 
     private readonly CloseRequest _close = (CloseRequest)(inner.Features[typeof(CloseRequest)] = new CloseRequest());
 
+    /// <summary>
+    /// Whether the server wants this connection closed, because it is shutting down or is sending the client to another member.
+    /// </summary>
     private bool IsClosing => isDraining() || _close.WasMade;
 
     public override void Abort(ConnectionAbortedException abortReason)
     {
-        // Kestrel aborts without a reason when an idle connection's input ends. Ignore that while closing, because Kestrel may have ended
-        // the input itself.
+        // A null reason means that the input of an idle connection has ended. While the server is closing the connection, Kestrel itself
+        // may have ended the input, so keep the socket open and let DisposeAsync wait for the client.
         if (abortReason is null && IsClosing) return;
 
-        // Kestrel's socket transport sends a reset only if the abort has a reason.
+        // Drop the reason, because Kestrel's socket transport sends a reset for an abort with a reason, and a FIN otherwise.
         base.Abort(null!);
     }
 
@@ -43,8 +46,9 @@ internal sealed class GracefulConnection(ConnectionContext inner, PipeReader soc
     /// </summary>
     private async Task WaitForClientAsync(Socket socket)
     {
-        // Complete the raw input, so that the transport stops reading when the client next sends. With TLS, Kestrel has completed only the
-        // decrypted input.
+        // Complete the socket's own input pipe, so that Kestrel's transport stops reading after the client's next packet and signals
+        // ConnectionClosed. (With TLS, Kestrel has completed only the decrypted pipe.) Then discard whatever arrives until the client
+        // closes.
         await socketInput.CompleteAsync();
         await Task.Delay(Timeout.Infinite, ConnectionClosed).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         try

@@ -35,6 +35,7 @@ internal sealed class GrpcFailover(IServedNode? node, RejectedConnectionLogger r
     private readonly Lock _gate = new();
     private readonly Dictionary<Client, long> _blockedAt = [];
 
+    /// <summary>Why this member is drained or removed, or null if it serves normally.</summary>
     private NodeProblem? DrainReason => node?.View?.DrainReason;
 
     /// <summary>Passes an HTTP/2 connection on to Kestrel, unless its client must use another member.</summary>
@@ -44,8 +45,9 @@ internal sealed class GrpcFailover(IServedNode? node, RejectedConnectionLogger r
         var preface = await ClientPreface.PeekAsync(input, static seen => seen.Settings is not null, s_settingsTimeout);
         if (preface.Settings is { } settings and not 0 && connection.RemoteEndPoint is IPEndPoint remote)
         {
-            // Do not block a proxy, which also carries operators' calls. Unlike gRPC, a proxy sends its request without waiting for the
-            // handshake.
+            // A proxy can have the same fingerprint as a blocked client, but must get through because it also carries operators' calls. A
+            // proxy sends its first request without waiting for the server's handshake, whereas gRPC waits, so close the connection only if
+            // no request arrives.
             var client = new Client(remote.Address, connection.LocalEndPoint, settings);
             if (DrainReason is not null && IsBlocked(client)
                 && !(await ClientPreface.PeekAsync(input, static seen => seen.HasRequest, s_requestTimeout)).HasRequest)
@@ -89,8 +91,8 @@ internal sealed class GrpcFailover(IServedNode? node, RejectedConnectionLogger r
         var isOtherGrpc = agent.Contains("grpc-", StringComparison.Ordinal)
             && !agent.Contains("grpc-go/", StringComparison.Ordinal) && !agent.Contains("grpc-dotnet/", StringComparison.Ordinal);
 
-        // Auth calls also fail over from a stale member, which does not know the current users, because a client that cannot log in never
-        // makes a data call.
+        // A stale member (one that no longer applies new log entries) may not know the current users. Fail over its Auth calls too, because
+        // a client whose login fails here would never make the data call that triggers the failover.
         var needsUsers = node!.View!.IsStale && method.StartsWith("/etcdserverpb.Auth/", StringComparison.Ordinal);
         return isOtherGrpc && (needsUsers || CallAccess.IsDataCall(method));
     }

@@ -21,8 +21,8 @@ namespace ActorQuorum.Server.Listening;
 /// </summary>
 internal sealed class PortListener : IDisposable
 {
-    // The stream limit per connection is the node's pending-request limit divided by ConnectionsToFill, so that one client cannot
-    // exhaust it. MinStreams leaves enough streams for a client that waits for many locks.
+    // One connection may open only a quarter (1 / ConnectionsToFill) as many streams as the node allows pending requests, so that a single
+    // client cannot take them all. It may always open MinStreams, because each lock wait occupies a stream.
     private const int MinStreams = 100;
     private const int ConnectionsToFill = 4;
 
@@ -54,7 +54,8 @@ internal sealed class PortListener : IDisposable
         _options.Limits.Http2.KeepAlivePingDelay = TimeSpan.FromSeconds(30);
         var transport = new SocketTransportFactory(Options.Create(Sockets.CreateOptions()), loggers);
 
-        // A connection is charged to the memory budget only once its protocol is known, so this cap also bounds the memory of the others.
+        // A connection is charged to the memory budget only once its protocol is known. To bound the memory of the connections that are not
+        // charged yet, allow only as many as fit into a quarter of the heap.
         maxConnections = (int)Math.Min(maxConnections, HeapBudget.Process.TotalBytes / 4 / ConnectionBudget.Process.ConnectionBytes);
         _rejectionLogger = rejectionLogger;
         _tls = tls;
@@ -131,6 +132,7 @@ internal sealed class PortListener : IDisposable
 
     private async Task ServeAsync(ConnectionContext connection, ConnectionDelegate next)
     {
+        // Admit the connection to the memory budget. The callback runs if the budget later evicts it.
         using var memory = Memory?.TryOpen(bufferBytes =>
         {
             _rejectionLogger.Add(connection, "buffers",

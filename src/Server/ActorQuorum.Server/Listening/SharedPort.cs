@@ -21,8 +21,8 @@ internal sealed class SharedPort(
     TimeSpan firstLineTimeout, TimeProvider time)
     : IConnectionListenerFactory, IDisposable
 {
-    // Slots beyond maxConnections, which let a new connection be accepted so that it can evict a silent one. Each listener adds
-    // another slot, which it holds while it waits for a connection.
+    // A slot is a permit to hold one socket. There are this many slots beyond maxConnections, so that a new connection can be accepted and
+    // then evict a silent one. Each listener adds one more slot, which it holds while it waits for a connection.
     private const int SpareSlots = 1;
 
     private static readonly TimeSpan s_outOfMemoryDelay = TimeSpan.FromMilliseconds(100);
@@ -88,10 +88,13 @@ internal sealed class SharedPort(
             {
                 await PollingThread.LeaveAsync();
                 Descriptors.AddConnection();
+
+                // Refresh the number of open file descriptors.
                 Descriptors.Count();
                 var hasDescriptors = Descriptors.AvailableForClients >= 0 || Connections < ConnectionLimit.MinConnections;
 
-                // At the connection limit, DispatchAsync evicts a silent connection itself, which also frees a descriptor.
+                // Go on if a file descriptor is available, or if closing a silent connection frees one. At the connection limit, do not
+                // close one here, because DispatchAsync will do that.
                 if (hasDescriptors || Connections >= maxConnections || _silent.TryCloseOldest())
                 {
                     _ = DispatchAsync(connection);
@@ -114,6 +117,7 @@ internal sealed class SharedPort(
             failure = _stopping.IsCancellationRequested ? null : e;
         }
 
+        // During a graceful shutdown, leave the channels open for the connections that were already accepted.
         if (_isDraining) return;
         _http1.Writer.TryComplete(failure);
         _http2.Writer.TryComplete(failure);

@@ -15,7 +15,7 @@ internal sealed record AuditEvent(string Action, string Subject)
     /// <summary>Returns the event for a request, or null if the request is audited only when it is denied.</summary>
     public static AuditEvent? Of(object? request, string method) => request switch
     {
-        // Requests of the KV service arrive as raw bytes.
+        // A stream has no single request, and a request of the KV service arrives as raw bytes. Neither is audited here.
         null or byte[] => null,
         AuthEnableRequest => new("auth-enable", "authentication"),
         AuthDisableRequest => new("auth-disable", "authentication"),
@@ -52,11 +52,14 @@ internal sealed record AuditEvent(string Action, string Subject)
         _ => "done",
     };
 
+    /// <summary>
+    /// Returns the event for an administrative command of the Akka.Persistence journal, or null for an ordinary one such as an append.
+    /// </summary>
     private static AuditEvent? OfJournal(ReadOnlyMemory<byte> request, string method) => method.AsSpan(method.LastIndexOf('/') + 1) switch
     {
         nameof(CommandKind.ChangeJournal) when JournalChange.Read(request) is { Step: BeginErasureStep erasure } change =>
             new("journal-erase", $"journal {LogText.Quote(change.Keys.Prefix)}, {Describe(erasure.Id)}"),
-        // Only the first request of a purge, which names no revision yet, is audited.
+        // A purge takes several requests. Audit only the first, which is the one with revision zero.
         nameof(CommandKind.PurgeJournal) when JournalPurge.Read(request) is { Revision: 0 } =>
             new("journal-purge", LogText.DescribeKeys(CommandKind.PurgeJournal, request)),
         nameof(CommandKind.MapJournal) => new("journal-map", LogText.DescribeKeys(CommandKind.MapJournal, request)),

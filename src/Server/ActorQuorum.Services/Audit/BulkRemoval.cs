@@ -6,7 +6,10 @@ namespace ActorQuorum.Server.Audit;
 /// <summary>Recognizes the requests that can remove many keys or versions at once, for the audit log.</summary>
 internal static class BulkRemoval
 {
-    /// <summary>Returns the audit event for a range delete or a compaction, or null for any other request.</summary>
+    /// <summary>
+    /// Returns the audit event for a range delete or a compaction, or null for any other request. The <c>Read</c> methods return an error,
+    /// so null from them means that the request is valid.
+    /// </summary>
     public static AuditEvent? Find(CommandKind kind, ReadOnlyMemory<byte> request) => kind switch
     {
         CommandKind.DeleteRange when DeleteRangeFields.Read(request, out var delete) is null && !delete.Interval.IsSingle =>
@@ -16,7 +19,10 @@ internal static class BulkRemoval
         _ => null,
     };
 
-    /// <summary>Returns the audit event for the first range delete in either branch of a transaction, or null if there is none.</summary>
+    /// <summary>
+    /// Returns the audit event for the first range delete in either branch of a transaction, or null if there is none. A read-only or
+    /// always-cheap transaction (such as a compare-and-swap) cannot contain one, and is not searched.
+    /// </summary>
     public static AuditEvent? Find(TxnFields txn) => txn.IsAlwaysCheap || txn.IsReadOnly || Find(txn.Body) is not { } delete
         ? null
         : new("txn-delete-range", delete.Subject);

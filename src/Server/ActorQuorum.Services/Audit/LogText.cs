@@ -57,6 +57,10 @@ internal static class LogText
     public static string DescribeKeys(ReadOnlyMemory<byte> command) =>
         Command.TryDecode(command, out var kind, out var request) ? DescribeKeys(kind, request) : "";
 
+    /// <summary>
+    /// Describes the keys of a request. The <c>Read</c> and <c>Parse</c> methods return an error, so null from them means that the request
+    /// is valid.
+    /// </summary>
     public static string DescribeKeys(CommandKind kind, ReadOnlyMemory<byte> request) => kind switch
     {
         CommandKind.Range when RangeFields.Read(request, out var range) is null => Quote(range.Interval),
@@ -68,6 +72,9 @@ internal static class LogText
         _ => "",
     };
 
+    /// <summary>
+    /// Describes only the first key of a transaction: that of its first comparison, or else that of its first success operation.
+    /// </summary>
     private static string DescribeFirst(TxnBody txn)
     {
         foreach (var compare in txn.Compares) return $"first {Quote(compare.Interval)}";
@@ -92,6 +99,7 @@ internal static class LogText
         var text = new StringBuilder();
         for (var rest = bytes[..Math.Min(bytes.Length, MaxBytes)]; !rest.IsEmpty;)
         {
+            // Write invalid UTF-8 and unsafe characters, such as line breaks, as hexadecimal escapes.
             var isText = Rune.DecodeFromUtf8(rest, out var character, out var length) == OperationStatus.Done;
             if (!isText || PeerContact.IsUnsafeInLog(character))
             {

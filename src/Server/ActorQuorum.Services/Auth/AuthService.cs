@@ -71,7 +71,8 @@ internal sealed class AuthService(IQuorumNode node, CallAccess access, PasswordQ
             && (caller.User != request.Name || auth.FindUser(caller, out _) is not null))
             throw rejection.ToException();
 
-        // The caller is root, or a valid user who asks about itself.
+        // CheckRoot and FindUser return a rejection, or null on success. So at this point the caller is root, or a valid user who asks
+        // about their own account.
         var user = auth.Users.GetValueOrDefault(request.Name) ?? throw AuthRejection.UserNotFound.ToException();
         return new() { Header = header, Roles = { user.Roles } };
     }
@@ -90,6 +91,7 @@ internal sealed class AuthService(IQuorumNode node, CallAccess access, PasswordQ
     {
         RejectHashedPassword(request.Password, request.HashedPassword);
 
+        // If the password is unchanged, HashAsync reuses the current hash, because a new hash would end the user's open watches.
         var current = access.State.Users.GetValueOrDefault(request.Name)?.PasswordHash ?? default;
 
         // As in etcd, the user cannot log in after a change to an empty password.
@@ -114,7 +116,8 @@ internal sealed class AuthService(IQuorumNode node, CallAccess access, PasswordQ
             && (auth.FindUser(caller, out var user) is not null || !user.Roles.Contains(request.Role)))
             throw rejection.ToException();
 
-        // The caller is root, or a valid user who has this role. The root role is shown with access to all keys, as in etcd.
+        // As in UserGet, null from a check means success, so the caller is root or a valid user who has this role. The root role is shown
+        // with access to all keys, as in etcd.
         var role = auth.Roles.GetValueOrDefault(request.Role) ?? throw AuthRejection.RoleNotFound.ToException();
         var permissions = role.Name == AuthRole.Root ? [new(KeyAccess.ReadWrite, new(default, new byte[1]))] : role.Permissions;
         return new() { Header = header, Perm = { permissions.Select(ToWire) } };
@@ -173,9 +176,9 @@ internal sealed class AuthService(IQuorumNode node, CallAccess access, PasswordQ
 
     private async Task<AuthenticateResponse> LogInAsync(AuthenticateRequest request, ServerCallContext context)
     {
-        // If the node has no leader or is drained, use its local state, so that operators can still log in and repair the cluster. A node
-        // that is still replaying its log cannot do this, because it has not loaded the users yet.
-        // Locked is the placeholder state of a node that has not loaded the users yet.
+        // A login normally reads the users linearizably. A node that has no leader or is drained (unhealthy) uses its local copy instead,
+        // so that operators can still log in and repair the cluster. That is impossible while the copy is AuthState.Locked, the placeholder
+        // that denies everyone until the node has loaded its users.
         var knowsUsers = access.State != AuthState.Locked;
         var isDrained = IServedNode.Of(node)?.View?.DrainReason is not null && access.State.IsEnabled;
         var isLocal = (node.Status.Leader.IsNone || isDrained) && knowsUsers;

@@ -57,13 +57,15 @@ internal sealed class CallAccess(
         /// </summary>
         Administration = 0,
 
-        /// <summary>Like <see cref="Administration"/>, but checked later, by <see cref="CheckWithCurrentUsersAsync"/>.</summary>
+        /// <summary>
+        /// Like <see cref="Administration"/>, but the service makes the check by calling <see cref="CheckWithCurrentUsersAsync"/>.
+        /// </summary>
         MemberChange,
 
         /// <summary>
-        /// Like <see cref="Administration"/>, but also allowed at the client address. The server must check the call, because the
-        /// state machine permits everything while authentication is disabled. The state machine checks it again, because this node's
-        /// users may be stale.
+        /// Like <see cref="Administration"/>, but allowed at the client address even if a separate admin address exists. Both this class
+        /// and the state machine check the call: the state machine alone would permit everything while authentication is disabled, and this
+        /// class alone might use stale users.
         /// </summary>
         UserChange,
 
@@ -88,8 +90,8 @@ internal sealed class CallAccess(
     public bool AllowsRemoteAdministration { get; init; }
 
     /// <summary>
-    /// Determines which auth errors are provisional because the node is starting. Read it before checking a call, because the node can
-    /// catch up between the check and the response.
+    /// Identifies the authentication errors that the client should retry, because this node is starting and may have stale users. Get this
+    /// value before checking a call, because the node may finish starting between the check and the response.
     /// </summary>
     public StartupRejections StartupRejections => new(IsStarting ? State : null);
 
@@ -98,7 +100,10 @@ internal sealed class CallAccess(
     /// </summary>
     public bool MayLackUsers => IsStarting && !State.IsEnabled;
 
-    /// <summary>Whether the node must not serve local reads, because authentication may have been enabled without its knowledge.</summary>
+    /// <summary>
+    /// Whether the node must not serve serializable reads, because the cluster may have enabled authentication in log entries that this
+    /// node has missed.
+    /// </summary>
     public bool MayHaveMissedAuth => _node is { MayHaveMissedAuth: true };
 
     private bool IsStarting => startup is { IsStarting: true };
@@ -129,13 +134,15 @@ internal sealed class CallAccess(
     {
         Cluster.Check(ClientCall.Of(context));
 
-        // Opening a write session needs no check, because it reveals only a log index and clients need it at both addresses.
+        // Opening a write session (which deduplicates retried writes) needs no check. The response contains only a log index, and clients
+        // need a session at both the client address and the admin address.
         if (request is OpenSessionRequest) return;
         var rule = GetRule(request, context.Method);
         if (isAdminAddress is not null) CheckAddress(rule, isAdminAddress(ClientCall.Of(context).Server));
         var auth = State;
 
-        // A removed member never learns that a user was deleted, so it serves only the member list, which needs no user.
+        // A removed member receives no more log entries, so it would keep accepting a user who has since been deleted. It therefore serves
+        // only the member list, which needs no user.
         if (auth.IsEnabled && _node!.View is { SeemsRemoved: true } && request is not MemberListRequest) throw s_removed.ToException();
         switch (rule)
         {
@@ -170,12 +177,17 @@ internal sealed class CallAccess(
     /// <exception cref="RpcException">The caller is not a user.</exception>
     public void CheckUser(in Caller caller) => ThrowIf(AccessRules.CheckUser(State, caller));
 
-    /// <summary>Checks a serializable read, which the state machine checks only against the users that it has applied.</summary>
+    /// <summary>
+    /// Authorizes a serializable read. The state machine checks such a read only against the users that it has applied so far, which may be
+    /// outdated after a restart.
+    /// </summary>
     /// <exception cref="RpcException">The read is not permitted, or the node cannot tell.</exception>
     public void CheckLocalRead(in Caller caller, ReadOnlyMemory<byte> query)
     {
         if (MayHaveMissedAuth) throw ErrorTable.NoLeader.ToException();
         CheckUser(caller);
+
+        // While the state machine is still replaying changes to users and roles, check the key permissions here as well.
         if (_node is { IsReplayingAuth: true, View: { } view } && Command.TryDecode(query, out var kind, out var request))
             ThrowIf(AccessRules.Check(State, caller, kind, request, view.State.View.Keys));
     }
@@ -220,6 +232,10 @@ internal sealed class CallAccess(
         if (rejection is not null) throw rejection.ToException();
     }
 
+    /// <summary>
+    /// Returns the rule of the method's service, unless the type of the request has its own. Services that are not listed get
+    /// <see cref="Rule.Administration"/>.
+    /// </summary>
     private static Rule GetRule(object? request, string method)
     {
         s_services.TryGetValue(method.AsSpan(0, Math.Max(0, method.LastIndexOf('/'))), out var rule);

@@ -35,7 +35,8 @@ internal sealed class StartupGate : IDisposable
     }
 
     /// <summary>
-    /// Whether the node is starting. Replay is checked every time, because a node can restart while its server keeps running.
+    /// Whether the node is starting. This can become true again, because a node can restart and replay its log while its server keeps
+    /// running.
     /// </summary>
     public bool IsStarting => !HasStarted() || IsReplaying;
 
@@ -47,8 +48,9 @@ internal sealed class StartupGate : IDisposable
     public string? Progress => _served?.Starting;
 
     /// <summary>
-    /// Delays a data call, other than a serializable read, while the node reports startup <see cref="Progress"/>. It times out before the
-    /// client's deadline, so that the client learns the reason and knows that a write had no effect.
+    /// Delays a data call (on keys, leases or locks), other than a serializable read, while the node reports startup
+    /// <see cref="Progress"/>. The wait ends before the client's deadline, so that the client receives an error that gives the reason and
+    /// says that a write had no effect.
     /// </summary>
     /// <exception cref="RpcException">The node is still starting.</exception>
     public async Task WaitForReplayAsync(object request, ServerCallContext call)

@@ -29,12 +29,16 @@ internal readonly record struct StartupRejections(AuthState? Users)
     public static bool HasIgnoredCertificate(string? error, ClientCall call) =>
         error == AuthRejection.NoUser.Error && call.Certificate is not null;
 
-    /// <summary>Whether this rejection is provisional, because the node might accept the call after it has caught up.</summary>
+    /// <summary>
+    /// Whether the client should retry after this rejection, because the node was starting and might accept the call once it has caught up.
+    /// That applies to a denied permission, a failed login, an invalid token and outdated credentials.
+    /// </summary>
     public bool IsProvisional(Status rejection) => Users is not null && rejection.Detail is var error
         && (error == AuthRejection.Denied.Error || error == AuthRejection.LoginFailed.Error || error == AuthRejection.BadToken.Error
             || error == AuthRejection.OldCredentials.Error
 
-            // "No user" is provisional only if the node has not loaded the users yet (Locked), or believes that authentication is disabled.
-            // Otherwise it stays final, so that root logs in and can repair the cluster.
+            // "No user" tells the client to log in. It is provisional only if a login here cannot work yet, because the node has not loaded
+            // its users (Locked) or believes that authentication is disabled. Otherwise the client must see it: an operator's tool then
+            // logs in as root, which works even without a leader, and can repair the cluster.
             || (error == AuthRejection.NoUser.Error && (Users == AuthState.Locked || !Users.IsEnabled)));
 }

@@ -43,7 +43,8 @@ internal sealed class CallErrors(SlowClientGuard clients, ILogger log)
     {
         if (error is QuorumException rejection)
         {
-            // As in etcd, the Lock and Election services return the store's error message with the code Unknown.
+            // Refused means that the store has rejected the request. As in etcd, the Lock and Election services, whose paths begin with
+            // /v3, pass on the store's message with the code Unknown.
             return rejection.Error == QuorumError.Refused && method.StartsWith("/v3", StringComparison.Ordinal)
                 ? new(StatusCode.Unknown, rejection.Message)
                 : ErrorTable.ToStatus(rejection.Error);

@@ -56,8 +56,9 @@ internal abstract class ClientCall : ServerCallContext
     public MemoryReservation? Memory { get; set; }
 
     /// <summary>
-    /// The remaining bytes of a large response, which are written in pieces after the message and bypass gRPC and the JSON formatter to
-    /// avoid a copy. If this is set, even to an empty value, the call stays open until the client has read the response.
+    /// The remaining bytes of a large response. The server writes them in pieces directly after the start of the message, so that neither
+    /// gRPC nor the JSON formatter copies them. Any non-null value, even an empty one, keeps the call open until the client has read the
+    /// response.
     /// </summary>
     public ReadOnlyMemory<byte>? LargeResponse { get; set; }
 
@@ -65,7 +66,8 @@ internal abstract class ClientCall : ServerCallContext
     public bool HasLostLeader { get; set; }
 
     /// <summary>
-    /// Whether the call was canceled because the node is draining. The client then gets the same error as from a stopped node.
+    /// Whether the call was canceled because the node is draining: it is unhealthy or removed, and is sending its clients to other members.
+    /// The client then gets the same error as from a stopped node.
     /// </summary>
     public bool IsCanceledByDrain { get; set; }
 
@@ -109,15 +111,18 @@ internal abstract class ClientCall : ServerCallContext
     /// <summary>Disposes a resource when the client has read the response.</summary>
     public abstract void RegisterForDispose(IDisposable resource);
 
-    /// <summary>Stops charging the connection for buffers that the call has reserved itself, until the result is disposed.</summary>
+    /// <summary>
+    /// Exempts this many buffered bytes from the connection's memory limit until the result is disposed. Use it for bytes that the call has
+    /// already reserved, so that they are not counted twice.
+    /// </summary>
     public abstract IDisposable? ExemptBuffers(long sizeBytes);
 
     /// <summary>Aborts the call without sending a status.</summary>
     public abstract void Abort();
 
     /// <summary>
-    /// Asks to close the connection once its calls have finished. The request takes effect only if the first such request was made at least
-    /// <paramref name="after"/> ago.
+    /// Asks to close the connection once its calls have finished. <paramref name="after"/> is a grace period: the request is ignored until
+    /// that much time has passed since the first such request on this connection.
     /// </summary>
     public virtual void CloseConnection(TimeSpan after)
     {

@@ -21,12 +21,14 @@ internal sealed class ClusterRequirement(IQuorumNode node)
     public bool ShouldReject(ClientCall call)
     {
         var header = call.GetHeader(ClusterFingerprint.Header);
+
+        // Accept the call if the client does not ask for a specific cluster, or if the node publishes no state to compare with.
         if (header.Count == 0 || header == ClusterFingerprint.Any || _served?.View is not { } view) return false;
         if (!ClusterFingerprint.TryParse(header.ToString(), out var wanted) || wanted.Id != view.ClusterId) return true;
         var core = view.Core;
 
-        // Founding is the bootstrap ID, which tells apart clusters that were started from the same configuration. A node that can vote but
-        // has none belongs to a cluster without such an ID.
+        // The bootstrap ID tells apart clusters that were started from the same configuration. Zero on a node that can vote means that its
+        // cluster has no such ID, so there is nothing to compare. Zero on any other node means that the node has not learned the ID yet.
         var hasNoBootstrapId = core is { CanVote: true, BootstrapId: 0 };
         return wanted.BootstrapId != core.BootstrapId && !hasNoBootstrapId;
     }

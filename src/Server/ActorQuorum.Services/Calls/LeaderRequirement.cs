@@ -22,7 +22,9 @@ internal sealed class LeaderRequirement(IQuorumNode node, TimeProvider time)
     /// </summary>
     private bool IsDrained => IServedNode.Of(node)?.View?.DrainReason is not null;
 
-    /// <summary>Whether the request must fail because there is no leader.</summary>
+    /// <summary>
+    /// Whether the request must fail because it requires a leader and the node is cut off: it has no leader, or is an unhealthy follower.
+    /// </summary>
     public bool ShouldReject(ClientCall call) => RequiresLeader(call) && node.Status.IsCutOff && !IsDrained;
 
     /// <summary>Cancels a stream when its client requires a leader and the node has none for three seconds.</summary>

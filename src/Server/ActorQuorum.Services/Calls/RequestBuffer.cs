@@ -12,7 +12,9 @@ internal static class RequestBuffer
     /// <summary>A message below this size is cheap to copy again, so it gets headroom only for the command prefix.</summary>
     private const int LargeBytes = 16 << 10;
 
-    /// <summary>The headroom of a large message: enough for a write number, the longest idempotency key and a 128-byte user name.</summary>
+    /// <summary>
+    /// The headroom of a large message: enough for a write's sequence number, the longest idempotency key and a 128-byte user name.
+    /// </summary>
     private const int LargeHeadroomBytes = 448;
 
     public static byte[] Create(in ReadOnlySequence<byte> message)

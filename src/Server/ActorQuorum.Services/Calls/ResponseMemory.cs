@@ -29,7 +29,10 @@ internal sealed class ResponseMemory(MemoryBudget budget, TimeProvider time)
     /// Reserves memory for an encoded response until the call completes. A large response is then sent in pieces, as a
     /// <see cref="ClientCall.LargeResponse"/>.
     /// </summary>
-    /// <returns>How many bytes of the payload the marshaller must write, or null if there is not enough memory.</returns>
+    /// <returns>
+    /// How many bytes of the payload the marshaller must write: all of a small response, and zero of a large one. Null if there is not
+    /// enough memory.
+    /// </returns>
     public int? TryReserve(ReadOnlyMemory<byte> payload, ClientCall call)
     {
         if (payload.Length <= (call.IsJson ? SmallJsonBytes : MemoryBudget.SmallBytes)) return payload.Length;
@@ -42,7 +45,8 @@ internal sealed class ResponseMemory(MemoryBudget budget, TimeProvider time)
     public Rejection GetRejection(int sizeBytes) => Rejection.NoMemoryFor(sizeBytes, budget.MaxBytes);
 
     /// <summary>
-    /// Waits briefly if clients that may be stalled hold the memory, so that it can be reclaimed. Returns false if a retry is pointless.
+    /// Waits briefly if slow clients hold large reservations, because the budget reclaims those once the clients count as stalled. Returns
+    /// false if there are no such clients or the attempts are used up, so that a retry is pointless.
     /// </summary>
     public async Task<bool> WaitForStalledAsync(int attempt, CancellationToken cancellationToken)
     {
@@ -75,7 +79,8 @@ internal sealed class ResponseMemory(MemoryBudget budget, TimeProvider time)
         var canFit = sizeBytes <= (isJson ? maxJsonBytes : maxBytes);
         if (canFit && budget.TryReserve(neededBytes)) return new(budget, neededBytes);
 
-        // ResponseLost is the error for a write that took effect, and must not be replaced by one that suggests otherwise.
+        // Throw the caller's error if the memory is only busy. Also throw it if it is ResponseLost, which tells the client that its write
+        // took effect. Otherwise report that the response can never fit, either at all or as JSON.
         if (canFit || rejection == Rejection.ResponseLost) throw rejection.ToException();
         throw sizeBytes > maxBytes
             ? Rejection.NoMemoryFor(sizeBytes, maxBytes).ToException()

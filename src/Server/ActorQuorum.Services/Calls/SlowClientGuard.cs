@@ -12,12 +12,15 @@ namespace ActorQuorum.Server.Calls;
 /// </summary>
 internal sealed class SlowClientGuard(TimeProvider time, ILogger log)
 {
-    /// <summary>How long a client may take to send or read one chunk.</summary>
+    /// <summary>How long a client may take to send or read <see cref="ChunkBytes"/> bytes.</summary>
     public static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10);
 
     public const int ChunkBytes = 32 << 10;
 
-    /// <summary>A fast client gets this many pieces per flush, because each wait costs two thread switches.</summary>
+    /// <summary>
+    /// A fast client (<see cref="ClientCall.IsFast"/>) gets this many pieces per flush instead of one, because each wait for a flush costs
+    /// two thread switches.
+    /// </summary>
     public const int FastPieces = 16;
 
     /// <summary>The buffer size for a fast client.</summary>
@@ -26,7 +29,10 @@ internal sealed class SlowClientGuard(TimeProvider time, ILogger log)
     private static readonly TimeSpan s_warningPeriod = TimeSpan.FromMinutes(1);
     private readonly LogThrottle _warnings = new(time, s_warningPeriod);
 
-    /// <summary>How much is written before the server waits for the client. It is less than a chunk if the heap is small.</summary>
+    /// <summary>
+    /// The size of a piece: how much is written before the server waits for the client to read it. It is less than <see cref="ChunkBytes"/>
+    /// if the heap is small.
+    /// </summary>
     public static int PieceBytes { get; } = HeapBudget.Process.SocketBufferBytes / 2;
 
     /// <summary>Waits for a flush, during which the budget may reclaim <paramref name="memory"/> for other clients.</summary>
@@ -79,7 +85,8 @@ internal sealed class SlowClientGuard(TimeProvider time, ILogger log)
                 var isLarge = piece.Length > PieceBytes;
                 if (isLarge) WriteLarge(writer, piece.Span);
 
-                // Kestrel flushes after a write, unless the write is empty.
+                // PipeWriter.WriteAsync also flushes, but not for an empty piece. A large piece has already been written, and needs only
+                // the flush.
                 var flush = piece.IsEmpty || isLarge ? writer.FlushAsync(aborted) : writer.WriteAsync(piece, aborted);
                 if (!flush.IsCompleted) flush = WaitAsync(flush, memory ?? call.Memory, time, piece.Length);
                 var written = await flush;

@@ -17,7 +17,11 @@ internal static class ErrorReason
     {
         if (cause is not QuorumException { Error: var error }) return status.ToException();
         var isStarting = EtcdErrors.IsStarting(cause.Message) && status.StatusCode == StatusCode.Unavailable;
+
+        // The "starting" error promises that the call had no effect, so it cannot replace an unknown outcome.
         if (isStarting && error != QuorumError.OutcomeUnknown) return ErrorTable.Starting(cause.Message).ToException();
+
+        // Only three errors get the trailer: a starting node, no space and a timeout.
         if (!isStarting && error is not (QuorumError.NoSpace or QuorumError.TimedOut)) return status.ToException();
         var reason = Encoding.UTF8.GetBytes(cause.Message, 0, Math.Min(cause.Message.Length, MaxLength));
         return new(status, new Metadata { { EtcdErrors.ReasonTrailer, reason } }, status.Detail);

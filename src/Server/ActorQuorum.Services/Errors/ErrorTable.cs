@@ -72,9 +72,9 @@ internal static class ErrorTable
     };
 
     /// <summary>
-    /// Rewords a temporary failure of a login or a new stream, so that etcd's Go client retries. That client would cancel its watches after
-    /// RESOURCE_EXHAUSTED, after a stream fails with "no leader", and after a login fails with any of etcd's own messages. The first word
-    /// of the cause, such as <c>etcdserver:</c>, is replaced.
+    /// Rewords a temporary failure of a login or a new stream as "actorquorum: try again: …" with the code UNAVAILABLE, which etcd's Go
+    /// client retries. With the original error, that client would cancel its watches in three cases: the code is RESOURCE_EXHAUSTED, a
+    /// stream fails with "no leader", or a login fails with any of etcd's own messages.
     /// </summary>
     public static Status TryAgain(Status cause) =>
         new(StatusCode.Unavailable, $"actorquorum: try again: {cause.Detail[(cause.Detail.IndexOf(' ', StringComparison.Ordinal) + 1)..]}");

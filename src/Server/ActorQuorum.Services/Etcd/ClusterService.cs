@@ -34,13 +34,15 @@ internal sealed class ClusterService(IQuorumNode node, CallAccess access, bool? 
 
         // Omit ActorQuorum's extra fields from JSON, because some etcd clients reject unknown fields.
         if (ClientCall.Of(context).IsJson) return response;
+
+        // The cluster-wide version that determines which commands may be used, like etcd's cluster version.
         response.FeatureLevel = (uint)status.FeatureLevel;
 
         // The bootstrap ID, which tells apart clusters that were started from the same configuration.
         response.Founding = IServedNode.Of(node)?.View?.Core.BootstrapId ?? 0;
 
-        // Tell the client if a restore has lost the revision that the client last saw: it is beyond the store's, or in a range that the
-        // restore skipped.
+        // The client reports the latest revision that it has seen. Tell it if a restore from a backup has lost that revision, which is so
+        // if the store has not reached it, or if it lies in a gap (a range of revisions that the restore skipped).
         response.IsRevisionLost = request.Linearizable && IServedNode.Of(node)?.View?.State.View is { } store
             && (request.SeenRevision > store.Revision || store.Gaps.Contains(request.SeenRevision));
         return response;

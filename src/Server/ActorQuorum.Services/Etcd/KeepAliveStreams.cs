@@ -24,7 +24,8 @@ internal sealed class KeepAliveStreams(MemoryBudget spare, int maxRenewals, Slow
     private const int MaxPending = 1024;
 
     /// <summary>
-    /// The number of pending renewals that the stream's fixed memory covers. Further ones are charged to the spare budget.
+    /// The number of slots, each of which lets one renewal be pending within the stream's fixed memory. Further pending renewals are
+    /// charged to the spare budget.
     /// </summary>
     private const int MinPending = 8;
 
@@ -43,6 +44,8 @@ internal sealed class KeepAliveStreams(MemoryBudget spare, int maxRenewals, Slow
     {
         using var cancellation = drainGate.Link(ClientCall.Of(context));
         using var slots = new SemaphoreSlim(MinPending);
+
+        // A child budget with the same limit, so that everything this stream has reserved can be returned at once.
         var memory = spare.CreateShare(divisor: 1);
         var pending = Channel.CreateBounded<Pending>(
             new BoundedChannelOptions(MaxPending) { SingleReader = true, SingleWriter = true, AllowSynchronousContinuations = true });
@@ -59,6 +62,8 @@ internal sealed class KeepAliveStreams(MemoryBudget spare, int maxRenewals, Slow
                 await responses.WriteAsync(await response);
                 if (hasSlot) slots.Release();
                 else memory.Return(KeepAliveBytes);
+
+                // Put off the flush while the next response is already complete. The empty write below flushes.
                 if (++unflushed < MaxUnflushed && pending.Reader.TryPeek(out var next) && next.Response.IsCompleted) continue;
                 unflushed = 0;
                 if (!await clients.WriteAsync(ClientCall.Of(context), rest: default)) return;
@@ -77,7 +82,7 @@ internal sealed class KeepAliveStreams(MemoryBudget spare, int maxRenewals, Slow
             {
                 while (await requests.MoveNext(cancellationToken))
                 {
-                    // Use one of the stream's fixed slots if one is free. Otherwise use spare memory, and wait for a slot if there is none.
+                    // Prefer a free slot. If none is free, reserve spare memory instead. If that fails too, wait for a slot.
                     var needsSlot = slots.CurrentCount > 0 || !memory.TryReserveOptional(KeepAliveBytes);
                     if (needsSlot) await slots.WaitAsync(cancellationToken);
                     await _renewals.WaitAsync(cancellationToken);

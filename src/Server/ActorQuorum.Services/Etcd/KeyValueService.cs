@@ -74,7 +74,8 @@ internal sealed class KeyValueService(IQuorumNode node, CallAccess access, int r
             return _batchingNode?.QueryInBatchAsync(request.Bytes, read, request.Requester, cancellationToken)
                 ?? new(node.QueryAsync(request.Bytes, read, cancellationToken));
 
-        // Keep JSON writes out of the completion batch, because converting a very large response would delay the other calls in it.
+        // ProposeInBatchAsync resumes the callers of many writes one after another on one thread. Do not use it for JSON, because
+        // converting a very large response would delay the other callers.
         return _batchingNode is null || request.IsJson
             ? new(node.ProposeAsync(request.Bytes, cancellationToken))
             : _batchingNode.ProposeInBatchAsync(request.Bytes, cancellationToken);
@@ -98,8 +99,8 @@ internal sealed class KeyValueService(IQuorumNode node, CallAccess access, int r
     }
 
     /// <summary>
-    /// Marks a transaction that exceeds the default operation limit as accepted, so that every member applies it regardless of its own
-    /// limit.
+    /// Adds the "wide" prefix to a transaction that has more operations than the default limit. The prefix records that this node has
+    /// accepted the transaction, so every member applies it regardless of its own limit.
     /// </summary>
     private static Memory<byte> MarkAsWide(ReadOnlyMemory<byte> txn)
     {
@@ -134,7 +135,10 @@ internal sealed class KeyValueService(IQuorumNode node, CallAccess access, int r
         if (read is null && bytes.Length > requestLimitBytes) throw ErrorTable.TooLarge.ToException();
     }
 
-    /// <summary>Returns the consistency of a query, or null. A read-only transaction is a query, and needs no log entry.</summary>
+    /// <summary>
+    /// Throws if a request is invalid. Returns the consistency level if it is a query, or null if it is a write. A read-only transaction is
+    /// a query, and needs no log entry.
+    /// </summary>
     private Consistency? Validate(CommandKind kind, ref ReadOnlyMemory<byte> message, out AuditEvent? removal)
     {
         removal = BulkRemoval.Find(kind, message);
@@ -179,17 +183,21 @@ internal sealed class KeyValueService(IQuorumNode node, CallAccess access, int r
     {
         if (request.Read is not null && result.Error == Rejection.NoMemory.Error) return null;
 
-        // This node did not know yet that authentication is enabled, so let the client retry.
+        // The request carried no user because this node did not know yet that authentication is enabled, and so ignored the client's
+        // certificate. Send a retryable error.
         if (StartupRejections.HasIgnoredCertificate(result.Error, call)) throw ErrorTable.NoLeader.ToException();
         var payload = result.OrThrow().Payload;
         call.Trace.ResponseBytes = payload.Length;
         if (memory.TryReserve(payload, call) is not { } writtenBytes)
         {
+            // A write has already taken effect, and ResponseLost says so. A query is retried (null) if the memory is only busy, and fails
+            // if its result can never fit.
             var rejection = request.Read is null ? Rejection.ResponseLost : memory.GetRejection(payload.Length);
             return rejection == Rejection.NoMemory ? null : throw rejection.ToException();
         }
 
-        // gRPC needs the whole payload to announce its length, whereas the JSON gateway parses only the part that is written here.
+        // The payload beyond writtenBytes is sent separately. gRPC still needs the whole payload in order to announce the message length,
+        // whereas the JSON gateway must get only the written part, which it parses.
         return new(CreateHeader(result), request.IsJson ? payload[..writtenBytes] : payload, writtenBytes);
     }
 }

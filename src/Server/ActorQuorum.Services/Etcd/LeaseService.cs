@@ -49,12 +49,15 @@ internal sealed class LeaseService(IQuorumNode node, CallAccess access, Response
     {
         var caller = access.GetCaller(context);
 
-        // Check the user here, because the leader does not. Key permissions are needed only if the keys are requested.
+        // Check here that the caller is a valid user, because the leader answers a TTL query without any check. Key permissions are needed
+        // only if the keys are requested.
         access.CheckUser(caller);
         var time = await QueryAsync(LeaseRequests.TimeToLive(request.ID, caller), context.CancellationToken);
 
         // Check again, because the node may have learned that authentication is enabled while it waited for a leader.
         access.CheckUser(caller);
+
+        // If the keys are not wanted, the first result stands in for the second. As in etcd, a missing lease is reported as TTL -1.
         var keys = time is not null && request.Keys
             ? await QueryAsync(LeaseRequests.Keys(request.ID, caller), context.CancellationToken)
             : time;
@@ -79,7 +82,8 @@ internal sealed class LeaseService(IQuorumNode node, CallAccess access, Response
     /// <summary>Renews a lease. As in etcd, the response has a TTL of zero if the lease does not exist.</summary>
     private async Task<LeaseKeepAliveResponse> KeepAliveAsync(long id, Caller caller, CancellationToken cancellationToken)
     {
-        // A starting node first sends a harmless query, which waits for the leader, so that it knows whether authentication is enabled.
+        // A starting node may not know yet that authentication is enabled. Send a TTL query first and ignore its result, only to wait until
+        // the node is in contact with the leader.
         if (access.MayLackUsers) await QueryAsync(LeaseRequests.TimeToLive(id, caller), cancellationToken);
 
         // The leader renews a lease without checking permissions, so this node checks them first.

@@ -101,16 +101,17 @@ internal sealed class MaintenanceService(IQuorumNode node, CallAccess access, Ti
 
         var users = access.State;
 
-        // A node that is still starting must catch up first. Any other node tries to, but exports its state even if that fails, because it
-        // may be the only copy left.
+        // A node that has not caught up since it started must do so first, unless it has applied its whole log and cannot have missed the
+        // enabling of authentication. Any other node also tries to catch up, but exports its state even if that fails, because it may hold
+        // the only copy left.
         if (source.View is { IsCatchingUp: true } view && (!view.HasNothingToApply || access.MayHaveMissedAuth))
             await WaitForStartAsync(context.CancellationToken);
         else
             await ReadProbe.IsUpToDateAsync(node, s_catchUpTimeout, time, context.CancellationToken);
         using var export = await source.ExportAsync(context.CancellationToken);
 
-        // Authorize again if the users have changed meanwhile. Do not do so otherwise, because a long export may outlast the caller's
-        // token.
+        // Authorize again only if the users have changed during the export. An unconditional check would fail whenever the caller's token
+        // has expired during a long export.
         if (access.State != users) access.Check(request, context);
         try
         {
@@ -156,7 +157,7 @@ internal sealed class MaintenanceService(IQuorumNode node, CallAccess access, Ti
             response.Errors.Add(ErrorTable.NoLeader.Detail);
         }
 
-        // Report warnings only as problems, because tools treat any entry in Errors as a sign that the member is unusable.
+        // List warnings only in Problems and not in Errors, because tools treat any entry in Errors as a sign that the member is unusable.
         var errors = status.GetOwnProblems().Where(problem => !problem.IsWarning).Select(problem => problem.ToString());
         response.Errors.Add(errors.Prepend(status.GetProblem()).OfType<string>().Distinct().Select(error => $"actorquorum: {error}"));
         response.Problems.Add(status.Problems.Select(problem => new StatusProblem
@@ -164,6 +165,8 @@ internal sealed class MaintenanceService(IQuorumNode node, CallAccess access, Ti
             Member = problem.Member.Value, Kind = problem.Kind, Description = problem.Description, Remedy = problem.Remedy,
             Warning = problem.IsWarning,
         }));
+
+        // Add the node's detailed diagnostics if the client asks for them.
         if (request.Examine) response.Examination = IServedNode.Of(node)?.Examine();
 
         foreach (var alarm in await node.ReadAlarmsAsync(context.CancellationToken))

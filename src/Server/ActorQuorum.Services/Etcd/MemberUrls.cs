@@ -47,7 +47,10 @@ internal static class MemberUrls
         return members.All(member => member is { PeerAddress.Length: > 0 }) ? [.. members.OfType<MemberContact>()] : null;
     }
 
-    /// <summary>Returns the new name and addresses of a member, or null if the request is invalid or empty.</summary>
+    /// <summary>
+    /// Returns the new name and addresses of a member, or null if the request is invalid. A request may have at most one peer URL, which
+    /// must not be empty, and must set at least one of the peer URL, the name and the client URL.
+    /// </summary>
     public static MemberContact? ParseUpdate(MemberUpdateRequest request) =>
         request.PeerURLs is [] or [not ""] && (request.PeerURLs.Count + request.Name.Length + request.ClientURL.Length) > 0
             ? ParseMember(request.Name, request.PeerURLs.FirstOrDefault(""), request.ClientURL)

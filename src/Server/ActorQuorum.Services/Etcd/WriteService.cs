@@ -22,8 +22,8 @@ internal sealed class WriteService(IQuorumNode node, CallAccess access, Response
 {
     public override async Task<OpenSessionResponse> OpenSession(OpenSessionRequest request, ServerCallContext context)
     {
-        // The feature level is the cluster-wide version. A node that has just started may not know it yet, so catch up before reporting
-        // that sessions are unsupported.
+        // The feature level is the cluster-wide version. A node that has just started may still see an old level, so catch up with a
+        // linearizable read before reporting that sessions are unsupported.
         if (node.Status.FeatureLevel is >= FeatureLevel.Initial and < FeatureLevel.WriteSessions)
             await node.QueryAsync(ReadProbe.Query, Consistency.Linearizable, context.CancellationToken);
         var status = node.Status;
@@ -55,6 +55,7 @@ internal sealed class WriteService(IQuorumNode node, CallAccess access, Response
 
     private async Task<JournalResponse> WriteAsync(CommandKind kind, JournalRequest request, ServerCallContext context)
     {
+        // A valid journal command says where the journal's keys are stored. Reject any other before it reaches the Raft log.
         if (JournalCommands.ReadKeyLayout(kind, request.Batch.Memory) is null) throw Rejection.MalformedMessage.ToException();
         var command = WriteMetadata.Wrap(Command.Encode(kind, request.Batch.Span, access.GetCaller(context)), context);
         LogText.SaveInTrace(command, ClientCall.Of(context).Trace);

@@ -15,14 +15,16 @@ internal sealed class CallHandler(
     CallAccess access, StartupGate startup, LeaderRequirement leader, DrainGate drainGate, CallErrors errors, AuditLog audit)
 {
     /// <summary>
-    /// Waits briefly for a starting node before a call that it might otherwise reject. Returns an error if the call requires a leader and
-    /// there is still none.
+    /// Waits briefly for a starting node if the call requires a leader that the node lacks, or is a data call while the node is still
+    /// replaying changes to users. Returns an error if the call requires a leader and there is still none, and OK otherwise.
     /// </summary>
     public async Task<Status> WaitForStartAsync(ClientCall call, IMethod method)
     {
         if (leader.ShouldReject(call) || (startup.IsReplaying && CallAccess.IsDataCall(method.FullName)))
             await startup.WaitAsync(call.Aborted);
         if (!leader.ShouldReject(call)) return Status.DefaultSuccess;
+
+        // Streams and logins get a different error, because etcd's Go client does not retry them after "no leader".
         return method.Type == MethodType.Unary && !CallAccess.IsLogin(method) ? ErrorTable.NoLeader : StartupRejections.Starting;
     }
 
@@ -46,6 +48,7 @@ internal sealed class CallHandler(
         catch (RpcException rejection) when (
             startupRejections.IsProvisional(rejection.Status) || StartupRejections.HasIgnoredCertificate(rejection.Status.Detail, call))
         {
+            // The call was rejected on the basis of users that may be stale, so replace the error with one that the client retries.
             throw (startup.Progress is { } progress ? ErrorTable.Starting(progress) : StartupRejections.GetReplacement(request))
                 .ToException();
         }

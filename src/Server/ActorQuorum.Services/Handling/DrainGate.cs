@@ -29,6 +29,7 @@ internal sealed class DrainGate(IQuorumNode node, TimeProvider time) : IDisposab
     private readonly HashSet<LongCall> _longCalls = [];
     private ITimer? _timer;
 
+    /// <summary>Whether the member is drained or removed, so that data calls are rejected.</summary>
     public bool IsClosed => DrainReason is not null;
 
     private NodeProblem? DrainReason => _served?.View?.DrainReason;
@@ -44,6 +45,8 @@ internal sealed class DrainGate(IQuorumNode node, TimeProvider time) : IDisposab
             throw new Status(StatusCode.Unavailable, reason).ToException();
         }
 
+        // Reject every data call (on keys, leases or locks). Reject other calls only from a Go client, and only if this node's state is
+        // stale.
         if (!CallAccess.IsDataCall(call.Method) && !(isGo && NeedsOtherMember(call))) return;
 
         // Close a Go client's connection only after a delay. That client reconnects immediately and keeps this endpoint in its rotation, so
@@ -87,8 +90,8 @@ internal sealed class DrainGate(IQuorumNode node, TimeProvider time) : IDisposab
         call.GetHeader("user-agent").ToString().Contains("grpc-go/", StringComparison.Ordinal);
 
     /// <summary>
-    /// Whether a non-data call, such as a login or a membership call, must go elsewhere because this node's state is stale. Maintenance
-    /// calls always address this node.
+    /// Whether a call that is not a data call, such as a login or a membership call, must go to another member because this node no longer
+    /// applies new log entries. Maintenance calls are exempt, because they are about this particular node.
     /// </summary>
     private bool NeedsOtherMember(ClientCall call) =>
         !call.Method.StartsWith("/etcdserverpb.Maintenance/", StringComparison.Ordinal) && _served!.View!.IsStale;

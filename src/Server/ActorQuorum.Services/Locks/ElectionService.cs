@@ -51,6 +51,9 @@ internal sealed class ElectionService(
     public override async Task<LeaderResponse> Leader(LeaderRequest request, ServerCallContext context)
     {
         var search = new LockQueueScanner(createCall(context).Store);
+
+        // first is the oldest candidate. otherKey is the oldest ordinary key below the name, which is reported only if there is no
+        // candidate.
         var (first, otherKey, revision) = await search.FindFirstAsync(request.Name, context.CancellationToken);
         var leader = first ?? otherKey ?? throw s_noLeader.ToException();
         memory.Reserve(leader.CalculateSize(), context, Rejection.NoMemory);
@@ -93,6 +96,8 @@ internal sealed class ElectionService(
     {
         var token = context.CancellationToken;
         var (key, isCandidate, revision) = await SendLeaderAsync(store, name, responseStream, context);
+
+        // If a candidate leads, watch only its key. Otherwise watch all keys of the election, to notice the first candidate.
         var keys = isCandidate ? new KeyInterval(key!.Memory, default) : LockWaiter.AllKeys(name);
         await foreach (var changes in store.WatchAsync(keys, revision + 1, token))
         {
@@ -100,7 +105,8 @@ internal sealed class ElectionService(
             if (key is null) return;
             foreach (var change in changes.Changes)
             {
-                // Read the leader again if the reported key is no longer a candidate's, or if a real candidate has appeared.
+                // Return, so that the leader is read again, in two cases: a candidate was reported and its key is no longer a candidate's
+                // key, or an ordinary key was reported and a real candidate has appeared.
                 if (isCandidate != LockWaiterKey.Matches(name, change.Key.Span, change.Entry?.Lease ?? 0)) return;
                 if (!change.Key.Span.SequenceEqual(key.Span)) continue;
                 if (change.Entry is not { } entry) return;

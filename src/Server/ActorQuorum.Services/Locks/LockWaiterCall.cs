@@ -36,9 +36,9 @@ internal sealed class LockWaiterCall(QuorumStore store, ClientCall call, Cancell
         _queue.JoinAsync(name, LockWaiter.CreateKey(name, lease), lease, value, cancellationToken);
 
     /// <summary>
-    /// Waits until the client is first in the queue, and fails with <paramref name="expired"/> if its lease expires. A failed wait deletes
-    /// the client's key, unless the node is stopping or draining and the client supplied the lease, so that such a client keeps its
-    /// position when it retries on another member.
+    /// Waits until the client is first in the queue, and fails with <paramref name="expired"/> if its lease expires. A failed wait normally
+    /// deletes the client's key. The key is kept if the node is stopping or draining and the client supplied the lease, because the client
+    /// then retries on another member and should keep its position.
     /// </summary>
     /// <returns>The revision at which the client was found to be first.</returns>
     public async Task<long> WaitAsync(JoinedWaiter joined, Status expired, CancellationToken cancellationToken)

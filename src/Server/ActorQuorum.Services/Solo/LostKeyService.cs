@@ -19,10 +19,13 @@ internal sealed class LostKeyService(IQuorumNode node) : Wire.LostKeys.LostKeysB
             throw new Status(StatusCode.Unimplemented, "actorquorum: this kind of node has no value files").ToException();
         var names = request.Keys.ToHashSet(StringComparer.Ordinal);
 
-        // A request that selects no keys only lists them.
+        // A request that selects no keys discards nothing, and just lists the lost keys. WithoutAbsent lets the discard go ahead even if
+        // some member does not respond.
         var result = request.All || names.Count > 0
             ? await lost.DiscardAsync(request.All ? null : names, request.WithoutAbsent, context.CancellationToken)
             : ListFirst(lost);
+
+        // RefusedIndex is the log index of a write that was blocked by a lost value and has now been rejected, or zero.
         var response = new GiveUpResponse
         {
             More = result.HasMore, RefusedIndex = result.RejectedIndex, OldestRevision = lost.OldestRevision,

@@ -19,7 +19,9 @@ internal sealed class InFlightCalls(StreamedCallExecutor calls, MemoryBudget bud
 {
     public const int MaxCalls = 1024;
 
-    /// <summary>The limit on unsent responses to reads. A read that exceeds it is declined.</summary>
+    /// <summary>
+    /// The limit on the total size of the read responses that wait to be sent. A read whose response would exceed it is declined.
+    /// </summary>
     private const int MaxResponseBytes = 512 << 10;
 
     /// <summary>The memory charged per call in addition to its request, which also covers a short response.</summary>
@@ -147,6 +149,8 @@ internal sealed class InFlightCalls(StreamedCallExecutor calls, MemoryBudget bud
 
             _unsentBytes += sizeBytes;
             var isRead = call.Kind == (int)CommandKind.Range;
+
+            // A write has taken effect, so its response is always sent. A read is declined if there is no memory for its response.
             Add(!isRead || TryReserveResponse(response.Response.Length) ? response : new() { Id = call.Id, IsDeclined = true });
         }
     }

@@ -27,8 +27,9 @@ internal sealed class StreamedCallExecutor(
     private readonly MethodMetrics _append = CreateMetrics("actorquorum.v1.Writes", CommandKind.Append);
 
     /// <summary>
-    /// Whether a call can be served on the stream. A write qualifies only if its response is small, because it cannot be declined once it
-    /// has run.
+    /// Whether a call can be served on the stream, instead of being declined so that the client resends it as a unary call. The request
+    /// must be small and valid (<c>Read</c> returns null for a valid one). A write must not ask for previous values, because the response
+    /// could be too large and a write cannot be declined once it has run.
     /// </summary>
     public static bool CanServe(StreamedCall call) => call.Request.Length <= MemoryBudget.SmallBytes && call.Kind switch
     {
@@ -125,8 +126,8 @@ internal sealed class StreamedCallExecutor(
 
     private StreamedAnswer ToResponse(CommandKind kind, CommandResult result)
     {
-        // Decline, so that the client retries with the unary method, which can wait for memory, send large responses in pieces, and handle
-        // a missing user on a lagging node.
+        // Decline, so that the client resends the call with the unary method. That method can wait for memory and send a large response in
+        // pieces. It also handles a "no user" error that arose because this node did not know yet that authentication is enabled.
         var isTooLarge = result.Payload.Length > MemoryBudget.SmallBytes || result.Error == Rejection.NoMemory.Error;
         if ((kind == CommandKind.Range && isTooLarge) || result.ErrorCode == ErrorCode.NoUser) return new() { IsDeclined = true };
         if (!result.IsSuccess) return new() { Code = result.Code, Error = result.Error };

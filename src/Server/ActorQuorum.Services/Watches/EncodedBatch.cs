@@ -33,8 +33,8 @@ internal sealed class EncodedBatch : IDisposable
     public WatchState State { get; private set; }
 
     /// <summary>
-    /// A dummy response header (<c>watch_id = 1</c>) that primes the JSON transcoder, because the JSON of the events is the same after any
-    /// header.
+    /// An encoded <c>watch_id = 1</c> field. The JSON transcoder is fed this first, so that it formats the events as fields that follow a
+    /// header. Each watch later writes its real header in front of them.
     /// </summary>
     private static ReadOnlySpan<byte> DummyHeader => [0x10, 0x01];
 
@@ -70,6 +70,7 @@ internal sealed class EncodedBatch : IDisposable
 
     private static void Write(in WatchEvent item, JsonTranscoder? json, EventBuffer buffer)
     {
+        // Count the bytes toward the cost of this read, which the read scheduler uses to share threads fairly.
         ReadMeter.SpendBytes(item.SizeBytes);
         if (json is null)
         {
@@ -89,8 +90,9 @@ internal sealed class EncodedBatch : IDisposable
         State = watch.ReadBatch(changes);
         Next = watch.Changes.NextRevision;
 
-        // A list of MaxListed changes stands for a single very large revision. End the batch before that revision, so that it starts a
-        // batch that all watches can share, whatever their earlier positions.
+        // A full list (MaxListed changes) means that the read has met a single very large revision. If the watch has not reached that
+        // revision yet, return an empty batch that only advances it there. All watches then request that revision from the same position,
+        // and share one batch.
         if (changes.Count == StreamWatch.MaxListed && changes[0].ModRevision > first)
         {
             Next = changes[0].ModRevision;

@@ -24,12 +24,15 @@ internal sealed class EventEncoder
     private readonly ConditionalWeakTable<KeyVersion, WeakReference<byte[]>> _largeWithPrevious = [];
 
     /// <summary>
-    /// The changes whose values turned out to be corrupt in the middle of a response, where no error can be sent. The next attempt reads
-    /// them before it starts a response, so that the client gets the error.
+    /// The changes whose values turned out to be corrupt in the middle of a response, when it was too late to send an error. When the
+    /// client resumes its watch, the sender loads these changes before it starts the response, so that it can report the error.
     /// </summary>
     public IReadOnlySet<KeyVersion>? SuspectedCorrupt { get; set; }
 
-    /// <summary>Returns the bytes of an event if they are still in memory.</summary>
+    /// <summary>
+    /// Returns the encoded event if it is still in memory, or null. A large event is looked up in a weak table, and a small one in the
+    /// cache.
+    /// </summary>
     public byte[]? Find(in WatchEvent item) => item.SizeBytes > MaxCachedBytes
         ? GetTable(item).TryGetValue(item.Change, out var shared) && shared.TryGetTarget(out var field) ? field : null
         : Volatile.Read(ref GetSlot(item)) is { } cached && cached.Event == item ? cached.Field : null;

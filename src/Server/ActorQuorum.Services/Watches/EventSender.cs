@@ -32,6 +32,10 @@ internal sealed class EventSender(
 
     /// <summary>The encoded events of the piece. Null while they are not loaded.</summary>
     private List<byte[]>? _fields;
+
+    /// <summary>
+    /// Whether part of the current batch has been written, after which sending can no longer be postponed or fail with an error status.
+    /// </summary>
     private bool _hasBegun;
 
     /// <summary>Sends events as one response, or as fragments. The sequence is enumerated more than once.</summary>
@@ -72,7 +76,8 @@ internal sealed class EventSender(
         }
         catch (ValueUnavailableException failure) when (!_hasBegun)
         {
-            // Corruption without a value is in the key index. A deleted value was compacted, which the next read reports.
+            // Nothing has been sent yet, so the failure can be reported. Corruption that names no value is in the key index. A deleted
+            // value has been compacted, so return false and let the next read report the compaction. Any other value is lost.
             if (failure is { Problem: ValueProblem.Corrupt, Value: null }) throw ValueReader.IndexCorruptError(failure);
             return failure.Problem == ValueProblem.Deleted
                 ? false
@@ -167,7 +172,8 @@ internal sealed class EventSender(
             var (isFirst, sizeBytes) = (restBytes == response.TrailingEventBytes, TakePiece(events, count));
             (count, restBytes) = (count - _piece.Count, restBytes - sizeBytes);
 
-            // A compaction since the size was computed has removed previous versions.
+            // The events are smaller than the size that was computed, because a compaction has since removed their previous versions
+            // (prev_kv).
             if (count == 0 && restBytes != 0) throw Compacted();
             if (!await WaitForLoadAsync()) return false;
             _hasBegun = true;
@@ -230,9 +236,11 @@ internal sealed class EventSender(
         var (memory, reservedBytes) = (options.EventMemory, 0L);
         if (_piece is [{ SizeBytes: > MemoryBudget.SmallBytes } large])
         {
+            // If another watch has already encoded this event, reuse its bytes, which needs no memory.
             if ((_fields = encoder.Find(large) is { } shared ? [shared] : null) is not null) return true;
 
-            // Events cannot be dropped, so cap the reservation at a size that the budget can grant.
+            // Reserve at most a quarter of the budget, even for a larger event. A reservation that can never be granted would block the
+            // watch forever, because an event cannot be skipped.
             reservedBytes = Math.Min(large.SizeBytes, memory.LimitBytes / 4);
             if (!memory.TryReserveRequest(reservedBytes)) return false;
             memory.RecordArrays(large.SizeBytes, count: 1);
@@ -240,7 +248,8 @@ internal sealed class EventSender(
 
         try
         {
-            // The reading thread gets a copy, because it can outlive a cancelled call.
+            // Pass a copy of the piece, because the thread that reads the values can keep running after the call is cancelled and the list
+            // is cleared.
             _fields = await reader.RunAsync((encoder, events: _piece.ToArray()), static piece => Encode(piece), scheduling);
             return true;
         }

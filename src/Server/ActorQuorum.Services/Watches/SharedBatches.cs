@@ -18,7 +18,7 @@ internal sealed class SharedBatches(WatchServiceOptions options, TimeProvider ti
     private readonly Lock _gate = new();
     private readonly Dictionary<Key, Entry> _entries = [];
 
-    /// <summary>The entries without users, oldest first.</summary>
+    /// <summary>The cached entries that no watch is using, oldest first.</summary>
     private readonly List<Entry> _idle = [];
 
     private ITimer? _timer;
@@ -90,7 +90,8 @@ internal sealed class SharedBatches(WatchServiceOptions options, TimeProvider ti
         }
         catch (ValueUnavailableException)
         {
-            // The data was compacted, merged or corrupt. Each watch then reads separately and handles the cause itself.
+            // A value was compacted or is corrupt, or an LSM merge has deleted its file. Each watch then reads separately and handles the
+            // cause itself.
             entry.Batch.SetResult(null);
         }
 #pragma warning disable CA1031 // The watches get the exception.
@@ -116,8 +117,12 @@ internal sealed class SharedBatches(WatchServiceOptions options, TimeProvider ti
             if (--entry.ReferenceCount > 0) return;
             entry.IdleSince = time.GetTimestamp();
             _idle.Add(entry);
+
+            // Free the entry at once if it is no longer cached. Otherwise evict the oldest idle entry if there are too many.
             if (_entries.GetValueOrDefault(entry.Key) != entry) Drop(entry);
             else if (_idle.Count > MaxIdle) Drop(_idle[0]);
+
+            // Start the expiry timer for the first idle entry. DropIdle restarts it while entries remain.
             if (_idle.Count != 1) return;
             _timer ??= time.CreateTimer(_ => DropIdle(s_idleTime), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
             _timer.Change(s_idleTime, Timeout.InfiniteTimeSpan);

@@ -13,15 +13,17 @@ internal sealed class StreamWatch(long id)
     public const int MaxChanges = 1000;
 
     /// <summary>
-    /// The most changes that a read puts into its list. A full list stands for a single very large revision, whose changes are read again
-    /// while they are sent. An inline read (one on the stream's own thread) never reaches this count.
+    /// The maximum number of changes that one read returns in its list. Only a single very large revision fills the list, in which case
+    /// <see cref="GetEvents"/> ignores the list and streams that revision from the store. An inline read (one on the stream's own thread)
+    /// never reaches this count.
     /// </summary>
     public const int MaxListed = ReadMeter.SharedSteps + 1;
 
     private const int MaxBatchValueBytes = 1 << 20;
 
     /// <summary>
-    /// From this many changes on, a lagging watch uses a shared batch, because encoding into one buffer is faster than one array per event.
+    /// A watch that is behind and reads at least this many changes inline discards them and uses a shared batch (one that is read and
+    /// encoded once for all similar watches), because encoding into one buffer is faster than one array per event.
     /// </summary>
     private const int MinSharedChanges = 16;
 
@@ -35,6 +37,7 @@ internal sealed class StreamWatch(long id)
 
     public int SizeBytes { get; init; }
 
+    /// <summary>The watch's cursor in the store's history.</summary>
     public Watch Changes { get; set; } = null!;
 
     /// <summary>The work item, queued on the stream, that sends this watch's next events.</summary>
@@ -56,10 +59,15 @@ internal sealed class StreamWatch(long id)
     /// <summary>Whether the last batch was a shared one, and more changes follow.</summary>
     public bool IsCatchingUp { get; set; }
 
-    /// <summary>Whether the watch has been up to date, and has not begun a <see cref="Hold"/> since.</summary>
+    /// <summary>
+    /// Whether the watch has been keeping up, which entitles it to a <see cref="Hold"/> when it next meets a large revision. Taking the
+    /// hold clears this flag until the watch is up to date again.
+    /// </summary>
     public bool IsLive { get; set; }
 
-    /// <summary>Delays compaction while this watch receives a large revision and then catches up.</summary>
+    /// <summary>
+    /// While set, delays MVCC compaction, so that the watch is not canceled while it receives a large revision and catches up.
+    /// </summary>
     public IDisposable? Hold { get; set; }
 
     /// <summary>Returns an independent copy at the same position, which another thread can read.</summary>
@@ -71,7 +79,10 @@ internal sealed class StreamWatch(long id)
     public WatchState ReadBatch(List<KeyVersion> changes) =>
         Truncate(changes, Changes.Read(changes, s_sharedLimits.MaxChanges, s_sharedLimits.MaxBytes, s_sharedLimits.MaxListed));
 
-    /// <summary>Tries to read a small batch inline. Returns null if the read is long, needs the disk or returns too much data.</summary>
+    /// <summary>
+    /// Tries to read a small batch on the current thread. Returns null, without advancing the watch, if the read is long, needs the disk or
+    /// returns too much data.
+    /// </summary>
     public WatchState? TryReadInline(List<KeyVersion> changes)
     {
         var first = Changes.NextRevision;
@@ -94,8 +105,8 @@ internal sealed class StreamWatch(long id)
     }
 
     /// <summary>
-    /// Truncates a batch at a revision boundary, so that it exceeds <see cref="MaxBatchValueBytes"/> or fills its list only if it is a
-    /// single revision. Previous values count too, because they may have to be loaded from disk.
+    /// Shortens a batch to the whole revisions that fit within <see cref="MaxBatchValueBytes"/> and <see cref="MaxListed"/>. The first
+    /// revision is always kept, however large it is. Previous values count toward the size, because they may have to be loaded from disk.
     /// </summary>
     private WatchState Truncate(List<KeyVersion> changes, WatchState state)
     {

@@ -58,15 +58,19 @@ internal sealed class WatchDelivery(
     {
         var next = watch.Changes.NextRevision;
 
-        // A watch that was up to date has met a large revision. Delay compaction, so that the watch is not canceled while it catches up.
+        // The watch was keeping up (IsLive) and is not far behind, so it has met a large revision. Take a hold, which delays MVCC
+        // compaction, so that the watch is not canceled while it catches up.
         if (watch.IsLive && !isFarBehind)
         {
             watch.IsLive = false;
             watch.Hold = hub.Holds.Begin(next - 1, time);
         }
 
-        // A watch that is far behind has many batches to read, so schedule it as a long read, which does not delay short requests.
+        // A watch that is far behind has many batches to read. Declare a cost (Steps) above the limit for short reads, so that the
+        // scheduler does not let it delay short requests.
         var readScheduling = scheduling with { Steps = isFarBehind ? ReadScheduler.ShortSteps + 1 : 0 };
+
+        // Stop if the watch is closed or compacted. Otherwise try a shared batch, and fall back to reading separately.
         return watch.Changes.GetTerminalState() ?? await TrySendSharedAsync(watch, readScheduling)
             ?? await SendListedAsync(watch, next, await watch.ReadBatchAsync(_changes, readScheduling));
     }
@@ -101,9 +105,12 @@ internal sealed class WatchDelivery(
         CheckAccess?.Invoke(watch);
         if (_changes.Count == 0) return state;
 
-        // The changes of a very large revision are read while they are sent, possibly from SSTables, so that needs a thread that may block.
+        // A full list (MaxListed changes) means a single very large revision. Its changes are read while they are sent, possibly from disk,
+        // so send them on a thread that may block.
         var sending = _changes.Count < StreamWatch.MaxListed ? SendAsync(watch) : SendOnThreadAsync(watch);
         if (await sending) return state;
+
+        // Nothing was sent, because memory is short or the events were compacted. Rewind the watch, so that it reads them again.
         watch.Changes.NextRevision = first;
         ClearChanges();
         await sender.WaitForMemoryAsync();

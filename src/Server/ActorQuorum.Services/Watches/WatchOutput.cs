@@ -54,7 +54,10 @@ internal sealed class WatchOutput
         if (IsFull) await FlushAsync();
     }
 
-    /// <summary>Writes a response whose events are already in the format of this stream.</summary>
+    /// <summary>
+    /// Writes a response whose events are already encoded in this stream's format, protobuf or JSON, so that only <paramref name="head"/>
+    /// needs converting.
+    /// </summary>
     public async ValueTask SendAsync(EncodedWatchResponse head, EncodedEvents events)
     {
         head = head with { TrailingEventBytes = events.SizeBytes };
@@ -67,6 +70,8 @@ internal sealed class WatchOutput
             for (var offset = 0; offset < segment.Count;)
             {
                 var isFast = segment.Count >= PieceBytes && Call?.IsFast == true;
+
+                // Flush after each piece, or only after many pieces if the client is fast.
                 if (_unflushedBytes >= (isFast ? SlowClientGuard.FastPieces - 1 : 1) * PieceBytes) await FlushAsync();
                 offset = WritePiece(segment, offset, isFast);
             }
@@ -129,6 +134,8 @@ internal sealed class WatchOutput
     public async ValueTask FlushAsync()
     {
         if (_unflushedBytes == 0) return;
+
+        // A size extends the timeout of the flush, which is needed only if many pieces were written at once.
         var sizeBytes = _hasLargePieces ? _unflushedBytes : 0;
         _unflushedBytes = 0;
         _hasLargePieces = false;

@@ -52,8 +52,13 @@ internal sealed class WatchService(
         }
     }
 
+    /// <summary>
+    /// Returns why the caller may not watch these keys, or null if the watch is permitted. The first permitted watch sets
+    /// <paramref name="user"/>, against whom later events are checked.
+    /// </summary>
     private string? GetAccessError(ServerCallContext context, KeyInterval keys, ref AuthUser? user)
     {
+        // The cluster may have enabled authentication in log entries that this node has missed, so make the client retry.
         if (access.MayHaveMissedAuth) throw ErrorTable.TryAgain(ErrorTable.NoLeader).ToException();
         var startupRejections = access.StartupRejections;
         try

@@ -85,8 +85,8 @@ internal sealed class WatchStream : IDisposable
         var slots = request.CalculateSize() > SmallRequestBytes ? MaxQueuedRequests : 1;
         for (var i = 0; i < slots; i++) await _requestSlots.WaitAsync(cancellationToken);
 
-        // ActorQuorum's client can send this special, invalid request as a ping, which fails with "no leader" if this node lags behind the
-        // cluster.
+        // ActorQuorum's client pings with a deliberately invalid create request: a negative start revision and an empty range. The start
+        // revision StrictPing also asks for a "no leader" error if this node lags behind the cluster.
         var isBehind = request.CreateRequest is { StartRevision: ReadProbe.StrictPing } ping && ping.Key == ping.RangeEnd
             && !await ReadProbe.IsUpToDateAsync(_node, s_maxLag, _time, cancellationToken);
         _work.Writer.TryWrite(async () =>
@@ -178,11 +178,14 @@ internal sealed class WatchStream : IDisposable
 
     private string? Validate(WatchCreateRequest request, KeyInterval keys)
     {
-        // ActorQuorum's client sends this deliberately invalid request as a ping, to learn whether the node still has a leader.
+        // A ping (see EnqueueAsync) gets "no leader" if the node has no leader or is an unhealthy follower. Otherwise the next line rejects
+        // it as invalid, which is the normal reply to a ping.
         if (request.StartRevision < 0 && request.Key == request.RangeEnd && _node.Status.IsCutOff) return EtcdErrors.NoLeader;
         if (request.StartRevision < 0) return Rejection.Compacted.Error;
         if (_getAccessError(keys) is { } reason) return reason;
         if (_watches.Count >= _options.MaxWatches) return ErrorTable.TooManyRequests.Detail;
+
+        // A range with an explicit end is empty if its start is at or beyond that end.
         if (!keys.IsSingle && !keys.IsOpen && keys.IsBeyond(keys.Start.Span)) return "mvcc: watcher range is empty";
         return request.WatchId != 0 && _watches.ContainsKey(request.WatchId)
             ? "mvcc: duplicate watch ID provided on the WatchStream"
@@ -285,6 +288,7 @@ internal sealed class WatchStream : IDisposable
             minRevision = Math.Min(minRevision, revision);
         }
 
+        // The slowest watch is still behind, so keep the request pending.
         if (minRevision < _minProgress) _isProgressRequested = true;
         else if (_watches.Count > 0) await _output.SendAsync(new(Header(minRevision), EncodedWatchResponse.NoWatch));
     }
