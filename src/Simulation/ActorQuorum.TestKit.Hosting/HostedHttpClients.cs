@@ -33,7 +33,8 @@ internal static class HostedHttpClients
         GetList(options, "HttpClientActions").Insert(0, (HttpClient client) => { client.Timeout = s_defaultTimeout; });
         GetList(options, "HttpClientActions").Add((HttpClient client) =>
         {
-            // Do not simulate the default timeout, because a typed client's constructor can still disable it without this code noticing.
+            // Simulate only a timeout that the application has set explicitly. A typed client's constructor runs after this code and may
+            // disable the default timeout, so simulating the default could fail a request that has no timeout in production.
             timeout.Value = client.Timeout == s_defaultTimeout ? Timeout.InfiniteTimeSpan : client.Timeout;
             client.Timeout = Timeout.InfiniteTimeSpan;
         });

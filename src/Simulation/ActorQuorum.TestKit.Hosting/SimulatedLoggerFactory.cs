@@ -49,6 +49,9 @@ internal sealed class SimulatedLoggerFactory(UserProcess process) : ILoggerFacto
             if (exception is null) return;
             var isHost = category.StartsWith("Microsoft.Extensions.Hosting.", StringComparison.Ordinal)
                 || category == "Akka.Hosting.AkkaHostedService";
+
+            // A critical error of the host fails the process. Any other exception that the host or ActorQuorum logs came from the
+            // application's code and was swallowed. Errors that the application logs itself are reported separately.
             if (isHost && logLevel == LogLevel.Critical) process.Fail(exception);
             else if (isHost || s_supervisorCategories.Any(own => category.StartsWith(own, StringComparison.Ordinal)))
                 process.OnSwallowedException(exception, isUserError: true);

@@ -50,10 +50,15 @@ internal static class RandomSettings
     private const long SmallReserveBytes = 4 << 10;
 
     /// <summary>
-    /// Chooses random limits. Half of the seeds replicate and apply entries in small batches, because with the defaults a single
-    /// message would hold the whole log of such a short run. Segments are small enough that most runs need several. Some are so
-    /// small that a truncation often reaches into an earlier segment. The catch-up rate is low enough to throttle followers.
-    /// In half of the seeds, write sessions and idempotency keys expire within the run.
+    /// Chooses random limits.
+    /// <list type="bullet">
+    /// <item>Log segments are small enough that most runs need several, and sometimes so small that a truncation reaches into an earlier
+    /// segment.</item>
+    /// <item>The catch-up rate is low enough to throttle followers.</item>
+    /// <item>In half of the seeds, write sessions and idempotency keys, which deduplicate retries, expire within the run.</item>
+    /// <item>Half of the seeds replicate and apply entries in small batches, because with the defaults one message would hold the whole log
+    /// of such a short run.</item>
+    /// </list>
     /// </summary>
     public static Func<NodeOptions, NodeOptions> ChooseLimits(ulong seed)
     {

@@ -67,6 +67,9 @@ public sealed class SimulationRun
         // Each hexadecimal constant in this class is an arbitrary salt that gives one component its own random stream.
         _options = options;
         _hasValueFiles = options.ValueFiles ?? RandomSettings.UsesValueFiles(options.Seed);
+
+        // Value files keep values on disk instead of in memory. Index files (SSTables) do the same for the key index, and need both value
+        // files and snapshots.
         var hasIndexFiles = _hasValueFiles && options.Snapshots && (options.IndexFiles ?? RandomSettings.UsesIndexFiles(options.Seed));
         _allowedFaults = FaultSelection.GetAllowed(options, _hasValueFiles);
 
@@ -77,6 +80,8 @@ public sealed class SimulationRun
         var limits = RandomSettings.ChooseLimits(options.Seed);
         var snapshots = options.Snapshots ? RandomSettings.ChooseSnapshots(options.Seed) : null;
         _compaction = options.CompactsItself ? RandomSettings.ChooseCompaction(options.Seed) : null;
+
+        // Enable the cluster's periodic consistency check only if a fault can corrupt data.
         TimeSpan? checkInterval = _hasValueFiles || _allowedFaults.Contains(FaultKind.FlipBit)
             ? new SplitMix64(options.Seed ^ 0xC4EC_4000).Between(s_minCheckInterval, s_maxCheckInterval)
             : null;

@@ -60,8 +60,8 @@ public sealed partial class SimulatedCluster
             // The node has crashed or restarted since it asked for the repair.
             if (node.Actors != actors) return;
 
-            // A repair needs a reason: either a flipped bit, or a stale data directory, in which case the leader has reported the ID
-            // (incarnation) of a newer one.
+            // A repair is justified only by a flipped bit, or by a data directory that was rolled back to a stale copy. In the second case,
+            // KnownIncarnation is not zero: it is the ID of the newer directory that the leader has on record for this node.
             if (!HasCorruption && node.Machine.KnownIncarnation == 0)
                 throw new GuaranteeViolationException("OnlyDamageIsRepaired", $"{node.Name} discarded an undamaged state");
             Crash(node, CrashMode.ProcessOnly);

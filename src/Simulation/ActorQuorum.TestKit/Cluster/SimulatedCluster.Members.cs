@@ -107,7 +107,10 @@ public sealed partial class SimulatedCluster
     {
         get
         {
+            // Whether nodes have joined or left, so that the members may differ from the list of nodes.
             var hasChanged = Coverage.Changes > 0 && _nodes.Exists(node => node.Identity.IsJoining || node.IsOutOfService);
+
+            // No node may have a flipped bit, a data directory that was rolled back, or files that were deleted while it ran.
             if (HasCorruption || Members.Any(IsOutdated) || _nodes.Exists(node => node.HasLostFiles)) return false;
             if (!hasChanged) return _nodes.TrueForAll(node => node.IsRunning && node.CanVote);
 

@@ -94,7 +94,8 @@ public sealed partial class SimulatedCluster
         _soloNodes.Add(soloNode);
         var invariants = soloNode.Invariants;
 
-        // The bootstrap entries are exempt from the check, because two nodes that go solo at the same time can write identical ones.
+        // Going solo writes a few bootstrap entries after the inherited ones. Count those as inherited too, because two nodes that go solo
+        // at the same time can write identical ones, which would look like a leak between their clusters.
         var history = new ClusterHistory(invariants.Committed, invariants.Committed.Entries.Count + OfflineNodeStore.BootstrapEntries);
         _clusterHistories.Add(history);
         invariants.Add(new NumbersNeverGoBack(this));

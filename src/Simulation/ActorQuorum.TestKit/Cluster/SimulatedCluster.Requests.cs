@@ -87,9 +87,9 @@ public sealed partial class SimulatedCluster
     {
         ArgumentNullException.ThrowIfNull(node);
 
-        // Everything that any node has applied is committed, so a linearizable response must have at least that revision. Two kinds of node
-        // are compared only with their own revision: a node that has left to form its own cluster (it has an OriginalNode), and any node in
-        // a test that lets the members' histories diverge.
+        // Everything that any node has applied is committed, so a linearizable response must have at least the highest revision of any
+        // node. Only the node's own revision is required if it has left to form its own cluster (it has an OriginalNode), or if the test
+        // lets the members' histories diverge (AllowsForks). A stopped node then has no minimum.
         var minRevision = node.OriginalNode is null && !_invariants.AllowsForks ? LatestRevision : node.IsRunning ? node.Revision : 0;
         Request? sent = null;
         var request = new SimulatedRequest(node, payload, consistency == Consistency.Linearizable ? minRevision : 0)

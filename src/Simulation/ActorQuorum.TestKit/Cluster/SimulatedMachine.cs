@@ -34,8 +34,8 @@ internal sealed class SimulatedMachine(Simulation simulation)
     public ulong HighestIncarnation { get; private set; }
 
     /// <summary>
-    /// The incarnation that the leader has on record for this node, which a replacement data directory must exceed; zero if the leader has
-    /// reported none to the running process.
+    /// The incarnation that the leader has on record for this node, or zero if the running process has not been told one. A replacement
+    /// data directory must get a higher incarnation.
     /// </summary>
     public ulong KnownIncarnation { get; set; }
 

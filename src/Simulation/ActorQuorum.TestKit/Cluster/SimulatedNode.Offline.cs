@@ -52,7 +52,8 @@ public sealed partial class SimulatedNode
     }
 
     /// <summary>
-    /// Called when the node has learned that its data directory is stale. Checks that this is true, and starts the repair.
+    /// Called when the node has concluded that its data directory is stale, because the leader knows a newer incarnation (directory ID) for
+    /// it. Fails the run unless the node really has lost entries or had a newer directory, and then starts the repair.
     /// </summary>
     private void ReplaceDirectory(ulong knownIncarnation)
     {

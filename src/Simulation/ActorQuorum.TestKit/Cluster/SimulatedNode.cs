@@ -157,7 +157,10 @@ public sealed partial class SimulatedNode
     /// <summary>The release that the node was last started with.</summary>
     internal CommandSet Release { get; private set; } = CommandSet.Current;
 
-    /// <summary>The highest feature level among the releases that the node has run.</summary>
+    /// <summary>
+    /// The highest feature level (the cluster-wide version that determines which commands may be used) that any release on this node has
+    /// supported.
+    /// </summary>
     internal int HighestReleaseLevel { get; private set; }
 
     /// <summary>The feature level that the node has applied. The node must be running.</summary>
@@ -205,7 +208,10 @@ public sealed partial class SimulatedNode
 
     internal SimulatedDisk Disk { get; private set; }
 
-    /// <summary>The record of what was written to the log. It survives a crash, but not the loss of the disk.</summary>
+    /// <summary>
+    /// The simulator's own record of what was written to the log, against which the invariants check the node. It survives a crash, but not
+    /// the loss of the disk.
+    /// </summary>
     internal RecordedLog? RecordedLog { get; private set; }
 
     internal SnapshotFile? Snapshot => _storage?.Snapshots?.Newest;
@@ -268,7 +274,8 @@ public sealed partial class SimulatedNode
         Identity = NodeIdentityResolver.Find(Disk, _options);
         var storage = LiveStorage.Open(Disk, _options, Identity, Machine.NewIncarnation, store);
 
-        // The invariants treat a file that the node discards like one that a fault has corrupted.
+        // When the node discards a value file, record the file as corrupt, so that the invariants do not report its missing values as a
+        // bug.
         storage.Values?.Files.Discarding += number => Values.RecordCorruption(storage.Values.Files.GetPath(number));
         SimulatedReleases.CloseIfNewer(storage, InstalledRelease);
         var log = new RecordedLog(storage.Log, storage.Durable, storage.ReadEntries(storage.Durable.Base.Index), () => _simulation.Now)
@@ -295,11 +302,14 @@ public sealed partial class SimulatedNode
             Reload = _options.Log.InstallBytes is null ? null : () => ReloadRequested?.Invoke(this),
         };
         Actors = new(process.CreateActorHost(_options.Limits.TurnMessages, thread => Machine.GetLatency(thread, DiskLatency)), replica);
+
+        // The actors have taken over the recovered log entries, so the storage can release its copies.
         storage.ForgetCommands();
         Actors.Core.Watcher = new InvariantCoreObserver(this, _invariants, _network.Subscriptions);
         process.Stepped = () =>
         {
-            // Once the Raft core no longer treats the data directory as a restored copy, later starts must not either.
+            // HasCopiedFiles tells a starting node that its data directory was restored from a file backup. Clear it once the Raft core has
+            // stopped treating the directory as a copy, so that the next start is a normal one.
             HasCopiedFiles = HasCopiedFiles && Actors?.Core.IsCopy != false;
             StorageKeepsItsDescriptors.Check(this);
             _invariants.Stepped(this);
@@ -353,7 +363,8 @@ public sealed partial class SimulatedNode
         Disk = new(_simulation.Random.Next());
         RecordedLog = null;
 
-        // The era is the number in the names of the data subdirectories, which starts again on an empty disk.
+        // Also forget any rollback to a stale copy, and restart the era, which is the generation number in the names of the data
+        // subdirectories.
         (_era, _indexBeforeRollback, IsOnOldCopy) = (0, 0, false);
     }
 

@@ -115,7 +115,8 @@ public sealed partial class SimulatedProgram
         Task<TTask>? started = null;
         var process = _process;
 
-        // Remember Akka.TestKit's implicit sender, if the test has one, while the code runs.
+        // Akka.TestKit keeps its implicit sender in a thread-static actor cell. Save that cell, if there is one, in the process while the
+        // code runs.
         process.TestActor = InternalCurrentActorCellKeeper.Current;
         process.Start(() => started = StartAsync());
         try

@@ -96,6 +96,7 @@ public sealed class SimulatedRequest
                 + (IsWrite ? ", a write" : "") + (result.IsSuccess ? "" : $": {result.Error}"));
         }
 
+        // A node must apply a write to its own store before it responds.
         if (IsWrite && result.Revision > _receiver!.View.State.View.Revision)
             throw new GuaranteeViolationException("AppliedBeforeAnswer", $"{_node.Name} answers a write that it has not applied yet");
         _result = result;
@@ -121,6 +122,7 @@ public sealed class SimulatedRequest
         }
         catch (ValueUnavailableException failure) when (SlowReads is not null || view.Index.HasFiles)
         {
+            // The value was freed after the read began. Check that freeing it was legitimate, and send the request again.
             SlowReads?.Check(_node, failure);
             SlowReads?.Coverage.SlowRequests += 1;
             Submit(ReplyTo);
@@ -133,6 +135,7 @@ public sealed class SimulatedRequest
             return;
         }
 
+        // A null result is a cache miss, so finish the read after a simulated disk delay.
         SlowReads!.Coverage.SlowRequests++;
         SlowReads.ContinueLater(_node, () => Read(view, mayWait: true), FailIfDisconnected, SlowReadDelayDoublings);
     }

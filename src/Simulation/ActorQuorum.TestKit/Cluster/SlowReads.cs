@@ -28,7 +28,7 @@ internal sealed class SlowReads(SimulatedCluster cluster, SplitMix64 random)
     }
 
     /// <summary>
-    /// Checks that a read which failed because its value was freed had a reason to: the node's current state must no longer contain that
+    /// Checks a read that failed because its value was freed. That is legitimate only if the node's current state no longer contains the
     /// value.
     /// </summary>
     public void Check(SimulatedNode node, ValueUnavailableException failure)

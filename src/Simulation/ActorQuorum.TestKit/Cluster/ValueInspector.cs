@@ -10,14 +10,17 @@ using ActorQuorum.StateMachine.Snapshots;
 namespace ActorQuorum.TestKit.Cluster;
 
 /// <summary>
-/// Lets the simulator's invariants and faults examine a node's value files and index files (SSTables) for corruption and unreclaimed
-/// garbage. It reads the disk directly, bypassing the cache and the node's corruption reporting, so that it does not influence the run.
+/// Lets the simulator's invariants and faults examine a node's value files and index files (SSTables) for corruption and for garbage, which
+/// is the space of obsolete values that the node has not reclaimed. It reads the disk directly, bypassing the cache and the node's
+/// corruption reporting, so that it does not influence the run.
 /// </summary>
+/// <remarks>
+/// <c>View.State.View</c> is the node's current key-value store, and its <c>Index.Older</c> is the on-disk part of the key index: the
+/// sorted runs of an LSM tree.
+/// </remarks>
 internal sealed class ValueInspector(SimulatedNode node)
 {
-    /// <summary>
-    /// The garbage allowance includes the size of one value file divided by this number, so that even an empty store may have some.
-    /// </summary>
+    /// <summary>Even an empty store may keep garbage up to the size of one value file divided by this number.</summary>
     private const int FileDivisor = 16;
 
     private readonly HashSet<int> _corruptedFiles = [];
@@ -25,14 +28,22 @@ internal sealed class ValueInspector(SimulatedNode node)
     /// <summary>The node's value store, or null if the node has no process or uses in-memory storage.</summary>
     public ValueStore? Store => node.Actors?.View.Values;
 
-    /// <summary>Whether a fault has ever corrupted one of the node's value files.</summary>
+    /// <summary>
+    /// Whether a fault has ever corrupted one of the node's files. This stays true after the repair, unlike <see cref="HasCorruption"/>.
+    /// </summary>
     public bool WasCorrupted => _corruptedFiles.Count > 0;
 
-    /// <summary>Whether the node may need a copy of a value from another member, now or after a restart.</summary>
+    /// <summary>
+    /// Whether injected corruption may still be unrepaired: the index is corrupt, or the current state or the snapshot has an unreadable
+    /// value. A stopped node cannot be examined, so it counts as unrepaired.
+    /// </summary>
     public bool HasCorruption => WasCorrupted
         && (!node.IsRunning || HasCorruptIndex || FindUnreadable() is not null || FindUnreadable(node.Snapshot) is not null);
 
-    /// <summary>The key versions in the node's current state whose values are stored in files.</summary>
+    /// <summary>
+    /// The key versions in the node's current state whose values are stored in files. Empty if the index is corrupt, because they cannot be
+    /// listed then.
+    /// </summary>
     public IEnumerable<KeyVersion> VersionsInFiles => HasCorruptIndex
         ? []
         : node.Actors!.View.State.View.Keys.Versions().Where(version => version.Reference is not null);
@@ -51,8 +62,8 @@ internal sealed class ValueInspector(SimulatedNode node)
     public ValueStore Open() => new(node.Disk, node.ValueDirectory, new());
 
     /// <summary>
-    /// Returns the location of a value that the snapshot refers to but that cannot be read, or null. A location that no fault has corrupted
-    /// is preferred, because it indicates a bug.
+    /// Returns the location of a value that the snapshot refers to but that cannot be read, or null. If there are several, it prefers a
+    /// location that no fault has corrupted, because that indicates a bug.
     /// </summary>
     public long? FindUnreadable(SnapshotFile? snapshot)
     {
@@ -65,6 +76,8 @@ internal sealed class ValueInspector(SimulatedNode node)
         foreach (var reference in ReadReferences(reader, references))
         {
             if (reference is not { } value) continue;
+
+            // A repaired value has moved, so look up its new location.
             value = value with { Location = values.Files.Repaired.Resolve(value.Location) };
             if (values.Files.Open(value.Location, value.Length) && IsReadable(values, value)) continue;
             if (!WasCorruptedAt(value.Location)) return value.Location;
@@ -84,7 +97,8 @@ internal sealed class ValueInspector(SimulatedNode node)
         if (HasCorruptIndex) return $"{node.Name} has a damaged index file";
         if (FindUnreadable() is { } location) return $"{node.Name} cannot read the value in {store.Files.Describe(location)}";
 
-        // A compacted value that is retained for a slow watch cannot be repaired, so its file is allowed to remain.
+        // Any value that is still unreadable was compacted and is kept only for a slow watch. The node cannot repair such a value, so its
+        // file does not count as garbage.
         var exemptPaths = Unreadable.Select(version => store.Files.GetPath(ValueFiles.GetNumber(version.Reference!.Value.Location)))
             .ToHashSet();
 
@@ -97,10 +111,12 @@ internal sealed class ValueInspector(SimulatedNode node)
             ? VersionsInFiles.Sum(version => version.ValueLength)
             : node.Actors.View.State.View.Keys.Sizes.DiskBytes;
 
-        // The node reclaims garbage only when the amount justifies rewriting the index, so the allowance grows with the index.
+        // Reclaiming garbage rewrites the index, or the snapshot if there are no index files. The node does that only when the garbage is
+        // worth the cost, so a larger index permits more garbage.
         var indexBytes = runs.IsEmpty ? node.Snapshot?.SizeBytes ?? 0 : runs.UsedBytes;
 
-        // Garbage may take as much space as the live values, plus the two allowances.
+        // The files may hold the live values, as much garbage again, and further garbage of a fraction of the index and a fraction of one
+        // file.
         return sizeBytes > (2 * usedBytes) + (indexBytes / ValueReclaimer.GarbageDivisor) + (store.Options.FileBytes / FileDivisor)
             ? $"{node.Name} has {sizeBytes} bytes of value files for {usedBytes} bytes of values"
             : null;

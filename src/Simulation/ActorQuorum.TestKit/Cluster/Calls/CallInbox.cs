@@ -38,8 +38,8 @@ internal sealed class CallInbox
 
         public async Task<bool> MoveNext(CancellationToken cancellationToken)
         {
-            // Yield between buffered messages so that other work can run. Otherwise a service would have to wait on a semaphore, whose
-            // continuation runs on the real thread pool, outside the simulation.
+            // Yield before each buffered message, so that the service can process the previous one. Otherwise its request queue would fill
+            // up and it would wait on a SemaphoreSlim, which resumes on the real thread pool, outside the simulation.
             if (inbox._messages.Count > 0) await Task.CompletedTask.AnyContext(ConfigureAwaitOptions.ForceYielding);
             while (inbox._messages.Count == 0 && !inbox.HasEnded) await inbox._changed.WaitAsync(cancellationToken).AnyContext();
             if (!inbox._messages.TryDequeue(out var message)) return inbox._error is null ? false : throw inbox._error;

@@ -88,7 +88,8 @@ internal sealed class SimulatedCall
         foreach (var cancellation in _cancellations) cancellation.Unregister();
         Responses.End(status.StatusCode == StatusCode.OK ? null : new(status, trailers ?? Metadata.Empty));
 
-        // A request that is still held back must not arrive after its call has ended.
+        // While a fault is holding back reads and writes, discard this call's undelivered request, so that it does not arrive after the
+        // call has ended.
         if (_toServer is { CarriesData: true } && _link.DropsRequests) _toServer.DropUndelivered();
         _toServer?.Send(() => _reset.SignalAsync());
         Ended?.Invoke();
@@ -116,9 +117,14 @@ internal sealed class SimulatedCall
     {
         if (Responses.HasEnded) return;
         var isCut = !_link.Reaches(server.Node);
+
+        // A ping reply counts as traffic if the network works in both directions and the server is not paused. Behind a proxy it never
+        // counts, because the proxy closes idle streams regardless of pings.
         var serverAnswersPings = _router.Kind != ClientRouterKind.Proxy && !isCut && !_link.IsInboundCut
             && server.Process.PausedUntil <= Now;
         if (serverAnswersPings) _lastReceivedAt = Now;
+
+        // A partition resets the connection only if the link is configured that way. Without a partition, a stopped server resets it.
         var isReset = isCut ? _link.ResetsConnections : server.Process.IsStopped;
         if (isReset || Now - _lastReceivedAt > s_maxSilence)
         {

@@ -114,7 +114,8 @@ internal sealed class SimulatedChannel(
             var server = await ConnectAsync().AnyContext();
             if (call.Responses.HasEnded) return;
 
-            // Both callbacks do nothing if the channel has connected to another server in the meantime.
+            // The first response ends the opening phase (see IsOpening), and a broken connection clears the server. Both callbacks do
+            // nothing if the channel has connected to another server in the meantime.
             call.ResponseReceived = _ => _openingDeadline = _server == server ? default : _openingDeadline;
             call.Open(server, method, headers, onBroken: () => _server = _server == server ? null : _server);
         }

@@ -54,8 +54,8 @@ internal sealed class SimulatedNodeAdapter(SimulatedCluster cluster, SimulatedNo
     public int KeyCount => _view.State.View.Keys.Live;
 
     /// <summary>
-    /// Proposes a write. Passing <c>Serializable</c> only disables the simulator's check that the response has a current revision, because
-    /// a retried write receives its original response.
+    /// Proposes a write. The write is still linearizable: <c>Serializable</c> only disables the simulator's check that the response has a
+    /// current revision. That check would fail for a retried write, which receives the response of its first attempt.
     /// </summary>
     public Task<CommandResult> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken) =>
         SendAsync(RequestKind.Command, Consistency.Serializable, command, cancellationToken);

@@ -143,7 +143,8 @@ internal sealed class InvariantSet
     {
         _requestNumbers.Sent(node, message);
 
-        // Count the transfers of snapshots that refer to value files, whose values must be inlined (expanded) for the follower.
+        // For coverage, count each transfer of a snapshot that only refers to its values in value files. The sender must copy those values
+        // into the stream (expand the snapshot) for the follower.
         if (message is SnapshotChunk { Offset: 0 } && node.Snapshot?.References is not null) Coverage.Values.ExpandedTransfers++;
         if (message is not Consensus(var raft)) return;
         foreach (var invariant in _all) invariant.Sent(node, raft);

@@ -14,8 +14,8 @@ internal sealed class NoUnexpectedStop : ClusterInvariant
 {
     public void Check(SimulatedNode node)
     {
-        // A node must cope with files that another process holds open and with unavailable values, so those failures do not count as disk
-        // errors.
+        // Fail for any exception outside the allowed list on the second line. The three on the first line fail too, although they look like
+        // disk errors, because a node must cope with files that another process holds open and with unavailable values.
         if (node.Failure is SharingViolationException or FileHeldException or ValueUnavailableException
             or not (null or IOException or MissingProcessorException or ReleaseTooOldException))
         {

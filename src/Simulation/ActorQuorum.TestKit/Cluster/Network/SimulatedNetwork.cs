@@ -62,13 +62,17 @@ internal sealed partial class SimulatedNetwork(Simulation simulation, CoverageCo
 
     public void Connect(NetworkEndpoint endpoint) => _endpoints[endpoint.Identity.Self] = endpoint;
 
-    /// <summary>Returns the highest feature level that <paramref name="member"/> has reported to <paramref name="observer"/>.</summary>
+    /// <summary>
+    /// Returns the highest feature level (protocol version) that <paramref name="member"/> supports, as last reported to
+    /// <paramref name="observer"/>, or null if it has reported none.
+    /// </summary>
     public int? GetSupportedLevel(MemberId observer, MemberId member) =>
         _endpoints.TryGetValue(observer, out var endpoint) && endpoint.SupportedLevels.TryGetValue(member, out var level) ? level : null;
 
     /// <summary>Closes the connections between two nodes. Both are notified, and messages between them are lost.</summary>
     public void Disconnect(MemberId member, MemberId other)
     {
+        // Nodes that reject each other's identity have no connection to close.
         if (_endpoints.TryGetValue(member, out var left) && _endpoints.TryGetValue(other, out var right) && !right.Admits(left)) return;
         NotifyPeerLost(member, other);
         if (!IsCut(member, other)) NotifyPeerLost(other, member);
@@ -127,6 +131,8 @@ internal sealed partial class SimulatedNetwork(Simulation simulation, CoverageCo
             foreach (var forward in message is RequestBatch batch ? batch.Forwards : [(Forward)message])
                 DuplicateLater((from, to), forward);
 
+        // Only Raft messages are reordered or duplicated here. A test's rule duplicates a message in order, whereas a random duplicate
+        // arrives late.
         var isRaftMessage = message is Consensus;
         if (isRaftMessage && Chance(ReorderedPerThousand)) DeliverLate((from, to), message, target);
         else DeliverInOrder((from, to), message, target, delay);
@@ -163,8 +169,9 @@ internal sealed partial class SimulatedNetwork(Simulation simulation, CoverageCo
     /// because nobody awaits the response.
     /// </summary>
     /// <remarks>
-    /// The duplicate is dropped unless the write is committed by then. The simulated sender does not know about the duplicate, so it may
-    /// have told its client that the write had no effect, which a real node never does after abandoning an attempt.
+    /// The duplicate is dropped unless the original write is committed by then. The sender does not know about the duplicate, so it may
+    /// have told its client that the write had no effect, and committing the duplicate would then look like a bug. A real node knows that
+    /// it abandoned an attempt, and reports an unknown outcome instead.
     /// </remarks>
     private void DuplicateLater((MemberId From, MemberId To) link, Forward forward) =>
         simulation.After(MaxDuplicateDelay / (1 << (int)simulation.Random.Below(10)), () =>

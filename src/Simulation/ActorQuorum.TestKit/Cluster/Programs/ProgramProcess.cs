@@ -17,8 +17,8 @@ internal sealed class ProgramProcess
     private readonly Context _context;
 
     /// <summary>
-    /// The context in which ActorQuorum's libraries await. It is never the current synchronization context, so their continuations are
-    /// always posted and never run inline.
+    /// The context in which ActorQuorum's libraries resume after an await. A continuation runs inline only if its context is the current
+    /// one, and this context never is, so their continuations always go through the simulation's queue.
     /// </summary>
     private readonly Context _libraryContext;
 
@@ -95,7 +95,7 @@ internal sealed class ProgramProcess
         public override ulong NewId() => program.Random.Next();
 
         /// <summary>
-        /// Cancels within a fresh context, because a continuation would run inline if the context that it captured were current.
+        /// Cancels within a new context that no continuation has captured, so that every continuation is posted instead of running inline.
         /// </summary>
         public override void Cancel(CancellationTokenSource source) => program.Run(new Context(program), source.Cancel);
 

@@ -19,7 +19,8 @@ internal sealed class SimulationThread(Simulation simulation)
     // The value flows into every task and continuation, and the handler runs on the thread that executes them.
     private static readonly AsyncLocal<SimulationThread?> s_owner = new(static change =>
     {
-        // Without a marker, the thread has left the program's code, which a pool thread that was lent to the simulation must report.
+        // No marker means that this thread has just left a program's code. PoolGuest, which lends thread pool threads to the simulation,
+        // needs to know that. A marker on a foreign thread is the violation that CheckCurrent records.
         if (change.CurrentValue is not { } owner) PoolGuest.OnContextLeft();
         else if (!owner.IsCurrent && !IsHarmless()) owner.CheckCurrent();
     });
@@ -34,9 +35,9 @@ internal sealed class SimulationThread(Simulation simulation)
     public string? ForeignStack => _foreignStack;
 
     /// <summary>
-    /// Whether a real timer may fire without failing the run. A fault search (a randomized test) already fails when the application starts
-    /// a real timer, so any timer that fires is a library's watchdog. An example is Akka's circuit breaker around a call that a killed
-    /// program left unfinished.
+    /// Whether a real timer may fire without failing the run. It is set during a fault search (a randomized test), which detects the
+    /// application's real timers when they are created. Any real timer that still fires belongs to a library, such as Akka's circuit
+    /// breaker timing out a call that a killed program left unfinished.
     /// </summary>
     public bool IgnoresRealTimers { get; set; }
 

@@ -22,7 +22,8 @@ internal sealed class LeaseDecisionsStayInTheirTerm(CoverageCounts coverage) : C
             _leaderships[node.Number] = leadership = new(core.Term, now);
         // A negative request ID marks a proposal of the node itself, as opposed to a client's.
         if (input is not Propose { RequestId: < 0 } propose || ReadRemainingTtls(propose.Payload) is not { } times) return;
-        // If the core did not append the proposal, there is nothing to check.
+        // The core has appended the proposal only if it is now the last log entry. Otherwise there is nothing to check, but count it if it
+        // was dropped for being decided in an earlier term.
         if (core.Log.LastIndex == core.Log.BaseIndex || !node.GetEntry(core.Log.LastIndex).Payload.Equals(propose.Payload))
         {
             if (propose.OnlyInTerm != core.Term) coverage.StaleLeaseDecisions++;
@@ -32,6 +33,8 @@ internal sealed class LeaseDecisionsStayInTheirTerm(CoverageCounts coverage) : C
         foreach (var (id, remainingMs) in times)
         {
             if (node.View.Keys.Leases.Find(id) is not { } lease) continue;
+
+            // A new leader counts down from the last checkpointed TTL, or from the full TTL if there is no checkpoint.
             var initialMs = lease.RemainingMilliseconds > 0 ? lease.RemainingMilliseconds : lease.TtlMilliseconds;
             var elapsed = (now - leadership.Since).TotalMilliseconds;
             Require(

@@ -47,7 +47,7 @@ internal sealed class LeasesLastTheirTtl(CommittedIsDurable committed, Simulatio
         _arrivedAt.TryGetValue(id, out var arrivedAt) && simulation.Now + time > arrivedAt + timeToLive;
 
     /// <summary>
-    /// Checks that no keep-alive succeeded that was sent after the lease's revocation was committed. <paramref name="renewedAt"/> is when
+    /// Checks that every successful keep-alive was sent before the lease's revocation was committed. <paramref name="renewedAt"/> is when
     /// the last successful keep-alive was sent.
     /// </summary>
     public void CheckRevoked(long id, TimeSpan renewedAt)

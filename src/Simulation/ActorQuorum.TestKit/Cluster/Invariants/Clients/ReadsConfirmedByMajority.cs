@@ -20,7 +20,7 @@ internal sealed class ReadsConfirmedByMajority : ClusterInvariant
             case Read read:
                 var leadership = GetLeadership(node);
 
-                // Heartbeats are numbered in rounds, and only the next round is sent after the read has arrived.
+                // Heartbeats are numbered in rounds. The current round was sent before this read arrived, so the read needs the next round.
                 leadership.Reads[read.RequestId] = (leadership.Round + 1, read.Witness);
                 break;
             case Received(HeartbeatReply reply) when reply.Term == node.Core.Term:
@@ -50,8 +50,8 @@ internal sealed class ReadsConfirmedByMajority : ClusterInvariant
     public override void Crashed(SimulatedNode node) => _leaderships.Remove(node.Number);
 
     /// <summary>
-    /// Checks that a majority has acknowledged the heartbeat round. If the configuration changed in this turn, a majority of either
-    /// configuration is enough, because the read may have been confirmed before or after the change.
+    /// Checks that a majority has acknowledged the heartbeat round. If the configuration changed in this turn (batch of inputs), a majority
+    /// of either configuration is enough, because the read may have been confirmed before or after the change.
     /// </summary>
     private void Check(SimulatedNode node, Leadership leadership, long round, ReadWitness? witness)
     {

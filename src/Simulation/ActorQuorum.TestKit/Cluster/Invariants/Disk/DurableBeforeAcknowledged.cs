@@ -16,9 +16,9 @@ internal sealed class DurableBeforeAcknowledged : ClusterInvariant
             $"{node.Name} sends {message.GetType().Name} of term {message.Term}, but term {disk.State.Term} is on its disk");
         switch (message)
         {
-            // An acknowledgement from an older term is not checked. For example, a node appends entries in term 4, and in the same disk
-            // write moves to term 5, whose leader truncates them. That is safe: the node still had the entries in its log when it decided
-            // whom to vote for in term 5.
+            // Check an acknowledgement only if its term is still the term on disk. For example, a node may accept entries in term 4, and
+            // before they are flushed move to term 5, whose leader truncates them. The late acknowledgement for term 4 is safe, because the
+            // node still had those entries when it decided whom to vote for in term 5.
             case AppendEntriesReply { IsSuccess: true } reply when reply.Term == disk.State.Term:
                 Require(
                     reply.MatchIndex <= node.DurableIndex,

@@ -15,6 +15,7 @@ internal sealed class LostDiskStartsEmpty : ClusterInvariant
 
     public override void Started(SimulatedNode node, DurableState recovered)
     {
+        // Check only the first start after a disk was lost. Skip a node whose disk was replaced by an older copy, which is not empty.
         if (!_lostIncarnations.Remove(node.Number, out var before) || node.IsOnOldCopy) return;
         Require(
             node.Incarnation > before || (node.Incarnation < before && node.Machine.HasChangedWallClock),

@@ -13,14 +13,14 @@ namespace ActorQuorum.TestKit.Cluster.Invariants.Elections;
 internal sealed class BestMemberLeads(SimulatedCluster cluster, Func<string, int> priorityOf)
 {
     /// <summary>
-    /// The time limit. It exceeds both the time for which a new leader keeps a transferred leadership, and the longest backoff after a
-    /// failed transfer.
+    /// The time limit. It must outlast two legitimate delays: the period for which a member keeps a leadership that was transferred to it,
+    /// and the longest backoff after a failed transfer.
     /// </summary>
     private const double WithinSeconds = 300;
 
     /// <summary>
-    /// How many election timeouts the leadership must remain stable: twice the time for which a member must be healthy before it receives
-    /// the leadership.
+    /// For how many election timeouts the leader must then stay in office. This is twice as long as a member must be healthy before it can
+    /// take over, so an unwanted transfer would show up in that time.
     /// </summary>
     private const int StableTimeouts = 20;
 

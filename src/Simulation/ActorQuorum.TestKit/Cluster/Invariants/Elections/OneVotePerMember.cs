@@ -25,8 +25,8 @@ internal sealed class OneVotePerMember : ClusterInvariant
 
     public override void Started(SimulatedNode node, DurableState recovered)
     {
-        // Proven means that the cluster has registered the directory. A restored stale copy does not count as a new directory, even if it
-        // was copied before it was registered.
+        // Stop tracking a node whose directory the cluster has already registered (Proven). Also stop tracking one that runs on a stale
+        // copy of its old directory, which TurnEnded checks instead.
         if (recovered.State.Proven || node.IsOnOldCopy) _awaitingAcceptance.Remove(node.Number);
     }
 
@@ -41,6 +41,8 @@ internal sealed class OneVotePerMember : ClusterInvariant
 
     public override void TurnEnded(SimulatedNode node, Effects effects)
     {
+        // Check only a node that runs on a stale copy, and has applied a configuration that lists a higher incarnation (directory ID) for
+        // it.
         if (!node.IsOnOldCopy || node.Core.MembershipAt(node.Core.AppliedIndex).GetIncarnation(node.Id) <= node.Incarnation) return;
         var votes = effects.Messages.Concat(effects.Persist?.OnceDurable ?? [])
             .Any(message => message is RequestVote or RequestVoteReply { IsGranted: true });

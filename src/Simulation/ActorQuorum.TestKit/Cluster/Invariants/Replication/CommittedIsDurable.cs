@@ -34,7 +34,8 @@ internal sealed class CommittedIsDurable(IReadOnlyList<SimulatedNode> nodes, IRe
             // Use the configuration from before this step, because this commit may have made the leader append a new configuration.
             var membership = node.Core.MembershipAt(before == default ? node.Core.Log.LastIndex : before.LastIndex);
 
-            // Once a joint configuration is committed, later entries need a majority of only the new configuration.
+            // If that joint configuration was committed before this entry, the leader may already have left it, so use the leader's current
+            // configuration instead.
             if (membership.IsJoint && ReferenceEquals(membership, node.Core.MembershipAt(_committed.Count)))
                 membership = node.Core.Membership;
             Require(
@@ -46,6 +47,7 @@ internal sealed class CommittedIsDurable(IReadOnlyList<SimulatedNode> nodes, IRe
 
     public override void Wiped(SimulatedNode node)
     {
+        // Remember the disk that is being lost, unless it is a rolled-back copy that has fewer entries than the one already remembered.
         if (node.RecordedLog is { } disk && !node.HasLostEntriesInRollback) _lostDisks[node.Number] = disk;
     }
 
@@ -53,7 +55,8 @@ internal sealed class CommittedIsDurable(IReadOnlyList<SimulatedNode> nodes, IRe
     {
         if (node.RecordedLog?.Contains(entry.Index, entry.Term) == true) return true;
 
-        // Proven means that the cluster has registered the node's current data directory.
+        // Otherwise the node's lost disk may hold the entry. That disk counts only until the node can vote again, which it can once the
+        // cluster has registered its new data directory (Proven). A stale copy of the old directory does not qualify.
         var canVote = node.RecordedLog?.State.Proven == true && !node.IsOnOldCopy;
         return !canVote && _lostDisks.TryGetValue(node.Number, out var disk) && disk.Contains(entry.Index, entry.Term);
     }

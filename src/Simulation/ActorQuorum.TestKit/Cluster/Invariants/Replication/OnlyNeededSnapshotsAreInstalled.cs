@@ -22,7 +22,8 @@ internal sealed class OnlyNeededSnapshotsAreInstalled(CoverageCounts coverage) :
         var hasEntry = snapshot.Index <= log.BaseIndex || (snapshot.Index <= log.LastIndex && log.TermAt(snapshot.Index) == snapshot.Term);
         if (!hasEntry && term >= node.Core.Term) return;
 
-        // The snapshot is stale or the log has its last entry, so only the three exceptions can justify it. First: a corrupt value.
+        // The snapshot comes from an old term, which never justifies it, or the log has its last entry, which only the three exceptions
+        // justify. Each exception requires that the node itself considers the snapshot needed. The first is a corrupt value.
         var isNeeded = arrived.IsStateDamaged || (arrived.IsNeededToApply && snapshot.Index > node.AppliedIndex);
         if (isNeeded && node.Values.WasCorrupted && term >= node.Core.Term)
         {
@@ -30,7 +31,7 @@ internal sealed class OnlyNeededSnapshotsAreInstalled(CoverageCounts coverage) :
             return;
         }
 
-        // Second and third: a diverged state, or a processor's command that is still to be applied.
+        // The second is a diverged state that must be replaced. The third is a processor's command that is in the log but not applied yet.
         var replica = node.Actors!.Replica;
         var cannotUseOwnLog = replica.View.NeedsReplacementState || replica.Storage.LastProcessIndex > node.AppliedIndex;
         if (isNeeded && cannotUseOwnLog && term >= node.Core.Term) return;

@@ -25,8 +25,8 @@ internal sealed class SnapshotEqualsLog(CommittedIsDurable committed, CoverageCo
     private readonly SortedDictionary<string, ProcessorHandler> _processors = new(StringComparer.Ordinal);
 
     /// <summary>
-    /// The last index that this cluster inherited, if it was forced from a single node's data. A snapshot at this index contains the
-    /// single-node configuration, which is not in the log, so its metadata is not checked.
+    /// The last index that this cluster inherited from another cluster, if it was created by a restore or from a single node's data. A
+    /// snapshot up to this index contains a single-node configuration that is not in the log, so its metadata is not checked.
     /// </summary>
     private readonly long _inheritedIndex = committed.Entries.Count;
 
@@ -85,8 +85,8 @@ internal sealed class SnapshotEqualsLog(CommittedIsDurable committed, CoverageCo
         AddProcessors(node.Builder);
         var expected = ExpectedAt(metadata.Index);
 
-        // A repair begins by taking a snapshot of the corrupt state. Skip the comparison in that case, unless the corruption is the bit
-        // flip of the random faults, which ReadDigest can undo.
+        // A node whose state has diverged takes a snapshot of that state before it asks for a replacement, so this snapshot cannot match
+        // the log. Compare it anyway if the only corrupt key is MemoryCorruption.Key, because ReadDigest undoes that bit flip.
         var hasIrreversibleCorruption = node.Actors!.View is { HasDivergedState: true, NeedsReplacementState: false }
             && node.CorruptedKeys.Any(key => key != MemoryCorruption.Key);
         foreach (var digest in hasIrreversibleCorruption ? [] : ReadDigests(node, snapshot))
@@ -127,6 +127,7 @@ internal sealed class SnapshotEqualsLog(CommittedIsDurable committed, CoverageCo
     /// </summary>
     private string[] ReadDigestsOfCorrupt(SimulatedNode node, SnapshotFile snapshot, ValueStore values)
     {
+        // Skip a snapshot whose keys are in index files (SSTables).
         if (snapshot.References!.Keys is not null) return [];
         using var expanded = new ExpandedSnapshot(node.Disk.OpenRead(snapshot.Path), snapshot, values);
         try
@@ -154,8 +155,8 @@ internal sealed class SnapshotEqualsLog(CommittedIsDurable committed, CoverageCo
     }
 
     /// <summary>
-    /// Adds a node's processors (user command handlers) to the model. A node can apply every entry that its snapshot covers, so the
-    /// processors of all nodes with snapshots suffice to replay the log.
+    /// Adds a node's processors (user command handlers) to the model, which needs them to replay the log. That is enough for this node's
+    /// snapshot, because the node has every processor that the entries in it use.
     /// </summary>
     private void AddProcessors(QuorumBuilder builder)
     {
