@@ -16,7 +16,9 @@ namespace ActorQuorum.StateMachine;
 /// </remarks>
 internal sealed class Compactions(StoreState state, StoreSpace space, CurrentCommand current)
 {
-    /// <summary>A batch covers most compactions. It takes only milliseconds, even if each version removes a key from the tree.</summary>
+    /// <summary>
+    /// The number of versions that one batch frees. That is enough to finish most compactions, and takes only milliseconds.
+    /// </summary>
     private const int DropsPerBatch = 8 << 10;
 
     /// <summary>
@@ -35,8 +37,8 @@ internal sealed class Compactions(StoreState state, StoreSpace space, CurrentCom
 
     /// <inheritdoc cref="PublishedState.IsFreeing"/>
     /// <summary>
-    /// Whether compacted versions are still being freed. With SSTables, that lasts until a background scan has measured the history at the
-    /// new compaction revision.
+    /// Whether compacted versions are still being freed. With SSTables, that lasts until a background scan has measured the size of the
+    /// remaining history, which advances <see cref="KeyIndex.MeasuredAt"/> to the oldest retained revision.
     /// </summary>
     public bool IsFreeing => _hasVersionsToDrop || (Index.HasFiles && Index.MeasuredAt < Index.History.Oldest);
 
@@ -80,6 +82,10 @@ internal sealed class Compactions(StoreState state, StoreSpace space, CurrentCom
         return state.Succeed();
     }
 
+    /// <summary>
+    /// Applies a purge, which removes deleted journal events from the disk. This method compacts the journal keys, and records the request
+    /// in <see cref="LastPurge"/> for background maintenance. The response is the leader's list of the members that have not finished.
+    /// </summary>
     public CommandResult Purge(long index, JournalPurge purge)
     {
         if (purge.Revision > state.Revision) return state.Reject(Rejection.FutureRevision);
@@ -136,6 +142,10 @@ internal sealed class Compactions(StoreState state, StoreSpace space, CurrentCom
         CompactTo(Compacted);
     }
 
+    /// <summary>
+    /// Frees up to <paramref name="limit"/> versions of an in-memory index. An index with SSTables ignores the small per-command calls, and
+    /// acts only on a full batch.
+    /// </summary>
     private void Drop(long limit)
     {
         if (!_hasVersionsToDrop) return;
@@ -147,7 +157,8 @@ internal sealed class Compactions(StoreState state, StoreSpace space, CurrentCom
     {
         if (Volatile.Read(ref _snapshotsInProgress) > 0) return;
 
-        // Watches often lag by a few revisions. Keep the versions that they still need, unless space is short.
+        // Watches often lag by a few revisions, so keep the versions that they still need, unless space is short. With value files (which
+        // hold large values), keep no extra history for watches that are up to date, because a few versions can occupy much disk space.
         var hasValueFiles = Index.Sizes.DiskBytes > 0;
         var oldest = space.IsNearQuota
             ? Compacted
@@ -173,6 +184,8 @@ internal sealed class Compactions(StoreState state, StoreSpace space, CurrentCom
         var needed = state.Revision;
         if (!space.IsNearQuota)
         {
+            // Keep the revisions that some watch has not read, but at most RetainedBytes of history. Always keep the revisions that are
+            // being delivered right now (Holds).
             var retainedFraction = (double)watches.RetainedBytes / Math.Max(1, Index.Sizes.History.Sum);
             if (watches.Count > 0) needed = Math.Max(watches.FindRevisionReadByAll(), EstimateOldestWithin(retainedFraction));
             needed = Math.Min(needed, watches.Holds.Oldest);
@@ -191,6 +204,8 @@ internal sealed class Compactions(StoreState state, StoreSpace space, CurrentCom
     {
         var first = Math.Max(0, Index.MeasuredAt);
         if (fractionToKeep >= 1) return first;
+
+        // Revision numbers that a restore has skipped (gaps) hold no data, so they do not count.
         var skipped = state.Gaps.Since(first).All.Sum(gap => gap.After - 1 - Math.Max(first, gap.Before));
         return state.Gaps.Subtract(state.Revision, (long)(fractionToKeep * (state.Revision - first - skipped)));
     }

@@ -33,8 +33,8 @@ internal sealed class CurrentCommand(StoreState state, StoreLimits limits)
     public MemoryBudget? ResponseMemory { get; set; }
 
     /// <summary>
-    /// Whether a blocked command is being retried without building its response, which may be all that needs the corrupt value. This never
-    /// changes the command's effect.
+    /// Whether a blocked command is being retried without building its response. That can unblock a command that needs the corrupt value
+    /// only for its response, such as a put that returns the previous value. The command's effect stays the same.
     /// </summary>
     public bool IsResponseOmitted { get; set; }
 
@@ -57,7 +57,9 @@ internal sealed class CurrentCommand(StoreState state, StoreLimits limits)
     /// <summary>Whether the index has edits that readers cannot see yet, in which case the command can no longer be rejected.</summary>
     public bool HasChangedKeys => _continuation is { HasChangedKeys: true };
 
-    /// <summary>The revision, compaction watermark and response limits against which a write is applied.</summary>
+    /// <summary>
+    /// The inputs for applying a write: the current revision, the oldest readable revision, the skipped revisions and the response limits.
+    /// </summary>
     public WriteContext Context => new(state.Revision, state.Compacted.Watermark, state.Gaps, limits.MaxResponseBytes, UsableMemory);
 
     private MemoryBudget? UsableMemory => IsResponseOmitted ? null : ResponseMemory;
@@ -131,6 +133,8 @@ internal sealed class CurrentCommand(StoreState state, StoreLimits limits)
     {
         if (outcome.HasChanged) state.AdvanceRevision();
         if (outcome.Rejection is { } rejection) return state.Reject(rejection);
+
+        // A response that was not built is an error only if a caller wanted it, in which case it did not fit into the memory budget.
         return outcome.Response.IsWritten || UsableMemory is null
             ? state.Succeed(outcome.Response.Bytes)
             : state.Reject(Rejection.ResponseLost);

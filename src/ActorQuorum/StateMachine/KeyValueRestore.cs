@@ -28,7 +28,10 @@ internal sealed class KeyValueRestore(KeyValueStore store, ValueImport values) :
     private DeduplicationTables _writes = new();
     private StateHeader _header;
 
-    /// <summary>See <see cref="SSTableManifest.AgreedIndex"/>. Only a snapshot that lists SSTables contains it.</summary>
+    /// <summary>
+    /// The log index from which other members' snapshots are known to have the same history as this state
+    /// (<see cref="SSTableManifest.AgreedIndex"/>). Only a snapshot that lists SSTables contains it.
+    /// </summary>
     private long _agreedIndex;
 
     private bool HasLeases => _header.Format >= FormatWithLeases;
@@ -46,6 +49,9 @@ internal sealed class KeyValueRestore(KeyValueStore store, ValueImport values) :
         // An incremental snapshot contains only the changes after revision Since, so the earlier ones must already be here.
         if (header.Since > 0 && import?.HasUpTo(header.Since.Value) != true)
             throw source.CorruptionError($"it has only the changes after revision {header.Since}");
+
+        // The snapshot either lists existing SSTables (a manifest) or contains the keys, which are then read into memory or into new
+        // SSTables.
         var index = header.HasManifest ? ToIndex(source, SSTableManifest.Read(source, header))
             : import is null ? ReadIntoMemory(source)
             : ToIndex(source, ReadIntoFiles(source, import));
@@ -61,6 +67,8 @@ internal sealed class KeyValueRestore(KeyValueStore store, ValueImport values) :
             : source.ReadNumber() != 0;
         if (hasDeduplicationTables) _writes = DeduplicationTables.ReadFrom(source);
         values.Complete();
+
+        // Large values that did not fit on the disk stay in memory, and are queued to be written later.
         index.Unwritten.AddRange(values.Unwritten);
         index.Journals = header.Journals;
         _index = index;
@@ -115,6 +123,7 @@ internal sealed class KeyValueRestore(KeyValueStore store, ValueImport values) :
 
     private KeyIndex ToIndex(ISnapshotSource source, SSTableManifest files)
     {
+        // NetKeys is the number of keys that the SSTables create, minus the number that they delete.
         CheckLiveKeyCount(source, files.Runs.NetKeys);
         _agreedIndex = files.AgreedIndex;
         var history = new KeyHistory([], _header.Revision, _header.Compacted) { Start = _header.Revision, Gaps = _header.Gaps };
@@ -161,6 +170,9 @@ internal sealed class KeyValueRestore(KeyValueStore store, ValueImport values) :
             if ((newer?.ModRevision ?? _header.Revision) is var highest && revision > highest)
                 throw source.CorruptionError($"a version of revision {revision} is stored after revision {highest}");
             next = source.ReadNumber();
+
+            // The version goes to an SSTable, or is replaced by the identical object in the current state if it is the key's only version,
+            // or is kept as a new object.
             if (import is not null) import.Add(version);
             else if (newer is null && next == 0 && known is not null && ValueImport.CanShare(known, version)) version = known;
             else values.Add(version);

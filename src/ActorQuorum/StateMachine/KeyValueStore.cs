@@ -135,13 +135,14 @@ internal sealed class KeyValueStore
     {
         Files.ApplyIndexChanges();
 
-        // If no snapshot supplied AgreedIndex (from which on all members' snapshots are ancestors of this state), start it just before this
-        // entry.
+        // AgreedIndex is the log index from which other members' snapshots are known to have the same history as this state. Zero means
+        // that no snapshot has supplied it, so it starts just before this entry.
         if (_state.AgreedIndex == 0) _state.AgreedIndex = Math.Max(1, index - 1);
         Current.ResponseMemory = isAwaited ? Limits.Memory : null;
         Leases.OnCommandBegins();
 
-        // The envelope holds the session number or idempotency key by which a retry is recognized.
+        // The envelope holds the session number or idempotency key by which a retry is recognized. Below, a command counts as unknown if it
+        // cannot be decoded, if its kind needs a higher feature level, or if it has an envelope before the level allows one.
         var envelope = WriteEnvelope.Open(command, out _);
         if (!Command.TryDecode(command, out var kind, out var request, out var caller)
             || Commands.GetLevel(kind, AppendBatch.AtLevel(Level, kind, request)) > Level
@@ -245,17 +246,18 @@ internal sealed class KeyValueStore
 
     private CommandResult? Execute(long index, CommandKind kind, ReadOnlyMemory<byte> request, in Caller caller)
     {
-        // Rejecting here keeps the members consistent: the checks before this point read no values, so a write that reached a lost value on
-        // one member passes them on every member.
+        // Another member has found that this write needs a lost value, so every member must reject it. That member had passed the checks in
+        // Begin, which read no values, so all members reach this line and produce the same result.
         if (_isRejectingWrite && KeyWrites.Handles(kind)) return _state.Reject(Rejection.ValueLost);
 
-        // Each command of a batch has its own caller.
+        // A batch of puts or of processor outcomes checks permissions itself, because each command in it has its own caller.
         if (kind == CommandKind.PutBatch) return _keys.PutAll(index, new(request));
         if (kind == CommandKind.Outcomes) return Outcomes.Apply(index, request);
         if (!_state.Auth.IsEnabled) return Dispatch(index, kind, request);
         try
         {
-            // The permission to use a lease depends on its keys.
+            // Checking access to a lease reads the lease's keys. This thread must not wait for the disk, so if the keys are not cached, the
+            // check is repeated on another thread, against a fork (a copy-on-write copy) of the index.
             using var reads = DiskReads.Forbid(true);
             if (AccessRules.Check(_state.Auth, caller, kind, request, Index) is { } rejection) return _state.Reject(rejection);
         }
@@ -304,8 +306,9 @@ internal sealed class KeyValueStore
     }
 
     /// <summary>
-    /// Throws in order to stop the node, because a member with a newer release may have applied the command. At the initial feature level
-    /// it returns an error instead, because those releases let applications append arbitrary bytes, and their logs must still replay.
+    /// Handles an unknown command by throwing, which stops the node: a member with a newer release may have applied the command, so
+    /// skipping it could make the members diverge. At the initial feature level it returns an error instead, because those releases let
+    /// applications append arbitrary bytes, and their logs must still replay.
     /// </summary>
     private CommandResult RejectUnknown(long index, ReadOnlySpan<byte> command) => Level == FeatureLevel.Initial
         ? _state.Reject(Rejection.UnknownCommand)

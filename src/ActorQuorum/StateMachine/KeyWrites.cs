@@ -69,6 +69,10 @@ internal sealed class KeyWrites(StoreState state, CurrentCommand current, Proces
         }
     }
 
+    /// <summary>
+    /// Applies a batch of independent puts. It first looks up the versions that they replace, so that no disk read can interrupt the batch
+    /// halfway.
+    /// </summary>
     public CommandResult? PutAll(long index, PutBatch batch)
     {
         KeyVersion?[] replaced;
@@ -92,6 +96,9 @@ internal sealed class KeyWrites(StoreState state, CurrentCommand current, Proces
         return current.Complete(new(null, response, HasChanged: keys.Count > 0));
     }
 
+    /// <summary>
+    /// Applies a single put. It is "final" because nothing can roll it back, which lets the index update the key in place.
+    /// </summary>
     private CommandResult Put(ReadOnlyMemory<byte> request) => PutFields.Read(request, out var fields) is { } rejection
         ? state.Reject(rejection)
         : current.Complete(current.Context.Apply(Index, fields, isFinal: true));

@@ -38,6 +38,8 @@ internal sealed class LeaseCommands(StoreState state, CurrentCommand current, Ke
     {
         var count = current.IsUnfinished ? _earlierChangeCount : _changes.Count;
         if (count == 0 && !_wasStateReplaced) return null;
+
+        // An unfinished command may already have changed the lease table, so use the table that readers see, which predates that command.
         var visible = current.IsUnfinished ? state.View.Index.Leases : Leases;
         LeaseChanges changes = _wasStateReplaced
             ? new(true, [.. visible.All.Select(lease => LeaseChange.Of(LeaseChangeKind.Granted, lease))])
@@ -143,7 +145,8 @@ internal sealed class LeaseCommands(StoreState state, CurrentCommand current, Ke
 
         return current.WriteOnFork((context, fork) =>
         {
-            // A lease with many keys gets one range tombstone. The keys of the other leases are deleted one by one.
+            // TryDeleteRange deletes all keys of a large lease with one range tombstone. It returns false for a small lease, whose keys are
+            // then deleted one by one.
             foreach (var lease in leases.Where(lease => !fork.TryDeleteRange(lease, context.Revision + 1)))
                 foreach (var key in ListKeys(fork, [lease]))
                     fork.Delete(key, context.Revision + 1);

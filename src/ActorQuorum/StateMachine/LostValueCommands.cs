@@ -26,7 +26,8 @@ internal sealed class LostValueCommands(StoreState state, CurrentCommand current
         {
             Remove(losses);
 
-            // A member's snapshot from before this entry may contain a write that the cluster rejected because it needed a lost value.
+            // Snapshots from before this entry can differ between members: a member that could still read a lost value may have applied a
+            // write that the cluster then rejected. AgreedIndex marks the log index from which their histories agree again.
             state.AgreedIndex = index;
             return state.Succeed();
         });

@@ -60,8 +60,8 @@ internal sealed class OutcomeCommands(StoreState state, CurrentCommand current, 
     }
 
     /// <summary>
-    /// Returns, for each write, the live version that it replaces in the LSM layers below the memtable. The queue is empty if there are no
-    /// such layers.
+    /// Returns, for each write, the live version that it replaces in the LSM layers below the memtable (<see cref="KeyIndex.Older"/>). The
+    /// queue is empty if there are no such layers.
     /// </summary>
     private static Queue<KeyVersion?> FindReplaced(KeyIndex keys, OutcomeBatch batch) => keys.Older.IsEmpty
         ? []
@@ -79,7 +79,8 @@ internal sealed class OutcomeCommands(StoreState state, CurrentCommand current, 
             else retries.End(result);
             Results[position] = result;
 
-            // Stop, because the later handlers in this batch ran against writes that have not been applied.
+            // If this outcome's writes were not applied (it was a duplicate, or was rejected), skip the rest of the batch, because the
+            // leader ran the later handlers on top of those writes. Their results stay null, so they are evaluated again.
             if (outcome.Writes.Count > 0 && (overridingResult is not null || result is not { IsSuccess: true })) break;
         }
 
@@ -96,8 +97,8 @@ internal sealed class OutcomeCommands(StoreState state, CurrentCommand current, 
     }
 
     /// <summary>
-    /// Applies the logged writes in one revision. Returns null if no handler ran, because the leader expected the store to respond by
-    /// itself, for example to a duplicate.
+    /// Applies the logged writes in one revision. Returns null if the leader ran no handler, because it expected <see cref="Check"/> to
+    /// supply the result (for example for a duplicate) and that has not happened.
     /// </summary>
     private CommandResult? ApplyOutcome(CommandOutcome outcome, Queue<KeyVersion?> replaced)
     {

@@ -63,8 +63,7 @@ internal struct PutBatchApplier(KeyIndex keys, AuthState auth, AlarmSet alarms, 
     }
 
     /// <summary>
-    /// Applies a put unless it is a duplicate. Returns null if the put created the next revision, and otherwise its error or its original
-    /// result.
+    /// Applies a put unless it is a duplicate. Returns null on success, a rejection on failure, and the original result for a duplicate.
     /// </summary>
     private CommandResult? PutOnce(long index, in BatchedPut put, KeyVersion? replaced)
     {
@@ -79,6 +78,7 @@ internal struct PutBatchApplier(KeyIndex keys, AuthState auth, AlarmSet alarms, 
         return failure;
     }
 
+    /// <summary>Applies a put in a revision of its own. Returns null on success, or a rejection.</summary>
     private CommandResult? Put(in BatchedPut put, KeyVersion? replaced)
     {
         var rejection = AccessRules.Check(auth, put.Caller, CommandKind.Put, put.Request, keys)

@@ -22,8 +22,8 @@ internal sealed class StoreFiles(StoreState state, CurrentCommand current, Compa
 
     /// <summary>The size of the memtable as a fraction of its limit, or zero if this store cannot use SSTables.</summary>
     /// <remarks>
-    /// The memtable also counts as full when its flushed size would be twice the limit. That happens with long keys, because the versions
-    /// of a key share its bytes in memory but not in a file.
+    /// The size is the larger of two figures: the memtable's memory, and half of the size that it would have in an SSTable. The second
+    /// matters with long keys, because the versions of a key share its bytes in memory but not in a file.
     /// </remarks>
     public double MemtableFullness => state.Values is not { } values || state.Level < FeatureLevel.IndexFiles
         ? 0
@@ -67,8 +67,8 @@ internal sealed class StoreFiles(StoreState state, CurrentCommand current, Compa
     }
 
     /// <summary>
-    /// Queues new large values for writing. This waits until they are in the published state, because garbage collection frees whatever
-    /// that state does not reference.
+    /// Queues the new large values (<see cref="KeyIndex.Unwritten"/>) for writing to value files. A value is queued only once readers can
+    /// see it, because garbage collection frees any written value that the published state does not reference.
     /// </summary>
     public void OnPublished()
     {
@@ -78,6 +78,7 @@ internal sealed class StoreFiles(StoreState state, CurrentCommand current, Compa
         Index.Unwritten.Clear();
     }
 
+    /// <summary>Points the watches and the readers' view at the index's new LSM layers.</summary>
     private void OnLayersChanged()
     {
         state.UpdateWatchSource();

@@ -24,14 +24,24 @@ internal sealed class StoreSpace(StoreState state, StoreLimits limits)
         Sizes.TotalBytes - UncountedBytes + ((long)Index.Leases.Count * LeaseBytes) + state.Auth.SizeBytes + state.Writes.Keys.SizeBytes;
 
     /// <inheritdoc cref="PublishedState.CountsAllKeys"/>
+    /// <summary>
+    /// Whether keys in SSTables count toward the memory quota. They do if an operator has configured the quota, or trivially if there are
+    /// no SSTables.
+    /// </summary>
     public bool CountsAllKeys => limits.IsQuotaFixed || !Index.HasFiles;
 
     /// <inheritdoc cref="PublishedState.UncountedBytes"/>
+    /// <summary>
+    /// The size of the keys that are only in SSTables, and not in a memtable. Zero if <see cref="CountsAllKeys"/> is true.
+    /// </summary>
     public long UncountedBytes => CountsAllKeys ? 0 : Math.Max(0, Sizes.TotalBytes - Index.TreeBytes.Keys - Index.Older.MemoryBytes);
 
     public bool IsNearQuota => MemoryQuota.IsNear || DiskQuota.IsNear || FileQuota is { IsNear: true };
 
     /// <inheritdoc cref="Quota.FractionToKeep"/>
+    /// <summary>
+    /// The fraction of the history that a compaction should keep under the strictest quota, or 1 if no compaction is needed.
+    /// </summary>
     public double FractionToKeep =>
         Math.Min(Math.Min(MemoryQuota.FractionToKeep, DiskQuota.FractionToKeep), FileQuota?.FractionToKeep ?? 1);
 
@@ -48,7 +58,10 @@ internal sealed class StoreSpace(StoreState state, StoreLimits limits)
     /// <summary>A filling disk triggers a compaction only if the history is at least this large (16 MiB by default).</summary>
     private long MinDiskGainBytes => state.Values?.Options.FileBytes / 4 ?? long.MaxValue;
 
-    /// <summary>The quota for keys and values together. While the keys are in memory, a disk that is filling up lowers it.</summary>
+    /// <summary>
+    /// The quota for the logical size of keys and values together. For a store without SSTables, low free disk space lowers this quota. For
+    /// a store with SSTables, <see cref="FileQuota"/> covers the free disk space instead.
+    /// </summary>
     private Quota DiskQuota
     {
         get
@@ -57,7 +70,8 @@ internal sealed class StoreSpace(StoreState state, StoreLimits limits)
             var sizeBytes = SizeBytes + UncountedBytes + sizes.DiskBytes;
             var freeBytes = !Index.HasFiles && sizes.History.Values >= MinDiskGainBytes ? limits.FreeDiskBytes : null;
 
-            // Use the configured quota, or the current size plus the free disk space if that is lower.
+            // Use the configured quota, or the current size plus the free disk space if that is lower. A null freeBytes makes the
+            // comparison false.
             var limit = freeBytes < limits.DiskQuotaBytes - sizeBytes ? sizeBytes + freeBytes.Value : limits.DiskQuotaBytes;
             if (state.Level < FeatureLevel.ValueFiles) limit = Math.Min(limit, limits.LegacyQuotaBytes);
             return new(limit, sizeBytes, sizes.TotalBytes + sizes.DiskBytes, sizes.LatestBytes + sizes.LatestDiskBytes);
@@ -85,8 +99,8 @@ internal sealed class StoreSpace(StoreState state, StoreLimits limits)
             var historyBytes = Math.Max(usage.HistoryBytes, index.Sizes.History.Keys) + index.Sizes.History.Values;
             var keptBytes = sizeBytes - usage.GarbageBytes;
 
-            // Garbage is the compacted data that a merge of SSTables would free. It counts as free space only while the disk is not full,
-            // because on a full disk the next merge must free history too.
+            // Garbage is data that is already compacted, but stays in the SSTables until they are merged. Normally it counts as free space.
+            // On a full disk it does not: the limit then equals the usage, which makes the compaction discard all history.
             var limitBytes = freeBytes > 0 ? sizeBytes + freeBytes : keptBytes;
             return historyBytes < MinDiskGainBytes ? null : new(limitBytes, keptBytes, keptBytes, keptBytes - historyBytes);
         }

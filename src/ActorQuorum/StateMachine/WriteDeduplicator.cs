@@ -14,7 +14,8 @@ namespace ActorQuorum.StateMachine;
 internal sealed class WriteDeduplicator(StoreState state, CurrentCommand current)
 {
     /// <summary>
-    /// A budget that admits only small responses. Followers build these too, so that every member can respond to a retry.
+    /// A budget that admits only small responses. A follower normally builds no response, but it uses this budget for a write whose result
+    /// is remembered, so that every member can respond to a retry.
     /// </summary>
     private static readonly MemoryBudget s_smallResponseBudget = new(0);
 

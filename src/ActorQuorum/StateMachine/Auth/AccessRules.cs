@@ -27,7 +27,7 @@ internal struct AccessRules
         _index = index;
     }
 
-    /// <summary>Checks a command or query.</summary>
+    /// <summary>Checks a command or query. Like every check in this type, it returns null to permit the request.</summary>
     /// <returns>The rejection, or null if the request is permitted. A malformed request also yields null and fails later.</returns>
     public static Rejection? Check(AuthState auth, in Caller caller, CommandKind kind, ReadOnlyMemory<byte> request, IKeyReader index)
     {
@@ -51,8 +51,9 @@ internal struct AccessRules
         : auth.FindUser(caller, out var user) ?? (auth.Permits(user, access, interval) ? null : AuthRejection.Denied);
 
     /// <summary>
-    /// Each <c>Read</c> or <c>Parse</c> returns an error if the request is malformed. An invalid request is permitted here, so that it
-    /// fails later with its own error.
+    /// Whether a user other than root may send the request. An invalid request is permitted, so that it fails later with its own error.
+    /// That covers a malformed request (<c>Read</c> or <c>Parse</c> returns an error, or a journal command has no key layout), and a
+    /// transaction that writes a key twice (<c>HasConflict</c>).
     /// </summary>
     private bool IsPermitted(CommandKind kind, ReadOnlyMemory<byte> request) => kind switch
     {

@@ -35,10 +35,10 @@ internal sealed partial class AuthState
 
     public bool IsEnabled { get; }
 
-    /// <summary>Incremented by every change except enabling authentication.</summary>
+    /// <summary>etcd's auth revision, which every change increments except enabling authentication.</summary>
     public long Revision { get; }
 
-    /// <summary>Increases with every change, including enabling authentication.</summary>
+    /// <summary>A number for detecting changes. Unlike <see cref="Revision"/>, it also increases when authentication is enabled.</summary>
     public long Version => (Revision * 2) + (IsEnabled ? 1 : 0);
 
     /// <summary>The key that signs user tokens. Enabling authentication always sets a new key.</summary>

@@ -16,7 +16,10 @@ namespace ActorQuorum.StateMachine.Auth;
 /// <param name="time">The clock. The clock skew between members must be less than <see cref="IdleTime"/>.</param>
 internal sealed class AuthTokens(TimeProvider time)
 {
-    /// <summary>The default idle time, as in etcd, and how far in the future a token may have been issued.</summary>
+    /// <summary>
+    /// The default of <see cref="IdleTime"/>, as in etcd. It is also the tolerated clock skew: a token whose issue time is this far in the
+    /// future is rejected.
+    /// </summary>
     public static readonly TimeSpan DefaultIdleTime = TimeSpan.FromMinutes(5);
 
     // A token is the Base64Url text of: issue time (8 bytes), the user's credential revision (8 bytes), user name, and HMAC.
@@ -113,6 +116,9 @@ internal sealed class AuthTokens(TimeProvider time)
         if (!CryptographicOperations.FixedTimeEquals(signature, bytes.AsSpan(^SignatureBytes..))) return null;
         var issuedAt = DateTimeOffset.FromUnixTimeMilliseconds(BinaryPrimitives.ReadInt64LittleEndian(content));
         var age = time.GetUtcNow() - issuedAt;
+
+        // Reject a token from too far in the future, or one that is too old. This member has no record of the token's use, so its idle time
+        // counts from when it was issued.
         return age <= -DefaultIdleTime || age >= IdleTime || age >= MaxAge ? null : (caller, issuedAt);
     }
 

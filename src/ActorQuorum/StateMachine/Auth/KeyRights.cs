@@ -33,7 +33,8 @@ internal sealed class KeyRights
     /// interval instead of once per key.
     /// </summary>
     /// <param name="findNext">
-    /// Returns the set's first key at or after its argument, or null. It may also return any earlier key that the rights cover.
+    /// Returns the set's first key at or after its argument, or null if there is none. To save work, it may stop early at a key that has
+    /// left the set, provided that the rights cover that key.
     /// </param>
     public bool Covers(Func<byte[], byte[]?> findNext)
     {

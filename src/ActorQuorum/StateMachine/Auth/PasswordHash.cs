@@ -37,8 +37,8 @@ internal static class PasswordHash
     }
 
     /// <summary>
-    /// Returns the hash to store for a new password. If the password is unchanged, the current hash is reused, so that the user's watches
-    /// continue.
+    /// Returns the hash to store for a new password. If the password is unchanged, the current hash is reused, because a different hash
+    /// would end the user's open watches.
     /// </summary>
     public static byte[] Change(string password, ReadOnlySpan<byte> current) =>
         current is [Format, ..] && Matches(password, current) ? current.ToArray() : Create(password);
@@ -46,6 +46,7 @@ internal static class PasswordHash
     /// <summary>Verifies a password. An empty hash never matches, but takes just as long to check.</summary>
     public static bool Matches(string password, ReadOnlySpan<byte> hash)
     {
+        // ReadCost returns null unless this is a bcrypt hash, and the comparison is then false.
         if (BcryptHash.ReadCost(hash) <= BcryptHash.MaxCost) return BcryptHash.Matches(password, hash);
         var isWellFormed = hash.Length == HashOffset + HashBytes && hash[0] == Format;
         var expected = isWellFormed ? hash : s_dummyHash;

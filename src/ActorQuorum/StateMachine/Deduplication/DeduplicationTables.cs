@@ -97,7 +97,8 @@ internal sealed class DeduplicationTables
         {
             if (attempt.Number is { } number) Sessions.Add(number, attempt.Owner, index, result);
 
-            // Remember a success, or an error which says that the write took effect although its response is unavailable.
+            // Remember the key if the write took effect: either Error is null (a success), or the error says that only the response is
+            // unavailable.
             if (attempt.Keyed is { } keyed && result.Error?.StartsWith(EtcdErrors.TookEffect, StringComparison.Ordinal) != false)
                 Keys.Add(keyed, index, result);
         }

@@ -23,8 +23,9 @@ internal sealed class ResultBudget(long limitBytes)
     public long SizeBytes { get; private set; }
 
     /// <summary>
-    /// Charges a result to the budget, and returns the form in which to store it. That form is the same on every node, although only the
-    /// leader builds a large payload.
+    /// Charges a result to the budget, and returns the form in which to store it. Every node must store the same form. Only the leader
+    /// builds a large payload, whereas a follower gets the error <see cref="Rejection.ResponseLost"/> for it, so both are replaced by the
+    /// same error.
     /// </summary>
     public CommandResult Keep(CommandResult result)
     {

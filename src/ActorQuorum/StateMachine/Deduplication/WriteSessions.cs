@@ -44,10 +44,13 @@ internal sealed class WriteSessions
             : null;
 
     /// <summary>
-    /// Whether a write that has no remembered result has certainly never been applied, and so may be applied at <paramref name="index"/>.
-    /// <see cref="WriteNumber.Since"/> is a log index from before the write's first attempt, so a result that was evicted up to that index
-    /// cannot have been this write's.
+    /// Whether a write without a remembered result has certainly never been applied, and so may be applied at <paramref name="index"/>.
     /// </summary>
+    /// <remarks>
+    /// <see cref="WriteNumber.Since"/> is a log index from before the write's first attempt. If it is at or above the eviction watermark,
+    /// no evicted result can have been this write's. In a known session, the write must also come from the session's owner, and must not
+    /// have been acknowledged already (its number is at least the session's <c>Floor</c>).
+    /// </remarks>
     public bool IsNew(in WriteNumber write, string owner, long index) => write.Since < index
         && (_byId.GetValueOrDefault(write.Session)?.Value is { } session
             ? session.IsOwnedBy(write, owner) && write.Number >= session.Floor && write.Since >= session.EvictedUpTo
@@ -70,7 +73,7 @@ internal sealed class WriteSessions
         var session = node.Value;
         (session.LastUse, session.Floor) = (index, Math.Max(session.Floor, write.Floor));
 
-        // Drop the results that the sender has acknowledged.
+        // Drop the results that the sender has acknowledged, which are those with a sequence number below Floor.
         var floorPosition = session.Search(session.Floor);
         RemoveResults(session, floorPosition < 0 ? ~floorPosition : floorPosition);
 

@@ -71,7 +71,8 @@ internal sealed class AppendApplier(IKeyIndex index, AppendBatch batch, long rev
     /// <exception cref="InvalidDataException">A stored value is corrupt. The index is then unchanged.</exception>
     public WriteOutcome Apply()
     {
-        // A restore gives the cluster a new Raft cluster ID, and the cluster must not serve its slices until it has been accepted again.
+        // A restore gives the cluster a new Raft cluster ID. A restored cluster may have lost events, so it rejects appends until
+        // MapStep.Accept records the new ID in its share.
         var isRestored = share is not null && share.RaftId != batch.ClusterId;
         if (batch.ShareId != share?.Id || isRestored) return new(JournalRoutingGuard.Misrouted);
         CompareHeads();
@@ -120,8 +121,9 @@ internal sealed class AppendApplier(IKeyIndex index, AppendBatch batch, long rev
             var slice = Slices.Of(record.Id);
             if (!share.Owns(slice)) return AppendResult.OtherCluster;
 
-            // An inherited slice has moved here from another cluster, which may hold earlier events of the ID. Once the slice is settled
-            // (all its heads have been copied here), an ID without a head is known to be new.
+            // An inherited slice has moved here from another cluster, which may hold earlier events of an ID that has no head here. The
+            // writer must check that cluster first (IsContinuation). No check is needed once the slice is settled, which means that all its
+            // heads have been copied here.
             var isKnownToBeNew = batch.HasWriterFingerprints && share.IsSettled(slice);
             if (stored is null && share.Inherits(slice) && !isKnownToBeNew)
                 return record.IsContinuation ? AppendResult.Stored : AppendResult.EarlierHead;
@@ -169,11 +171,13 @@ internal sealed class AppendApplier(IKeyIndex index, AppendBatch batch, long rev
         if (issued.Last < 0 || Math.Max(epoch.Number, Epoch.GetNumber(issued.Last)) > int.MaxValue - 3)
             throw new InvalidDataException("The journal's offsets are used up or damaged: copy it to another key prefix.");
 
-        // A new era begins if another Raft cluster issued the last offsets, or if no era has a marker yet.
+        // A new era begins if another Raft cluster issued the last offsets, or if the last era has no marker (a marker is a number above
+        // MaxRevisions).
         var isNewEra = issued.ClusterId != batch.ClusterId || issued.Eras is not [.., { Marker: > Epoch.MaxRevisions }];
         var lastMixedTime = issued.MixedAt ?? batch.Time;
 
-        // "Mixed" means that an older release has recently written events with plain transactions.
+        // "Mixed" means that an older release has recently written events with plain transactions. MixedAt is the time of the first append
+        // after such a transaction: null if this append is the first, and zero if there was none recently.
         var isMixed = !isNewEra && lastMixedTime > 0 && Math.Abs(batch.Time - lastMixedTime) < MixedMicroseconds;
         var firstOffset = isMixed ? ChooseUnmarkedOffset(epoch) : ChooseMarkedOffset(issued, isNewEra, count);
         var packsEntries = batch.IndexPacking == IndexPacking.On
@@ -181,7 +185,8 @@ internal sealed class AppendApplier(IKeyIndex index, AppendBatch batch, long rev
         PutEntries(tag: default, _accepted, firstOffset, packsEntries);
         PutRecords(Epoch.GetNumber(firstOffset));
 
-        // Marked offsets are the highest of their epoch, so a transaction must use the next one.
+        // An era marker is higher than any middle field of a transaction. After marked offsets, a transaction must therefore use the next
+        // epoch, or its offsets would be lower than these.
         var nextEpoch = Epoch.GetNumber(firstOffset) + (isMixed ? 0 : 1);
         if (nextEpoch > epoch.Number) index.PutVersion(_keys.Epoch.Span, PackedWriter.Empty.Memory, revision, nextEpoch);
         PutTagEntries(firstOffset, packsEntries);
@@ -264,8 +269,9 @@ internal sealed class AppendApplier(IKeyIndex index, AppendBatch batch, long rev
                 return (SharedIndexEntry.GetKey(prefix, epoch, revision, last.Id, last.LastSequenceNr),
                     SharedIndexEntry.Encode(group, _valueWriter));
 
-            // An entry with its own key stores an epoch start and a position (see Epoch.GetLastOffset). With this revision as the start,
-            // the reader computes a middle field of zero, so the stored position can carry all lower 32 bits of the offset.
+            // A reader of an unshared entry computes the offset from two stored numbers, an epoch start and a position: the middle field is
+            // the entry's revision minus the start (see Epoch.GetLastOffset). Storing this revision as the start makes that difference
+            // zero, so the stored position can supply all lower 32 bits, including the marker.
             Invariant.Check(group.Length == 1, "a key that is not shared has one entry");
             var key = _keys.WriteIndexKey(_keyBuffer, tag, epoch, last.Id, last.LastSequenceNr);
             var value = _valueWriter.Reset().Number(revision).Number((uint)last.LastOffset).Written;

@@ -91,7 +91,10 @@ internal enum IndexPacking
 /// <param name="Records">The records, in the order of their offsets.</param>
 internal sealed record AppendBatch(long ClusterId, long Time, PersistenceKeys Keys, AppendRecord[] Records)
 {
-    /// <summary>Readers of all releases need a whole revision to fit into a page of 1,024 entries.</summary>
+    /// <summary>
+    /// Limited because queries, including those of older releases, need all index entries of one revision to fit into a page of 1,024
+    /// entries.
+    /// </summary>
     public const int MaxRecords = 512;
 
     public const int MaxKeys = 4096;
@@ -114,8 +117,8 @@ internal sealed record AppendBatch(long ClusterId, long Time, PersistenceKeys Ke
     public IndexPacking IndexPacking { get; init; }
 
     /// <summary>
-    /// Whether a record is also rejected if its writer is ahead of the stored head, as after a restore, because it would leave a gap in the
-    /// sequence numbers.
+    /// Whether a record is also rejected if <see cref="AppendRecord.KnownHighest"/> is above the stored highest sequence number. That
+    /// happens when a restore has lost events, and storing the record would then leave a gap in the sequence numbers.
     /// </summary>
     public bool IsStrict { get; init; }
 

@@ -77,15 +77,15 @@ internal sealed record DeleteBatch(PersistenceKeys Keys, KeyName Id, List<Delete
     /// <param name="index">The index.</param>
     /// <param name="revision">The new revision.</param>
     /// <param name="canErase">
-    /// Whether the feature level allows erasing a persistence ID, which must leave no trace of it. A shared key contains the ID of its last
-    /// entry, so it is then renamed when that entry is deleted. Records are then also matched by revision, because an erased ID can be
-    /// reused.
+    /// Whether the feature level allows erasing a persistence ID, which must leave no trace of the ID. This has two effects. A shared key
+    /// is renamed when its last entry is deleted, because the key contains that entry's ID. And a key is deleted only if its create
+    /// revision matches the entry, because an erased ID can be reused for new events.
     /// </param>
     /// <exception cref="InvalidDataException">A stored value is corrupt. The index is then unchanged.</exception>
     public WriteOutcome Apply(IKeyIndex index, long revision, bool canErase)
     {
-        // First find, for each affected key, the entries that remain in it, and write afterwards. An empty list means that the key is
-        // deleted.
+        // First compute which entries remain in each affected key, where an empty list means that the key is deleted. Write only
+        // afterwards, so that a corrupt value leaves the index unchanged.
         OrderedDictionary<KeyVersion, List<IndexEntry>> changes = new(KeyVersion.Identity);
         Dictionary<KeyVersion, DeletedEntry> toRename = new(KeyVersion.Identity);
         foreach (var entry in Entries)

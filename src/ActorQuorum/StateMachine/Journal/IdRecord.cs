@@ -22,7 +22,8 @@ internal sealed record EarlierEvents(int Cluster, long Head, int Writer = 0, lon
     public const int Anywhere = -2;
 
     /// <summary>
-    /// Whether the earlier cluster's current record still describes these events. A restore can replace them with others.
+    /// Whether the earlier cluster's current record still describes these events, which a restore can replace with others. The heads must
+    /// be equal, and so must the create revisions and the writers unless they are unknown (zero).
     /// </summary>
     public bool Matches(IdRecord record) => !record.IsErasing && record.Head == Head
         && (CreatedAt == 0 || CreatedAt == record.CreatedAt) && (Writer == 0 || record.Writer == 0 || Writer == record.Writer);
@@ -81,7 +82,10 @@ internal sealed record IdRecord(long Head, int Writer)
     /// </summary>
     public bool IsSnapshotColocated { get; init; }
 
-    /// <summary>An import is unfinished while the head is below this number.</summary>
+    /// <summary>
+    /// The highest sequence number that an import of this ID's events will store. The import is unfinished while <see cref="Head"/> is
+    /// lower.
+    /// </summary>
     public long ImportedTo { get; init; }
 
     /// <summary>A bit mask of the earlier clusters that have snapshots of the persistence ID.</summary>
@@ -119,7 +123,7 @@ internal sealed record IdRecord(long Head, int Writer)
 
     /// <summary>
     /// Returns the record after deleting the events up to sequence number <paramref name="to"/>. A number below <see cref="DeletedTo"/>
-    /// changes nothing.
+    /// changes nothing. Repeating the last delete can add a snapshot requirement, but never removes one.
     /// </summary>
     public IdRecord Delete(long to, int writer, bool needsSnapshot, bool isColocated = false)
     {

@@ -44,8 +44,8 @@ internal sealed record IssuedOffsets(long ClusterId, ImmutableArray<OffsetEra> E
     public long Last => Eras is [.., var era] ? era.Last : 0;
 
     /// <summary>
-    /// When an append command last followed a plain transaction of an older release, on the leader's clock. Zero if that was not recently,
-    /// and null if the last write was itself a transaction.
+    /// The leader's time of the first append command after an older release wrote events with a plain transaction. Zero if there was no
+    /// such transaction recently, and null if the last write was itself a transaction.
     /// </summary>
     public long? MixedAt { get; private init; } = 0;
 
@@ -68,6 +68,7 @@ internal sealed record IssuedOffsets(long ClusterId, ImmutableArray<OffsetEra> E
                 eras.Add(new(Marker: (int)list.Number(), First: list.Number(), Last: list.Number(), HasUnmarked: list.Number() != 0));
         }
 
+        // A journal without stored eras has been written only by transactions, which form one era without a marker.
         if (eras.Count == 0) eras.Add(new(Marker: 0, First: 1, Last: 0, HasUnmarked: true));
         var reader = new PackedReader(keys.LastWrite.Span, lastWrite);
 
@@ -110,7 +111,11 @@ internal sealed record IssuedOffsets(long ClusterId, ImmutableArray<OffsetEra> E
         return writer.Written.ToArray();
     }
 
-    /// <summary>Returns the highest offset that a transaction can have issued.</summary>
+    /// <summary>
+    /// Returns the highest offset that a transaction at <paramref name="revision"/> can have issued. An epoch is a group of consecutive
+    /// writes, whose number forms the upper bits of an offset. If the current epoch began after the transaction, the result is the end of
+    /// the previous epoch.
+    /// </summary>
     private static long GetLastOfTransaction(long revision, Epoch epoch) => revision < epoch.Start
         ? Epoch.ToOffset(epoch.Number - 1, Epoch.MaxRevisions, Epoch.PositionMask)
         : Epoch.ToOffset(epoch.Number, Math.Min(revision - epoch.Start, Epoch.MaxRevisions), Epoch.PositionMask);

@@ -9,7 +9,9 @@ namespace ActorQuorum.StateMachine.Journal;
 /// <param name="Endpoints">The client addresses, separated by commas. Empty if applications must configure them.</param>
 internal sealed record JournalCluster(long Id, string Name, string Endpoints);
 
-/// <summary>A transfer of slices from one cluster to a newer one. Their existing events are not moved.</summary>
+/// <summary>
+/// A move: the transfer of write ownership of some slices from one cluster to a newer one. Their existing events stay where they are.
+/// </summary>
 /// <param name="From">The number of the cluster that seals the slices.</param>
 /// <param name="To">The number of the cluster that continues them.</param>
 /// <param name="Slices">The slices.</param>
@@ -133,7 +135,7 @@ internal sealed class JournalMap
     /// <summary>Returns the same map with a higher version. All moves must be sealed, because cluster 0 decides this version.</summary>
     public JournalMap SkipVersions(long count) => new(Version + count, Clusters, Moves, SealedMoves);
 
-    /// <summary>Returns the map of another journal with the same slices.</summary>
+    /// <summary>Returns a copy with other clusters but the same slice assignment, for use as the map of a separate journal.</summary>
     public JournalMap WithClusters(IEnumerable<JournalCluster> clusters) => new(Version, [.. clusters], Moves, SealedMoves);
 
     public byte[] Encode()

@@ -15,7 +15,10 @@ namespace ActorQuorum.StateMachine.Journal;
 /// </remarks>
 internal static class JournalRoutingGuard
 {
-    /// <summary>A plugin that knows the map reads at this revision. Like zero, it selects the newest state.</summary>
+    /// <summary>
+    /// The revision that a plugin which knows the shard map puts into its reads. Like zero, it selects the newest state, but it tells the
+    /// read apart from those of unaware plugins, which use zero.
+    /// </summary>
     public const long MappedRevision = -1;
 
     /// <summary>
@@ -40,8 +43,9 @@ internal static class JournalRoutingGuard
     }
 
     /// <summary>
-    /// Checks the reads with which a recovery or a query begins: of a head (<c>h</c>), of snapshots (<c>s</c>), or of the issued offsets
-    /// (<c>v</c>, <c>w</c>).
+    /// Rejects a read whose token does not match this cluster's share. In a sharded journal, it also rejects the reads with which a plugin
+    /// that does not know the map begins a recovery or a query: of a highest sequence number (<c>h</c>), of snapshots (<c>s</c>), or of the
+    /// issued offsets (<c>v</c>, <c>w</c>).
     /// </summary>
     public static Rejection? CheckRead(IKeyReader index, in RangeFields range)
     {
@@ -51,8 +55,8 @@ internal static class JournalRoutingGuard
         if (letterAt < 0 || (char)start[letterAt] is not ('h' or 's' or 'v' or 'w')) return null;
         var end = range.Interval.RangeEnd.Span;
 
-        // A plugin reads a single key, or a range that ends directly after its start key. Because this read is at revision zero, the plugin
-        // does not know the map.
+        // Revision zero means that the sender does not know the map. A plugin is told apart from a tool by the shape of its read: a single
+        // key, or a range that ends directly after its start key.
         var isFromPlugin = range.Interval.IsSingle || (end.Length == start.Length + 1 && end[^1] == 0);
         return isFromPlugin && index.TryFind(GetShareKey(start, letterAt), out _) ? Misrouted : null;
     }
@@ -94,7 +98,7 @@ internal static class JournalRoutingGuard
             if (JournalShare.Find(index, GetShareKey(key, letterAt)) is not { } share) return true;
 
             // The rest of the key is the persistence ID, followed by a sequence number in a snapshot key. A transaction that stores events
-            // ('w') is never permitted in a sharded journal.
+            // ('w') is never permitted, because plugins that know the map store events with the append command instead.
             var rest = compared[(letterAt + 1)..];
             var id = new KeyName(letter == 's' ? rest[..Math.Max(0, rest.Length - sizeof(long))] : rest);
             return letter != 'w' && id.IsValid && share.Owns(Slices.Of(id));

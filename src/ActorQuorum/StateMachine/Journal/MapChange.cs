@@ -19,7 +19,8 @@ internal enum MapStep
     Rejoin = 2,
 
     /// <summary>
-    /// Seals the slices of the next move, so that this cluster stops accepting their writes, and stores the resulting version of the map.
+    /// Carries out the next planned move (a transfer of slices to another cluster): this cluster stops accepting writes for those slices,
+    /// and stores the resulting version of the map.
     /// </summary>
     Seal = 3,
 
@@ -67,10 +68,13 @@ internal sealed record MapChange(PersistenceKeys Keys, MapStep Step, long Id, Jo
     public PackedWriter Encode() =>
         new PackedWriter().FixedNumber(0).FixedNumber(0).Text(Keys.Prefix).Number((int)Step).FixedNumber(Id).Bytes(Map.Encode());
 
-    /// <summary>
-    /// Applies the step. <paramref name="keepsSettled"/> says whether the feature level supports <see cref="JournalShare.Settled"/>, which
-    /// must then be preserved.
-    /// </summary>
+    /// <summary>Applies the step.</summary>
+    /// <param name="index">The key index.</param>
+    /// <param name="revision">The new revision.</param>
+    /// <param name="keepsSettled">
+    /// Whether the feature level supports <see cref="JournalShare.Settled"/> (the slices whose metadata has been copied here from their
+    /// former owners), which the new share must then keep.
+    /// </param>
     /// <exception cref="InvalidDataException">The stored share is corrupt.</exception>
     public WriteOutcome Apply(IKeyIndex index, long revision, bool keepsSettled)
     {
@@ -85,8 +89,9 @@ internal sealed record MapChange(PersistenceKeys Keys, MapStep Step, long Id, Jo
     }
 
     /// <summary>
-    /// Returns the map and the Raft cluster ID to store, or no map if the step does not apply. A cluster serves only if the stored ID is
-    /// its own, so zero makes it wait for <see cref="MapStep.Accept"/>.
+    /// Applies the step to a cluster that has no share yet. Returns the map and the Raft cluster ID to store, or a null map if the step
+    /// does not apply. A cluster serves only if the stored Raft cluster ID is its own, so <see cref="MapStep.Rejoin"/> stores zero to make
+    /// it wait for <see cref="MapStep.Accept"/>.
     /// </summary>
     private (JournalMap? Map, long RaftId) ApplyToNewCluster(bool hasData)
     {
@@ -106,8 +111,8 @@ internal sealed record MapChange(PersistenceKeys Keys, MapStep Step, long Id, Jo
             MapStep.Update or MapStep.Rejoin when Map.Version > share.Version => (Map, share.RaftId),
             MapStep.Accept when share.RaftId != RaftId => (Map, RaftId),
 
-            // A restored cluster may have lost its data. Keep it among the slices' former owners, so that recoveries query it and can
-            // report it.
+            // With leavesData, readers keep querying this cluster for the slices' earlier events. A restored cluster sets it even when
+            // empty, because the restore may have lost events, and a recovery must query the cluster to detect that.
             MapStep.Seal when Map.NextMove is { } move && Map.Clusters[move.From].Id == Id =>
                 (Map.SealNext(leavesData: hasData || share.RaftId != RaftId), share.RaftId),
             _ => default,

@@ -42,8 +42,8 @@ internal sealed class PersistenceKeys
     public KeyInterval All => WithPrefix(UnsafeByteOperations.UnsafeWrap(_root));
 
     /// <summary>
-    /// The key of the <see cref="IssuedOffsets"/>, which list the offsets that each Raft cluster has issued (its era). The next key is
-    /// <see cref="LastWrite"/>.
+    /// The key of the <see cref="IssuedOffsets"/>, which list the eras. An era is the range of offsets that one Raft cluster has issued.
+    /// This key sorts directly before <see cref="LastWrite"/>.
     /// </summary>
     public ByteString Eras { get; }
 

@@ -77,8 +77,8 @@ internal static class SharedIndexEntry
     }
 
     /// <summary>
-    /// Returns the entry that is encoded in an index key itself, without its offset. That entry may have been deleted from a shared key's
-    /// value.
+    /// Returns the entry whose persistence ID and sequence number appear in the index key itself, without its offset. A shared key can
+    /// still be named after an entry that has been deleted from its value.
     /// </summary>
     public static IndexEntry ReadName(ByteString index, KeyValue stored)
     {

@@ -14,8 +14,8 @@ internal enum LeaseState
     Expiring,
 
     /// <summary>
-    /// The lease was renewed, but the log may hold a shorter remaining time for it. That record must be cleared before the renewal is
-    /// acknowledged.
+    /// The lease was renewed, but the log may hold a checkpoint with a shorter remaining time. The caller must clear that checkpoint before
+    /// it acknowledges the renewal, or a new leader could expire the lease too early.
     /// </summary>
     Recorded,
 }
@@ -41,7 +41,9 @@ internal sealed class LeaseClock
     /// </summary>
     private const int MaxEntriesPerCall = 1000;
 
-    /// <summary>The remaining time of shorter leases is never recorded, so that their renewals never wait for the disk.</summary>
+    /// <summary>
+    /// Leases with a shorter TTL are never checkpointed, so that their renewals never wait for a log write that clears a checkpoint.
+    /// </summary>
     private const long MinRecordedTtlSeconds = 5;
 
     private static readonly TimeSpan s_minRegularInterval = TimeSpan.FromSeconds(1);
@@ -94,7 +96,8 @@ internal sealed class LeaseClock
     }
 
     /// <summary>
-    /// Whether a renewal looks periodic and leaves at least a third of the TTL, so that its response may be delayed briefly.
+    /// Whether a renewal looks periodic and is not urgent, so that its response may be delayed briefly. At least a third of the TTL must
+    /// remain, and at least a second or a quarter of the TTL must have passed since the last renewal.
     /// </summary>
     public bool IsRenewalRegular(long id, TimeSpan now) =>
         _leases.TryGetValue(id, out var lease) && lease.Deadline - now is var left && left >= lease.Ttl / 3
@@ -152,7 +155,8 @@ internal sealed class LeaseClock
     }
 
     /// <summary>
-    /// Returns the leases that seem abandoned, and that a change of leader would extend by at least <paramref name="gain"/>.
+    /// Returns the leases whose remaining time is worth recording in the log: they seem abandoned, and a change of leader would extend them
+    /// by at least <paramref name="gain"/>.
     /// </summary>
     public IEnumerable<long> FindIdle(TimeSpan now, TimeSpan gain) =>
         _leases.Values.Where(lease => IsIdle(lease, now) && lease.TimeAfterFailover - (lease.Deadline - now) >= gain)
@@ -183,7 +187,10 @@ internal sealed class LeaseClock
         if (_leases.TryGetValue(id, out var lease)) lease.MayBeRevoked = true;
     }
 
-    /// <summary>Clients renew after a third of the TTL, so a renewed lease counts as idle only after half of its TTL.</summary>
+    /// <summary>
+    /// Whether an unexpired lease seems abandoned and may be checkpointed. It seems abandoned if this leader has never renewed it, or if
+    /// half of its TTL has passed without a renewal, given that clients renew after a third.
+    /// </summary>
     private static bool IsIdle(Countdown lease, TimeSpan now) =>
         lease is { TtlSeconds: >= MinRecordedTtlSeconds, MayBeRevoked: false } && lease.Deadline > now
         && (!lease.WasRenewed || lease.Deadline - now <= lease.Ttl / 2);

@@ -49,6 +49,9 @@ internal sealed class DeferredTrees
 
         var isPaused = versionsWritten < _pausedUntil;
         if (!isPaused) Volatile.Write(ref _builtBytes, 0);
+
+        // A reader can replay only complete revisions, and only from the same history object as the last frozen tree (a flush starts a new
+        // one).
         var isComplete = history.Pending.Count == 0;
         var isWorthwhile = _hasSeriesInserts && !isPaused && versionsWritten - _lastFrozen.VersionsWritten <= MaxVersions;
         if (isWorthwhile && isComplete && history == _lastFrozen.History) return Defer(_lastFrozen, history.Revision);
@@ -63,9 +66,8 @@ internal sealed class DeferredTrees
     {
         _wasRead = true;
 
-        // An edit copies each node that belongs to another generation. The index's own generations are never negative and the revision
-        // differs for each deferred root, so this edit changes no shared node, even if a revert has put an earlier reader's nodes into the
-        // index.
+        // An edit modifies nodes of its own generation in place, and copies all others. This generation is unique, so the edits below never
+        // modify a shared node: the index's own generations are never negative, and each deferred root has a different revision.
         var generation = -revision;
         var root = start.Root;
         var reader = start.History.ReadFrom(start.Revision + 1);

@@ -59,8 +59,8 @@ internal interface IKeyReader
     /// <param name="lease">The lease.</param>
     /// <param name="from">The lowest key.</param>
     /// <param name="isAcceptable">
-    /// Returns true for keys that the caller accepts even if they no longer belong to the lease, which lets the search skip many deleted
-    /// keys.
+    /// An optimization for permission checks. If it returns true for a key that was once attached to the lease, the search may return that
+    /// key without checking that it is still attached.
     /// </param>
     byte[]? FindLeaseKey(Lease lease, byte[] from, Func<byte[], bool> isAcceptable);
 }

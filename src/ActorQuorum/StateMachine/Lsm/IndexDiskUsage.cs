@@ -13,8 +13,9 @@ internal readonly record struct IndexDiskUsage(long HistoryBytes, long GarbageBy
 {
     public static IndexDiskUsage Of(KeyIndexRoot index)
     {
-        // An SSTable holds key versions, and a change log that lists them by revision for watches. The first three sums are real file sizes
-        // of these two parts, and the last two are logical sizes.
+        // An SSTable has two parts: key versions, and a change log that lists them by revision for watches. The first three variables are
+        // real file sizes of these parts. The last two are logical sizes, of the data in SSTables and of the data elsewhere (memtables and
+        // range tombstones).
         long versionBytes = 0;
         long changeBytes = 0;
         long compactedChangeBytes = 0;
@@ -31,6 +32,8 @@ internal readonly record struct IndexDiskUsage(long HistoryBytes, long GarbageBy
             }
             else if (layer is not RangeTombstone || layer.LastRevision > index.MeasuredAt)
             {
+                // This is a memtable, or a range tombstone that the index's total size still includes because it is newer than the last
+                // measurement of the history.
                 outsideFiles += layer.Bytes.Keys;
             }
         }

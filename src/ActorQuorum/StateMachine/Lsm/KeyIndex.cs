@@ -26,8 +26,8 @@ internal sealed class KeyIndex : IKeyIndex
     private int _live;
     private StoredBytes _treeBytes;
 
-    // Only in a fork: the index that it was forked from, the options for range tombstones, and whether a range tombstone has forced its
-    // pending revision into the older layers.
+    // These fields are used only in a fork: the state that it was forked from, the options for range tombstones, and whether it has frozen
+    // its tree as an older layer, which it must do before it adds a range tombstone.
     private KeyIndexRoot _parent;
     private ValueStoreOptions? _rangeDeleteOptions;
     private bool _hasSealed;
@@ -46,7 +46,9 @@ internal sealed class KeyIndex : IKeyIndex
         Leases = leases;
     }
 
-    /// <summary>Creates an index whose keys are all in files.</summary>
+    /// <summary>
+    /// Creates an index whose keys are all in SSTables. Their <c>NetKeys</c> (keys created minus keys deleted) is the number of live keys.
+    /// </summary>
     public KeyIndex(LayerStack files, KeySizes sizes, long measuredAt, KeyHistory history, LeaseTable leases)
         : this(new IndexLeaf(generation: 0), files.NetKeys, sizes, history, leases)
     {
@@ -61,9 +63,11 @@ internal sealed class KeyIndex : IKeyIndex
     public LayerStack Older { get; private set; } = LayerStack.Empty;
 
     /// <inheritdoc cref="KeyIndexRoot.HasFiles"/>
+    /// <summary>Whether the index has layers below the tree, so that snapshots refer to SSTables instead of containing the keys.</summary>
     public bool HasFiles => !Older.IsEmpty;
 
     /// <inheritdoc cref="KeyIndexRoot.MeasuredAt"/>
+    /// <summary>The compaction revision at which a background scan last measured the size of the history.</summary>
     public long MeasuredAt { get; private set; } = KeyIndexRoot.Unmeasured;
 
     /// <summary>The size of the versions in the tree.</summary>
@@ -128,8 +132,8 @@ internal sealed class KeyIndex : IKeyIndex
     /// </summary>
     public KeyIndexRoot Freeze()
     {
-        // An in-place put adds a version to a leaf that readers share, so a frozen root must skip versions after its own revision. A fork
-        // cannot do that, because its history does not know the current revision, but it makes no in-place puts either.
+        // With older layers, a put can add a version in place to a leaf that readers share, so a frozen root must hide versions after its
+        // own revision. A fork (which has a _parent) is exempt, because it never puts in place.
         var hidesLaterPuts = HasFiles && _parent.Node is null;
         var deferred = hidesLaterPuts ? _deferred.TryDefer(_root, History, VersionsWritten) : null;
         if (deferred is null) _generation++;
@@ -167,8 +171,8 @@ internal sealed class KeyIndex : IKeyIndex
         var draft = new KeyIndex { _parent = frozen };
         draft.CopyStateFrom(frozen);
 
-        // Start a new tree above the frozen one, because the store can put newer versions into the frozen leaves in place. Reading them as
-        // a layer hides those versions, but a copied leaf would not.
+        // The store can still put newer versions into the frozen leaves in place. Editing a copy of such a leaf would expose those
+        // versions, so start an empty tree and read the frozen tree as a layer, which hides them.
         draft.StartTree(frozen.AllLayers);
         return draft;
     }
@@ -262,7 +266,8 @@ internal sealed class KeyIndex : IKeyIndex
     /// <summary>Raises the compaction revision of the journal keys, and marks the measured size of the history as outdated.</summary>
     public void CompactJournals(long revision)
     {
-        // Snapshots of earlier feature levels do not record their last delete, so the first compaction must assume the worst case.
+        // At the first journal compaction, assume that a delete has just happened, because a snapshot from an earlier feature level does
+        // not record the last delete.
         Journals = new(revision, Journals.LastChange, Math.Max(Journals.LastDelete, Journals.Compacted == 0 ? revision : 0));
         MeasuredAt = Math.Min(MeasuredAt, History.Oldest - 1);
     }
@@ -334,7 +339,9 @@ internal sealed class KeyIndex : IKeyIndex
         if (!RangeTombstoneBuilder.IsLargeEnough(Current.AllLayers.ListLive(keys, leaseId), expectedKeys, addedBytes, _rangeDeleteOptions))
             return false;
 
-        // The deletes of one transaction share a range tombstone, unless the transaction has changed one of their keys in between.
+        // Extend the newest layer instead of adding one, if it is a range tombstone of this same transaction and neither delete is for a
+        // lease (Lease is zero). That is impossible if the transaction has since written a key in this range, because the tree lies above
+        // that layer.
         var earlier = lease is null && Older.All[0] is RangeTombstone { Lease: 0 } top && top.LastRevision == revision && !HasInTree(keys)
             ? top
             : null;

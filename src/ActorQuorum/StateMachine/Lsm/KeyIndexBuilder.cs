@@ -39,8 +39,9 @@ internal sealed class KeyIndexBuilder(int minDiskBytes = 0)
     /// <summary>Returns the index. No keys can be added afterwards.</summary>
     public KeyIndex Build(long revision, long compacted, RevisionGaps gaps, IEnumerable<Lease> leases)
     {
-        // Versions below the compacted revision stay out of the history, because they have no predecessors left to compact.
-        // If a key has several versions in one revision, only the newest counts.
+        // Rebuild the history (the list of changes by revision) from each key's versions. Versions below the compacted revision are left
+        // out, because watches cannot request them and they have no older versions left to free. If a key has several versions in one
+        // revision, only the newest is listed.
         var root = BuildTree();
         List<KeyVersion> changes = [];
         foreach (var newest in root.List(from: default, onlyHeads: false))

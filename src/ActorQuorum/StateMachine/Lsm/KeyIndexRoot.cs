@@ -40,8 +40,8 @@ internal readonly record struct KeyIndexRoot(IndexNode Node, int Live, LeaseTabl
     public long Revision { get; init; }
 
     /// <summary>
-    /// The oldest revision that must stay readable. A merge (LSM compaction) can drop versions that are not visible at this revision or
-    /// later.
+    /// The oldest revision that must stay readable. A merge (LSM compaction) can drop the versions that were overwritten or deleted by
+    /// then.
     /// </summary>
     public long Oldest { get; init; }
 
@@ -64,8 +64,8 @@ internal readonly record struct KeyIndexRoot(IndexNode Node, int Live, LeaseTabl
     public bool HasFiles => !Older.IsEmpty;
 
     /// <summary>
-    /// Whether a later compaction can remove versions from this root. With older layers it cannot, because merges drop them by writing new
-    /// files.
+    /// Whether a later MVCC compaction can remove versions from this root. That happens only in a purely in-memory index, which unlinks
+    /// them in place. With older layers, merges write new files instead and leave this root intact.
     /// </summary>
     public bool LosesCompactedVersions => Older.IsEmpty;
 
@@ -89,7 +89,7 @@ internal readonly record struct KeyIndexRoot(IndexNode Node, int Live, LeaseTabl
     }
 
     /// <summary>
-    /// The memory of the changes that have arrived since the oldest unflushed memtable was frozen. Zero if no memtable is waiting to be
+    /// The write backlog behind a flush: the memory of all memtables except the oldest unflushed one. Zero if no memtable is waiting to be
     /// flushed.
     /// </summary>
     public long WaitingBytes =>
@@ -142,14 +142,18 @@ internal readonly record struct KeyIndexRoot(IndexNode Node, int Live, LeaseTabl
             hasOlderKey |= scan.Current.Newest.ModRevision <= LayersRevision;
         }
 
-        // Count is called for its side effect: it caches that the older layers have no key in this range, so later scans skip them.
+        // If the scan reached the end of the range without finding a key in the older layers, call Count for its side effect: it caches
+        // that those layers have no key in this range, so that later scans skip them.
         if (!hasOlderKey && count < found.Length) Count(interval);
         return count;
     }
 
     public long MeasureLoaded(KeyVersion version) => Older.IsEmpty ? 0 : Sizes.Measure(version, withKey: true).Keys;
 
-    /// <summary>Starts from the current count and undoes the later changes. Returns null if there are more changes than keys.</summary>
+    /// <summary>
+    /// Counts the keys at an old revision by starting from the current count and undoing each later change, whose <c>NetKeys</c> is 1 for a
+    /// create and -1 for a delete. Returns null if a scan is cheaper, because there are more changes than keys.
+    /// </summary>
     public int? TryCount(KeyInterval interval, long revision)
     {
         if (LosesCompactedVersions) return null;
@@ -177,7 +181,10 @@ internal readonly record struct KeyIndexRoot(IndexNode Node, int Live, LeaseTabl
     public IEnumerable<KeyVersion> Versions(ReadOnlyMemory<byte> from = default, long revision = Newest) =>
         AllLayers.Versions(from, revision);
 
-    /// <summary>Lists the newest versions of a lease's keys, in key order.</summary>
+    /// <summary>
+    /// Lists the newest versions of a lease's keys, in key order. The older layers are skipped if all of the keys are "recent", which means
+    /// attached in the tree.
+    /// </summary>
     public IEnumerable<KeyVersion> GetLeaseKeys(Lease lease, byte[]? from = null)
     {
         var layers = Leases.HasOnlyRecent(lease) ? new([new Memtable(this)]) : AllLayers;

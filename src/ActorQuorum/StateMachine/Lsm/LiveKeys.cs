@@ -18,7 +18,9 @@ internal ref struct LiveKeys
     private readonly KeyInterval _interval;
     private readonly long _revision;
 
-    /// <summary>The newest revision to return, because a later put can replace a live version in a frozen tree in place.</summary>
+    /// <summary>
+    /// Versions after this revision are ignored. A later put can add a version to a frozen tree in place, and this scan must not see it.
+    /// </summary>
     private readonly long _lastVisible;
     private readonly IEnumerator<KeyVersion?>? _merged;
     private Path _path;
@@ -27,7 +29,7 @@ internal ref struct LiveKeys
     private int _slot;
     private KeyVersion? _found;
 
-    /// <summary>Wraps a scan of several runs, in which null stands for a skipped version.</summary>
+    /// <summary>Wraps a merged scan of several LSM layers, in which null stands for a skipped version.</summary>
     public LiveKeys(IEnumerable<KeyVersion?> merged)
     {
         _merged = merged.GetEnumerator();

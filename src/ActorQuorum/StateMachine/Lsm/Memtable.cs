@@ -85,7 +85,10 @@ internal sealed class Memtable(KeyIndexRoot root, IReadOnlyList<KeyVersion>? pen
         foreach (var version in pending) yield return ToChange(version);
     }
 
-    /// <summary>Combines all versions of a key in one revision into one change, because the history lists only the last of them.</summary>
+    /// <summary>
+    /// Describes what one revision did to a key. A transaction can write a key several times, and the history lists only the last of those
+    /// versions, so this method follows the links to the earlier ones and adds up their sizes.
+    /// </summary>
     private KeyChange ToChange(KeyVersion last)
     {
         var first = last;

@@ -26,7 +26,8 @@ internal sealed class RangeTombstoneBuilder(long revision, KeySizes sizes, int b
     private const int BlockBytesPerSpanKey = 8;
 
     /// <summary>
-    /// Below this size, individual tombstones are always cheaper than a range tombstone, however much the transaction has already written.
+    /// The command's earlier changes lower the size threshold for a range tombstone, but never below this size, where individual tombstones
+    /// are always cheaper.
     /// </summary>
     private const int MinRemovalBytes = 4 << 10;
 
@@ -51,7 +52,8 @@ internal sealed class RangeTombstoneBuilder(long revision, KeySizes sizes, int b
     /// <param name="options">Provides the threshold.</param>
     public static bool IsLargeEnough(IEnumerable<KeyVersion> keys, int count, long addedBytes, ValueStoreOptions options)
     {
-        // RemovalBytes is the size of individual tombstones from which a range tombstone is used.
+        // A range tombstone is used if individual tombstones would take at least this many bytes. The first check below assumes empty keys,
+        // so that it need not read any.
         var bytesToThreshold = Math.Max(
             Math.Min(options.RangeTombstoneThresholdBytes, MinRemovalBytes), options.RangeTombstoneThresholdBytes - addedBytes);
         if (count * KeySizes.MeasureTombstone([]) >= bytesToThreshold) return true;
@@ -81,8 +83,9 @@ internal sealed class RangeTombstoneBuilder(long revision, KeySizes sizes, int b
         {
             if (isLease && span.Count == 0) span = new(range with { From = Shorten(deleted.Key) });
 
-            // Start a new span once this one has enough keys. If neighbouring keys share a long prefix, the boundary between them is long
-            // too, so the span needs proportionally more keys. This keeps the size of the span list independent of the key length.
+            // Start a new span once this one has enough keys. The boundary between two spans is as long as the common prefix of the keys on
+            // either side, so a longer prefix requires proportionally more keys. That keeps the size of the span list independent of the
+            // key length.
             if (span.Count >= minKeysPerSpan && span.Count / minKeysPerSpan > deleted.Key.AsSpan()
                 .CommonPrefixLength(previous) / ShortBoundBytes)
             {

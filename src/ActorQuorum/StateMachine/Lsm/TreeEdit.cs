@@ -16,8 +16,8 @@ namespace ActorQuorum.StateMachine.Lsm;
 internal ref struct TreeEdit(ReadOnlySpan<byte> key, long revision, long generation, LayerStack older)
 {
     /// <summary>
-    /// The series length at which the older layers are checked. A series with this length is known to have no later key with its prefix
-    /// there.
+    /// When a series reaches this length, the older layers are checked for a later key with its prefix. If they have none, the series keeps
+    /// this length, which marks it as verified.
     /// </summary>
     private const byte VerifiedSeriesLength = 4;
 
@@ -53,9 +53,9 @@ internal ref struct TreeEdit(ReadOnlySpan<byte> key, long revision, long generat
     public bool KeepsValue { get; init; }
 
     /// <summary>
-    /// Whether a put may overwrite a live key in a frozen leaf, which avoids copying its path. This is safe because no count changes and
-    /// frozen roots skip the version by its revision. It cannot be undone, and requires that compaction does not truncate the key's version
-    /// list.
+    /// Whether a put of an existing key may modify a frozen leaf, which avoids copying the path to that leaf. Readers are unaffected,
+    /// because no key count changes and they skip versions newer than their own revision. Such a put cannot be undone. It is allowed only
+    /// in an index with SSTables, where compaction does not unlink the older versions that readers fall back on.
     /// </summary>
     public bool IsInPlace { get; init; }
 
@@ -176,8 +176,9 @@ internal ref struct TreeEdit(ReadOnlySpan<byte> key, long revision, long generat
         isRightmost && at == IndexNode.Capacity ? IndexNode.Capacity : IndexNode.Capacity / 2;
 
     /// <summary>
-    /// Returns the length of the series including the new key, or zero. The older layers' content does not change while this tree is in
-    /// use, so they are checked only once.
+    /// Returns the length of the series including the new key, up to <see cref="VerifiedSeriesLength"/>. Returns zero if the key continues
+    /// no series, or if the older layers have a later key with its prefix. One check of those layers is enough, because their content does
+    /// not change while this tree is in use.
     /// </summary>
     private readonly int MeasureSeries(in IndexSlot before)
     {

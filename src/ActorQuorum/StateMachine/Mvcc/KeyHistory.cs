@@ -79,7 +79,10 @@ internal sealed class KeyHistory
     /// <summary>The oldest readable revision. Versions of older revisions may have been removed.</summary>
     public long Oldest => Volatile.Read(ref _oldest);
 
-    /// <summary>The skipped revisions. A compaction does not remove them, because an open watch may not have noticed them yet.</summary>
+    /// <summary>
+    /// The revision numbers that the store has skipped after restores. A compaction does not remove these gaps, because an open watch may
+    /// not have reached them yet.
+    /// </summary>
     public RevisionGaps Gaps
     {
         get => _gaps;
@@ -222,11 +225,11 @@ internal sealed class KeyHistory
     }
 
     /// <summary>
-    /// Visits the next version up to the journals' compaction revision, and removes it if it belongs to a journal key and is older than
-    /// that revision.
+    /// Performs one step of compacting the journal keys. It visits the next version, and replaces it with a blank placeholder if it belongs
+    /// to a journal key and is older than <paramref name="compacted"/>.
     /// </summary>
     /// <param name="compacted">The journals' compaction revision.</param>
-    /// <param name="version">The visited version, or null if it does not belong to a journal key.</param>
+    /// <param name="version">The visited version, or null if it does not belong to a journal key or a pass has just ended.</param>
     /// <returns>False if no version is left.</returns>
     public bool TryTakeJournal(long compacted, out KeyVersion? version)
     {

@@ -53,7 +53,10 @@ internal sealed class KeyVersion : StoredValue
     /// <summary>The previous version; null if there is none, if it was compacted, or if it is in an SSTable.</summary>
     public KeyVersion? Older => Volatile.Read(ref _older);
 
-    /// <summary>The live version before this revision; null if the key did not exist, or if that version was dropped.</summary>
+    /// <summary>
+    /// The key's value before this version's revision, as a watch event reports it. Unlike <see cref="Older"/>, it skips versions of the
+    /// same revision. Null if the key did not exist, or if that version was dropped.
+    /// </summary>
     public KeyVersion? Previous => At(ModRevision - 1) is { IsLive: true } previous ? previous : null;
 
     /// <summary>Whether the key exists at this version. False for a tombstone.</summary>

@@ -17,9 +17,9 @@ internal readonly record struct NumberSkip(long Target, long Fallback)
     public static bool HasMoveMarker(long number) => (number & MarkerMask) == MoveMarker;
 
     /// <summary>
-    /// Rounds both numbers up so that their low 16 bits are a fixed pattern. The pattern says that the apparent restore may only have been
-    /// a move of the data directory, which loses no writes. It is encoded in the numbers themselves because members of every release store
-    /// those.
+    /// Rounds both numbers up so that their low 16 bits are a fixed pattern, the move marker. A data directory that was moved elsewhere can
+    /// look like a restored one, although it has lost no writes, and the marker records that possibility. It is encoded in the numbers
+    /// themselves, because members of older releases would not store an extra field.
     /// </summary>
     public NumberSkip MarkAsMove() => new(Target == 0 ? 0 : AddMarker(Target), AddMarker(Fallback));
 

@@ -11,8 +11,8 @@ internal readonly record struct RevisionGap(long Before, long After)
     public long Length => After - Before - 1;
 
     /// <summary>
-    /// Whether the gap may come from moving the data directory, which loses no writes, rather than from a restore. See
-    /// <see cref="NumberSkip.MarkAsMove"/>.
+    /// Whether the gap may have been added only because the data directory was moved, which looks like a restore but loses no writes. Such
+    /// a gap has a marker in the low bits of its end or of its size (see <see cref="NumberSkip.MarkAsMove"/>).
     /// </summary>
     public bool MayBeMove => NumberSkip.HasMoveMarker(After) || NumberSkip.HasMoveMarker(After - Before);
 }
@@ -69,8 +69,9 @@ internal sealed class RevisionGaps
     public bool Contains(long revision) => RoundUp(revision) != revision;
 
     /// <summary>
-    /// Whether a watch that starts at this revision must be canceled. If the data directory was only moved, a watch that had caught up
-    /// resumes at the first skipped revision, and may continue.
+    /// Whether a watch that starts at this revision must be canceled. That is the case inside a gap, because the client may have seen
+    /// changes that were lost. The exception is the first revision of a gap that <see cref="RevisionGap.MayBeMove"/>: an up-to-date client
+    /// resumes exactly there, and has lost nothing.
     /// </summary>
     public bool InvalidatesWatchFrom(long revision)
     {

@@ -22,14 +22,15 @@ namespace ActorQuorum.StateMachine.Operations;
 internal sealed record DiscardValuesCommand(long BlockedIndex, ImmutableArray<(byte[] Key, long Revision)> Values)
 {
     /// <summary>
-    /// Rejects any earlier entry that needs one of the values. Only the log of a new single-member cluster can contain this.
+    /// A value of <see cref="BlockedIndex"/> that stands for any earlier entry which turns out to need one of the values. Only the log of a
+    /// new single-member cluster can contain it.
     /// </summary>
     public const long WhenNeeded = -1;
 
     /// <summary>Deleting this many keys takes about a millisecond.</summary>
     public const int MaxValues = 1000;
 
-    /// <summary>A leader whose disk is nearly full still accepts a command of this size.</summary>
+    /// <summary>The size limit of one command, chosen so that a leader whose disk is nearly full still accepts it.</summary>
     private const int MaxBytes = 60 << 10;
     private const int ValueHeaderBytes = sizeof(long) + sizeof(int);
 

@@ -36,12 +36,16 @@ internal struct PutBatch(ReadOnlyMemory<byte> request)
         Is(command.Span) && Command.TryDecode(command, out _, out var request) ? new PutBatch(request).Count() : 1;
 
     /// <summary>
-    /// Whether a command can be batched. Puts of journal keys cannot, because the leader's admission control examines their keys.
+    /// Whether a command can be batched. Puts of Akka.Persistence journal keys cannot, because the leader checks each of them against the
+    /// journal's quota before it accepts the command.
     /// </summary>
     public static bool CanContain(ReadOnlyMemory<byte> command) =>
         command.Length <= MaxPutBytes && TryRead(command, out var put) && !CompactionWatermark.IsJournal(put.Fields.Key.Span);
 
-    /// <summary>Returns false unless the command is a plain put.</summary>
+    /// <summary>
+    /// Decodes a plain put. Returns false for any other command, and for a put that has an idempotency key or a lease, or needs the key's
+    /// previous version.
+    /// </summary>
     public static bool TryRead(ReadOnlyMemory<byte> command, out BatchedPut put)
     {
         put = default;

@@ -39,8 +39,8 @@ internal ref struct RequestCost
         (_index, _revision, _keysLeft, _bytesLeft) = (index, revision, maxKeys, maxBytes);
 
     /// <summary>
-    /// True for <see cref="IsExcessive"/>, which measures reads of old revisions and may read the disk. False for the quick estimate of
-    /// <see cref="IsExpensiveWrite"/>, in which either counts as over the limit.
+    /// True for the thorough estimate of <see cref="IsExcessive"/>, which scans old revisions and may read the disk. False for the quick
+    /// estimate of <see cref="IsExpensiveWrite"/>, which treats a transaction that needs an old revision or the disk as over the limit.
     /// </summary>
     private bool ScansHistory { get; init; }
 
@@ -91,7 +91,8 @@ internal ref struct RequestCost
     {
         var compares = txn.Compares.Count();
 
-        // Each comparison of a transaction above etcd's usual limit is charged one extra key.
+        // A comparison normally costs only the keys that it visits. Above etcd's usual operation limit, each costs one more key, so that
+        // very many comparisons of empty ranges are not free.
         if (compares > TxnFields.OperationLimit) _keysLeft -= compares;
         foreach (var compare in txn.Compares)
             if (!TryAdd(compare.Interval, limit: 0, compare.ReadsValues))
@@ -130,13 +131,13 @@ internal ref struct RequestCost
     {
         var readsValues = !range.CountOnly && (!range.KeysOnly || range.SortTarget == SortTarget.Value);
 
-        // For a sorted, filtered or historical range in a write, every member loads up to twice the limit in keys, even if it builds no
-        // response.
+        // In a transaction that writes (_revision is Newest), a sorted, filtered or historical range with a limit buffers up to twice that
+        // many keys. Every member does so, even if it builds no response, so the keys must fit into memory.
         if (ScansHistory && _revision == IKeyReader.Newest && (!range.IsInKeyOrder || range.Revision > 0)
             && range.Limit > 0 && !FitsIntoMemory(range))
             return false;
 
-        // The range may also visit the keys that the transaction has put.
+        // The range may also visit the keys that the transaction has put before it.
         if (!range.Interval.IsSingle) _keysLeft -= _puts;
         if (readsValues) _bytesLeft -= range.Interval.IsSingle ? _largestPutBytes : _putBytes;
 
@@ -151,7 +152,7 @@ internal ref struct RequestCost
     {
         if (!interval.IsSingle) _ranges++;
 
-        // Do not look up a single key, because that would cost as much as the operation itself.
+        // The quick estimate charges a single key without looking it up, because the lookup would cost as much as the operation itself.
         if (interval.IsSingle && !readsValues && !ScansHistory)
         {
             _keysLeft--;
@@ -192,7 +193,8 @@ internal ref struct RequestCost
             if (--_keysLeft < 0 || _bytesLeft < 0) return false;
         }
 
-        // Do not count the longest history scan. Otherwise, a single read of a long history could exceed the limit.
+        // Charge the old versions that the scans have skipped, except for the scan that skipped the most. A transaction with only one read
+        // of a long history therefore never exceeds the limit for that reason.
         _keysLeft -= Math.Min(scan.SkippedVersions, _maxSkippedVersions);
         _maxSkippedVersions = Math.Max(scan.SkippedVersions, _maxSkippedVersions);
         return _keysLeft >= 0 && _bytesLeft >= 0;

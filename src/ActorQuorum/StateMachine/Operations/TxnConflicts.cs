@@ -73,8 +73,9 @@ internal sealed class TxnConflicts
     }
 
     /// <summary>
-    /// Only one branch runs, so the marks of the first are removed while the second is visited. The smaller branch goes first. A write is
-    /// then unmarked at most a logarithmic number of times, however deeply it is nested.
+    /// Marks the writes of both branches, and returns false on a conflict. The two branches cannot conflict with each other, so the first
+    /// one's marks are removed while the second is visited, and restored afterwards. Visiting the smaller branch first limits how often a
+    /// deeply nested write is unmarked to a logarithmic number.
     /// </summary>
     private bool TryMark(TxnBody txn)
     {

@@ -9,7 +9,10 @@ namespace ActorQuorum.StateMachine.Operations;
 /// </summary>
 internal struct TxnShape
 {
-    /// <summary>A branch with more operations that return keys counts as <see cref="HasVariableCost"/>.</summary>
+    /// <summary>
+    /// If more operations than this in one branch return keys, the txn counts as <see cref="HasVariableCost"/>, because the stored values
+    /// can be large.
+    /// </summary>
     private const int MaxUncountedValues = 2;
 
     /// <summary>
@@ -18,7 +21,9 @@ internal struct TxnShape
     /// </summary>
     public int Width { get; private set; }
 
-    /// <summary>The largest number of nested txns in the branches that lead to one operation.</summary>
+    /// <summary>
+    /// The number of nested txns that counts against the limit: those in one branch, plus the highest <see cref="Nesting"/> among them.
+    /// </summary>
     public int Nesting { get; private set; }
 
     /// <summary>The puts in all branches.</summary>
@@ -33,7 +38,10 @@ internal struct TxnShape
     /// <summary>Whether a comparison or an operation is invalid.</summary>
     public bool HasInvalidPart { get; private set; }
 
-    /// <summary>Whether the txn or a nested txn has no operations, or any operation other than a serializable range.</summary>
+    /// <summary>
+    /// Whether the txn must be linearizable. That is the case unless it has operations and all of them are serializable ranges. The same
+    /// rule applies to each nested txn.
+    /// </summary>
     public bool NeedsQuorum { get; private set; }
 
     /// <summary>Whether the cost depends on the stored data, unlike that of a compare-and-swap.</summary>

@@ -46,7 +46,8 @@ internal sealed class OutcomeParts
     /// <summary>Adds the part in a log entry. Returns the batch if this is its last part, and otherwise null.</summary>
     public OutcomeBatch? Add(long index, ReadOnlyMemory<byte> request)
     {
-        // A new leader can replace the last parts of a batch, which then has no effect.
+        // Unless the previous entry was a part of an incomplete batch, drop the collected parts. A new leader can overwrite the last parts
+        // of a batch, which then has no effect.
         if (!IsOpenAt(index - 1)) _parts.Clear();
         var position = 0;
         if (!Varint.TryRead(request.Span, ref position, out var before) || !Varint.TryRead(request.Span, ref position, out var after)

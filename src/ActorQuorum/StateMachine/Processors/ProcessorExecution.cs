@@ -19,8 +19,8 @@ internal sealed class ProcessorExecution(IKeyIndex index, long revision, Process
     public bool HasChanged { get; private set; }
 
     /// <summary>
-    /// Whether the index is a scratch copy (see <see cref="ProcessorDraft"/>). Otherwise the writes go to the store, and every member must
-    /// get the same result.
+    /// Whether the index is a scratch copy (see <see cref="ProcessorDraft"/>), on which the leader computes the writes that it then logs.
+    /// Otherwise the handler writes directly to the store, as older feature levels require, and every member must get the same result.
     /// </summary>
     public bool IsDraft { get; init; }
 
@@ -55,8 +55,8 @@ internal sealed class ProcessorExecution(IKeyIndex index, long revision, Process
     }
 
     /// <summary>
-    /// Prevents handlers from sending requests. A request to the handler's own node would deadlock, and a request to another node
-    /// would be sent once by every member.
+    /// Prevents handlers from sending requests. A request to the handler's own node would deadlock, and any other request would be
+    /// duplicated, because several members run the same handler.
     /// </summary>
     /// <exception cref="InvalidOperationException">A handler is running on this thread.</exception>
     public static void ThrowIfInHandler()
@@ -82,9 +82,11 @@ internal sealed class ProcessorExecution(IKeyIndex index, long revision, Process
         }
         catch (Exception e) when (IsDraft || e is not (OutOfMemoryException or InsufficientExecutionStackException))
         {
-            // Running out of memory or stack depends on the machine, so outside a draft the filter above lets those exceptions stop the
-            // node.
+            // Running out of memory or stack depends on the machine. Outside a draft, rejecting the command for that reason would make the
+            // members diverge, so the filter above lets those exceptions stop the node.
             if (transaction.ExceededLimit is { } overrun) return ProcessorRejection.RejectedByHandler(name, overrun);
+
+            // Stored data could not be read, which is not the handler's fault. Execute rethrows that failure.
             if (transaction.Unavailable is not null) return null;
             if (e is ProcessorException) return ProcessorRejection.RejectedByHandler(name, e.Message);
             processors.ReportFailure(name, logIndex, e);

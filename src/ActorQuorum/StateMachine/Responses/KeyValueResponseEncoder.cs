@@ -96,7 +96,8 @@ internal static class KeyValueResponseEncoder
         var size = GetTrailerSize(hasMore, count);
         var remaining = keysToReturn;
 
-        // Each key is visited twice: once to compute the size, and once to encode it.
+        // ReadMeter tracks a read's work, so that a long read can be moved to another thread. Each key is visited twice: once to compute
+        // the size, and once to encode it.
         ReadMeter.Expect(2L * keysToReturn);
 
         // Cache a small page of keys from the first pass, because decoding it from the SSTables twice would cost more.

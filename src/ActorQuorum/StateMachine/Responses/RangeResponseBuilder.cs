@@ -26,7 +26,8 @@ internal static class RangeResponseBuilder
     public static EncodedResponse? Encode(
         IKeyReader index, in RangeFields fields, long revision, long sizeLimitBytes, MemoryBudget? memory, bool isQuery = true)
     {
-        // Kubernetes reads each later page of a list at the revision of the first.
+        // Kubernetes reads each later page of a list at the revision of the first page. If the keys at that revision can be counted
+        // cheaply, such a page is encoded directly, without scanning the rest of the range.
         var isHistoricalPage = revision != IKeyReader.Newest && isQuery && fields.IsInKeyOrder && !fields.Interval.IsSingle;
         var historicalCount = isHistoricalPage ? index.TryCount(fields.Interval, revision) : null;
         if ((revision != IKeyReader.Newest && historicalCount is null) || !fields.IsInKeyOrder)
@@ -84,14 +85,16 @@ internal static class RangeResponseBuilder
             memory.ReturnResponse(sizeBytes);
         }
 
-        // As in etcd, the limit is applied before sorting if the request has neither a sort order nor revision bounds.
+        // As in etcd, the limit is applied before sorting if the request has a sort target but neither a sort order nor revision bounds.
+        // The same holds trivially if no sort is needed.
         var isSorted = fields.SortTarget != SortTarget.Key || fields.SortOrder == SortOrder.Descending;
         var isLimitedFirst = !isSorted || (fields.SortOrder == SortOrder.None && !fields.HasRevisionBounds);
         var capacity = hasMore ? (int)Math.Min(matches, isLimitedFirst ? fields.Limit + 1 : (2 * fields.Limit) + SpareKeys) : matches;
         var workBytes = capacity * (VersionSort.GetBytesPerKey(fields.SortTarget) + (loadedBytes / Math.Max(1, matches)));
 
-        // A query always charges the sort buffer to the budget. A replicated command does so only if its size is already known and its
-        // response is large, because only then can it give up without affecting the result.
+        // A query always charges the sort buffer to the budget, and gives up if it does not fit. A replicated command may give up only if
+        // that cannot change its result: the response size is already known (!hasMore), and the response is too large to be remembered for
+        // retries. It is charged only if its keys come from SSTables (loadedBytes).
         var budget = isQuery || (loadedBytes > 0 && !hasMore && sizeBytes > MemoryBudget.SmallBytes) ? memory : null;
         if (budget?.TryReserveResponse(workBytes) == false) return new EncodedResponse(isQuery ? workBytes : sizeBytes, default);
         try

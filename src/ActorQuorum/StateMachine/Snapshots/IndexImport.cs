@@ -75,6 +75,9 @@ internal sealed class IndexImport(
     }
 
     /// <inheritdoc cref="SortedRunWriter.Dispose"/>
+    /// <summary>
+    /// Allows the new files to be garbage-collected. If they are to be used, the published state must already refer to them.
+    /// </summary>
     public void Release() => _writer.Dispose();
 
     private void BeginKey(KeyVersion newest)

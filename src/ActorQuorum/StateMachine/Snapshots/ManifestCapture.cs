@@ -49,11 +49,12 @@ internal sealed class ManifestCapture(StateHeader header, KeyIndexRoot index, lo
 
     public void OnCommitted(SnapshotReferences references)
     {
-        // A snapshot received from the leader may have started to use some of the files.
+        // The code below retires the value files that the manifest does not list, so that they are deleted. Skip it if a snapshot received
+        // from the leader has started to reuse existing files.
         if (store?.Files.HoldCount != _holdCount) return;
 
-        // A full rewrite is not installed in the live state if a merge has completed in the meantime. The state then keeps its old
-        // SSTables, which can refer to value files that the manifest lacks.
+        // Also skip it after a full rewrite. If a background merge has completed in the meantime, the live index does not adopt the
+        // rewritten SSTables, and its own may refer to value files that the manifest lacks.
         if (_rewritesAll == true) return;
 
         foreach (var file in _sealedValueFiles.Where(file => !references.Files.Contains(file.Number))) file.State = ValueFileState.Retired;
@@ -66,8 +67,8 @@ internal sealed class ManifestCapture(StateHeader header, KeyIndexRoot index, lo
     }
 
     /// <summary>
-    /// Whether to rewrite the whole index instead of flushing. That is the case if the flush and the manifest do not fit on the disk, and
-    /// the keys that survive compaction need less space than those.
+    /// Whether to merge all layers into new SSTables instead of flushing only the memtables. That is the case if the flush and the manifest
+    /// do not fit on the disk, and a full rewrite, which drops the compacted versions, would be smaller than they are.
     /// </summary>
     private bool MustRewriteAll()
     {
@@ -80,7 +81,8 @@ internal sealed class ManifestCapture(StateHeader header, KeyIndexRoot index, lo
     /// <summary>Begins the next flush. Returns null once every layer can be listed in the manifest.</summary>
     private MergeStep? BeginStep()
     {
-        // A rewrite may use as much of the disk reserve as the manifest that it replaces.
+        // The disk reserve is space that normal writes must leave free. A negative KeptFreeBytes lets the rewrite use part of it: as much
+        // as writing the manifest may use.
         if (_rewritesAll == true && _layers == index.Older)
         {
             var keptBytes = store!.Options.ManifestReserveBytes - store.Options.IndexReserveBytes;
@@ -105,6 +107,10 @@ internal sealed class ManifestCapture(StateHeader header, KeyIndexRoot index, lo
         _step = null;
     }
 
+    /// <summary>
+    /// Whether a layer must be written to SSTables. That applies to a memtable, and to a range tombstone at a feature level whose manifest
+    /// cannot list one.
+    /// </summary>
     private bool NeedsFlush(ILayer layer) => layer is Memtable || (layer is RangeTombstone && header.Level < FeatureLevel.BoundedSteps);
 
     private SSTableManifest CreateManifest(LayerStack layers)

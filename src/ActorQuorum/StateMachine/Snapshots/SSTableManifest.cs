@@ -12,7 +12,7 @@ namespace ActorQuorum.StateMachine.Snapshots;
 /// <param name="Header">The snapshot header.</param>
 /// <param name="Runs">The layers of the LSM tree.</param>
 /// <param name="Sizes">The size of their content.</param>
-/// <param name="MeasuredAt">See <see cref="KeyIndexRoot.MeasuredAt"/>.</param>
+/// <param name="MeasuredAt">The compaction revision at which the size of the history in <paramref name="Sizes"/> was measured.</param>
 /// <param name="KeysByLease">The number of keys of each lease that has any.</param>
 internal sealed record SSTableManifest(
     StateHeader Header, LayerStack Runs, KeySizes Sizes, long MeasuredAt, Dictionary<long, int> KeysByLease) : IFileList
@@ -24,8 +24,9 @@ internal sealed record SSTableManifest(
     public long AgreedIndex { get; init; }
 
     /// <summary>
-    /// Whether a member whose snapshot has this log index and revision can catch up by receiving only the later versions. That is
-    /// impossible once compaction has dropped tombstones that the member still needs.
+    /// Whether a member whose snapshot has this log index and revision can catch up by receiving only the later versions. Its snapshot must
+    /// have the same history (see <see cref="AgreedIndex"/>), and must not be ahead of this one. It must also be recent enough that
+    /// compaction has dropped no tombstone that the member needs, among either the ordinary keys or the separately compacted journal keys.
     /// </summary>
     public bool CanSendIncrementally(long index, long revision) =>
         AgreedIndex > 0 && index >= AgreedIndex && revision >= Header.Compacted && revision <= Header.Revision
@@ -43,6 +44,8 @@ internal sealed record SSTableManifest(
             DiskBytes = source.ReadNumber(), LatestDiskBytes = source.ReadNumber(), MinDiskBytes = store.Options.InlineBytes + 1,
         };
         var runs = header.HasLayers ? LayerSerializer.Read(source) : LayerSerializer.ReadWholeFiles(source);
+
+        // A layer's NetKeys is the number of keys that it creates, minus the number that it deletes.
         if (runs.Files.IsEmpty || runs.All.Sum(layer => (long)layer.NetKeys) != header.LiveKeyCount)
             throw source.CorruptionError($"its index files do not have the {header.LiveKeyCount} keys that the header says");
 
@@ -99,7 +102,8 @@ internal sealed record SSTableManifest(
         foreach (var corruptLocation in Array.FindAll(
             repaired.List(), corruptLocation => files.Contains(ValueFiles.GetNumber(corruptLocation))))
         {
-            // List every repaired copy, because a merge that is still running may have stored a reference to any of them.
+            // A copy can become corrupt and be repaired again. List the whole chain of copies, because a merge that is still running may
+            // have stored a reference to any of them.
             for (var from = corruptLocation; repaired.FindCopy(from) is { } copy; from = copy)
             {
                 sink.WriteNumbers(from, copy);

@@ -62,7 +62,8 @@ internal sealed class SnapshotImport(SnapshotReader source, StateHeader header, 
                 var same = known?.ModRevision == revision ? known : null;
                 var inlineBytes = CopyVersion(references, same);
 
-                // The restore can share a version with the current state only if it is the key's only version there.
+                // Estimate the restore's memory. It can reuse the current state's object for a version only if that is the key's newest
+                // version and has no predecessor (Older).
                 RestoreBytes += SharedVersionBytes + (isNewest && same is { Older: null } ? 0 : NewVersionBytes + inlineBytes);
                 onProgress();
             }

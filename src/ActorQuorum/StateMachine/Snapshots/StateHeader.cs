@@ -84,7 +84,8 @@ internal readonly record struct StateHeader(byte Format, int Level, long Revisio
         if (level > supportedLevel)
             throw source.NewerFormatError($"the state has feature level {level}, but this release supports only level {supportedLevel}");
 
-        // Each format is valid only from the feature level that introduced it.
+        // Each format is valid only from the feature level that introduced it. The last term checks the manifest prefix, which must be
+        // FormatWithManifest below the BoundedSteps level, and FormatWithLayers from that level on.
         if ((level == FeatureLevel.Initial && first >= FormatWithGaps)
             || (level < FeatureLevel.LeaseTimes && first >= FormatWithLeaseTimes)
             || (level < FeatureLevel.WriteSessions && first >= FormatWithWrites)

@@ -30,9 +30,9 @@ internal sealed class ValueImport(ValueStore? values, KeyIndexRoot? current)
         current is { HasFiles: false } index && index.TryFind(key, out var found) ? found.Newest : null;
 
     /// <summary>
-    /// Whether a version of the current state can be reused as the only version of a restored key. It must have no predecessor, because
-    /// each state truncates its own version lists when it compacts. It must also have the same value location, because a value elsewhere
-    /// may be corrupt or discarded.
+    /// Whether a version of the current state can be reused as the only version of a restored key. It must have no predecessor
+    /// (<see cref="KeyVersion.Older"/>), because the restored state would otherwise inherit that history. Its value must also be at the
+    /// same location, because a copy elsewhere may be corrupt or about to be deleted.
     /// </summary>
     public static bool CanShare(KeyVersion known, KeyVersion restored) =>
         known.Older is null && known.Crc == restored.Crc

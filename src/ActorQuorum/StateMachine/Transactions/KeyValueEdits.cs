@@ -17,7 +17,8 @@ internal static class KeyValueEdits
     private const int KeyBytesPerBatch = 1 << 20;
 
     /// <summary>
-    /// Puts a key. Returns null and changes nothing if <c>ignore_value</c> or <c>ignore_lease</c> is set for a missing key.
+    /// Puts a key. Returns null and changes nothing if <c>ignore_value</c> or <c>ignore_lease</c> is set for a missing key. Set
+    /// <paramref name="isFinal"/> only if the put will never be rolled back, which lets the index update the key in place.
     /// </summary>
     public static EncodedResponse? Put(IKeyIndex index, in PutFields fields, long revision, MemoryBudget? memory, bool isFinal = false)
     {

@@ -79,7 +79,8 @@ internal sealed class TxnPath
 
             _hasWrites |= operation.Kind is TxnOperationKind.Put or TxnOperationKind.DeleteRange;
 
-            // Any operation after the first, and any range, can fail midway because it needs to read an SSTable.
+            // Reading an SSTable can fail. That leaves a partial write if an earlier operation has run, or if this operation covers several
+            // keys. The next line covers the other cases listed in MayFail.
             _canFailMidway |= Operations > 0 || !traits.IsOnOneKey;
             _canFailMidway |= traits.ReturnsKeys || (operation.Kind == TxnOperationKind.Put && traits.DependsOnState);
             Operations++;

@@ -72,7 +72,10 @@ internal sealed record AlarmSet(ImmutableSortedSet<ActiveAlarm> Activated, Immut
     /// <summary>Encodes the alarms deterministically: equal sets produce identical bytes.</summary>
     public byte[] Encode() => new StoredAlarms { Activated = { Activated.Select(Store) }, Raised = { Raised.Select(Store) } }.ToByteArray();
 
-    /// <summary>Returns a rejection if an alarm blocks the request. Requests that can only free space are always permitted.</summary>
+    /// <summary>
+    /// Returns a rejection if an alarm blocks the request, and otherwise null. Administrative requests and those that free space are always
+    /// permitted. A CORRUPT alarm blocks all others, and a NOSPACE alarm blocks those that need space.
+    /// </summary>
     public Rejection? Restrict(CommandKind kind, ReadOnlyMemory<byte> request)
     {
         if (IsEmpty || kind is CommandKind.Alarm or CommandKind.ClusterAlarm or CommandKind.Auth or CommandKind.HashKV

@@ -38,7 +38,10 @@ internal sealed class KeyValueView(
     /// <summary>Whether the store has been compacted since the view was created.</summary>
     public bool WasCompactedSince => compacted.Watermark != Watermark;
 
-    /// <summary>Whether a later compaction may have removed old versions from this view.</summary>
+    /// <summary>
+    /// Whether a later compaction may have removed old versions from this view. That happens only with a purely in-memory index, which
+    /// frees versions in place.
+    /// </summary>
     public bool MayLackVersions => WasCompactedSince && Index.LosesCompactedVersions;
 
     public IKeyReader Keys { get; } = index;
@@ -70,9 +73,11 @@ internal sealed class KeyValueView(
     /// <param name="onHashed">For a HashKV request, receives the size of each hashed piece. It can block or throw.</param>
     public CommandResult Query(ReadOnlyMemory<byte> query, Action<long>? onHashed = null)
     {
+        // Keep the index's SSTables (Older) from being deleted during the read. A read that may use only the cache does not need them.
         using var files = DiskReads.AreForbidden ? null : Index.Older.Pin();
 
-        // Charge large scans to the memory budget: a scan holds a block of each LSM run, and the blocks of very long keys are large.
+        // A scan holds a few blocks of each LSM run in memory, and blocks with very long keys are large. In that case, charge them to the
+        // memory budget.
         var cursorBytes = Math.Min(Index.Older.CursorBytes, memory.MaxBytes / 2);
         if (cursorBytes <= MaxUncountedCursorBytes || !Scans(query)) return Execute(query, onHashed);
         if (!memory.TryReserve(cursorBytes)) return Rejection.NoMemoryFor(cursorBytes, memory.MaxBytes).At(Revision);
@@ -163,7 +168,8 @@ internal sealed class KeyValueView(
             return Rejection.Compacted.At(Revision);
         }
 
-        // Exempt a single-key read from the work limit, because the request size limit already bounds the size of a value.
+        // ReadMeter limits the work that a read may do on a shared thread. Exempt a single-key read, because the request size limit already
+        // bounds the size of a value.
         if (fields.Interval.IsSingle && readRevision == IKeyReader.Newest) ReadMeter.RemoveLimit();
         var result = RangeResponseBuilder.Encode(Keys, fields, readRevision, responseLimitBytes, memory);
 

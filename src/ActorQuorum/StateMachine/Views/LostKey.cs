@@ -39,7 +39,9 @@ internal sealed record LostKey(KeyVersion Version, bool IsCurrent)
         return name.ToString();
     }
 
-    /// <summary>Whether a read of the view can return this version. Also true if the index is currently unreadable.</summary>
+    /// <summary>
+    /// Whether a read of the view can return this version. If the index is currently unreadable, it errs on the safe side and returns true.
+    /// </summary>
     public static bool IsInUse(KeyValueView view, StoredValue value) =>
         value is KeyVersion version && IsVisible(view, version, Math.Max(version.ModRevision, view.Watermark.For(version.Key)));
 

@@ -27,7 +27,10 @@ internal sealed record PublishedState(
     /// <summary>The size of the keys that <see cref="SizeBytes"/> does not include.</summary>
     public long UncountedBytes { get; init; }
 
-    /// <summary>The approximate memory usage.</summary>
+    /// <summary>
+    /// The approximate memory usage: everything except the keys, plus the keys in the active memtable (<c>TreeBytes</c>) and in the
+    /// memtables that are waiting to be flushed (<c>Older.MemoryBytes</c>).
+    /// </summary>
     public long MemoryBytes =>
         SizeBytes + UncountedBytes - View.Keys.Sizes.TotalBytes + View.Index.TreeBytes.Keys + View.Index.Older.MemoryBytes;
 
@@ -39,19 +42,22 @@ internal sealed record PublishedState(
     {
         get
         {
-            // Without incremental merges, all keys are rewritten while their old copy still exists.
+            // Without SSTables, or at a feature level that cannot merge them one file at a time, a snapshot or a merge rewrites all keys
+            // before it deletes the previous files. The keys then count twice.
             var index = View.Index;
             if (!index.HasFiles || View.Level < FeatureLevel.BoundedSteps) return StoreBytes + SizeBytes + UncountedBytes;
 
-            // Leases, users and the like are stored in the snapshot, of which two exist while a new one is written.
+            // Leases, users and the like are stored in the snapshot, and two snapshots exist while a new one is written. StepBytes is the
+            // temporary space that one step of a merge needs.
             var otherBytes = SizeBytes + UncountedBytes - index.Sizes.TotalBytes;
             return index.Sizes.DiskBytes + index.StoredKeyBytes + index.Older.StepBytes + (2 * otherBytes);
         }
     }
 
     /// <summary>
-    /// The memory of the keys that the newest revision has deleted, once everything else is compacted. Only compacting a later revision can
-    /// free it, so it must not prevent the write that would create that revision.
+    /// The memory of the keys that the newest revision has deleted, if the history is already compacted up to that revision, and otherwise
+    /// zero. Only a compaction to a later revision can free it, and that takes another write. The quota check must therefore ignore this
+    /// memory, or a full store could never accept that write.
     /// </summary>
     public long PinnedBytes =>
         View.Compacted == View.Revision && !IsFreeing ? View.Keys.Sizes.TotalBytes - View.Keys.Sizes.LatestBytes : 0;

@@ -24,7 +24,9 @@ internal sealed class StartupAuthGuard
     private readonly List<(LogPosition Entry, AuthChange Change)> _changes = [];
     private readonly bool _logAddsUser;
 
-    /// <summary>The auth position that the first leader reported. Null until then.</summary>
+    /// <summary>
+    /// The auth position (a log position at or after the last auth change) that the first leader reported. Null until then.
+    /// </summary>
     private volatile StrongBox<LogPosition>? _leaderEntry;
 
     /// <summary>The latest auth position that any member has reported.</summary>
@@ -70,9 +72,9 @@ internal sealed class StartupAuthGuard
     }
 
     /// <summary>
-    /// Whether authentication is disabled in the applied state, but may be enabled in the cluster: either another member has reported it,
-    /// or the cluster has users and may have committed entries while the node was down. This is never true in a cluster that has never had
-    /// a user.
+    /// Whether authentication is disabled in the applied state, but may be enabled in the cluster. Either another member has reported an
+    /// auth position that this node has not applied, or the node may have missed entries while it was down and users exist (in its state or
+    /// in its pending log), which enabling requires. This is never true in a cluster that has never had a user.
     /// </summary>
     public bool MayHaveMissedEnable(PublishedState state, bool mayHaveMissedEntries)
     {
@@ -119,8 +121,8 @@ internal sealed class StartupAuthGuard
     private bool IsLocked(PublishedState state) => IsPending(_lastEnableOrDisable, state) || IsPending(LeaderEntry, state);
 
     /// <summary>
-    /// Whether a log entry has yet to be applied. Terms never decrease along the log, so if an earlier applied entry has a higher term, a
-    /// new leader has overwritten this one.
+    /// Whether a log entry has yet to be applied. An entry whose term is below the last applied term never will be, because terms never
+    /// decrease along the log, so a new leader must have overwritten it.
     /// </summary>
     private static bool IsPending(LogPosition command, PublishedState state) =>
         state.AppliedIndex < command.Index && state.AppliedTerm <= command.Term;

@@ -5,8 +5,8 @@ using ActorQuorum.StateMachine.Mvcc;
 namespace ActorQuorum.StateMachine.Watches;
 
 /// <summary>
-/// Reads the store's changes in revision order for a <see cref="Watch"/>. If the start revision is in the older layers of the LSM tree, it
-/// reads to the end of those layers, and otherwise it reads the in-memory history.
+/// Reads the store's changes in revision order for a <see cref="Watch"/>. If the start revision is in the older layers of the LSM tree
+/// (<see cref="WatchSource.Older"/>, mostly SSTables), it reads to the end of those layers, and otherwise it reads the in-memory history.
 /// </summary>
 /// <remarks>
 /// Changes are ordered by revision, so a watch on a few rarely changed keys would have to read the changes of all other keys too. After
@@ -147,6 +147,10 @@ internal struct ChangeReader : IDisposable
     private readonly LayerStack? FindMemtable() =>
         _published is KeyIndexRoot root && root.History == _source.History ? new([new Memtable(root)]) : null;
 
+    /// <summary>
+    /// Whether the same transaction may have both put and deleted this key. In memory, the link to the previous version shows that. In the
+    /// older layers, it is possible only if the last change is a delete or creates the key.
+    /// </summary>
     private readonly bool MayHaveOpposite(KeyVersion last) =>
         ReadsFiles ? !last.IsLive || last.CreateRevision == last.ModRevision : last.Older?.ModRevision == last.ModRevision;
 
@@ -163,6 +167,9 @@ internal struct ChangeReader : IDisposable
     {
         if (change is null || !_options.Includes(change)) return null;
         var before = change.ModRevision - 1;
+
+        // Look the previous version up only if the client wants it, the older layers can have it (ShadowsLive means that the key exists
+        // there), and the change is not already linked to it.
         var needsPrevious = !_options.SkipsPrevious && (ReadsFiles || change.ShadowsLive) && change.At(before) is null;
         return needsPrevious && _source.Older.Find(change.Key, before) is { IsLive: true } previous ? change.WithOlder(previous) : change;
     }

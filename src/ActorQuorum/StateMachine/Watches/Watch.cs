@@ -87,8 +87,8 @@ internal sealed class Watch : IDisposable
         var history = source.History;
         using var reader = new ChangeReader(source, start, Options, _hub.Published);
 
-        // A start revision that a restore has skipped means that the client may have seen changes that are lost. Check after creating the
-        // reader, so that it cannot pass a gap that was added in between.
+        // If a restore has skipped the start revision, the client may have seen changes that were lost, so cancel the watch. This check
+        // comes after the reader is created, so that it sees every gap that the reader could cross.
         if (history.Gaps.InvalidatesWatchFrom(_startRevision)) return WatchState.Compacted;
         var (revision, latest, versions, sizeBytes, loadedBytes) = (start - 1, reader.Latest, 0, 0L, 0L);
         while (source.Retained.For(Options.Keys) <= start && reader.MoveNext())
@@ -125,6 +125,9 @@ internal sealed class Watch : IDisposable
         }
 
         NextRevision = Math.Max(start, latest + 1);
+
+        // More remains if a limit stopped the loop, or if the reader covered only the older LSM layers and the in-memory history has later
+        // revisions.
         return latest < reader.Latest || (reader.ReadsFiles && latest < history.Revision) ? WatchState.Behind : WatchState.UpToDate;
     }
 
@@ -152,7 +155,11 @@ internal sealed class Watch : IDisposable
     /// <summary>Returns a cursor with the same options and position. It needs no disposal, and cannot wait.</summary>
     public Watch Copy() => new(_hub, Options, from: 0, now: NextRevision - 1) { OnReady = static () => { }, IsCopy = true };
 
-    /// <summary>Returns why the watch cannot continue, if that is known without reading.</summary>
+    /// <summary>
+    /// Returns why the watch cannot continue, or null if no reason is known without reading. It is closed if the hub has stopped or has
+    /// unregistered it (it then has no <see cref="Group"/>). It is compacted if its start revision was already compacted, or was skipped by
+    /// a restore.
+    /// </summary>
     public WatchState? GetTerminalState() =>
         _hub.IsStopped || (Group is null && !IsCopy) ? WatchState.Closed
         : (_wasCompacted && !IsCopy) || _hub.Source.History.Gaps.InvalidatesWatchFrom(_startRevision) ? WatchState.Compacted

@@ -6,7 +6,10 @@ using ActorQuorum.StateMachine.Mvcc;
 
 namespace ActorQuorum.StateMachine.Watches;
 
-/// <summary>Where watches read changes from: the in-memory history, and the older layers of the LSM tree.</summary>
+/// <summary>
+/// Where watches read changes from: the in-memory history of the active memtable, and the layers of the LSM tree below it
+/// (<paramref name="Older"/>).
+/// </summary>
 internal sealed record WatchSource(KeyHistory History, CompactedRevision Compacted, LayerStack Older)
 {
     /// <summary>
@@ -94,8 +97,8 @@ internal sealed class WatchHub(KeyHistory history, CompactedRevision compacted) 
     /// </summary>
     /// <param name="revision">The current revision.</param>
     /// <param name="isExact">
-    /// Whether to retain nothing when all watches are up to date. This matters with value files, because a few deletes can pin any amount
-    /// of disk space.
+    /// Whether to retain no history when all watches are up to date, instead of always <see cref="RetainedBytes"/>. Use it if large values
+    /// are stored in files, because a few small delete events could otherwise keep any number of those values on the disk.
     /// </param>
     public long GetOldestNeeded(long revision, bool isExact = false)
     {
@@ -104,7 +107,10 @@ internal sealed class WatchHub(KeyHistory history, CompactedRevision compacted) 
         return Math.Min(Holds.Oldest, isExact ? Math.Max(recent, FindRevisionReadByAll()) : recent);
     }
 
-    /// <summary>Returns a revision that all watches have read, or zero if that cannot be determined without blocking.</summary>
+    /// <summary>
+    /// Returns a revision that all watches have read. Returns zero if that is unknown, because a watch is still reading or another thread
+    /// holds the lock.
+    /// </summary>
     public long FindRevisionReadByAll()
     {
         if (!_gate.TryEnter()) return 0;
@@ -252,7 +258,8 @@ internal sealed class WatchHub(KeyHistory history, CompactedRevision compacted) 
             _found.Clear();
         }
 
-        // Revisions were skipped, or compacted before they could be matched. Wake every watch, so that each can check its position.
+        // If revisions were compacted before they could be matched, or were skipped by a restore, any watch may be affected. Wake them all,
+        // so that each can check its own position.
         if (source.Retained.Highest > first || source.History.Gaps.HasEndBetween(first, matchedRevision)) WakeAll(woken);
         Volatile.Write(ref _matchedRevision, matchedRevision);
     }

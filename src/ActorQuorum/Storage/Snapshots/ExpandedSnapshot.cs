@@ -68,6 +68,9 @@ internal sealed class ExpandedSnapshot(IFile storedFile, SnapshotFile snapshot, 
         // Clear the progress during the step, so that the next step starts over after an exception.
         var (reader, keys, sink) = _measuring!.Value;
         _measuring = null;
+
+        // Once the keys are measured, add what follows the list of SSTables in the stored snapshot: the rest of the current block, and all
+        // blocks that were not read.
         if (keys.WriteNext(sink, budgetBytes)) _measuring = (reader, keys, sink);
         else _stateBytes = sink.TotalBytes + reader.ReadRest().Length + snapshot.References!.StateBytes - reader.References.StateBytes;
     }
@@ -130,7 +133,7 @@ internal sealed class ExpandedSnapshot(IFile storedFile, SnapshotFile snapshot, 
     private ReferenceReader OpenState() => new(new SnapshotReader(storedFile, snapshot.Path, withHash: false), values);
 
     /// <summary>
-    /// Copies the next block of literal bytes from the stored snapshot, followed by the value that the block refers to, if any.
+    /// Copies the next run (a block of literal bytes) from the stored snapshot, followed by the value that the run refers to, if any.
     /// </summary>
     private void CopyRun(ReferenceReader reader, SnapshotWriter writer)
     {

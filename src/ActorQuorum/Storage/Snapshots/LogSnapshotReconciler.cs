@@ -18,8 +18,8 @@ internal static class LogSnapshotReconciler
     {
         SnapshotMetadata metadata = snapshot?.Header.Metadata ?? SnapshotMetadata.None;
 
-        // The base is the entry just before the log's first. Its term is known only if a record says that a snapshot replaced the earlier
-        // entries.
+        // The base is the entry just before the log's first entry. If the log does not start at entry 1, a log record about a snapshot must
+        // have supplied the base's term. Term zero therefore means that log files are missing.
         if (group.Base is { Index: > 0, Term: 0 })
         {
             throw new StorageDamagedException(

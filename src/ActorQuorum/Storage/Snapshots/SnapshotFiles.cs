@@ -84,8 +84,8 @@ internal sealed class SnapshotFiles(IFileSystem files, string directory, ulong c
     }
 
     /// <summary>
-    /// Opens a part of a transfer for appending. If an old file of that name is still waiting to be deleted, this method waits for the
-    /// deletion.
+    /// Opens a part (one of the temporary files of a snapshot that is being received) for appending. If an old file of that name is still
+    /// waiting to be deleted, this method waits for the deletion.
     /// </summary>
     public IFile OpenPart(string path)
     {
@@ -121,10 +121,13 @@ internal sealed class SnapshotFiles(IFileSystem files, string directory, ulong c
     }
 
     /// <summary>
-    /// Durably renames a complete, flushed snapshot to its final name, and returns the newest snapshot. If one with the same or a higher
-    /// index exists, the temporary file is deleted instead. A snapshot with the same index is replaced, however, if it has no readers and
-    /// either snapshot refers to value files, because values may have moved.
+    /// Durably renames a complete, flushed snapshot to its final name, and returns the newest snapshot. If a snapshot with the same or a
+    /// higher index exists, the temporary file is deleted instead.
     /// </summary>
+    /// <remarks>
+    /// There is one exception. A snapshot with the same index is replaced if it has no readers and either of the two refers to value files.
+    /// Garbage collection moves values to new files, and the old files can be deleted only once no snapshot refers to them.
+    /// </remarks>
     /// <exception cref="FileHeldException">
     /// Another process keeps one of the files open for longer than <paramref name="maxWait"/>.
     /// </exception>
@@ -215,7 +218,8 @@ internal sealed class SnapshotFiles(IFileSystem files, string directory, ulong c
             IFile file = Files.OpenRead(snapshot.Path);
             _readers[snapshot.Path] = _readers.GetValueOrDefault(snapshot.Path) + 1;
 
-            // Another snapshot with the same index may have replaced the file since the caller chose it.
+            // Use the current entry in _known, because another snapshot with the same index may have replaced the file since the caller
+            // chose it.
             return _known.GetValueOrDefault(snapshot.Path) is { References: not null } current
                 ? new ExpandedSnapshot(file, current, values!)
                 : file;
@@ -298,7 +302,8 @@ internal sealed class SnapshotFiles(IFileSystem files, string directory, ulong c
         if (GetPath(reader.Header.Metadata.Index) != path)
             throw reader.CorruptionError($"its name does not match its content, which ends at entry {reader.Header.Metadata.Index}");
 
-        // The values of a self-contained snapshot are copied into new value files, so first delete any earlier copy.
+        // Loading a self-contained snapshot copies its large values into new value files, so first delete the files that an earlier start
+        // created in that way. Keep them if a newer snapshot was skipped as corrupt, because it may refer to them.
         if (!reader.Header.HasReferences && SkippedCorruption is null) values?.Files.DeleteUnopened();
         IStateRestore restore = beginRestore();
         try

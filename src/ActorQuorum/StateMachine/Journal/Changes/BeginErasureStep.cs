@@ -27,7 +27,8 @@ internal sealed record BeginErasureStep(KeyName Id, bool RequiresOwnership) : IJ
         if (RequiresOwnership && !context.Owns(Id)) return ChangeResult.OtherCluster;
         var exists = context.Find(context.Keys.Head(Id)) is not null;
 
-        // Tell the journal's projections that an ID was erased, because its events could be imported and delivered again.
+        // Count the erasure for the journal's projections. If the ID's events are imported again later, they get new offsets, and the count
+        // tells a projection that it may receive them twice.
         if (exists) ProjectionRetention.CountErasure(context);
         if (RequiresOwnership || exists) context.Put(Id, IdRecord.None with { IsErasing = true });
         return ChangeResult.Done;

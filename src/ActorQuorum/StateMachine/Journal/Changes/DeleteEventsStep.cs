@@ -25,6 +25,7 @@ internal sealed record DeleteEventsStep(KeyName Id, long CreatedAt, long To) : I
     private const int ChecksSnapshotFlag = 4;
 
     /// <inheritdoc cref="IdRecord.DeletedWriter"/>
+    /// <summary>The fingerprint (a short hash) of the actor incarnation that wrote the last deleted event, or zero.</summary>
     public int Writer { get; init; }
 
     /// <summary>
@@ -34,6 +35,9 @@ internal sealed record DeleteEventsStep(KeyName Id, long CreatedAt, long To) : I
     public bool RequiresOwnership { get; init; }
 
     /// <inheritdoc cref="IdRecord.NeedsSnapshot"/>
+    /// <summary>
+    /// Whether a snapshot replaces the deleted events, so that a recovery without that snapshot would produce a wrong state.
+    /// </summary>
     public bool NeedsSnapshot { get; init; }
 
     /// <summary>Whether the step must verify that the snapshot exists in this cluster and journal.</summary>
@@ -79,8 +83,8 @@ internal sealed record DeleteEventsStep(KeyName Id, long CreatedAt, long To) : I
     {
         if (RequiresOwnership && !context.Owns(Id)) return ChangeResult.OtherCluster;
 
-        // The ID's metadata must still be what the sender read. CreatedAt differs if the ID was erased and reused, and is zero if the ID
-        // does not exist.
+        // An erasing step requires that the erasure has begun. Any other step requires the ID that the sender has read: it is not being
+        // erased, it has not been erased and reused (CreatedAt), and it has events up to To. CreatedAt is zero if the ID does not exist.
         var record = context.ReadRecord(Id);
         var isExpectedRecord = To == Erasing ? record.IsErasing : !record.IsErasing && record.CreatedAt == CreatedAt && record.Head >= To;
         if (!isExpectedRecord || record.CreatedAt == 0) return ChangeResult.Outdated;
@@ -93,8 +97,8 @@ internal sealed record DeleteEventsStep(KeyName Id, long CreatedAt, long To) : I
         context.HasChanged = outcome?.HasChanged == true;
         if (copies is not null) ProjectionRetention.Store(context, copies);
 
-        // A step without events always writes the record, in order to wake the live queries of releases that do not support several
-        // clusters.
+        // A step without a Batch or a Trim writes the record even if it is unchanged. Live queries of older releases watch the record's
+        // key, and this write wakes them.
         if (changed != record || outcome is null) context.Put(Id, changed);
         return ChangeResult.Done;
     }

@@ -80,7 +80,8 @@ internal sealed record JournalChange(PersistenceKeys Keys, long ShareId, IJourna
             var reader = new PackedReader(default, request.Span);
             var raftId = reader.FixedNumber();
 
-            // See StampAvailableBytes. A field that is not negative sets no limit.
+            // StampAvailableBytes stores the limit as its bitwise complement, which is negative. Any other value means that there is no
+            // limit.
             var availableBytes = reader.FixedNumber() is < 0 and var inverted ? ~inverted : long.MaxValue;
             var prefix = reader.Text();
             var shareId = reader.FixedNumber();
@@ -135,6 +136,9 @@ internal sealed record JournalChange(PersistenceKeys Keys, long ShareId, IJourna
         {
             HasProjections = hasProjections, AvailableBytes = AvailableBytes,
         };
+
+        // A restored cluster rejects all steps until it is accepted back into the journal, except the step that detaches it from the
+        // journal.
         var isIntendedCluster = (context.Share?.Id ?? 0) == ShareId && !context.IsRestored;
         if (!isIntendedCluster && Step is not DetachRestoredClusterStep) return new(JournalRoutingGuard.Misrouted);
         var result = Step.Apply(context);

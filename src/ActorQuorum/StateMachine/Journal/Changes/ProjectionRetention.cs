@@ -65,8 +65,8 @@ internal static class ProjectionRetention
     }
 
     /// <summary>
-    /// Increments the erasure counter of each slot. An erased persistence ID leaves no trace, so only this counter tells a projection that
-    /// an import may deliver the same events again.
+    /// Increments the erasure counter of each slot. Erasing removes a persistence ID without a trace, so its events could be imported again
+    /// under new offsets. The counter tells a projection that it may then receive them twice.
     /// </summary>
     public static void CountErasure(JournalChangeContext context)
     {

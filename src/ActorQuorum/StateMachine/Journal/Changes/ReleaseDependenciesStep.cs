@@ -13,8 +13,9 @@ internal sealed record ReleaseDependenciesStep(KeyName Id, long CreatedAt) : IJo
     public const int Kind = 2;
 
     /// <summary>
-    /// When an actor deletes its last snapshot on purpose, the <see cref="IdRecord.DeletedTo"/> that the sender has read, and otherwise
-    /// zero. The record stops requiring a snapshot only if it still has that value.
+    /// Lifts the record's requirement for a snapshot, when an actor deletes its last snapshot on purpose. It is the
+    /// <see cref="IdRecord.DeletedTo"/> that the sender has read, so it has no effect if more events have been deleted since. Zero if no
+    /// snapshot was deleted.
     /// </summary>
     public long SnapshotUnneededAt { get; init; }
 

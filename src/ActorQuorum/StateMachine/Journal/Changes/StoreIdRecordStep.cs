@@ -4,7 +4,7 @@ namespace ActorQuorum.StateMachine.Journal;
 
 /// <summary>
 /// A journal step that stores the metadata of a persistence ID (its <see cref="IdRecord"/>) in the cluster that owns the ID. The record is
-/// either copied from the previous owner after a move, or created by an import.
+/// either created by an import, or copied from the previous owner after a sharded journal has reassigned the ID to this cluster.
 /// </summary>
 /// <param name="PersistenceId">The persistence ID. It is needed only if the record has events.</param>
 /// <param name="Id">The persistence ID as it is encoded in keys.</param>
@@ -26,8 +26,9 @@ internal sealed record StoreIdRecordStep(string PersistenceId, KeyName Id, IdRec
         var stored = context.ReadRecord(Id);
         if (IsImport && (stored.Head > 0 || stored.IsErasing)) return ChangeResult.Outdated;
 
-        // Once all records of the ID's slice (its group of persistence IDs) have been copied here, the slice is settled. A late copy is
-        // then ignored, because it could resurrect an ID that has since been erased.
+        // Ignore a copy if the ID is being erased, if the journal is not sharded (Share is null), or if the ID's slice (its group of
+        // persistence IDs) is settled. Settled means that all its records have already been copied here, so a late copy could only
+        // resurrect an ID that has since been erased.
         if (!IsImport && (stored.IsErasing || context.Share?.IsSettled(Slices.Of(Id)) != false)) return ChangeResult.Done;
         if (stored.CreatedAt == 0 || IsImport) Create(context, stored);
         else MergeInto(context, stored);
@@ -35,7 +36,8 @@ internal sealed record StoreIdRecordStep(string PersistenceId, KeyName Id, IdRec
     }
 
     /// <summary>
-    /// Stores the record, and adds the ID to the list of persistence IDs, through which older releases find its earlier events.
+    /// Stores the record, and adds the ID to the journal's list of persistence IDs. For a copy, the list entry includes the highest
+    /// sequence number (the head), which tells older releases that another cluster has earlier events.
     /// </summary>
     private void Create(JournalChangeContext context, IdRecord stored)
     {
@@ -47,16 +49,17 @@ internal sealed record StoreIdRecordStep(string PersistenceId, KeyName Id, IdRec
     }
 
     /// <summary>
-    /// Merges the copied record into the one that a writer created before the copy arrived. The earlier events are adopted only if they end
-    /// at the sequence number from which that writer continued.
+    /// Merges the copied record into the record that an actor created by writing here before the copy arrived. The reference to the
+    /// previous owner's events (<see cref="IdRecord.Earlier"/>) is adopted only if those events end at the sequence number from which the
+    /// actor continued.
     /// </summary>
     private void MergeInto(JournalChangeContext context, IdRecord stored)
     {
         var listEntry = context.Find(context.Keys.Id(Id));
         var earlierHead = listEntry is null ? 0 : Head.DecodeEarlier(listEntry.Key, listEntry.Value.Span);
 
-        // If the writer here started from zero although the copied record has events, those events belong to a different incarnation of the
-        // ID.
+        // Skip a copy that has already been merged. Also skip it if the actor here started from zero although the copy has events, because
+        // those events then belong to a different incarnation of the ID.
         var isOtherIncarnation = earlierHead == 0 && Record.Head > 0;
         if (stored.Earlier is not null || isOtherIncarnation) return;
         var completed = stored with { SnapshotClusters = stored.SnapshotClusters | Record.SnapshotClusters };

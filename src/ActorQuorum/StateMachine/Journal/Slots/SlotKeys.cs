@@ -11,8 +11,8 @@ namespace ActorQuorum.StateMachine.Journal.Slots;
 internal readonly record struct SlotKeys(PersistenceKeys Journal, KeyName Name)
 {
     /// <summary>
-    /// The letter that identifies slot keys. It sorts after <see cref="PersistenceKeys.Data"/>, so a cluster that has only slots counts as
-    /// empty.
+    /// The letter that identifies slot keys. It sorts after the range of events and snapshots (<see cref="PersistenceKeys.Data"/>), so a
+    /// cluster that has only slots counts as having no journal data.
     /// </summary>
     public const char Letter = '~';
 

@@ -60,9 +60,16 @@ internal sealed class MergePlanner(KeyIndexRoot index, ValueStore store)
     public long SpareBytes { get; init; } = long.MaxValue;
 
     /// <inheritdoc cref="MergeStep.IsBounded"/>
+    /// <summary>
+    /// Whether a merge can proceed in steps of one output file each. If false, each merge completes in one step, and needs space for a copy
+    /// of all its inputs.
+    /// </summary>
     public bool IsBounded { get; init; } = true;
 
-    /// <summary>The merges that have started but not finished.</summary>
+    /// <summary>
+    /// The merges that have started but not finished. Each consists of its output run so far, and the remaining inputs directly below that
+    /// run (<c>PendingInputs</c>).
+    /// </summary>
     public IEnumerable<MergeChoice> Unfinished => Enumerable.Range(0, _layers.All.Length)
         .Where(at => _layers.All[at] is SortedRun { PendingInputs: > 0 })
         .Select(at => new MergeChoice(at, ((SortedRun)_layers.All[at]).PendingInputs + 1, IsContinuation: true));
@@ -71,8 +78,8 @@ internal sealed class MergePlanner(KeyIndexRoot index, ValueStore store)
     public long PendingTombstoneBytes => Unfinished.Sum(GetTombstoneBytes);
 
     /// <summary>
-    /// Whether a range tombstone at exactly the MVCC compaction revision cannot be merged, because there is no space to expand it into
-    /// individual tombstones.
+    /// Whether a range tombstone cannot be merged for lack of space, although the history is compacted up to its revision. The deletes at
+    /// exactly the compaction revision are still readable, so a merge would have to expand them into individual tombstones.
     /// </summary>
     public bool HasUnmergeableRangeTombstone => Enumerable.Range(0, _layers.All.Length)
         .Any(at => _layers.All[at] is RangeTombstone rangeTombstone && rangeTombstone.LastRevision == index.Oldest
@@ -105,8 +112,8 @@ internal sealed class MergePlanner(KeyIndexRoot index, ValueStore store)
     }
 
     /// <summary>
-    /// Returns the next merge of a full compaction, or null. If <paramref name="isFinal"/> is true, the merge frees the garbage. Otherwise
-    /// there are too many layers for one step, and it only reduces their number.
+    /// Returns the next merge of a sweep (a merge of all layers), or null. If <paramref name="isFinal"/> is true, the merge frees the
+    /// garbage (the compacted versions). Otherwise there are too many layers for one step, and the merge only reduces their number.
     /// </summary>
     public MergeChoice? ChooseSweep(out bool isFinal)
     {
@@ -134,7 +141,9 @@ internal sealed class MergePlanner(KeyIndexRoot index, ValueStore store)
         return all;
     }
 
-    /// <summary>Whether routine merging is behind, and a planner without disk space limits would find a merge.</summary>
+    /// <summary>
+    /// Whether lack of disk space is holding merges back: there are too many layers, and a planner without space limits would find a merge.
+    /// </summary>
     public bool LacksSpace() =>
         _layers.All.Length > GetLayerLimit(_layers, store.Options) && new MergePlanner(index, store).ChooseRoutine() is not null;
 
@@ -203,7 +212,10 @@ internal sealed class MergePlanner(KeyIndexRoot index, ValueStore store)
         && !Unfinished.Any(other => other.First < choice.End && choice.First < other.End)
         && FitsStep(choice) && HasSpaceForTombstones(choice) && GetNeededSpace(choice) <= TemporaryBytes;
 
-    /// <summary>Whether one step stays within the disk and memory limits. Each input keeps one partly rewritten file on the disk.</summary>
+    /// <summary>
+    /// Whether one step stays within the disk and memory limits. During a merge, each input run has one file that is partly copied and
+    /// cannot be deleted yet.
+    /// </summary>
     private bool FitsStep(MergeChoice choice)
     {
         var partialFileBytes = GetLayers(choice).OfType<SortedRun>().Sum(run => Math.Min(run.LargestFileBytes, store.IndexFileBytes));

@@ -31,8 +31,8 @@ internal sealed class MergeStep : IDisposable
     private const int RowBytes = 8;
 
     /// <summary>
-    /// A step ends after reading this many files' worth of data, even if all of it was garbage, because input files can be deleted only
-    /// between steps.
+    /// A step ends after reading this many files' worth of data, even if it has written nothing because all those versions were compacted.
+    /// Input files can be deleted only between steps, so a longer step would delay freeing their space.
     /// </summary>
     private const int MaxReadFiles = 4;
 
@@ -43,6 +43,8 @@ internal sealed class MergeStep : IDisposable
     /// </summary>
     private readonly LayerStack _layers;
     private readonly bool _isContinuation;
+
+    /// <summary>Whether the index has SSTables other than those that this step reads.</summary>
     private readonly bool _hasOtherFiles;
     private readonly CompactionWatermark _watermark;
     private readonly KeySizes _sizes;
@@ -190,6 +192,9 @@ internal sealed class MergeStep : IDisposable
     private ILayer CutInput(int at, CutPoint cut, StoredBytes copiedBytes)
     {
         if (Inputs[at] is not RangeTombstone rangeTombstone) return ((SortedRun)Inputs[at]).After(cut, copiedBytes);
+
+        // Versions are merged newest first, so if the delete is newer than the cut's revision, the cut key's tombstone has already been
+        // copied.
         var end = rangeTombstone.LastRevision > cut.Revision ? KeyRange.After(cut.Key) : cut.Key;
         return rangeTombstone.From(end, _layers.From(at + 1), _sizes);
     }

@@ -33,7 +33,8 @@ internal sealed class RangeRepair : IDisposable
     /// <param name="store">The files.</param>
     /// <param name="index">An index with a corrupt file, and no memtables waiting to be flushed.</param>
     /// <param name="attempt">
-    /// Selects the file to start with, so that keys which no member has do not block the repair of other files.
+    /// The number of the attempt, which selects the corrupt file to start with. Rotating through the files ensures that one file which no
+    /// member can repair does not block the others.
     /// </param>
     public RangeRepair(ValueStore store, KeyIndexRoot index, int attempt)
     {
@@ -49,14 +50,18 @@ internal sealed class RangeRepair : IDisposable
     }
 
     /// <summary>
-    /// The keys that another member must supply. Null if the file's versions are intact, and only data derived from them is corrupt.
+    /// The keys that another member must supply. Null if all key versions are intact, and only data derived from them is corrupt, so that
+    /// rewriting the file locally repairs it.
     /// </summary>
     public KeyRange? Keys { get; }
 
     /// <summary>The last revision to repair. Later versions are in the memtable, which is not affected.</summary>
     public long Revision => _index.LayersRevision;
 
-    /// <summary>The other member must not have compacted beyond this point, or it would lack versions that this index needs.</summary>
+    /// <summary>
+    /// The highest compaction revisions (for ordinary keys and for journal keys) that the other member may have. If it has compacted
+    /// further, it lacks versions that this index needs.
+    /// </summary>
     public CompactionWatermark MaxWatermark => new(Math.Min(_index.Oldest, Revision), Math.Min(_index.Watermark.Highest, Revision));
 
     /// <summary>The position from which to request more versions. Everything before it has arrived.</summary>
@@ -162,9 +167,9 @@ internal sealed class RangeRepair : IDisposable
     }
 
     /// <summary>
-    /// Whether a range tombstone above <paramref name="file"/> has a span (one of its key ranges) that overlaps both corrupt ranges. Such
-    /// ranges must be repaired together: cutting one out of the span recounts the rest of the span in the layers below, which would fail to
-    /// read the other.
+    /// Whether one span (key range) of a range tombstone above <paramref name="file"/> overlaps both corrupt ranges, which must then be
+    /// repaired together. Repairing only one range would split the span, and recounting the span's remaining keys would fail on the other
+    /// corrupt range.
     /// </summary>
     private bool SharesTombstoneSpan(KeyRange cut, SSTable file, KeyRange lost) => Inputs
         .TakeWhile(layer => layer is not SortedRun run || !run.Files.Contains(file))

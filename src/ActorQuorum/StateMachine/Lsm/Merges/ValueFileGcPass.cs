@@ -29,8 +29,8 @@ internal sealed class ValueFileGcPass(ValueStore values, long mergesBelowBytes)
     private const double MaxUsedFractionIfUrgent = 15.0 / 16;
 
     /// <summary>
-    /// The old files remain until the pass has ended, so it copies at most the store's size divided by this number, or four files if that
-    /// is more.
+    /// Limits the extra disk space of a pass, during which the old files still exist. A pass copies at most the live bytes divided by this
+    /// number, or <see cref="MinFiles"/> files if that is more.
     /// </summary>
     private const int StoreDivisor = 8;
     private const int MinFiles = 4;
@@ -49,7 +49,10 @@ internal sealed class ValueFileGcPass(ValueStore values, long mergesBelowBytes)
     /// </summary>
     private long _holdCount;
 
-    /// <summary>The disk space to leave for the next snapshot, because the emptied files cannot be deleted without it.</summary>
+    /// <summary>
+    /// The disk space to leave for the next snapshot. The previous snapshot still refers to the emptied files, so they can be deleted only
+    /// after a new one is written.
+    /// </summary>
     public long SnapshotBytes { get; init; }
 
     /// <summary>Whether the disk is so full that even a little garbage is worth copying a file.</summary>
@@ -82,7 +85,8 @@ internal sealed class ValueFileGcPass(ValueStore values, long mergesBelowBytes)
             _holdCount = values.Files.HoldCount;
         }
 
-        // Abandon the pass if a received snapshot has started to use old files, because the scan may not see its state.
+        // Abandon the pass if a snapshot that is being received has started to reuse existing files. The scan does not see that snapshot's
+        // references, so it could retire a file that the snapshot needs.
         if (_holdCount != values.Files.HoldCount) _files.Clear();
 
         // SSTables are immutable, so only a merge can move the values that they refer to.
@@ -128,7 +132,8 @@ internal sealed class ValueFileGcPass(ValueStore values, long mergesBelowBytes)
         freeBytes -= values.Options.ReserveBytes + SnapshotBytes;
         var copyBudgetBytes = Math.Min(limit, freeBytes / 2);
 
-        // A purge copies all values, and with SSTables each pass rewrites the whole index, so prefer fewer and larger passes.
+        // A purge (EmptiesUpTo) must copy all values, so give it a larger budget. It then needs fewer passes, each of which rewrites the
+        // whole index if there are SSTables.
         if (EmptiesUpTo > 0) copyBudgetBytes = Math.Max(copyBudgetBytes, freeBytes / 4);
         var isFirst = true;
         foreach (var file in _files.Values.OrderBy(GetUsedFraction).ToList())

@@ -52,10 +52,13 @@ internal readonly record struct KeySizes(long TotalBytes, long LatestBytes)
     /// <summary>Converts a logical size to the approximate size in a file, assuming one version for each key.</summary>
     public static long ToWrittenBytes(long sizeBytes, long keys) => sizeBytes - (keys * (KeyBytes + VersionBytes + ArrayBytes - RowBytes));
 
-    /// <summary>Returns what a change adds to <see cref="History"/>: the version that it replaces, and a tombstone with its key.</summary>
+    /// <summary>
+    /// Returns how many bytes a change adds to <see cref="History"/>: the size of the version that it replaces and, for a delete, the size
+    /// of the tombstone and its key.
+    /// </summary>
     /// <remarks>
-    /// The keys of Akka.Persistence journals do not count. They have their own compaction revision, and the sums stored in an SSTable can
-    /// serve only one compaction revision. Their history is short anyway.
+    /// The keys of Akka.Persistence journals count as zero. An SSTable stores these sizes as sums by revision, which cannot describe keys
+    /// with a different compaction revision, as journal keys have. Their history is short anyway.
     /// </remarks>
     public StoredBytes MeasureHistory(KeyVersion change, ReplacedVersionInfo replaced)
     {

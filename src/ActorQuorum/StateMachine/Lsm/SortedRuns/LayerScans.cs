@@ -15,7 +15,8 @@ internal static class LayerScans
     private const int MaxUselessRows = 128;
 
     /// <summary>
-    /// A seek makes about twenty range counts, so each key that a count may have to look up costs as much as scanning this many rows.
+    /// The cost of a seek, in scanned rows, for each of the <see cref="LayerStack.MaxCountedKeys"/>. A seek counts key ranges about twenty
+    /// times, and each count may have to look up that many keys in the range tombstones of revoked leases.
     /// </summary>
     private const long RowsPerCountedKey = 64;
 
@@ -54,7 +55,7 @@ internal static class LayerScans
     /// Lists the keys of a lease with their newest versions. Each key is looked up, because older layers still list keys that have since
     /// been detached.
     /// </summary>
-    /// <param name="runs">The index.</param>
+    /// <param name="runs">The layers.</param>
     /// <param name="keys">The range.</param>
     /// <param name="lease">The lease.</param>
     /// <param name="isUnchecked">
@@ -127,8 +128,8 @@ internal static class LayerScans
     }
 
     /// <summary>
-    /// Finds where to resume after a deleted key, by binary search with range counts. Returns the next live key's prefix up to the first
-    /// byte that differs from the deleted key, or null if the range has no more live keys.
+    /// Seeks past a stretch of deleted keys. Returns a position after <paramref name="deleted"/> and at or before the next live key, or
+    /// null if the range has no more live keys. The position is found by binary search, using the number of live keys below each candidate.
     /// </summary>
     private static byte[]? SkipDeleted(LayerStack runs, byte[] deleted, KeyRange keys)
     {
@@ -147,7 +148,8 @@ internal static class LayerScans
     }
 
     /// <summary>
-    /// Returns the layers above the newest range tombstone that covers the whole range, because those below it have no live key there.
+    /// Returns the layers that can have live keys in the range. A range tombstone hides all layers below it, if it covers the whole range
+    /// and applies to all keys (<c>Lease</c> is zero) rather than to those of one lease.
     /// </summary>
     private static ImmutableArray<ILayer> ListAboveRangeTombstone(LayerStack runs, KeyRange keys) =>
         [.. runs.All.TakeWhile(layer => layer is not RangeTombstone { Lease: 0 } rangeTombstone || rangeTombstone.FindGaps(keys).Any())];
@@ -155,6 +157,7 @@ internal static class LayerScans
     /// <summary>Returns the number of consecutive deleted keys after which a scan seeks.</summary>
     private static long GetMaxDeleted(LayerStack runs) => MaxUselessRows + (RowsPerCountedKey * runs.MaxCountedKeys);
 
+    /// <summary>Returns the number of live keys below <paramref name="end"/>, or of all live keys if it is null.</summary>
     private static int CountBelow(LayerStack runs, byte[]? end) => end is null ? runs.NetKeys : runs.CountBelow(end);
 
     /// <summary>

@@ -69,6 +69,10 @@ internal static class LayerSerializer
         return new([.. runs.Select(files => new SortedRun(files))]);
     }
 
+    /// <summary>
+    /// Writes a run and its slices, which are the parts of its SSTables that are still in use. For the output of an unfinished merge,
+    /// <c>PendingInputs</c> is the number of layers below it that remain to be merged.
+    /// </summary>
     private static void WriteRun(ReferenceWriter sink, SortedRun run)
     {
         sink.WriteNumber(run.PendingInputs);

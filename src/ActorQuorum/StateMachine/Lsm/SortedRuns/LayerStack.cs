@@ -59,6 +59,10 @@ internal sealed class LayerStack
     public bool HasRangeTombstones { get; }
 
     /// <inheritdoc cref="RangeTombstone.MaxCountedKeys"/>
+    /// <summary>
+    /// The maximum number of keys that <see cref="CountBelow"/> must look up individually. It is zero unless a range tombstone deletes the
+    /// keys of a lease.
+    /// </summary>
     public long MaxCountedKeys { get; }
 
     /// <summary>Whether any memtables are waiting to be flushed.</summary>
@@ -106,8 +110,8 @@ internal sealed class LayerStack
     public LayerStack From(int at) => new(All[at..]);
 
     /// <summary>
-    /// Returns the position of a sequence of adjacent layers, or -1. All of them are compared, because an incremental snapshot transfer can
-    /// bring back some older layers.
+    /// Returns the position of a sequence of adjacent layers, or -1. Finding the first layer is not enough, because installing an
+    /// incremental snapshot can keep that layer and replace the others.
     /// </summary>
     public int IndexOf(ImmutableArray<ILayer> adjacent)
     {
@@ -126,7 +130,8 @@ internal sealed class LayerStack
         var after = outputs.Sum(layer => layer.NetKeys);
         Invariant.Check(before == after, $"a merge has changed the net number of keys from {before} to {after}");
 
-        // Cancel any unfinished merge that loses some of its inputs. Its partial output is a valid run on its own.
+        // The output run of an unfinished merge records how many layers below it remain to be merged (PendingInputs). If some of those are
+        // replaced here, cancel that merge by clearing the number. Its output so far is a valid run on its own.
         var newer = All[..at].Select((layer, i) =>
             layer is SortedRun { PendingInputs: > 0 } run && i + run.PendingInputs >= at ? new SortedRun(run.Slices, run.Bytes) : layer);
         return new([.. newer, .. outputs, .. All[(at + inputs.Length)..]]);
@@ -192,8 +197,9 @@ internal sealed class LayerStack
             count -= rangeTombstone.CountSpansBelow(key, out var spanStart);
             if (spanStart is null) continue;
 
-            // A span is one key range of a range tombstone, and the key lies inside this one. If the span deletes all its keys, the older
-            // layers count only up to its start. For a lease, the deleted keys must be listed.
+            // The key lies inside a span (one key range) of the range tombstone, so the span's deleted keys below it must not count. If the
+            // span deletes all its keys (Lease is zero), count the older layers only up to the span's start. If it deletes only the keys of
+            // a lease, list those keys and subtract them.
             if (rangeTombstone.Lease == 0) key = spanStart;
             else count -= From(at + 1).ListLive(new(spanStart, key.ToArray()), rangeTombstone.Lease).Count();
         }

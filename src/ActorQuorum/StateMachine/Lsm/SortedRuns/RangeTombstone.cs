@@ -30,8 +30,8 @@ internal readonly record struct DeletedSpan(KeyRange Keys, int Count = 0, long T
 /// </remarks>
 internal sealed class RangeTombstone : ILayer
 {
-    // Tombstones are listed in batches, with no cursor left open in between, because every range tombstone in an index scans all the layers
-    // below it.
+    // Tombstones are listed in batches, and the scan is closed between batches. Each range tombstone scans all layers below it, so open
+    // scans for several range tombstones would use too much memory.
     private const int MinBatchKeys = 16;
     private const int MaxBatchKeys = 1024;
     private const int MaxBatchBytes = 256 << 10;
@@ -66,11 +66,12 @@ internal sealed class RangeTombstone : ILayer
 
     public ImmutableArray<DeletedSpan> Spans { get; }
 
+    /// <summary>The change in the number of live keys that this layer causes, which is minus the number of deleted keys.</summary>
     public int NetKeys => -_countsBefore[^1];
 
     /// <summary>
-    /// The maximum number of keys that a range count must look up. It is nonzero only for a lease, whose spans also contain keys that are
-    /// not deleted.
+    /// The maximum number of keys that must be looked up to count the deleted keys in part of a span. It is nonzero only for a lease, whose
+    /// spans also contain keys that are not deleted.
     /// </summary>
     public int MaxCountedKeys { get; }
 
@@ -157,7 +158,10 @@ internal sealed class RangeTombstone : ILayer
         return new(LastRevision, Lease, [.. spans.Where(span => span.Count > 0)]);
     }
 
-    /// <summary>Returns the part from a key on. It reads only the keys that it excludes, because a span of long keys can be huge.</summary>
+    /// <summary>
+    /// Returns the part of this range tombstone from a key on. If that splits a span, the remainder's totals are computed by subtracting
+    /// the part before the key, because the remainder can be too large to read.
+    /// </summary>
     public RangeTombstone From(byte[] key, LayerStack below, KeySizes sizes)
     {
         var rest = Spans[FindSpan(key)..];

@@ -37,6 +37,8 @@ internal sealed class RowCache
         // Disable the cache while a memtable is waiting to be flushed, because its values can still move.
         var cacheBytes = runs.HasMemtables || runs.Files.IsEmpty ? 0 : runs.Files[0].Store.Options.CacheBytes;
         _layers = runs;
+
+        // The cache is enabled only if all live keys (NetKeys) fit.
         _capacity = runs.NetKeys <= Math.Min(MaxKeys, cacheBytes / CacheDivisor / BytesPerKey) ? runs.NetKeys : 0;
     }
 
@@ -72,8 +74,8 @@ internal sealed class RowCache
 
     private KeyVersion? FindAndCache(ReadOnlySpan<byte> key, ref KeyVersion? slot)
     {
-        // The result is safe to cache: after one uncached block, ValueStore.TryReadBlock rejects all further reads, so an older file cannot
-        // supply a stale version.
+        // The lookup cannot return a stale version. If it had to skip an uncached block in a newer file, ValueStore.TryReadBlock rejects
+        // all further reads, so the older files return nothing either.
         var found = _layers.FindLive(key);
         if (found is not null && key.Length + (found.Reference is null ? found.ValueLength : 0) <= MaxRowBytes)
             Interlocked.CompareExchange(ref slot, Copy(found), null);

@@ -72,6 +72,10 @@ internal sealed class SSTable(ValueStore store, ValueFile file, SSTableMetadata 
         return rows.MoveNext() && rows.Current.HasKey(key) ? Decode(rows.Current) : null;
     }
 
+    /// <summary>
+    /// Returns how many keys below <paramref name="key"/> this file creates, minus how many it deletes. Each head's row stores that number
+    /// for its own key, and <c>NetKeys</c> is the total for the file.
+    /// </summary>
     public int CountBelow(ReadOnlySpan<byte> key)
     {
         using var rows = _heads.Seek(key);
@@ -105,6 +109,8 @@ internal sealed class SSTable(ValueStore store, ValueFile file, SSTableMetadata 
                 yield return change;
             }
 
+            // Seek to the start of the range: in this revision if the scan has not reached the range yet, and otherwise in the next
+            // revision.
             fromRevision = keys.StartsAfter(change.Key) ? change.Revision : change.Revision + 1;
         }
     }

@@ -65,7 +65,10 @@ internal sealed class SSTableMetadata
     /// <summary>For each value file, the size of the values that the versions refer to, and the end of the last one.</summary>
     public Dictionary<int, (long UsedBytes, long End)> ValueFiles { get; } = [];
 
-    /// <summary>Returns a range with all keys of the file. If the keys are long, it can overlap those of the neighbouring files.</summary>
+    /// <summary>
+    /// Returns a range with all keys of the file. A long <see cref="HighKey"/> may have been truncated, so the range then includes every
+    /// key with that prefix, and can overlap the ranges of the neighbouring files.
+    /// </summary>
     public KeyRange GetRange() => new(LowKey, HighKey.Length >= FirstBoundBytes ? KeyRange.AfterPrefix(HighKey) : KeyRange.After(HighKey));
 
     /// <summary>Reads what <see cref="WriteTo"/> has written.</summary>

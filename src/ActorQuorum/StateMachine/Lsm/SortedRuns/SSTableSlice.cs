@@ -10,7 +10,9 @@ namespace ActorQuorum.StateMachine.Lsm.SortedRuns;
 /// </summary>
 internal sealed class SSTableSlice
 {
-    /// <summary>The slice excludes the first key's versions above this revision.</summary>
+    /// <summary>
+    /// A merge can cut a file between two versions of one key. The slice then excludes its first key's versions above this revision.
+    /// </summary>
     private readonly long _fromRevision;
 
     /// <summary>The net number of keys (created minus deleted) in the part of the file that lies before the slice.</summary>
@@ -34,6 +36,7 @@ internal sealed class SSTableSlice
 
     public KeyRange Range { get; }
 
+    /// <summary>The number of keys that the slice creates, minus the number that it deletes from older layers.</summary>
     public int NetKeys { get; }
 
     public bool IsWhole => _isWhole;
@@ -61,6 +64,8 @@ internal sealed class SSTableSlice
         if (!cut.IsAfter(Range.From, _fromRevision)) return this;
         if (!Versions(cut.Key, cut.Revision).Any()) return null;
         var netBefore = File.CountBelow(cut.Key);
+
+        // If the cut is between two versions of a key, the new slice must count that key according to its newest remaining version.
         if (cut.IsWithinKey) netBefore = File.CountBelow(KeyRange.After(cut.Key)) - CountHead(FindHeadAfter(cut));
         return new(File, Range with { From = cut.Key }, cut.Revision, netBefore, _netBefore + NetKeys - netBefore);
     }
@@ -132,8 +137,8 @@ internal sealed class SSTableSlice
     private bool IsCutKey(ReadOnlySpan<byte> key) => _fromRevision != IVersionLayer.Newest && key.SequenceEqual(Range.From);
 
     /// <summary>
-    /// Returns the head (see <see cref="IVersionLayer"/>) of a key whose newer versions are excluded, which is its newest remaining
-    /// version.
+    /// Returns the newest remaining version of a key whose newer versions are excluded. Returns null if there is none, or if it is a
+    /// tombstone that hides nothing in older layers.
     /// </summary>
     private KeyVersion? FindHeadAfter(CutPoint cut) => File.Find(cut.Key, cut.Revision) is { IsHead: true } head ? head : null;
 

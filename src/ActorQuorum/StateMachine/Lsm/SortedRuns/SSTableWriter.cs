@@ -120,8 +120,8 @@ internal sealed class SSTableWriter : IDisposable
     {
         var (version, reference) = placed;
 
-        // The table of heads has each key's newest version, unless that is a tombstone which hides nothing. Its rows begin with the running
-        // net key count, so that ranges can be counted without a scan.
+        // The table of heads has each key's newest version, unless that is a tombstone which hides nothing. Each of its rows begins with
+        // NetKeys so far (keys created minus keys deleted), so that ranges can be counted without a scan.
         var isHead = isNewest && (version.IsLive || shadowsLive);
         var row = (isHead ? _heads : _otherVersions).Add(version.Key, version.ModRevision);
         if (isHead)
@@ -162,7 +162,10 @@ internal sealed class SSTableWriter : IDisposable
         use.End = Math.Max(use.End, (uint)value.Location + value.Length);
     }
 
-    /// <summary>Adds one change for each readable revision. A transaction can give a key several versions of one revision.</summary>
+    /// <summary>
+    /// Adds a key's rows to the table of changes, one for each revision that is not compacted. Several versions from one transaction are
+    /// combined into one row.
+    /// </summary>
     private void AddChanges(ReadOnlySpan<PlacedVersion> versions, bool shadowsLive, ReplacedVersionInfo replaced, long compacted)
     {
         for (var i = 0; i < versions.Length && versions[i].Version.ModRevision >= compacted;)
@@ -173,7 +176,8 @@ internal sealed class SSTableWriter : IDisposable
                 history += _sizes.MeasureHistory(
                     versions[i].Version, i + 1 < versions.Length ? ReplacedVersionInfo.Of(versions[i + 1].Version) : replaced);
 
-            // The version before the compaction revision has been dropped, but a tombstone implies that the key was live.
+            // Whether the key existed before this change follows from the previous version, or else from the older layers. For a change at
+            // the compaction revision, the previous version has been dropped, but a delete proves that the key existed.
             var wasLive = i < versions.Length ? versions[i].Version.IsLive : shadowsLive || (last.ModRevision == compacted && !last.IsLive);
             _fields.ResetWrittenCount();
             _fields.Signed((last.IsLive ? 1 : 0) - (wasLive ? 1 : 0));

@@ -15,7 +15,9 @@ internal sealed class SortedRun : IVersionLayer
     /// </summary>
     private const long MaxCursorBytes = 4 << 20;
 
-    /// <summary>Prefix sums of the slices' <see cref="ILayer.NetKeys"/>. The last element is the total.</summary>
+    /// <summary>
+    /// Prefix sums of the slices' <see cref="ILayer.NetKeys"/> (keys created minus keys deleted). The last element is the total.
+    /// </summary>
     private readonly int[] _netBefore;
 
     public SortedRun(IEnumerable<SSTable> files)
@@ -76,7 +78,10 @@ internal sealed class SortedRun : IVersionLayer
 
     public long LargestFileBytes { get; }
 
-    /// <summary>An estimate of the part of <see cref="FileBytes"/> that no merge has cut off.</summary>
+    /// <summary>
+    /// An estimate of the part of <see cref="FileBytes"/> that the slices cover. The rest of the files has already been copied by a merge,
+    /// or replaced by a repair.
+    /// </summary>
     public long UsedBytes { get; }
 
     /// <summary>The part of <see cref="UsedBytes"/> that the files' by-revision change tables occupy.</summary>

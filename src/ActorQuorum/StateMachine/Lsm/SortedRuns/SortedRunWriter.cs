@@ -21,7 +21,9 @@ internal sealed class SortedRunWriter(ValueStore store, CompactionWatermark wate
     /// <summary>The memory of a version, besides its key and its value.</summary>
     private const int VersionBytes = 128;
 
-    /// <summary>The versions of one key occupy at most a file's size divided by this number.</summary>
+    /// <summary>
+    /// Once the versions of one key fill <see cref="FileBytes"/> divided by this number, the key continues in the next file.
+    /// </summary>
     private const int KeyDivisor = 4;
 
     private readonly List<SSTable> _files = [];
@@ -101,7 +103,7 @@ internal sealed class SortedRunWriter(ValueStore store, CompactionWatermark wate
         }
     }
 
-    /// <summary>Ensures that there is a file, even an empty one, because an index that has once had files must always have one.</summary>
+    /// <summary>Ensures that there is a file, even an empty one. The manifest in a snapshot must list at least one SSTable.</summary>
     public void RequireFile()
     {
         if (_files.Count == 0) _file ??= new(store, KeptFreeBytes);
@@ -157,7 +159,9 @@ internal sealed class SortedRunWriter(ValueStore store, CompactionWatermark wate
     }
 
     /// <summary>
-    /// Returns what a key's oldest version replaced. Files of the first format do not store that, so it may have to be looked up.
+    /// Describes the live version in an older layer that a key's oldest version replaced, which is needed to compute the size of the
+    /// history. Returns the default if there is none or its size does not count (it is compacted, or belongs to a journal key). Files of
+    /// the first format do not store the description, so it may have to be looked up.
     /// </summary>
     private ReplacedVersionInfo FindReplaced(KeyVersion oldest)
     {
