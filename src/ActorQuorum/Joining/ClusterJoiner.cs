@@ -51,11 +51,16 @@ internal static class ClusterJoiner
         try
         {
             var previousJoin = NodeIdentityResolver.FindPreviousJoin(new LocalFileSystem(), options);
+
+            // A null identity means a first join. With rejectsInitialMember, an initial member is treated as joining for the first time, so
+            // that its directory is rejected when the node opens it.
             stored = rejectsInitialMember && previousJoin is null ? null : StoredIdentity.Find(options);
             response = await ListMembersAsync(options, tls, isFirstJoin: stored is null, cancellationToken).ConfigureAwait(false);
             if (stored is not null && response.Header.ClusterId != stored.ClusterId && StoredIdentity.IsUnused(options))
             {
-                // Only a response confirmed by a quorum shows that the other cluster exists and is not itself waiting to be bootstrapped.
+                // The addresses lead to another cluster, and this node's directory holds no data yet, so treat this as a first join. Ask
+                // again with a linearizable read, which proves that the other cluster is running and is not itself waiting to be
+                // bootstrapped.
                 response = await ListMembersAsync(options, tls, isFirstJoin: true, cancellationToken).ConfigureAwait(false);
                 stored = null;
             }
@@ -71,7 +76,7 @@ internal static class ClusterJoiner
 
         if (stored is not null)
         {
-            // Reading the stored peers loads the whole directory, so an ordinary restart skips it.
+            // An ordinary restart returns here, and so avoids the successor check below, which loads the whole data directory.
             if (response.Header.ClusterId == stored.ClusterId) return prepared;
             await SuccessorCheck.ThrowIfReplacedAsync(options, tls, cancellationToken).ConfigureAwait(false);
             var warning = $"ignores cluster.join: its data directory {options.DataDirectory} belongs to cluster {stored.ClusterId:x}, "
@@ -111,7 +116,8 @@ internal static class ClusterJoiner
         var usesOwnCertificates = tls is null
             && (options.Server.Tls is { AllowsPlain: false } || options.JoinAddresses.All(EndpointAddress.IsTls));
 
-        // The last attempt uses TLS only for https:// addresses, because the cluster may not have TLS yet.
+        // Try the node's own certificates with each CA in turn, and finally the given tls. If that is null, the final attempt uses TLS only
+        // for https:// addresses, because the cluster may not have TLS yet.
         var clients = (usesOwnCertificates ? NodeTlsClientFactory.GetAuthorities(options) : [])
             .Select(TlsClient? (authority) => NodeTlsClientFactory.CreateClient(options, authority)).Append(tls);
         var request = new MemberListRequest { Linearizable = needsQuorum }.ToByteString();

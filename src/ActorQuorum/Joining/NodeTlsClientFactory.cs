@@ -31,6 +31,9 @@ internal static class NodeTlsClientFactory
     {
         var own = options.Server.Tls is { ClientCertificates: ClientCertificates.Required } tls ? tls : null;
         var peerCertificate = GetPeerSetting(options, "certificate.path");
+
+        // Present the server certificate, unless another member would reject it as a client certificate and a peer certificate is available
+        // instead. If own is null, no certificate is required, and none is presented.
         var client = own is not null && peerCertificate is not null && !callsItself && IsRejectedAsClient(own)
             ? TlsClient.Read(
                 authority, peerCertificate, GetPeerSetting(options, "certificate.key"), Names, GetPeerSetting(

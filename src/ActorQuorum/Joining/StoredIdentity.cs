@@ -47,8 +47,9 @@ internal static class StoredIdentity
         // With another cluster name, the ids of the configured members are wrong too.
         var members = configured.Self.Id == stored.Member ? configured.Members : [];
 
-        // Era > 0 means that the data was replaced, as by a restore. Such a directory may not have bootstrapped its cluster yet, so keep
-        // the options, and let startup fail with an error that says to use the names given to the restore.
+        // Era > 0 means that the directory's data was replaced, as by a restore. A restored member may still have to bootstrap its cluster,
+        // which it cannot do without the list of members. Leave the options unchanged, so that startup fails and tells the operator to use
+        // the names that were given to the restore.
         if (members.Count == 0 && stored.Era > 0) return options;
         return stored.MemberName != options.Name || stored.ConfiguredClusterId == configured.ClusterId
             ? options

@@ -70,9 +70,9 @@ internal static class SuccessorCheck
             + "and both clusters could accept writes. To join the new cluster, move the data directory away, run `aq member add` there, "
             + $"and start this node. To keep the old cluster instead, stop the new one and delete {marker.Path}."));
 
-        // A successor was rebuilt by a restore or a recovery, and not split off from a cluster that still had a quorum. A restore under
-        // other names has other member IDs, so it is recognized only at a stored address. Anywhere else it counts as a drill (a test
-        // restore).
+        // A successor was created by a restore or a recovery (IsRebuilt), not while the old cluster still had a quorum (IsSplitOff), and
+        // has a later term than this node's log. It must also be tied to the old cluster: it responds at a stored address, or has a member
+        // with a peer's ID or peer address. Any other cluster is taken for a drill (a test restore).
         bool IsSuccessor(ServingCluster cluster) =>
             cluster.IsRebuilt && !cluster.IsSplitOff && cluster.Term > state.LastTerm
             && (addresses.Contains(cluster.Address)

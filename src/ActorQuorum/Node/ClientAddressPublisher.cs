@@ -25,6 +25,8 @@ internal static class ClientAddressPublisher
 
             // A wildcard says nothing about the address that clients dial, so it never replaces a stored one.
             if (stored is { Length: > 0 } && HostAndPort.IsWildcard(address)) return;
+
+            // Nothing needs publishing if the address is already stored, or if the node is the only member and has no stored address.
             if (stored == address || (string.IsNullOrEmpty(stored) && status.Members.Count == 1)) return;
             try
             {

@@ -27,8 +27,8 @@ internal interface IServedNode : IWatchSource
     CertificateMonitor? Certificates => null;
 
     /// <summary>
-    /// The users and roles as of the node's last applied entry. After a restart, it excludes the access that entries not yet replayed will
-    /// revoke.
+    /// The users and roles as of the node's last applied entry. While a restarted node replays its log, access that a later entry revokes
+    /// is already left out, so that it is not granted again in the meantime.
     /// </summary>
     AuthState Auth { get; }
 

@@ -4,7 +4,10 @@ namespace ActorQuorum;
 /// A running node that can turn itself into a new single-member cluster ("solo", like etcd's <c>--force-new-cluster</c>) or delete its data
 /// (docs/reference/recovery.md).
 /// </summary>
-/// <remarks>Both operations restart the node in-process. Clients, role subscriptions and scripts survive the restart.</remarks>
+/// <remarks>
+/// Both operations restart the node in-process. Clients, subscriptions to role changes, and the scripts that run on a role change survive
+/// the restart.
+/// </remarks>
 public interface ISoloNode
 {
     /// <inheritdoc cref="QuorumNode.SoloAsync"/>

@@ -31,7 +31,8 @@ internal sealed class LeaderWork(Func<NodeRole, CancellationToken, Task> work, F
                 run = null;
                 await EndAsync(previous).AnyContext();
 
-                // Forget the term after losing leadership, because this node's next cluster may reuse the same term number.
+                // Forget the term after losing leadership, because the node may be reset and join another cluster, and lead it in a term
+                // with the same number.
                 term = role.IsLeader ? role.Term : 0;
                 run = role.IsLeader ? new Run(this, role, ending) : null;
             }
@@ -46,7 +47,10 @@ internal sealed class LeaderWork(Func<NodeRole, CancellationToken, Task> work, F
         }
     }
 
-    /// <summary>Cancels the work at once if its term is over, without waiting for the thread pool as the stream of roles does.</summary>
+    /// <summary>
+    /// Cancels the work at once if its term is over. <see cref="RunAsync"/> would cancel it too, but runs on the thread pool, which may be
+    /// starved.
+    /// </summary>
     public void OnRoleChanged(NodeRole role)
     {
         if (_latest is { } run && !(role.IsLeader && role.Term == run.Term)) run.CancelUrgently();

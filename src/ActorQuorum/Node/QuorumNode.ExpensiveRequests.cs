@@ -15,7 +15,8 @@ public sealed partial class QuorumNode
     private readonly LongRunningWorkLimiter _hashes = new(maxThreads: 1);
     private readonly HashRateLimiter _hashRateLimiter;
 
-    // Commands are applied in log order. Expensive ones therefore wait here, where cheap ones can overtake them.
+    // Expensive writes are proposed one at a time. Once in the log, a write delays all later ones, so the other expensive writes wait here,
+    // where cheap writes can overtake them.
 #pragma warning disable CA2213 // A SemaphoreSlim needs no disposal unless its wait handle is used.
     private readonly SemaphoreSlim _expensiveWriteSlot = new(1);
 #pragma warning restore CA2213
@@ -61,8 +62,9 @@ public sealed partial class QuorumNode
             throw TooManyExpensiveRequests();
         try
         {
-            // Check the command's cost with a linearizable read first. The read also waits for committed commands whose callers have timed
-            // out, so those cannot pile up in the log.
+            // First run a linearizable read that rejects the command if it costs too much. The read waits until all committed commands are
+            // applied, including an expensive one whose caller timed out and released the slot, so expensive commands cannot pile up in the
+            // log.
             var check = await _instance.AskAsync(new(RequestKind.Query, default, cancellationToken)
             {
                 Read = (view, _) => new(Scheduler.RunOnNewThread(

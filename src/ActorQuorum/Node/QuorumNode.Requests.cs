@@ -67,7 +67,8 @@ public sealed partial class QuorumNode : IUrgentQueryHandler
         bool isExpensive;
         using (DiskReads.Forbid()) isExpensive = view.IsExpensiveWrite(call.Payload);
 
-        // The first estimate cannot read from disk, and reports an uncached index block as expensive. So repeat it on a reader thread.
+        // The first estimate may not read from disk, so it reports any command that needs an uncached index block as expensive. Repeat the
+        // estimate on a reader thread, which may read from disk.
         if (isExpensive)
         {
             isExpensive = await _instance.Reader.RunOnThreadAsync(call.Payload, view.IsExpensiveWrite, new(null, call.CancellationToken))
@@ -100,6 +101,8 @@ public sealed partial class QuorumNode : IUrgentQueryHandler
         if (call.Batches is null) await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
         _services.Metrics.RecordSerializableRead();
         var instance = _instance;
+
+        // Read the published state (an immutable view of the store) directly if it is available. Otherwise go through the actors.
         return instance.TryRead() is { } view
             ? await ReadAsync(view, call with { Reader = instance.Reader }).ConfigureAwait(false)
             : await instance.AskAsync(call).ConfigureAwait(false);
@@ -129,7 +132,8 @@ public sealed partial class QuorumNode : IUrgentQueryHandler
         }
         catch (ValueUnavailableException failure)
         {
-            // The value may have been compacted during the read. A newer view then does not need it.
+            // A compaction may have deleted the value during the read. Retry on the latest state, which no longer refers to a compacted
+            // value.
             if (call.Attempts + 1 < MaxQueryAttempts)
                 return await _instance.AskAsync(call with { Attempts = call.Attempts + 1 }).ConfigureAwait(false);
             return failure.Problem == ValueProblem.Corrupt

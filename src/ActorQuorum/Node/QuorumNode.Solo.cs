@@ -58,8 +58,9 @@ public sealed partial class QuorumNode : ISoloNode
         var isSplitOff = false;
         return RestartAsync(ShutdownReason.Solo, ValidateSolo, store => MakeSolo(store, isSplitOff), cancellationToken, PrepareAsync);
 
-        // A cluster is "split off" if the old cluster still has a quorum. That is encoded in the new cluster ID, so that the old members do
-        // not mistake it for a recovery. A node that is already the only member keeps its existing flag.
+        // The new cluster is "split off" if the old cluster still has a quorum. The new cluster ID encodes this, so that the old members do
+        // not conclude that a recovery has replaced their cluster. If the node is already the only member, the flag is copied from its
+        // current cluster ID.
         async Task PrepareAsync() =>
             isSplitOff = Members.Count == 1 ? SoloClusterId.Matches(Status.ClusterId) : await HasQuorumAsync().ConfigureAwait(false);
     }
@@ -229,6 +230,8 @@ public sealed partial class QuorumNode : ISoloNode
         if (Role == Role.Leader && Members.Count > 1) await instance.HandOverAsync(s_handOverTimeout).ConfigureAwait(false);
         instance.BeginShutdown(reason);
         NotifyRoleReaders();
+
+        // Tell the role scripts (the operator's scripts that run on a role change) that this node is not the leader.
         _services.Roles.ReportRole(new ScriptRole(false, "", Fence.FromTerm(Status.Term)));
         await instance.ShutDownAsync(reason).ConfigureAwait(false);
         if (instance.Completion.Exception?.InnerException is not { } cause) return;

@@ -67,7 +67,9 @@ public sealed partial class QuorumNode : IQuorumNode, IEmbeddedNode, IAsyncDispo
     /// <inheritdoc/>
     public Task Completion => _completion.Task;
 
-    /// <summary>Completes when no role script is running or waiting.</summary>
+    /// <summary>
+    /// Completes when no role script (an operator's script that runs when the node's role changes) is running or waiting.
+    /// </summary>
     internal Task ScriptsEnded => _services.Roles.Idle;
 
     /// <summary>The replica of the current <see cref="RaftInstance"/>. An internal restart replaces it.</summary>
@@ -133,6 +135,8 @@ public sealed partial class QuorumNode : IQuorumNode, IEmbeddedNode, IAsyncDispo
             options.Roles, options.Name, options.ClusterName, TimeProvider.System, loggers.CreateLogger("ActorQuorum.Roles"));
         var services = new NodeLifetimeServices(options, loggers, builder, roles) { Opening = opening };
         foreach (var warning in options.Warnings) services.Logger.LogWarning("{Node} {Warning}", options.Name, warning);
+
+        // Tests can substitute the clock and the file system.
         if (builder.Machine is var (time, files, _)) services = services with { Time = time, Files = files };
         var node = new QuorumNode(services, loggers);
         try
@@ -201,6 +205,9 @@ public sealed partial class QuorumNode : IQuorumNode, IEmbeddedNode, IAsyncDispo
         }
     }
 
+    /// <summary>
+    /// Admission control: returns a permit that counts the request as pending, or throws if it is too large or the node is overloaded.
+    /// </summary>
     private PendingRequestLimiter.Permit Admit(ReadOnlyMemory<byte> payload, CancellationToken cancellationToken)
     {
         ProcessorExecution.ThrowIfInHandler();

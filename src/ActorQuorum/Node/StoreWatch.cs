@@ -46,7 +46,8 @@ internal static class StoreWatch
                 while (end < changes.Count && changes[end].ModRevision == changes[first].ModRevision) end++;
                 if (await TryLoadAsync(hub, changes[first..end], watch, cancellationToken).AnyContext() is not { } loaded)
                 {
-                    // Rewind the watch, so that the next read reports the compaction.
+                    // The values of this revision were compacted in the meantime. Rewind the watch to it, so that the next read reports the
+                    // compaction.
                     (watch.NextRevision, state) = (changes[first].ModRevision, WatchState.Behind);
                     break;
                 }
@@ -77,7 +78,8 @@ internal static class StoreWatch
                 + $"{hub.MaxLoadedBytes}; read the keys again and watch from that read's revision, and delete fewer keys at a time");
         }
 
-        // Changes cannot be dropped, so cap the reservation at a size that the budget can grant.
+        // A watch must not skip changes, so it waits for memory instead of failing. Reserve at most a quarter of the limit, because a
+        // larger reservation might never be granted.
         var reservedBytes = sizeBytes > MemoryBudget.SmallBytes ? Math.Min(sizeBytes, hub.Memory.LimitBytes / 4) : 0;
         while (reservedBytes > 0 && !hub.Memory.TryReserveRequest(reservedBytes))
             await Task.Delay(s_memoryRetryDelay, ThreadedTime.Instance, cancellationToken).ConfigureAwait(false);

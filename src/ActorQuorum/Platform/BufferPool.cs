@@ -13,6 +13,9 @@ internal static class BufferPool
     private const int SmallBytes = 64 << 10;
     private const int BuffersPerSize = 2;
 
+    /// <summary>
+    /// The largest pooled size is 1/64 of the heap, and at most 4 MiB. Two buffers of each power of two add up to four times that size.
+    /// </summary>
     private static readonly ArrayPool<byte> s_large = ArrayPool<byte>.Create(
         1 << BitOperations.Log2((ulong)Math.Clamp(HeapBudget.Process.TotalBytes / 64, 2 * SmallBytes, 4 << 20)), BuffersPerSize);
 

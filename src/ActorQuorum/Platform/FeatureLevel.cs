@@ -24,7 +24,10 @@ internal static class FeatureLevel
     /// <summary>The first level at which an operator can discard lost values, which are corrupt on all members.</summary>
     public const int LostValues = 6;
 
-    /// <summary>The first level at which a write session remembers a result that came from an idempotency key.</summary>
+    /// <summary>
+    /// The first level at which a client's write session also records a result that was replayed from an idempotency key, so that a retry
+    /// within the session gets the same result.
+    /// </summary>
     public const int KeyedRepeats = 6;
 
     /// <summary>
@@ -47,7 +50,8 @@ internal static class FeatureLevel
     public const int WideTxns = Appends;
 
     /// <summary>
-    /// The first level at which a snapshot can list parts of SSTables and range tombstones, and members repair key ranges.
+    /// The first level at which the index is merged in small steps. For that, a snapshot can list parts of SSTables and range tombstones,
+    /// and members can repair single key ranges.
     /// </summary>
     public const int BoundedSteps = 9;
 

@@ -75,9 +75,9 @@ internal sealed class MemoryBudget(long limitBytes, MemoryBudget? parent = null)
     public static MemoryBudget Create(long clientMemoryBytes) => HeapBudget.Process.CreateBudget(clientMemoryBytes);
 
     /// <summary>
-    /// Counts a request or a peer message toward the next garbage collection, because such garbage could otherwise grow as large as the key
-    /// index. A message is copied up to four times, but only two copies are counted to keep collections rare, since each one scans the
-    /// whole index.
+    /// Counts the short-lived copies of a request or a peer message toward the next forced garbage collection (see
+    /// <see cref="RecordArrays"/>). Without that, such garbage could grow as large as the in-memory key index. A message is copied up to
+    /// four times, but only two copies are counted, because each collection scans the whole index and should be rare.
     /// </summary>
     public static void RecordMessage(int sizeBytes) => HeapBudget.Process.Clients.RecordArrays(sizeBytes, count: 2);
 
@@ -134,13 +134,14 @@ internal sealed class MemoryBudget(long limitBytes, MemoryBudget? parent = null)
     {
         if (sizeBytes < LargeObjectBytes) return;
 
-        // Count at the node's budget (which has a Heap) or at the root, not at a child.
+        // A child budget passes the count up, until it reaches a node's budget (which has a Heap) or the root.
         if (parent is not null && Heap is null)
         {
             parent.RecordArrays(sizeBytes, count);
             return;
         }
 
+        // Restart the count if a full collection has run since the last call.
         var collections = GC.CollectionCount(GC.MaxGeneration);
         if (Interlocked.Exchange(ref _collections, collections) != collections) Interlocked.Exchange(ref _allocatedBytes, 0);
         if (Interlocked.Add(ref _allocatedBytes, (long)sizeBytes * count) <= LimitBytes / GarbageLimitDivisor) return;

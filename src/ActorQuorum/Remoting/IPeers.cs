@@ -29,11 +29,13 @@ internal interface IPeers
     ulong Process => 0;
 
     /// <summary>
-    /// Returns an ID for a member's latest restart: the XOR of the last two process IDs that this node has seen in its messages. A member
-    /// that starts on a copied data directory compares it with its own value, to learn that none of its processes ran in between and the
-    /// copy is complete.
+    /// Returns an ID for a member's latest restart: the XOR of the member's last two process IDs that this node has seen. A member that
+    /// starts on a copied data directory computes the same XOR from its own ID and that of the process that last used the directory. A
+    /// match shows that the member did not run in between, so the copy is up to date.
     /// </summary>
-    /// <returns>Zero if enough members may have been running between those two processes to form a quorum without this node.</returns>
+    /// <returns>
+    /// Zero if this node cannot vouch for that, because other members may have formed a quorum without it between the two processes.
+    /// </returns>
     ulong GetRestartId(MemberId member, Membership members) => 0;
 
     /// <summary>Sends a Raft message to the ElectionActor of its receiver.</summary>

@@ -11,7 +11,8 @@ namespace ActorQuorum.Remoting;
 
 /// <summary>
 /// An Akka.Remote transport that connects nodes within one process without opening ports, for <see cref="LocalCluster"/> and tests. Each
-/// node has its own instance. Like the socket transport, it supports the fast path of <see cref="PeerLanes"/>.
+/// node has its own instance. Like the socket transport, it supports <i>lanes</i> (<see cref="PeerLanes"/>), a fast path that bypasses
+/// Akka.Remote's endpoint actors.
 /// </summary>
 #pragma warning disable CA1852 // A test derives from it.
 internal class InMemoryTransport : Akka.Remote.Transport.Transport
@@ -75,6 +76,8 @@ internal class InMemoryTransport : Akka.Remote.Transport.Transport
         public override bool Write(ByteString payload)
         {
             if (!Send(payload.Memory)) return false;
+
+            // Show the frame to the lane, which learns from it that this connection can be written to directly.
             if (transport._lanes.AreEnabled) OutboundLane.OnWritten(this, payload.Memory);
             return true;
         }

@@ -23,7 +23,11 @@ internal sealed class PeerActorRefProvider(string systemName, Settings settings,
         if (_receivers.TryGetValue(path, out var actor)) return actor;
         actor = ResolveActorRefWithLocalAddress(path, localAddress);
         if (!PeerRouting.IsReceiver(actor.Path)) return actor;
+
+        // A remote reference means that the sender used another host name for this node, so resolve the same path locally.
         if (actor is RemoteActorRef) actor = (IInternalActorRef)ResolveActorRef(new RootActorPath(localAddress) / actor.Path.Elements);
+
+        // Cache only actors that exist, and bound the cache, because other nodes choose the paths.
         if (actor is ActorRefWithCell && _receivers.Count < MaxKnownPaths && path.Length <= MessageEncoding.HeaderLimitBytes)
             _receivers = new(_receivers) { [path] = actor };
         return actor;

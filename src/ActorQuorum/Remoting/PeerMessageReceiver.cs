@@ -9,8 +9,8 @@ namespace ActorQuorum.Remoting;
 
 /// <summary>
 /// The Akka extension that decodes and validates every message from another node before an actor sees it. Messages arrive either from
-/// <see cref="PeerSerializer"/>, which Akka.Remote calls, or directly from the transport through the fast path (<see cref="PeerLanes"/>).
-/// All messages are rejected unless it is open.
+/// <see cref="PeerSerializer"/>, which Akka.Remote calls, or directly from the transport through a <i>lane</i> (<see cref="PeerLanes"/>), a
+/// fast path that bypasses Akka.Remote's actors. All messages are rejected before <see cref="Open"/> and after <see cref="Close"/>.
 /// </summary>
 internal sealed class PeerMessageReceiver(ExtendedActorSystem system) : IExtension
 {
@@ -67,7 +67,7 @@ internal sealed class PeerMessageReceiver(ExtendedActorSystem system) : IExtensi
                     var traffic = peers.GetTraffic(header.From);
                     traffic?.RecordReceived(bytes.Length);
 
-                    // Only the fast path passes the transport's own buffer.
+                    // Only a lane passes the transport's own buffer, so isBorrowed shows which way the message came.
                     traffic?.RecordPath(isOnLane: isBorrowed);
                     var message = isBorrowed
                         ? MessageEncoding.DecodeCopy(manifest, header, body)

@@ -30,9 +30,14 @@ internal static class PeerRouting
         : new FromPeer(from, message) { SizeBytes = sizeBytes };
 
     /// <summary>
-    /// Whether a message must contain its sender's name and address, because the receiver may not know the sender. This is true for the
-    /// messages of the broadcast election (<c>Ballot</c>), and for those that leaders, candidates and new members send repeatedly. Other
-    /// messages, including heartbeats that only announce a commit, omit both to save space.
+    /// Whether a message must contain its sender's name and address, because the receiver may not know the sender. Such messages are:
+    /// <list type="bullet">
+    /// <item>a <c>Ballot</c>, which belongs to the broadcast election (<c>aq vote</c>), where any node may take part;</item>
+    /// <item>a <c>Greeting</c>, which opens a connection;</item>
+    /// <item>a leader's regular heartbeat (not one that only announces a commit), a vote request, and the <c>Introduction</c> that a new
+    /// member sends.</item>
+    /// </list>
+    /// All other messages omit both, to save space.
     /// </summary>
     public static bool IncludesContact(PeerMessage message) =>
         message is Ballot or Greeting

@@ -23,7 +23,7 @@ internal sealed partial class RemotePeers
         var rejection = PeerMessageValidator.Validate(_options, header, peer is not null);
         if (rejection is null && peer is null) (peer, rejection) = AddUnknown(header);
 
-        // Also record the level of a member that is too old, so that operators can see why it is silent.
+        // Record the sender's feature level even if it is rejected for being too low, so that operators can see why the member is silent.
         if (peer is not null && rejection is null or { Reason: PeerRejectionKind.FeatureLevel })
             peer.SupportedLevel = header.SupportedLevel;
         if (rejection is not null)
@@ -50,7 +50,8 @@ internal sealed partial class RemotePeers
     /// <summary>Logs why a message was rejected, at most once per sender and reason in each warning period.</summary>
     public void LogRejection(in MessageHeader header, PeerRejection rejection)
     {
-        // A node of the broadcast election gets a new ID when it restarts. Peers may still use the old ID, so do not log WrongReceiver.
+        // Two rejections are normal. NoContact ends once the sender includes its address. WrongReceiver occurs in the broadcast election
+        // (`aq vote`), where a node gets a new ID when it restarts and peers may still use the old one.
         if (rejection.Reason == PeerRejectionKind.NoContact
             || (rejection.Reason == PeerRejectionKind.WrongReceiver && _options.IsBroadcastElection))
             return;
@@ -76,6 +77,9 @@ internal sealed partial class RemotePeers
             peer.Name, PeerMessageValidator.Sanitize(reported), dialled);
     }
 
+    /// <summary>
+    /// Registers a sender that is not a known member. At the limit, it replaces a disconnected unknown peer, or else is rejected.
+    /// </summary>
     private (RemotePeer? Peer, PeerRejection? Rejection) AddUnknown(in MessageHeader header)
     {
         var contact = header.Contact!;
@@ -157,7 +161,8 @@ internal sealed partial class RemotePeers
         if (_isStopped) return;
         if (peer.LoggedAsConnected == false)
         {
-            // The reason includes what a name resolves to, which can change while the member is unreachable.
+            // The member was already logged as unreachable. Log again only if it has a host name and the reason has changed, because the
+            // reason includes the addresses that the name resolves to.
             if (!peer.HasHostName || reason == peer.LoggedDetail || !_throttle.Allows($"reason {peer.Id}")) return;
             peer.LoggedDetail = reason;
             _logger.LogInformation(

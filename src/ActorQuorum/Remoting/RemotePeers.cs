@@ -55,8 +55,8 @@ internal sealed partial class RemotePeers : IPeers
         admission.GetAnnouncement = options.GetAnnouncement;
         admission.GetLeaderHost = () => _peers.GetValueOrDefault(options.GetLeader())?.Address.Host;
 
-        // A node without peers admits unknown hosts: it must notice another cluster that counts it as a member, and it has no member that a
-        // caller could impersonate.
+        // Admit callers from unknown hosts before Start, while unknown peers are accepted anyway, and while this node has no other members.
+        // A lone node must hear from another cluster that counts it as a member, and it has no member that a caller could impersonate.
         admission.AdmitsUnknownHosts = () => !_isStarted || !members.Any() || options.AcceptsUnknownPeers?.Invoke() == true;
 
         // Subscribe now: Akka reports a new connection only once, and the node's actors may open one before Start is called.
@@ -115,7 +115,7 @@ internal sealed partial class RemotePeers : IPeers
 
     public void Connect(MemberId member, PeerAddress address)
     {
-        // A Greeting makes the listener connect to all disconnected members.
+        // A Greeting makes the connection actor connect to all disconnected members.
         if (Add(member, address)) _connectionActor.Tell(Greeting.Instance, ActorRefs.NoSender);
     }
 
@@ -143,8 +143,8 @@ internal sealed partial class RemotePeers : IPeers
         {
             if (!_peers.TryGetValue(member, out var peer)) return 0;
 
-            // Assume that every other member was running, unless it was already down when the member's previous process was last heard
-            // from.
+            // Between its two processes, the member may have run unseen by this node and formed a quorum with others. Assume that each
+            // other member could have taken part, unless it was already down when the previous process was last heard from.
             var mayHaveHadQuorum = members.IsQuorum(id => id == member || (id != _options.Self && !IsDownSince(id, peer.PreviousHeardAt)));
             return mayHaveHadQuorum ? 0 : peer.HeardProcesses.Previous ^ peer.HeardProcesses.Latest;
         }

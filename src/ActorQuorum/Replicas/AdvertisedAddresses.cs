@@ -62,7 +62,8 @@ internal sealed class AdvertisedAddresses(MemberInfo self, IReadOnlyList<MemberI
     {
         (not { HasWildcard: true }, _) => client,
 
-        // A listener on :: also accepts IPv4 connections, but one on 0.0.0.0 does not accept IPv6.
+        // Use the peer address's host, unless it is IPv6 and the listener is on 0.0.0.0, which accepts only IPv4 (:: accepts both). In that
+        // case, only a loopback host has an IPv4 equivalent.
         ({ } wildcard, { } host) when wildcard.HasIPv6 || !host.HasIPv6 => (wildcard with { Host = host.Host }).ToString(),
         (_, { HasLoopback: true }) => OrLoopback(client),
         _ => "",

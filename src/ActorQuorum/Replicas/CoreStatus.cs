@@ -14,7 +14,9 @@ internal sealed record CoreStatus(Role Role, long Term, MemberId Leader, long La
     /// <summary>This member's storage fault, such as a hung disk, if it has one.</summary>
     public MemberHealthIssue HealthIssue { get; init; }
 
-    /// <summary>Whether this follower's forwarded reads can count as its confirmation of the leader for ReadIndex.</summary>
+    /// <summary>
+    /// Whether a read that this follower forwards can also count as its confirmation of the leader, toward that read's ReadIndex quorum.
+    /// </summary>
     public bool CanWitness { get; init; }
 
     public long LastTerm { get; init; }
@@ -24,8 +26,8 @@ internal sealed record CoreStatus(Role Role, long Term, MemberId Leader, long La
     public ulong BootstrapId { get; init; }
 
     /// <summary>
-    /// Returns a copy of the core's current state, or this instance if nothing has changed, which is the case after about half of the
-    /// mailbox batches.
+    /// Returns a copy of the core's current state. If nothing has changed, which is true of about half of the calls, it returns this
+    /// instance to save an allocation.
     /// </summary>
     public CoreStatus Update(RaftCore core) =>
         LastIndex == core.Log.LastIndex && CommitIndex == core.CommitIndex && LastTerm == core.Log.LastTerm

@@ -26,7 +26,10 @@ internal static class HealthIssueText
         _ => "",
     };
 
-    /// <summary>Returns why a node is not ready, and what to do. Null if it is ready, even if it has lost some values.</summary>
+    /// <summary>
+    /// Returns why a node is not ready, and what to do, or null if it is ready. The reasons are, in order of precedence: a health issue, a
+    /// problem that fails the readiness probe, and being unable to vote. Lost (corrupt) values alone do not make a node unready.
+    /// </summary>
     public static string? GetProblem(this NodeStatus status) =>
         status.HealthIssue != MemberHealthIssue.None ? $"{status.HealthIssue.Describe(status.Self.Name)} {status.HealthIssue.Advise()}"
         : status.GetOwnProblems().FirstOrDefault(problem => problem.GetKind().GetSeverity() == Severity.NotReady) is { } problem

@@ -53,8 +53,9 @@ internal static class MemberHealth
     {
         if (member == replica.Self && replica.View.DiskSpace == DiskSpace.Enough) return false;
 
-        // A disk counts as full at once if other applications' files have filled it. One that is full of the member's own garbage is soon
-        // freed if writes pause, so it counts only once the member is drained (the problem Withdrawn).
+        // This node's disk counts as full at once if other applications' files have filled it. A disk that is full of the member's own
+        // obsolete data is soon freed if writes pause, so it counts only after the member has begun to send its clients elsewhere (the
+        // problem Withdrawn).
         var kinds = replica.View.Problems.KindsOf(member);
         var isFull = (member == replica.Self && replica.Disk is { HasForeignFiles: true })
             || (kinds.Contains(ProblemKind.DiskFull) && kinds.Contains(ProblemKind.Withdrawn));

@@ -48,6 +48,8 @@ internal sealed class PeerMetrics(MemberId id, string name)
     {
         if (round != _round || round == 0) return;
         _round = 0;
+
+        // Take the new sample, but rise by at most s_maxRise. The comparison is false for the first sample, when MinRoundTrip is null.
         MinRoundTrip = MinRoundTrip + s_maxRise < now - _sentAt ? MinRoundTrip + s_maxRise : now - _sentAt;
         seconds?.Record((now - _sentAt).TotalSeconds, Tag);
     }

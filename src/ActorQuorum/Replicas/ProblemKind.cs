@@ -129,7 +129,10 @@ internal enum ProblemKind
     /// <summary>The node has skipped a call of a processor, because an earlier process crashed during that call.</summary>
     ProcessorCrashed = 62,
 
-    /// <summary>A processor seems to have changed below feature level 11, at which every member still executes its commands.</summary>
+    /// <summary>
+    /// The code of a processor seems to differ between members. That can make their states diverge below feature level 11, where every
+    /// member executes the processor itself.
+    /// </summary>
     ProcessorChanged = 63,
 
     /// <summary>A loaded certificate has expired, or is in the last fifth of its lifetime and expires within 14 days.</summary>
@@ -174,7 +177,10 @@ internal static class ProblemKinds
         _ => Severity.Warning,
     };
 
-    /// <summary>Whether a member with this problem is unhealthy, and is drained if the others can serve without it.</summary>
+    /// <summary>
+    /// Whether a member with this problem should be drained (send its clients elsewhere) if the others can serve without it. This is
+    /// independent of <see cref="Severity.Unhealthy"/>, which only concerns the health probes.
+    /// </summary>
     public static bool MakesUnhealthy(this ProblemKind kind) =>
         kind is ProblemKind.DiskFull or ProblemKind.DiskHung or ProblemKind.SlowDisk or ProblemKind.UpkeepBlocked
             or ProblemKind.CannotCatchUp or ProblemKind.ApplyingBehind or ProblemKind.DamagedIndex or ProblemKind.StateDiffers

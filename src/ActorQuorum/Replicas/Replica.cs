@@ -54,6 +54,7 @@ internal sealed class Replica(
 
     /// <summary>
     /// Whether this node's release compares revisions with other members (<see cref="RevisionCheck"/>), but its leader's release does not.
+    /// That check came with the feature level <c>Outcomes</c>.
     /// </summary>
     public bool HasOlderLeader =>
         store.Commands.SupportedLevel >= FeatureLevel.Outcomes && GetSupportedLevel(View.Core.Leader) < FeatureLevel.Outcomes;
@@ -87,7 +88,7 @@ internal sealed class Replica(
     /// </summary>
     public long ReplayEnd => Math.Min(storage.RecoveredIndex, View.Core.LastIndex);
 
-    /// <summary>Whether the published state needs an index file that cannot be read.</summary>
+    /// <summary>Whether the on-disk part of the key index (<c>Index.Older</c>) has a file that cannot be read.</summary>
     public bool IsIndexCorrupt => View.State.View.Index.Older.CorruptFile is not null;
 
     /// <summary>The most memory for changes that accumulate while a memtable is being flushed. The simulator has no limit.</summary>
@@ -142,6 +143,11 @@ internal sealed class Replica(
         View.Problems.Published.Any(problem => problem.Member == member && problem.Is(ProblemKind.DamagedIndex));
 
     /// <summary>The store size at which the first quota is reached, if the ratio of keys to values stays the same.</summary>
+    /// <remarks>
+    /// It is the lower of the disk quota and a second limit. If the keys on disk are exempt from the memory quota (<c>CountsAllKeys</c> is
+    /// false), the second limit is the smallest disk in the cluster. Otherwise it is the memory quota. Either one is scaled to the size of
+    /// the whole store.
+    /// </remarks>
     public long CapacityBytes => Math.Min(View.State.DiskQuotaBytes, View.State switch
     {
         { CountsAllKeys: false } state when Disk is { } disk =>
@@ -170,13 +176,14 @@ internal sealed class Replica(
         IsJoining = identity.IsJoining || storage.IsReset,
         IsCopy = IsCopy,
         IsCopyConfirmed = OriginStamp is { IsCopyConfirmed: true },
-        // A peer that computes the same XOR proves that no other process ran since the directory was closed.
+        // The XOR of the IDs of this process and of the one that closed the directory. If a peer saw the same two processes in a row, this
+        // member did not run in between, so a copied directory is up to date.
         RestartId = OriginStamp?.ClosedByProcess ^ peers.Process,
         // Setting peers.dial signals that the operator is moving the whole cluster to copied directories.
         IsMoving = options.PeerDialAddresses.Count > 0,
 
-        // A seed is the snapshot from which a restored cluster bootstraps. One imported from etcd has a low term, so it does not count as a
-        // backup and keeps its revision.
+        // A seed is the snapshot from which a restored cluster bootstraps. Restoring a backup raises the term to at least MinRestoredTerm.
+        // An import from etcd keeps its low term, and so does not count as a backup, whose revision would have to jump ahead.
         IsSeededFromBackup = storage.Durable.Snapshot.IsSeed && storage.Durable.Snapshot.Term >= RollbackFence.MinRestoredTerm,
         RollbackFence = new RollbackFence(time, ElectionLogger),
         Contact = ToContact(identity.Self),
@@ -191,7 +198,7 @@ internal sealed class Replica(
         CatchUpRateBytes = options.Limits.CatchUpRateBytes,
         ApplyWindow = options.Limits.ApplyWindow,
         LogMemoryBytes = LogMemoryBytes,
-        // The lower limit for entries that are applied and that no follower lacks.
+        // A smaller memory limit for entries that are applied and that every follower has.
         SettledLogMemoryBytes = LogMemoryBytes / 64,
         TrailingEntries = SnapshotOptions.TrailingEntries,
         TrailingSizeBytes = SnapshotOptions.TrailingSizeBytes,

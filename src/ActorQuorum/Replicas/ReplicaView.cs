@@ -64,8 +64,8 @@ internal sealed class ReplicaView(
     }
 
     /// <summary>
-    /// The most members that this node has known at once, including those of uncommitted configurations. If it is one, no other node can
-    /// still be doing a leader's work.
+    /// The most members that this node has known at once, including those of uncommitted configurations. If it is one, there can be no
+    /// former leader whose leader-only work is still running.
     /// </summary>
     public int MaxMemberCount => Math.Max(_maxMemberCount, Members.Count);
 
@@ -115,8 +115,9 @@ internal sealed class ReplicaView(
     public bool IsCatchingUp { get; set; }
 
     /// <summary>
-    /// Whether the others may have committed entries while this node was down, and it has no leader from which to learn them. A voter in a
-    /// cluster with at most two voters is part of every quorum, so it has all committed entries.
+    /// Whether the others may have committed entries while this node was down, and it has no leader from which to learn them. That is
+    /// possible only if the node is not a member, is a learner, or is one of more than two voters, because with one or two voters every
+    /// quorum includes it.
     /// </summary>
     public bool MayHaveMissedEntries => (IsCatchingUp || !_hasHadLeader) && Core.Leader.IsNone
         && (_isUnlisted || GetSelf(Members).IsLearner || Members.Count(member => !member.IsLearner) > 2);
@@ -144,11 +145,15 @@ internal sealed class ReplicaView(
     /// <summary>The size of the value files, as the MaintenanceActor last measured it.</summary>
     public long ValueFilesBytes { get; set; }
 
-    /// <summary>The compacted revision if that revision deleted many keys, as the MaintenanceActor last saw it. Otherwise zero.</summary>
+    /// <summary>
+    /// The revision to which the store is compacted, if that very revision deleted many keys, and otherwise zero. Their space is freed only
+    /// by compacting a later revision, which the leader does when space is short. The MaintenanceActor sets it.
+    /// </summary>
     public long CompactedLargeDelete { get; set; }
 
     /// <summary>
-    /// The compacted revision if that revision is a large range delete whose tombstones do not fit on the disk. Otherwise zero.
+    /// Like <see cref="CompactedLargeDelete"/>, for a range delete whose tombstones do not fit on the disk. The leader then compacts a
+    /// later revision even if the store is not at its limit.
     /// </summary>
     public long UnmergeableDelete { get; set; }
 
@@ -165,8 +170,8 @@ internal sealed class ReplicaView(
     public bool NeedsReplacementState { get; set; }
 
     /// <summary>
-    /// Below feature level 11, the index of the last applied processor command, or of a conditional write after one. Such entries can make
-    /// members diverge.
+    /// The index of the last applied entry whose result can differ between members. Below feature level 11, every member runs the
+    /// processors (user-defined command handlers) itself, so this is a processor command, or a conditional write after one.
     /// </summary>
     public long LastConditionIndex { get; set; }
 
@@ -228,7 +233,9 @@ internal sealed class ReplicaView(
     public bool IsDetached => _isDetached;
 
     /// <summary>
-    /// Whether the node must assume that it was removed. After a restart, it cannot know that the removal in its log was committed.
+    /// Whether the node must assume that it was removed, because its log omits it and it has no leader, it has seen the removal committed,
+    /// or a peer has reported the removal. The first case arises after a restart, when the node cannot know whether the removal in its log
+    /// was committed.
     /// </summary>
     public bool SeemsRemoved => (_isUnlisted && Core.Leader.IsNone) || _isDetached || IsReportedRemoved;
 
@@ -256,7 +263,8 @@ internal sealed class ReplicaView(
         Announcement = new(clusterId, Core.LastTerm, Core.LastIndex, [.. configuration.Latest.Members.Select(member => member.Id)]);
         CommittedClientAddress = configuration.Latest.Find(self.Id)?.Contact.ClientAddress;
 
-        // A joining node may replay a configuration from before it was added. That is not a removal.
+        // A joining node may replay a configuration from before it was added. So a missing entry means removal only if the node was listed
+        // earlier, or can already vote.
         _isDetached = configuration.Latest.Find(self.Id) is null && (_wasMember || Core.CanVote);
         _wasMember |= configuration.Latest.Find(self.Id) is not null;
         MembersChanged?.Invoke();
@@ -270,6 +278,9 @@ internal sealed class ReplicaView(
     private MemberInfo[] ToMemberInfos(Membership membership) =>
         [.. membership.Members.Select(ToMemberInfo).OrderBy(member => member.Name, StringComparer.Ordinal)];
 
+    /// <summary>
+    /// Returns this node's entry with its configured addresses or, if one of those is a wildcard, with the addresses that others dial.
+    /// </summary>
     private MemberInfo GetSelf(IReadOnlyList<MemberInfo> members)
     {
         foreach (var member in members)

@@ -120,8 +120,9 @@ internal sealed class RevisionCheck
     }
 
     /// <summary>
-    /// Discards the marks of entries that a leader overwrites, and returns whether there were any. That happens only after a rollback of
-    /// the data, and only then does this method wait for the disk, so that no crash leaves the old marks next to the new entries.
+    /// Discards the marks of entries that a leader overwrites, and returns whether there were any. Applied entries are overwritten only
+    /// after the cluster's data was rolled back. In that rare case, this method flushes the hint file, so that a crash cannot leave the old
+    /// marks next to the new entries.
     /// </summary>
     public bool TruncateFrom(long index)
     {
@@ -174,8 +175,8 @@ internal sealed class RevisionCheck
         RevisionMark[] marks;
         lock (_gate)
         {
-            // Save no marks while in doubt, because a replay need not reproduce wrong revisions, and add none during a replay, which can
-            // still turn out to be wrong.
+            // While in doubt, drop all saved marks, because they may be wrong and a correct replay would then stop the node. During a
+            // replay, add no marks, because the replay can still turn out to be wrong.
             if (_isInDoubt) _savedMarks.Clear();
             else if (_lastIndex >= _replayEnd && Newest is { } newest && newest.Revision != _savedMarks.LastOrDefault()?.Revision)
                 _savedMarks.Add(newest);
@@ -187,8 +188,8 @@ internal sealed class RevisionCheck
     }
 
     /// <summary>
-    /// Defers a member's mark until its index is applied. An earlier deferred mark is kept, because a lagging node would never reach the
-    /// newest one.
+    /// Defers a member's mark until its index is applied. If that member already has a deferred mark, the new one is dropped, because a
+    /// lagging node would never reach a mark that keeps being replaced.
     /// </summary>
     private void Defer(PeerMark mark)
     {

@@ -38,7 +38,8 @@ internal sealed class RollbackFence(TimeProvider time, ILogger logger) : IRollba
             ? new FreshNumbers(now).Term.Target
             : Math.Min((long)(now - s_clockStart).TotalSeconds, MaxSeconds);
 
-        // After a split vote, the term can be slightly ahead of the clock, and has already been skipped.
+        // Normally jump to the clock's term. If the term is slightly ahead of the clock, an election that failed has already made the jump,
+        // so add one. If it is far ahead, the clock is useless, so add a fixed amount.
         return currentTerm - clockTerm < TermsWithoutClock ? Math.Max(clockTerm, currentTerm + 1) : currentTerm + TermsWithoutClock;
     }
 

@@ -65,16 +65,19 @@ internal sealed class StartProgress(Replica replica, bool isLongReplay)
         if (hasLeader) _leaderSeenAt = now;
         else _lastLeaderlessAt = now;
 
-        // Blocking is an unreadable value that keeps the next entry from being applied.
+        // Record when the node was last unblocked. It is blocked while the next entry needs an unreadable value (Blocking), or while it
+        // cannot install the leader's snapshot.
         if (view.Values?.Blocking is null && view.Problems.Find(ProblemKind.CannotCatchUp) is null) _unblockedAt = now;
 
-        // A blocked node reports another problem with its own remedy, and must accept the operator's commands.
+        // Stop waiting for a blocked node, which reports its own problem and must finish starting to accept the operator's commands.
         var isBlocked = now - _unblockedAt > _gracePeriod;
         var isReplaying = applied < replayEnd;
         HasStarted = hasLeader && !isReplaying && applied >= LeaderIndex;
         view.IsCatchingUp = !HasStarted;
         IsWorthWaiting = isLongReplay && isReplaying && !isBlocked && now - _leaderSeenAt <= _gracePeriod
             && now - _advancedAt <= s_maxStall;
+
+        // The start is slow during a long replay, or if the node has had a leader for s_quietTime and is still behind.
         var isSlow = (isLongReplay && isReplaying) || (now - _lastLeaderlessAt > s_quietTime && (isReplaying || applied < LeaderIndex));
         if (!isSlow || isBlocked)
         {

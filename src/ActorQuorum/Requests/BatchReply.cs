@@ -44,7 +44,8 @@ internal sealed class BatchReply(Request[] puts) : IReplyTo
         }
         else if (result.Error!.StartsWith(EtcdErrors.TookEffect, StringComparison.Ordinal))
         {
-            // The batch was applied, but its result is lost. That can happen only if some of its puts were rejected.
+            // The batch was applied, but its result is lost. The result of a batch without rejections is never lost, so some puts were
+            // rejected, and it is unknown which.
             Fail(QuorumError.OutcomeUnknown, "the put's result was lost, and it may have been rejected; read the data before you retry");
         }
         else

@@ -25,10 +25,13 @@ internal enum WaitOutcome
 internal readonly record struct CompletedWait(long RequestId, WaitOutcome Outcome, long Index, CommandResult? Result = null);
 
 /// <summary>
-/// The result of a put that this follower forwarded and has now applied from the log, identified by its sequence number in the node's write
-/// session, so that the leader need not send a reply. Other commands wait for the leader's result, because their effect can depend on a
-/// value that the leader has lost and an operator may discard.
+/// The result of a put that this follower forwarded and has now applied from the log, so that the leader need not send a reply.
+/// <paramref name="Number"/> is the put's sequence number in the node's write session.
 /// </summary>
+/// <remarks>
+/// Only puts complete this way. Other commands may read a value that is corrupt on the leader, and if an operator then discards that value,
+/// the command is rejected. So they wait for the leader's result.
+/// </remarks>
 internal readonly record struct OwnWrite(long Number, CommandResult Result);
 
 /// <summary>The StorageActor has applied entries or installed a snapshot, and has published the new state.</summary>
@@ -52,8 +55,8 @@ internal sealed record StateApplied(LeaseChanges? Leases, ImmutableArray<Complet
 internal sealed class IndexWaiters
 {
     /// <summary>
-    /// The limit on waiting client reads. So many pile up only on a node that has long stopped applying, where more would time out anyway.
-    /// Waiting commands are bounded by the size of the uncommitted log.
+    /// The limit on waiting client reads. It is reached only on a node that stopped applying long ago, where further reads would time out
+    /// anyway. Commands need no limit, because the size of the uncommitted log bounds them.
     /// </summary>
     private const int MaxReads = 1 << 20;
 
@@ -76,7 +79,7 @@ internal sealed class IndexWaiters
         {
             var accepted = new Accepted(requestIds[position], index, term);
 
-            // A retry can share the entry with its first attempt, whose result counts.
+            // If a request and its retry are in the same entry, keep the position of the first attempt.
             if (_outcomePositions.TryAdd(accepted, position)) AddCommand(accepted);
         }
     }
@@ -107,6 +110,8 @@ internal sealed class IndexWaiters
             var wait = term == applied.Term
                 ? new CompletedWait(id, WaitOutcome.Applied, index, result)
                 : new(id, WaitOutcome.Replaced, index);
+
+            // A processor command has its own result within the entry. Null means that its writes were dropped.
             if (position is { } at && wait.Outcome == WaitOutcome.Applied)
                 wait = new(id, outcomes[at] is null ? WaitOutcome.Replaced : WaitOutcome.Applied, index, outcomes[at]);
             _completed.Add(wait);

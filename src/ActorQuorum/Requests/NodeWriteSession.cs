@@ -37,7 +37,8 @@ internal sealed class NodeWriteSession(Replica replica, PendingRequests pending)
         if (request is not { Kind: RequestKind.Command, IsForwarded: false, SequencedPayload.IsEmpty: true }) return true;
         var state = replica.View.State;
 
-        // Discarding lost values is idempotent, so that command can be retried without a number.
+        // Send the command unchanged if its client has already numbered it, or if it discards corrupt values, which is idempotent and so
+        // can be retried without a number.
         if (WriteEnvelope.Open(request.Payload, out _).Number is not null || DiscardValuesCommand.Is(request.Payload.Span))
         {
             request.SequencedPayload = request.Payload;
@@ -46,6 +47,8 @@ internal sealed class NodeWriteSession(Replica replica, PendingRequests pending)
         {
             while (_floor < _nextNumber && Find(_floor) is null) _requestIds.Remove(_floor++);
             var number = new WriteNumber((long)replica.Seed, _nextNumber, _floor, state.AppliedIndex) { IsFromNode = true };
+
+            // If the payload has spare bytes in front (headroom), write the number there instead of copying the payload.
             request.SequencedPayload = request.OwnsHeadroom
                 ? WriteEnvelope.PrependNumber(request.Payload, number)
                 : WriteEnvelope.AddNumber(request.Payload.Span, number);

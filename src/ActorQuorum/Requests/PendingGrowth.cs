@@ -25,7 +25,10 @@ internal sealed class PendingGrowth(ReplicaView view, long overshootBytes)
     private long _reservedBytes;
     private long _term;
 
-    /// <summary>Returns null if the command fits. A command that cannot add keys always fits.</summary>
+    /// <summary>
+    /// Returns null to admit the command, or a <see cref="Hold"/> that delays or rejects it. A command that cannot add keys is always
+    /// admitted.
+    /// </summary>
     public Hold? Admit(Request request)
     {
         var growthBytes = request.GrowthBytes ??= CommandGrowth.GetMaxBytes(request.Payload);
@@ -38,7 +41,8 @@ internal sealed class PendingGrowth(ReplicaView view, long overshootBytes)
             (_reservedBytes, _term) = (0, term);
         }
 
-        // PinnedBytes belong to deleted keys that only a further write allows to be compacted, so they count as free.
+        // PinnedBytes is the memory of the keys that the newest revision deleted. It is freed only after another write, so it counts as
+        // free, or it could block that very write.
         var freeBytes = state.QuotaBytes - (state.SizeBytes - state.PinnedBytes);
 
         // Users and roles can be added beyond the quota, so that an operator can act, but not without limit.
@@ -48,9 +52,8 @@ internal sealed class PendingGrowth(ReplicaView view, long overshootBytes)
         // The unapplied entries of an earlier leader may need all of the free memory.
         if (state.AppliedTerm != term) freeBytes = Math.Min(freeBytes, 0);
 
-        // Admit the command if nothing is reserved, or if the other reservations fit into the free memory plus the overshoot that this
-        // command leaves unused. A command's size beyond the overshoot is ignored, because a steady flow of small writes would otherwise
-        // starve a large one.
+        // Admit the command if nothing is reserved, or if all reservations including this one fit into the free memory plus the overshoot.
+        // The command counts as at most overshootBytes, because a steady flow of small writes would otherwise starve a large one.
         return _reservedBytes == 0 || _reservedBytes + Math.Min(growthBytes - overshootBytes, 0) <= freeBytes ? null : s_wait;
     }
 

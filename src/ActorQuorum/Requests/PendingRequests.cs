@@ -24,7 +24,7 @@ internal sealed class PendingRequests(Replica replica)
     private readonly SortedDictionary<long, Request> _waiting = [];
 
     /// <summary>
-    /// For each command of a processor (a user-defined command handler), the first leader that was lost while it had the command.
+    /// For each pending call of a processor (a user-defined command handler), the first leader that failed while handling the call.
     /// </summary>
     private readonly Dictionary<long, MemberId> _lostLeaders = [];
 
@@ -56,10 +56,15 @@ internal sealed class PendingRequests(Replica replica)
     /// <summary>The number of commands from this node's own clients that failed without a result.</summary>
     public long FailedCommandCount { get; private set; }
 
-    /// <summary>The budget for large results. Its parent outlives the node, so release all of it when the node has stopped.</summary>
+    /// <summary>
+    /// The budget for large results. It is part of a budget that survives an in-process restart, so release all of it when the actors stop.
+    /// </summary>
     public MemoryBudget Memory { get; } = replica.Memory.CreateShare(divisor: 1);
 
-    /// <summary>Limits the large requests in progress, because each is copied several times. The first is always admitted.</summary>
+    /// <summary>
+    /// Limits the total size of the large requests in progress, because each is copied several times. Returns null to admit the request, or
+    /// a <see cref="Hold"/> that makes it wait. A large request is always admitted if it is the only one.
+    /// </summary>
     public Hold? Admit(Request request)
     {
         var sizeBytes = request.Payload.Length;
@@ -106,6 +111,8 @@ internal sealed class PendingRequests(Replica replica)
     public void OnLeaderLost(Request request, string reason)
     {
         var mayHaveCrashedLeader = request.Processor is not null && request.SentTo != replica.Self;
+
+        // Retry unless this is the second leader that has failed with the command. The first may be reported more than once.
         if (!mayHaveCrashedLeader || _lostLeaders.TryAdd(request.Id, request.SentTo) || _lostLeaders[request.Id] == request.SentTo)
         {
             Abandon(request, reason);
@@ -117,7 +124,10 @@ internal sealed class PendingRequests(Replica replica)
             + "check the logs of both former leaders before you retry");
     }
 
-    /// <summary>Fails a request whose attempt had no effect, or retries it if an earlier attempt may have been applied.</summary>
+    /// <summary>
+    /// Handles an attempt that was rejected without effect. The request fails, unless an earlier attempt may have been applied. Then the
+    /// rejection does not prove that the command had no effect, so the request is retried to learn its outcome.
+    /// </summary>
     public void Reject(Request request, QuorumError error, string reason)
     {
         if (request.MayBeApplied) Defer(request, new(error, reason, CanWait: true));
@@ -134,9 +144,9 @@ internal sealed class PendingRequests(Replica replica)
     }
 
     /// <summary>
-    /// Handles a result that says that the command's write session has expired, and returns true if the result must not reach the caller. A
-    /// node that was far behind assigns such stale sequence numbers. It has caught up since, so it retries with a new number, unless an
-    /// earlier attempt may have been applied.
+    /// Handles a result that says that the command's write session (which deduplicates retries) has expired, and returns true if the result
+    /// must not reach the caller. This happens when the node numbered the command while it was far behind the log. The node has caught up
+    /// since, so it retries with a new number, unless an earlier attempt may have been applied.
     /// </summary>
     public bool HandleSessionExpiry(Request request, CommandResult result)
     {
@@ -162,7 +172,9 @@ internal sealed class PendingRequests(Replica replica)
         else if (((BatchReply)batch.ReplyTo).Cancel()) Remove(batch);
     }
 
-    /// <summary>Replaces a batch that has had no effect by its puts, and returns them. Returns null for any other request.</summary>
+    /// <summary>
+    /// Replaces a batch of puts that has had no effect with the individual puts, and returns them. Returns null for any other request.
+    /// </summary>
     public List<Request>? Split(Request request)
     {
         if (request is not { ReplyTo: BatchReply batch, MayBeApplied: false } || !Remove(request)) return null;

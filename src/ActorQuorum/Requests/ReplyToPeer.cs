@@ -23,8 +23,8 @@ internal sealed class ReplyToPeer(RequestOutbox outbox, MemberId follower, Forwa
     /// </summary>
     public void Respond(CommandResult result, long index, bool isFromEntry)
     {
-        // Omit the reply if the follower derives it from its own log. Only an empty result is certain to be the same there, because the
-        // follower may lack the memory or a value for any other.
+        // Omit the reply if the follower computes the result itself when it applies the entry. That is safe only for an empty, successful
+        // result, because the follower may lack the memory or an intact value to build any other.
         if (isFromEntry && forward.CompletesLocally && result is { IsSuccess: true, Payload.IsEmpty: true }) return;
         outbox.Send(follower, new ForwardReply(forward.RequestId, result, null, null) { AppliedIndex = index });
     }

@@ -121,11 +121,12 @@ internal sealed class Request(RequestKind kind, Consistency consistency, ReadOnl
     /// <summary>The leader to which the latest attempt was sent.</summary>
     public MemberId SentTo { get; set; }
 
-    /// <summary>
-    /// Creates the message that forwards this request to the leader. A read also carries this follower's term, which counts toward the
-    /// leader's ReadIndex quorum. That is safe only if <paramref name="core"/> was read after the request arrived, because the core
-    /// publishes a new term before it votes in that term.
-    /// </summary>
+    /// <summary>Creates the message that forwards this request to the leader.</summary>
+    /// <remarks>
+    /// A read also carries this follower's term, which confirms the leader and counts toward its ReadIndex quorum. The caller must
+    /// therefore read <paramref name="core"/> after the request has arrived. The core publishes a new term before it votes in that term, so
+    /// the old term then proves that this follower had not yet helped to elect another leader.
+    /// </remarks>
     public Forward ToForward(TimeSpan now, CoreStatus core, ulong incarnation)
     {
         var payload = Kind == RequestKind.Query ? default : Outgoing;

@@ -15,7 +15,8 @@ internal sealed class RequestOutbox(IPeers peers, MemoryBudget memory, long? max
     /// <summary>Roughly how many times a message is copied when it is sent, and again when it is received.</summary>
     public const int RemotingCopies = 4;
 
-    // Larger requests are sent immediately, so that the sender learns if they exceed the frame size. A full batch never does.
+    // A request above SmallBytes is sent at once instead of being batched, so that its caller learns if it exceeds the transport's frame
+    // size. A batch is always small enough for a frame.
     private const int SmallBytes = 16 << 10;
     private const int BatchBytes = 32 << 10;
     private const int OverheadBytes = 64;
@@ -82,7 +83,8 @@ internal sealed class RequestOutbox(IPeers peers, MemoryBudget memory, long? max
         }
         else if (memory.TryReserve(size))
         {
-            // Once queued replies fill the budget, the store stops building large replies that could not be sent anyway.
+            // Charging the queued reply to the budget applies backpressure: once the budget is full, the store stops building large
+            // replies.
             _queuedReplies.Enqueue((to, reply, size, _ticks + MaxWaitTicks));
         }
         else
@@ -107,6 +109,9 @@ internal sealed class RequestOutbox(IPeers peers, MemoryBudget memory, long? max
         return unsent;
     }
 
+    /// <summary>
+    /// Checks the send queue to the leader, which is the last target of a forward, or else the leader that is already congested.
+    /// </summary>
     private void UpdateCongestion()
     {
         var leader = _forwardedTo.IsNone ? _congestedLeader : _forwardedTo;

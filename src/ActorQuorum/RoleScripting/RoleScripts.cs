@@ -95,16 +95,17 @@ internal sealed class RoleScripts
 
     private void Schedule(ScriptRole role)
     {
+        // Count a role change that is replaced by this one before its script could run.
         if (_isWorking && _latestRole is { } waiting && waiting.IsChangeFrom(_lastRunRole) && role.IsChangeFrom(waiting)) _skippedChanges++;
         _latestRole = role;
 
-        // Stop a running on-leader script when its leadership ends, unless the only member is stopping, because no other leader then
-        // follows.
+        // Cancel a running on-leader script when its leadership ends. If the node is stopping and is the only member, let the script
+        // finish, because no other leader can follow.
         if (_isWorking && _lastRunRole is { IsLeader: true } leader && role.IsChangeFrom(leader) && !(_isStopped && leader.IsOnlyMember))
             _ = _leadershipEnded.CancelAsync();
         if (_isWorking || !role.IsChangeFrom(_lastRunRole)) return;
 
-        // This role is handled even if the role changes again before the task starts.
+        // Start the worker. It runs the script for this role even if the role changes again before the task starts.
         (_isWorking, _lastRunRole, _leadershipEnded) = (true, role, new());
         _work = Task.Run(() => RunPendingAsync(role));
     }

@@ -44,12 +44,12 @@ internal sealed record ScriptRole(bool IsLeader, string Leader, Fence Fence)
         members > 1 ? this with { StartDelay = electionTimeout * 2 } : this with { IsOnlyMember = true };
 
     /// <summary>Whether a script must run for this role.</summary>
-    /// <param name="before">The role for which a script last ran, or null if no script has run yet.</param>
     /// <remarks>
-    /// A script runs when the node regains leadership, because another node may have been the leader in between and the script needs
-    /// the new fencing token. No script runs when the token increases while the node remains the leader, because no other leader has
-    /// the old token. Nor does a script run when a follower's leader changes, or before a new node has learned of a leader.
+    /// The first script runs once the node is the leader or knows one. After that, a script runs when the node gains or loses leadership,
+    /// or has lost and regained it (<see cref="InitialFence"/> differs), because the script then needs the new fencing token. No script
+    /// runs when only the token increases under the same leader, or when a follower's leader changes.
     /// </remarks>
+    /// <param name="before">The role for which a script last ran, or null if no script has run yet.</param>
     public bool IsChangeFrom(ScriptRole? before) => before is null
         ? IsLeader || Leader.Length > 0
         : IsLeader != before.IsLeader || (IsLeader && InitialFence != before.InitialFence);

@@ -42,13 +42,14 @@ internal sealed class ClusterCommands(StoreState state, Compactions compactions,
     {
         if (SkipRevisionsCommand.Read(request.Span, out var skip) is { } rejection) return state.Reject(rejection);
 
-        // The list of skipped ranges is full and its oldest is about to be dropped, so compact to keep those revisions unreadable.
+        // The store remembers only a limited number of skipped revision ranges (gaps). Before the oldest gap is forgotten, compact past it,
+        // so that reads of its revisions still fail.
         var gaps = state.Gaps.All;
         if (gaps.Length == RevisionGaps.MaxCount && gaps[0].After > state.Compacted.Value) compactions.CompactTo(gaps[0].After);
         state.SetRevision(skip.ApplyTo(state.Revision));
         state.Index.History.SkipTo(state.Revision);
 
-        // Discard the lease checkpoints, because the old cluster may have renewed any lease after this data was saved.
+        // Give every lease its full TTL again, because the old cluster may have renewed the lease after its remaining time was saved.
         leases.ClearRemainingTimes();
         return state.Succeed();
     }

@@ -61,8 +61,13 @@ internal sealed record CommandSet(int SupportedLevel, FrozenDictionary<CommandKi
             ? GetLevelOfForm(kind, request.Span) ?? level
             : FeatureLevel.Unknown;
 
-    /// <summary>Returns an error for a command that must not be proposed, and names the processor that a command needs.</summary>
-    /// <remarks>Only a member may send a batch of puts, because each put in it names its own caller.</remarks>
+    /// <summary>
+    /// Returns an error for a command that must not be proposed, or null. <paramref name="processor"/> receives the name of the processor
+    /// (user-defined command handler) that the command calls, if any.
+    /// </summary>
+    /// <remarks>
+    /// Only a member may send a batch of puts, because each put in it names its own caller, whom an application could forge.
+    /// </remarks>
     public CommandResult? Validate(ReadOnlyMemory<byte> command, out string? processor, bool isFromMember = false)
     {
         processor = null;
@@ -79,7 +84,10 @@ internal sealed record CommandSet(int SupportedLevel, FrozenDictionary<CommandKi
         return null;
     }
 
-    /// <summary>Returns the level of a request that uses a format newer than its kind of command, or null.</summary>
+    /// <summary>
+    /// Returns the level that a request needs if it uses a feature that was added after its kind of command, such as a transaction with
+    /// more than 128 operations. Returns null if the kind's own level applies.
+    /// </summary>
     private int? GetLevelOfForm(CommandKind kind, ReadOnlySpan<byte> request) => kind switch
     {
         CommandKind.Txn when request.StartsWith(TxnFields.WidePrefix) => FeatureLevel.WideTxns,

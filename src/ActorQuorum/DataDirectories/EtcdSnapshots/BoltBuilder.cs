@@ -31,6 +31,9 @@ internal sealed class BoltBuilder(Stream output)
     private readonly SortedDictionary<string, byte[]> _buckets = new(StringComparer.Ordinal);
     private long _pages = FreeListPage + 1;
 
+    /// <summary>
+    /// Writes a bucket's tree. The bucket's header, which is the root page number followed by zeros, is kept for <see cref="Complete"/>.
+    /// </summary>
     public void AddBucket(string name, IEnumerable<BoltEntry> sorted) =>
         _buckets.Add(name, [.. WriteTree(sorted, entryFlags: 0), .. new byte[BoltFile.BucketHeaderBytes - sizeof(long)]]);
 
@@ -115,6 +118,8 @@ internal sealed class BoltBuilder(Stream output)
                 WriteNumbers(page.AsSpan(elementOffset), flags, dataOffset - elementOffset, key.Length, value.Length);
             else WriteNumbers(page.AsSpan(elementOffset), dataOffset - elementOffset, key.Length);
             key.CopyTo(page, dataOffset);
+
+            // A branch's value is the child page number, which goes into the second half of the element. A leaf's value follows its key.
             value.CopyTo(page, leafFlags is null ? elementOffset + sizeof(long) : dataOffset + key.Length);
             (elementOffset, dataOffset) =
                 (elementOffset + BoltFile.ElementBytes, dataOffset + key.Length + (leafFlags is null ? 0 : value.Length));

@@ -178,7 +178,7 @@ internal sealed class BoltFile
             visit(key, value);
         }
 
-        // bbolt writes pages from zeroed buffers, so any nonzero bytes are entries that a corrupt count would hide.
+        // bbolt fills unused space with zeros. Nonzero bytes in an empty page therefore mean that its entry count was corrupted to 0.
         if (count == 0 && node[PageHeaderBytes..].ContainsAnyExcept((byte)0)) throw CorruptionError("an empty page has content");
     }
 

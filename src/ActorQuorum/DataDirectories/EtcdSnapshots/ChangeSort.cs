@@ -28,7 +28,8 @@ internal sealed class ChangeSort(Func<Stream> createFile, long memoryBytes) : ID
     {
         _buffer.Add(change);
         if ((_bufferBytes += ChangeBytes + change.Message.Length) < memoryBytes) return;
-        // Spill the buffer, and merge it with every level that is full, like a carry in addition.
+        // Spill the buffer as a run of level 0. If level 0 already has MaxMerged runs, merge them with the buffer into one run of level 1
+        // instead, and likewise for each further level that is full. The runs to merge are those from index first to the end.
         var first = _runs.Count;
         var level = 0;
         for (; first >= MaxMerged && _runs[first - MaxMerged].Level == level; level++) first -= MaxMerged;

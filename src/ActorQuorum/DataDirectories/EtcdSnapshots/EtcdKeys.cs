@@ -28,13 +28,16 @@ internal sealed class EtcdKeys(BoltFile file, BoltValues values, long compacted,
     private KeySizes _sizes = new() { MinDiskBytes = options.InlineBytes + 1 };
     private (long Main, long Sub) _last = (Math.Max(compacted, 1), -1);
 
-    /// <summary>The current revision. A compaction can have removed all changes of that revision.</summary>
+    /// <summary>The store's current revision: that of the last change, or the compaction revision if no change follows it.</summary>
     public long Revision => _last.Main;
 
     /// <summary>The size of the largest live key with its value.</summary>
     public int LargestBytes { get; private set; }
 
-    /// <summary>The number of live keys whose lease does not exist. They lose the lease, because etcd never deletes them either.</summary>
+    /// <summary>
+    /// The number of live keys whose lease does not exist. They are imported without a lease, because in etcd they would never expire
+    /// either.
+    /// </summary>
     public int OrphanCount { get; private set; }
 
     /// <summary>
@@ -47,6 +50,9 @@ internal sealed class EtcdKeys(BoltFile file, BoltValues values, long compacted,
             ? found
             : throw file.CorruptionError("a revision is malformed or too high");
 
+    /// <summary>
+    /// Adds one change. <paramref name="entry"/> is its revision key, and <paramref name="value"/> is its encoded <c>KeyValue</c>.
+    /// </summary>
     public void Add(ReadOnlySpan<byte> entry, ReadOnlySpan<byte> value)
     {
         // etcd appends a 't' to the revision key of a tombstone.
@@ -66,6 +72,8 @@ internal sealed class EtcdKeys(BoltFile file, BoltValues values, long compacted,
 
         key = older?.Key ?? key;
         var bytes = options.KeepsValues ? pair.Value.Memory : default;
+
+        // A large value stays in the file, and the version holds only a reference to it. A small value is kept in memory.
         var version = bytes.Length > options.InlineBytes && values.Find(bytes.Span, value, file.ValueOffset) is { } reference
             ? KeyVersion.Restored(key, revision, pair.CreateRevision, pair.Version, reference, pair.Lease)
             : KeyVersion.Restored(key, revision, pair.CreateRevision, pair.Version, bytes, pair.Lease);
@@ -81,6 +89,7 @@ internal sealed class EtcdKeys(BoltFile file, BoltValues values, long compacted,
         if (options.FindExceededQuota(_sizes.TotalBytes, _sizes.DiskBytes) is { } problem) throw file.RejectionError(problem);
     }
 
+    /// <summary>Builds the index from the changes that were added.</summary>
     /// <param name="leases">The TTL and the remaining milliseconds of each lease, by its ID.</param>
     public KeyIndex Build(IReadOnlyDictionary<long, (long TtlSeconds, long Remaining)> leases)
     {
@@ -116,9 +125,13 @@ internal sealed class EtcdKeys(BoltFile file, BoltValues values, long compacted,
         _last = (revision, sub);
     }
 
+    /// <summary>Whether a tombstone holds nothing but its key and, unless its history is compacted, deletes a key that exists.</summary>
     private bool IsValidDelete(KeyValue pair, long revision, KeyVersion? older) =>
         pair is { CreateRevision: 0, Version: 0, Lease: 0, Value.IsEmpty: true } && (revision <= compacted || older is { IsLive: true });
 
+    /// <summary>
+    /// Whether a put has plausible numbers that, unless its history is compacted, follow from the key's previous version.
+    /// </summary>
     private bool IsValidPut(KeyValue pair, long revision, KeyVersion? older) =>
         pair.ModRevision == revision && pair.CreateRevision > 0 && pair.CreateRevision <= revision && pair.Version is > 0 and < MaxNumber
         && (revision <= compacted || (pair.CreateRevision, pair.Version) == GetNextNumbers(older, revision));

@@ -30,8 +30,12 @@ internal sealed class EtcdSnapshotWriter(KeyValueView view, IReadOnlyDictionary<
     private readonly List<string> _warnings = [];
 
     /// <summary>
-    /// The compaction revision of the export. It is raised past skipped revisions and the history of Akka.Persistence journals (whose keys
-    /// skip versions), because etcd has a single compaction revision and allows no gaps.
+    /// The compaction revision of the export. etcd needs a complete history after this revision, so it is the highest of:
+    /// <list type="bullet">
+    /// <item>the store's own highest compaction revision;</item>
+    /// <item>the last change to an Akka.Persistence journal, because journal keys skip version numbers, which etcd's keys never do;</item>
+    /// <item>the revision at which the store continued after its last gap (a range of revisions that a restore skipped).</item>
+    /// </list>
     /// </summary>
     private long Compacted => Math.Max(
         Math.Max(view.Watermark.Highest, view.Index.Journals.LastChange), view.Gaps.All is [.., var gap] ? gap.After : 0);
@@ -133,6 +137,8 @@ internal sealed class EtcdSnapshotWriter(KeyValueView view, IReadOnlyDictionary<
         bolt.AddBucket("auth", [
             new(EncodeText("authEnabled"), [(byte)(auth.IsEnabled ? 1 : 0)]), new(
                 EncodeText("authRevision"), EncodeNumber(Math.Max(1, auth.Revision)))]);
+
+        // A user gets the new password if one was given. Otherwise the stored hash is kept, unless etcd cannot check it.
         AddSorted(bolt, "authUsers", auth.Users.Values.Select(user => new BoltEntry(EncodeText(user.Name), new User
         {
             Name = Wrap(EncodeText(user.Name)),

@@ -38,13 +38,17 @@ internal sealed class EtcdUsers(BoltFile file, long quotaBytes)
         return AuthState.From(_auth);
     }
 
-    /// <remarks>An unknown setting is rejected, because a corrupt name would otherwise turn authentication off.</remarks>
+    /// <summary>Reads an entry of the bucket <c>auth</c>.</summary>
+    /// <remarks>
+    /// An unknown entry is rejected, because it may be <c>authEnabled</c> with a corrupt name, and ignoring it would turn authentication
+    /// off.
+    /// </remarks>
     private void ReadSetting(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
     {
         if (key.SequenceEqual("authEnabled"u8) && value is [0 or 1])
             _auth.Enabled = value[0] == 1;
 
-        // The revision is a big-endian 64-bit number. One with its top 16 bits set is implausible.
+        // The revision is a big-endian 64-bit number. Its first two bytes must be zero, because a larger number is implausible.
         else if (key.SequenceEqual("authRevision"u8) && value is [0, 0, _, _, _, _, _, _])
             _auth.Revision = Math.Max(1, BinaryPrimitives.ReadInt64BigEndian(value));
         else

@@ -43,7 +43,8 @@ internal sealed class DirectoryGuard(IFileSystem files, DataDirectory directory,
         {
             var path = Path.Combine(directory.Root, name);
 
-            // Skip a file that never existed, is unchanged, or still exists and only cannot be read at the moment.
+            // Skip a file that did not exist at startup (text is null), or that still has its original text. If the file cannot be read,
+            // skip it as long as it still exists (FindChange returns null).
             if (text is null || (HintFile.Read(files, path) is { } found ? found == text : _segments.FindChange(path, 0) is null)) continue;
 
             // The whole directory may have been replaced since the check began.
@@ -81,8 +82,8 @@ internal sealed class DirectoryGuard(IFileSystem files, DataDirectory directory,
     }
 
     /// <summary>
-    /// Returns the file loss behind a failure, or null. Other work may notice the loss first, as a "not found" error. After any other error
-    /// the files are not checked, because the disk may hang.
+    /// Returns the file loss that caused a failure, or null. Other code may be the first to touch a deleted file, so a "not found" error
+    /// triggers a check of the log and the lock. Other errors trigger no check, because the disk may hang.
     /// </summary>
     private FileLostException? FindLoss(Exception failure)
     {

@@ -35,7 +35,8 @@ internal sealed record FileLossMarker(string Path, ulong Incarnation, long Term,
         files, Path, string.Create(CultureInfo.InvariantCulture, $"{Text}\n{Incarnation} {Term} {Vote} {LastIndex}\n"), isDurable: true);
 
     /// <summary>
-    /// Throws if a single configured member would bootstrap a new cluster in place of its lost one. Other nodes get the data from a leader.
+    /// Throws if the directory is empty and this node is the only configured member, because the node would then bootstrap an empty cluster
+    /// in place of the lost one. A joining node, or one of several members, may start, because it gets the data from a leader.
     /// </summary>
     public void ThrowIfBootstrapping(IFileSystem files, string root, ClusterIdentity identity)
     {
@@ -51,8 +52,8 @@ internal sealed record FileLossMarker(string Path, ulong Incarnation, long Term,
     {
         var (term, vote) = (durable.State.Term, durable.State.Vote.Value);
 
-        // The directory is acceptable if it is a different one, has a later term, or has the same term and vote and at least as many
-        // entries.
+        // The directory is acceptable if it is a different one, or has a later term. In the same term, it must have the lost log's vote (0
+        // means that there was none) and at least as many entries.
         if (incarnation != Incarnation || term > Term || (term == Term && (Vote == 0 || vote == Vote) && durable.LastIndex >= LastIndex))
             return;
         throw new DataDirectoryException(

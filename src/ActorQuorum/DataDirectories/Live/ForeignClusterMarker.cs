@@ -8,7 +8,8 @@ namespace ActorQuorum.DataDirectories.Live;
 /// </summary>
 /// <remarks>
 /// The marker keeps the node from starting again, even if the real cluster is unreachable then. It contains the directory's incarnation
-/// (ID), so it no longer applies after <c>aq reset</c> or <c>aq solo</c>, which assign a new one.
+/// (ID), so it no longer applies after <c>aq reset</c> (which clears the directory) or <c>aq solo</c> (which forces a new single-member
+/// cluster), because both assign a new incarnation.
 /// </remarks>
 internal sealed class ForeignClusterMarker(IFileSystem files, DataDirectory directory)
 {

@@ -81,23 +81,28 @@ internal sealed class LiveStorage : IDisposable
     public CheckTimes Checks { get; set; } = new(new MemoryFiles(), null);
 
     /// <summary>
-    /// The recovered log's commands (from <c>aq give-up</c>) that discard values which are corrupt on all members. Each can reject an
-    /// earlier entry that needs such a value.
+    /// The commands in the recovered log with which an operator (<c>aq give-up</c>) discarded values that are corrupt on all members.
+    /// Replay needs them in advance, because an earlier entry that reads such a value must be rejected instead of waiting for a repair.
     /// </summary>
     public ImmutableArray<LoggedDiscard> DiscardCommands { get; private set; } = [];
 
-    /// <summary>The index of the last processor command that the recovered log holds without its result, or zero.</summary>
+    /// <summary>
+    /// The index of the last recovered entry that calls a processor and does not include the processor's result, or zero.
+    /// </summary>
     public long LastProcessIndex { get; private init; }
 
     /// <summary>Recovery messages for the node to log.</summary>
     public IReadOnlyList<string> Notes { get; private set; } = [];
 
-    /// <summary>The index of the last entry that startup must inspect (see <see cref="ReadNotableEntries"/>).</summary>
+    /// <summary>
+    /// The index of the last <i>notable</i> entry, which is one that changes users, needs a processor or discards values.
+    /// </summary>
     private long LastNotableIndex { get; init; }
 
     /// <summary>Opens the configured storage and restores the newest snapshot into the empty <paramref name="store"/>.</summary>
     /// <remarks>
-    /// Set <paramref name="isReplaced"/> if the process has discarded an earlier state. An in-memory node then counts as reset.
+    /// Set <paramref name="isReplaced"/> if the node is restarting within the process after discarding its state. An in-memory node, which
+    /// has no file to record that, then reports <see cref="IsReset"/>.
     /// </remarks>
     /// <exception cref="DataDirectoryException">
     /// The directory is locked, is incomplete or belongs to another node, or its log needs processors that this build lacks.
@@ -143,6 +148,8 @@ internal sealed class LiveStorage : IDisposable
     {
         var identity = directory.Identity;
         var notes = new List<string>();
+
+        // The era numbers the generations of the directory's data. A reset or a restore begins a new era, with its own subdirectories.
         var values = store.Values = new(files, EraDirectories.GetValuePath(directory.Root, identity.Era), new()
         {
             InlineBytes = options.InlineBytes,
@@ -162,6 +169,8 @@ internal sealed class LiveStorage : IDisposable
             var durable = LogSnapshotReconciler.Reconcile(group, snapshot, snapshots, log, notes);
             snapshots.DeleteOlder();
             values.Files.DeleteUnopened();
+
+            // Delete the log segments that are no longer needed.
             log.TakeTrimJob()?.Invoke();
             return new(identity.ClusterId, identity.Incarnation, durable, log, isOwner ? directory : null)
             {
@@ -229,8 +238,9 @@ internal sealed class LiveStorage : IDisposable
     }
 
     /// <summary>
-    /// Fills in the membership of a cluster restored from a backup, whose seed snapshot has none. The initial members are the configured
-    /// ones, whose names the identity file has already confirmed.
+    /// Fills in the membership of a cluster that was restored from a backup. The snapshot that the restore wrote (the seed) lists no
+    /// members, so the configured members are used. They are the ones given to the restore, because the cluster ID in the identity file
+    /// matched.
     /// </summary>
     private void SetInitialMembers(ClusterIdentity configured)
     {

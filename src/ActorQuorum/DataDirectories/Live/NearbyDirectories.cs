@@ -19,6 +19,8 @@ internal static class NearbyDirectories
         if (options.Storage == StorageKind.Memory || options.DataDirectory.Length == 0) return null;
         var (path, name) = (Path.TrimEndingDirectorySeparator(Path.GetFullPath(options.DataDirectory)), options.Name);
         var clusterId = ClusterIdentity.Create(options).ClusterId;
+
+        // The path already holds data, so the node will not start empty. Warn only if the parent holds data of this member too.
         if (TryReadIdentity(files, path) is not null)
         {
             return Path.GetDirectoryName(path) is { } above && TryReadIdentity(files, above)?.MemberName == name
@@ -31,8 +33,8 @@ internal static class NearbyDirectories
         if (ListOrEmpty(files.List, path).Contains(IdentityFile.Name)) return null;
         for (var outer = Path.GetDirectoryName(path); outer is not null; outer = Path.GetDirectoryName(outer))
         {
-            // Nesting is allowed within the same cluster: with -n, members that share a configuration file can have their directories
-            // inside that of the node which the file names.
+            // Reject a path inside this member's own directory, or inside that of another cluster. A path inside the directory of a fellow
+            // member is allowed, because members that share one configuration file (selected with -n) can be laid out that way.
             if (TryReadIdentity(files, outer) is { } owner
                 && (owner.MemberName == name || (clusterId != owner.ClusterId && clusterId != owner.ConfiguredClusterId)))
                 throw Mistake(name, path, $"is inside {outer}", outer, owner);
@@ -40,6 +42,8 @@ internal static class NearbyDirectories
 
         var inner = Path.Combine(path, name);
         if (TryReadIdentity(files, inner) is { } own && own.MemberName == name) throw Mistake(name, path, $"contains {inner}", inner, own);
+
+        // Search the children and the siblings of the path.
         var nearby = ((string?[])[path, Path.GetDirectoryName(path)]).OfType<string>()
             .SelectMany(parent => ListOrEmpty(files.ListDirectories, parent).Take(MaxExamined).Select(child => Path.Combine(parent, child)))
             .FirstOrDefault(other => TryReadIdentity(files, other)?.MemberName == name);

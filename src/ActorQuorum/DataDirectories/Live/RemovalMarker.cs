@@ -3,11 +3,12 @@ using ActorQuorum.Platform.Files;
 namespace ActorQuorum.DataDirectories.Live;
 
 /// <summary>
-/// A marker file that records that this member was removed from its cluster, for the case that its own log does not contain the removal.
+/// A marker file that records that this member was removed from its cluster. It is needed when the removal never reached the member's own
+/// log.
 /// </summary>
 /// <remarks>
-/// The file's name contains the directory's incarnation (ID), so it no longer applies after <c>aq reset</c>, <c>aq solo</c> or <c>aq
-/// recover</c>, which assign a new one. It is empty, so that it can be created on a full disk.
+/// The file's name contains the directory's incarnation (ID), so the marker no longer applies after a command that assigns a new
+/// incarnation (<c>aq reset</c>, <c>aq solo</c> or <c>aq recover</c>). The file is empty, so that it can be created on a full disk.
 /// </remarks>
 internal sealed class RemovalMarker(IFileSystem files, string root, ulong incarnation)
 {
@@ -25,8 +26,8 @@ internal sealed class RemovalMarker(IFileSystem files, string root, ulong incarn
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            // Ignore the error. If an outdated marker remains, it is overridden again when the node hears from a leader after its next
-            // start.
+            // Ignore the error. A marker that could not be deleted does no lasting harm, because after its next start the node learns from
+            // a leader that it is a member.
         }
     }
 }

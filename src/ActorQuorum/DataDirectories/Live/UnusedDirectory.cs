@@ -66,7 +66,8 @@ internal static class UnusedDirectory
             MemoryBytes = 0,
         }, out var recovered);
 
-        // Proven means that a cluster has accepted this directory, so that the node may have voted.
+        // Proven is set once a cluster has accepted this directory. The node may then have voted, so the directory counts as used even if
+        // it has no entries.
         return recovered.Groups.Values.All(group => group is { LastIndex: 0, State.Proven: false });
     }
 }

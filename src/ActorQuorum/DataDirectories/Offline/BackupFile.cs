@@ -64,9 +64,13 @@ internal sealed class BackupFile : IDisposable
         _reader.Dispose();
     }
 
+    /// <summary>Whether the snapshot's feature level allows its key index to be stored in SSTables.</summary>
     private static bool HasIndexFiles(IFile file, string path) =>
         StateHeader.Read(new SnapshotReader(file, path, withHash: false)).Level >= FeatureLevel.IndexFiles;
 
+    /// <summary>
+    /// Loads a large backup in two passes. The first only verifies the file, and the second writes its content to the temporary store.
+    /// </summary>
     private void ReadIntoFiles(IFile file, string path, Func<ValueStore> openScratch)
     {
         _reader.Skip();
@@ -79,6 +83,7 @@ internal sealed class BackupFile : IDisposable
         restore.Install();
     }
 
+    /// <summary>Loads the keys into memory, and leaves the large values in the file.</summary>
     private void ReadInPlace(IFile file, string path, int inlineBytes)
     {
         var restore = Store.BeginRestore();
@@ -97,6 +102,9 @@ internal sealed class BackupFile : IDisposable
         _ = SnapshotFile.ReadState(_reader, restore, _values, notes: []);
         restore.Install();
         var index = Store.View.Index;
+
+        // Find the first corrupt SSTable (index.Older is the on-disk part of the key index). If there is none, find the first corrupt large
+        // value among the versions that are not compacted. Null means that everything is intact.
         var corruptPart = index.Older.FindCorruptFile() is { } file ? $"index file {file}"
             : index.Versions().Where(new ReadableVersions(Store.View.Watermark).Accept).Select(version => version.Reference)
                 .FirstOrDefault(value => value is { } stored && !IsIntact(stored))

@@ -8,9 +8,9 @@ using ActorQuorum.StateMachine;
 namespace ActorQuorum.DataDirectories.Offline;
 
 /// <summary>
-/// Atomically replaces the content of a data directory, for <c>aq reset</c>, <c>aq solo</c>, <c>aq recover</c> and restores. It writes a
-/// new <i>era</i> (generation of the log, snapshot and values) next to the old one, and then switches to it by replacing the identity file.
-/// A crash before the switch leaves the old content intact (docs/internals/storage.md, "Eras").
+/// Atomically replaces the content of a data directory, for a reset, a restore, or a forced new single-member cluster (<c>aq solo</c> and
+/// <c>aq recover</c>). It writes a new <i>era</i> (generation of the log, snapshot and values) next to the old one, and then switches to it
+/// by replacing the identity file. A crash before the switch leaves the old content intact (docs/internals/storage.md, "Eras").
 /// </summary>
 internal static class DataDirectoryReset
 {
@@ -98,6 +98,7 @@ internal static class DataDirectoryReset
 
     private static void WriteLog(ILogStore log, DurableState durable, IEnumerable<Entry> entries)
     {
+        // The base is the position just before the first entry. IsReset makes the new log start there instead of at index 1.
         LogBase? logBase = durable.Base.Index > 0 ? durable.Base with { IsReset = true } : null;
 
         // Only the hard state, the log's base and the entries matter here. The other arguments serve a running node, and are left empty.

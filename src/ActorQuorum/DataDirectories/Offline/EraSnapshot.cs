@@ -25,7 +25,8 @@ internal sealed class EraSnapshot(IFileSystem files, string root, IdentityFile i
     /// <param name="salvage">The readable keys that replace a corrupt index, or null.</param>
     public void Write(KeyValueStore store, SnapshotHeader header, ValueFiles? inherited, long fileBytes, IndexSalvage? salvage = null)
     {
-        // SSTables are immutable, so they are reused together with the value files that they refer to.
+        // If the state's key index has SSTables on disk (Index.Older), inherit the files of the store that holds them. SSTables are
+        // immutable, so they must keep the value files that they refer to.
         inherited ??= store.View.Index.Older.Files.FirstOrDefault()?.Store.Files;
         header = header with { HasReferences = inherited is not null || (store.Level >= FeatureLevel.ValueFiles && HasLargeValues(store)) };
         var snapshots = new SnapshotFiles(files, DataDirectory.GetSnapshotDirectory(root, identity.Era), identity.ClusterId);
@@ -38,6 +39,8 @@ internal sealed class EraSnapshot(IFileSystem files, string root, IdentityFile i
             ? store.Files.CaptureOwn()
             : store.Files.Capture(old => new SalvageCapture(old, salvage, values)))
         {
+            // There are three cases. Without references, the values go into the snapshot itself. With references but no inherited files,
+            // large values are copied into new value files. With inherited files, the existing references are written unchanged.
             var references = header.HasReferences ? new ReferenceWriter(writer) : null;
             ISnapshotSink sink = references is null ? writer : inherited is null ? new CopyingSink(references, copier) : references;
             while (serializer.WriteNext(sink, PieceBytes)) writer.Flush();
@@ -69,7 +72,8 @@ internal sealed class EraSnapshot(IFileSystem files, string root, IdentityFile i
 
         files.FlushDirectory(_valueDirectory);
 
-        // Register the inherited value files, including missing ones, so that no new SSTable reuses their numbers.
+        // An inherited index already accounts for the value files. Without it (a salvage), register them here, including missing ones, so
+        // that no new SSTable reuses their numbers.
         if (withIndex) return;
         foreach (var file in from.All) to.Open(ValueFiles.ToLocation(file.Number, 0), length: 0);
     }

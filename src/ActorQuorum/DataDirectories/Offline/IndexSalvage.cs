@@ -38,6 +38,7 @@ internal sealed class IndexSalvage
 
     public int KeptKeys { get; }
 
+    /// <summary>The number of live keys that the index should contain (<c>NetKeys</c>), minus those that can still be read.</summary>
     public int LostKeys => _layers.NetKeys - KeptKeys;
 
     /// <summary>The ranges that contain all lost keys, in order. They can also contain keys that are kept.</summary>
@@ -51,7 +52,8 @@ internal sealed class IndexSalvage
     /// <summary>Verifies all SSTables of a snapshot's index. Returns null if they are intact.</summary>
     public static IndexSalvage? Find(KeyIndexRoot index)
     {
-        // Older holds the layers below the memtable. Verify yields null for a corrupt block.
+        // index.Older holds the layers of the LSM tree below the memtable. Verify yields one result for each block, which is null if the
+        // block is corrupt.
         var corrupt = index.Older.Files.Distinct().Where(file => file.Verify().Contains(null)).ToList();
         return corrupt.Count == 0 ? null : new(index.Older, corrupt);
     }

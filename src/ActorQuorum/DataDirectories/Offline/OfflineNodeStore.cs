@@ -200,8 +200,8 @@ internal sealed class OfflineNodeStore : IDisposable
         {
             if (IndexSalvage.Find(Snapshot.View.Index) is not { } salvage) return this;
 
-            // Drop the entries that the snapshot covers, so that a joining member gets the new snapshot. Applying them would give it
-            // different keys.
+            // Drop the log entries that the snapshot covers, so that a joining member must get the salvaged snapshot. If it replayed those
+            // entries instead, it would have the keys that this node has lost.
             var durable = Durable with
             {
                 Base = new(Durable.Snapshot.Index, Durable.Snapshot.Term, IsReset: false),

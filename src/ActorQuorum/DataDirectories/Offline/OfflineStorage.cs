@@ -71,7 +71,10 @@ internal sealed class OfflineStorage : IDisposable
         return open;
     }
 
-    /// <summary>The reader's own file is closed after the restore, so the values need a second handle.</summary>
+    /// <summary>
+    /// Wraps the reader so that large values stay in the snapshot file. It opens the file again, because the reader's own handle is closed
+    /// after the restore.
+    /// </summary>
     private InPlaceReader ReadInPlace(SnapshotReader reader)
     {
         var path = _snapshots.GetPath(reader.Header.Index);

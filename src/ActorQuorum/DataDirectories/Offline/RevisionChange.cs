@@ -22,10 +22,10 @@ internal readonly record struct RevisionChange(long Bump, bool MarksCompacted)
     /// <param name="skip">The jump in revisions that the restore makes even without a bump, or null.</param>
     public IEnumerable<ReadOnlyMemory<byte>> ToCommands(long revision, NumberSkip? skip)
     {
-        // A skip must leave at least one revision unused, so the smallest increment is 2.
+        // Use the bump if it is larger than the increase that the skip gives anyway. A NumberSkip holds a target revision (0 for none) and
+        // an increment, which must be at least 2 so that one revision stays unused.
         if (Bump > (skip?.ApplyTo(revision) ?? revision) - revision) skip = new(0, Math.Max(2, Bump));
 
-        // A NumberSkip holds a target revision (0 for none) and an increment.
         if (skip is not null) yield return SkipRevisionsCommand.Encode(skip.Value);
         if (!MarksCompacted) yield break;
         yield return Command.Encode(

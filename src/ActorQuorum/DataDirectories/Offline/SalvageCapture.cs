@@ -34,6 +34,8 @@ internal sealed class SalvageCapture(StateHeader header, IndexSalvage salvage, V
         _writer.EndFileAtOnce(next: null);
 
         var run = new SortedRun(_writer.Files);
+
+        // NetKeys is the number of live keys that were written.
         if (run.NetKeys != salvage.KeptKeys)
             throw new IOException("The corrupt part of the index has changed since it was examined. Check the disk, and try again.");
         var compacted = header

@@ -70,8 +70,8 @@ internal sealed class SnapshotRestore(IFileSystem files, NodeOptions options, Fu
         store.RaiseLevel(header.Index, CommandSet.Current.Levels[CommandKind.SkipRevisions]);
         var numbers = FreshNumbers.WithoutClock;
 
-        // Do not raise a number that an earlier restore already derived from the clock. If it got ahead of the clock, the next restore
-        // could choose a lower one.
+        // Add the fixed amount only to a number that is below all clock-based values. A higher number comes from an earlier restore, and
+        // raising it could put it ahead of the clock, so that a later restore would choose a lower number.
         var term = header.Term < FreshNumbers.Earliest.Term.Target ? numbers.Term.ApplyTo(header.Term) : header.Term;
         NumberSkip? skip = store.Revision < FreshNumbers.Earliest.Revision.Target ? numbers.Revision : null;
         return (header, WriteSeed(directory, store, header.Index, term, skip, hash, header.Created));
@@ -113,8 +113,8 @@ internal sealed class SnapshotRestore(IFileSystem files, NodeOptions options, Fu
     private IdentityFile WriteSeed(
         TargetDirectory directory, KeyValueStore store, long index, long term, NumberSkip? skip, byte[] hash, DateTimeOffset created)
     {
-        // If the store has Akka.Persistence journals, raise the feature level now. Only append commands issue offsets that are safe after a
-        // restore, and the level would not rise while an initial member is absent.
+        // If the store has Akka.Persistence journals, enable the append command now. Events that are written without it could reuse query
+        // offsets that readers saw before the restore. The leader would enable it only after all initial members have started.
         if (store.View.Keys.Count(PersistenceKeys.WithPrefix(ByteString.CopyFrom(CompactionWatermark.JournalRoot))) > 0)
             store.RaiseLevel(index, FeatureLevel.Appends);
 
@@ -195,6 +195,8 @@ internal sealed class SnapshotRestore(IFileSystem files, NodeOptions options, Fu
             if (held is null) return;
             if (_hasScratch) EraDirectories.DeleteFiles(files, Scratch);
             var root = options.DataDirectory;
+
+            // If the restore left data but no identity file, keep the marker that identifies that data as an unfinished restore.
             var isPartial = !files.List(root).Contains(IdentityFile.Name) && EraDirectories.FindData(files, root).Count > 0;
             if (!isPartial) RestoreMarker.Remove(files, root);
         }

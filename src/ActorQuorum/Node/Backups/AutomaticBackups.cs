@@ -120,8 +120,10 @@ internal sealed class AutomaticBackups
             await Task.Delay(s_tick, _time, _stop.Token).ConfigureAwait(false);
             await ScanFolderAsync().ConfigureAwait(false);
 
-            // The negation makes a backup due also when there is no last one.
+            // A backup is due when the last one is a period old, or when there is none (a comparison with null is false).
             var isDue = !(Now - _last?.BegunAt < Period);
+
+            // Wait while backing off, while there is nothing to take or deliver, and while the cluster has no leader.
             if (Now < retryAt || (!isDue && _undelivered is null) || getReplica().View.Core.Leader.IsNone) continue;
             var isDone = await TryAsync(() => isDue ? TakeAsync(export, getReplica) : RetryAsync(export, getReplica)).ConfigureAwait(false);
             retryAt = isDone ? Now : Now + Min(retryDelay, Period);
@@ -222,8 +224,8 @@ internal sealed class AutomaticBackups
     }
 
     /// <summary>
-    /// Runs <c>backup.command</c> again for the last backup. Taking a new backup for each failure would fill the command's archive during
-    /// an outage. If the failed command had moved or changed the file, a new backup is taken once the command succeeds.
+    /// Runs <c>backup.command</c> again for the last backup, instead of taking a new backup for each retry, which would fill the command's
+    /// archive during an outage. If the failed command had moved or changed the file, a new backup is taken once the command succeeds.
     /// </summary>
     private async Task RetryAsync(Func<CancellationToken, Task<SnapshotExport>> export, Func<Replica> getReplica)
     {
@@ -254,6 +256,7 @@ internal sealed class AutomaticBackups
         File.Delete(path);
     }
 
+    /// <summary>Runs <c>backup.command</c>, if there is one, and then deletes the marker file that records a pending delivery.</summary>
     private async Task DeliverAsync(Replica replica)
     {
         var backup = _undelivered!;

@@ -25,7 +25,8 @@ internal sealed class BackupCommand(NodeOptions options, BackupThread thread, Ti
         var running = await thread.RunAsync(_script.Path, StartAsync).ConfigureAwait(false);
         if (!await running.ConfigureAwait(false)) throw new IOException($"backup.command failed for {backup.Path}");
 
-        // Check the executable first, because a process start that hangs on a disk holds a runtime lock that the role scripts need too.
+        // Check first that the executable can be read. If its disk hangs, Process.Start would hang while holding a process-wide lock, and
+        // the node could no longer start its other scripts, such as those that run on a role change.
         Task<bool> StartAsync(CancellationToken abandoned)
         {
             if (BackupSettingsValidator.ValidateCommand(options.Backup) is { } error) throw new IOException(error);

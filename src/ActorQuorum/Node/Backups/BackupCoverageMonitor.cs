@@ -45,7 +45,7 @@ internal sealed class BackupCoverageMonitor(NodeOptions options, Func<Replica> g
             replica.View.Problems.Clear(ProblemKind.BackupsEnded);
         }
 
-        // Null means that it is unknown whether a member takes backups.
+        // Report the problem only if every member is known to take no backups (null means unknown), and the cluster has a leader.
         else if (!takesBackups.Contains(null) && !replica.View.Core.Leader.IsNone)
         {
             replica.View.Problems.Set(new(

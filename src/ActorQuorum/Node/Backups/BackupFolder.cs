@@ -30,8 +30,8 @@ internal sealed class BackupFolder(string directory, string cluster, string memb
     public Action<string> DeleteFile { get; init; } = File.Delete;
 
     /// <summary>
-    /// Returns the temporary path at which a backup is written and verified. It is unique, so that it collides neither with a restore drill
-    /// nor with an undeletable earlier file.
+    /// Returns the temporary path at which a backup is written and verified. The path is unique, so that it collides neither with the file
+    /// of a restored test cluster that has the same names, nor with an earlier file that could not be deleted.
     /// </summary>
     public string GetPartPath(ulong incarnation, DateTimeOffset time) =>
         Path.Combine(Directory, $"{_prefix}{incarnation:x}_{time.ToUnixTimeMilliseconds()}{PartExtension}");
@@ -63,9 +63,13 @@ internal sealed class BackupFolder(string directory, string cluster, string memb
 
     /// <summary>Deletes the oldest backups beyond <paramref name="keep"/>, ordered by revision because clocks can be wrong.</summary>
     /// <remarks>
-    /// A cluster that has lost its data must not replace its full backups with empty ones. So a backup with a revision above the store's is
-    /// neither counted nor deleted, and nor is the last backup of an earlier data directory. Backups of other clusters, such as the
-    /// original of a restore drill, are left alone.
+    /// A cluster that has lost its data must not replace its full backups with empty ones, so these backups are neither counted nor
+    /// deleted:
+    /// <list type="bullet">
+    /// <item>those with a revision above <paramref name="revision"/>, the store's current one;</item>
+    /// <item>the last backup of each earlier data directory, for up to <paramref name="keep"/> directories;</item>
+    /// <item>those of other clusters that use the same names, for example when this cluster is a test restore of another.</item>
+    /// </list>
     /// </remarks>
     /// <returns>The errors for the files that could not be deleted.</returns>
     public List<string> Prune(int keep, long revision, ulong incarnation, Func<StoredBackup, bool> isOfCluster)

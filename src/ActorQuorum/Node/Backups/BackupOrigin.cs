@@ -16,8 +16,8 @@ namespace ActorQuorum.Node.Backups;
 internal sealed record BackupOrigin(ulong ClusterId, ulong BootstrapId, bool IsRebuilt)
 {
     /// <summary>
-    /// Reads the origin from a header. <c>Founding</c> lists the initial members, and a rebuilt cluster starts at a term that elections
-    /// never reach.
+    /// Reads the origin from a header, in which <c>Founding</c> lists the initial members. A rebuilt cluster is recognized by its term,
+    /// because a restore or recovery raises the term further than elections ever could.
     /// </summary>
     public static BackupOrigin Of(SnapshotHeader header) => new(
         header.ClusterId, header.Metadata.Founding.Select(initialMember => initialMember.Incarnation).DefaultIfEmpty().Max(),

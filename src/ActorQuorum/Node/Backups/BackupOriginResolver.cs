@@ -30,7 +30,8 @@ internal sealed class BackupOriginResolver(NodeOptions options, TimeProvider tim
         if (backup.Incarnation == incarnation) return true;
         if (!_origins.TryGetValue(incarnation, out var ours) || FindOrigin(backup) is not { } origin) return false;
 
-        // An in-memory cluster is bootstrapped again at each start, so compare only its ID, or its backups would pile up.
+        // An in-memory cluster gets a new bootstrap ID at each start, so compare only the cluster ID. Otherwise the backups from earlier
+        // starts would count as another cluster's, and never be pruned.
         return options.Storage == StorageKind.Disk ? origin == ours : origin.ClusterId == ours.ClusterId;
     }
 
@@ -50,10 +51,14 @@ internal sealed class BackupOriginResolver(NodeOptions options, TimeProvider tim
         if (FindOrigin(ours) is not { } origin || FindEarlier(all, ours) is not { } earlier) return false;
         var age = time.GetUtcNow() - earlier.Time;
 
-        // The earlier cluster's newest backup must be younger than this cluster, and less than two periods old.
+        // The earlier cluster is still active if it took its newest backup after this cluster was created, and within the last two backup
+        // periods.
         return age >= TimeSpan.Zero && age < Incarnations.GetAge(origin.BootstrapId, time) && age < 2 * options.Backup.Period;
     }
 
+    /// <summary>
+    /// Returns the newest backup of a different cluster that was bootstrapped before the cluster of <paramref name="ours"/>, or null.
+    /// </summary>
     private StoredBackup? FindEarlier(List<StoredBackup> all, StoredBackup ours) => all
         .Where(backup => FindOrigin(backup)?.BootstrapId < FindOrigin(ours)?.BootstrapId && !IsOfCluster(backup, ours.Incarnation))
         .MaxBy(backup => backup.Time);

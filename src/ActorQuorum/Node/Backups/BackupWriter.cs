@@ -75,6 +75,8 @@ internal sealed class BackupWriter(
         file.Close();
         var backup = folder.CreateEntry(takenAt, Verify(file.PartPath, onProgress), incarnation);
         cancellationToken.ThrowIfCancellationRequested();
+
+        // Create the marker first, so that backup.command still runs for this backup if the node restarts right after the rename.
         var pendingPath = folder.GetPendingPath(incarnation);
         if (options.Backup.Command is not null && !File.Exists(pendingPath)) File.WriteAllBytes(pendingPath, []);
         file.CommitAs(backup.Path, replaces: true);
@@ -107,8 +109,8 @@ internal sealed class BackupWriter(
     private bool SharesDisk() => Math.Abs(getFreeBytes(folder.Directory) - getFreeBytes(options.DataDirectory)) < SameDiskBytes;
 
     /// <summary>
-    /// Throws if the rest of the backup does not fit. On the data directory's disk, enough space must remain for background maintenance,
-    /// for the log, and for the store to double.
+    /// Throws if the rest of the backup does not fit. <paramref name="dataDisk"/> is null unless the backup shares the data directory's
+    /// disk. In that case, enough space must remain for background maintenance, for the log, and for the store to double.
     /// </summary>
     private void RequireFreeSpace(long sizeBytes, long unwrittenBytes, DiskSpaceMonitor? dataDisk)
     {

@@ -19,7 +19,8 @@ internal sealed class ThreadPoolStallMonitor : IDisposable
     /// <summary>Starts monitoring.</summary>
     /// <param name="maxStall">How long the pool may go without running a probe promptly or completing other work.</param>
     /// <param name="isLeader">
-    /// Whether this node is the leader. Only that time counts, so that nodes which are all stalled do not keep transferring.
+    /// Whether this node is the leader. Only time spent as the leader counts toward a stall, so that the leadership does not move in rapid
+    /// circles when all nodes are stalled.
     /// </param>
     /// <param name="transferLeadership">
     /// Transfers the leadership. It is called repeatedly, not on the pool, until this node no longer leads.
@@ -40,8 +41,8 @@ internal sealed class ThreadPoolStallMonitor : IDisposable
         {
             var probe = Interlocked.Increment(ref _latestProbe);
 
-            // Stalled: the previous probe has not run in time, and the pool has completed no other work either. Hung: that also holds for
-            // all probes within maxStall.
+            // isStalled: the previous probe did not run in time, and the pool has completed no other work for maxStall. isHung (below): in
+            // addition, none of the probes of the last maxStall ran in time. A follower marks its probes as run without queuing them.
             var isStalled = probe - Volatile.Read(ref _lastCompletedProbe) > 1 && PoolProgress.MeasureStall() > maxStall;
             if (isLeader()) ThreadPool.UnsafeQueueUserWorkItem(OnRun, probe, preferLocal: false);
             else OnRun(probe);

@@ -31,7 +31,8 @@ internal static class DuplicateRecoveryMonitor
             var clusters = await ServingCluster.FindAsync(replica.Options, addresses, tls: null, CancellationToken.None)
                 .ConfigureAwait(false);
 
-            // The term of a recovered cluster begins at the time of its recovery, in milliseconds.
+            // A recovery sets the term to the Unix time in milliseconds, so the difference between two terms is the time between the two
+            // recoveries.
             Report(replica, clusters.FirstOrDefault(cluster => cluster.IsRebuilt && cluster.Id != replica.Storage.ClusterId
                 && Math.Abs(cluster.Term - replica.View.Core.Term) < s_window.TotalMilliseconds));
         }

@@ -40,6 +40,7 @@ internal sealed class HashRateLimiter(long bytesPerSecond, TimeProvider time, Ac
             Charge();
         }
 
+        // Converts the work since the last call into sleep that is owed: enough to keep to the rate, and at least as long as the work.
         void Charge()
         {
             var worked = time.GetElapsedTime(workingSince);
@@ -48,6 +49,7 @@ internal sealed class HashRateLimiter(long bytesPerSecond, TimeProvider time, Ac
                 (0, _pendingSleep + (sleepForRate > worked ? sleepForRate : worked), time.GetTimestamp());
         }
 
+        // Sleeps for the time that is owed. If the sleep is cancelled, the rest remains owed.
         void Pause()
         {
             Charge();

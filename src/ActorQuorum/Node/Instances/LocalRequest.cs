@@ -20,7 +20,7 @@ internal readonly record struct LocalCall(RequestKind Kind, ReadOnlyMemory<byte>
     /// <summary>Executes a query on the state that the actors have chosen for it. It never runs inside an actor.</summary>
     public Func<KeyValueView, LocalCall, ValueTask<CommandResult>>? Read { get; init; }
 
-    /// <summary>Reads the values of the node instance that supplies the state.</summary>
+    /// <summary>Reads large values from the disk of the <c>RaftInstance</c> that handles the call.</summary>
     public ValueReader? Reader { get; init; }
 
     /// <summary>The remote client that sent a query. Null for the application that embeds the node.</summary>
@@ -85,6 +85,8 @@ internal sealed class LocalRequest(LocalRequestPool pool, MemoryBudget memory)
     public void Respond(CommandResult result)
     {
         if (!TryComplete(State.Responded)) return;
+
+        // A large result must fit into the clients' memory budget. Otherwise the caller gets an error that says the response was lost.
         if (result.Payload.Length > MemoryBudget.SmallBytes)
         {
             if (memory.TryReserve(result.Payload.Length)) _reservedBytes = result.Payload.Length;

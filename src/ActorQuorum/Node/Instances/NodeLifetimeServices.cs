@@ -19,7 +19,10 @@ internal sealed record NodeLifetimeServices(NodeOptions Options, ILoggerFactory 
 {
     public ILogger Logger { get; } = Loggers.CreateLogger("ActorQuorum.Node");
 
-    /// <summary>The node object, for <see cref="NodeStatus.Origin"/>.</summary>
+    /// <summary>
+    /// The <see cref="QuorumNode"/> itself. Each <see cref="NodeStatus"/> refers to it, so that the server can find the node behind an
+    /// application's wrapper.
+    /// </summary>
     public object? Origin { get; init; }
 
     public OpeningProgress Opening { get; init; } = new(Options.Name);

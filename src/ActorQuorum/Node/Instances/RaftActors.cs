@@ -66,7 +66,8 @@ internal sealed class RaftActors
 
     public void Submit(Request request, bool isFromServer = false)
     {
-        // Add returns false if the NodeActor is already due to be woken for an earlier request.
+        // Add returns false if the NodeActor is already due to be woken for an earlier request. Otherwise wake it: at once for the
+        // application, or after a brief delay for the server, so that more client calls join the same batch.
         if (!_inbox.Add(request)) return;
         if (isFromServer) _delay.Begin();
         else Host.Node.Tell(_inbox);
@@ -82,7 +83,9 @@ internal sealed class RaftActors
     /// <summary>Transfers leadership, by default to the follower with the highest priority and the most entries.</summary>
     public void HandOver(MemberId successor = default) => Host.Election.Tell(new HandOver(successor));
 
-    /// <summary>The first step of a shutdown. The timer would otherwise keep the node and its log from being garbage-collected.</summary>
+    /// <summary>
+    /// The first step of a shutdown: stops the timer, which would otherwise keep the node and its log from being garbage-collected.
+    /// </summary>
     public void StopClock()
     {
         View.IsStopping = true;

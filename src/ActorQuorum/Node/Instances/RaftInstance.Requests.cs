@@ -39,8 +39,8 @@ internal sealed partial class RaftInstance
     }
 
     /// <summary>
-    /// Returns the state for a serializable read, or null if the read must go through the actors: the node is stopping or has diverged, or
-    /// a watch may have seen a revision that is not published yet.
+    /// Returns the published state for a serializable read. Returns null if the read must go through the actors, because the state is older
+    /// than a revision that a watch may have delivered, the node is stopping, or its state has diverged from the other members'.
     /// </summary>
     public KeyValueView? TryRead()
     {

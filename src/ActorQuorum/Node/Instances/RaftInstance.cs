@@ -110,7 +110,7 @@ internal sealed partial class RaftInstance
         if (options.Storage == StorageKind.Disk && PrivateFiles.GetPermissionWarning(options.DataDirectory) is { } exposure)
             logger.LogWarning("{Node} {Note}", options.Name, exposure);
 
-        // Proven means that a cluster has accepted this data directory.
+        // A reset node has to wait until a cluster accepts its new data directory, which sets Proven.
         var waitsForItsCluster = storage is { IsReset: true, Durable.State.Proven: false } && !identity.IsJoining;
         if (waitsForItsCluster) logger.LogWarning("{Node} was reset: {Reason}", options.Name, ResetAdvice);
         ProductionEnvironment? environment = null;
@@ -136,7 +136,8 @@ internal sealed partial class RaftInstance
                 Repair = repair,
                 Reload = options.Storage == StorageKind.Disk ? reload : null,
                 Descriptors = services.Files.Descriptors,
-                // The cluster knows a higher incarnation (data directory ID) of this member, so the new directory must exceed it.
+                // Called when the cluster knows a higher incarnation (data directory ID) of this member. Replace the directory with one
+                // whose incarnation is higher still.
                 ReplaceDirectory = knownIncarnation =>
                 {
                     services.Incarnations.Exceed(knownIncarnation);
@@ -206,10 +207,13 @@ internal sealed partial class RaftInstance
         if (!HasEnded) await StopActorAsync(Actors.StopStorage).ConfigureAwait(false);
         await _environment.DisposeAsync().ConfigureAwait(false);
 
-        // Clear the marker that attributes a crash to the running processor, because a handler that is still running at a clean stop has
-        // not crashed the process.
+        // The crash marker is a file that names the processor (user command handler) that is running, so that the next start can blame it
+        // for a crash. Clear it, because this is a clean stop even if a handler is still running.
         if (!Completion.IsFaulted) Actors.Handlers?.CrashMarker.End();
         Actors.Handlers?.Dispose();
+
+        // After a clean stop, record the last revision, which the next replay checks, and this process's ID (in the origin stamp), with
+        // which a copy of the directory can prove that it is up to date.
         if (!Completion.IsFaulted) Actors.Replica.Revisions.Save();
         if (!Completion.IsFaulted) Actors.Replica.OriginStamp?.Close(Actors.Replica.Peers.Process);
         _requestPool.Fail(QuorumError.OutcomeUnknown, reason.UnknownOutcomeText);

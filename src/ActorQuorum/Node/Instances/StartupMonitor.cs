@@ -19,7 +19,10 @@ internal sealed class StartupMonitor
     /// <summary>Completes when a long log replay has finished, or cannot continue without other members. It never faults.</summary>
     public Task Replayed => _replayed.Task;
 
-    /// <summary>Gets the leader's commit index, because a follower knows it only as far as its own log reaches.</summary>
+    /// <summary>
+    /// Gets the commit index from the leader, because a follower's own commit index never exceeds the end of its log, and so does not show
+    /// how far behind the follower is.
+    /// </summary>
     /// <returns>Null if the leader has not responded.</returns>
     private static async Task<long?> GetLeaderCommitIndexAsync(RaftInstance instance)
     {

@@ -36,7 +36,10 @@ internal sealed class CertificateRules(
         ? $"its certificate is revoked: {section}.revocation-list has the serial number {Convert.ToHexString(listed.SerialBytes)}"
         : null;
 
-    /// <summary>A subject with several common names must have only allowed ones, because one of them becomes the user.</summary>
+    /// <summary>
+    /// Whether the subject has a common name and all of its common names are allowed. All must be, because any one of them may be taken as
+    /// the user's name.
+    /// </summary>
     private bool HasAllowedName(X509Certificate2 certificate)
     {
         var names = certificate.SubjectName.EnumerateRelativeDistinguishedNames()

@@ -13,8 +13,8 @@ internal sealed class LoadedTls
     private readonly PortTlsSettings _settings;
 
     /// <summary>
-    /// Whether this node's own certificate must have an allowed name. A member may list only the other members' names, so this is required
-    /// only once one of its own certificates has matched the list.
+    /// Whether it is a fault if this node's own certificate has no allowed name. A node's list may deliberately name only the other
+    /// members, so this becomes true only after one of the node's own certificates has matched the list.
     /// </summary>
     private readonly bool _requiresOwnNameAllowed;
 
@@ -87,6 +87,10 @@ internal sealed class LoadedTls
         yield return new(file, ExpirySchedule.Of(inUse), IsAuthority: true);
     }
 
+    /// <summary>
+    /// Lists the faults. Each argument names the issuer of a problematic CRL, or is null: a CRL from an untrusted CA, a delta CRL without
+    /// its base, and a CRL that is enforced but no longer in the file.
+    /// </summary>
     private IEnumerable<TlsFault> FindFaults(string? foreignIssuer, string? deltaIssuer, string? droppedIssuer)
     {
         var file = _settings.Certificate;
@@ -130,6 +134,9 @@ internal sealed class LoadedTls
         }
     }
 
+    /// <summary>
+    /// Returns why the other members would reject this node's certificate, assuming that they have the same settings, or null.
+    /// </summary>
     private string? FindOwnRejection(string host)
     {
         var own = Certificate.TargetCertificate;

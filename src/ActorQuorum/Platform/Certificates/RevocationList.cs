@@ -77,8 +77,9 @@ internal sealed class RevocationList
     public bool IsEmpty => _entries.Count == 0;
 
     /// <summary>
-    /// Whether this CRL revokes a certificate. Some tools spell the issuer differently in a CRL, in which case its signature shows which CA
-    /// issued it.
+    /// Whether this CRL revokes a certificate. An entry either names the certificate's CA itself (in an indirect CRL), or applies to the CA
+    /// that issued the CRL. That CA is recognized by its name or else by the CRL's signature, because some tools spell the name
+    /// differently.
     /// </summary>
     public bool Contains(ChainLink link) => _entries.Contains(new(link.IssuerName, link.Serial))
         || (_entries.Contains(new(OtherIssuer: null, link.Serial)) && (Issuer == link.IssuerName || IsSignedBy(link.IssuerBytes)));
@@ -89,7 +90,9 @@ internal sealed class RevocationList
     public bool RevokesAllOf(RevocationList other) => _entries.IsSupersetOf(other._entries);
 
     /// <summary>
-    /// Whether this CRL is complete for the other CRL's scope, so that a certificate that it omits is known not to be revoked.
+    /// Whether this CRL is complete for the other CRL's scope, so that a certificate that it omits is known not to be revoked. It must be a
+    /// full CRL without unknown critical extensions, and have no partition or the same one. Neither CRL may be indirect (list certificates
+    /// of other CAs).
     /// </summary>
     public bool CoversScopeOf(RevocationList other) => !IsDelta && !_isIndirect && !_hasUnknownExtension && !other._isIndirect
         && (_partition.Length == 0 || _partition.AsSpan().SequenceEqual(other._partition));

@@ -67,9 +67,12 @@ internal sealed class RevokedCertificates
         bool Replaces(RevocationList list, RevocationList old)
         {
             var authority = authorities.FirstOrDefault(old.IsFrom);
+
+            // Both CRLs must be from the same CA. If no trusted CA issued the old one, only the names can be compared.
             if (authority is null ? list.Issuer != old.Issuer : !list.IsFrom(authority)) return false;
 
-            // A trusted CA's CRL also replaces a newer one from an untrusted CA with the same name.
+            // The new CRL takes precedence if it is at least as recent. Regardless of age, it also does if it is from a trusted CA and the
+            // old CRL is from an untrusted CA with the same name.
             var takesPrecedence = list.Follows(old) || (authority is null && authorities.Any(list.IsFrom));
             return (takesPrecedence && list.CoversScopeOf(old)) || list.RevokesAllOf(old);
         }

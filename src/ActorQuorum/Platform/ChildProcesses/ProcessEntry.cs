@@ -22,7 +22,10 @@ internal sealed partial record ProcessEntry(int Id, int Parent, int Session, lon
     private const int MaxEnvironmentBytes = 1 << 20;
     private const int MaxStatusBytes = 1 << 10;
 
-    /// <summary>Whether processes can be listed. The <c>/proc</c> of another namespace has ids that must not be signalled.</summary>
+    /// <summary>
+    /// Whether processes can be listed. This is false if <c>/proc</c> belongs to another PID namespace, because a signal to one of its ids
+    /// would reach the wrong process.
+    /// </summary>
     public static bool IsSupported { get; } = OperatingSystem.IsLinux() && Read("self")?.Id == Environment.ProcessId;
 
     public static ProcessEntry Current => Read("self") ?? throw new IOException("/proc/self/stat cannot be read.");

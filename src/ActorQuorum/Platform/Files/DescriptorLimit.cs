@@ -13,7 +13,8 @@ internal static partial class DescriptorLimit
     {
         if (!OperatingSystem.IsLinux() && !OperatingSystem.IsMacOS()) return null;
 
-        // RLIMIT_NOFILE. The two limits have 32 or 64 bits each, and the soft one comes first.
+        // The resource is RLIMIT_NOFILE, whose number differs by system. getrlimit returns the soft limit and then the hard limit, each
+        // with 32 or 64 bits, so the buffer is large enough for both layouts.
         var resource = OperatingSystem.IsLinux() ? 7 : 8;
         Span<nuint> limits = stackalloc nuint[4];
         return GetLimit(resource, limits) == 0 && limits[0] < int.MaxValue ? (int)limits[0] : null;

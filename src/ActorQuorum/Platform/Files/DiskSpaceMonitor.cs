@@ -24,14 +24,16 @@ internal readonly record struct DiskUse(long OwnBytes, long FileBytes, long Stor
 /// can always free space again.
 /// </summary>
 /// <remarks>
-/// Freeing space itself needs space, so the free space is reduced by:
+/// Freeing space itself needs space, so these amounts are set aside:
 /// <list type="bullet">
 /// <item>the reserve (<c>storage.reserve</c>), in which deletes and compactions are still logged;</item>
 /// <item>the working space for a snapshot, a merge (LSM compaction) and rewriting one value file (<see cref="WorkingSpaceBytes"/>);</item>
 /// <item>the log's share (<see cref="LogBytes"/>).</item>
 /// </list>
-/// Measurements are cached, and are repeated sooner when much is written. Only the StorageActor measures, but any thread can read the
-/// properties. See docs/reference/capacity.md, "Disk space".
+/// <para>The <i>capacity</i> is the free space plus the node's own files. The <i>limit</i> is the largest store that fits into the
+/// capacity, and the cluster's limit is the smallest limit of any member.</para>
+/// <para>Measurements are cached, and are repeated sooner when much is written. Only the StorageActor measures, but any thread can read the
+/// properties. See docs/reference/capacity.md, "Disk space".</para>
 /// </remarks>
 internal sealed class DiskSpaceMonitor(IFileSystem files, string directory, long reserveBytes, TimeProvider time)
 {
@@ -39,8 +41,8 @@ internal sealed class DiskSpaceMonitor(IFileSystem files, string directory, long
     private const long UnlimitedBytes = 1L << 60;
 
     /// <summary>
-    /// The log, and the working space for rewriting a value file, each get at most the capacity divided by this. It also sets how much may
-    /// be written before the disk is measured again.
+    /// The log and the rewriting of a value file each get at most an eighth of the capacity. The same fraction of the spare space may be
+    /// written before the disk is measured again.
     /// </summary>
     private const int ShareDivisor = 8;
 
@@ -106,7 +108,10 @@ internal sealed class DiskSpaceMonitor(IFileSystem files, string directory, long
     /// </summary>
     public bool IsLowOnSpace => LacksSpaceForLogCopy || _storeBytes >= ClusterLimitBytes / 4 * 3;
 
-    /// <summary>The space available for tombstones, excluding that for a snapshot and a merge. Null if the disk has plenty.</summary>
+    /// <summary>
+    /// The space that deletes may use for their tombstones, after setting aside a snapshot, a merge and half of the reserve. Null if the
+    /// disk has so much space that deletes need no limit.
+    /// </summary>
     public long? BytesAvailableForDeletes
     {
         get
@@ -119,7 +124,10 @@ internal sealed class DiskSpaceMonitor(IFileSystem files, string directory, long
     /// <summary>The free space plus the node's own files.</summary>
     public long CapacityBytes => Volatile.Read(ref _capacityBytes);
 
-    /// <summary>The size of the newest snapshot, if no value file can be deleted before the next one has been written.</summary>
+    /// <summary>
+    /// The space set aside for the next snapshot, which is the size of the newest one. It is zero unless snapshots refer to value files,
+    /// which cannot be deleted until the next snapshot has been written.
+    /// </summary>
     public long SnapshotBytes { get; set; }
 
     /// <summary>The space needed for the next merge steps and for flushing the memtable, beyond what running merges already use.</summary>
@@ -149,15 +157,19 @@ internal sealed class DiskSpaceMonitor(IFileSystem files, string directory, long
             : null;
 
     /// <summary>
-    /// The largest store with which this node can still catch up, reclaim space and replace its state, which copies the log. A sixteenth is
-    /// left for garbage. On a disk that is too small for its settings, the store gets a quarter.
+    /// The largest store with which this node can still catch up, reclaim space and replace its state. It is the capacity minus two
+    /// reserves, two logs (replacing the state copies the log) and one value file, less a sixteenth for space that is not reclaimed yet. If
+    /// that leaves too little, it is a quarter of the capacity beyond the reserve.
     /// </summary>
     public long LimitBytes => GetLimit(CapacityBytes);
 
     /// <summary>The <see cref="LimitBytes"/> that the disk would have without other applications' files.</summary>
     public long WholeDiskLimitBytes => GetLimit(Math.Max(CapacityBytes, Volatile.Read(ref _sizeBytes)));
 
-    /// <summary>Whether log entries of this total size exceed half of the log's maximum share, or a large part of the free space.</summary>
+    /// <summary>
+    /// Whether log entries of this total size take too much space: more than a sixteenth of the capacity, or more than both a quarter of
+    /// the free space and the reserve.
+    /// </summary>
     public bool IsLogTooLong(long sizeBytes) =>
         sizeBytes > Volatile.Read(ref _capacityBytes) / ShareDivisor / 2
         || sizeBytes > Math.Max(FreeBytes / 4 ?? long.MaxValue, reserveBytes);
@@ -165,7 +177,10 @@ internal sealed class DiskSpaceMonitor(IFileSystem files, string directory, long
     /// <summary>Whether a memtable whose SSTables would have this size should be flushed now.</summary>
     public bool IsMemtableTooLarge(long writtenBytes) => writtenBytes > Volatile.Read(ref _capacityBytes) / MemtableDivisor;
 
-    /// <summary>Whether a log of this size must discard the entries that it retains for lagging followers.</summary>
+    /// <summary>
+    /// Whether a log of this size must discard the entries that it retains for lagging followers, because it exceeds a quarter of the
+    /// capacity, or exceeds <see cref="LogBytes"/> while space is short.
+    /// </summary>
     public bool MustTruncateLog(long logBytes) =>
         logBytes > Volatile.Read(ref _capacityBytes) / ShareDivisor * 2 || (LacksSpaceForLogCopy && logBytes > LogBytes);
 

@@ -10,7 +10,10 @@ internal sealed class FileFingerprints(IFileSystem files)
 
     private readonly Dictionary<string, (uint Crc, int Length)> _heads = [];
 
-    /// <summary>Returns a <see cref="FileChange"/>, or null. A failure that does not prove a change is ignored.</summary>
+    /// <summary>
+    /// Returns a <see cref="FileChange"/> constant if the file is missing, is shorter than <paramref name="minLength"/>, or begins
+    /// differently than at the first call. Returns null otherwise, also after an I/O error that does not prove a change.
+    /// </summary>
     public string? FindChange(string path, long minLength)
     {
         try

@@ -14,7 +14,10 @@ internal sealed partial class FileIdentity(SafeFileHandle handle, string path)
     private const int CurrentDirectory = -100;
     private const int EmptyPath = 0x1000;
 
-    /// <summary>STATX_INO and STATX_SIZE. Requesting a timestamp would make the kernel update it at the next write.</summary>
+    /// <summary>
+    /// STATX_INO and STATX_SIZE. Timestamps are not requested, because the kernel would then have to update the file's timestamp at the
+    /// next write.
+    /// </summary>
     private const uint InodeAndSize = 0x300;
 
     private const uint BirthTime = 0x800;
@@ -44,6 +47,8 @@ internal sealed partial class FileIdentity(SafeFileHandle handle, string path)
     public string? FindChange(long minLength)
     {
         if (!s_hasStatx || !TryGetStatus(out var pathStatus)) return FindChangePortably(minLength);
+
+        // The open file's identity is cached, so it is queried only on the first call or when the path seems to have changed.
         if (_handleIdentity != (pathStatus.Device, pathStatus.Inode))
         {
             if (GetStatus(handle, "", EmptyPath, InodeAndSize, out var handleStatus) != 0) return FindChangePortably(minLength);

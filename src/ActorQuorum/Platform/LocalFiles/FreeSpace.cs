@@ -4,8 +4,9 @@ namespace ActorQuorum.Platform.LocalFiles;
 
 /// <summary>Measures the space that this process may still use on a file system.</summary>
 /// <remarks>
-/// <see cref="DriveInfo"/> multiplies the free blocks by <c>statfs</c>'s <c>f_bsize</c>. On macOS, that is the size of a block. On Linux,
-/// it is the best size for a transfer, and blocks have the size <c>f_frsize</c>. The two differ in Docker Desktop's shared folders.
+/// On Linux it calls <c>statvfs</c> itself, because <see cref="DriveInfo"/> can be wrong there. <see cref="DriveInfo"/> multiplies the free
+/// blocks by <c>f_bsize</c>, which on Linux is the preferred transfer size, whereas the block size is <c>f_frsize</c>. The two differ in
+/// Docker Desktop's shared folders.
 /// </remarks>
 internal static partial class FreeSpace
 {
@@ -20,7 +21,8 @@ internal static partial class FreeSpace
         if (OperatingSystem.IsLinux() && Environment.Is64BitProcess && TryGetStatus(path, out var status))
             return (status.AvailableBytes, status.SizeBytes);
 
-        // After a failure on Linux, this call fails too, with the exception that .NET uses for the error.
+        // Other systems use DriveInfo. So does Linux after statvfs has failed, because DriveInfo then throws the usual .NET exception for
+        // the error.
         var drive = new DriveInfo(path);
         return (drive.AvailableFreeSpace, drive.TotalSize);
     }

@@ -68,11 +68,15 @@ internal readonly ref struct ReadMeter
         if (t_spent + steps <= t_limit) return;
         Extend(t_spent + steps);
 
-        // Still raise the limit in increments, between which the read can be paused or cancelled.
+        // Extend may have granted all the announced steps at once. Lower the limit again, so that the callback still runs at regular
+        // intervals and can pause or cancel the read.
         t_limit = Math.Min(t_limit, t_spent + ReadScheduler.ShortSteps);
     }
 
-    /// <summary>Announces bytes that the read will probably process. A wrong guess can at most move the read off a shared thread.</summary>
+    /// <summary>
+    /// Announces bytes that the read will probably process. The announcement is capped at <see cref="SharedSteps"/>, so the worst effect of
+    /// a wrong guess is that the read leaves a shared thread.
+    /// </summary>
     public static void GuessBytes(long sizeBytes) => Expect(Math.Min(sizeBytes / BytesPerStep, SharedSteps));
 
     /// <summary>Removes the limit for the rest of the read. Use it for work that has a small bound of its own.</summary>

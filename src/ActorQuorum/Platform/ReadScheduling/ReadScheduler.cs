@@ -56,7 +56,10 @@ internal sealed class ReadScheduler
         _threads = new(ShortSlots + (longSlots * (s_limits.Length - 1)));
     }
 
-    /// <summary>Leaves one CPU for other work, but is at least two, so that one very long read does not block its lane.</summary>
+    /// <summary>
+    /// The default number of threads in each lane but the first: one less than the CPU count, but at least two, so that one very long read
+    /// does not block its lane.
+    /// </summary>
     public static int DefaultLongSlots => Math.Max(2, Environment.ProcessorCount - 1);
 
     /// <summary>

@@ -18,8 +18,8 @@ internal interface IDiskThread
 }
 
 /// <summary>
-/// A dedicated thread that writes and flushes, so that no actor waits for the disk. After a job, it lends itself to the
-/// <see cref="EventLoop"/>, so that the actor handles the completion without another thread switch.
+/// A dedicated thread that writes and flushes, so that no actor waits for the disk. After a job, the thread briefly runs the actors'
+/// <see cref="EventLoop"/> itself ("lending"), so that the actor handles the completion without another thread switch.
 /// </summary>
 internal sealed class DiskThread : IDiskThread, IDisposable
 {
@@ -46,8 +46,8 @@ internal sealed class DiskThread : IDiskThread, IDisposable
         if (_isDisposed) return;
         _job = (write, flush, done);
 
-        // Wake the thread after the actors' current work, because it can preempt this thread. A leader's AppendEntries messages take longer
-        // than its own write, so they go first.
+        // Wake the disk thread only after the actors' current work, because the woken thread may preempt this one. That lets a leader send
+        // its AppendEntries messages first, whose round trip takes longer than its own write.
         EventLoop.RunAfterWork(_wake);
     }
 
@@ -88,7 +88,8 @@ internal sealed class DiskThread : IDiskThread, IDisposable
         }
         finally
         {
-            // If done has already submitted the next job, run that job, and leave the actors to the thread pool.
+            // If the done callback has already submitted the next job, this thread must run that job, so leave the actors to the thread
+            // pool.
             EventLoop.EndLending(hasTime: _job.Write is null);
         }
     }

@@ -94,8 +94,9 @@ internal sealed class EventLoop(TimeProvider time, Action<Exception> onError) : 
     public void AfterPass(Action action) => _afterPass.Add(action);
 
     /// <summary>
-    /// Moves the loop to an urgent thread if the pool has not started it in time. The node's timer calls this on each tick, because Akka
-    /// does not schedule an actor again that is already waiting to run, so a message would not trigger the check.
+    /// Moves the loop to one of the dedicated <see cref="UrgentThreads"/> if the pool has not started it in time. The node's timer calls
+    /// this on each tick. Sending a message could not trigger this check, because Akka does not schedule an actor that is already waiting
+    /// to run.
     /// </summary>
     public void LeaveBlockedPool()
     {

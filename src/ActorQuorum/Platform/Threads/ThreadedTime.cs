@@ -63,6 +63,8 @@ internal sealed class ThreadedTime : TimeProvider
             {
                 EventLoop.Lend();
                 _callback(_state);
+
+                // Remember the loop that the callback wakes, and move it to a dedicated thread if a blocked thread pool is not running it.
                 (loop ??= EventLoop.Woken)?.LeaveBlockedPool();
                 EventLoop.EndLending();
 

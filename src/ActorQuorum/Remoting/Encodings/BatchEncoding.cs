@@ -126,7 +126,7 @@ internal static class BatchEncoding
             {
                 case 1 << 3: id = Number(reader.Varint()); break;
 
-                // The second argument of ToEnum is the highest valid value. Number, like ToEnum, rejects a value that is out of range.
+                // ToEnum and Number come from MessageEncoding, and reject values that are out of range. Lease is the highest valid kind.
                 case 2 << 3: kind = ToEnum((int)reader.Varint(), RequestKind.Lease); break;
                 case 3 << 3 | LengthDelimited: payload = reader.Bytes(body); break;
                 case 4 << 3: ticks = reader.Varint(); break;

@@ -43,6 +43,10 @@ internal static partial class MessageEncoding
         _ => throw UnsendableError(message),
     };
 
+    /// <summary>
+    /// Converts a heartbeat field by field. <see cref="Beat"/> documents the fields. <c>LostAfter</c> is sent as zero if it has its default
+    /// value.
+    /// </summary>
     private static Wire.Beat ToWire(Beat m) => new()
     {
         EpochFoundedMs = (ulong)m.Epoch.Formation.FoundedMs, EpochSalt = m.Epoch.Formation.Salt, EpochCounter = (ulong)m.Epoch.Counter,

@@ -26,7 +26,8 @@ internal static partial class MessageEncoding
             Pieces = { m.Pieces.Select(piece => new Wire.ValuePiece { Bytes = Wrap(piece.Bytes), IsCompacted = piece.IsCompacted }) },
         },
         SnapshotWanted(var index) => new Wire.SnapshotWanted { Index = (ulong)index },
-        // This request has no fields, so any empty message encodes it. The manifest distinguishes it from its response.
+        // This request has no fields, so an empty SnapshotBase (its response type) encodes it. The receiver tells the two apart by the
+        // manifest, which is the code for the kind of message.
         SnapshotBaseWanted => new Wire.SnapshotBase(),
         SnapshotBase(var index, var revision) => new Wire.SnapshotBase { Index = (ulong)index, Revision = (ulong)revision },
         IndexRangeRequest m => new Wire.IndexRangeRequest

@@ -168,6 +168,9 @@ internal static partial class MessageEncoding
         _ => DecodeGenerated(kind, header, body.Span),
     };
 
+    /// <summary>
+    /// Decodes the kinds of message that need only a span of the bytes. <see cref="GetManifest"/> lists the two-letter codes.
+    /// </summary>
     private static PeerMessage DecodeGenerated(string kind, in MessageHeader header, ReadOnlySpan<byte> body) => kind switch
     {
         "AR" => new Consensus(ProgressEncoding.ReadReply(header, body)),
@@ -203,7 +206,7 @@ internal static partial class MessageEncoding
         _ => throw new MalformedMessageException("its kind is unknown; run the same release on all members"),
     };
 
-    /// <summary>Returns the size of the fields that are written without generated classes.</summary>
+    /// <summary>Returns the size of the fields that are encoded by hand, without the generated classes.</summary>
     private static long GetDirectSize(PeerMessage message) => message switch
     {
         Consensus(AppendEntries append) => BatchEncoding.GetSize(append),

@@ -61,7 +61,8 @@ internal sealed class OutboundLane(Address peer, PeerTraffic traffic)
     }
 
     /// <summary>
-    /// Called by a transport when it has accepted a frame from Akka.Remote. Opens the lane if the frame was its newest message.
+    /// Called by a transport when it has accepted a frame from Akka.Remote. If the frame holds the last message that a lane sent through
+    /// Akka.Remote, that lane opens on the connection.
     /// </summary>
     public static void OnWritten(ILaneConnection connection, ReadOnlyMemory<byte> frame)
     {

@@ -20,7 +20,8 @@ internal readonly record struct MessageHeader(ulong ClusterId, MemberId From, Me
 
     /// <summary>
     /// A log position at or after the sender's latest change to users and roles, or zero if authentication is disabled. A starting member
-    /// applies the log up to its leader's position before it admits clients, so that it does not grant revoked access.
+    /// reads this position from its leader's messages, and admits clients only after applying the log that far, so that it does not grant
+    /// access that has been revoked.
     /// </summary>
     public LogPosition LastAuthPosition { get; init; }
 

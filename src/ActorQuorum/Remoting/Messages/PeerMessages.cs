@@ -45,8 +45,8 @@ internal sealed record Forward(long RequestId, RequestKind Kind, ReadOnlyMemory<
     public bool CompletesLocally { get; init; }
 
     /// <summary>
-    /// The follower's term if this query also counts as its confirmation of the leader for ReadIndex (see <see cref="ReadWitness"/>).
-    /// Otherwise zero.
+    /// For a query, the follower's term, or zero. By sending it, the follower confirms that the receiver is still the leader, which counts
+    /// toward the query's ReadIndex quorum (see <see cref="ReadWitness"/>).
     /// </summary>
     public long Term { get; init; }
 
@@ -81,7 +81,7 @@ internal sealed record ForwardReply(long RequestId, CommandResult? Result, Quoru
 /// <summary>Requests and replies for the same member, combined into one message.</summary>
 internal sealed record RequestBatch(ImmutableArray<Forward> Forwards, ImmutableArray<ForwardReply> Replies) : PeerMessage;
 
-/// <summary>The leader asks which processors a member has.</summary>
+/// <summary>The leader asks which processors (user-defined command handlers) a member has.</summary>
 internal sealed record ProcessorsRequest(long Number) : PeerMessage;
 
 /// <summary>The response to <see cref="ProcessorsRequest"/>.</summary>
@@ -104,7 +104,9 @@ internal sealed record DiskLimit(long Bytes) : PeerMessage
     /// <summary>The <see cref="Bytes"/> of a sender that has only quotas to report.</summary>
     public const long Unlimited = (long)PeerProtocol.NumberLimit - 1;
 
-    /// <summary>The sender's <c>storage.quota</c>, if it counts all keys. Otherwise zero.</summary>
+    /// <summary>
+    /// The sender's <c>storage.quota</c>, if that quota covers all keys, including those in index files on disk. Otherwise zero.
+    /// </summary>
     public long KeyQuotaBytes { get; init; }
 
     /// <summary>The sender's <c>storage.disk-quota</c>, or zero.</summary>
@@ -141,8 +143,8 @@ internal enum Shortage
 internal sealed record DigestRequest(long Number, long Index, long Revision, long Compacted, long AuthVersion) : PeerMessage
 {
     /// <summary>
-    /// The log index at which the leader last checkpointed the checksum of its records for deduplicating retried writes. It must also match
-    /// the member's.
+    /// The log index of the leader's last checkpoint of its deduplication records (the stored results of recent writes). The hash covers
+    /// that checkpoint, so this index must also match the member's.
     /// </summary>
     public long DeduplicationCheckpointIndex { get; init; }
 

@@ -43,9 +43,11 @@ internal sealed record SnapshotBase(long Index, long Revision) : ValueMessage;
 /// </summary>
 /// <param name="Number">Identifies the request.</param>
 /// <param name="From">The first key.</param>
-/// <param name="FromRevision">The highest revision of that key.</param>
+/// <param name="FromRevision">
+/// The highest revision to return for the first key, so that a page can continue among one key's versions.
+/// </param>
 /// <param name="To">The first key after the range. Empty if the range has no end.</param>
-/// <param name="Revision">The highest revision of all keys.</param>
+/// <param name="Revision">The highest revision to return for any key.</param>
 internal sealed record IndexRangeRequest(
     long Number, ReadOnlyMemory<byte> From, long FromRevision, ReadOnlyMemory<byte> To, long Revision)
     : ValueMessage

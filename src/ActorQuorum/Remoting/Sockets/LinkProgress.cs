@@ -62,8 +62,8 @@ internal sealed class LinkProgress(TimeProvider time, TimeSpan stallTimeout)
         Volatile.Write(ref _lastBytesAt, now);
         if (hasCompletedFrame || _frameStartedAt == Never) Volatile.Write(ref _frameStartedAt, now);
 
-        // Send no receipts on a fast link, because a receipt that reaches a closed socket would reset the connection and discard the peer's
-        // last messages.
+        // Send a receipt only after frames have been incomplete for SlowFrameTime. Needless receipts are harmful: if the peer has already
+        // closed its socket, a receipt resets the connection, which discards the peer's last messages.
         if (_unreportedSince == Never) _unreportedSince = now;
         if (GetTimeSince(_unreportedSince) < SlowFrameTime) return false;
         _unreportedSince = now;

@@ -48,7 +48,8 @@ internal sealed class PeerAdmission : IExtension
     {
         if (IsForMember(certificate, ownHost) || IsForLeader(certificate)) return null;
 
-        // Accept a common name as a host only if this cluster's own certificates use it that way, because it is usually a user's name.
+        // The certificate is not for a known member, so it must be valid for the host that the caller advertises. A common name is usually
+        // a user's name, so it counts as a host only if this node's own certificate also has no subject alternative names.
         if (!certificate.IsValidFor(advertisedHost, allowsCommonName: !own.ListsHosts())) return NotForMember;
         if (!AdmitsUnknownHosts()) return UnknownHost;
         try

@@ -81,8 +81,9 @@ internal static class PeerSockets
     }
 
     /// <summary>
-    /// Disables Nagle's algorithm and enables keepalive. Linux's TCP_USER_TIMEOUT stays off, because it also closes a connection
-    /// whose proxy is still passing on a full buffer. Akka's failure detector and the stall timeout notice a dead peer.
+    /// Disables Nagle's algorithm and enables keepalive. Linux's TCP_USER_TIMEOUT stays off, because it would also close a healthy
+    /// connection through a proxy that is slowly forwarding a full buffer. Akka's failure detector and the stall timeout detect a dead peer
+    /// instead.
     /// </summary>
     public static void Tune(Socket socket, TimeSpan stallTimeout)
     {

@@ -79,6 +79,8 @@ internal sealed class SocketAssociation : AssociationHandle, ILaneConnection
         }
 
         EndWrite(fits);
+
+        // Offer this connection to the lane, the fast path that then writes through TryWrite and bypasses Akka.Remote's actors.
         if (fits && _transport.Lanes.AreEnabled) OutboundLane.OnWritten(this, payload.Memory);
         return fits;
     }
@@ -210,7 +212,8 @@ internal sealed class SocketAssociation : AssociationHandle, ILaneConnection
     }
 
     /// <summary>
-    /// Waits for a write, and extends the stall timeout for as long as the peer confirms with receipts that it is still reading.
+    /// Waits for a write, and extends the stall timeout for as long as the peer sends receipts (small frames that confirm that it is still
+    /// reading).
     /// </summary>
     private async Task WaitWhilePeerReadsAsync(Task write)
     {

@@ -61,7 +61,8 @@ internal sealed class SocketReader(
     {
         var frames = received.TakeComplete(transport.Options.MaxFrameBytes + HeaderBytes);
 
-        // Let the actors that these frames wake run on this thread, in EndLending, which saves a thread switch.
+        // Lend this thread to the actors' event loop. The actors that these frames wake then run here, in EndLending, which saves a thread
+        // switch.
         EventLoop.Lend();
         try
         {
