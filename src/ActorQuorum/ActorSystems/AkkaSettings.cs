@@ -24,6 +24,9 @@ internal static class AkkaSettings
 
     private const string DotNetty = "akka.remote.dot-netty.tcp";
 
+    /// <summary>
+    /// The settings that the user must not change, because they decide which messages and types a node accepts from the network.
+    /// </summary>
     private static readonly string[] FixedSettings =
     [
         "akka.actor.provider", "akka.stdout-logger-class", "akka.remote.untrusted-mode", "akka.remote.trusted-selection-paths",
@@ -146,8 +149,9 @@ internal static class AkkaSettings
     }
 
     /// <summary>
-    /// Sizes the queue for the most that the actors can send in one pass of the event loop: a leader's full append window, or all
-    /// requests that a follower forwards to a new leader. One extra frame leaves room for other messages.
+    /// Sizes a connection's send queue for the most that the actors can send while each of them runs once: either a leader's full window of
+    /// unacknowledged AppendEntries, or all the requests that a follower forwards to a new leader. One extra frame leaves space for other
+    /// messages.
     /// </summary>
     private static long SendQueueBytes(LimitOptions limits)
     {

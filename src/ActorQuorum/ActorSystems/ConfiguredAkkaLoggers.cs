@@ -35,7 +35,10 @@ internal static class ConfiguredAkkaLoggers
             .Distinct(),
     ];
 
-    /// <summary>Returns the section with <c>akka.loggers</c> set to <paramref name="loggers"/>. An empty list stays empty.</summary>
+    /// <summary>
+    /// Returns the section with <c>akka.loggers</c> set to <paramref name="loggers"/>. If the section lists no loggers, that setting is
+    /// left unchanged.
+    /// </summary>
     public static Config Replace(Config section, params Type[] loggers)
     {
         var names = string.Join(", ", loggers.Select(type => $"\"{type.AssemblyQualifiedName}\""));
@@ -57,6 +60,7 @@ internal static class ConfiguredAkkaLoggers
         && type == $"Akka.Logger.{library}.{library}{suffix}"
         && assembly.Equals($"Akka.Logger.{library}", StringComparison.OrdinalIgnoreCase);
 
+    /// <summary>Returns whether the application's logger factory already writes to the logging library (Serilog or NLog).</summary>
     private static bool WritesTo(ILoggerFactory applicationLoggers, string library)
     {
         // Microsoft's LoggerFactory does not expose its providers, so use reflection. If these properties change, lines are duplicated, not

@@ -25,7 +25,9 @@ internal sealed class DryRunTransport : AkkaTransport
         MaximumPayloadBytes = _configured.MaximumPayloadBytes;
     }
 
-    /// <summary>Returns the settings with each enabled transport wrapped in this class.</summary>
+    /// <summary>
+    /// Returns the settings with each enabled transport wrapped in this class. The original class name moves to <c>trial-class</c>.
+    /// </summary>
     public static Config WrapAll(Config settings)
     {
         var complete = settings.WithFallback(AkkaKeys.Reference);

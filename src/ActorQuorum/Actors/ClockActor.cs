@@ -18,12 +18,12 @@ internal enum ClockMessage
 }
 
 /// <summary>
-/// Turns timer events into ticks for the <see cref="ElectionActor"/> and the <see cref="NodeActor"/>, and for the other actors while they
-/// are busy.
+/// Turns timer events into ticks for the <see cref="ElectionActor"/> and the <see cref="NodeActor"/>, and for the storage and maintenance
+/// actors while they are busy.
 /// </summary>
 /// <remarks>
-/// Those two actors get no new tick until they have acknowledged the previous one, and a tick is queued behind earlier messages. After a
-/// process pause, a node therefore handles the leader's queued messages before it checks its election timeout.
+/// The ElectionActor and the NodeActor get no new tick until they have acknowledged the previous one, and a tick is queued behind earlier
+/// messages. After a process pause, a node therefore handles the leader's queued messages before it checks its election timeout.
 /// </remarks>
 internal sealed class ClockActor(ActorHost host) : TurnActor(host, int.MaxValue)
 {

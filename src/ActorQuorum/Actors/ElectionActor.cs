@@ -70,7 +70,8 @@ internal sealed class ElectionActor(ActorHost host, Replica replica, RaftCore co
 
     protected override void Handle(object message)
     {
-        // The published applied index can be ahead because of an installed snapshot that the core has not been notified of yet.
+        // Tell the core how far the state machine has applied. The index is capped at the last entry that the core handed out, because an
+        // installed snapshot can move the state machine further before the core has learned of that installation.
         var applied = Math.Min(replica.View.State.AppliedIndex, _lastSentToApply);
         if (applied > core.AppliedIndex) Step(new Applied(applied));
         switch (message)
@@ -87,7 +88,8 @@ internal sealed class ElectionActor(ActorHost host, Replica replica, RaftCore co
                 break;
             case Tick tick: OnTick(tick); break;
             case HandOver handOver:
-                // A healthy leader was asked to transfer leadership, so keep election priorities from handing it straight back.
+                // HandOver requests a leadership transfer. If this leader is healthy, it declines to lead for a while, because otherwise a
+                // high election priority would bring the leadership straight back.
                 if (core.Role == Role.Leader && replica.View.Problems.DrainCause is null) _eligibility.Resign(_host.Now);
                 Step(handOver);
                 break;
@@ -117,7 +119,8 @@ internal sealed class ElectionActor(ActorHost host, Replica replica, RaftCore co
         Gate?.MoveRejectionsTo(effects.Refused);
         var before = replica.View.Core;
 
-        // Publish the status before sending anything, because a forwarded read must never carry an older term than a vote already sent.
+        // Publish the new term before sending any message. A read that this node forwards carries the published term as evidence of who
+        // leads, so that term must never be older than a vote that the node has already sent.
         var status = Publish(effects);
         _messageLogger.Sent(effects);
         _diskSpaceGuard.EndTurn(status.LastIndex);
@@ -166,11 +169,14 @@ internal sealed class ElectionActor(ActorHost host, Replica replica, RaftCore co
         if (input.Message is HeartbeatReply reply)
         {
             replica.Metrics.FindPeer(reply.From)?.HeartbeatAcknowledged(reply.Round, _host.Now, replica.Metrics.RoundTripSeconds);
+
+            // The NodeActor needs to know which members are alive only if this node has processors to roll out.
             if (core.Role == Role.Leader && !replica.Store.Processors.IsEmpty) _host.Node.Tell(new MemberResponded(reply.From));
             _health.OnFollowerStatus(reply.From, reply.HealthIssue);
         }
 
-        // A commit notice is an extra heartbeat that only announces a new commit index.
+        // Only regular heartbeats update the health and priority state. A commit notice is an extra heartbeat that just announces a new
+        // commit index.
         else if (input.Message is Heartbeat { Round: not Heartbeat.CommitNotice } heartbeat && heartbeat.Term >= core.Term)
         {
             core.IsNodeFit = _eligibility.Check(core.CommitIndex, core.AppliedIndex, _host.Now);
@@ -226,7 +232,8 @@ internal sealed class ElectionActor(ActorHost host, Replica replica, RaftCore co
     }
 
     /// <summary>
-    /// Orders a diverged member to repair its state, but only if all voters are healthy. A voter may have crashed since reporting its hash.
+    /// Orders a member whose state hash differs from the majority's to replace its state. The order is sent only if all voters are healthy,
+    /// because one of the voters with the correct state may have crashed since it reported its hash.
     /// </summary>
     private void Repair(RepairMember repair)
     {
@@ -259,6 +266,10 @@ internal sealed class ElectionActor(ActorHost host, Replica replica, RaftCore co
         return true;
     }
 
+    /// <summary>
+    /// Sends the turn's results to the <see cref="NodeActor"/>, unless the turn changed nothing that concerns requests, membership or
+    /// leadership.
+    /// </summary>
     private void SendToNodeActor(Effects effects, CoreStatus before, CoreStatus status)
     {
         var membership = effects.ChangesDone.Count == 0 && effects.ChangesRefused.Count == 0 && effects.Configuration is null

@@ -44,8 +44,8 @@ internal sealed class NodeActor : TurnActor
         var admission = new WriteAdmission(taskContext);
         var leases = new LeaseManager(taskContext, () => space.HasSpace, admission);
 
-        // A task can delay a request, and tasks are asked in this order. The lease manager comes after all others that can do so, because
-        // it updates its own state when it admits a request, which must then not be delayed.
+        // The tasks are asked in this order whether a request may proceed, and any of them can delay it. The lease manager updates its own
+        // state when it admits a request, so no task after it may delay that request.
         _backgroundTasks =
         [
             new MemberConnectionManager(taskContext),
@@ -152,6 +152,7 @@ internal sealed class NodeActor : TurnActor
         else _router.OnReply(from, reply);
     }
 
+    /// <summary>Passes a message from a background task to the actor that handles it.</summary>
     private void DispatchTaskWork(object work)
     {
         if (work is AwaitIndexes or MeasureSpace) _host.Storage.Tell(work);
@@ -203,8 +204,8 @@ internal sealed class NodeActor : TurnActor
         _router.RouteWaiting();
         if (!applied.IsPaused) return;
 
-        // Resume after the other actors have run. A heartbeat passes through several Akka.Remote actors, and would otherwise wait for
-        // the StorageActor at each step.
+        // The StorageActor has paused applying entries to let the other actors run, so tell it to resume after they have. Without this
+        // pause, a heartbeat would wait for the StorageActor at each of the several Akka.Remote actors that it passes through.
         TellAfterPass(_host.Storage, ApplyMore.Instance);
     }
 }

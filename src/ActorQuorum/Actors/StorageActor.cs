@@ -27,7 +27,8 @@ internal sealed class StorageActor : TurnActor
     private readonly EntryApplier _applier;
 
     /// <summary>
-    /// When the last batch was passed to the log. Null if a sync marker (a record that the batch was flushed) has been written since.
+    /// When the last batch of entries was passed to the log, or null if a sync marker already follows that batch. A sync marker is a log
+    /// record, written when the node is idle, which confirms that the batch before it was flushed.
     /// </summary>
     private TimeSpan? _unmarkedSince = TimeSpan.Zero;
     private bool _isStopping;
@@ -84,9 +85,12 @@ internal sealed class StorageActor : TurnActor
     {
         if (_isStopping) return;
         _writer.Start();
+
+        // Background jobs have queued changes to the key index's files, and FreeMemory also publishes those changes.
         if (!_replica.Store.Files.IndexChanges.IsEmpty) _applier.FreeMemory();
 
-        // Update the disk budget, and notify the NodeActor when the free space crosses a threshold.
+        // Update the disk budget, and notify the NodeActor when the free space crosses a threshold. The budget sets space aside for the
+        // next snapshot only if the newest one has references to data files.
         _replica.Disk?.SnapshotBytes = _replica.Snapshots?.Newest is { References: not null } newest ? newest.SizeBytes : 0;
         var (view, space) = (_replica.View, _replica.Disk?.Measure() ?? DiskSpace.Enough);
         _replica.Store.Limits.FreeDiskBytes = _replica.Disk?.WritableBytes;
@@ -98,7 +102,8 @@ internal sealed class StorageActor : TurnActor
 
         if (_applier.AllowsSnapshot) _snapshots.TakeIfDue();
 
-        // The ClockActor sends this actor ticks only while it has work that no message would trigger.
+        // Ask the ClockActor for ticks only while there is work that no message would trigger: writing the sync marker, watching a nearly
+        // full disk, freeing compacted versions, taking a snapshot (also to save changed users), or retrying a blocked entry.
         _host.IsStorageBusy = _unmarkedSince is not null || _replica.Disk is { IsNearReserve: true } || view.State.IsFreeing
             || _snapshots.IsWanted || _snapshots.HasUnsavedUsers || _applier.IsBlocked;
     }

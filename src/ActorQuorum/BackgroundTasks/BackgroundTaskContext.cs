@@ -38,8 +38,8 @@ internal sealed class BackgroundTaskContext(Replica replica, Func<TimeSpan> now,
     public PublishedState State => replica.View.State;
 
     /// <summary>
-    /// The role, term and leader as last reported to the background tasks. Tasks use this instead of the published status, which can be
-    /// ahead and would make them carry timers from an earlier term into the new one.
+    /// The role, term and leader as last reported to the background tasks. Tasks must use this instead of the published status, which can
+    /// show a new term before they have received <see cref="Elected"/> and reset their timers.
     /// </summary>
     public CoreStatus Core { get; private set; } = CoreStatus.Initial;
 
@@ -71,8 +71,8 @@ internal sealed class BackgroundTaskContext(Replica replica, Func<TimeSpan> now,
     }
 
     /// <summary>
-    /// Proposes a log entry for the current term only, because an intervening leader could invalidate the entry if this node lost and
-    /// regained the leadership.
+    /// Proposes a log entry that may be appended only in the current term. If this node lost and regained the leadership in between,
+    /// another leader's entries could have made the proposal wrong.
     /// </summary>
     /// <param name="payload">The command.</param>
     /// <param name="onCompleted">Called with true if the Raft core rejected the entry, and with false once its index is applied.</param>

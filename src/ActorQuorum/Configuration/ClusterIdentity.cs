@@ -18,6 +18,7 @@ internal sealed record ClusterIdentity(ulong ClusterId, MemberInfo Self, IReadOn
     /// <summary>Computes the identity from <paramref name="options"/>. The IDs do not depend on addresses, which can change.</summary>
     public static ClusterIdentity Create(NodeOptions options)
     {
+        // Use given IDs if there are any: those of the cluster to join, or those that the data directory has recorded.
         if ((options.Join ?? options.KeptIdentity) is { } join) return Create(options, join);
         var names = options.Members.Select(member => member.Name).Order(StringComparer.Ordinal);
         var clusterId = Hash([options.ClusterName, .. names]);

@@ -51,8 +51,8 @@ public sealed record LimitOptions
     internal TimeSpan IdempotencyKeyTime { get; init; } = TimeSpan.FromHours(1);
 
     /// <summary>
-    /// From this many leases on, the leader confirms routine keep-alives with its next regular heartbeat, because an extra heartbeat for
-    /// each would keep the members busy. The simulator lowers it.
+    /// With at least this many leases, a keep-alive that arrives on schedule waits for the leader's next regular heartbeat to confirm its
+    /// leadership, because an extra heartbeat for each keep-alive would keep the members busy. The simulator lowers it.
     /// </summary>
     internal int ManyLeases { get; init; } = 1000;
 

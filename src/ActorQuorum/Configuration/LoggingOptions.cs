@@ -24,7 +24,10 @@ internal sealed record CategoryLevels
     /// <summary>Connections between members.</summary>
     public LogLevel? Transport { get; init; }
 
-    /// <summary>Role changes and role scripts. If null, role changes follow <see cref="Election"/>.</summary>
+    /// <summary>
+    /// Changes of the Raft role, and the operator's scripts that run on those changes (<c>roles</c>). If null, role changes use the level
+    /// of <see cref="Election"/>.
+    /// </summary>
     public LogLevel? Roles { get; init; }
 
     public LogLevel? Server { get; init; }

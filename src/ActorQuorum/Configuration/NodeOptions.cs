@@ -42,7 +42,10 @@ public sealed record NodeOptions
     /// </summary>
     public bool HasInsecurePeers { get; init; }
 
-    /// <summary>Whether messages on an open connection skip Akka.Remote's endpoint actors (<c>peers.lanes</c>).</summary>
+    /// <summary>
+    /// Whether messages between members may use a "lane": a fast path that writes to an open connection directly, bypassing Akka.Remote's
+    /// endpoint actors (<c>peers.lanes</c>).
+    /// </summary>
     public bool HasPeerLanes { get; init; } = true;
 
     /// <summary>
@@ -57,7 +60,10 @@ public sealed record NodeOptions
     /// <summary>The election settings (<c>election</c>).</summary>
     public ElectionOptions Election { get; init; } = new();
 
-    /// <summary>How the nodes of a broadcast election find each other (<c>discovery</c>).</summary>
+    /// <summary>
+    /// How nodes find each other if they use the broadcast election, an alternative to Raft without a member list or a log
+    /// (<c>discovery</c>).
+    /// </summary>
     public DiscoveryOptions Discovery { get; init; } = new();
 
     /// <summary>Memory limits, message limits and timeouts (<c>limits</c>).</summary>
@@ -95,10 +101,15 @@ public sealed record NodeOptions
     /// <summary>Logging for the <c>aq</c> command (<c>logging</c>). Other applications pass their own logger factory.</summary>
     internal LoggingOptions Logging { get; init; } = new();
 
-    /// <summary>Whether the node stores its client address in the log, because the other members' settings may lack it.</summary>
+    /// <summary>
+    /// Whether the node announces its own client address through the log, because the other members' settings may not list that address.
+    /// </summary>
     internal bool ReportsClientAddress { get; init; }
 
-    /// <summary>The IDs from the data directory, if they override those that an initial member would compute from its settings.</summary>
+    /// <summary>
+    /// The cluster and member IDs that the data directory has recorded, if they must be used instead of those that an initial member would
+    /// compute from its settings. Otherwise null.
+    /// </summary>
     internal ClusterJoin? KeptIdentity { get; init; }
 
     /// <summary>Problems in the configuration that the node logs when it starts.</summary>

@@ -23,9 +23,9 @@ public sealed record StorageOptions
     public long ReserveBytes { get; init; } = 64L << 20;
 
     /// <summary>
-    /// The memory that the key-value store can use before puts are rejected (<c>storage.quota</c>). Values on the disk do not count. Null
-    /// means two fifths of the memory available to the process, or a quarter for a node without a disk. Keys in index files count only if
-    /// the quota is not null.
+    /// The memory that the key-value store can use before puts are rejected (<c>storage.quota</c>). Null means two fifths of the memory
+    /// available to the process, or a quarter for a node without a disk. Values on the disk never count. Keys that have moved to index
+    /// files count toward an explicit quota, but not toward the default.
     /// </summary>
     public long? QuotaBytes { get; init; }
 
@@ -71,12 +71,12 @@ public sealed record StorageOptions
     internal long LogMemoryBytes { get; init; } = 8 << 20;
 
     /// <summary>
-    /// The default quota of a node with a disk. The rest of the memory is for requests, for the cache, and for a second index while a
-    /// snapshot is installed.
+    /// The default quota of a node with a disk. The rest of the memory is for requests, for the cache, and for a second copy of the key
+    /// index while a received snapshot is installed.
     /// </summary>
     internal static long DefaultQuotaBytes => AvailableBytes / 5 * 2;
 
-    /// <summary>The GC derives this from physical memory and any container or heap limit.</summary>
+    /// <summary>The memory available to the process, which the GC derives from physical memory and any container or heap limit.</summary>
     private static long AvailableBytes => GC.GetGCMemoryInfo().TotalAvailableMemoryBytes;
 
     /// <summary>The memory limit for the current state and a received snapshot together. Only tests change it.</summary>

@@ -148,8 +148,8 @@ internal sealed class DataDirectory : IDisposable
     }
 
     /// <summary>
-    /// Returns advice for a configuration that does not match the directory. If the member ID matches, only the other members' names can
-    /// differ.
+    /// Returns advice for a configuration whose IDs do not match the directory. If the member ID matches, the cluster's name and this
+    /// node's name are right, so the other members' names must have changed.
     /// </summary>
     public static string GetMismatchAdvice(IdentityFile identity, MemberId configured) => identity.Member == configured
         ? "The names in cluster.members differ from the names at the first start or the restore. Change them back, "
@@ -208,8 +208,8 @@ internal sealed class DataDirectory : IDisposable
         if (!HasLog(files, log))
             throw MissingLogError(files, path, log);
 
-        // The previous process may have crashed between renaming the identity file and flushing the directory. Other members must
-        // never see an incarnation that is not durable.
+        // Flush the directory, because the previous process may have crashed after renaming the identity file but before flushing. Other
+        // members must never learn an incarnation that a power loss could still undo.
         files.FlushDirectory(path);
         return identity;
     }
@@ -243,6 +243,7 @@ internal sealed class DataDirectory : IDisposable
     private static bool HasLog(IFileSystem files, string log) =>
         files.ListIfExists(log).Any(name => SegmentHeader.ParseFileName(name) is not null);
 
+    /// <summary>Creates the error for a missing log.</summary>
     /// <remarks>
     /// If another era's directories contain data, the identity file may be a stale copy. The error lists those directories, because they
     /// may hold the node's current data.

@@ -34,8 +34,8 @@ internal static class DirectoryLock
     }
 
     /// <summary>
-    /// Returns null if the lock is taken. On Windows, any process that has the file open blocks the lock, so this method waits unless the
-    /// recorded holder is still running.
+    /// Returns the lock, or null if another process holds it. On Windows, any process that merely has the file open (such as a virus
+    /// scanner) blocks the lock, so this method retries for a while, unless the recorded holder is still running.
     /// </summary>
     private static IDisposable? TryLock(IFileSystem files, string path)
     {

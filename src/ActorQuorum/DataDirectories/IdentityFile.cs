@@ -20,8 +20,9 @@ internal sealed record IdentityFile(ulong ClusterId, MemberId Member, string Mem
     public const int NewestFormat = ResetFormat;
 
     /// <summary>
-    /// The generation of the directory's content: how many times <c>aq reset</c>, <c>aq solo</c> or <c>aq recover</c> has replaced it. Each
-    /// era has its own log and snapshot directories.
+    /// The generation of the directory's content: how many times an offline command has replaced it. Those commands are <c>aq reset</c>
+    /// (discards the data), <c>aq solo</c> (forces a new single-member cluster) and <c>aq recover</c> (disaster recovery). Each era has its
+    /// own log and snapshot directories.
     /// </summary>
     public int Era { get; init; }
 
@@ -32,14 +33,14 @@ internal sealed record IdentityFile(ulong ClusterId, MemberId Member, string Mem
     public ulong ConfiguredClusterId { get; init; } = ClusterId;
 
     /// <summary>
-    /// Whether <c>reset</c> started this era. A reset node never bootstraps a new cluster, but it can join a different cluster as long as
-    /// it has no data.
+    /// Whether <c>aq reset</c> started this era. A reset node never bootstraps a new cluster, but it can join a different cluster as long
+    /// as it has no data.
     /// </summary>
     public bool IsReset { get; init; }
 
     /// <summary>
-    /// Whether this node's cluster was created by a restore, <c>aq recover</c> or <c>aq solo</c> (which forces a new single-member
-    /// cluster), instead of being bootstrapped from the configuration.
+    /// Whether this node's cluster was created by a restore, <c>aq recover</c> or <c>aq solo</c>, instead of being bootstrapped from the
+    /// configuration.
     /// </summary>
     public bool IsRebuilt => ClusterId != ConfiguredClusterId;
 

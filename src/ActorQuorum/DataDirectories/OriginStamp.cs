@@ -55,7 +55,10 @@ internal sealed class OriginStamp
     /// <summary>Whether the directory was detected as a copy, and <see cref="Renew"/> has not been called since.</summary>
     public bool IsCopy { get; private set; }
 
-    /// <summary>Whether an earlier start has detected the copy, and an operator has deleted the stamp since.</summary>
+    /// <summary>
+    /// Whether an operator has confirmed that the copy is up to date: an earlier start detected the copy, and the stamp has been deleted
+    /// since.
+    /// </summary>
     public bool IsCopyConfirmed { get; }
 
     /// <summary>The ID of the process that closed the directory cleanly before this start, or null.</summary>
@@ -68,15 +71,15 @@ internal sealed class OriginStamp
     {
         lock (_gate)
         {
-            // Write no final newline, so that earlier releases ignore the file instead of treating the directory as a copy.
+            // The process ID has no final newline. Earlier releases then ignore the file, instead of mistaking the directory for a copy.
             if (!IsCopy) Renew(process.ToString(CultureInfo.InvariantCulture));
             _isClosed = true;
         }
     }
 
     /// <summary>
-    /// Recreates the stamp, which marks the directory as the original. No flush is needed, because a missing or partial stamp means the
-    /// same.
+    /// Recreates the stamp, which marks the directory as the original. No flush is needed, because a missing or partial stamp also counts
+    /// as the original.
     /// </summary>
     public void Renew(string lastLine = "")
     {
@@ -97,7 +100,8 @@ internal sealed class OriginStamp
             using (var file = _files.Open(Path, create: true))
                 file.Append(Encoding.ASCII.GetBytes(GetExpectedText() is { } text ? $"{text}\n{lastLine}" : ""));
 
-            // Outside Linux, a file system can report the last write as the creation time. Each start would then look like a copy.
+            // Outside Linux, a file system may report the time of the last write as the creation time. Every start would then look like a
+            // copy, so go without a stamp.
             if (!OperatingSystem.IsLinux() && HasCreationTimeMismatch()) _files.Delete(Path);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)

@@ -24,9 +24,9 @@ internal sealed class DiscardCommandTracker(ActorHost host, Replica replica, Raf
     private ImmutableArray<LoggedDiscard> _reported = [];
 
     /// <summary>
-    /// Adjusts a proposed discard command so that the leader can always carry it out. The command keeps its <c>BlockedIndex</c> (the entry
-    /// to reject) only if that entry is in the log, is not applied yet, and is not rejected by another command. Otherwise the index is
-    /// cleared, and the command only discards its values.
+    /// Returns the proposal to append. Other commands pass unchanged, but a discard command is adjusted so that it can always be carried
+    /// out. It keeps its <c>BlockedIndex</c> (the entry to reject) only if that entry is not applied yet, is in the log, and is not
+    /// rejected by another discard command. Otherwise the index is cleared, and the command only discards its values.
     /// </summary>
     public Propose Admit(Propose propose)
     {
@@ -54,7 +54,8 @@ internal sealed class DiscardCommandTracker(ActorHost host, Replica replica, Raf
         host.Storage.Tell(new DiscardCommandsChanged(_logged));
     }
 
-    // These two are separate methods, because a lambda in their callers would be allocated for every command.
+    // Contains and IsRejected are separate methods to avoid allocations: written inline, their lambdas would allocate a closure for every
+    // log entry.
     private static bool Contains(ImmutableArray<LoggedDiscard> logged, LoggedDiscard added) =>
         logged.Any(known => (known.Index, known.Term) == (added.Index, added.Term));
 
@@ -64,8 +65,8 @@ internal sealed class DiscardCommandTracker(ActorHost host, Replica replica, Raf
         !logged.IsCommitted && logged.Index > core.Log.BaseIndex && logged.Index <= core.CommitIndex;
 
     /// <summary>
-    /// Returns whether the command is still to be applied. An entry that a snapshot has replaced is pending until that snapshot is
-    /// installed.
+    /// Returns whether the command is still to be applied: it is beyond the applied index, and has not been overwritten in the log. If a
+    /// received snapshot has replaced its entry (the index is at most <c>BaseIndex</c>), it stays pending until that snapshot is installed.
     /// </summary>
     private bool IsPending(LoggedDiscard logged) => logged.Index > replica.View.State.AppliedIndex
         && (logged.Index <= core.Log.BaseIndex || (logged.Index <= core.Log.LastIndex && core.Log.TermAt(logged.Index) == logged.Term));

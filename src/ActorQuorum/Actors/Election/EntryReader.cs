@@ -39,7 +39,8 @@ internal sealed class EntryReader(ActorHost host, Replica replica)
     }
 
     /// <summary>
-    /// Reads the entries. Corruption stops the node only if the entry is not applied yet, because otherwise a snapshot can replace it.
+    /// Reads the entries. If an entry is corrupt but already applied, this returns none and requests a snapshot to send in its place. If it
+    /// is not applied yet, no snapshot can cover it, so the exception stops the node.
     /// </summary>
     private ImmutableArray<Entry> Read(LogRead read)
     {

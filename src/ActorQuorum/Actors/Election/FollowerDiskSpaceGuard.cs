@@ -46,9 +46,10 @@ internal sealed class FollowerDiskSpaceGuard(ActorHost host, Replica replica)
         var sizeBytes = 0L;
         foreach (var entry in append.Entries) sizeBytes += entry.SizeBytes;
 
-        // The reserve is the disk space set aside for maintenance, and writing a snapshot needs half of it. Entries can wait if the quorum
-        // does not need this node, or if they are already committed and the log is due to be trimmed by a snapshot. Such entries must leave
-        // three quarters of the reserve free.
+        // Decide how much space must stay free after the write. The reserve is the disk space set aside for maintenance. Entries that can
+        // wait must leave three quarters of it free, because writing a snapshot needs half. They can wait if the quorum does not need this
+        // node, or if they are already committed and the log is long enough for a snapshot to trim it. Other entries need to leave only
+        // enough space for small messages.
         var quarterBytes = replica.Options.Log.ReserveBytes / 4;
         var isNotNeededForQuorum = replica.IsFullAndDispensable(replica.Self);
         var canWait = isNotNeededForQuorum || (last.Index <= append.CommitIndex && replica.View.LogSizeBytes > disk.LogBytes);
@@ -69,6 +70,7 @@ internal sealed class FollowerDiskSpaceGuard(ActorHost host, Replica replica)
             return true;
         }
 
+        // The message is dropped. If it had new entries, this node is falling behind: report that, and request a snapshot if it lasts.
         if (last.Index <= lastIndex) return false;
         if (_droppedIndex != lastIndex + 1)
         {

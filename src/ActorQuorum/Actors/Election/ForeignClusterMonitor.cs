@@ -33,7 +33,8 @@ internal sealed class ForeignClusterMonitor(ActorHost host, Replica replica, Raf
     private static readonly TimeSpan s_problemTime = TimeSpan.FromSeconds(10);
 
     /// <summary>
-    /// The end of the startup grace period, during which the node's own cluster may still respond to its introduction message.
+    /// The end of the startup grace period. Until then, a claim does not stop a node that is still waiting for its other initial members,
+    /// because they may yet respond.
     /// </summary>
     private readonly TimeSpan _gracePeriodEnd = host.Now + TimeSpan.FromSeconds(2);
 
@@ -42,11 +43,13 @@ internal sealed class ForeignClusterMonitor(ActorHost host, Replica replica, Raf
     /// <summary>The member ID that this node has in a cluster to which etcdctl has added it, which is computed without a name.</summary>
     private MemberId UnnamedId => ClusterIdentity.ComputeMemberId(replica.Options.ClusterName, "", replica.View.Status.Self.PeerAddress);
 
+    /// <summary>Checks a message that passed the transport's validation, and goes on to the Raft core.</summary>
     public void OnAccepted(RaftMessage message)
     {
         if (core.IsFromOtherCluster(message)) OnClaim(message, replica.NameOf(message.From));
     }
 
+    /// <summary>Checks a message that the transport rejected. It is a claim only if it is addressed to this node's member ID.</summary>
     public void OnRejected(FromForeignNode foreign)
     {
         var message = foreign.Message;
@@ -80,11 +83,11 @@ internal sealed class ForeignClusterMonitor(ActorHost host, Replica replica, Raf
 
     private bool WasBootstrappedByAccident(RaftMessage claim)
     {
-        // Only a cluster that still has its initial membership, and was not restored or recovered, can be an accident. A sender with the ID
-        // of one of our members belongs to a separate cluster that was started from a copy of the configuration.
+        // An accidental cluster still has its initial membership, and was not created by a restore or a recovery (IsRebuilt). Nor is it an
+        // accident if the sender has the ID of one of our members: someone then started a second cluster from a copy of our configuration.
         if (replica.Storage.IsRebuilt || !core.IsAsFounded || core.Membership.Find(claim.From) is not null) return false;
 
-        // A node that has never been written to has nothing to lose, so it stops regardless of its age.
+        // A single-member cluster that has never been written to has nothing to lose, so it stops regardless of its age.
         var isAlone = core.Membership.Members.Length == 1;
         if (isAlone && replica.Storage.RecoveredIndex == 0 && replica.View.State.View.Revision <= 1) return true;
 
@@ -94,8 +97,9 @@ internal sealed class ForeignClusterMonitor(ActorHost host, Replica replica, Raf
         if (replica.Storage.Incarnation <= claimedIncarnation) return false;
         var isYoung = Incarnations.GetAge(replica.Storage.Incarnation, host.Time) < s_maxAccidentAge;
 
-        // Only a leader's heartbeat proves that the other cluster has a quorum. A single leftover member must not stop several nodes that
-        // were bootstrapped again on purpose.
+        // A heartbeat proves that the other cluster has a leader, and so a quorum. A cluster of several members stops only if it is young
+        // and gets a heartbeat, so that one leftover machine cannot stop a cluster that was recreated on purpose. For a single member,
+        // either sign is enough.
         return isAlone ? claim is Heartbeat || isYoung : claim is Heartbeat && isYoung;
     }
 

@@ -39,7 +39,10 @@ internal sealed class ForkGuard(Replica replica, RaftCore core)
         }
     }
 
-    /// <summary>Discards the recorded revisions of the entries that the core is replacing, before the log changes on disk.</summary>
+    /// <summary>
+    /// Discards the store revisions that this node recorded (for comparison with other members) for log entries that the core is replacing.
+    /// Call it before the log changes on disk.
+    /// </summary>
     public void EndTurn(Effects effects)
     {
         if (effects.Persist is { TruncateFrom: > 0 } persist) OnReplacing(persist.TruncateFrom);
@@ -62,14 +65,16 @@ internal sealed class ForkGuard(Replica replica, RaftCore core)
         term >= core.Term && (bootstrapId == 0 || core.ProvenFounding == 0 || bootstrapId == core.ProvenFounding);
 
     /// <summary>
-    /// Checks a leader whose entry at <paramref name="index"/> has <paramref name="entryTerm"/>, which is zero if unknown.
+    /// Stops the member if the leader's entry at <paramref name="index"/> conflicts with committed writes, or if its term already has
+    /// another leader. <paramref name="entryTerm"/> is the term of that entry, or zero if unknown.
     /// </summary>
     private void CheckLeader(MemberId leader, long term, long index, long entryTerm)
     {
         if (entryTerm > 0 && Contradicts(index, entryTerm) && HasWritesFrom(Math.Min(index, core.CommitIndex))) throw Halt(leader);
         if (term != core.Term || core.Leader.IsNone || core.Leader == leader) return;
 
-        // The term has two leaders, and it is unknown where their logs begin to differ.
+        // The term has two leaders, so the history has forked. Assume that writes are affected, because it is unknown where the two logs
+        // begin to differ.
         throw Halt(leader);
     }
 
@@ -87,8 +92,9 @@ internal sealed class ForkGuard(Replica replica, RaftCore core)
     }
 
     /// <summary>
-    /// Returns whether an entry with this index and term conflicts with the committed log. Terms never decrease along a log, so an index
-    /// before or after the committed part can reveal a conflict too.
+    /// Returns whether an entry with this index and term conflicts with the committed log. Within the committed log, the terms must be
+    /// equal. Outside it, the rule that terms never decrease applies: an entry before the log's start cannot have a higher term than the
+    /// start, and an entry after the commit index cannot have a lower term than the last committed entry.
     /// </summary>
     private bool Contradicts(long index, long term)
     {

@@ -49,6 +49,8 @@ internal sealed class FullDiskResync(Replica replica)
             attempt.EndsAt = now + s_maxSilence;
         }
 
+        // End the attempt if commits have stopped, if this node's log has moved (normally because the snapshot arrived), or if the merge is
+        // no longer blocked.
         if (now >= attempt.EndsAt || lastIndex != attempt.LastIndex || !IsMaintenanceBlocked)
         {
             _attempt = null;
@@ -60,7 +62,10 @@ internal sealed class FullDiskResync(Replica replica)
         return true;
     }
 
-    /// <summary>Starts an attempt if the cluster's feature level supports it and a snapshot would free at least the disk reserve.</summary>
+    /// <summary>
+    /// Starts an attempt if the cluster's feature level (the features that all members support) allows it, and if the obsolete data in the
+    /// key index and the value files is at least as large as the disk reserve.
+    /// </summary>
     private void BeginIfWorthIt(long lastIndex, TimeSpan now)
     {
         var view = replica.View.State.View;

@@ -16,14 +16,19 @@ internal sealed class HeartbeatRevisionStamper(Replica replica, RaftCore core)
 
     public Heartbeat AddTo(Heartbeat heartbeat, TimeSpan now)
     {
+        // Add nothing to a commit notice (a heartbeat that only announces a commit index), before the follower is due, or if this leader's
+        // own state has diverged.
         if (heartbeat.Round == Heartbeat.CommitNotice || now < _dueAt.GetValueOrDefault(heartbeat.To) || replica.IsDivergent)
             return heartbeat;
+
+        // The comparison of revisions belongs to the feature level named Outcomes, so a node that supports only lower levels sends none.
         if (replica.Store.Commands.SupportedLevel < FeatureLevel.Outcomes) return heartbeat;
         _dueAt[heartbeat.To] = now + (replica.Options.Election.Heartbeat / 2);
         var applied = replica.Revisions.Newest;
 
-        // The heartbeat's commit index is zero until the follower has acknowledged an entry, so the follower cannot compare logs. Add the
-        // entry's term, so that its ForkGuard can distinguish a forked log from a diverged state.
+        // A follower normally detects a forked log from the heartbeat's commit index and term, but that index is zero until the follower
+        // has acknowledged an entry. In that case, add the term of the applied entry, so that the follower does not mistake a forked log
+        // for a diverged state.
         if (heartbeat.CommitIndex == 0 && applied is not null && applied.Index >= core.Log.BaseIndex && applied.Index <= core.Log.LastIndex)
             applied = applied with { Term = core.Log.TermAt(applied.Index) };
         return heartbeat with { Applied = applied };

@@ -26,7 +26,10 @@ internal sealed class PriorityLeadershipTransfer(Replica replica, RaftCore core)
     /// <summary>How long a member must be ready without a break, in election timeouts. Each failure doubles this time.</summary>
     private const int ReadyTimeouts = 10;
 
-    /// <summary>A leader with priority 0 waits only this many heartbeats, so that it hears from all followers before it chooses.</summary>
+    /// <summary>
+    /// A leader with priority 0 should not lead at all, so it requires only this many heartbeat intervals of readiness: just enough to hear
+    /// from all followers before it chooses.
+    /// </summary>
     private const int ReadyHeartbeats = 2;
 
     /// <summary>The time allowed for an attempt, in election timeouts: one for the transfer, and two for the election.</summary>
@@ -71,8 +74,8 @@ internal sealed class PriorityLeadershipTransfer(Replica replica, RaftCore core)
     }
 
     /// <summary>
-    /// Returns the successor, or null while the best ready member has not been ready for long enough, so that leadership moves only once. A
-    /// member that has failed before does not make the others wait.
+    /// Returns the ready follower with the highest priority, or null if that follower has not been ready for long enough yet. Waiting for
+    /// it avoids a transfer to the second best and then another one. A follower with earlier failures is not waited for.
     /// </summary>
     private Progress? Choose(SuccessorMonitor successors, TimeSpan now)
     {
@@ -151,6 +154,10 @@ internal sealed class SuccessorMonitor(Replica replica, RaftCore core, TimeSpan 
         }
     }
 
+    /// <summary>
+    /// Whether the follower could take over: it has a higher priority, can vote, keeps up with the log, has no alarm, and reaches the other
+    /// voters.
+    /// </summary>
     private bool IsReady(Progress follower, TimeSpan now) =>
         follower.Priority > replica.Options.Election.Priority && IsVoting(follower) && follower.MatchIndex >= _appended.Value
         && !LeaderEligibility.HasAlarm(replica.View, follower.Id) && IsFullyConnected(follower, now);
@@ -181,8 +188,8 @@ internal sealed class LeaderEligibility(Replica replica)
     public static readonly TimeSpan HandOverHold = TimeSpan.FromMinutes(1);
 
     /// <summary>
-    /// How long a former leader declines to lead. It is shorter than <see cref="HandOverHold"/>, so that the node is ready again when that
-    /// ends.
+    /// How long a former leader declines to lead. It is shorter than <see cref="HandOverHold"/>, so that the node counts as ready again by
+    /// the time that the hold expires.
     /// </summary>
     private static readonly TimeSpan s_resignation = TimeSpan.FromSeconds(45);
 
@@ -232,7 +239,8 @@ internal sealed class LeadershipTransferBackoff
         _failures[member] = (Math.Min(CountFailures(member, now) + 1, MaxFailures), now);
 
     /// <summary>
-    /// Records the current leader, and counts a failure for the previous one if it quickly lost the role to a lower priority.
+    /// Records the current leader. If the previous leader held the role for less than the probation time, and the new one has a lower
+    /// priority, that counts as a failure of the previous leader.
     /// </summary>
     public void RecordLeader(MemberId leader, int priority, TimeSpan now)
     {

@@ -52,13 +52,14 @@ internal sealed class StorageHealthMonitor(Replica replica)
     }
 
     /// <summary>
-    /// Renews the stamp periodically, or reports a problem while the core treats the data directory as a copy (for example, a restored disk
-    /// image) that may lack acknowledged writes.
+    /// Renews the origin stamp periodically. While the core treats the data directory as a copy (for example, a restored disk image), which
+    /// may lack acknowledged writes, this method reports a problem instead.
     /// </summary>
     private void CheckOrigin(RaftCore core, OriginStamp stamp, TimeSpan now)
     {
         if (!core.IsCopy)
         {
+            // If the stamp on disk still marks the directory as a copy, although the core trusts it again, renew the stamp at once.
             _nextStamp ??= stamp.IsCopy ? now : now + OriginStamp.RenewalPeriod;
             if (now < _nextStamp || !_stamping.IsCompleted) return;
             _nextStamp = now + OriginStamp.RenewalPeriod;
@@ -94,7 +95,8 @@ internal sealed class StorageHealthMonitor(Replica replica)
     }
 
     /// <summary>
-    /// Reports a slow disk. On a leader, <paramref name="asLeader"/> compares its own write time with that of its followers.
+    /// Reports a slow disk, or clears that problem. <paramref name="asLeader"/> is set if this node is the leader and a write took it much
+    /// longer than it took its followers.
     /// </summary>
     private void ReportSlowDisk(SlowWrite? asLeader, TimeSpan now)
     {

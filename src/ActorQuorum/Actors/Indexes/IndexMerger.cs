@@ -53,14 +53,18 @@ internal sealed class IndexMerger(
     private const int MaxLayersAtStart = 20;
 
     /// <summary>
-    /// At this multiple of the layer limit, merging ignores its rate limit, because deletes add layers and are never throttled.
+    /// When the tree has this many times its limit of layers, merging ignores its rate limit. Throttling the writers would not be enough,
+    /// because large deletes add layers and are never throttled.
     /// </summary>
     private const int UrgentFactor = 2;
 
-    /// <summary>On a full disk, a step writes smaller files, down to those for a disk whose capacity is divided by this number.</summary>
+    /// <summary>
+    /// On a nearly full disk, a step writes smaller files. The smallest size is the one that a disk this many times smaller would normally
+    /// use.
+    /// </summary>
     private const int SmallFileDivisor = 16;
 
-    /// <summary>The store counts as idle while this many revisions take longer than <see cref="s_idleTime"/>.</summary>
+    /// <summary>The store counts as idle if fewer than this many revisions were written in the last <see cref="s_idleTime"/>.</summary>
     private const int IdleRevisions = 100;
 
     private static readonly TimeSpan s_idleTime = TimeSpan.FromSeconds(5);
@@ -72,6 +76,8 @@ internal sealed class IndexMerger(
     private (object? Layers, TimeSpan Until) _nothingToMerge;
     private (long Revision, TimeSpan At) _lastWrites = (0, host.Now);
     private MergeStep? _step;
+
+    /// <summary>Whether the current step is the first one of the sweep's final merge.</summary>
     private bool _beginsSweep;
 
     /// <summary>Copies live values out of the value files that a sweep empties.</summary>
@@ -86,7 +92,9 @@ internal sealed class IndexMerger(
     /// <summary>Whether the last step has found the disk full.</summary>
     public bool IsDiskFull { get; private set; }
 
-    /// <summary>Whether a merge into the oldest run is under way. It frees garbage, as a sweep does.</summary>
+    /// <summary>
+    /// Whether a merge into the oldest sorted run (the bottom layer) is under way. Like a sweep, such a merge drops obsolete versions.
+    /// </summary>
     public bool IsMergingOldest
     {
         get
@@ -96,6 +104,9 @@ internal sealed class IndexMerger(
         }
     }
 
+    /// <summary>
+    /// The published key index. Its <c>Older</c> property holds the layers below the active memtable, which are the input of merges.
+    /// </summary>
     private KeyIndexRoot Index => replica.View.State.View.Index;
 
     /// <summary>Whether the cluster's feature level allows merge steps that need only a bounded amount of disk space.</summary>
@@ -109,8 +120,8 @@ internal sealed class IndexMerger(
     private long AvailableBytes => replica.Disk?.FreeBytes - values.Options.IndexReserveBytes - SnapshotBytes ?? long.MaxValue;
 
     /// <summary>
-    /// Whether a step would fit on the disk. This check clears the full-disk problem when there is nothing left to merge, because no
-    /// successful step would clear it then.
+    /// Whether a step would fit on the disk. Normally a successful step clears the full-disk problem. When there is nothing left to merge,
+    /// this check clears it instead.
     /// </summary>
     private bool HasSpaceForStep => replica.Disk is { IsNearReserve: false } && AvailableBytes >= values.IndexFileBytes;
 
@@ -129,8 +140,8 @@ internal sealed class IndexMerger(
         if (Index.Revision - _lastWrites.Revision >= IdleRevisions) _lastWrites = (Index.Revision, host.Now);
         if (_isBusy) return;
 
-        // A step has outputs once it is complete, and is disposed once they are published. An incomplete step is abandoned if its inputs
-        // have left the index.
+        // A step has outputs once it is complete, and is disposed once they are published. An incomplete step is abandoned if merging is
+        // paused, or if its inputs are no longer layers of the index.
         if (_step is { Outputs: not null, IsDisposed: true }) OnPublished();
         else if (_step is { Outputs: null } && (isPaused || Index.Older.IndexOf(_step.Inputs) < 0)) AbandonStep();
         if (_step is null && !isPaused && !_isBusy && host.Now >= _retryAt) Plan();
@@ -190,6 +201,8 @@ internal sealed class IndexMerger(
         _beginsSweep = false;
         var oldest = planner.Unfinished.Where(planner.IncludesOldestLayer).Cast<MergeChoice?>().FirstOrDefault();
         if (_sweep is { HasBegun: true } && oldest is null) EndSweep(hasSucceeded: true);
+
+        // Without a sweep, or once its final merge has begun and continues like any unfinished merge, make the ordinary choice.
         if (_sweep is null or { HasBegun: true })
         {
             var isLowOnSpace = replica.Disk is { IsNearReserve: true } && !IsUrgent();

@@ -38,10 +38,14 @@ internal sealed class IndexReclaimer(
     private readonly ValueStore _values = replica.Store.Values!;
     private ReclaimCycle? _cycle;
 
-    /// <summary>The MVCC compaction progress whose garbage the last successful sweep removed.</summary>
+    /// <summary>
+    /// How far MVCC compaction had progressed when the last successful sweep began. Only a later compaction creates new garbage.
+    /// </summary>
     private long _sweptCompaction = CompactedRevision.None;
 
-    /// <summary>The MVCC compaction progress at the start of the last cycle. A newer compaction skips the backoff.</summary>
+    /// <summary>
+    /// How far MVCC compaction had progressed when the last cycle began. After a later compaction, the next cycle skips the backoff.
+    /// </summary>
     private long _triedCompaction = CompactedRevision.None;
 
     /// <summary>The size of the index without its garbage, at the start of the current merge into the oldest run.</summary>
@@ -57,13 +61,15 @@ internal sealed class IndexReclaimer(
     /// <summary>The revision up to which sweeps have removed the deleted events of Akka.Persistence journals from the index.</summary>
     public long SweptJournals { get; private set; }
 
+    /// <summary>The published key index. Its <c>Older</c> property holds the layers below the active memtable.</summary>
     private KeyIndexRoot Index => replica.View.State.View.Index;
 
     private long LiveBytes => Index.Older.UsedBytes - IndexDiskUsage.Of(Index).GarbageBytes;
 
     /// <summary>
-    /// Whether the merge into the oldest sorted run should be restarted, because it mostly copies keys whose deletes are in newer layers.
-    /// The live data must halve before each restart, so restarts cannot go on forever.
+    /// Whether the merge into the oldest sorted run should be restarted, because more than half of the data has been deleted since it
+    /// began. That merge does not see the newer deletes, so it would mostly copy dead keys. Each restart requires another halving, so
+    /// restarts cannot go on forever.
     /// </summary>
     private bool IsMergeOutdated => _liveBytesAtStart is { } before && 2 * LiveBytes < before;
 
@@ -100,6 +106,8 @@ internal sealed class IndexReclaimer(
         var minGarbageBytes = Math.Max(_values.Options.StepBytes, valueReclaimer.GetMinGarbageBytes(index.Older.UsedBytes));
         var hasGarbage = index.Watermark.Progress > _sweptCompaction && IndexDiskUsage.Of(index).GarbageBytes >= minGarbageBytes;
         var isNeeded = IsSweepNeeded();
+
+        // A cycle needs one of four reasons: a purge, garbage in the index, garbage in the value files, or repaired values.
         if (!isNeeded && !hasGarbage && valueReclaimer.RequestedPass is null && FindRepairedFiles(index).Count == 0) return;
         _triedCompaction = index.Watermark.Progress;
         var cycle = new ReclaimCycle(
@@ -116,7 +124,10 @@ internal sealed class IndexReclaimer(
             () => _isBusy = false);
     }
 
-    /// <summary>Performs steps 2 and 3. <c>ValuesMoved</c> is the message that requests a snapshot.</summary>
+    /// <summary>
+    /// Performs steps 2 and 3 of the cycle: requests a snapshot (with the message <c>ValuesMoved</c>) until the revision is flushed, and
+    /// then starts the sweep.
+    /// </summary>
     private void Prepare(ReclaimCycle cycle, KeyIndexRoot index)
     {
         if (!IsInFiles(index, cycle.Revision))
@@ -147,6 +158,8 @@ internal sealed class IndexReclaimer(
         if (isComplete) SweptJournals = cycle.Journals;
         _cycle = null;
         _endedAt = host.Now;
+
+        // Pause briefly after a useful cycle or a failed sweep, and double the pause after a cycle that freed nothing.
         if (hasGained || (isComplete && cycle.IsNeeded)) _pause = s_minPause;
         else if (cycle.Sweep is { HasSucceeded: false }) _pause = s_pauseAfterFailure;
         else _pause = TimeSpan.FromTicks(Math.Clamp(2 * _pause.Ticks, s_minPause.Ticks, s_maxPause.Ticks));
@@ -184,7 +197,7 @@ internal sealed class IndexReclaimer(
         /// <summary>Whether a purge requires the sweep, even if it frees nothing.</summary>
         public bool IsNeeded { get; init; }
 
-        /// <summary>The value file garbage collection to carry out during the sweep, if any.</summary>
+        /// <summary>The garbage collection of value files (a "pass") to carry out during the sweep, or null.</summary>
         public ValueFileGcPass? Pass => pass;
 
         /// <summary>The value files that may be emptied. They contain no values newer than <see cref="Revision"/>.</summary>

@@ -41,11 +41,15 @@ internal sealed class IndexRepairServer(Replica replica, MaintenanceDiskQueue di
     }
 
     /// <summary>
-    /// Returns null if this member cannot supply the versions: it has compacted them, is behind, or has incomplete data itself.
+    /// Reads one page. Returns null if this member cannot supply the versions: it has compacted them (before or during the read), it is
+    /// behind the requested revision, or it is itself waiting for a snapshot to replace its state.
     /// </summary>
     private IndexRangeReply? TryRead(IndexRangeRequest request, KeyValueView view)
     {
         var keys = new KeyRange(request.From.ToArray(), request.To.IsEmpty ? null : request.To.ToArray());
+
+        // The watermark holds the compaction revisions: All applies to every key, and Highest includes the separate one of the journal
+        // keys.
         var isCompacted = view.Watermark.All > request.MaxCompacted
             || (view.Watermark.Highest > request.MaxJournalsCompacted && keys.Overlaps(s_journals));
         if (isCompacted || view.Revision < request.Revision || values.RepairQueue.Lost.WantedSnapshotIndex > 0) return null;
@@ -64,7 +68,10 @@ internal sealed class IndexRepairServer(Replica replica, MaintenanceDiskQueue di
         return view.MayLackVersions ? null : new(request.Number, page.ToImmutable(), isLast);
     }
 
-    /// <summary>Removes the versions of the last key's last revision, because some of them may be missing.</summary>
+    /// <summary>
+    /// Removes the page's trailing versions that share one key and revision. A transaction can write a key several times, and the read may
+    /// have failed in the middle of those versions.
+    /// </summary>
     private static void RemoveLastRevision(ImmutableArray<RangeVersion>.Builder page)
     {
         if (page.Count == 0) return;

@@ -35,8 +35,8 @@ internal sealed class IndexRepairer(ActorHost host, Replica replica, Maintenance
     private const int MaxFailures = 3;
 
     /// <summary>
-    /// A repair gives up when it has received more bytes than both this many value files and <see cref="MaxIndexFiles"/> SSTables hold. A
-    /// snapshot is then cheaper, because it reuses the node's value files instead of storing a second copy of the values.
+    /// A repair gives up when the bytes received exceed both the size of this many value files and the size of <see cref="MaxIndexFiles"/>
+    /// SSTables. A snapshot is then cheaper, because it reuses the node's value files instead of storing a second copy of the values.
     /// </summary>
     private const int MaxValueFiles = 2;
 
@@ -64,7 +64,7 @@ internal sealed class IndexRepairer(ActorHost host, Replica replica, Maintenance
     /// <summary>Whether range repair has failed so often that the node needs a full snapshot. It is still retried occasionally.</summary>
     public bool HasGivenUp => _failures >= MaxFailures;
 
-    /// <summary>Whether another member can send a snapshot, as far as this one knows.</summary>
+    /// <summary>Whether any other member has an intact index, as far as this node knows, and so could send a snapshot.</summary>
     public bool HasIntactPeer => replica.View.Members.Any(member => member.Id != replica.Self && !replica.ReportsCorruptIndex(member.Id));
 
     public void Continue(bool isReceivingSnapshot)
@@ -79,6 +79,8 @@ internal sealed class IndexRepairer(ActorHost host, Replica replica, Maintenance
         }
 
         var index = replica.View.State.View.Index;
+
+        // Older holds the layers of the LSM tree below the active memtable: sealed memtables and SSTables.
         var corrupt = index.Older.CorruptFile;
         if (corrupt is null) _failures = 0;
         IsActive = corrupt is not null && !isReceivingSnapshot && host.Now >= _retryAt;
@@ -86,6 +88,8 @@ internal sealed class IndexRepairer(ActorHost host, Replica replica, Maintenance
         if (!IsActive || !merger.IsIdle) return;
         if (index.Older.HasMemtables && corrupt is { IsBeyondRepair: false } && WaitForMemtableFlush()) return;
 
+        // Give up if the memtables could not be flushed, if the file refers to too many corrupt values, or if the node already awaits a
+        // snapshot.
         if (index.Older.HasMemtables || corrupt!.IsBeyondRepair || values.RepairQueue.Lost.WantedSnapshotIndex > 0) GiveUp();
         else Begin(index, attempt: _failures);
     }
@@ -128,8 +132,9 @@ internal sealed class IndexRepairer(ActorHost host, Replica replica, Maintenance
         }
         else if (replica.View.State.View.Level < FeatureLevel.BoundedSteps || replica.View.Members.Count == 1)
         {
-            // No member can help, so the operator will need aq recover, which replays the entries after the newest snapshot without the
-            // lost keys. Request a snapshot now, so that few such entries remain.
+            // No member can help, because there is none or the cluster's feature level predates range repair. The operator will need aq
+            // recover, which must replay the entries after the newest snapshot without the lost keys. Request a snapshot now (ValuesMoved
+            // does that), so that few such entries remain.
             host.Storage.Tell(ValuesMoved.Instance);
             GiveUp();
         }
@@ -157,7 +162,8 @@ internal sealed class IndexRepairer(ActorHost host, Replica replica, Maintenance
             return;
         }
 
-        // The other members may have compacted the revisions in our SSTables. A snapshot flushes newer revisions to them.
+        // No member supplied the page, perhaps because they have compacted the old revision at which our SSTables end. Request a snapshot,
+        // which flushes newer revisions to the SSTables, so that the next attempt asks for a revision that the others still have.
         host.Storage.Tell(ValuesMoved.Instance);
         Fail();
     }

@@ -40,6 +40,7 @@ internal sealed class IndexScrubber(ActorHost host, Replica replica, Maintenance
 
     public void Continue(bool isReceivingSnapshot)
     {
+        // The sorted runs of the LSM tree: all layers below the active memtable.
         var runs = replica.View.State.View.Index.Older;
         var corrupt = runs.CorruptFile;
         var remedy = corrupt is null ? null : GetRemedy();
@@ -53,6 +54,8 @@ internal sealed class IndexScrubber(ActorHost host, Replica replica, Maintenance
         if (_reportedFile is not null && isReceivingSnapshot) _nextSnapshotRequest = host.Now + s_snapshotRequestInterval;
         if (replica.View.NeedsFullSnapshot && host.Now >= _nextSnapshotRequest) RequestSnapshot();
         var isDue = host.Now - _lastCheck >= replica.Options.Log.CheckInterval;
+
+        // Verify all files when the periodic check is due. In between, verify only the corrupt ones again.
         if (_pieces is null && (isDue || (_reportedFile is not null && host.Now - _idleSince >= s_retryPause))) Begin(runs, isDue);
         if (_pieces is not null && _rate.HasCapacity(host.Now)) Step(_pieces);
     }

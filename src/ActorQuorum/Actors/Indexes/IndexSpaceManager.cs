@@ -42,6 +42,9 @@ internal sealed class IndexSpaceManager(ActorHost host, Replica replica, Mainten
     /// <summary>Since when the index's SSTables have differed from those that the newest snapshot lists, or null.</summary>
     private TimeSpan? _unlistedSince;
 
+    /// <summary>
+    /// The published key index. Its <c>Older</c> property holds the layers below the active memtable, including all SSTables.
+    /// </summary>
     private KeyIndexRoot Index => replica.View.State.View.Index;
 
     public void Continue()
@@ -49,7 +52,8 @@ internal sealed class IndexSpaceManager(ActorHost host, Replica replica, Mainten
         if (_isBusy) return;
         var index = Index;
 
-        // Oldest is the oldest readable revision, so it changes with each MVCC compaction.
+        // Measure again after each MVCC compaction. Oldest is the oldest readable revision, and MeasuredAt is the value that it had at the
+        // last measurement.
         var isOutdated = index.MeasuredAt < index.Oldest || _checkedCompaction != index.Oldest;
         if (index.HasFiles && isOutdated && _canMeasure && replica.Store.Files.IndexChanges.IsEmpty)
         {
@@ -90,6 +94,7 @@ internal sealed class IndexSpaceManager(ActorHost host, Replica replica, Mainten
         var bytesUntilLarge = Math.Min(_values.Options.StepBytes, _values.Options.RangeTombstoneThresholdBytes);
         foreach (var change in index.AllLayers.Changes(index.Oldest, KeyRange.All).TakeWhile(change => change.Revision == index.Oldest))
         {
+            // NetKeys is the change in the number of live keys, so a negative value means a delete.
             if (change.NetKeys < 0) bytesUntilLarge -= KeySizes.MeasureTombstone(change.Key);
             if (bytesUntilLarge <= 0) return true;
         }
@@ -99,7 +104,8 @@ internal sealed class IndexSpaceManager(ActorHost host, Replica replica, Mainten
 
     private void CheckFiles()
     {
-        // List the files before reading the index, because a file is sealed only after the state that uses it was published.
+        // List the files before reading the index. A new SSTable becomes Sealed only after an index that uses it was published, so in this
+        // order a new file is never mistaken for an unused one.
         List<ValueFile> all = [.. _values.Files.Indexes];
         var complete = all.FindAll(file => file.State == ValueFileState.Sealed);
         var index = Index;
@@ -110,16 +116,23 @@ internal sealed class IndexSpaceManager(ActorHost host, Replica replica, Mainten
         if (unused.Count > 0) Run(() => unused.ForEach(_values.Files.Delete));
     }
 
-    /// <summary>Reserves space for the next merge step, minus what running merges have already written or not yet deleted.</summary>
+    /// <summary>
+    /// Reserves space for the next merge step. Bytes that merges already occupy (unpublished output, and replaced files that are not
+    /// deleted yet) count toward that space.
+    /// </summary>
     private void ReserveMergeSpace(KeyIndexRoot index, long fileBytes)
     {
         if (replica.Disk is not { } diskBudget) return;
         _values.IndexFileBytes = _values.Options.GetIndexFileBytes(diskBudget.CapacityBytes);
         var layers = index.Older;
+
+        // Below the BoundedSteps feature level, a merge cannot be split into small steps, and may need a copy of all layers.
         var neededBytes = replica.View.State.View.Level >= FeatureLevel.BoundedSteps ? layers.StepBytes : layers.UsedBytes;
         var stepBytes = Math.Max(0, neededBytes - Math.Max(0, fileBytes - layers.UsedBytes));
         var planner = merger.CreatePlanner(index);
         diskBudget.MergeBytes = layers.IsEmpty ? 0 : stepBytes + index.UnwrittenBytes + planner.PendingTombstoneBytes;
+
+        // Publish the revision of a range delete whose tombstones do not fit on the disk, or zero if there is none.
         replica.View.UnmergeableDelete = planner.HasUnmergeableRangeTombstone ? index.Oldest : 0;
     }
 

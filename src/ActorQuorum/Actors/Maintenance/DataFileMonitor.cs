@@ -24,12 +24,12 @@ internal sealed class DataFileMonitor
     /// <summary>One check opens at most this many value files. The next one continues with the others.</summary>
     private const int ValueFilesPerCheck = 64;
 
-    /// <summary>After this many checks in a row with a file that cannot be deleted, the node warns.</summary>
+    /// <summary>The node logs a warning after this many consecutive checks in which an obsolete file could not be deleted.</summary>
     private const int HeldChecksPerWarning = 60;
 
     private static readonly TimeSpan s_period = TimeSpan.FromSeconds(1);
 
-    /// <summary>How long the node continues without a snapshot, if it fails to write a new one.</summary>
+    /// <summary>How long the node keeps running after its snapshot file was lost, if it fails to write a new one. It then stops.</summary>
     private static readonly TimeSpan s_maxWithoutSnapshot = TimeSpan.FromSeconds(5);
 
     private readonly ActorHost _host;
@@ -138,7 +138,8 @@ internal sealed class DataFileMonitor
     }
 
     /// <summary>
-    /// Restarts a single-member cluster to rebuild lost values from its log, which has the newest values only until the next snapshot.
+    /// Returns true if it restarts the node to rebuild the file's lost values from the log. It does so only in a single-member cluster,
+    /// which has no peer to repair from, and only for values written since the last snapshot, because the log still contains those.
     /// </summary>
     private bool TryReplay(ValueFile file, string change)
     {

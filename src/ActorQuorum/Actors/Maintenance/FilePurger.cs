@@ -54,6 +54,10 @@ internal sealed class FilePurger
 
     private bool IsPurging => _purgingRevision > _replica.View.PurgedRevision;
 
+    /// <summary>
+    /// Whether step 1 is done. An index on disk drops versions in a sweep (a merge of all its SSTables), and one in memory frees them
+    /// directly.
+    /// </summary>
     private bool HasDroppedVersions =>
         _replica.View.State.View.Index.HasFiles ? _index!.SweptJournals >= _purgingRevision : !_replica.View.State.IsFreeing;
 
@@ -70,6 +74,9 @@ internal sealed class FilePurger
         else if (HasDroppedVersions) MarkOldFiles(log);
     }
 
+    /// <summary>
+    /// Returns whether the purge needs a sweep: first to drop the deleted versions, and later to replace the old SSTables.
+    /// </summary>
     private bool IsSweepNeeded()
     {
         if (!IsPurging) return false;
@@ -89,6 +96,8 @@ internal sealed class FilePurger
             {
                 values?.WriteBuffer.WriteAll();
                 values?.Writer.Seal();
+
+                // The disk is too full for the buffered values, so try again at the next check.
                 if (values is { WriteBuffer: { IsDiskFull: true, SizeBytes: > 0 } }) return;
                 old = new(values?.Files.ListDirectory().DefaultIfEmpty().Max() ?? 0, log.EndSegment(), _replica.View.State.AppliedIndex);
             },
@@ -145,9 +154,9 @@ internal sealed class FilePurger
         || name.EndsWith(SegmentFile.TempSuffix, StringComparison.Ordinal));
 
     /// <summary>
-    /// Requests a snapshot, and truncation of the log up to it. The snapshot must be newer than the old files, so this method waits for a
-    /// new entry, which arrives because the client keeps retrying its purge command. If one snapshot does not cover the whole old log
-    /// segment, the next one does.
+    /// Requests a snapshot, and truncation of the log up to it (<c>EntryUnusable</c>). The snapshot must have a higher index than the old
+    /// snapshots, so this method does nothing until a new entry is applied. Such an entry always comes, because the client keeps retrying
+    /// its purge command. If the old log segment survives this snapshot, a later call requests another.
     /// </summary>
     private void TrimLog(OldFiles old)
     {

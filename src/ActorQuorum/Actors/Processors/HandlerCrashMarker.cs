@@ -43,7 +43,8 @@ internal sealed class HandlerCrashMarker : IDisposable
     }
 
     /// <summary>
-    /// The calls during which the most recent consecutive processes died, oldest first. Empty if the last process exited outside a call.
+    /// The calls that were running when the node's previous processes died, oldest first. Only an unbroken series of crashes counts, so the
+    /// list is empty if the last process exited outside a call.
     /// </summary>
     public ReadOnlySpan<long> FatalCalls => _fatalCalls;
 

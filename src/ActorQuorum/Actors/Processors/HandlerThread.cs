@@ -5,8 +5,8 @@ using ActorQuorum.Replicas;
 namespace ActorQuorum.Actors.Processors;
 
 /// <summary>
-/// A job that calls handlers through <see cref="HandlerThread.Call"/>. It must not change its own fields during a call, because the call
-/// may be abandoned.
+/// A job that calls handlers through <see cref="HandlerThread.Call"/>. It must not change its own fields during a call, because a call that
+/// hangs is abandoned, and may continue after the job has ended.
 /// </summary>
 internal interface IHandlerJob
 {
@@ -39,7 +39,9 @@ internal sealed class HandlerThread : IDisposable
     /// <summary>The part of the request timeout that is reserved for replicating the failure of a handler that has timed out.</summary>
     private static readonly TimeSpan s_responseTime = TimeSpan.FromMilliseconds(500);
 
-    /// <summary>A command that hangs repeatedly gets another attempt after this time, because the keys that it reads can change.</summary>
+    /// <summary>
+    /// A command that has hung repeatedly gets another attempt after this time, because the data that made it hang may have changed.
+    /// </summary>
     private static readonly TimeSpan s_hungCommandPause = TimeSpan.FromMinutes(1);
 
     private readonly ActorHost _host;
@@ -75,8 +77,8 @@ internal sealed class HandlerThread : IDisposable
     }
 
     /// <summary>
-    /// A circuit breaker: returns whether this command has at least two hung calls, the last one recent. Each retry would block all writes
-    /// again, but a single hang can be transient.
+    /// A circuit breaker: returns whether this command has at least two hung calls, the last one recent, so that it should be rejected. One
+    /// hang is tolerated because it can be transient, but each further attempt would block all writes again.
     /// </summary>
     public bool HangsRepeatedly(string processor, ReadOnlyMemory<byte> payload)
     {

@@ -82,7 +82,8 @@ internal sealed class LegacyProcessorReplayCheck(Replica replica, ProcessorProbl
         }
         catch (ValueUnavailableException)
         {
-            // A key that must be read from disk is old, so it says little about the replay.
+            // Skip the check rather than read the disk. A key that is no longer in memory was written long ago, so it says little about the
+            // replay.
         }
     }
 
@@ -93,8 +94,9 @@ internal sealed class LegacyProcessorReplayCheck(Replica replica, ProcessorProbl
         if (expected <= _certainRevision || expected <= replica.Store.View.Watermark.Highest) return;
         if (FindModRevision(key, expected) == expected) return;
 
-        // Count a first mismatch only if changed handlers can explain it: the key was modified within the range by which handlers could
-        // have shifted the revisions. Later mismatches always count, because after one lost write any revision can be missing.
+        // The key did not have the expected revision. Count a first mismatch only if changed handlers can explain it: the key must have
+        // been modified at a nearby revision, since each processor command shifts later revisions by at most one. Later mismatches always
+        // count, because after one lost write any revision can be missing.
         var isNearby = FindModRevision(key, expected + _handlerRevisions.Count) >= expected - _missingRevisions;
         if (!isNearby && _contradicted.Count == 0) return;
         _contradicted.Add(expected);

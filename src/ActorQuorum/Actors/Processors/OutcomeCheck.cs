@@ -43,11 +43,12 @@ internal sealed class OutcomeCheck
         (_host, _replica, _thread) = (host, replica, thread);
         _processors = replica.Store.Handlers.WithFailureCallback(LogFailure);
 
-        // A positive call ID is a log index, which only comparisons use.
+        // FatalCalls lists the handler calls in which earlier processes died. Comparisons use their log index as the call ID, and all other
+        // calls use negative IDs.
         _keepsCrashing = thread.CrashMarker.FatalCalls is [.., > 0, > 0];
 
-        // Report the crash by log index if a snapshot already covers the entry, because the replay then never reaches it to learn the
-        // processor's name.
+        // Schedule normally reports such a crash with the processor's name, when the entry is replayed. If a snapshot already covers the
+        // entry, it is never replayed, so report the crash here by log index.
         if (thread.CrashMarker.FatalCalls is [.., > 0 and var index] && index <= replica.View.State.AppliedIndex)
             Problems.OnCrashedAt(index);
     }
@@ -68,7 +69,8 @@ internal sealed class OutcomeCheck
 
         if (_keepsCrashing) Problems.OnKeepsCrashing();
 
-        // An entry from before the restart can come from an earlier build, so a difference would mean nothing.
+        // Skip entries from before the restart, because an earlier build of the handler may have produced them, and a difference would then
+        // mean nothing.
         if (_keepsCrashing || entry.Index <= _replica.Storage.RecoveredIndex) return;
         if (Volatile.Read(ref _backlog) >= MaxBacklog || Volatile.Read(ref _backlogBytes) >= MaxBacklogBytes) return;
         var job = new Job(this, _replica.Store.View, batch, entry.Index, _host.Now + _thread.TimeLimit);
@@ -86,6 +88,9 @@ internal sealed class OutcomeCheck
             if (_host.Now > expiresAt || _thread.HasUrgentJob || _replica.View.IsStopping) return;
             var fields = ProcessFields.Of(logged.Command.Memory);
             var name = fields.Name;
+
+            // Take the leader's outcome without a comparison if no handler produced it, if this node lacks the processor, or if the
+            // processor hangs here.
             if (logged.Source != OutcomeSource.Handler || !_processors.TryFind(name, out _) || _thread.CountHungCalls(name) > 0)
                 draft.ApplyLogged(logged);
             else if (!_thread.Call(name, fields.Payload, () => draft.Compare(fields, index, logged)))
@@ -105,6 +110,7 @@ internal sealed class OutcomeCheck
 
     private sealed class Job(OutcomeCheck check, KeyValueView view, OutcomeBatch batch, long index, TimeSpan expiresAt) : IHandlerJob
     {
+        /// <summary>Keeps the view's SSTables from being deleted until the job ends.</summary>
         private readonly IDisposable? _files = view.Index.Older.Pin();
 
         public int SizeBytes { get; } = batch.CalculateSize();
@@ -119,7 +125,8 @@ internal sealed class OutcomeCheck
             }
             catch (ValueUnavailableException)
             {
-                // The value was freed after a compaction, or the read has reported corruption. The outcomes do not need the value.
+                // The handler read a value that was compacted meanwhile or is corrupt (the read itself reports corruption). Skip the
+                // comparison, since applying the entry does not depend on it.
             }
         }
 

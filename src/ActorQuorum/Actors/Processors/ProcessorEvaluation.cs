@@ -32,8 +32,9 @@ internal sealed class ProcessorEvaluation(
     private const int MinPartBytes = 256;
 
     /// <summary>
-    /// Followers of older releases rerun the handlers before they respond to their client. If the time so far plus that rerun would exceed
-    /// this fraction of the request timeout, the batch is flagged as slow, so that they respond without waiting.
+    /// A follower of an older release reruns the handlers before it responds to its client, which takes as long again. If the client would
+    /// then wait for more than this fraction of the request timeout, the batch is flagged as slow, which tells such followers to respond
+    /// without waiting for the rerun.
     /// </summary>
     private const double MaxWaitFraction = 0.8;
 
@@ -41,11 +42,12 @@ internal sealed class ProcessorEvaluation(
     private static readonly TimeSpan s_maxDuration = TimeSpan.FromMilliseconds(10);
 
     /// <summary>
-    /// How long after a restart the node rejects a command during which it crashed. The ban expires, because the process may just have been
-    /// killed.
+    /// If the previous process died during a command, the node rejects that command for this long after the restart. The ban expires
+    /// because the command may be innocent: the process may just have been killed.
     /// </summary>
     private static readonly TimeSpan s_fatalCallTime = TimeSpan.FromMinutes(10);
 
+    /// <summary>Keeps the state's SSTables from being deleted until the job ends.</summary>
     private readonly IDisposable? _files = state.View.Index.Older.Pin();
     private readonly OutcomeBatch _batch = new();
     private readonly HashSet<(long Session, long Number)> _writeNumbers = [];
@@ -133,6 +135,7 @@ internal sealed class ProcessorEvaluation(
         }
         catch (ValueUnavailableException failure)
         {
+            // If no member has the value any more, the command fails for good. Otherwise the value may still be repaired.
             return failure.Value is { } value && replica.Store.Values!.RepairQueue.Lost.Contains(value) ? Fail(Rejection.ValueLost) : null;
         }
     }
@@ -146,6 +149,9 @@ internal sealed class ProcessorEvaluation(
         var envelope = WriteEnvelope.Open(command, out _);
         if (envelope.Number is { } write && !_writeNumbers.Add((write.Session, write.Number))) return true;
         if (!envelope.Key.IsEmpty && !_idempotencyKeys.Add(envelope.Key)) return true;
+
+        // The remaining cases: a retry of an applied command, a malformed command, a caller without permission, or an alarm that forbids
+        // the write.
         return replica.Store.Retries.FindEarlierResult(command) is not null
             || !Command.TryDecode(command, out var kind, out var request, out var caller)
             || (AccessRules.CheckRoot(state.View.Auth, caller) ?? state.View.Alarms.Restrict(kind, request)) is not null;

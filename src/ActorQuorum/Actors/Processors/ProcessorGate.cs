@@ -78,7 +78,9 @@ internal sealed class ProcessorGate(ActorHost host, Replica replica, RaftCore co
         }
         else if (isFeatureLevel || DiscardValuesCommand.Is(payload))
         {
-            // A blocked state machine needs feature level entries and discard commands in order to continue, so append them immediately.
+            // These two kinds of entries are never held, because the state machine may be blocked until they arrive: a feature level entry
+            // (which enables a newer log format), and a discard command (which drops lost values). Append them at once, after the proposals
+            // held so far.
             Hold(proposal);
             AppendHeld();
         }
@@ -101,10 +103,13 @@ internal sealed class ProcessorGate(ActorHost host, Replica replica, RaftCore co
     public void Continue()
     {
         var isApplied = replica.View.State.AppliedIndex >= _readIndex;
+
+        // Wait briefly for more commands to fill the batch, unless other proposals are being held up.
         var isReady = isApplied && (!_linger.ShouldWait(_commands.Count) || _held.Count > 0);
         if (_commands.Count == 0) return;
 
-        // Reject the commands when disk space is low too, because an outcome can be much larger than the command that was admitted.
+        // Reject the commands if this node can no longer append in their term. Also reject them when disk space is low, because admission
+        // control saw only the command, and its outcome can be much larger.
         if (!MayAppend || replica.View.DiskSpace != DiskSpace.Enough)
         {
             while (_commands.Count > 0) _rejected.Add(new(DequeueCommand().RequestId));
@@ -144,7 +149,8 @@ internal sealed class ProcessorGate(ActorHost host, Replica replica, RaftCore co
         var state = replica.View.State;
         if (state.View.Level < FeatureLevel.Outcomes)
         {
-            // Append the commands themselves, because a member of an older release cannot apply outcomes.
+            // Until all members support the feature level that introduced outcomes, append the commands themselves. Each member then runs
+            // the handlers when it applies them.
             while (_commands.Count > 0) append(DequeueCommand());
             return;
         }

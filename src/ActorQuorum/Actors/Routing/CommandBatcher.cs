@@ -28,8 +28,9 @@ internal sealed class CommandBatcher(ActorHost host, Replica replica, PendingReq
     private const int MaxBytes = 128 << 10;
 
     /// <summary>
-    /// Once per batch in flight, this many waiting commands are released early, so that the leader and its followers work in parallel
-    /// (pipelining). At this count, the commands cost about as much as the fixed overhead of the extra batch.
+    /// When this many commands are waiting, they are released although a batch is still in flight, so that the leader and its followers
+    /// work in parallel (pipelining). This happens at most once per batch. With fewer commands, the overhead of the extra batch would
+    /// outweigh the gain.
     /// </summary>
     public const int OverlapCommands = 24;
 
@@ -87,8 +88,8 @@ internal sealed class CommandBatcher(ActorHost host, Replica replica, PendingReq
 
     private void Release()
     {
-        // Do not combine puts when the node is full. A combined request stays pending until all its callers have cancelled, so it could
-        // exceed the node's limits.
+        // Do not combine puts while the node is at its limit of pending requests. A combined request stays pending until all its callers
+        // have cancelled, so combining could take the node over that limit.
         var formsBatches = _commands.Count > 1 && !pending.IsFull && replica.View.State.View.Level >= FeatureLevel.PutBatches;
         foreach (var command in _commands)
         {

@@ -47,8 +47,9 @@ internal sealed class RequestResponder(ActorHost host, Replica replica, PendingR
     }
 
     /// <summary>
-    /// Responds to a lease request. If that is not possible at once, the request waits in the <see cref="StorageActor"/> even if the index
-    /// is already applied, because only that actor's notification guarantees that the lease manager has seen all changes up to the index.
+    /// Responds to a lease request, at once if the lease manager can. Otherwise the request waits in the <see cref="StorageActor"/>, even
+    /// if the index is already applied. That actor sends lease changes together with the end of the wait, so the lease manager has then
+    /// seen all changes up to the index.
     /// </summary>
     private void RespondToLease(long index, Request request)
     {
@@ -80,7 +81,7 @@ internal sealed class RequestResponder(ActorHost host, Replica replica, PendingR
     /// <summary>Responds to a request whose index is applied.</summary>
     public void Respond(Request request)
     {
-        // The leader has already returned the result, which only waited for this node to apply the entry.
+        // The request was forwarded, and the leader's result has already arrived. It was held until this node had applied the entry.
         if (request.Result is { } leaderResult)
         {
             if (!pending.HandleSessionExpiry(request, leaderResult) && pending.Remove(request)) request.ReplyTo.Respond(leaderResult);
@@ -97,7 +98,8 @@ internal sealed class RequestResponder(ActorHost host, Replica replica, PendingR
             return;
         }
 
-        // Read the view before checking for divergence, because a diverged entry is detected before its state is published.
+        // Take the view (an immutable copy of the store's state) before checking whether this member has diverged from the others.
+        // Divergence is flagged before the wrong state is published, so in this order a wrong view is never served.
         var view = replica.View.State.View;
         if (result is null && StateRepair.FindRejection(replica, request) is { } rejection)
             pending.Fail(request, rejection.Error, rejection.Reason!);

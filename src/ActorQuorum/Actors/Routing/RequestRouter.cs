@@ -88,7 +88,8 @@ internal sealed class RequestRouter(
         replica.Memory.RecordArrays(reply.Result?.Payload.Length ?? 0, RequestOutbox.RemotingCopies);
         if (pending.Find(reply.RequestId) is not { Result: null } request) return;
 
-        // Accept a former leader's result too, because the new leader cannot reproduce a large result for a retry.
+        // Normally only the member to which the request was last sent may reply. A late success from a former leader counts too, because
+        // the cluster does not remember large results, so a retry through the new leader could not return it.
         var isLateResult = request.MayBeApplied && reply.Result is { IsSuccess: true };
         if (!isLateResult && (request.Stage != RequestStage.Forwarded || request.SentTo != from)) return;
         if (reply.Result is { } result) pending.KeepResult(request, result);
@@ -98,6 +99,8 @@ internal sealed class RequestRouter(
         // After these two errors, the request had no effect, so it is safe to retry.
         else if (error is QuorumError.NoLeader or QuorumError.Stopped) pending.Defer(request);
         else if (error == QuorumError.OutcomeUnknown) pending.Abandon(request, reply.Detail ?? NoReason);
+
+        // If a combined put request did not fit, retry its puts separately, because some of them may fit. Any other error is final.
         else if (error != QuorumError.NoSpace || !TrySplitAndRoute(request)) pending.Reject(request, error, reply.Detail ?? NoReason);
     }
 
@@ -119,13 +122,14 @@ internal sealed class RequestRouter(
         if (turn.Membership is { } membership) MembershipResponder.Deliver(membership, pending, replica.View.State.View.Revision);
         foreach (var ready in turn.Reads) _responder.OnReadsConfirmed(ready);
 
-        // A former leader may never reply. Queries in this node's own Raft core are left alone, because the core rejects them itself.
+        // After a leader change, retry the requests that went to a former leader, because it may never reply. Queries that this node
+        // accepted as the leader need no retry here, because its own Raft core rejects them.
         foreach (var request in hasNewLeader ? pending.GetSent() : [])
             if (request.CanRetry && request.SentTo != _leader && !(request.IsQuery && request.SentTo == replica.Self))
                 pending.OnLeaderLost(request, "the leader has changed");
 
-        // Requests that the leader's core rejected during a leadership transfer wait for the next tick, because retrying now would be a
-        // busy loop.
+        // Route the waiting requests if there is a new leader, or if the core returned requests because this node no longer leads. While it
+        // still leads (during a leadership transfer), they wait for the next tick, because the core would reject them again in a busy loop.
         if (hasNewLeader || (_leader != replica.Self && (!turn.Rejected.IsEmpty || turn.Membership is not null))) RouteWaiting();
     }
 
@@ -154,8 +158,8 @@ internal sealed class RequestRouter(
     }
 
     /// <summary>
-    /// Handles an installed snapshot, which may include forwarded puts that <see cref="OnOwnWriteApplied"/> was to complete. A retry
-    /// returns their results.
+    /// Called when an installed snapshot has replaced unapplied entries. Forwarded puts among those entries will never reach
+    /// <see cref="OnOwnWriteApplied"/>, so they are retried, and deduplication returns their original results.
     /// </summary>
     public void OnEntriesSkipped()
     {
@@ -179,6 +183,7 @@ internal sealed class RequestRouter(
 
     public void RouteWaiting()
     {
+        // Without a leader, requests keep waiting, unless this node was removed from the cluster (detached) and must fail them.
         if (_leader.IsNone && !replica.View.IsDetached) return;
         foreach (var request in pending.TakeWaiting())
             if (!TrySplitAndRoute(request))
@@ -262,7 +267,8 @@ internal sealed class RequestRouter(
         {
             if (TrySplitAndRoute(request)) return;
 
-            // A full store must not reject the retry of a write that has already succeeded.
+            // The request is not admitted, for example because the store is full. If it is the retry of a write that this node has already
+            // applied, return the original result instead of an error.
             if (request.Kind == RequestKind.Command && replica.Store.Retries.FindEarlierResult(request.Outgoing) is { } earlier
                 && replica.View.State is var state && state.View.Revision >= earlier.Revision && !replica.IsDivergent)
                 _responder.Complete(request, earlier, state.AppliedIndex, isFromEntry: false);
@@ -297,7 +303,9 @@ internal sealed class RequestRouter(
         }
     }
 
-    /// <summary>Returns null to admit the request, or the reason to delay or reject it.</summary>
+    /// <summary>
+    /// Admission control. Returns null if the request may proceed, and otherwise a <c>Hold</c>: the reason to delay or reject it.
+    /// </summary>
     private Hold? Admit(Request request)
     {
         if (pending.Admit(request) is { } full) return full;

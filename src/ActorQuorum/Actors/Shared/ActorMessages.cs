@@ -103,7 +103,10 @@ internal sealed record FilesReplaced
     public static FilesReplaced Instance { get; } = new();
 }
 
-/// <summary>Asks for a snapshot with the new locations of moved values, after the usual pause between snapshots.</summary>
+/// <summary>
+/// Requests a snapshot after the usual pause between snapshots. The typical reason is that values were moved to other files, and the
+/// snapshot must record their new locations.
+/// </summary>
 internal sealed record ValuesMoved
 {
     public static ValuesMoved Instance { get; } = new();
@@ -118,8 +121,8 @@ internal sealed record SnapshotNeeded(long Index);
 internal sealed record PurgeRequested(long Revision);
 
 /// <summary>
-/// The discard commands (<c>aq give-up</c>) that are in the log but not applied yet. Each can reject an earlier entry that blocks the state
-/// machine.
+/// The discard commands that are in the log but not applied yet. An operator sends one (<c>aq give-up</c>) to drop lost values, and it can
+/// reject an earlier entry that blocks the state machine because it needs such a value.
 /// </summary>
 internal sealed record DiscardCommandsChanged(ImmutableArray<LoggedDiscard> Logged);
 

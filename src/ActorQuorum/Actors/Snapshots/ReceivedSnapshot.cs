@@ -36,13 +36,14 @@ internal sealed class ReceivedSnapshot(Replica replica, MaintenanceDiskQueue dis
     public bool IsLoaded => _restore is not null;
 
     /// <summary>
-    /// Whether the file uses format 2 (references to other files) although it refers to none. That format cannot serve as a backup.
+    /// Whether the file was written in the format that can refer to other files, although it refers to none. Only the self-contained format
+    /// can serve as a backup, so the caller then requests a new snapshot.
     /// </summary>
     public bool HasUnusedFormat => _references is { Files.Count: 0 };
 
     /// <summary>
-    /// Returns the local snapshot on which an incremental transfer can build. Returns null if there is none, or if the node may need a
-    /// repair.
+    /// Returns the local snapshot on which an incremental transfer can build, or null. The newest snapshot qualifies if it lists SSTables,
+    /// the key index is intact, no value is lost or blocks the state machine, no replacement snapshot is awaited, and all its files exist.
     /// </summary>
     public static (SnapshotFile Snapshot, SSTableManifest Keys)? FindBase(Replica replica) =>
         replica.Snapshots?.Newest is { References.Keys: SSTableManifest { Runs.CorruptFile: null } keys } snapshot
@@ -72,7 +73,8 @@ internal sealed class ReceivedSnapshot(Replica replica, MaintenanceDiskQueue dis
         var state = StateHeader.Read(reader, replica.Store.Commands.SupportedLevel);
         if (state.HasManifest) throw reader.CorruptionError("it refers to the index files of a data directory");
 
-        // Since is the base revision of an incremental transfer, or zero for a full transfer of keys that the leader keeps on disk.
+        // The leader sets Since only if it keeps its keys in SSTables: to the base revision for an incremental transfer, and to zero for a
+        // full one. Such keys are streamed into local SSTables, except that a node without a disk loads a full transfer into memory.
         if (state.Since > 0 || (state.Since == 0 && _values is not null)) return ImportKeys(reader, state);
         var import = new SnapshotImport(reader, state, current.View.Index, _values, replica.Store.Values?.Options.InlineBytes ?? 0);
         Header = header with { HasReferences = import.HasReferences };

@@ -26,7 +26,8 @@ namespace ActorQuorum.Actors.Snapshots;
 /// </remarks>
 internal sealed class SnapshotReceiver(ActorHost host, Replica replica, MaintenanceDiskQueue disk)
 {
-    // A transfer is stored in parts, so that it needs only one part of extra space while its values move to value files.
+    // A transfer is stored as several part files. Each part can be deleted once its values are copied to value files, so the conversion
+    // needs only one part's worth of extra disk space.
     private const long MinPartBytes = 1 << 10;
     private const long MaxPartBytes = 16 << 20;
     private const int MaxParts = 4096;
@@ -41,8 +42,8 @@ internal sealed class SnapshotReceiver(ActorHost host, Replica replica, Maintena
     /// <summary>The last transfer whose snapshot was installed here.</summary>
     private ulong? _installedTransfer;
 
-    // An incremental transfer builds on this node's files, so it must not delete them to free space. If it does not fit, the next transfer
-    // is a full one.
+    // Whether this node has offered its own snapshot as the base of an incremental transfer. Such a transfer reuses this node's files, so
+    // they must not be deleted to free space. If it does not fit, the second flag makes the next transfer a full one.
     private bool _hasReportedBase;
     private bool _lackedSpaceForIncremental;
 
@@ -292,6 +293,9 @@ internal sealed class SnapshotReceiver(ActorHost host, Replica replica, Maintena
         else
         {
             Reply(incoming, SnapshotReceipt.Arrived);
+
+            // The core normally ignores a snapshot that its log already covers. The two flags tell it that this node needs the snapshot
+            // anyway, because its state machine cannot continue or its state is unusable.
             host.Election.Tell(new SnapshotArrived(incoming.From, incoming.Offer.Term, incoming.Received!.Header.Metadata)
             {
                 IsNeededToApply = replica.Store.Values?.Blocking is not null
@@ -325,6 +329,8 @@ internal sealed class SnapshotReceiver(ActorHost host, Replica replica, Maintena
         _hasReportedBase = _lackedSpaceForIncremental = false;
         _catchUp.OnInstalled();
         host.Storage.Tell(new InstallState(received, received.Header.Metadata));
+
+        // Request a new local snapshot, in the self-contained format that can serve as a backup.
         if (received.HasUnusedFormat) host.Storage.Tell(ValuesMoved.Instance);
         disk.CleanUp();
     }

@@ -98,7 +98,8 @@ internal sealed class SnapshotSender(ActorHost host, Replica replica, Maintenanc
             if (_transfers.Count == MaxTransfers) return;
             if (disk.Snapshots.Newest?.Header.Metadata.Term > request.Term)
             {
-                // A later leader has added entries while the request waited. Drop it here, because the core cancels only its own requests.
+                // The newest snapshot is from a later term, so this request dates from an earlier leadership of this node. Drop it here,
+                // because the core does not cancel requests that a follower made.
                 _queued.Remove(request.To);
             }
             else if (disk.Snapshots.Newest is { } newest && newest.Header.Index >= request.MinIndex)
@@ -108,7 +109,8 @@ internal sealed class SnapshotSender(ActorHost host, Replica replica, Maintenanc
             }
             else
             {
-                // A new snapshot is needed. Either none exists yet, or this in-memory node has only an outdated one, kept for a reader.
+                // A new snapshot is needed, unless the one being written suffices. Either none exists yet, or this node has no disk and has
+                // kept an outdated one only because it is still being read.
                 isMissing |= !(taker.InProgressIndex >= request.MinIndex);
             }
         }
@@ -128,7 +130,8 @@ internal sealed class SnapshotSender(ActorHost host, Replica replica, Maintenanc
         var transfer = new OutgoingTransfer(to, term, snapshot, disk.Snapshots.Open(snapshot), host.Now);
         _transfers[to] = transfer;
 
-        // An unmeasured ExpandedSnapshot is generated from SSTables on demand, so it can be sent incrementally.
+        // If the keys are in SSTables, the bytes to send are generated on demand (an ExpandedSnapshot whose size is not known yet). Only
+        // then can the transfer be incremental, so only then ask what the follower has.
         transfer.AwaitsBase = transfer.File is ExpandedSnapshot { IsMeasured: false };
         if (!transfer.AwaitsBase) Prepare(transfer);
     }
@@ -345,8 +348,8 @@ internal sealed class SnapshotSender(ActorHost host, Replica replica, Maintenanc
     }
 
     /// <summary>
-    /// Whether the follower has rejected the complete snapshot twice. The first rejection may be due to corrupt bytes that the follower
-    /// kept from an earlier attempt. A second one means that this node's file is corrupt.
+    /// Returns whether the follower has rejected the complete snapshot twice, which it reports with offset zero. The first rejection may be
+    /// due to corrupt bytes that the follower kept from an earlier attempt. A second one means that this node's file is corrupt.
     /// </summary>
     private static bool IsCorruptOnDisk(OutgoingTransfer transfer, SnapshotProgress corrupt) =>
         corrupt.Offset == 0 && transfer.AcknowledgedOffset > 0 && ++transfer.CorruptTransfers > 1;

@@ -113,8 +113,9 @@ internal sealed class SnapshotTaker(ActorHost host, Replica replica, Maintenance
     }
 
     /// <summary>
-    /// Throws unless this many bytes can be written. A snapshot may use half of the disk reserve, because it lets the log be trimmed. A
-    /// snapshot that lists SSTables may use more, because replaced files can be deleted only after it.
+    /// Throws unless this many bytes can be written. A snapshot may use half of the disk reserve (the space set aside for maintenance),
+    /// because it lets the log be trimmed. If the keys are in SSTables it may use more, because the SSTables that merges have replaced can
+    /// be deleted only after a new snapshot.
     /// </summary>
     private void RequireFreeSpace(SnapshotDraft draft, long bytes)
     {
@@ -175,10 +176,13 @@ internal sealed class SnapshotTaker(ActorHost host, Replica replica, Maintenance
             replica.Name, draft.Header.Metadata.Index, sizeBytes, elapsed.TotalSeconds);
         if (replica.Snapshots is not null) host.Election.Tell(new SnapshotTaken(draft.Header.Metadata.Index));
 
-        // Trim the log only up to the previous snapshot, so that followers that keep up still find the entries they need.
+        // If the disk needs the log's space, have the core drop the entries (EntryUnusable). It drops only those up to the previous
+        // snapshot, so that followers that are slightly behind still find the entries they need.
         if (replica.Disk?.MustTruncateLog(replica.View.LogSizeBytes) == true) host.Election.Tell(new EntryUnusable(_previousIndex));
         _previousIndex = draft.Header.Index;
         host.Storage.Tell(new SnapshotEnded(elapsed));
+
+        // If the committed snapshot is the one that this draft wrote, tell the store which files it refers to.
         if (draft.References?.References is { } own && own == draft.Committed!.References) draft.Capture.OnCommitted(own);
         Blocked.Clear(MaintenanceWork.Snapshot);
         Committed?.Invoke(draft.Committed!);

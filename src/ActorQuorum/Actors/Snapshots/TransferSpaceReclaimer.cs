@@ -15,9 +15,10 @@ namespace ActorQuorum.Actors.Snapshots;
 internal sealed class TransferSpaceReclaimer(Replica replica, MaintenanceDiskQueue disk)
 {
     /// <summary>
-    /// Returns whether the current state can safely be deleted for the current leader's offer. It can if this node's log lacks the
-    /// snapshot's last entry, because a majority without this node then stores everything up to that entry. It also can if a corrupt value
-    /// blocks the state machine, because the state is then useless.
+    /// Returns whether the current state can safely be deleted to make space for the offered snapshot. The offer must come from the current
+    /// leader, and this node must neither have lost log entries nor been superseded by another data directory. In addition, one of two
+    /// conditions must hold. Either this node's log lacks the snapshot's last entry, which proves that a majority without this node stores
+    /// everything up to that entry. Or a corrupt value blocks the state machine before that entry, so that the current state is useless.
     /// </summary>
     public bool MayDiscard(MemberId from, SnapshotOffer offer) =>
         replica.View.Core is { HealthIssue: not (MemberHealthIssue.LostEntries or MemberHealthIssue.Superseded) } core
@@ -42,6 +43,8 @@ internal sealed class TransferSpaceReclaimer(Replica replica, MaintenanceDiskQue
         var lackingBytes = bytes - freeBytes + replica.Options.Log.ReserveBytes + (replica.Disk?.WorkingSpaceBytes ?? 0);
         var discardedBytes = 0L;
         incoming.HasDiscarded = true;
+
+        // Delete retired files first, because their live values have already been copied elsewhere.
         foreach (var file in files.OrderBy(file => file.State != ValueFileState.Retired).TakeWhile(_ => discardedBytes < lackingBytes))
         {
             discardedBytes += file.SizeBytes;

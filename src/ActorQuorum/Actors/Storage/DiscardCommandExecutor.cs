@@ -17,12 +17,13 @@ namespace ActorQuorum.Actors.Storage;
 /// earlier entry.
 /// </summary>
 /// <remarks>
-/// All members must reach the same state:
+/// All members must reach the same state. Suppose that entry 10 is blocked, and the command in entry 15 rejects it:
 /// <list type="number">
-/// <item>A member does not apply the blocked entry while an uncommitted command rejects it.</item>
-/// <item>Once the command is committed, the member rejects the entry, and takes no snapshot until it has applied the command too.</item>
-/// <item>So if a member's state lies between the two entries and this process did not reject the first, the entry was applied. That member
-/// replaces its state with the leader's snapshot (docs/internals/storage.md, "Discarding lost values").</item>
+/// <item>While entry 15 is uncommitted, a member does not apply entry 10.</item>
+/// <item>Once entry 15 is committed, the member rejects entry 10, and takes no snapshot until it has applied entry 15 too.</item>
+/// <item>A member that is at entries 10 to 14 without having rejected entry 10 in this process must therefore have applied it. That member
+/// has "missed" the command, and replaces its state with the leader's snapshot (docs/internals/storage.md, "Discarding lost
+/// values").</item>
 /// </list>
 /// </remarks>
 internal sealed class DiscardCommandExecutor(ActorHost host, Replica replica, SnapshotTrigger snapshots)
@@ -77,7 +78,11 @@ internal sealed class DiscardCommandExecutor(ActorHost host, Replica replica, Sn
         return logged.Command;
     }
 
-    /// <summary>Returns the lost value of a blocked command if <c>aq recover</c> has discarded its key, and otherwise null.</summary>
+    /// <summary>
+    /// Returns the key and revision of the lost value that blocks a command, if <c>aq recover</c> has discarded that key. Otherwise returns
+    /// null. A discard command from <c>aq recover</c> names no entry (<c>WhenNeeded</c>), and so applies to any entry that needs one of its
+    /// keys.
+    /// </summary>
     public (byte[] Key, long Revision)? FindDiscardedValue(KeyVersion blocking) =>
         Logged.Any(logged => logged is { IsCommitted: true, Command.BlockedIndex: DiscardValuesCommand.WhenNeeded }
             && logged.Command.Values.Any(value => value.Key.AsSpan().SequenceEqual(blocking.Key)))
@@ -98,8 +103,8 @@ internal sealed class DiscardCommandExecutor(ActorHost host, Replica replica, Sn
             + "Its history now begins at revision {Revision}.",
             replica.Name, LostKey.List([.. command.Values.Select(value => value.Key)]), Math.Max(1, replica.Store.Compacted));
 
-        // Take a snapshot, because the old one refers to the lost values, and a lagging member must get the new one instead of the rejected
-        // entry.
+        // Take a snapshot, because the old one refers to the lost values. Also drop the log up to here if an entry was rejected, so that a
+        // lagging member gets the new snapshot instead of that entry.
         snapshots.RequireCovering(entry.Index);
         if (command.BlockedIndex != 0) host.Election.Tell(new EntryUnusable(entry.Index));
     }
@@ -111,8 +116,8 @@ internal sealed class DiscardCommandExecutor(ActorHost host, Replica replica, Sn
     }
 
     /// <summary>
-    /// Finds a command that rejects an entry which this member has applied. A single member, as after <c>aq recover</c>, has no one to
-    /// agree with.
+    /// Finds a command that rejects an entry which this member has already applied. Returns null in a single-member cluster, where there is
+    /// no other member to disagree with.
     /// </summary>
     private LoggedDiscard? FindMissed(long appliedIndex) => replica.View.Members.Count == 1 ? null : Logged.FirstOrDefault(logged =>
         logged.Command.BlockedIndex > 0 && logged.Command.BlockedIndex <= appliedIndex && appliedIndex < logged.Index

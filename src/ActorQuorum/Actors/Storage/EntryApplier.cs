@@ -77,21 +77,26 @@ internal sealed class EntryApplier(
     private Task<bool>? _repair;
 
     /// <summary>
-    /// The index of a command that this node rejected on its own and that no snapshot covers yet, or zero. A restart could still apply the
-    /// command, so its response and all later entries wait for the snapshot.
+    /// The index of a command that this single-member node rejected for a lost value, until a snapshot covers it. Otherwise zero. The log
+    /// does not record such a rejection, so a replay after a restart could apply the command after all. Its response and all later entries
+    /// therefore wait for the snapshot.
     /// </summary>
     private long _rejectedIndex;
 
     public bool IsBlocked => _repair is not null || _rejectedIndex > 0 || _isStalled || IsAwaitingCluster;
 
     /// <summary>
-    /// Whether a snapshot may be taken. It may after a local rejection, which happens only in a single-member cluster where no other member
-    /// can disagree.
+    /// Whether a snapshot may be taken. A discard command in progress forbids it, so that all members agree. A local rejection overrides
+    /// that, because it waits for a snapshot and happens only in a single-member cluster.
     /// </summary>
     public bool AllowsSnapshot => _discards.AllowsSnapshot || _rejectedIndex > 0;
 
     private IEnumerable<Entry> UnappliedEntries => _toApply.SelectMany(added => added.Entries);
 
+    /// <summary>
+    /// Whether applying waits for a value's repair (unless a discard command rejects the entry), for buffered values to be written, or for
+    /// the cluster.
+    /// </summary>
     private bool MustWait => (_repair is { IsCompleted: false } && _discards.Find(_appliedIndex + 1) is null)
         || _store.Values?.WriteBuffer.IsFull == true || IsAwaitingCluster;
 
@@ -141,8 +146,9 @@ internal sealed class EntryApplier(
         if (_store.Current.BlockingValue is { } corrupt) SetBlocking(corrupt);
         Publish();
 
-        // The ElectionActor reads the published index with its next message anyway. Wake it only if it may be waiting for capacity in the
-        // apply window, or if it is a leader whose processors wait for the log to be applied.
+        // The ElectionActor reads the applied index whenever it handles a message. Send it an extra message only if it may be waiting: when
+        // half of its limit on unapplied entries or bytes has been freed, or when it is a leader with processors (users' command handlers),
+        // which run only once the whole log is applied.
         if (2 * (_appliedIndex - _reportedIndex) >= replica.Options.Limits.ApplyWindow || _unreportedBytes >= replica.LogMemoryBytes / 2
             || (outcomeCheck is not null && replica.View.Core.Leader == replica.Self))
         {
@@ -283,12 +289,15 @@ internal sealed class EntryApplier(
     {
         var isLost = _repair is { Result: false };
 
-        // A command that blocks although its response is already omitted needs the value for its writes.
+        // If the command was already retried without its response and has blocked again, its writes need the value.
         var isNeeded = _store.Current.IsResponseOmitted;
         if (_repair is not null) _store.Current.IsResponseOmitted = isLost;
         _repair = null;
         if (!isLost || !isNeeded) return _store.Continue();
         var discarded = _discards.FindDiscardedValue((KeyVersion)_store.Current.BlockingValue!);
+
+        // Keep waiting for the value, unless an operator has discarded it, or this is the only member and the entry is newer than its last
+        // restart.
         if (discarded is null
             && (!snapshots.IsSingleMember || replica.View.Members.Count > 1 || entry.Index <= replica.Storage.RecoveredIndex))
         {
@@ -344,6 +353,8 @@ internal sealed class EntryApplier(
         {
             if (!_isCommandUnfinished && _resync.TryRequestSnapshotInsteadOf(entry)) return false;
             if (outcomeCheck is not null && !_isCommandUnfinished && !waiters.IsOwn(entry)) outcomeCheck.Schedule(entry);
+
+            // Reject the entry if a discard command names it. Otherwise resume it if it is unfinished, or else begin it.
             result = _discards.Take(entry.Index) is { } discard ? Reject(entry, discard.Values)
                 : _isCommandUnfinished ? ContinueCommand(entry)
                 : _store.Begin(entry.Index, entry.Payload, waiters.IsAwaited(entry.Index));

@@ -27,7 +27,10 @@ internal sealed class LeaderStateResync(ActorHost host, Replica replica, Snapsho
 
     private bool _isWaiting;
 
-    /// <summary>Whether the leader has a state that this node can install.</summary>
+    /// <summary>
+    /// Whether a snapshot can come: this node is not the leader, the leader is not known to be too old to serve snapshot requests, and this
+    /// node has no problem that keeps it from catching up.
+    /// </summary>
     private bool CanGetLeaderSnapshot => replica.View.Core.Leader is var leader && leader != replica.Self
         && !(replica.GetSupportedLevel(leader) < FeatureLevel.ValueFiles) && replica.View.Problems.Find(ProblemKind.CannotCatchUp) is null;
 
@@ -61,6 +64,10 @@ internal sealed class LeaderStateResync(ActorHost host, Replica replica, Snapsho
         return true;
     }
 
+    /// <summary>
+    /// Below feature level 11, records the last legacy command, and the last entry whose result can depend on a handler: a legacy command,
+    /// or a conditional write after one.
+    /// </summary>
     public void OnCommandApplied(Entry command)
     {
         if (replica.Store.Level >= FeatureLevel.Outcomes) return;
@@ -69,7 +76,10 @@ internal sealed class LeaderStateResync(ActorHost host, Replica replica, Snapsho
         if (isLegacy || (_lastLegacyIndex > 0 && IsConditionalWrite(command))) replica.View.LastConditionIndex = command.Index;
     }
 
-    /// <summary>Removes the legacy commands from the log once no more can follow. Members that lack them then get a snapshot.</summary>
+    /// <summary>
+    /// Removes the legacy commands from the log, once the replay is over and the cluster has reached feature level 11 (<c>Outcomes</c>),
+    /// after which no new ones are written. A member that lacks those entries then gets a snapshot instead of running them.
+    /// </summary>
     public void DropLegacyCommands(long index)
     {
         if (_lastLegacyIndex == 0 || replica.Store.Level < FeatureLevel.Outcomes || index < replica.ReplayEnd) return;
@@ -93,7 +103,10 @@ internal sealed class LeaderStateResync(ActorHost host, Replica replica, Snapsho
         Command.TryDecode(command.Payload, out var kind, out var request) && kind == CommandKind.Txn
         && TxnFields.Parse(request, out var txn) is null && !txn.IsReadOnly;
 
-    /// <summary>Has the MaintenanceActor request a snapshot that covers <paramref name="index"/>. Zero cancels the request.</summary>
+    /// <summary>
+    /// Has the MaintenanceActor request a snapshot that covers <paramref name="index"/>, by storing the index where its value repair looks
+    /// for it. Zero cancels the request.
+    /// </summary>
     private void WaitForSnapshot(long index)
     {
         _isWaiting = index > 0;

@@ -23,7 +23,10 @@ namespace ActorQuorum.Actors.Storage;
 /// </remarks>
 internal sealed class SnapshotTrigger(ActorHost host, Replica replica)
 {
-    /// <summary>The pause after a snapshot, as a multiple of the time that it took. This limits snapshots to 10% of the time.</summary>
+    /// <summary>
+    /// The pause after a snapshot, as a multiple of the time that the snapshot took. The node therefore spends at most 10% of its time on
+    /// snapshots.
+    /// </summary>
     private const int PauseFactor = 9;
 
     /// <summary>
@@ -37,7 +40,9 @@ internal sealed class SnapshotTrigger(ActorHost host, Replica replica)
 
     private static readonly TimeSpan s_pauseForUsers = TimeSpan.FromSeconds(1);
 
-    /// <summary>Expensive transactions trigger a snapshot after this total time, because a restart would run them again.</summary>
+    /// <summary>
+    /// A snapshot is due once long-running commands have taken this much time in total, because a restart would run them again.
+    /// </summary>
     private static readonly TimeSpan s_maxWorkerTime = TimeSpan.FromSeconds(2);
 
     /// <summary>
@@ -60,22 +65,27 @@ internal sealed class SnapshotTrigger(ActorHost host, Replica replica)
     private AuthState _savedUsers = replica.View.State.View.Auth;
     private TimeSpan _usersNotBefore;
 
-    /// <summary>Whether the newest snapshot still contains values that are now in files, or refers to their old locations.</summary>
+    /// <summary>
+    /// Whether the newest snapshot is out of date about where values are stored: it contains values that are now in value files, or it
+    /// refers to locations from which they have been copied.
+    /// </summary>
     private bool _haveValuesMoved = replica.Snapshots?.Newest is { References: null } && replica.View.State.View.Keys.Sizes.DiskBytes > 0;
 
     /// <summary>The size of the store at the last snapshot.</summary>
     private long _capturedBytes = replica.View.State.StoreBytes;
 
     /// <summary>
-    /// Whether a snapshot is wanted although the log may not have grown: values have moved, the store has shrunk to less than half, an
-    /// entry must be covered, sealed memtables await their flush, or the last snapshot failed on a full disk.
+    /// Whether a snapshot is wanted although the log may not have grown. The reasons, in the order of the code: values have moved, the
+    /// store has shrunk to less than half, an entry must be covered, sealed memtables await their flush (<c>Older</c> holds the LSM layers
+    /// below the active memtable), or the last snapshot failed on a full disk.
     /// </summary>
     public bool IsWanted => replica.Snapshots is not null && replica.View.State is var state
         && ((_haveValuesMoved && state.View.Level >= FeatureLevel.ValueFiles) || 2 * (state.StoreBytes + MinGainBytes) < _capturedBytes
             || !Covers(_neededIndex) || (!_isCapturing && (state.View.Index.Older.MemoryBytes > 0 || HasFailedOnFullDisk)));
 
     /// <summary>
-    /// Whether users or roles have changed since the last snapshot. A node that restarts without a leader knows only those in its snapshot.
+    /// Whether users or roles have changed since the last snapshot, while authentication is or was enabled. They need a prompt snapshot,
+    /// because a restarted node cannot apply its log until it finds a leader, and authenticates with the snapshot's users until then.
     /// </summary>
     public bool HasUnsavedUsers =>
         replica.Snapshots is not null && !replica.SnapshotOptions.IgnoresUsers && replica.View.State.View.Auth is var users
@@ -180,6 +190,8 @@ internal sealed class SnapshotTrigger(ActorHost host, Replica replica)
 
         var isIndexFull = (replica.Store.Files.MemtableFullness >= 1 || IsMemtableTooLarge || HasManyMemtables) && host.Now >= _retryAt;
         if (!(_isRequested || isIndexFull || ((IsDue() || IsLogTooLong) && !WaitsForReplay))) return;
+
+        // The result of a processor (a user's command handler) can span several log entries, and a snapshot must not fall between them.
         WaitsForCommandBoundary = replica.Store.Outcomes.Parts.IsOpenAt(_applied.Index);
         if (WaitsForCommandBoundary) return;
         if (replica.Store.Files.WantsIndexFiles && !TrySealIndex()) return;
@@ -210,7 +222,9 @@ internal sealed class SnapshotTrigger(ActorHost host, Replica replica)
     }
 
     /// <summary>
-    /// Returns whether a regular snapshot is due. A node without a disk skips the pause once its in-memory log has grown by half the quota.
+    /// Returns whether a regular snapshot is due. It needs a reason: enough entries, log bytes, key changes or worker time, a gain in disk
+    /// space, or <see cref="IsWanted"/>. The pause after the last snapshot must also be over, except on a node without a disk whose
+    /// in-memory log has grown by half the storage quota.
     /// </summary>
     private bool IsDue() =>
         (_entriesSince >= replica.SnapshotOptions.Entries || _bytesSince >= replica.SnapshotOptions.SizeBytes || WouldFreeDisk

@@ -23,6 +23,7 @@ internal sealed class WriteStall(ActorHost host, Replica replica, SnapshotTrigge
 
     public bool MustWait => host.Now < _retryAt || IsMemoryFull || HasTooManyLayers || AwaitsSnapshot;
 
+    /// <summary>Whether the memtables have reached their limit while a snapshot is still flushing earlier ones.</summary>
     private bool IsMemoryFull => snapshots.IsCapturing && replica.View.State.View.Index.WaitingBytes >= replica.MaxMemtableBytes;
 
     /// <summary>
@@ -40,6 +41,10 @@ internal sealed class WriteStall(ActorHost host, Replica replica, SnapshotTrigge
         replica.View.NeedsFullSnapshot && replica.IsIndexCorrupt && replica.View.Core.Leader != replica.Self
         && !replica.ReportsCorruptIndex(replica.View.Core.Leader);
 
+    /// <summary>
+    /// Called after each run of the apply loop. If a command could not read the index, this pauses applying briefly, and logs the cause
+    /// once.
+    /// </summary>
     public void OnSliceApplied()
     {
         if (replica.Store.Current.IndexFailure?.Message is not { } failure) return;

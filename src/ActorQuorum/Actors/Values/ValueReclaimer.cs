@@ -62,7 +62,10 @@ internal sealed class ValueReclaimer(ActorHost host, Replica replica, Maintenanc
     /// </summary>
     public ValueFileGcPass? RequestedPass { get; private set; }
 
-    /// <summary>For a purge, the files up to this number are emptied, however little garbage they have.</summary>
+    /// <summary>
+    /// Set during a purge (the physical erasure of deleted events): the files up to this number are emptied, however little garbage they
+    /// have.
+    /// </summary>
     public int EmptiesUpTo { get; set; }
 
     /// <summary>
@@ -94,7 +97,7 @@ internal sealed class ValueReclaimer(ActorHost host, Replica replica, Maintenanc
         replica.View.ValueFilesBytes = files.Sum(file => file.SizeBytes);
         var retired = files.FindAll(file => file.State == ValueFileState.Retired);
 
-        // A snapshot that is being written may have seen a value before it was moved.
+        // Delete no emptied file while a snapshot is being written, because that snapshot may have recorded a value's old location.
         if (taker.InProgressIndex is null && retired.Count > 0 && !HasOldReaders) DeleteOrRequestSnapshot(retired);
         RequestedPass = null;
         if (_pass is null && host.Now >= _nextPass && IsWorthAPass(files.FindAll(file => file.State != ValueFileState.Retired)))
@@ -110,7 +113,9 @@ internal sealed class ValueReclaimer(ActorHost host, Replica replica, Maintenanc
     }
 
     /// <summary>
-    /// Deletes one retired (emptied) file that no snapshot refers to, or else requests a snapshot that no longer refers to them.
+    /// Deletes one retired (emptied) file that no snapshot refers to. If there is none, it requests a snapshot with the values' new
+    /// locations, unless the newest snapshot already has them, or cannot be replaced yet because it has the current log index and is being
+    /// read.
     /// </summary>
     private void DeleteOrRequestSnapshot(List<ValueFile> retired)
     {
@@ -128,8 +133,9 @@ internal sealed class ValueReclaimer(ActorHost host, Replica replica, Maintenanc
     }
 
     /// <summary>
-    /// Returns whether the garbage has reached half the size of the live values, or less if the disk is nearly full. It must also justify
-    /// rewriting the index, which holds the locations of the values.
+    /// Returns whether a pass is due, for one of three reasons. There is enough garbage: half the size of the live values (less on a nearly
+    /// full disk), and enough to justify rewriting the index, which holds the values' locations. Or there are many small files. Or a purge
+    /// needs files emptied.
     /// </summary>
     private bool IsWorthAPass(List<ValueFile> files)
     {
@@ -149,8 +155,8 @@ internal sealed class ValueReclaimer(ActorHost host, Replica replica, Maintenanc
     }
 
     /// <summary>
-    /// Returns whether the small files should be merged. Each counts as <see cref="SmallBytes"/> of garbage against the cost of rewriting
-    /// the index.
+    /// Returns whether there are enough small files to merge them. Merging also rewrites the index, so to weigh that cost, each small file
+    /// is treated as <see cref="SmallBytes"/> of garbage.
     /// </summary>
     private bool HasManySmallFiles(List<ValueFile> files)
     {

@@ -137,8 +137,8 @@ internal sealed class ValueRepairer(ActorHost host, Replica replica, Maintenance
     {
         var (index, repaired) = (replica.View.State.View.Index, values.Files.Repaired);
 
-        // SSTables are immutable, so a bounded table redirects their corrupt locations to the repaired copies. When that table is full, the
-        // index must be replaced by a snapshot.
+        // An SSTable is immutable and keeps pointing to the corrupt location, so a table of limited size redirects that location to the
+        // repaired copy. When the table is full, mark the oldest SSTable as beyond repair, which makes the node request a full snapshot.
         if (repaired.Count >= RepairedValueLocations.MaxCount && index.Older.Files is [.., var oldest])
         {
             oldest.File.IsBeyondRepair = true;
@@ -158,6 +158,8 @@ internal sealed class ValueRepairer(ActorHost host, Replica replica, Maintenance
     {
         using var reads = DiskReads.Forbid();
         var isBlocking = attempt.Version.IsSame(values.Blocking);
+
+        // A blocked command can often finish without the value by omitting its response. It is stuck only if its writes need the value.
         var isStuck = isBlocking && values.RepairQueue.Lost.BlockedIndex > 0;
         if (attempt.CompactedBy.IsNone && LostKey.IsInUse(replica.View.State.View, attempt.Version))
         {
@@ -173,7 +175,8 @@ internal sealed class ValueRepairer(ActorHost host, Replica replica, Maintenance
         if (isStuck && attempt.CompactedBy.IsNone && attempt.RejectedBy.Count > 0) TransferLeadershipOnce(attempt.Version);
         if (!isBlocking || attempt.CompactedBy.IsNone || !MayTryUnblocking()) return;
 
-        // Another member is past the entry that needs the value, so its state can replace this one.
+        // The member that compacted the value has already applied the entry that blocks this node, so a snapshot gets this node past that
+        // entry.
         RequestSnapshot(replica.View.State.AppliedIndex + 1, attempt.CompactedBy);
     }
 
@@ -186,8 +189,9 @@ internal sealed class ValueRepairer(ActorHost host, Replica replica, Maintenance
     }
 
     /// <summary>
-    /// Transfers leadership, because the others may have applied the blocked entry before they lost the value too. It does so in only one
-    /// term per value, so that members that are all blocked do not pass the leadership around forever.
+    /// Transfers leadership away from this blocked leader, because another member may have applied the blocked entry before it lost the
+    /// value too, and could then lead. This is tried in only one term per value, so that members that are all blocked do not pass the
+    /// leadership around forever.
     /// </summary>
     private void TransferLeadershipOnce(KeyVersion blocking)
     {
@@ -264,7 +268,10 @@ internal sealed class ValueRepairServer(ActorHost host, Replica replica, Mainten
     /// </summary>
     private const int MaxReplyBytes = 256 << 10;
 
-    /// <summary>A member that applies nothing for this long may never catch up: its snapshot may need the lost value.</summary>
+    /// <summary>
+    /// If this member has applied nothing for this long, it no longer counts as catching up, because it may be waiting for the same lost
+    /// value.
+    /// </summary>
     private static readonly TimeSpan s_maxStall = TimeSpan.FromSeconds(10);
 
     private readonly HashSet<MemberId> _serving = [];
@@ -299,8 +306,8 @@ internal sealed class ValueRepairServer(ActorHost host, Replica replica, Mainten
     }
 
     /// <summary>
-    /// Reads the requested values. A value that may still be in this member's unapplied log is left out, because a rejection could make it
-    /// count as lost.
+    /// Reads the requested values. While this member is catching up, it stops at the first value that is newer than its state. Reporting
+    /// that value as missing could make the requester count it as lost, although it may be in this member's unapplied log.
     /// </summary>
     private void Read(ValueRequest request, bool isCatchingUp, List<ValuePiece> pieces)
     {

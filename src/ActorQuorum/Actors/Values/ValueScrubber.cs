@@ -45,7 +45,8 @@ internal sealed class ValueScrubber(ActorHost host, Replica replica, Maintenance
         }
         if (now - _lastCheck >= replica.Options.Log.CheckInterval) _fullScan ??= new() { NextKey = replica.Storage.Checks.NextKey };
 
-        // Pause while many values await repair, to leave capacity for corruption found by reads, for which clients are waiting.
+        // Pause while many values await repair. The repair queue is bounded, and must keep space for corruption that reads find, because
+        // clients wait for those repairs.
         if (_isBusy || (_suspects?.Scan ?? _fullScan) is not { } scan || values.RepairQueue.Count > ValueRepairQueue.MaxCount / 4) return;
         if (replica.IsIndexCorrupt || !_rate.HasCapacity(now)) return;
         _isBusy = true;
@@ -74,7 +75,8 @@ internal sealed class ValueScrubber(ActorHost host, Replica replica, Maintenance
         var problem = values.Files.Read(value.Location, value.Crc, buffer.AsSpan(0, value.Length));
         if (problem is null) values.RepairQueue.Lost.Remove(version);
 
-        // Ignore a corrupt value that is no longer in use, because SSTables keep compacted versions until they are merged.
+        // Report a corrupt value only if it is still in use. That needs a check only for an index on disk, whose SSTables keep compacted
+        // versions until they are merged.
         var view = replica.View.State.View;
         if (problem == ValueProblem.Corrupt && (!view.Index.HasFiles || LostKey.IsInUse(view, version)))
         {
@@ -99,8 +101,8 @@ internal sealed class ValueScrubber(ActorHost host, Replica replica, Maintenance
             return;
         }
 
-        // If no live value is corrupt, the corrupt one may be compacted and referenced only by the newest snapshot, so request a new
-        // snapshot.
+        // The scan of the suspected files has ended. If it found no corrupt live value, the corruption may be in a compacted value to which
+        // only the newest snapshot still refers, so request a new snapshot (ValuesMoved).
         (_suspects, _nextSuspects) = (null, host.Now + s_suspectPause);
         if (!_hasFoundCorruption) host.Storage.Tell(ValuesMoved.Instance);
     }

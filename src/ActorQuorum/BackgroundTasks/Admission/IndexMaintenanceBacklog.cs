@@ -17,16 +17,16 @@ internal readonly record struct IndexMaintenanceBacklog(int ExcessLayers, double
     private const int LayersPerMemtable = 8;
 
     /// <summary>
-    /// Throttled deletes get <c>storage.maintenance-rate</c> divided by this, so that maintenance frees more space than their tombstones
-    /// add.
+    /// While maintenance is far behind, deletes are limited to <c>storage.maintenance-rate</c> divided by this number, so that maintenance
+    /// frees space faster than new tombstones use it.
     /// </summary>
     private const int DeleteDivisor = 16;
 
     private const long MinDeleteRateBytes = 64 << 10;
 
     /// <summary>
-    /// Deletes are throttled so that they need this long to use up the remaining disk space, during which maintenance frees the deleted
-    /// keys.
+    /// On a nearly full disk, deletes are slowed so that their tombstones would take this many seconds to fill the remaining space. That
+    /// gives maintenance time to free the deleted keys.
     /// </summary>
     private const int SecondsToFillDisk = 2;
 
@@ -40,6 +40,8 @@ internal readonly record struct IndexMaintenanceBacklog(int ExcessLayers, double
     {
         var index = replica.View.State.View.Index;
         if (!index.HasFiles || replica.Store.Values is not { Options: var options }) return s_none;
+
+        // Older holds the layers below the active memtable, and WaitingBytes is the size of the memtables queued behind the next flush.
         var layers = Math.Max(0, index.Older.All.Length - MergePlanner.GetLayerLimit(index.Older, options));
         var memtables = Math.Max(0, ((double)index.WaitingBytes / options.IndexMemoryBytes) - 1);
         var bytesLeftForDeletes = replica.Disk?.BytesAvailableForDeletes;
@@ -49,7 +51,8 @@ internal readonly record struct IndexMaintenanceBacklog(int ExcessLayers, double
         var rate = replica.Options.Log.MaintenanceRateBytes;
         var writeRate = backlog.Size > 0 ? Math.Max(1, (long)(rate / Math.Pow(2, backlog.Size))) : long.MaxValue;
 
-        // Tombstones use memory until they are flushed, and disk space until they are merged. A large range delete adds a whole layer.
+        // Deletes are throttled only when maintenance is far behind or the disk is nearly full. They are not free: their tombstones use
+        // memory until they are flushed and disk space until they are merged, and a large range delete adds a whole layer.
         var isFarBehind = memtables > 0 || layers >= MergePlanner.MaxLayers;
         var deleteRate = isFarBehind ? Math.Max(MinDeleteRateBytes, rate / DeleteDivisor) : long.MaxValue;
         if (bytesLeftForDeletes is { } bytesLeft) deleteRate = Math.Min(deleteRate, Math.Max(1, bytesLeft / SecondsToFillDisk));

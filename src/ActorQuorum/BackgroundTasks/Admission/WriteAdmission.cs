@@ -40,8 +40,8 @@ internal sealed class WriteAdmission : IBackgroundTask
     private static readonly TimeSpan s_maxDeletePause = TimeSpan.FromSeconds(0.5);
 
     /// <summary>
-    /// A <see cref="Hold"/> is a decision not to admit a request: with <c>CanWait</c> the request is retried until its deadline, otherwise
-    /// it fails.
+    /// The decision to delay a request. A <see cref="Hold"/> with <c>CanWait</c> makes the router retry the request until its deadline, and
+    /// one without makes the request fail.
     /// </summary>
     private static readonly Hold s_wait = new(
         QuorumError.Overloaded,
@@ -129,14 +129,16 @@ internal sealed class WriteAdmission : IBackgroundTask
         var limits = RateLimits;
         if (limits == WriteRateLimits.Unlimited || !Command.TryDecode(request.Payload, out var kind, out var message)) return null;
         var admitAt = _writes.FindAdmissionTime(request) ?? _locks.FindAdmissionTime(request) ?? _deletes.FindAdmissionTime(request);
+
+        // The request was scheduled on an earlier attempt, so admit it once its time has come.
         if (admitAt is not null) return admitAt > _context.Now ? s_wait : null;
 
         var index = _context.State.View.Keys;
         switch (WriteClassifier.Classify(kind, message, index.Leases))
         {
             case WriteClass.Write when limits.WriteBytes < long.MaxValue:
-                // Delay a combined batch of puts without scheduling it, because a delayed batch is split and each put is then scheduled
-                // separately.
+                // A request that combines several clients' puts gets no admission time of its own. When it is delayed, the router splits
+                // it, and each put then comes back here to be scheduled.
                 if (request is { ReplyTo: BatchReply, MayBeApplied: false } && !_writes.IsFree(_context.Now)) return s_wait;
                 return Throttle(_writes, request, request.GrowthBytes ?? CommandGrowth.GetMaxBytes(request.Payload), limits.WriteBytes);
             case WriteClass.Lock when limits.WriteBytes < long.MaxValue:
@@ -149,8 +151,8 @@ internal sealed class WriteAdmission : IBackgroundTask
     }
 
     /// <summary>
-    /// Adds a lease's keys to the cost of the expiry command being built. Returns true if the command is full, because each further lease
-    /// could add a layer to the index.
+    /// Adds a lease's keys to the cost of the expiry command being built. Returns true if the command should take no more leases, because
+    /// it has reached the size at which a delete becomes a range tombstone, which adds a layer to the index.
     /// </summary>
     public bool AddToExpiry(long lease)
     {
@@ -171,7 +173,8 @@ internal sealed class WriteAdmission : IBackgroundTask
     {
         var isLarge = !cost.IsOneKey && cost.Bytes >= RangeTombstoneThresholdBytes;
 
-        // Range tombstones exist only from this feature level (the cluster version) on.
+        // A delete rate of zero means that there is no space for tombstones. A range tombstone needs almost none and is still admitted, but
+        // it exists only from this feature level (the cluster version) on.
         var isRangeTombstone = isLarge && _context.State.View.Level >= FeatureLevel.BoundedSteps;
         if (bytesPerSecond == 0 && !isRangeTombstone) return s_noSpaceForDeletes;
         return Throttle(_deletes, request, isLarge ? RangeTombstoneThresholdBytes : cost.Bytes, Math.Max(1, bytesPerSecond));

@@ -71,6 +71,9 @@ internal static class WriteClassifier
     public static long EstimateTombstoneBytes(long count, IKeyReader index) =>
         count * TombstoneCopies * (index.Sizes.LatestBytes / Math.Max(1, index.Live));
 
+    /// <summary>
+    /// Returns whether the command is a put on a lease with few keys, or a transaction without nesting whose only put is of that kind.
+    /// </summary>
     private static bool IsLock(CommandKind kind, ReadOnlyMemory<byte> request, LeaseTable leases)
     {
         if (kind == CommandKind.Put)

@@ -63,11 +63,15 @@ internal readonly record struct CorruptionCheckResult(ImmutableArray<MemberId> A
     /// <summary>Whether every voter reported a hash. Only then is it safe for a voter to discard its state.</summary>
     public bool IsComplete { get; init; }
 
-    /// <summary>Whether the reported hashes differ and none of them has a majority.</summary>
+    /// <summary>
+    /// Whether the reported hashes differ and none of them has a majority so far. For example, two of three voters disagree, and the third
+    /// has not replied.
+    /// </summary>
     public bool IsUndecided { get; init; }
 
     /// <summary>
-    /// Whether no hash could reach a majority even with the missing replies. The correct state then cannot be determined.
+    /// Whether no hash could reach a majority even with the missing replies, for example because three voters have three different hashes.
+    /// The correct state then cannot be determined. This implies <see cref="IsUndecided"/>.
     /// </summary>
     public bool IsDisputed { get; init; }
 }

@@ -57,15 +57,16 @@ internal sealed class CorruptionChecker(BackgroundTaskContext context, StateRepa
     /// </summary>
     private bool _isStateNew = context.Replica.Storage.RecoveredIndex == 0;
 
-    /// <summary>When this leader first checks for an alarm that it inherited from an earlier leader. Null after its first check.</summary>
+    /// <summary>When a new leader runs its first check if it has inherited an active alarm. Null once it has begun a check.</summary>
     private TimeSpan? _firstCheckAt;
 
     private bool _hasCheckedUpgrade;
 
     /// <summary>
-    /// Whether an extra check is due after an upgrade. Before <see cref="FeatureLevel.Outcomes"/>, every member ran processors
-    /// (user-defined command handlers) itself, so differing handlers could write different values at the same revisions. The last condition
-    /// tests whether this node's log has held such commands.
+    /// Whether the one extra check after an upgrade to <see cref="FeatureLevel.Outcomes"/> is due. Before that level, every member ran
+    /// processors (user-defined command handlers) itself, so members with different handlers may have stored different values. The check is
+    /// needed only if this node's log has held such commands, either at startup (<c>LastProcessIndex</c>) or since
+    /// (<c>LastConditionIndex</c>).
     /// </summary>
     private bool IsUpgradeUnchecked => !_hasCheckedUpgrade && !_replica.Store.Processors.IsEmpty && context.IsCaughtUp
         && context.State.View.Level >= FeatureLevel.Outcomes
@@ -83,7 +84,8 @@ internal sealed class CorruptionChecker(BackgroundTaskContext context, StateRepa
             Complete(check);
         }
 
-        // Read the alarms each time instead of caching them, because a new leader may not have applied all alarm entries yet.
+        // Begin a check when the interval is over, after an upgrade, or early if the last check found a mismatch or an alarm is active. The
+        // alarms are read on every tick, because a new leader may apply alarm entries after its election.
         var elapsed = context.Now - _lastCheck;
         var isRecheckDue = elapsed >= interval / AlarmSpeedupFactor || (context.Now >= _firstCheckAt && !context.State.View.Alarms.IsEmpty);
         if (elapsed >= interval || IsUpgradeUnchecked || (isRecheckDue && (_lastCheckFoundMismatch || _alarm.Members.Any())))
@@ -100,7 +102,8 @@ internal sealed class CorruptionChecker(BackgroundTaskContext context, StateRepa
                 _firstCheckAt = context.Now + _replica.Options.Election.Timeout;
                 break;
 
-            // A former leader must not interrupt this leader's check.
+            // A leader ignores requests for its hash. They can come only from a former leader, and would replace the hashing for this
+            // leader's own check.
             case FromPeer(var from, DigestRequest request) when !context.IsLeading: Hash(from, request); break;
             case FromPeer(var from, DigestReply reply): OnReply(from, reply); break;
             case FromPeer(var from, DigestMismatch(var number)) when from == context.Core.Leader && number == _lastHashedCheckNumber:
@@ -125,8 +128,9 @@ internal sealed class CorruptionChecker(BackgroundTaskContext context, StateRepa
     }
 
     /// <summary>
-    /// Returns how long ago this node last took part in a check, so that elections do not postpone checks forever. The result is capped so
-    /// that a new leader waits one election timeout for members to connect.
+    /// Returns the age of the last check in which this node took part. A new leader continues that interval instead of starting a new one,
+    /// so that frequent elections do not postpone checks forever. The age is capped so that the first check comes at least one election
+    /// timeout later, when the members have connected.
     /// </summary>
     private TimeSpan GetAgeAtElection()
     {
@@ -221,13 +225,14 @@ internal sealed class CorruptionChecker(BackgroundTaskContext context, StateRepa
 
         if (result.Corrupt.Contains(_replica.Self))
         {
-            // A corrupt leader transfers its leadership so that it does not spread its state. It first waits for its own CORRUPT alarm to
-            // be raised, because the alarm makes the next leader repeat the check sooner.
+            // The leader itself is corrupt. Marking it as diverged makes it transfer its leadership, so that it does not spread its state.
+            // Do that only once its CORRUPT alarm is stored, because the alarm makes the next leader repeat the check soon.
             if (_alarm.Members.Contains(_replica.Self)) repair.SetHashMismatch(true);
             return;
         }
 
-        // A member without a disk, or of an older release, loses its log in a repair, so repair only when every voter has reported a hash.
+        // Repair one member at a time, and only when every voter has reported a hash. A member without a disk, or of an older release,
+        // loses its log in a repair, which is safe only while all the others are up.
         if (result is { IsComplete: true, Corrupt: [var corrupt, ..] }) context.Tell(new RepairMember(corrupt, check.Number));
     }
 

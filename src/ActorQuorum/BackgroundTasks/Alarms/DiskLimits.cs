@@ -45,14 +45,15 @@ internal sealed class DiskLimits(BackgroundTaskContext context)
     private TimeSpan _nextMeasurement;
 
     /// <summary>
-    /// Whether this node is the one with the least space among the roomiest majority. For example, with limits of 9, 5 and 1 GB, that is
-    /// the member with 5 GB.
+    /// Whether this node has the least space within the majority that has the most space. For example, with limits of 9, 5 and 1 GB, that
+    /// majority is the first two members, and the bottleneck is the one with 5 GB.
     /// </summary>
     private bool _isQuorumBottleneck = true;
 
     /// <summary>
-    /// The space reserved for admitted commands that may not be applied yet, in two buckets so that the older one can be released under
-    /// constant load. A bucket is released when its expected last log index is applied.
+    /// The space reserved for admitted commands that may not be applied yet. A bucket is released when its expected last log index is
+    /// applied. There are two buckets, because under constant load the last index of a single bucket would keep moving and it would never
+    /// be released.
     /// </summary>
     private (long Bytes, long LastIndex) _olderReservation;
     private (long Bytes, long LastIndex) _newerReservation;
@@ -70,8 +71,8 @@ internal sealed class DiskLimits(BackgroundTaskContext context)
     public bool IsReached => FootprintBytes >= LimitBytes;
 
     /// <summary>
-    /// The disk space that the store needs, without the keys that the newest revision has deleted (<c>PinnedBytes</c>). Only a further
-    /// write allows those to be compacted, so they must not block writes.
+    /// The disk space that the store needs, without the keys that the newest revision has deleted (<c>PinnedBytes</c>). Those keys can be
+    /// compacted only after one more write, so counting them could block the very write that frees them.
     /// </summary>
     public long FootprintBytes => context.State is var state ? state.FootprintBytes - (2 * state.PinnedBytes) : 0;
 
@@ -103,8 +104,8 @@ internal sealed class DiskLimits(BackgroundTaskContext context)
         if (appliedIndex >= _olderReservation.LastIndex) (_olderReservation, _newerReservation.Bytes) = (_newerReservation, 0);
         var (pendingBytes, availableBytes) = (_olderReservation.Bytes + _newerReservation.Bytes, LimitBytes - FootprintBytes);
 
-        // A command is written twice, to the log and to the store. It may use half of storage.reserve, because the disk is measured again
-        // before the next command.
+        // Also stay within the free space of this node's own disk, which must keep half of storage.reserve. Halve the rest, because a
+        // command is written twice: to the log and to the store.
         if (_replica.Disk is { FreeBytes: { } freeBytes })
             availableBytes = Math.Min(availableBytes, (freeBytes - (_replica.Options.Log.ReserveBytes / 2)) / 2);
         if (pendingBytes > 0 && pendingBytes + command.Length > availableBytes && RequestCost.NeedsSpace(command)) return s_wait;
@@ -123,8 +124,9 @@ internal sealed class DiskLimits(BackgroundTaskContext context)
     }
 
     /// <summary>
-    /// Records a member's limits. While a member is down, its highest reported limit applies, because other files may have filled its disk
-    /// before it stopped. A limit that the store already exceeded is not remembered, so stopping such a member lets writes resume.
+    /// Records a member's limits. It also remembers the member's highest limit, for use while the member is down, because its last report
+    /// may be too low if other files filled its disk. A limit that the store already exceeds is not remembered, so that an operator can
+    /// resume writes by stopping a member whose disk is too small.
     /// </summary>
     public void OnReport(MemberId from, DiskLimit report)
     {
@@ -172,12 +174,14 @@ internal sealed class DiskLimits(BackgroundTaskContext context)
     }
 
     /// <summary>
-    /// Drops the report of a member that stays connected but has stopped reporting, because a member without any limit sends no reports.
+    /// Drops the report of a member that stays connected but has stopped reporting, which means that it no longer has any limit. The report
+    /// of a disconnected member is kept.
     /// </summary>
     private void RemoveStaleReports()
     {
         foreach (var (member, report) in _reports.ToList())
         {
+            // The supported level is null for a member that is not connected.
             if (_replica.GetSupportedLevel(member) is null) _reports[member] = report with { DownAt = context.Now };
             else if (context.Now - report.ReceivedAt > s_reportLifetime && context.Now - report.DownAt > s_reportLifetime)
                 _reports.Remove(member);
@@ -191,7 +195,8 @@ internal sealed class DiskLimits(BackgroundTaskContext context)
         {
             var isDown = context.Now - report.ReceivedAt > s_reportLifetime;
 
-            // A member that is silent, or whose disk is full while a majority can continue without it, counts as down.
+            // Use the member's highest limit if it is silent, or if its disk is full and a majority can continue without it. Otherwise use
+            // its whole-disk limit.
             var limit = isDown || _replica.IsFullAndDispensable(member) ? report.HighestBytes : report.WholeDiskBytes;
             if (!context.MemberIds.Contains(member)) _ = _reports.Remove(member) | _nextReports.Remove(member);
             else if (limit is { } bytes && bytes < _smallestPeerLimit.Bytes)

@@ -8,9 +8,9 @@ namespace ActorQuorum.BackgroundTasks.Alarms;
 /// <see cref="SpaceAlarms"/>.
 /// </summary>
 /// <remarks>
-/// Such a follower can recover by replacing its files with a snapshot, but it receives a snapshot only when it lags behind the log, which
-/// happens when it drops an entry. While all writes are rejected there are no new entries, so the leader periodically appends one by
-/// activating the NOSPACE alarm again. See docs/internals/storage.md, "A member that cannot free its garbage".
+/// Such a follower can recover by replacing its files with a snapshot, but it may do so only when it is behind the leader's log. It falls
+/// behind on purpose, by dropping a new entry. While all writes are rejected there are no new entries, so the leader periodically appends a
+/// harmless one, by activating the NOSPACE alarm again. See docs/internals/storage.md, "A member that cannot free its garbage".
 /// </remarks>
 internal sealed class FullDiskFollowerRecovery(BackgroundTaskContext context, ClusterAlarm alarm)
 {
@@ -22,7 +22,9 @@ internal sealed class FullDiskFollowerRecovery(BackgroundTaskContext context, Cl
 
     public void OnWriteRejected() => _hasRejectedWrite = true;
 
-    /// <summary>Appends an entry if a write has been rejected since the last one, unless the leader's own disk is nearly full.</summary>
+    /// <summary>
+    /// Appends such an entry if a write has been rejected since the previous attempt, unless the leader's own disk is nearly full.
+    /// </summary>
     /// <param name="lowSpaceMembers">The members whose disks are nearly full.</param>
     public void TriggerIfDue(IReadOnlyCollection<MemberId> lowSpaceMembers)
     {

@@ -19,8 +19,8 @@ internal sealed class MemberQuotas(BackgroundTaskContext context)
     private MemberLimit _smallestPeerStoreQuota = s_none;
 
     /// <summary>
-    /// The smallest <c>storage.quota</c> that counts all keys. A default quota does not qualify on a member with a disk, because it ignores
-    /// keys in index files.
+    /// The smallest <c>storage.quota</c> that limits the size of all keys. The default quota of a member with a disk is left out, because
+    /// it counts only the keys in memory and not those in index files.
     /// </summary>
     public MemberLimit Keys => PickSmaller(context.State.CountsAllKeys ? context.State.QuotaBytes : long.MaxValue, _smallestPeerKeyQuota);
 
@@ -30,7 +30,7 @@ internal sealed class MemberQuotas(BackgroundTaskContext context)
     /// <summary>Returns the limits that this member reports to the others, or null if it has none.</summary>
     public DiskLimit? CreateReport(long diskLimitBytes)
     {
-        // The default quota of a member with a disk stops counting the keys when they move to index files.
+        // Report the key quota only if it covers all keys: it was set explicitly, or this member has no disk to move keys to.
         var hasKeyQuota = context.Replica.Options.Log.QuotaBytes is not null || context.Replica.Disk is null;
         var keyQuotaBytes = hasKeyQuota ? ToReported(context.State.QuotaBytes) : 0;
         var storeQuotaBytes = ToReported(context.State.DiskQuotaBytes);

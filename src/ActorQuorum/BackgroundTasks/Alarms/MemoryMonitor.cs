@@ -47,13 +47,14 @@ internal sealed class MemoryMonitor : IBackgroundTask
         values?.Cache.FitTo(_context.State.StoreBytes);
         if (_replica.Memory.Heap is not { } heap) return;
 
-        // The long-lived memory: the state, the value cache, maintenance buffers, the log's tail, the row cache and deferred index data.
+        // Add up the long-lived memory, in this order: the state, the value cache, maintenance buffers, the newest log entries, the cache
+        // of rows read from SSTables, and the key trees that readers have built on demand.
         var heldBytes = _context.State.MemoryBytes + (values is null ? 0 : values.Cache.UsedBytes + values.MaintenanceMemoryBytes)
             + Math.Min(_replica.View.LogSizeBytes, _replica.LogMemoryBytes) + _context.State.View.Index.Older.RowCache.MaxBytes
             + _replica.Store.Index.DeferredBytes;
         var (nodes, othersBytes) = heap.Report(this, heldBytes);
 
-        // The node can fail on another thread during this tick.
+        // If the node has failed on another thread during this tick, the report above has added it to the heap budget again, so remove it.
         if (_lifetime.HasEnded) heap.Remove(this);
         if (_replica.Options.Log.QuotaBytes is null)
             _replica.Store.Limits.QuotaBytes = GetQuotaShare(

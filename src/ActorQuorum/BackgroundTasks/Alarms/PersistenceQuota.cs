@@ -22,21 +22,24 @@ internal sealed class PersistenceQuota(BackgroundTaskContext context, DiskLimits
     /// </summary>
     private const int LiveDataPercent = 70;
 
-    /// <summary>A tenth of the disk limit is reserved. Members warn at 80 %, so the warning comes before journal writes stop.</summary>
+    /// <summary>
+    /// A tenth of the disk limit is reserved for keys outside journals. Members warn at 80 % of the limit, so the warning comes before
+    /// journal writes stop.
+    /// </summary>
     private const int ReservedDiskDivisor = 10;
 
     /// <summary>
-    /// The minimum reserve. Low disk space triggers a compaction only when there is much history, so the reserve must be able to hold that
-    /// history.
+    /// The minimum size of that reserve. MVCC history is compacted for lack of disk space only once it is large, so the reserve must be
+    /// able to hold that much history.
     /// </summary>
     private const long MinReservedDiskBytes = 48 << 20;
 
     private const int MaxKeys = SpaceAlarms.MaxKeys / 10 * 9;
 
     /// <summary>
-    /// The percentage of each quota up to which deleted events are retained as copies for projections (event readers) that have not read
-    /// them yet. It is slightly higher than <see cref="LiveDataPercent"/>, so that projections that keep up do not block deletes in a full
-    /// journal.
+    /// When an event is deleted before a projection (a reader that builds a read model) has read it, the store keeps a copy for that
+    /// projection. Such copies may fill each quota up to this percentage. It is slightly above <see cref="LiveDataPercent"/>, so that a
+    /// full journal still has space for the few copies that a delete needs.
     /// </summary>
     private const int CopiesPercent = LiveDataPercent + 2;
 
@@ -82,7 +85,7 @@ internal sealed class PersistenceQuota(BackgroundTaskContext context, DiskLimits
     }
 
     /// <summary>
-    /// Adds to a journal change the number of bytes that it may use for copies of deleted events that projections have not read yet. The
+    /// Writes into a journal command how many bytes it may use for copies of deleted events (see <see cref="CopiesPercent"/>). The
     /// available space is divided among the commands that are not applied yet.
     /// </summary>
     public ReadOnlyMemory<byte> Stamp(ReadOnlyMemory<byte> command)
@@ -125,7 +128,7 @@ internal sealed class PersistenceQuota(BackgroundTaskContext context, DiskLimits
         var reservedBytes = ReservedDiskBytes;
         if (context.State.FootprintBytes - index.Sizes.History.Sum >= disks.LimitBytes - reservedBytes) return Cause.Disk;
 
-        // The journal's own MVCC history must not use up the whole reserve.
+        // The live data fits. Together with its MVCC history, it must still leave a quarter of the reserve free.
         return disks.FootprintBytes >= disks.LimitBytes - (reservedBytes / 4) ? Cause.DiskWithHistory : Cause.None;
     }
 
@@ -174,8 +177,8 @@ internal sealed class PersistenceQuota(BackgroundTaskContext context, DiskLimits
     }
 
     /// <summary>
-    /// Whether a put adds data to a journal. A put that shortens a value does not count, because earlier releases delete part of a record
-    /// in this way.
+    /// Whether a put adds data to a journal. A put that shortens a value does not count, because clients of earlier releases delete some of
+    /// the events in a record by rewriting the record without them.
     /// </summary>
     private static bool PutGrowsJournal(ReadOnlyMemory<byte> request, IKeyReader index) =>
         PutFields.Read(request, out var put) is null && put.Key.Span.StartsWith(CompactionWatermark.JournalRoot)

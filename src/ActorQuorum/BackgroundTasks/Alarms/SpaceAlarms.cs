@@ -63,8 +63,9 @@ internal sealed class SpaceAlarms(BackgroundTaskContext context) : IBackgroundTa
     private bool IsQuotaReached => ReachedQuota is not null;
 
     /// <summary>
-    /// The limit that this node's store has reached, or null. Keys that the newest revision has deleted (<c>PinnedBytes</c>) do not count,
-    /// because only a further write allows them to be compacted.
+    /// The first limit that this node's store has reached (the memory quota, the disk quota or the disk's size), or null. Keys that the
+    /// newest revision has deleted (<c>PinnedBytes</c>) do not count, because they can be compacted only after one more write, which they
+    /// must not block.
     /// </summary>
     private Shortage? ReachedQuota =>
         context.State is var state && state.SizeBytes - state.PinnedBytes >= state.QuotaBytes ? Shortage.MemoryQuota
@@ -83,7 +84,7 @@ internal sealed class SpaceAlarms(BackgroundTaskContext context) : IBackgroundTa
         _limits.Update();
         Journals.Update();
 
-        // Ignore a brief shortage, because a compaction may resolve it.
+        // Report a quota only if it is reached in two consecutive checks, and no compaction is about to free space.
         var isQuotaReached = IsQuotaReached && !IsFreeingMemory;
         ReportShortage(isQuotaReached && _wasQuotaReached);
         _wasQuotaReached = isQuotaReached;
@@ -121,12 +122,16 @@ internal sealed class SpaceAlarms(BackgroundTaskContext context) : IBackgroundTa
         var isLimitReached = _limits.IsReached;
         if (HasSpace && !IsQuotaReached && !isLimitReached) return _limits.Reserve(request.Payload);
 
-        // Space is short from here on. Admit commands that free space.
+        // Space is short from here on. Admit a command that needs no space in the store, such as a delete, as long as its log entry fits on
+        // the disk.
         if (disk != DiskSpace.VeryLow && FitsReserve(request.Payload.Length) && !RequestCost.NeedsSpace(request.Payload))
             return state.View is { Index.HasFiles: true, Level: < FeatureLevel.BoundedSteps } ? AdmitDelete(request.Payload) : null;
 
         if (disk != DiskSpace.Enough && WouldSuccessorAccept(request.Payload)) return s_awaitsSuccessor;
         FollowerRecovery.OnWriteRejected();
+
+        // Name the first cause that applies: this node's disk, its quotas, the cluster's disk limit, another member's shortage, or an
+        // alarm.
         var reason = disk != DiskSpace.Enough
                 ? $"the leader's disk is nearly full; free some space on {_replica.Name}, and writes will resume automatically"
             : ReachedQuota == Shortage.MemoryQuota
@@ -139,24 +144,27 @@ internal sealed class SpaceAlarms(BackgroundTaskContext context) : IBackgroundTa
             : _shortages.Count > 0 ? $"the NOSPACE alarm is active, because {Describe(_shortages.Keys.First())}"
             : "the NOSPACE alarm is active; free space on the disks of the affected members, or delete keys and compact";
 
-        // The node's own background maintenance can briefly use the last free space, so let the command wait.
+        // The disk is too full even for a delete. If no other application's files are to blame, the node's own maintenance is using the
+        // space briefly, so let the command wait.
         if (disk == DiskSpace.VeryLow && _replica.Disk is { HasForeignFiles: false } && !RequestCost.NeedsSpace(request.Payload))
             return new(QuorumError.NoSpace, reason, CanWait: true);
 
-        // If only a quota or the disk limit is in the way, wait while a compaction is freeing space.
+        // Let the command wait only if the disks have space and no alarm is active, so that only a quota or the disk limit is in the way,
+        // and if a compaction is freeing space. Otherwise reject it.
         return new(QuorumError.NoSpace, reason, CanWait: HasSpace && (IsFreeingMemory || !(IsQuotaReached || isLimitReached)));
     }
 
     /// <summary>
-    /// Whether another leader could accept the command. A put needs a majority with free space, but a delete needs free space only on the
-    /// leader.
+    /// Whether another member could accept the command as the leader. A put needs a majority with free space, but a delete needs only one
+    /// healthy voter to take over.
     /// </summary>
     private bool WouldSuccessorAccept(ReadOnlyMemory<byte> command) => _replica.IsFullAndDispensable(_replica.Self)
         || (!RequestCost.NeedsSpace(command) && _replica.GetVoters().Any(voter => voter != _replica.Self && _replica.IsHealthy(voter)));
 
     /// <summary>
-    /// Whether a command fits into the disk reserve (<c>storage.reserve</c>). A delete can be as long as its key. From
-    /// <see cref="FeatureLevel.BoundedSteps"/> on, deletes are throttled, so they may use half of the reserve.
+    /// Whether a command's log entry fits into the disk reserve (<c>storage.reserve</c>). Even a delete can be large, because it contains
+    /// its key. A large command may use half of the reserve, but only from <see cref="FeatureLevel.BoundedSteps"/> on, where deletes are
+    /// throttled.
     /// </summary>
     private bool FitsReserve(int commandBytes)
     {
@@ -167,8 +175,8 @@ internal sealed class SpaceAlarms(BackgroundTaskContext context) : IBackgroundTa
     }
 
     /// <summary>
-    /// Rejects a huge range delete whose tombstones would not fit on the disk. Before <see cref="FeatureLevel.BoundedSteps"/>, each member
-    /// writes a tombstone for every deleted key to an SSTable.
+    /// Returns a rejection for a huge range delete whose tombstones would not fit on the disk, and otherwise null. It is needed only before
+    /// <see cref="FeatureLevel.BoundedSteps"/>, where each member writes a tombstone for every deleted key to an SSTable.
     /// </summary>
     private Hold? AdmitDelete(ReadOnlyMemory<byte> command)
     {

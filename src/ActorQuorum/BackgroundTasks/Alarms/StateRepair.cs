@@ -36,8 +36,8 @@ internal sealed class StateRepair(BackgroundTaskContext context) : IBackgroundTa
     private static readonly TimeSpan s_pollPeriod = TimeSpan.FromMilliseconds(100);
 
     /// <summary>
-    /// How long a member's poll response stays valid. It is also the delay before a repair, in which the other members can discover that
-    /// they all differ.
+    /// How long a member's poll response stays valid. It is also the delay before a repair, which gives the other members time to find out
+    /// whether they differ from each other too.
     /// </summary>
     private static readonly TimeSpan s_responseLifetime = TimeSpan.FromSeconds(2);
 
@@ -117,8 +117,8 @@ internal sealed class StateRepair(BackgroundTaskContext context) : IBackgroundTa
     public Hold? Admit(Request request) => request.Kind == RequestKind.Command ? FindRejection(_replica, request) : null;
 
     /// <summary>
-    /// Returns the rejection for a request on a diverged node, or null. The alarm query (the second byte of a payload is its kind) is still
-    /// served, because logins and membership changes send it.
+    /// Returns the rejection for a request on a diverged node, or null. The query for alarms is still served, because logins and membership
+    /// changes send it. (The second byte of a payload is the request's kind.)
     /// </summary>
     public static Hold? FindRejection(Replica replica, Request request) =>
         replica.IsDivergent && request.Payload.Span is not [_, (byte)CommandKind.Alarm, ..]
@@ -134,7 +134,8 @@ internal sealed class StateRepair(BackgroundTaskContext context) : IBackgroundTa
         var leader = context.Core.Leader;
         if (members.Members.IsEmpty) return;
 
-        // Members of an older release cannot be polled, so trust their leader, whose responses clients have already seen.
+        // A leader of an older release cannot be polled, so no majority can be established. Trust that leader, because clients have already
+        // seen its responses.
         if (_revisions.IsInDoubt && _replica.HasOlderLeader) Repair();
 
         // AgreesWith returns null for a member whose revision is not known.
@@ -142,8 +143,8 @@ internal sealed class StateRepair(BackgroundTaskContext context) : IBackgroundTa
         var mayBeRight = _outvotedAt is null && members.IsQuorum(member => _revisions.AgreesWith(member) != false);
         var isConfirmed = members.IsQuorum(member => member == _replica.Self || _revisions.AgreesWith(member) == true);
 
-        // Contradicting the leader is enough to stop serving, because the problem that this node then reports is the leader's only way to
-        // learn that it may be wrong itself.
+        // Stop serving (IsInDoubt) if no majority can agree with this node, or if it contradicts the leader. The leader may be the one that
+        // is wrong, but it finds out only when this node reports the problem.
         var contradictsLeader = IsServing(leader) && _revisions.AgreesWith(leader) == false;
         if (!mayBeRight || contradictsLeader) _revisions.IsInDoubt = true;
         else if (isConfirmed) _revisions.IsInDoubt = false;

@@ -17,8 +17,8 @@ namespace ActorQuorum.BackgroundTasks.Compaction;
 internal sealed class AutoCompaction(BackgroundTaskContext context) : IBackgroundTask
 {
     /// <summary>
-    /// A superseded journal key is compacted early once the store has grown by this many keys, so that it is usually removed before it is
-    /// flushed to an SSTable.
+    /// Old versions of journal keys are compacted early once the store has grown by this many keys, so that they are usually removed before
+    /// the memtable is flushed to an SSTable.
     /// </summary>
     private const int MaxNewerKeys = 10_000;
 
@@ -34,8 +34,9 @@ internal sealed class AutoCompaction(BackgroundTaskContext context) : IBackgroun
     private (long Revision, TimeSpan SeenAt, int Keys) _pendingJournalChange;
 
     /// <summary>
-    /// The revision up to which history must be compacted to free space, or zero. A leader whose disk is filled by other applications'
-    /// files returns zero, because it is about to transfer its leadership and must not discard the whole cluster's history.
+    /// The revision up to which history must be compacted to free space, or zero. It is also zero if other applications' files have filled
+    /// this node's disk and another voter has space. The leader is then about to transfer its leadership, and should not discard the whole
+    /// cluster's history for a local problem.
     /// </summary>
     private long RevisionToFreeSpace =>
         context.Replica.Disk is { HasForeignFiles: true, IsNearReserve: true } && context.Replica.GetVoters()
@@ -59,13 +60,15 @@ internal sealed class AutoCompaction(BackgroundTaskContext context) : IBackgroun
     }
 
     /// <summary>
-    /// Frees the keys of a large delete that happened exactly at the compacted revision. They normally stay on disk because a watch can
-    /// start at that revision, but must go if puts are rejected or their tombstones do not fit. A client cannot free them, because it
-    /// cannot compact beyond the newest revision.
+    /// Frees the keys of a large delete that happened exactly at the compacted revision. A compaction at revision R keeps the changes of R
+    /// itself, because a watch can still start there. If R is the newest revision, no client can compact further, so this method proposes a
+    /// special command. It does so only if puts are rejected, or if the delete's tombstones do not fit on the disk.
     /// </summary>
     private void CompactPastLargeDelete(KeyValueView view)
     {
         var isLowOnSpace = view.Alarms.HasNoSpace || context.Replica.Disk is { IsAtLimit: true };
+
+        // Both properties hold the revision of such a delete, or zero. The second is set only if its tombstones do not fit.
         var revision = isLowOnSpace ? context.Replica.View.CompactedLargeDelete : context.Replica.View.UnmergeableDelete;
         if (view.Compacted <= 0 || view.Compacted != revision || !_proposer.IsReady) return;
         _proposer.Send(Command.Encode(CommandKind.CompactPast, new CompactionRequest { Revision = view.Compacted }, Caller.Process));

@@ -30,8 +30,9 @@ internal sealed class DeduplicationExpiry(BackgroundTaskContext context) : IBack
             (sessionSample < 0 ? 0 : _samples[sessionSample].Index, keySample < 0 ? 0 : _samples[keySample].Index);
         _samples.RemoveRange(0, Math.Max(0, Math.Min(sessionSample, keySample)));
 
-        // Propose also when the records have changed since the last command, because the command checkpoints their checksum, which the
-        // corruption check compares between members. An idle cluster proposes nothing once everything has expired.
+        // Propose the command if a session or a key has expired, or if the records have changed since the last command. The command also
+        // saves a checkpoint of the records' checksum, which the corruption check compares between members. An idle cluster proposes
+        // nothing once everything has expired.
         var writes = context.State.View.Writes;
         var isDue = writes.Checksum != writes.CheckpointChecksum
             || (writes.OldestSessionUse > 0 && writes.OldestSessionUse <= sessionsUpTo)

@@ -6,9 +6,9 @@ using ActorQuorum.StateMachine.Mvcc;
 namespace ActorQuorum.BackgroundTasks.Journals;
 
 /// <summary>
-/// The background task that keeps duplicates of already applied Akka.Persistence journal writes out of the leader's log. A duplicate would
-/// change no key, but its log entry would put the data of a purged persistence ID back on disk. The duplicate is held here, and the request
-/// router then responds with the original write's result.
+/// The background task that keeps retries of already applied Akka.Persistence journal writes out of the leader's log. Such a duplicate
+/// would change no key, but its log entry contains the events. If they have been purged (erased from all files) in the meantime, the entry
+/// would put them back on disk. The duplicate is therefore held here, and the request router responds with the original write's result.
 /// </summary>
 internal sealed class DuplicateJournalWriteFilter(BackgroundTaskContext context) : IBackgroundTask
 {

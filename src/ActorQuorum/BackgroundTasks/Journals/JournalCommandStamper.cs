@@ -21,8 +21,8 @@ internal sealed class JournalCommandStamper(BackgroundTaskContext context, Persi
     private static readonly TimeSpan s_minPurgeInterval = TimeSpan.FromMinutes(5);
 
     /// <summary>
-    /// The minimum interval between progress polls. A waiting purge can be stamped again after each reply, so without a limit the polls
-    /// would multiply.
+    /// The minimum interval between polls for the members' progress. Each reply can cause a waiting purge command to be stamped again,
+    /// which polls again, so without a limit the polls would multiply.
     /// </summary>
     private static readonly TimeSpan s_minPollInterval = TimeSpan.FromMilliseconds(10);
 
@@ -33,8 +33,8 @@ internal sealed class JournalCommandStamper(BackgroundTaskContext context, Persi
     private (TimeSpan BegunAt, long Revision)? _lastUserPurge;
 
     /// <summary>
-    /// Rate-limits purges by users other than root. A purge up to a revision that the last admitted purge already covers is always
-    /// admitted, so all purges that had to wait pass together.
+    /// Rate-limits purges by users other than root. Returns null to admit the request. A purge is always admitted if the last admitted one
+    /// already covers its revision, because it causes no further work.
     /// </summary>
     public Hold? Admit(Request request)
     {

@@ -31,7 +31,8 @@ internal sealed class LeaseCheckpointer
     }
 
     /// <summary>
-    /// Queues the erasure of a lease's checkpoint. A waiting keep-alive repeats this call, so a rejected command is retried.
+    /// Queues the erasure of a renewed lease's checkpoint. The keep-alive waits for the erasure and repeats this call meanwhile, so the
+    /// erasure is retried if its command is rejected.
     /// </summary>
     public void Erase(long id) => _renewed.Add(id);
 
@@ -59,14 +60,16 @@ internal sealed class LeaseCheckpointer
         // A remaining time of zero erases the lease's checkpoint.
         var times = _proposed = [.. _renewed.Take(LeasesPerCommand).Select(id => new LeaseTime(id, 0))];
 
-        // One command never erases and writes the checkpoint of the same lease, because a keep-alive could be acknowledged between the two
-        // changes.
+        // A command contains either erasures or new checkpoints, never both. If it erased and rewrote the checkpoint of one lease, a
+        // keep-alive could be acknowledged after the erasure, and then be undone by the new checkpoint.
         if (times.Count > 0) _renewed.ExceptWith(times.Select(time => time.Id));
         else AddIdleCheckpoints(clock, times, now);
         return times.Count > 0 ? LeaseRequests.RecordTimes(times) : default(ReadOnlyMemory<byte>?);
     }
 
-    /// <summary>Cancels the checkpoints of the last command, which was rejected, so that keep-alives do not wait for it.</summary>
+    /// <summary>
+    /// Cancels the checkpoints of the last command, which was rejected, so that keep-alives do not wait for those checkpoints to be erased.
+    /// </summary>
     public void OnRejected(LeaseClock clock)
     {
         foreach (var time in _proposed) clock.CancelRecording(time.Id);

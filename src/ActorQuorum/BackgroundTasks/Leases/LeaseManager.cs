@@ -80,7 +80,10 @@ internal sealed class LeaseManager(BackgroundTaskContext context, Func<bool> has
         }
     }
 
-    /// <summary>Applies a keep-alive before leadership is confirmed, so that the lease does not expire during the confirmation.</summary>
+    /// <summary>
+    /// Returns null to admit a request, or a hold that makes it wait for the log. A keep-alive already renews its lease here, before the
+    /// leadership is confirmed, so that the lease does not expire during the confirmation.
+    /// </summary>
     public Hold? Admit(Request request)
     {
         if (!context.IsLeading) return null;
@@ -88,11 +91,13 @@ internal sealed class LeaseManager(BackgroundTaskContext context, Func<bool> has
         if (!AreTimersRunning) return s_waitForLog;
         if (ReadId(request, out var kind) is not { } id) return null;
 
-        // A routine keep-alive is confirmed by the next regular heartbeat, instead of causing an extra one.
+        // With many leases, a keep-alive that arrives on its usual schedule is "routine": it waits for the next regular heartbeat to
+        // confirm the leadership, instead of causing an extra one.
         request.IsRoutine = kind == CommandKind.LeaseKeepAlive && _leases.Count >= context.Replica.Options.Limits.ManyLeases
             && _leases.IsRenewalRegular(id, context.Now);
 
-        // Wait while the lease's expiry is in the log (Expiring), or until its checkpoint has been erased (Recorded).
+        // Wait while the lease's expiry is in the log (Expiring). Also wait while the log has a checkpoint of its remaining time
+        // (Recorded), because a new leader would resume from that checkpoint and lose the renewal.
         return RenewOrFind(kind, id, out _, out _) is LeaseState.Expiring or LeaseState.Recorded ? s_waitForLog : null;
     }
 

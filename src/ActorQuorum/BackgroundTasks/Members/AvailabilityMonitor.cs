@@ -38,7 +38,8 @@ internal sealed class AvailabilityMonitor(BackgroundTaskContext context) : IBack
     {
         if (!context.Core.Leader.IsNone) _leaderSeenAt = context.Now;
 
-        // While any problem is published, check on every tick: scripts wait for a cause to end, and then expect its problem to be gone.
+        // Check once a second, but on every tick during startup and while any problem is published, so that a problem disappears as soon as
+        // its cause has ended.
         if (context.Now < _nextCheck && IsPastGracePeriod && _problems.Published.Count == 0) return;
         _nextCheck = context.Now + s_period;
         var leaderlessTime = context.Now - _leaderSeenAt;
@@ -56,7 +57,9 @@ internal sealed class AvailabilityMonitor(BackgroundTaskContext context) : IBack
         if (message is ConfigurationInUse or PeerLost) _nextCheck = context.Now;
     }
 
-    /// <summary>Whether a member is connected, but has not sent any message. <c>Reaches</c> requires both.</summary>
+    /// <summary>
+    /// Whether a member is connected, but has not sent any message yet. (<c>Reaches</c> means that it is connected and has sent one.)
+    /// </summary>
     private bool IsSilent(MemberId member) => _replica.Peers.GetConnectionStatus(member).IsConnected && !_replica.Reaches(member);
 
     private bool ReportsRemoval(MemberInfo member) => _replica.View.IsRemovedBy(_replica.Peers.GetConnectionStatus(member.Id).Announcement);
@@ -137,8 +140,8 @@ internal sealed class AvailabilityMonitor(BackgroundTaskContext context) : IBack
     }
 
     /// <summary>
-    /// Reports a cluster that cannot tolerate another failure, except one with a single voter or at most two members, which is not expected
-    /// to.
+    /// Reports a cluster that cannot tolerate another failure. A cluster with a single voter, or with at most two members, never can, and
+    /// is not reported.
     /// </summary>
     private void CheckSpareVoters(bool mayReport)
     {

@@ -29,14 +29,15 @@ internal sealed class MemberAddressLogger(ILogger logger, NodeOptions options, M
             LogDialAddresses();
         }
 
-        // A joining node may replay a configuration from before it was added. A new cluster has not stored any address yet.
+        // There is nothing to compare if the configuration predates this node's joining, or if the cluster is new and has not stored any
+        // address yet.
         if (stored.Find(self) is null || stored.Members.All(member => member.Contact == MemberContact.Unknown)) return;
         var isFirst = !_hasCompared;
         _hasCompared = true;
         if (isFirst) LogNames(stored);
         string[] differences = [.. stored.Members.SelectMany(FindDifferences)];
 
-        // Later differences come from `aq member update`, so the operator expects them.
+        // Warn only about differences found at startup. Later ones come from `aq member update`, so the operator expects them.
         foreach (var difference in differences.Where(difference => !_differences.Contains(difference)))
             logger.Log(isFirst ? LogLevel.Warning : LogLevel.Information, "{Difference}", difference);
         if (differences.Length == 0 && _differences.Count > 0)
@@ -75,7 +76,8 @@ internal sealed class MemberAddressLogger(ILogger logger, NodeOptions options, M
 
     private void LogNames(Membership stored)
     {
-        // The configuration of a node that joined needs to list only that node.
+        // An initial member's file should list all members, so a missing name is a difference. The file of a node that joined later may
+        // list only that node.
         var isInitialMember = options.Members.Count == view.FirstMembers.Count
             && options.Members.All(member => view.FirstMembers.Any(first => first.Name == member.Name));
         var names = stored.Members.Select(view.ToMemberInfo).Select(member => member.Name.Length > 0 ? member.Name : member.PeerAddress)
@@ -105,7 +107,10 @@ internal sealed class MemberAddressLogger(ILogger logger, NodeOptions options, M
             + "(docs/operate/move-members.md). Otherwise, correct the configuration";
     }
 
-    /// <summary>A wildcard only says where the node listens, and a port mapping may lie between it and the stored address.</summary>
+    /// <summary>
+    /// Returns whether two addresses are known to differ. A configured wildcard never differs, because it only says where the node listens,
+    /// and the stored address may reach it through a port mapping.
+    /// </summary>
     private static bool Differs(string configured, string stored) =>
         configured.Length > 0 && stored.Length > 0 && !HostAndPort.IsWildcard(configured) && !HostAndPort.Matches(configured, stored);
 }

@@ -91,8 +91,8 @@ internal sealed class MemberStatusPoller(BackgroundTaskContext context) : IBackg
         if (!reply.Summary.Problems.IsEmpty) _reportedAt[from] = context.Now;
         _replica.View.Problems.SetReported(from, [.. reply.Summary.Problems.Select(problem => problem with { Member = from })]);
 
-        // Measure this node's disk too, because the same application may have filled both. The sender must learn that before it sends its
-        // clients here.
+        // The sender's disk is full, so measure this node's disk too: the two may share a disk, or be filled by the same application. If
+        // this one is also full, the sender must learn that before it sends its clients here.
         if (reply.Summary.Problems.Any(problem => problem.Is(ProblemKind.DiskFull))) context.Tell(new MeasureSpace());
     }
 

@@ -20,7 +20,8 @@ namespace ActorQuorum.BackgroundTasks.Members;
 internal sealed class UnhealthyMemberDrainer(BackgroundTaskContext context) : IBackgroundTask
 {
     /// <summary>
-    /// How long a member must be unhealthy before it acts. If all members have the same fault, they have detected and reported it by then.
+    /// How long a member must be unhealthy before it transfers leadership or is drained. If the other members have the same fault, they
+    /// have reported it by then, so that work is not moved to them in vain.
     /// </summary>
     private static readonly TimeSpan s_delay = TimeSpan.FromSeconds(1.5);
 
@@ -42,14 +43,15 @@ internal sealed class UnhealthyMemberDrainer(BackgroundTaskContext context) : IB
         var isDue = context.Now - _unhealthySince >= s_delay;
         if (isDue) TryTransferLeadership(_replica.IsHealthy);
 
-        // A leader with little free space rejects journal events and compacts the history early, whereas as a follower it does no harm.
+        // Also transfer leadership if this leader is merely low on disk space. As the leader it would reject journal events and compact the
+        // whole cluster's history early, whereas as a follower it does no harm.
         _lowOnSpaceSince = _replica.Disk is { IsNearReserve: true } ? _lowOnSpaceSince ?? context.Now : null;
         if (context.Now - _lowOnSpaceSince >= s_delay) TryTransferLeadership(_replica.IsPeerWithFreeSpace);
 
         var shouldDrain = isDue && (_replica.HasHealthyQuorumWithout(_replica.Self)
             || (problems.All.Any(problem => problem.Kind.MakesStale()) && _replica.CanOthersServe()));
 
-        // Withdrawn is the problem that marks a drained member.
+        // A member that is drained (it has the problem Withdrawn) stays drained after the cause has ended, until it has caught up.
         var isCatchingUp = !shouldDrain && problems.Find(ProblemKind.Withdrawn) is not null && _replica.CanOthersServe() && !HasCaughtUp();
         if (!isCatchingUp) _probe = null;
         if (shouldDrain || isCatchingUp) problems.Set(Describe(cause));
@@ -57,14 +59,14 @@ internal sealed class UnhealthyMemberDrainer(BackgroundTaskContext context) : IB
     }
 
     /// <summary>
-    /// An application that embeds this node cannot fail over to another member, so its writes are rejected only if this node could not
-    /// complete them.
+    /// Rejects this node's own callers' writes while the node is stuck and could not complete them. Being drained is not enough for a
+    /// rejection, because an application that embeds this node cannot fail over to another member.
     /// </summary>
     public Hold? Admit(Request request)
     {
         if (request is not { Kind: RequestKind.Command, IsForwarded: false } || _replica.ExplainWhyStuck() is not { } reason) return null;
 
-        // The caller can also be a remote client whose call was in flight, and this error makes it fail over.
+        // NoLeader makes a remote client, whose call was already in flight, fail over to another member.
         return new(QuorumError.NoLeader, reason, CanWait: false);
     }
 

@@ -40,16 +40,18 @@ internal sealed class FeatureLevelRollout(BackgroundTaskContext context) : IBack
     }
 
     /// <summary>
-    /// Holds a command that needs a higher feature level. Checking the applied level is enough, because its entry is committed and precedes
-    /// every later entry.
+    /// Returns null to admit a request, or a hold (the reason to delay or reject it) for a command that needs a higher feature level.
+    /// Checking the applied level is enough, because the entry that raised it is committed, so every member applies that entry before the
+    /// command.
     /// </summary>
     public Hold? Admit(Request request)
     {
         if (IsComplete || request.Kind != RequestKind.Command || _replica.View.IsDetached) return null;
         var needed = _commands.GetLevel(request.Payload);
 
-        // Admit the command that discards lost values (corrupt on every member) as soon as the level entry precedes it in the leader's log.
-        // Waiting for that entry to be applied would deadlock, because a lost value blocks the state machine.
+        // A command that discards lost values (corrupt on every member) cannot wait for the level to be applied, because a lost value
+        // blocks the state machine until that very command arrives. Admit it as soon as all members support its level and the leader has
+        // proposed the level entry. A follower just forwards it.
         var isLevelEntryProposed = !context.IsLeading || (_proposed.Term == context.Core.Term && _proposed.Level >= needed);
         if (DiscardValuesCommand.Is(request.Payload.Span) && isLevelEntryProposed
             && context.MemberIds.All(id => _replica.GetSupportedLevel(id) >= needed))
@@ -60,11 +62,13 @@ internal sealed class FeatureLevelRollout(BackgroundTaskContext context) : IBack
         return Command.IsForJournal((CommandKind)request.Payload.Span[1]) ? HoldAppend(needed) : CreateHold(needed);
     }
 
-    /// <summary>
-    /// Delays or rejects a journal append that needs a higher level. After a rejection the journal falls back to a plain transaction, so
-    /// the append is rejected at once if a member is down. A node that has not caught up waits instead, because its level may be stale and
-    /// only an append gets fresh offsets after a restore.
-    /// </summary>
+    /// <summary>Delays or rejects an Akka.Persistence append command that needs a higher level.</summary>
+    /// <remarks>
+    /// After a rejection, the journal writes the events with a plain transaction instead, so the append is rejected at once if a member is
+    /// too old or down. But that fallback is not safe just after a restore, where it could reuse event offsets that readers saw before the
+    /// restore. A node whose level may be stale therefore does not reject: a follower forwards the append to a leader that supports it, and
+    /// a new leader waits until it has applied its log.
+    /// </remarks>
     private Hold? HoldAppend(int needed)
     {
         var hold = CreateHold(needed);
@@ -96,8 +100,9 @@ internal sealed class FeatureLevelRollout(BackgroundTaskContext context) : IBack
         if (!context.IsLeading || IsComplete) return;
         var level = _commands.SupportedLevel;
 
-        // Stay below the Outcomes level until the log is replayed: if replaying a processor command stops the node, the previous release
-        // must still be able to open the log.
+        // If the log has commands for processors (user-defined command handlers), stay below the Outcomes level, which changes how they are
+        // logged, until the log is replayed. The replay stops the node if a handler has changed. The operator must then go back to the
+        // previous release, which cannot open a log with that level.
         if (_replica.Storage.LastProcessIndex > 0 && !context.IsCaughtUp) level = Math.Min(level, FeatureLevel.Outcomes - 1);
         foreach (var member in context.MemberIds)
         {
@@ -107,7 +112,8 @@ internal sealed class FeatureLevelRollout(BackgroundTaskContext context) : IBack
             level = Math.Min(level, supported ?? FeatureLevel.Initial);
         }
 
-        // A leader that has just restarted may repeat an entry that it has not applied yet. The second entry has no effect.
+        // Propose each level once per term. A leader that has just restarted may still propose a level that is in its log but not applied
+        // yet, which is harmless.
         if (level <= Level || (_proposed.Term == context.Core.Term && _proposed.Level >= level)) return;
         _proposed = (context.Core.Term, level);
         context.Propose(FeatureLevel.Encode(level), isRejected => _proposed = isRejected ? default : _proposed, EntryKind.FeatureLevel);

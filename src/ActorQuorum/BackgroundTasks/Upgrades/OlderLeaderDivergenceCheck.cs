@@ -66,6 +66,9 @@ internal sealed class OlderLeaderDivergenceCheck(BackgroundTaskContext context) 
         try
         {
             using var reads = DiskReads.Forbid(true);
+
+            // A version that is missing here is a difference, unless a compaction may just have removed it. Otherwise compare revision and
+            // value.
             return !view.Index.TryFind(leaderKeyValue.Key.Span, leaderKeyValue.ModRevision, out var own)
                 ? !view.WasCompactedSince
                 : own.Newest.ModRevision != leaderKeyValue.ModRevision || !own.Newest.Value.Span.SequenceEqual(leaderKeyValue.Value.Span);
@@ -98,7 +101,7 @@ internal sealed class OlderLeaderDivergenceCheck(BackgroundTaskContext context) 
         }
         catch (ValueUnavailableException)
         {
-            // An actor must not wait for the disk. The revision is still compared.
+            // Leave out the keys that would need a disk read, because an actor must not wait for the disk. The revision is still compared.
         }
 
         return query;

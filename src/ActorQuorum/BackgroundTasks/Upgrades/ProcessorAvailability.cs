@@ -52,8 +52,8 @@ internal sealed class ProcessorAvailability(
     }
 
     /// <summary>
-    /// Called when this node becomes the leader. Commands that were waiting for a leader arrive before any heartbeat reply, so
-    /// all connected members count as reachable for one election timeout.
+    /// Starts polling when this node becomes the leader. All connected members count as reachable for the first election timeout, because
+    /// commands that were waiting for a leader arrive before any member has responded to a heartbeat.
     /// </summary>
     public void Begin(IEnumerable<MemberId> others, TimeSpan now)
     {

@@ -12,8 +12,9 @@ namespace ActorQuorum.BackgroundTasks.Upgrades;
 /// if every reachable member has that processor, and each member responds to the leader's polls with its list.
 /// </summary>
 /// <remarks>
-/// Below <see cref="FeatureLevel.Outcomes"/>, every member executes the handler itself. If a member's results have diverged from those of
-/// an older leader, it reports no processors, so that processor commands are rejected until the upgrade is complete.
+/// From <see cref="FeatureLevel.Outcomes"/> on, the leader runs a handler and replicates its result. Below that level, every member runs
+/// the handler itself, so a handler that changes during the upgrade makes the members diverge. A member that detects this reports an empty
+/// list, which makes the older leader reject processor commands until the upgrade is complete.
 /// </remarks>
 internal sealed class ProcessorRollout(BackgroundTaskContext context) : IBackgroundTask
 {
@@ -61,7 +62,10 @@ internal sealed class ProcessorRollout(BackgroundTaskContext context) : IBackgro
         }
     }
 
-    /// <summary>A command waits until every member has reported its processors.</summary>
+    /// <summary>
+    /// Returns null to admit a request. A processor command waits until every reachable member has reported its processors, and is rejected
+    /// if one of them lacks the processor.
+    /// </summary>
     public Hold? Admit(Request request)
     {
         if (request.Processor is not { } processor) return null;

@@ -60,6 +60,8 @@ internal sealed partial class HoconResolver
         if (outline is null) return null;
         if (outline is ScalarOutline scalar) return scalar.Value;
 
+        // Detect a value that contains itself, as in a = { b = ${a} }: the same substitution is then met again while its result is
+        // completed.
         var computedValues = assignments.Skip(from).Select(a => a.Value).Where(IsComputed).ToList();
         foreach (var computed in computedValues)
         {

@@ -47,7 +47,8 @@ internal static class AkkaSection
             if (fullPath == "akka.remote.dot-netty" || (path is [_, "remote", "socket", ..] && !known.Contains(key)))
                 warnings.Add($"{field.KeyOrigin}: {fullPath} has no effect. NodeSystem.conf lists the keys of akka.remote.socket.");
 
-            // Sections that Akka does not define are skipped. Their keys are chosen by the user, for example actor paths and type names.
+            // Descend only into keys that Akka defines. Below an unknown key, the names are the user's own, for example actor paths and
+            // type names.
             if (known.Contains(key)) result.Fields[key] = field with { Value = CheckValue([.. path, key], field, warnings) };
             else ThrowIfMisspelled(path, key, field, known);
         }

@@ -6,8 +6,8 @@ namespace ActorQuorum.Configuration.Reading;
 /// </summary>
 /// <remarks>
 /// The configured directory is used unchanged if it is specific to this node: its path contains or depends on the name, or it already holds
-/// this node's data. Otherwise the name is appended, or replaces a last segment that is the node name in the file. For example, with <c>-n
-/// n2</c>, both <c>data</c> and <c>data/n1</c> (in n1's file) become <c>data/n2</c>.
+/// this node's data. Otherwise the name is appended, so with <c>-n n2</c>, <c>data</c> becomes <c>data/n2</c>. If the path ends in the node
+/// name that the file sets, that segment is replaced instead, so <c>data/n1</c> also becomes <c>data/n2</c>.
 /// </remarks>
 internal static class DataDirectoryResolver
 {

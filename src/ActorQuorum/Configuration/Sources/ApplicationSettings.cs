@@ -42,12 +42,13 @@ internal static class ApplicationSettings
         }
     }
 
-    /// <summary>
-    /// Unifies the letter case of a member's name in a path such as <c>actorquorum:cluster:members:N1:peer</c>. If one provider has
-    /// <c>N1</c> and another <c>n1</c>, the spelling of the merged <see cref="IConfiguration"/> wins, because existing cluster IDs were
-    /// computed from it. This applies only to members with the lower-case keys <c>peer</c> and <c>client</c>, since earlier releases
-    /// accepted no others.
-    /// </summary>
+    /// <summary>Unifies the letter case of a member's name in a path such as <c>actorquorum:cluster:members:N1:peer</c>.</summary>
+    /// <remarks>
+    /// If one provider has <c>N1</c> and another <c>n1</c>, this uses the spelling that the merged <see cref="IConfiguration"/> shows.
+    /// Earlier releases read that spelling, and the cluster ID is a hash of the names, so another spelling would change the ID of an
+    /// existing cluster. Only a member whose keys are exactly <c>peer</c> and <c>client</c> can come from such a release, so other members
+    /// are left unchanged.
+    /// </remarks>
     private static Setting WithMergedMemberName(IConfiguration root, Setting setting) =>
         setting.Path is [_, _, var members, var name, _] && KeyNames.AreSame(members, "members")
         && root.GetSection(ConfigurationPath.Combine(setting.Path.Take(3))).GetChildren()
@@ -57,8 +58,8 @@ internal static class ApplicationSettings
             : setting;
 
     /// <summary>
-    /// Reads a section, whose providers are not accessible. Upper-case keys are assumed to be environment variables, and override the
-    /// others.
+    /// Reads a section instead of a whole configuration. A section does not reveal its providers, so their order is guessed: keys such as
+    /// <c>DATA_DIR</c> are assumed to come from environment variables, and override the others.
     /// </summary>
     private static Setting[][] ReadSection(IConfiguration configuration)
     {

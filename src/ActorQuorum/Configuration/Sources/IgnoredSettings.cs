@@ -24,7 +24,8 @@ internal static class IgnoredSettings
         {
             if (name.StartsWith(EnvironmentSettings.Prefix, StringComparison.OrdinalIgnoreCase) || substituted.Contains(name)) continue;
 
-            // Do not match names of sections, because role scripts receive environment variables such as ACTORQUORUM_NODE.
+            // Match only the paths of values, not of sections. For example, ACTORQUORUM_NODE is not a misspelled setting: the node itself
+            // passes it to the scripts that it runs on role changes.
             var key = UnknownKeyCheck.Paths.FirstOrDefault(path => KeyNames.GetKnown([Root, .. path.Split('.')]).Count == 0
                 && KeyNames.AreSame(path.Replace('.', '_'), name[Root.Length..]));
             if (key is null) continue;

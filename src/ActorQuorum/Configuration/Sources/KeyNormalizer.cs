@@ -18,8 +18,9 @@ internal sealed class KeyNormalizer(bool keepsUpperCase)
 {
     private const string Root = ReferenceConfiguration.RootKey;
 
-    // The members of earlier sources, and those of files. A file's members are matched only from the next source on. Key and name differ if
-    // the member has a "name" field.
+    // The cluster members seen so far, so that a later source can refer to one with a different spelling. A file's members are collected
+    // separately, and become "earlier" only when the file ends, so that n1 and N1 in one file stay distinct. Key and Name differ if the
+    // member has a "name" field.
     private readonly List<(string Key, string Name)> _earlierMembers = [];
     private readonly List<(string Key, string Name)> _fileMembers = [];
 
@@ -39,8 +40,9 @@ internal sealed class KeyNormalizer(bool keepsUpperCase)
             {
                 var (name, value) = NormalizeKey([], key, assignment);
 
-                // In a file, keep the original root key too, because substitutions may refer to it. A similar key that contains no known
-                // settings belongs to the user, and is not normalized.
+                // A file may spell a root key differently, as in ActorQuorum. Keep that spelling too, because substitutions may refer to
+                // it. If the file also has the exact root key, and the similar section contains no known settings, that section is the
+                // user's own and is not merged.
                 var isNodeSetting = name == key || (value is ObjectNode section && (!isFile || !hasRoot || HasSettings(section)));
                 if (isFile && name != key) result.Assign([key], assignment.KeyOrigin, assignment.Value);
                 if (name == AkkaKeys.Root && !(isFile && key == name)) AddSocketSettings(assignment.KeyOrigin, value);
@@ -114,7 +116,7 @@ internal sealed class KeyNormalizer(bool keepsUpperCase)
         if (known.FirstOrDefault(name => KeyNames.AreSame(name, parts[0])) is { } found)
             return (found, parts is [_, var rest] ? Nest(rest, assignment.KeyOrigin, assignment.Value) : assignment.Value);
 
-        // Line 0 means a source without lines, such as an environment variable.
+        // Convert an unknown Akka key from an environment variable (which has line 0) to Akka's style, such as MY_KEY to my-key.
         var isAkkaVariable = path is [AkkaKeys.Root, ..] && assignment.KeyOrigin.Line == 0 && KeyNames.IsUpperCase(key);
         return (isAkkaVariable ? key.ToLowerInvariant().Replace('_', '-') : key, assignment.Value);
     }
@@ -129,6 +131,8 @@ internal sealed class KeyNormalizer(bool keepsUpperCase)
         if (separator > 0 && value is LiteralNode) (key, value) = (key[..separator], Nest(key[(separator + 1)..], value.Origin, value));
         var isEnvironmentVariable = !_isFile && KeyNames.IsUpperCase(key) && value is ObjectNode fields
             && fields.Fields.Keys.All(KeyNames.IsUpperCase);
+
+        // Prefer an earlier member: by exact name, then ignoring case, then as an environment variable would spell it (NODE_1 for node-1).
         var found = FindEarlier(name => name == key)
             ?? FindEarlier(name => key.Equals(name, StringComparison.OrdinalIgnoreCase))
             ?? FindEarlier(name => isEnvironmentVariable && key == name.ToUpperInvariant().Replace('-', '_').Replace('.', '_'))

@@ -81,8 +81,9 @@ internal sealed class MergedSettings
     public SettingsSection ToSection(HoconObject node) => new("", node, ReferenceConfiguration.Values, Start);
 
     /// <summary>
-    /// Rejects a misspelled root key, which would otherwise be ignored along with its settings. A similar key without settings is allowed
-    /// next to the correct one, because it may exist for substitutions.
+    /// Rejects a misspelled root key such as <c>actorqourum</c>, which would otherwise be ignored along with its settings. A similar key is
+    /// allowed if the file also has the correct one and the similar key contains no settings, because the user may have defined it for
+    /// substitutions.
     /// </summary>
     private static void CheckRootKeys(ObjectNode file)
     {
