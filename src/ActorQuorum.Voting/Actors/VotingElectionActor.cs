@@ -1,4 +1,3 @@
-using ActorQuorum.Actors;
 using ActorQuorum.Actors.Shared;
 using ActorQuorum.Core.Raft.Messages;
 using ActorQuorum.Core.Voting;

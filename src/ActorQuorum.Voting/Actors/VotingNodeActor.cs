@@ -1,4 +1,3 @@
-using ActorQuorum.Actors;
 using ActorQuorum.Actors.Shared;
 using ActorQuorum.Core.Voting;
 using ActorQuorum.Core.Voting.Members;

@@ -4,19 +4,6 @@ using Akka.Actor;
 
 namespace ActorQuorum.Actors;
 
-/// <summary>The messages of the <see cref="ClockActor"/>: timer events, and acknowledgements of the ticks that it has sent.</summary>
-internal enum ClockMessage
-{
-    TimerFired,
-
-    /// <summary>The timer has fired after skipping one or more events, because the node was idle.</summary>
-    TimerFiredAfterIdle,
-
-    ElectionTicked,
-
-    NodeTicked,
-}
-
 /// <summary>
 /// Turns timer events into ticks for the <see cref="ElectionActor"/> and the <see cref="NodeActor"/>, and for the storage and maintenance
 /// actors while they are busy.

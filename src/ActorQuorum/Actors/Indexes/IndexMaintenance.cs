@@ -11,8 +11,8 @@ namespace ActorQuorum.Actors.Indexes;
 /// <summary>
 /// Runs the background maintenance of the key index, which a large store keeps on disk as an LSM tree. It owns the components that merge,
 /// scrub, repair and delete the SSTables. The <see cref="MaintenanceActor"/> passes it repair messages from peers, and calls
-/// <see cref="Continue"/> after each batch of messages so that each component can start its next step (docs/internals/storage.md, "The key
-/// index").
+/// <see cref="Continue"/> after each batch of messages so that each component can start its next step (docs/internals/storage.md,
+/// "The key index").
 /// </summary>
 internal sealed class IndexMaintenance
 {

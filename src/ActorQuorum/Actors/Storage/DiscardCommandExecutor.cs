@@ -22,8 +22,8 @@ namespace ActorQuorum.Actors.Storage;
 /// <item>While entry 15 is uncommitted, a member does not apply entry 10.</item>
 /// <item>Once entry 15 is committed, the member rejects entry 10, and takes no snapshot until it has applied entry 15 too.</item>
 /// <item>A member that is at entries 10 to 14 without having rejected entry 10 in this process must therefore have applied it. That member
-/// has "missed" the command, and replaces its state with the leader's snapshot (docs/internals/storage.md, "Discarding lost
-/// values").</item>
+/// has "missed" the command, and replaces its state with the leader's snapshot (docs/internals/storage.md,
+/// "Discarding lost values").</item>
 /// </list>
 /// </remarks>
 internal sealed class DiscardCommandExecutor(ActorHost host, Replica replica, SnapshotTrigger snapshots)

@@ -15,8 +15,8 @@ namespace ActorQuorum.DataDirectories.EtcdSnapshots;
 
 /// <summary>
 /// Imports an etcd snapshot (a bbolt database followed by its SHA-256 hash), as <c>aq snapshot restore</c> does to migrate from etcd. It
-/// verifies the hash, and converts the keys, leases, users and roles to a <see cref="KeyValueStore"/> (docs/internals/formats.md, "A
-/// snapshot of etcd").
+/// verifies the hash, and converts the keys, leases, users and roles to a <see cref="KeyValueStore"/> (docs/internals/formats.md,
+/// "A snapshot of etcd").
 /// </summary>
 internal sealed class EtcdSnapshotReader
 {

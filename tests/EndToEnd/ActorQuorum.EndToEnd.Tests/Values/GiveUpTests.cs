@@ -4,7 +4,7 @@ using ActorQuorum.Platform;
 namespace ActorQuorum.EndToEnd.Tests.Values;
 
 /// <summary>Follows the advice that <c>aq</c> prints about lost values.</summary>
-public sealed class GiveUpTests
+public sealed class DiscardValuesTests
 {
     [Theory]
     [InlineData("recover")]

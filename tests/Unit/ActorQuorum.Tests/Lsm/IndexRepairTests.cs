@@ -2,7 +2,7 @@ using System.Text;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.StateMachine.Lsm.SortedRuns;
 using ActorQuorum.TestKit.Cluster;
-using static ActorQuorum.Tests.Lsm.DamagedCluster;
+using static ActorQuorum.Tests.Lsm.CorruptIndexCluster;
 
 namespace ActorQuorum.Tests.Lsm;
 
@@ -18,7 +18,7 @@ public sealed class IndexRepairTests
     [Trait("Length", "medium")]
     public void One_damaged_block_costs_about_its_own_keys()
     {
-        var fixture = new DamagedCluster(seed: 1);
+        var fixture = new CorruptIndexCluster(seed: 1);
 
         DamageKey(fixture.Leader, 150);
 
@@ -35,7 +35,7 @@ public sealed class IndexRepairTests
     [InlineData("leases")]
     public void A_sole_member_repairs_the_parts_of_a_file_that_its_keys_determine(string part)
     {
-        var fixture = new DamagedCluster(seed: 2, nodes: 1);
+        var fixture = new CorruptIndexCluster(seed: 2, nodes: 1);
         var keys = HashKeys(fixture.Leader);
         var file = GetLayers(fixture.Leader).Files.Last(file => file.HasLeases);
         var offset = part switch
@@ -59,7 +59,7 @@ public sealed class IndexRepairTests
     [Trait("Length", "long")]
     public void A_missing_file_is_replaced_without_a_snapshot(int seed)
     {
-        var fixture = new DamagedCluster(seed);
+        var fixture = new CorruptIndexCluster(seed);
         var node = fixture.Cluster["n2"];
         var path = GetPath(ChooseFile(fixture, node));
         fixture.Cluster.Crash(node);
@@ -79,7 +79,7 @@ public sealed class IndexRepairTests
     [Trait("Length", "long")]
     public void Several_damaged_places_of_one_member_are_repaired_without_a_snapshot(int seed)
     {
-        var fixture = new DamagedCluster(seed);
+        var fixture = new CorruptIndexCluster(seed);
         fixture.RevokeLease();
         fixture.Cluster.RunFor(TimeSpan.FromSeconds(1));
 
@@ -95,7 +95,7 @@ public sealed class IndexRepairTests
     [Trait("Length", "long")]
     public void Members_that_are_all_damaged_at_different_places_repair_each_other(int seed)
     {
-        var fixture = new DamagedCluster(seed);
+        var fixture = new CorruptIndexCluster(seed);
         var keys = HashKeys(fixture.Leader);
 
         for (var i = 0; i < 3; i++) DamageKey(fixture.Cluster.Nodes[i], (100 * i) + (10 * fixture.Random.Next(10)));
@@ -109,7 +109,7 @@ public sealed class IndexRepairTests
     [Trait("Length", "long")]
     public void A_range_comes_in_parts_if_each_other_member_lacks_some_of_it()
     {
-        var fixture = new DamagedCluster(seed: 1);
+        var fixture = new CorruptIndexCluster(seed: 1);
         var node = fixture.Cluster["n1"];
         var file = GetLayers(node).Files.MaxBy(file => ListUnchangedKeys(file).Count)!;
         var numbers = ListUnchangedKeys(file);
@@ -132,7 +132,7 @@ public sealed class IndexRepairTests
     [Trait("Length", "long")]
     public void Damage_under_a_removal_does_not_bring_its_keys_back(int seed)
     {
-        var fixture = new DamagedCluster(seed);
+        var fixture = new CorruptIndexCluster(seed);
         var node = fixture.Cluster["n2"];
         fixture.RevokeLease();
         fixture.Cluster.RunUntil(() => GetLayers(node).HasRangeTombstones, "the index has a removal");
@@ -150,7 +150,7 @@ public sealed class IndexRepairTests
     [Trait("Length", "long")]
     public void Damage_in_an_unfinished_merge_is_repaired(int seed)
     {
-        var fixture = new DamagedCluster(seed, rateBytes: 20_000);
+        var fixture = new CorruptIndexCluster(seed, rateBytes: 20_000);
         var node = fixture.Cluster["n2"];
         for (var i = 0; i < 500 && FindMerge() is null; i++) fixture.Change();
         var output = FindMerge().ShouldNotBeNull();
@@ -173,7 +173,7 @@ public sealed class IndexRepairTests
     [Trait("Length", "long")]
     public void Writes_a_compaction_and_a_crash_during_a_repair_do_no_harm(int seed)
     {
-        var fixture = new DamagedCluster(seed) { ReplyDelay = TimeSpan.FromMilliseconds(300) };
+        var fixture = new CorruptIndexCluster(seed) { ReplyDelay = TimeSpan.FromMilliseconds(300) };
         var node = fixture.Cluster.Nodes.First(node => node != fixture.Leader);
         DamageKey(node, 10 * fixture.Random.Next(30));
         fixture.Cluster.RunUntil(() => fixture.Replies > 0, "a range is on its way");
@@ -198,7 +198,7 @@ public sealed class IndexRepairTests
     [Trait("Length", "long")]
     public void A_repair_survives_a_second_fault_while_its_keys_are_in_flight(int seed)
     {
-        var fixture = new DamagedCluster(seed) { ReplyDelay = TimeSpan.FromMilliseconds(300) };
+        var fixture = new CorruptIndexCluster(seed) { ReplyDelay = TimeSpan.FromMilliseconds(300) };
         var node = fixture.Cluster["n2"];
         var donor = fixture.Cluster["n1"];
         var keys = HashKeys(fixture.Leader);
@@ -237,7 +237,7 @@ public sealed class IndexRepairTests
     [InlineData(3)]
     public void Members_that_have_all_lost_the_same_keys_say_so_and_promise_no_repair(int nodes)
     {
-        var fixture = new DamagedCluster(seed: 3, nodes);
+        var fixture = new CorruptIndexCluster(seed: 3, nodes);
 
         foreach (var node in fixture.Cluster.Nodes) DamageKey(node, 150);
 
@@ -254,7 +254,7 @@ public sealed class IndexRepairTests
     [Trait("Length", "long")]
     public void Damage_that_no_member_can_repair_does_not_hold_up_other_repairs()
     {
-        var fixture = new DamagedCluster(seed: 3);
+        var fixture = new CorruptIndexCluster(seed: 3);
         var node = fixture.Leader;
         foreach (var member in fixture.Cluster.Nodes) DamageKey(member, 20);
 
@@ -273,13 +273,13 @@ public sealed class IndexRepairTests
             .Where(number => number % 10 == 0 && file.Metadata.GetRange().Contains(Encoding.UTF8.GetBytes(GetKey(number)))),
     ];
 
-    private static SSTable ChooseFile(DamagedCluster fixture, SimulatedNode node)
+    private static SSTable ChooseFile(CorruptIndexCluster fixture, SimulatedNode node)
     {
         var files = GetLayers(node).Files;
         return files[fixture.Random.Next(files.Length)];
     }
 
-    private static void DamageAnywhere(DamagedCluster fixture, SimulatedNode node)
+    private static void DamageAnywhere(CorruptIndexCluster fixture, SimulatedNode node)
     {
         var file = ChooseFile(fixture, node);
         Damage(node, file, fixture.Random.NextInt64(file.Metadata.SizeBytes));

@@ -7,7 +7,7 @@ using ActorQuorum.StateMachine.Lsm.SortedRuns;
 using ActorQuorum.StateMachine.Mvcc;
 using ActorQuorum.Stores;
 using ActorQuorum.Tests.Values;
-using static ActorQuorum.Tests.Lsm.DamagedCluster;
+using static ActorQuorum.Tests.Lsm.CorruptIndexCluster;
 
 namespace ActorQuorum.Tests.Lsm;
 
@@ -21,7 +21,7 @@ public sealed class IndexSalvageTests
     [InlineData(2)]
     public void Each_key_keeps_its_newest_version_or_lies_in_a_named_range(int seed)
     {
-        var fixture = new DamagedCluster(seed, nodes: 1);
+        var fixture = new CorruptIndexCluster(seed, nodes: 1);
         fixture.RevokeLease();
         fixture.Cluster.RunUntil(
             () => GetLayers(fixture.Leader) is { HasRangeTombstones: true, HasMemtables: false }, "the index has a removal");

@@ -12,9 +12,9 @@ public sealed class ExportedFileTests
     [Theory]
     [InlineData(null, false, null)]
     [InlineData(null, true, QuorumError.NoSpace)]
-    [InlineData("Gone", false, QuorumError.Stopped)]
-    [InlineData("Damaged", false, QuorumError.Refused)]
-    [InlineData("Damaged", true, QuorumError.NoSpace)]
+    [InlineData("Deleted", false, QuorumError.Stopped)]
+    [InlineData("Corrupt", false, QuorumError.Refused)]
+    [InlineData("Corrupt", true, QuorumError.NoSpace)]
     public void An_export_explains_a_failed_read_and_releases_its_file_once(string? problem, bool isAborted, object? expectedError)
     {
         var header = new SnapshotHeader(1, 0, new(9, 3, Membership.Empty, []), DateTimeOffset.UnixEpoch);

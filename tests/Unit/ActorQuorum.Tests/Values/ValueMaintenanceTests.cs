@@ -7,7 +7,7 @@ using ActorQuorum.Platform.Files;
 namespace ActorQuorum.Tests.Values;
 
 /// <summary>The snapshots, the reclaimer and the checker of an MaintenanceActor.</summary>
-public sealed class ValueUpkeepTests
+public sealed class ValueMaintenanceTests
 {
     private const int RateBytes = 1 << 20;
 

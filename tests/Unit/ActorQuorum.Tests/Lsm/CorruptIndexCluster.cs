@@ -10,13 +10,13 @@ using ActorQuorum.TestKit.Cluster;
 namespace ActorQuorum.Tests.Lsm;
 
 /// <summary>A simulated cluster whose index has several layers, with overwritten, deleted and leased keys. A test damages it.</summary>
-internal sealed class DamagedCluster
+internal sealed class CorruptIndexCluster
 {
     public const int Keys = 300;
     private const long KeptLease = 1;
     private const long RevokedLease = 2;
 
-    public DamagedCluster(int seed, int nodes = 3, long rateBytes = 0)
+    public CorruptIndexCluster(int seed, int nodes = 3, long rateBytes = 0)
     {
         var log = new StorageOptions
         {

@@ -10,7 +10,7 @@ using ActorQuorum.Tests.StateMachine.Transactions;
 namespace ActorQuorum.Tests.Lsm;
 
 /// <summary>Simulated nodes merge, transfer, repair and free their index files.</summary>
-public sealed class IndexUpkeepTests
+public sealed class IndexMaintenanceTests
 {
     private SimulatedCluster _cluster = null!;
     private SimulatedNode _leader = null!;

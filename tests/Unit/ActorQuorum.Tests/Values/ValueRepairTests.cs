@@ -3,7 +3,7 @@ using ActorQuorum.Stores;
 namespace ActorQuorum.Tests.Values;
 
 /// <summary>Requests that meet a damaged value get the right result. The tests share one cluster, and use different keys.</summary>
-public sealed class HealingTests(HealingTests.SharedCluster shared) : IClassFixture<HealingTests.SharedCluster>
+public sealed class ValueRepairTests(ValueRepairTests.SharedCluster shared) : IClassFixture<ValueRepairTests.SharedCluster>
 {
     private readonly UncachedCluster _cluster = shared.Cluster;
 

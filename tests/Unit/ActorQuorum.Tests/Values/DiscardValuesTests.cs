@@ -12,7 +12,7 @@ using Google.Protobuf;
 namespace ActorQuorum.Tests.Values;
 
 /// <summary>An operator gives up values that no member has.</summary>
-public sealed class GiveUpTests
+public sealed class DiscardValuesTests
 {
     private static readonly string[] s_names = ["n1", "n2", "n3"];
 

@@ -3,7 +3,7 @@ using ActorQuorum.TestKit.Cluster;
 namespace ActorQuorum.Tests.Locks;
 
 /// <summary>Leases and locks that run out, in virtual time.</summary>
-public sealed class ExpiryScheduleTests
+public sealed class LockExpiryTests
 {
     private readonly SimulatedCluster _cluster = new(nodes: 3, seed: 7);
 
