@@ -18,8 +18,8 @@ public sealed class BusyPoolTests
     public async Task A_busy_replica_keeps_its_locks_and_a_hung_one_gives_way()
     {
         await using var served = await ServedNode.StartAsync();
-        string[] busy = ["short-items", "long-items", "nested-items", .. OperatingSystem.IsLinux() ? ["consumers"] : Array.Empty<string>()];
-        string[] hung = ["hung", "hung-with-trickle", "sync-over-async", "hung-beside-a-consumer"];
+        string[] busy = ["short-items", "long-items", "nested-items"];
+        string[] hung = ["hung", "hung-with-trickle", "sync-over-async", "endless-polling", "hung-beside-a-consumer"];
 
         var outcomes = await Task.WhenAll(busy.Concat(hung).Select(async load =>
         {
@@ -63,7 +63,7 @@ public sealed class BusyPoolTests
     /// <summary>The items sleep in place of synchronous I/O.</summary>
     private static void Fill(string load) => Queue(number =>
     {
-        while (load == "consumers" || (load == "hung-beside-a-consumer" && number == 0)) Thread.Sleep(200);
+        while (load == "endless-polling" || (load == "hung-beside-a-consumer" && number == 0)) Thread.Sleep(200);
         if (load == "short-items") Thread.Sleep(100);
         else if (load == "long-items") Thread.Sleep(5000);
         else if (load == "nested-items") Queue(_ => Thread.Sleep(100), count: 2000);
