@@ -5,8 +5,8 @@ using ActorQuorum.Client.Calls;
 namespace ActorQuorum.Benchmarks;
 
 /// <summary>
-/// Kills the leader again and again while plain etcd clients write on the followers. The clients never retry. Each has its own key, whose
-/// version must equal the number of its writes.
+/// Kills the leader again and again while plain etcd clients write on the followers. The clients never retry. Each client has its own key,
+/// whose version must equal the number of its writes.
 /// </summary>
 internal static class ExactlyOnceBenchmark
 {

@@ -119,7 +119,7 @@ internal sealed class FairnessBenchmark(ThreeProcesses cluster, string address)
             await watch.ResponseStream.MoveNext();
         }
 
-        // The upkeep for the new keys does not belong to the delete.
+        // Background maintenance for the new keys must not count toward the delete.
         await Task.Delay(TimeSpan.FromSeconds(2));
         using var node = new Endpoint(address);
         var process = cluster.Processes[Array.IndexOf(cluster.Endpoints, address)]!;

@@ -1,6 +1,6 @@
-# Functions for the proofs power, windows and arm. tests/Scripts/prove.ps1 includes this file.
+# Functions for the test suites power, windows and arm. tests/Scripts/prove.ps1 includes this file.
 
-# Returns why this machine cannot run a proof, or nothing.
+# Returns why this machine cannot run a suite, or nothing.
 function Find-Obstacle([string] $Name) {
     $programs = switch ($Name) {
         power { 'mkfs.ext4', 'mkfs.xfs', 'strace' }
@@ -22,7 +22,7 @@ function Find-Obstacle([string] $Name) {
     if ($missing) { return "it needs $($missing -join ' and ') for ARM64 in /usr/aarch64-linux-gnu/lib" }
 }
 
-# Returns the arguments of dotnet that build a proof's programs in a folder, one array for each call.
+# Returns the arguments of dotnet that build a suite's programs in a folder, one array for each call.
 function Get-PlatformBuild([string] $Name, [string] $Folder) {
     # A single file does not load under Wine. Without precompiled code, an emulated node needs minutes to start.
     $publish = 'publish', 'src/ActorQuorum.Cli', '-c', 'Release', '--self-contained', '-p:PublishReadyToRun=true'

@@ -1,4 +1,4 @@
-# Runs the proofs of docs/internals/proof.md, and prints a table of their figures. `./build.ps1 prove` calls this script.
+# Runs the test suites of docs/internals/proof.md, and prints a table of their figures. `./build.ps1 prove` calls this script.
 $ErrorActionPreference = 'Stop'
 Set-Location "$PSScriptRoot/../.."
 
@@ -12,7 +12,7 @@ $chaos = "$runs/driver/ActorQuorum.Chaos.dll"
 $seeds = '\d+ of \d+ seeds \(\S+\)( under pressure)?|\d+ (faults|full stores|retried writes|values repaired|masterships)'
 $raftBugs = 'ElectionBugs|ReplicationBugs|MembershipBugs|ReadBugs|SnapshotBugs|StorageBugs|ControlTests'
 
-# Arguments such as seed=7 are the options of some proofs. With a number of seeds, the time of `pressure` has no default limit.
+# Arguments such as seed=7 are the options of some suites. With a number of seeds, the time of `pressure` has no default limit.
 $options = @{}
 foreach ($argument in $args -like '*=*') {
     $option, $value = $argument -split '=', 2
@@ -28,7 +28,7 @@ $lastClientSeed = [int]$firstSeed + ($options['seeds'] ?? 500) - 1
 $minutes = $options['minutes'] ?? ($options['seeds'] ? [int]::MaxValue : 30)
 $pressed = $options['aq'] ?? "$runs/native/aq"
 
-# Each proof is the arguments of dotnet, and a pattern for the figures in its output.
+# Each suite consists of the arguments of dotnet, and a pattern for the figures in its output.
 $proofs = [ordered]@{
     bugs     = ('test', 'tests/Randomized/ActorQuorum.Mutants.Tests', '--no-build'), '(Failed|Passed): +\d+'
     raftbugs = ('test', 'tests/Randomized/ActorQuorum.Mutants.Tests', '--no-build', '--filter', $raftBugs), '(Failed|Passed): +\d+'

@@ -9,8 +9,8 @@ namespace ActorQuorum.Cli.Mirrors;
 /// Stops <c>aq mirror</c> if its source has been restored or replaced, because the target may then be the only good copy of the data.
 /// </summary>
 /// <remarks>
-/// The cluster ID is not enough to detect this, because an etcd cluster can keep its ID when it is emptied or restored. So the check also
-/// verifies that the revision has not decreased, and that a sample key version (<see cref="VersionFingerprint"/>) and a key count
+/// The cluster ID is not enough to detect this, because an etcd cluster can keep its ID when it is emptied or restored. The check therefore
+/// also verifies that the revision has not decreased, and that a sample key version (<see cref="VersionFingerprint"/>) and a key count
 /// (<see cref="KeyCount"/>) in the state file still match the source's history.
 /// </remarks>
 internal sealed class SourceHistoryCheck

@@ -7,7 +7,7 @@ namespace ActorQuorum.Cli.Nodes;
 /// </summary>
 /// <remarks>
 /// The workstation GC ends its background thread after 20 idle seconds, and the next gen 2 collection blocks if a new thread does not start
-/// in time (dotnet/runtime#13238). So a node under load triggers a background collection before that thread ends.
+/// in time (dotnet/runtime#13238). To prevent that pause, a node under load triggers a background collection before that thread ends.
 /// </remarks>
 internal sealed class BackgroundCollections(TimeSpan electionTimeout)
 {

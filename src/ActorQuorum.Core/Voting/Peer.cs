@@ -3,9 +3,9 @@ using ActorQuorum.Core.Voting.Members;
 namespace ActorQuorum.Core.Voting;
 
 /// <summary>
-/// What a <see cref="VotingCore"/> (one node of the broadcast election) knows about another node. A beat is the periodic heartbeat that
-/// carries a node's vote, and an epoch is one master's tenure. A formation is a group of nodes that elects one master, and its roster lists
-/// the members that count toward a majority. Times use this node's clock unless stated otherwise.
+/// The state that a <see cref="VotingCore"/> (one node of the broadcast election) keeps about another node. A beat is the periodic
+/// heartbeat that carries a node's vote, and an epoch is one master's tenure. A formation is a group of nodes that elects one master, and
+/// its roster lists the members that count toward a majority. Times use this node's clock unless stated otherwise.
 /// </summary>
 internal sealed class Peer(VotingMember member, TimeSpan discoveredAt)
 {

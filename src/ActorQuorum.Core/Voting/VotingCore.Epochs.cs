@@ -17,7 +17,7 @@ internal sealed partial class VotingCore
     private MemberId _epochOwner;
     private ClaimState _claimState;
 
-    /// <summary>What to announce while the new epoch is not durable yet.</summary>
+    /// <summary>The claim that this node announces until the new epoch is durable.</summary>
     private EpochClaim _previousClaim;
 
     /// <summary>The epoch in which this node acts as master, or none.</summary>

@@ -14,7 +14,7 @@ internal sealed partial class VotingCore
     private TimeSpan SplitTimeout => _options.LostAfter + _options.Settle;
 
     /// <summary>
-    /// Withdraws this node if it is on the losing side of a split. It waits while any nodes abstain or have yet to connect
+    /// Makes this node abstain if it is on the losing side of a split vote. It waits while any nodes abstain or have yet to connect
     /// (<paramref name="undecided"/>). A node outside a formation (a group that has elected a master) also waits during its discovery
     /// period, and while it sees a formation that it could join.
     /// </summary>

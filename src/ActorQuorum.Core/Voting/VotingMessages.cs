@@ -35,7 +35,7 @@ internal enum Participation
     /// <summary>The sender's formation has lost its majority, so the sender is available to bootstrap a new formation.</summary>
     Waiting = 1,
 
-    /// <summary>The sender withdrew after a split vote, and is waiting for the remaining nodes to agree.</summary>
+    /// <summary>The sender abstains after a split vote, and is waiting for the remaining nodes to agree.</summary>
     Abstaining = 2,
 }
 

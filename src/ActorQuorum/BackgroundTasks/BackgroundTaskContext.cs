@@ -11,8 +11,8 @@ namespace ActorQuorum.BackgroundTasks;
 internal sealed record AwaitIndexes(ImmutableArray<(long RequestId, long Index)> Waits);
 
 /// <summary>
-/// What a node's background tasks (see <see cref="IBackgroundTask"/>) work with: the node's published state, the time, and a way to propose
-/// log entries and continue once they are applied. Only the NodeActor calls it, so it needs no locks.
+/// The environment of a node's background tasks (see <see cref="IBackgroundTask"/>): the node's published state, the time, and a way to
+/// propose log entries and continue once they are applied. Only the NodeActor calls it, so it needs no locks.
 /// </summary>
 /// <param name="replica">The node.</param>
 /// <param name="now">Returns the monotonic time.</param>

@@ -35,7 +35,7 @@ public sealed partial class QuorumNode : ISoloNode
     /// this node to the old members, which stay stopped if their <c>cluster.join</c> leads them to it.
     /// </para>
     /// <para>
-    /// A leader first tries to hand over for up to one second. Until the node has restarted, requests fail with
+    /// A leader first tries to transfer its leadership for up to one second. Until the node has restarted, requests fail with
     /// <see cref="QuorumError.NoLeader"/> and can be retried immediately. A pending request that may have taken effect fails with
     /// <see cref="QuorumError.OutcomeUnknown"/>.
     /// </para>

@@ -263,7 +263,7 @@ internal sealed class ReplicaView(
         Announcement = new(clusterId, Core.LastTerm, Core.LastIndex, [.. configuration.Latest.Members.Select(member => member.Id)]);
         CommittedClientAddress = configuration.Latest.Find(self.Id)?.Contact.ClientAddress;
 
-        // A joining node may replay a configuration from before it was added. So a missing entry means removal only if the node was listed
+        // A joining node may replay a configuration from before it was added, so a missing entry means removal only if the node was listed
         // earlier, or can already vote.
         _isDetached = configuration.Latest.Find(self.Id) is null && (_wasMember || Core.CanVote);
         _wasMember |= configuration.Latest.Find(self.Id) is not null;

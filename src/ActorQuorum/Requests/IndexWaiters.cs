@@ -29,8 +29,8 @@ internal readonly record struct CompletedWait(long RequestId, WaitOutcome Outcom
 /// <paramref name="Number"/> is the put's sequence number in the node's write session.
 /// </summary>
 /// <remarks>
-/// Only puts complete this way. Other commands may read a value that is corrupt on the leader, and if an operator then discards that value,
-/// the command is rejected. So they wait for the leader's result.
+/// Only puts complete this way. Other commands wait for the leader's result, because they may read a value that is corrupt on the leader,
+/// and are rejected if an operator then discards that value.
 /// </remarks>
 internal readonly record struct OwnWrite(long Number, CommandResult Result);
 

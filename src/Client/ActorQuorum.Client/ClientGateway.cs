@@ -263,8 +263,8 @@ internal sealed class ClientGateway : IStoreGateway
     /// <summary>Awaits a call, and translates its response or failure.</summary>
     /// <remarks>
     /// This method also detects that the cluster was rolled back to older data. <paramref name="floor"/> is the highest revision that the
-    /// client had seen before the call, so a lower revision in the response is suspicious. So is a very large jump ahead, because a
-    /// restored cluster skips revisions. After such a jump, a linearizable read (the only caller that passes
+    /// client had seen before the call, so a lower revision in the response is suspicious. A very large jump ahead is also suspicious,
+    /// because a restored cluster skips revisions. After such a jump, a linearizable read (the only caller that passes
     /// <paramref name="checkLimits"/>) asks the cluster whether it has lost history before it returns, so that its caller learns of a
     /// rollback before it sees the new data.
     /// </remarks>

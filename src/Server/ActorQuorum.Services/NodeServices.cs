@@ -28,7 +28,7 @@ internal interface IServiceRegistry
         where TService : class;
 }
 
-/// <summary>What the services need from the server, real or simulated, that hosts them.</summary>
+/// <summary>The dependencies that the services get from the server, real or simulated, that hosts them.</summary>
 /// <param name="Budget">The memory budget that all clients share.</param>
 /// <param name="Instruments">The metrics of client calls.</param>
 /// <param name="Time">The clock.</param>

@@ -7,7 +7,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 namespace ActorQuorum.Compatibility.Tests;
 
 /// <summary>
-/// A cluster of three, and a node of the constant election. n1 and n2 run in this process. n3 is started as the first release's
+/// A cluster of three, and a node of the broadcast election. n1 and n2 run in this process. n3 is started as the first release's
 /// documentation says: <c>actorquorum run -c FILE -n n3 -r akka</c>.
 /// </summary>
 public sealed class RunningNodes : IAsyncLifetime, IDisposable

@@ -5,7 +5,7 @@ namespace ActorQuorum.Docs.Tests;
 /// <summary>The code has the layers that docs/internals/architecture.md describes.</summary>
 public sealed partial class LayerTests
 {
-    /// <summary>A simulated node calls its invariants, and they inspect it. So each simulator counts as one folder.</summary>
+    /// <summary>Each simulator counts as one folder, because its nodes and their invariants use each other.</summary>
     private static readonly string[] s_simulators = ["Cluster", "Voting"];
 
     public static TheoryData<string> Projects => [.. Repository.SourceProjects.Keys.Except(["ActorQuorum.OldCommand"])];

@@ -24,7 +24,7 @@ internal sealed partial record ManualExample(Page Page, CodeBlock Block)
 
     public string Place => Block.Place;
 
-    /// <summary>What the simulator cannot run. A fragment of a sample that has no obstacle itself has those of its source file.</summary>
+    /// <summary>The reasons why the simulator cannot run this example. A fragment without any inherits its source file's.</summary>
     public IReadOnlyList<string> Obstacles => SearchObstacles.FindIn(Block.Text) is { Count: > 0 } own ? own
         : Block.Source.Length > 0 ? SearchObstacles.FindIn(File.ReadAllText(Path.Combine(Repository.Root, Block.Source)))
         : [];

@@ -8,7 +8,7 @@ using ActorQuorum.StateMachine.Snapshots;
 
 namespace ActorQuorum.Formats.Tests;
 
-/// <summary>Today's code takes over the index files of earlier builds, and continues their upkeep.</summary>
+/// <summary>The current code opens the index files of earlier builds, and continues their background maintenance.</summary>
 public sealed class IndexFileTests
 {
     [Theory]

@@ -51,7 +51,7 @@ public sealed class WebCluster : IAsyncDisposable
         _running[name] = (node, server);
     }
 
-    /// <summary>Stops a node without handing over leadership, as in a crash.</summary>
+    /// <summary>Stops a node without a leadership transfer, as in a crash.</summary>
     public async Task StopAsync(string name)
     {
         _running.TryRemove(name, out var stopped);

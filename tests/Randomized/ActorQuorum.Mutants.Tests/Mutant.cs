@@ -32,7 +32,7 @@ internal sealed record Mutant(string Name, params ImmutableArray<Edit> Edits)
 
     public int Nodes { get; init; } = 5;
 
-    /// <summary>Whether to simulate the constant election instead of Raft.</summary>
+    /// <summary>Whether to simulate the broadcast election instead of Raft.</summary>
     public bool UsesConstantElection { get; init; }
 
     /// <summary>Whether to run the scenario with small disks and the largest permitted store.</summary>

@@ -38,7 +38,7 @@ public sealed class OfflineBugs(ITestOutputHelper output) : KnownBugs(output)
                 + "Begin(files, root, identity, segmentSizeBytes, log => "
                 + "log.Write([new PersistRequest(0, state, 0, [], 0, 0, 0, [])]));")),
 
-        // A sole founder needs no other node to found a cluster. If it is reset after the cluster has grown, it forms a second cluster.
+        // A sole initial member bootstraps without other nodes, so it forms a second cluster if it is reset after the cluster has grown.
         Bug("Reset", "reset node founds a new cluster",
             new Edit("src/ActorQuorum/Replicas/Replica.cs", "identity.IsJoining || storage.IsReset,", "identity.IsJoining,"))
             with { Nodes = 1, Changes = true },

@@ -1,8 +1,8 @@
 namespace ActorQuorum.Mutants.Tests;
 
 /// <summary>
-/// Seeds that are known to find a bug. Each is tried before the search, to save time. If a code change makes one useless, the search
-/// still finds the bug, and the test prints the seed.
+/// Seeds that are known to expose an injected bug, and are tried first to save time. If a code change makes such a seed useless, the test
+/// still finds the bug with other seeds, and prints the new seed.
 /// </summary>
 internal static class Shortcuts
 {

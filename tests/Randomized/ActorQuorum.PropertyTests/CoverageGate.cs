@@ -10,7 +10,7 @@ namespace ActorQuorum.PropertyTests;
 /// </summary>
 internal static class CoverageGate
 {
-    /// <summary>In percentage points. It lets a change pass whose new branches have only ordinary unit tests.</summary>
+    /// <summary>The tolerance in percentage points, so that a commit passes if only ordinary unit tests cover its new branches.</summary>
     private const double Slack = 2;
 
     private const string Settings = "DataCollectionRunSettings.DataCollectors.DataCollector.Configuration";

@@ -4,7 +4,7 @@ using Microsoft.CodeAnalysis.CSharp.Syntax;
 
 namespace ActorQuorum.PropertyTests;
 
-/// <summary>The code that keeps the product's promises.</summary>
+/// <summary>Selects the correctness-critical source files, which the coverage gate and mutation testing measure.</summary>
 internal static class MeasuredCode
 {
     private static readonly (string Area, string Folder)[] s_folders =

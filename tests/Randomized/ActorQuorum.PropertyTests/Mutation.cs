@@ -5,7 +5,7 @@ using Microsoft.CodeAnalysis.CSharp.Syntax;
 
 namespace ActorQuorum.PropertyTests;
 
-/// <summary>A flipped comparison, a dropped condition or a skipped call. One build has all of a sample, behind switches.</summary>
+/// <summary>An injected bug: a flipped comparison, a dropped condition or a skipped call. One build holds many, behind switches.</summary>
 /// <param name="Node">An expression, or a statement.</param>
 /// <param name="Effect">The name of the switch's method.</param>
 internal sealed record Mutation(SyntaxNode Node, string Effect)
@@ -33,8 +33,8 @@ internal sealed record Mutation(SyntaxNode Node, string Effect)
 
     private ProjectCompiler Compiler => ProjectCompiler.ForProject(Repository.FindProjectOf(Path));
 
-    /// <summary>Each possible mutation has the same chance. One that does not compile, or overlaps another, is passed over.</summary>
-    /// <remarks>The variable MUTATION_NAMES can have a pattern, to try the mutations of one file, or a survivor again.</remarks>
+    /// <summary>Picks mutations uniformly at random, and skips those that do not compile or that overlap another mutation.</summary>
+    /// <remarks>The environment variable MUTATION_NAMES can hold a pattern, to select one file's mutations or retry a survivor.</remarks>
     public static List<Mutation> Sample(int seed, int count)
     {
         var pattern = new Regex(Environment.GetEnvironmentVariable("MUTATION_NAMES") ?? "");

@@ -25,10 +25,10 @@ internal sealed record SeededRun(string Kind, string Name, string Property, stri
 {
     private static readonly SearchContext s_hosts = new(HostSearchTests.RunSeed, HostSearchTests.Options);
 
-    /// <summary>This kind turns on events of the runtime, which would add to the allocations that other searches count.</summary>
+    /// <summary>This kind runs alone, because it enables runtime events that would add to the allocations that other tests count.</summary>
     private const string LoneKind = "index-buffers";
 
-    /// <summary>Ends a run that would never end. A search takes seconds, but CI gives it a low priority.</summary>
+    /// <summary>The timeout for a run that hangs. A test takes seconds, but CI runs it at low priority.</summary>
     private static readonly TimeSpan s_maxTime = TimeSpan.FromMinutes(30);
 
     private static readonly TimeSpan s_journalTime = TimeSpan.FromSeconds(15);
@@ -90,7 +90,7 @@ internal sealed record SeededRun(string Kind, string Name, string Property, stri
             .Where(search => search.IsChosen),
     ];
 
-    /// <summary>The variable SEARCH_NAMES can have a pattern, to see what some searches do alone.</summary>
+    /// <summary>Whether the name matches the regular expression in the environment variable SEARCH_NAMES, if that is set.</summary>
     public bool IsChosen => Regex.IsMatch(Name, Environment.GetEnvironmentVariable("SEARCH_NAMES") ?? "");
 
     public static IEnumerable<SeededRun> ForSeeds(string kind, ulong first, int count) =>
@@ -131,7 +131,7 @@ internal sealed record SeededRun(string Kind, string Name, string Property, stri
     private static TestKind CreateAsync(string kind, int seeds, Func<Func<int, Task>> test) =>
         new(kind, seeds, test().Method.Name, seed => test()((int)seed).GetAwaiter().GetResult());
 
-    /// <summary>Some faults need a healthy cluster, which is rare among all the others. So each kind gets its own seeds.</summary>
+    /// <summary>Gives each kind of fault its own seeds, because some faults need a healthy cluster, which other faults make rare.</summary>
     private static SimulationOptions FocusOnOneFault(ulong seed)
     {
         var kind = Nemesis.All[(int)(seed % (ulong)Nemesis.All.Length)];

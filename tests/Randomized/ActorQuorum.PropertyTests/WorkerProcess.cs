@@ -3,12 +3,12 @@ using System.Globalization;
 
 namespace ActorQuorum.PropertyTests;
 
-/// <param name="Failure">The start of the error, or null if the search has passed.</param>
+/// <param name="Failure">The start of the error, or null if the test passed.</param>
 /// <param name="Touched">The mutations that would have made a difference.</param>
-/// <param name="Duration">The real time.</param>
+/// <param name="Duration">The wall-clock time of the run.</param>
 internal sealed record RunResult(string? Failure, int[] Touched, TimeSpan Duration);
 
-/// <summary>Runs searches in another process, because a mutation can loop for ever, or end its process.</summary>
+/// <summary>Runs randomized tests in a child process for mutation testing, because mutated code can loop forever or crash.</summary>
 internal sealed class WorkerProcess(string program) : IDisposable
 {
     public const int MaxMutations = 1000;
@@ -17,7 +17,7 @@ internal sealed class WorkerProcess(string program) : IDisposable
 
     private Process? _process;
 
-    /// <summary>The other process's work. Each line of its input has the numbers of some mutations, and the name of a search.</summary>
+    /// <summary>The child process's main loop. Each input line has the numbers of the mutations to enable, and a test's name.</summary>
     public static bool Serve()
     {
         var switches = new int[1 + MaxMutations];

@@ -47,7 +47,7 @@ internal sealed class ProjectCompiler
     public string Read(string path) =>
         _trees.GetValueOrDefault(path).ShouldNotBeNull($"{path} does not exist: update the path in the edit").ToString();
 
-    /// <summary>Whether a file has no errors after a change.</summary>
+    /// <summary>Whether a file has no errors after a mutation.</summary>
     public bool Accepts(string path, string text)
     {
         var tree = CSharpSyntaxTree.ParseText(text, ParseOptions, path);

@@ -7,8 +7,8 @@ using Microsoft.CodeAnalysis.Text;
 namespace ActorQuorum.Tests.Support;
 
 /// <summary>
-/// Merges the mutated versions of a file into one. Each member that a bug changes gets both bodies, and <see cref="ActiveBug"/> selects
-/// one when the member is called.
+/// Merges the mutated versions of a file into one. Each member that a bug mutates gets both bodies, and <see cref="ActiveBug"/> selects one
+/// when the member is called.
 /// </summary>
 internal static class SwitchedSource
 {

@@ -3,7 +3,7 @@ using Xunit.Sdk;
 
 namespace ActorQuorum.Tests;
 
-/// <summary>Runs a theory with every combination of its parameters. Each is a boolean, or has a <see cref="ValuesAttribute"/>.</summary>
+/// <summary>Runs a theory with every combination of its parameters, which are booleans or have a <see cref="ValuesAttribute"/>.</summary>
 [AttributeUsage(AttributeTargets.Method)]
 internal sealed class AllCombinationsAttribute : DataAttribute
 {

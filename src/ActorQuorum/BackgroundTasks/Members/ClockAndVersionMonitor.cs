@@ -30,7 +30,7 @@ internal sealed class ClockAndVersionMonitor(BackgroundTaskContext context) : IB
     {
         if (message is PeerLost(var peer)) _reports.Remove(peer);
 
-        // Network delay can make the sender's clock seem behind, but never ahead. So only a clock that is ahead is reported, by the member
+        // Network delay can make the sender's clock seem behind, but never ahead, so only a clock that is ahead is reported, by the member
         // that is behind.
         if (message is FromPeer(var from, DiskLimit report))
             _reports[from] = (report.Version, report.ClockMs - context.Clock.GetUtcNow().ToUnixTimeMilliseconds());

@@ -14,7 +14,7 @@ namespace ActorQuorum.DataDirectories.Live;
 /// <param name="Term">The last term in its log.</param>
 /// <param name="Vote">The vote in that term.</param>
 /// <param name="LastIndex">The last entry in its log.</param>
-/// <param name="Text">What happened, as a sentence.</param>
+/// <param name="Text">A sentence that describes the loss.</param>
 internal sealed record FileLossMarker(string Path, ulong Incarnation, long Term, ulong Vote, long LastIndex, string Text)
 {
     private const string Name = "files-lost";
@@ -65,7 +65,7 @@ internal sealed record FileLossMarker(string Path, ulong Incarnation, long Term,
                     + "If they have lost their data too, keep this directory for `aq recover`."));
     }
 
-    /// <summary>Parses a marker. One that was only partly written still counts, because the loss has happened.</summary>
+    /// <summary>Parses a marker. A marker that was only partly written still counts, because the loss has happened.</summary>
     private static FileLossMarker? Parse(string path, string? content)
     {
         if (content is null) return null;

@@ -21,8 +21,8 @@ internal static partial class FreeSpace
         if (OperatingSystem.IsLinux() && Environment.Is64BitProcess && TryGetStatus(path, out var status))
             return (status.AvailableBytes, status.SizeBytes);
 
-        // Other systems use DriveInfo. So does Linux after statvfs has failed, because DriveInfo then throws the usual .NET exception for
-        // the error.
+        // Other systems use DriveInfo. Linux also uses it after statvfs has failed, because DriveInfo then throws the usual .NET exception
+        // for the error.
         var drive = new DriveInfo(path);
         return (drive.AvailableFreeSpace, drive.TotalSize);
     }

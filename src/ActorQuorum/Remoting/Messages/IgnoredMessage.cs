@@ -1,6 +1,6 @@
 namespace ActorQuorum.Remoting.Messages;
 
-/// <summary>What the deserializer returns for a received peer message that was rejected or needs no handling. Actors ignore it.</summary>
+/// <summary>The deserializer's result for a received peer message that was rejected or needs no handling. Actors ignore it.</summary>
 internal sealed class IgnoredMessage
 {
     public static readonly IgnoredMessage Instance = new();

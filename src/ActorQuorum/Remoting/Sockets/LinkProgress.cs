@@ -2,7 +2,7 @@ namespace ActorQuorum.Remoting.Sockets;
 
 /// <summary>
 /// Distinguishes a slow peer connection from a dead one. A single large frame can take longer than every timeout, and the operating system
-/// hides the progress of a write until much of its buffer is free. So while a frame is incomplete, its reader periodically sends a
+/// hides the progress of a write until much of its buffer is free. While a frame is incomplete, its reader therefore periodically sends a
 /// *receipt*, a small acknowledgement that the writer counts as progress.
 /// </summary>
 /// <remarks>Only the read loop records events, but any thread can read the properties.</remarks>

@@ -12,9 +12,9 @@ namespace ActorQuorum.Remoting.Sockets;
 /// anyway. The connection's source address does not matter, so that members can be behind NAT or a proxy.
 /// </summary>
 /// <remarks>
-/// A node cannot know the host of a member that was added or moved while the node was down. So while its list of members may be outdated,
-/// it also admits a certificate that is valid for the host that the caller advertises, if that host exists. That admission is provisional:
-/// once the node has a leader, it closes the connection unless the caller is that leader or has turned out to be a member.
+/// A node cannot know the host of a member that was added or moved while the node was down. While its list of members may be outdated, it
+/// therefore also admits a certificate that is valid for the host that the caller advertises, if that host exists. That admission is
+/// provisional: once the node has a leader, it closes the connection unless the caller is that leader or has turned out to be a member.
 /// </remarks>
 internal sealed class PeerAdmission : IExtension
 {

@@ -3,7 +3,7 @@ using ActorQuorum.StateMachine.Lsm;
 
 namespace ActorQuorum.StateMachine.Leases;
 
-/// <summary>What an applied command did to a lease.</summary>
+/// <summary>The effect of an applied command on a lease.</summary>
 internal enum LeaseChangeKind
 {
     Granted,

@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 
 namespace ActorQuorum.StateMachine.Leases;
 
-/// <summary>What the <see cref="LeaseClock"/> reports when a lease is looked up or renewed.</summary>
+/// <summary>The state that the <see cref="LeaseClock"/> reports when a lease is looked up or renewed.</summary>
 internal enum LeaseState
 {
     /// <summary>The lease does not exist.</summary>

@@ -156,7 +156,7 @@ internal sealed class IndexLeaf(long generation) : IndexNode(generation)
         Count--;
     }
 
-    /// <summary>Appends the slots of the right sibling. This leaf must have room for them.</summary>
+    /// <summary>Appends the slots of the right sibling. This leaf must have enough free slots for them.</summary>
     public void Append(IndexLeaf right)
     {
         var at = Count;

@@ -5,10 +5,10 @@ namespace ActorQuorum.StateMachine.Operations;
 
 /// <summary>Encodes the results of the puts in a <see cref="PutBatch"/> as the payload of the batch's single result.</summary>
 /// <remarks>
-/// Only puts that failed or were duplicates are listed, so the payload is usually empty. Each is a protobuf message in field 1, with the
-/// fields 1 (position in the batch), 2 (status code), 3 (revision) and 4 (error text, omitted if it equals the previous one). Each unlisted
-/// put created one revision. For example, if a batch of three puts ends at revision 12 and lists only the second put, the first and third
-/// created revisions 11 and 12.
+/// Only puts that failed or were duplicates are listed, so the payload is usually empty. Each listed put is a protobuf message in field 1,
+/// with the fields 1 (position in the batch), 2 (status code), 3 (revision) and 4 (error text, omitted if it equals the previous one). Each
+/// unlisted put created one revision. For example, if a batch of three puts ends at revision 12 and lists only the second put, the first
+/// and third created revisions 11 and 12.
 /// </remarks>
 internal static class PutResults
 {

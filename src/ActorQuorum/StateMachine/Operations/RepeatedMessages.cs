@@ -3,8 +3,8 @@ using ActorQuorum.Platform;
 namespace ActorQuorum.StateMachine.Operations;
 
 /// <summary>
-/// Enumerates the messages in a repeated protobuf field, such as a transaction's operations. Each is parsed when it is visited, so a list
-/// of any length needs no memory.
+/// Enumerates the messages in a repeated protobuf field, such as a transaction's operations. Each message is parsed when it is visited, so
+/// a list of any length needs no memory.
 /// </summary>
 /// <param name="message">The well-formed message that contains the field.</param>
 /// <param name="number">The number of the field.</param>

@@ -159,7 +159,7 @@ internal sealed class SnapshotFiles(IFileSystem files, string directory, ulong c
     }
 
     /// <summary>
-    /// Whether committing a snapshot with this index would replace a file that <see cref="Discard"/> has withdrawn but that is still being
+    /// Whether committing a snapshot with this index would replace a file that <see cref="Discard"/> has discarded but that is still being
     /// read. Windows does not allow that.
     /// </summary>
     public bool WouldReplaceOpenFile(long index)

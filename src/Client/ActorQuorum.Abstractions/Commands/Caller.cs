@@ -1,6 +1,6 @@
 namespace ActorQuorum.Commands;
 
-/// <summary>Who sent a command or query, which determines how its permissions are checked.</summary>
+/// <summary>The kind of sender of a command or query, which determines how its permissions are checked.</summary>
 internal enum CallerKind
 {
     Anonymous = 0,

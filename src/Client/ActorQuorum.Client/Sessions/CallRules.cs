@@ -23,7 +23,7 @@ internal enum RetryMode
     Stream,
 }
 
-/// <summary>What the client does while an attempt gets no response.</summary>
+/// <summary>The client's behavior while an attempt gets no response.</summary>
 internal enum Supervision
 {
     /// <summary>It waits until the deadline.</summary>

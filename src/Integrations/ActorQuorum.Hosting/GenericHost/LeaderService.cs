@@ -64,7 +64,7 @@ internal sealed class LeaderService<T> : BackgroundService, IHostedLifecycleServ
 
     /// <summary>
     /// Stops the service early if the node was registered after it. The host stops services in reverse order, so the node would otherwise
-    /// hand over its leadership while the service is still running.
+    /// transfer its leadership while the service is still running.
     /// </summary>
     public Task StoppingAsync(CancellationToken cancellationToken) =>
         _services.GetServices<IHostedService>().SkipWhile(service => service != this).OfType<INodeService>().Any()

@@ -142,7 +142,7 @@ internal sealed class SettingNames(JsonSettings json)
         return at >= 0 || (~at < sorted.Count && sorted[~at].StartsWith($"{name}:", StringComparison.OrdinalIgnoreCase));
     }
 
-    /// <summary>Decodes a value. One that was stored from a file can begin with a UTF-8 or UTF-16 byte order mark.</summary>
+    /// <summary>Decodes a value. A value that was stored from a file can begin with a UTF-8 or UTF-16 byte order mark.</summary>
     private static string ReadText(Bytes value)
     {
         using var reader = new StreamReader(new MemoryStream(value.Span.ToArray()));

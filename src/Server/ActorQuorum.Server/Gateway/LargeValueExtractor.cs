@@ -9,8 +9,8 @@ namespace ActorQuorum.Server.Gateway;
 
 /// <summary>
 /// Saves memory when <see cref="GatewayJson"/> parses a request with large values. Protobuf's JSON parser would make three UTF-16 copies of
-/// each base64 value, eight times its decoded size. So this class decodes large values directly, replaces them with short placeholders, and
-/// puts them back after parsing.
+/// each base64 value, eight times its decoded size. To avoid those copies, this class decodes large values directly, replaces them with
+/// short placeholders, and puts them back after parsing.
 /// </summary>
 internal sealed class LargeValueExtractor
 {

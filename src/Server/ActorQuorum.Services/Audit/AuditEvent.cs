@@ -9,7 +9,7 @@ namespace ActorQuorum.Server.Audit;
 
 /// <summary>Describes an administrative request that the <see cref="AuditLog"/> always records, whether it succeeds or fails.</summary>
 /// <param name="Action">The documented name of the action, such as <c>user-add</c>.</param>
-/// <param name="Subject">What the action applies to. It never contains a stored value or a password.</param>
+/// <param name="Subject">The target of the action. It never contains a stored value or a password.</param>
 internal sealed record AuditEvent(string Action, string Subject)
 {
     /// <summary>Returns the event for a request, or null if the request is audited only when it is denied.</summary>

@@ -71,7 +71,7 @@ internal sealed class AuthService(IQuorumNode node, CallAccess access, PasswordQ
             && (caller.User != request.Name || auth.FindUser(caller, out _) is not null))
             throw rejection.ToException();
 
-        // CheckRoot and FindUser return a rejection, or null on success. So at this point the caller is root, or a valid user who asks
+        // CheckRoot and FindUser return a rejection, or null on success, so at this point the caller is root, or a valid user who asks
         // about their own account.
         var user = auth.Users.GetValueOrDefault(request.Name) ?? throw AuthRejection.UserNotFound.ToException();
         return new() { Header = header, Roles = { user.Roles } };

@@ -32,8 +32,8 @@ public sealed partial class SimulatedNode
     private const long DefaultCacheBytes = 1 << 20;
 
     /// <summary>
-    /// So large that the key index stays in memory unless a test asks for index files, because <see cref="FlipBit"/> works only on an
-    /// in-memory index.
+    /// The default is large enough to keep the key index in memory unless a test asks for index files, because <see cref="FlipBit"/> works
+    /// only on an in-memory index.
     /// </summary>
     private const long DefaultIndexMemoryBytes = 1L << 40;
 

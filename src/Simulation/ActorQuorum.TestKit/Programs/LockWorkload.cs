@@ -97,7 +97,8 @@ internal sealed class LockWorkload(ProgramSet programs) : IWorkload
             _invariant.RecordWork(holder);
 
             // A client that trusts its lease for too long overlaps with the next holder only if an outage comes at exactly the wrong
-            // moment. So also check directly that the client's deadline (LostAt) is not later than the lease's earliest possible expiry.
+            // moment. This code therefore also checks directly that the client's deadline (LostAt) is not later than the lease's earliest
+            // possible expiry.
             var timeLeft = program.Time.GetElapsedTime(program.Time.GetTimestamp(), held.LostAt);
             if (programs.Cluster.Invariants.Leases.CanExpireWithin(held.LeaseId, timeToLive, timeLeft))
                 throw new GuaranteeViolationException("AtMostOneHolder", $"{holder} relies on its lease for longer than it must last");

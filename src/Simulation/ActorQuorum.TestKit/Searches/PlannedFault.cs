@@ -3,8 +3,8 @@ using ActorQuorum.TestKit.Cluster.UserCode;
 namespace ActorQuorum.TestKit.Searches;
 
 /// <summary>
-/// What a fault of a <see cref="FaultSearch"/> does to the program (simulated application process) that triggers it, or to the nodes that
-/// this program depends on.
+/// The effect of a fault of a <see cref="FaultSearch"/> on the program (simulated application process) that triggers it, or on the nodes
+/// that this program depends on.
 /// </summary>
 internal enum FaultEffect
 {

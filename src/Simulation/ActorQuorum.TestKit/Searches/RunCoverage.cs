@@ -18,8 +18,8 @@ internal sealed class SiteCalls(CallSite site)
 }
 
 /// <summary>
-/// What one run of a <see cref="FaultSearch"/> has exercised: its faults, call sites and errors. It has no reference to the cluster, so
-/// that the cluster can be garbage collected.
+/// The faults, call sites and errors that one run of a <see cref="FaultSearch"/> has exercised. It has no reference to the cluster, so that
+/// the cluster can be garbage collected.
 /// </summary>
 internal sealed class RunCoverage
 {

@@ -8,8 +8,8 @@ using static ActorQuorum.Proofs.JournalClusters.ClusterSet;
 namespace ActorQuorum.Proofs.JournalClusters;
 
 /// <summary>
-/// What one <see cref="JournalClustersRun"/> exercised, for coverage reports. <c>Moves</c> counts the transfers of persistence IDs to an
-/// added cluster, and <c>Interruptions</c> the additions that were cancelled.
+/// Counts of the operations that one <see cref="JournalClustersRun"/> exercised, for coverage reports. <c>Moves</c> counts the transfers of
+/// persistence IDs to an added cluster, and <c>Interruptions</c> the additions that were cancelled.
 /// </summary>
 internal readonly record struct JournalCounts(int Events, int Moves, int Interruptions, int Erasures, int Restores);
 

@@ -4,8 +4,8 @@ using static ActorQuorum.Proofs.JournalClusters.EventLedger;
 namespace ActorQuorum.Proofs.JournalOperators;
 
 /// <summary>
-/// What one <see cref="JournalOperatorRun"/> exercised, for coverage reports. <c>Moves</c> counts the added clusters, and <c>Copies</c> the
-/// copies of the journal that ran next to the original.
+/// Counts of the operations that one <see cref="JournalOperatorRun"/> exercised, for coverage reports. <c>Moves</c> counts the added
+/// clusters, and <c>Copies</c> the copies of the journal that ran next to the original.
 /// </summary>
 internal readonly record struct OperatorCounts(int Events, int Recoveries, int Erasures, int Imports, int Moves, int Restores, int Copies);
 

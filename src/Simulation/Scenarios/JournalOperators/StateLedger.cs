@@ -145,5 +145,5 @@ internal sealed class StateLedger
     }
 }
 
-/// <summary>What the model knew about a persistence ID when a request started, against which the request's result is checked.</summary>
+/// <summary>The model's state of a persistence ID when a request started, against which the request's result is checked.</summary>
 internal sealed record Expectation(string Id, int[] Acknowledged, int[] Erased, int Disturbances, int RewriteEpoch);

@@ -5,7 +5,7 @@ using ActorQuorum.TestKit.Searches;
 
 namespace ActorQuorum.Api.Tests.Partitions;
 
-/// <summary>Six bugs that users write, each with its correction. None of them names a fault.</summary>
+/// <summary>Six typical application bugs, each with its fix. No scenario specifies the fault that exposes its bug.</summary>
 internal static class UserBugs
 {
     private static readonly TimeSpan s_second = TimeSpan.FromSeconds(1);

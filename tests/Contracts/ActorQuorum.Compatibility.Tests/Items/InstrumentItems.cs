@@ -32,7 +32,7 @@ internal sealed class InstrumentItems : IDisposable
 
     private void Add(Instrument instrument, ReadOnlySpan<KeyValuePair<string, object?>> tags)
     {
-        // The constant election has no /metrics page, so the values of its tags are listed here.
+        // The broadcast election has no /metrics page, so the values of its tags are listed here.
         var hasPage = !instrument.Name.StartsWith("actorquorum.discovery.", StringComparison.Ordinal);
         foreach (var (key, value) in tags) _items[$"instrument {instrument.Name} {{{key}{(hasPage ? "" : $"={value}")}}}"] = true;
     }

@@ -4,7 +4,7 @@ using ActorQuorum.Formats.Generator.Builds;
 namespace ActorQuorum.Formats.Generator.Scenarios;
 
 /// <summary>
-/// Records the examples <c>cluster</c> and <c>solo</c>. Of the three founders, one truncates its log and one is reset. The node n4
+/// Records the examples <c>cluster</c> and <c>solo</c>. Of the three initial members, one truncates its log and one is reset. The node n4
 /// joins later, and n5 is a learner that never starts.
 /// </summary>
 internal sealed class ClusterScenario(Workspace workspace, ExampleSet examples)

@@ -113,7 +113,7 @@ internal sealed class BankRun(BankProcesses bank, BankClient client, Random rand
         }
     }
 
-    /// <summary>A removed process may act for a moment after it wakes. So its view is not checked, but it must end by itself.</summary>
+    /// <summary>A removed process must exit by itself. Its view is not checked, because it may act briefly after waking.</summary>
     private async Task PauseAsync(MemberProcess victim, double minSeconds)
     {
         var (id, end) = (_latestViews[victim].Self, Journal.Now + minSeconds);

@@ -3,8 +3,8 @@ using ActorQuorum.Chaos.Driver;
 namespace ActorQuorum.Chaos.Banking;
 
 /// <summary>
-/// Two further clusters for the bank's journal. Each has an <c>aq</c> process on every member's machine, so a fault of a machine or of its
-/// links hits all three clusters.
+/// Two further clusters for the bank's journal. Each cluster has an <c>aq</c> process on every member's machine, so a fault of a machine or
+/// of its links hits all three clusters.
 /// </summary>
 internal sealed class JournalNodes(string directory, string program, Network network) : IDisposable
 {

@@ -48,7 +48,7 @@ internal sealed class ProcessCluster : IDisposable
     }
 
     /// <summary>
-    /// Starts the missing members. A process founds a new cluster only if no member of the old one is left, because Akka.Cluster never
+    /// Starts the missing members. A process bootstraps a new cluster only if no member of the old one is left, because Akka.Cluster never
     /// merges two clusters that started separately.
     /// </summary>
     public void StartMissing()

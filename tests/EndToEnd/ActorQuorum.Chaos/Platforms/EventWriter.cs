@@ -13,7 +13,7 @@ internal sealed class EventWriter(string id, Random random) : ICheckedWriter
 
     private static readonly PersistenceKeys s_keys = new("actorquorum");
 
-    // Each is the acknowledged number, and the one after the unanswered request.
+    // Sure is the acknowledged sequence number. Maybe is the number that holds if the pending request has taken effect.
     private (long Sure, long Maybe) _highest;
     private (long Sure, long Maybe) _deleted;
 

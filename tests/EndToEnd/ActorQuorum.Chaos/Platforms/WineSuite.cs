@@ -40,8 +40,8 @@ internal sealed class WineSuite(string directory, string runner, string causesFi
     }
 
     /// <summary>
-    /// Wine's server can die, which freezes the runner. A crashed runner can leave nodes behind. So each start has its own server, in a
-    /// process namespace that ends with it.
+    /// Each start has its own Wine server, in a process namespace that ends with it, because a dying server freezes the runner and a
+    /// crashed runner can leave nodes behind.
     /// </summary>
     private static async Task RunUntilSilentAsync(string folder, string name, string results)
     {

@@ -15,7 +15,7 @@ internal sealed class AfterLoadChecks(PressurePlan plan, PressureCluster cluster
 
     private readonly NodeConnection[] _nodes = [.. PressureCluster.Members.Select(member => new NodeConnection(member))];
 
-    /// <summary>A minute, and the time to read and write the fullest disk's files at the rate of the upkeep.</summary>
+    /// <summary>A minute, plus the time to read and write the fullest disk's files at the rate of background maintenance.</summary>
     public TimeSpan GetPatience()
     {
         var usedBytes = cluster.Disks.Max(disk => plan.Shape.DiskBytes - disk.FreeBytes);
@@ -61,7 +61,7 @@ internal sealed class AfterLoadChecks(PressurePlan plan, PressureCluster cluster
         return null;
     });
 
-    /// <summary>A file that is being written counts only when it is complete, so this waits for the upkeep to end.</summary>
+    /// <summary>Waits for background maintenance to finish, because a file is counted only when it is complete.</summary>
     public async Task DiskUseIsCountedAsync()
     {
         foreach (var (node, disk) in _nodes.Zip(cluster.Disks))

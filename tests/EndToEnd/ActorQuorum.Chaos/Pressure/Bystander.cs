@@ -74,7 +74,7 @@ internal sealed class Bystander(DiskFiller filler, Violations violations) : IDis
 
     private static ByteString GetKey(int number) => NodeConnection.Key($"bystander-key/{number % Keys}");
 
-    /// <summary>Whether a get is late because its member says that the other program has left no room for the leader's entries.</summary>
+    /// <summary>Whether a get is late because its member reports that the other program left no disk space for new entries.</summary>
     private async Task<bool> WaitsForRoomAsync(Task call, NodeConnection node, long start, CancellationToken stop)
     {
         await Task.WhenAny(call, Task.Delay(s_maxWait / 2, stop));

@@ -70,7 +70,7 @@ public sealed class DifferingMemberTests : IAsyncLifetime, IDisposable
         var put = Command.Encode(CommandKind.Put, StringCommands.Put("a", "forged").Span[Command.PrefixBytes..], Caller.Process);
         foreach (var at in new[] { 0, 1, 1 }) nodes[at].Replica.Store.Apply(0, put);
 
-        // The members can withdraw before this put is answered.
+        // The members can drain before this put gets its response.
         await Record.ExceptionAsync(() => nodes[2].Store.PutAsync("next", "entry"));
         await Poll.UntilAsync("all members withdraw", () => nodes.All(node => node.Replica.IsDivergent), () => "");
     }

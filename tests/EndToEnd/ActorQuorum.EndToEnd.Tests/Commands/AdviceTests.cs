@@ -29,7 +29,7 @@ public sealed class AdviceTests
         await node.WaitForOutputAsync("serving clients");
         (await CliProcess.SucceedAsync("get", "k", "--endpoints", founder.ClientAddress)).Output.ShouldBe("k\nv");
 
-        // The second member is first started as a founder, with both members in its file.
+        // The second member is first started as an initial member, with both members in its file.
         var newcomer = cluster.CreateNewcomer();
         await File.AppendAllTextAsync(newcomer.ConfigFile, RealCluster.MembersConfig("e2e", [founder]));
         await newcomer.Start().WaitForOutputAsync("restart it with --join");

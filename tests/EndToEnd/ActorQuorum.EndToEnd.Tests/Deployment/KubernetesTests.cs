@@ -77,7 +77,7 @@ public sealed partial class KubernetesTests
         await using var network = await ContainerNetwork.CreateAsync();
         await CreateSecretAsync(network);
 
-        // Alone, a pod is alive but not ready. So it must neither hold back the other pods nor lack a name.
+        // A lone pod is alive but not ready, so an unready pod must get its name and must not hold back the other pods.
         var first = await StartPodAsync(network, 0);
         await first.WaitForAsync("the startup probe passes", () => Probe(network, first, "startupProbe"));
         (await CliProcess.RunAsync(Probe(network, first, "readinessProbe"))).Errors.ShouldContain("503");

@@ -16,7 +16,7 @@ internal sealed class RealCluster : IAsyncDisposable
 
     /// <param name="nodes">The number of members.</param>
     /// <param name="settings">Settings for all nodes in HOCON, in addition to names and addresses.</param>
-    /// <param name="heapBytes">The heap limit of each founder.</param>
+    /// <param name="heapBytes">The heap limit of each initial member.</param>
     public RealCluster(int nodes, string settings = "", long? heapBytes = null)
     {
         _settings = settings + "\n";
@@ -68,7 +68,7 @@ internal sealed class RealCluster : IAsyncDisposable
         _folder.Dispose();
     }
 
-    /// <summary>Configures an additional node, but does not start it. It is not a founder, so its file lists only itself.</summary>
+    /// <summary>Configures an additional node without starting it. It is not an initial member, so its file lists only itself.</summary>
     public RealNode CreateNewcomer(string clusterName = "e2e")
     {
         var node = Describe(_nodes.Count + 1);

@@ -4,8 +4,8 @@ using ActorQuorum.EndToEnd.Tests.Harness;
 namespace ActorQuorum.EndToEnd.Tests.Kubernetes;
 
 /// <summary>
-/// A real kube-apiserver on loopback, and kubectl for it. No kubelet runs, and controllers only on request. So objects are validated
-/// and stored, and nothing else happens. Tests that use it have the trait <c>Length=long</c>.
+/// A real kube-apiserver on loopback, and kubectl for it. No kubelet runs, and controllers only on request, so objects are merely validated
+/// and stored. Tests that use it have the trait <c>Length=long</c>.
 /// </summary>
 internal sealed class KubeApiServer : IAsyncDisposable
 {

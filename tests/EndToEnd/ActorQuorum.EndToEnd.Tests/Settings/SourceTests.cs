@@ -78,7 +78,7 @@ public sealed class SourceTests : IDisposable
             await aq.SucceedAsync("snapshot", "save", backup, "-c", json);
         }
 
-        // A founder ignores the setting that later members need.
+        // An initial member ignores the setting that later members need.
         await using (var again = aq.Start("run", "-c", json, "--set", $"cluster.join={FreePorts.Client(_port, 2)}"))
             await again.WaitForOutputAsync("serving clients");
 

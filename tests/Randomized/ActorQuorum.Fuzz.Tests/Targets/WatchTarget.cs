@@ -29,7 +29,7 @@ internal static class WatchTarget
         };
         stream.EnqueueAsync(request, default).GetAwaiter().GetResult();
 
-        // A large request fills the queue, which nothing reads yet. So its repetition must give up.
+        // A large request fills the queue, which nothing reads yet, so the attempt to enqueue it again must be cancelled.
         using var patience = new CancellationTokenSource();
         var repeating = stream.EnqueueAsync(request, patience.Token);
         patience.Cancel();

@@ -59,7 +59,7 @@ internal sealed class RenewalRetries(SimulatedCluster cluster, SimulatedProgram 
         holder.Run(async _ => await lease.DisposeAsync());
     }
 
-    /// <summary>The cluster counts from the request. So must the holder, however late the last answer arrives.</summary>
+    /// <summary>Like the cluster, the holder must count the TTL from the request, however late the last response arrives.</summary>
     private void AnswerLate()
     {
         _failuresLeft = 0;

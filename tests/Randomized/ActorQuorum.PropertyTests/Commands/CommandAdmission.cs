@@ -67,7 +67,7 @@ internal sealed class CommandAdmission(Random random)
         (PutBatch.CountIn(put), PutBatch.CountIn(PutBatch.Encode(puts, next => next))).ShouldBe((1, puts.Length));
     }
 
-    /// <summary>A replay can stop a node if such revisions do not exist. So only a claim about one key's revision counts.</summary>
+    /// <summary>Only a claim about one key's revision counts, because a replay can stop a node if that revision does not exist.</summary>
     private void CheckExpectedRevision()
     {
         var result = (Compare.Types.CompareResult)random.Next(3);

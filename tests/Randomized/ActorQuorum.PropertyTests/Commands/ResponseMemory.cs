@@ -107,7 +107,7 @@ internal sealed class ResponseMemory(Random random)
             RangeResponseBuilder.Encode(index, Parse(get), revision, limitBytes, new(0));
     }
 
-    /// <summary>No budget covers the pass that finds the size. So it may keep only a small page, and must read others again.</summary>
+    /// <summary>No budget covers the pass that computes the size, so it may keep only a small page and must reread the others.</summary>
     private void ReadPages(ValueFixture fixture)
     {
         for (var left = 200; left > 0; left--) fixture.Put("m" + random.GetHexString(2000), "");

@@ -132,7 +132,7 @@ internal sealed class WriteDeduplication(Random random)
         (writes.Keys.SizeBytes, writes.Keys.IsFull).ShouldBe((0, false));
     }
 
-    /// <summary>A result that finds no room must still tell whether its write has happened.</summary>
+    /// <summary>A result that does not fit must still report whether its write took effect.</summary>
     private void FillResults()
     {
         const int LimitBytes = 20_000;

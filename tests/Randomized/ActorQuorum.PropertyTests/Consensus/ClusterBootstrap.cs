@@ -42,7 +42,7 @@ internal static class ClusterBootstrap
             else if (random.OneIn(4)) node.Sync();
             else cluster.DeliverOne(random.Pick(cluster.Network.TakeLast(random.Pick(6, 6, 100)).ToList()));
 
-            // The news that a member has founded the cluster can be slower than all else.
+            // The message that a member has bootstrapped the cluster can arrive after all other messages.
             var slow = cluster.Sent<Introduction>(message => isNewsSlow && message.Phase == FoundingPhase.Proven).ToList();
             delayed.AddRange(slow);
             cluster.Drop(message => message is not Introduction || slow.Contains(message));

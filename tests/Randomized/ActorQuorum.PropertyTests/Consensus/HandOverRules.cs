@@ -4,7 +4,7 @@ using static ActorQuorum.PropertyTests.Consensus.LoneCore;
 
 namespace ActorQuorum.PropertyTests.Consensus;
 
-/// <summary>A leader hands over on request, to its best successor, within one election timeout.</summary>
+/// <summary>On request, a leader transfers its leadership to its best successor within one election timeout.</summary>
 internal sealed class HandOverRules(LeaderTerm term, TenureRules tenure, Func<RaftInput, Effects> turn)
 {
     private long? _transferSince;

@@ -112,7 +112,7 @@ internal sealed class LogCrashConsistency : IDisposable
         Trim();
     }
 
-    /// <summary>A later batch proves that an entry was flushed. So does a later segment, even an empty one.</summary>
+    /// <summary>A later batch or a later segment, even an empty segment, proves that an entry was flushed.</summary>
     private void DamageFlushed()
     {
         var path = _disk.Paths[^1];

@@ -201,7 +201,7 @@ internal sealed class RaftPromptness
         Assert.DoesNotContain(_sent, message => message is RequestVote);
     }
 
-    /// <summary>A follower that was paused first reads its messages. One that is always late must still start an election.</summary>
+    /// <summary>A paused follower first reads its messages, but a follower that is always late must still start an election.</summary>
     private void Pause(CoreNode follower)
     {
         for (var pause = 0; pause < 2; pause++)

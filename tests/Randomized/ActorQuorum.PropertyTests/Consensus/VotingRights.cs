@@ -123,7 +123,7 @@ internal static class VotingRights
         if (isOwn) node.CheckFullTimeout();
     }
 
-    /// <summary>A proven member, whose cluster may have changed since its founding.</summary>
+    /// <summary>A member that may already vote, and whose cluster may have changed since its bootstrap.</summary>
     private static void MeetOthers(Random random)
     {
         var founders = CoreCluster.View(random.Next(1, 4));

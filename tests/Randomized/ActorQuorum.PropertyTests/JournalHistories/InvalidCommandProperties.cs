@@ -11,7 +11,7 @@ using ActorQuorum.Tests.Models;
 namespace ActorQuorum.PropertyTests.JournalHistories;
 
 /// <summary>
-/// After a random history, sends journal commands that have one outdated or malformed field. None of them may change a key.
+/// After a random history, sends journal commands that have one outdated or malformed field. No such command may change a key.
 /// </summary>
 internal sealed class InvalidCommandProperties(Random random)
 {

@@ -10,7 +10,7 @@ using ActorQuorum.Tests.Models;
 
 namespace ActorQuorum.PropertyTests.JournalHistories;
 
-/// <summary>Stores the keys of a new ID directly. So a test can begin in a state that only a rare history would leave.</summary>
+/// <summary>Stores the keys of a new persistence ID directly, so that a test can begin in a state that is rarely reached.</summary>
 internal sealed class PlantedId(FakeJournal site, Random random)
 {
     /// <summary>The clusters that have owned all slices, oldest first.</summary>

@@ -72,7 +72,7 @@ internal sealed class ReplayProperties(Random random, FakeJournal site, JournalR
         if (!_hasMark) _id.Change(Cluster, record => record with { Writer = 0 });
     }
 
-    /// <summary>Returns whether a snapshot is needed. One that is missing beside its record was deleted on purpose.</summary>
+    /// <summary>Returns whether a snapshot is needed. A snapshot that is missing beside its record was deleted on purpose.</summary>
     private bool Delete()
     {
         _deletedTo = random.Pick(_numbers);

@@ -95,7 +95,7 @@ internal sealed class JournalGrowthProperties(Random random)
         if (random.OneIn(3)) await AcceptStrangerAsync(name);
     }
 
-    /// <summary>All clusters have the last map and all records. So a further settlement has nothing to do.</summary>
+    /// <summary>All clusters have the last map and all records, so a further settlement has nothing to do.</summary>
     private async Task RequireSettledAsync()
     {
         _names.Select(name => _site[name].Get(_site.Keys[0].Map)!.Value).Distinct().Count().ShouldBe(1);

@@ -232,7 +232,7 @@ internal sealed class JournalLifecycleProperties(Random random)
             var (criteria, from, to) = random.OneIn(4) ? PickCriteria(id) : (SnapshotCriteria.All, 0, int.MaxValue);
             var saved = id.Snapshots.LastOrDefault(number => number >= from && number <= to);
 
-            // Until a move has settled, it rejects a recovery that passes over the snapshot of the deleted events.
+            // Until a move has settled, it rejects a recovery that skips the snapshot of the deleted events.
             if (site.Clusters.Count > 1 && saved < id.DeletedTo) (criteria, saved) = (SnapshotCriteria.All, id.Snapshots.Max);
             var actor = await new ListActor(process, id.Id).RecoverAsync(criteria);
             actor.State.ShouldBe([.. id.Events[..saved], .. id.Events[Math.Max(saved, id.DeletedTo)..]]);

@@ -137,7 +137,7 @@ internal sealed class ProjectionHealthProperties(Random random, QuorumStore stor
         _fleet.Members[0].Status.IsLate.ShouldBeFalse();
     }
 
-    /// <summary>A process of version 0.11 has no claim. One that has died has an old claim, until its lease ends.</summary>
+    /// <summary>A process of version 0.11 has no claim. A dead process keeps its old claim until its lease expires.</summary>
     private async Task MeetOlderAsync()
     {
         var isDead = random.OneIn(2);

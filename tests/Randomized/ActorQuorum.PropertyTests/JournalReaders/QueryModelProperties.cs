@@ -147,7 +147,7 @@ internal sealed class QueryModelProperties(Random random)
         }
     }
 
-    /// <summary>No query may pass over a corrupt record in silence.</summary>
+    /// <summary>No query may silently skip a corrupt record.</summary>
     private async Task DamageAsync()
     {
         var id = random.Pick(_ids);

@@ -36,7 +36,7 @@ internal sealed class RegistrarProperties(Random random)
     public static void A_restored_projection_waits_for_a_decision(ulong seed) =>
         FakeJournal.Run(seed, rounds: 40, random => new RegistrarProperties(random).RestoreAsync());
 
-    /// <summary>A projection counts as running exactly while it has a replica. One that is new after a restore gets a warning.</summary>
+    /// <summary>A projection counts as running exactly while it has a replica. A new projection after a restore gets a warning.</summary>
     private async Task RestoreAsync()
     {
         new Registrar(Plan, cluster: 0).Age.ShouldBe(TimeSpan.MaxValue);

@@ -94,7 +94,7 @@ internal sealed class FileListProperties(Random random, IndexDisk disk)
         (list.Header with { LiveKeyCount = 0 }).WriteTo(withoutFiles);
         Refuse([.. withoutFiles.Bytes, .. new byte[20]]);
 
-        // A circle of healed values would make each read of them loop for ever.
+        // A cycle of repaired values would make each read of them loop for ever.
         var places = Enumerable.Range(0, random.Next(1, 4)).Select(offset => ValueFiles.ToLocation(9999, offset)).ToList();
         Refuse([.. bytes[..^1], .. places.SelectMany((place, at) => Encode(place, places[(at + 1) % places.Count])), 0]);
 

@@ -98,7 +98,7 @@ internal sealed class IndexRepairProperties(Random random, IndexDisk disk)
         : [.. _work.Model.ListReadable(repair.MaxWatermark).Where(one => one.Revision <= repair.Revision
             && !repair.Next.IsAfter(KeyModel.ToBytes(one.Key), one.Revision) && !keys.EndsBefore(KeyModel.ToBytes(one.Key)))];
 
-    /// <summary>Keys that no member has must not hold up the repair of other keys. So an attempt asks for no distant ranges.</summary>
+    /// <summary>An attempt requests no distant ranges, so that keys which no member has cannot delay the repair of other keys.</summary>
     private void CheckAttempts()
     {
         var slices = disk.Index.Older.All.OfType<SortedRun>().SelectMany(run => run.Slices).Where(slice => slice.File.File.IsCorrupt);

@@ -84,7 +84,7 @@ internal sealed class QueueWorkloadProperties(Random random, bool hasFiles)
         return count;
     }
 
-    /// <summary>The quota counts keys, and not nodes. So a tree must shrink with its keys, while its frozen roots stay whole.</summary>
+    /// <summary>The quota counts keys and not tree nodes, so a tree must shrink with its keys while frozen roots stay intact.</summary>
     private void Thin()
     {
         var numbers = Enumerable.Range(0, _length).ToArray();

@@ -96,7 +96,7 @@ internal sealed class SnapshotFileProperties(Random random, IndexDisk disk)
         disk.CheckNothingLeaks();
     }
 
-    /// <summary>A repair needs a snapshot first. So that must read no corrupt file, even if the disk is almost full.</summary>
+    /// <summary>A repair needs a snapshot first, so that snapshot must read no corrupt file, even if the disk is almost full.</summary>
     private void AvoidDamage()
     {
         var file = random.Pick<SSTable>(disk.Index.Older.Files);

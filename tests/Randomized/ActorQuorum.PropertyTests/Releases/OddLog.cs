@@ -17,8 +17,8 @@ using Google.Protobuf;
 namespace ActorQuorum.PropertyTests.Releases;
 
 /// <summary>
-/// Generates all kinds of commands on a few keys, with any caller and envelope, and with fields that no careful client sends. So the rare
-/// rejections meet each other, and their order matters.
+/// Generates all kinds of commands on a few keys, with any caller and envelope, and with fields that no careful client sends, so that rare
+/// rejections coincide and their order matters.
 /// </summary>
 /// <param name="random">The source of all choices.</param>
 /// <param name="separatesBatches">Whether batches have sessions of their own. Releases up to 0.11.0 rely on that.</param>

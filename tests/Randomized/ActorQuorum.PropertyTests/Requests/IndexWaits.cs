@@ -28,7 +28,7 @@ internal static class IndexWaits
             waiters.TakeCompleted(entry.Index).ToList().ShouldBe(expected[entry.Index], ignoreOrder: true);
         }
 
-        // A node that has stopped applying keeps a limited number of reads, but all waits of its duties.
+        // A node that has stopped applying keeps a limited number of reads, but all waits of its background tasks.
         if (seed % 4 != 0) return;
 
         for (var left = MaxReads + random.Next(1, 100); left > 0; left--) waiters.AddRead(left, long.MaxValue);

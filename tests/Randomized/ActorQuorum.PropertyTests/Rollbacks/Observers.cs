@@ -8,7 +8,7 @@ using ActorQuorum.TestKit.Cluster;
 
 namespace ActorQuorum.PropertyTests.Rollbacks;
 
-/// <summary>Applications that keep running during a rollback. Each has its own client, so it must detect the rollback by itself.</summary>
+/// <summary>Applications that keep running during a rollback. Each application's own client must detect the rollback.</summary>
 internal sealed class Observers
 {
     public const string Key = "config";

@@ -63,7 +63,7 @@ public sealed class FoundingTests
         await Eventually.ShouldBeAsync(async () => (await ReadKeysAsync(node)).Length == 1, "the founder has its claim");
         await other.Connect().ShouldKeepWaitingAsync();
 
-        // To the other processes, this is the same as the founder's death.
+        // To the other processes, this is the same as the death of the bootstrapping process.
         founder.Time.Pause(TimeToLive);
         await ExpireAsync(node, await ReadKeysAsync(node));
         await ShouldFormOneClusterAsync(other);
@@ -80,7 +80,7 @@ public sealed class FoundingTests
         await using var founder = new FormingSystem(node);
         var answers = 0;
 
-        // The first transaction is the claim, and the third offers the founder as a contact.
+        // The first transaction is the claim, and the third offers the bootstrapping process as a contact.
         founder.Link.AfterTransaction = () => Interlocked.Increment(ref answers) is 1 or 3
             ? throw new QuorumException(QuorumError.OutcomeUnknown, "the answer was lost")
             : Task.CompletedTask;

@@ -69,7 +69,7 @@ public sealed class LostKeyTests
         await paused.Connect().GetKeyAsync(node);
         (await GetResolverLease(paused).Acquire().InTime()).ShouldBeTrue();
 
-        // No timer has fired yet, and the resolver's lock lives longer than the key. So only the clock can fence the member.
+        // No timer has fired yet, and the resolver's lock lives longer than the key, so only the clock can fence the member.
         paused.Time.Pause(TimeToLive);
         GetResolverLease(paused).CheckLease().ShouldBeFalse();
         (await GetResolverLease(paused).Acquire().InTime()).ShouldBeFalse();

@@ -2,7 +2,7 @@ using ActorQuorum.TestKit.Cluster;
 
 namespace ActorQuorum.AkkaHosting.Tests.Randomized;
 
-/// <summary>A table in another database. Like a usual handler, it passes over repeated events by their sequence numbers.</summary>
+/// <summary>A table in another database. Like a usual handler, it skips duplicate events by their sequence numbers.</summary>
 internal sealed class OutsideView
 {
     private readonly HashSet<string> _busy = [];

@@ -233,7 +233,7 @@ internal sealed class CoreNode
     public CoreNode Wipe() => _cluster.Replace(this, DurableState.Empty, Options.Incarnation + 1);
 
     /// <summary>
-    /// Restarts the process with an empty disk, as <c>reset</c> does. The node waits to rejoin instead of founding a cluster.
+    /// Restarts the process with an empty disk, as <c>reset</c> does. The node waits to rejoin instead of bootstrapping a cluster.
     /// </summary>
     public CoreNode Reset() => _cluster.Replace(this, DurableState.Empty, Options.Incarnation + 1, isJoining: true);
 }

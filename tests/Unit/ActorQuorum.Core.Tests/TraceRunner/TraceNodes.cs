@@ -21,7 +21,7 @@ internal sealed class TraceNodes
 
     public int Count => _nodes.Count;
 
-    /// <summary>The number of founding members.</summary>
+    /// <summary>The number of initial members.</summary>
     public int Founders => _nodes.Count - _joining;
 
     public IEnumerable<string> Names => _nodes.Select(n => n.Name);

@@ -13,7 +13,7 @@ public sealed class RosterVoteTests
     private static readonly VotingEpoch Epoch = new(new(1000, 1), 1);
 
     /// <summary>
-    /// A busy master's next heartbeat can be late. If a majority voted for another node in the meantime, the master would hand over.
+    /// A busy master's next heartbeat can be late. If a majority voted for another node in the meantime, the master would resign.
     /// </summary>
     [Fact]
     public void A_member_votes_for_the_master_that_sent_it_a_new_roster()
@@ -36,7 +36,7 @@ public sealed class RosterVoteTests
         });
     }
 
-    /// <summary>This node received a later message from C than the founder did. Both must still count the same members.</summary>
+    /// <summary>This node received a later message from C than the bootstrapping node did. Both must count the same members.</summary>
     [Fact]
     public void A_silent_member_of_the_first_roster_counts_as_lost()
     {

@@ -8,7 +8,7 @@ using ActorQuorum.Stores;
 
 namespace ActorQuorum.Server.Tests.Clients;
 
-/// <summary>A child process blocks every thread of its pool for good. So whatever still happens there needs no pool.</summary>
+/// <summary>A child process permanently blocks its whole thread pool, so anything that still works there needs no pool thread.</summary>
 public sealed class StarvedPoolTests
 {
     [Theory]

@@ -56,7 +56,7 @@ internal static class CountedMachine
         var nodes = clusters.SelectMany(cluster => cluster).ToList();
         while (!nodes.TrueForAll(node => node.Status is { CanVote: true, FeatureLevel: FeatureLevel.Current })) Tick();
 
-        // Lets the leaders finish their first duties.
+        // Lets the leaders finish their first background tasks.
         for (var i = 0; i < 400; i++) Tick();
         clusters.ShouldAllBe(cluster => cluster[0].IsLeader);
 

@@ -5,7 +5,7 @@ using Google.Protobuf;
 
 namespace ActorQuorum.Server.Tests.Etcd;
 
-/// <summary>What clients of etcd 3.5 and 3.6 expect, and etcd 3.4 lacks.</summary>
+/// <summary>Tests the features that clients of etcd 3.5 and 3.6 expect, and that etcd 3.4 lacks.</summary>
 public sealed class CurrentEtcdTests
 {
     [Theory]

@@ -4,7 +4,7 @@ using ActorQuorum.TestKit.Cluster;
 
 namespace ActorQuorum.Tests.BackgroundTasks;
 
-/// <summary>Tests a member's reports about its cluster, and its withdrawal.</summary>
+/// <summary>Tests a member's reports about its cluster, and how it drains.</summary>
 public sealed class QuorumProblemTests
 {
     private readonly SimulatedCluster _cluster = new(3, seed: 1);

@@ -12,7 +12,7 @@ internal sealed class PriorityCluster
     private long _lastTerm;
 
     /// <param name="seed">The seed.</param>
-    /// <param name="founders">The number of founding members. The remaining priorities are for nodes that are added later.</param>
+    /// <param name="founders">The number of initial members. The remaining priorities are for nodes that are added later.</param>
     /// <param name="priorities">The priorities.</param>
     public PriorityCluster(ulong seed, int founders, int[] priorities)
     {

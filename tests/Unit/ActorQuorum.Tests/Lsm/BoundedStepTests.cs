@@ -11,7 +11,7 @@ using ActorQuorum.Tests.Values;
 
 namespace ActorQuorum.Tests.Lsm;
 
-/// <summary>The room that merges and large deletes need does not grow with the store.</summary>
+/// <summary>The free space that merges and large deletes need does not grow with the store.</summary>
 public sealed class BoundedStepTests
 {
     private const long Lease = 5;

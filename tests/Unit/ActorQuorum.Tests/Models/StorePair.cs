@@ -12,7 +12,7 @@ using ActorQuorum.Tests.Values;
 
 namespace ActorQuorum.Tests.Models;
 
-/// <summary>Two members with the same log. One has its keys in memory. The other has them in files, and restarts at random.</summary>
+/// <summary>Two members with the same log. The first keeps its keys in memory, and the second uses files and restarts at random.</summary>
 internal sealed class StorePair
 {
     private readonly Random _random;
@@ -43,7 +43,7 @@ internal sealed class StorePair
 
     public CommandResult Query(ReadOnlyMemory<byte> query) => Compare(Disk.Store.View.Query(query), Memory.View.Query(query), query);
 
-    /// <summary>An index remembers what it has found in a range. So a few ranges are read again and again, in all ways.</summary>
+    /// <summary>Reads a few ranges repeatedly and in every way, because an index caches what it has found in a range.</summary>
     public void ReadSameRanges()
     {
         var start = _random.Pick("-", "a", "a1", "b/", "b/1", "c", "k");

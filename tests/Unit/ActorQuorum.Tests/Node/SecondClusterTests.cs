@@ -9,7 +9,7 @@ using Akka.Actor;
 
 namespace ActorQuorum.Tests.Node;
 
-/// <summary>Another cluster counts a node as its member. Only a node that has founded its cluster by accident may stop.</summary>
+/// <summary>Another cluster counts a node as its member. The node may stop only if it bootstrapped its own cluster by accident.</summary>
 [Trait("Length", "medium")]
 public sealed class SecondClusterTests : IAsyncLifetime
 {

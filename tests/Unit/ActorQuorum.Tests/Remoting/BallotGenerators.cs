@@ -10,7 +10,7 @@ using static ActorQuorum.Tests.Remoting.MessageGenerators;
 
 namespace ActorQuorum.Tests.Remoting;
 
-/// <summary>Generates random messages of the constant election, with small, large and missing values and names in many languages.</summary>
+/// <summary>Generates random broadcast election messages, with small, large and missing values and names in many languages.</summary>
 internal static class BallotGenerators
 {
     private static readonly Gen<long> Number = Gen.OneOf(

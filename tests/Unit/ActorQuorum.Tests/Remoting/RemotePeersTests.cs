@@ -257,7 +257,7 @@ public sealed class RemotePeersTests : IAsyncLifetime, IAsyncDisposable
         await two.ShouldReceiveAsync(m => m is PeerLost(var peer) && peer == one.Id, "the connection is closed");
     }
 
-    /// <summary>The last message of a node in a constant election is a goodbye.</summary>
+    /// <summary>The last message of a node in a broadcast election is a goodbye.</summary>
     [Fact]
     [Trait("Row", "QC-6")]
     public async Task Messages_sent_just_before_a_stop_arrive()

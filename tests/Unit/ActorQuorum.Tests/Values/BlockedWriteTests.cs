@@ -7,7 +7,7 @@ using ActorQuorum.Tests.StateMachine.Transactions;
 
 namespace ActorQuorum.Tests.Values;
 
-/// <summary>A write that needs a damaged value has no effect until the value is healed.</summary>
+/// <summary>A write that needs a corrupt value has no effect until the value is repaired.</summary>
 public sealed class BlockedWriteTests
 {
     private static readonly string s_value = ValueFixture.Text("a", 20_000);

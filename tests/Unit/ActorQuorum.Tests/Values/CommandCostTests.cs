@@ -8,7 +8,7 @@ using static ActorQuorum.Etcd.RangeRequest.Types;
 
 namespace ActorQuorum.Tests.Values;
 
-/// <summary>What a small command costs when it touches much stored data.</summary>
+/// <summary>Tests the cost of a small command that touches a lot of stored data.</summary>
 public sealed class CommandCostTests
 {
     private const int Keys = 100;

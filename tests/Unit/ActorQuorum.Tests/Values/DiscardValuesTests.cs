@@ -98,7 +98,7 @@ public sealed class DiscardValuesTests
         await cluster.StartAllAsync(options => options.Name == "n3" ? options with { Election = new() { Priority = 0 } } : options);
         if (isAppliedAfterTheSurvey)
         {
-            // A blocked leader hands over, and a leader that has applied the write would keep it. A learner cannot lead.
+            // Make n3 a learner, because a blocked leader transfers leadership, and a leader that has applied the write keeps it.
             await cluster["n1"].DetachAsync([cluster["n3"].Status.Self.Id]).InTime();
             await cluster["n1"].AttachLearnersAsync([cluster.Options("n3").Members[2]]).InTime();
         }

@@ -1,6 +1,6 @@
 namespace ActorQuorum.Voting.Tests.Nodes;
 
-/// <summary>Nodes of a constant election in this process. They use loopback and their own broadcast port.</summary>
+/// <summary>Nodes of a broadcast election in this process. They use loopback and their own broadcast port.</summary>
 internal sealed class VotingNetwork
 {
     private readonly List<VotingNode> _nodes = [];

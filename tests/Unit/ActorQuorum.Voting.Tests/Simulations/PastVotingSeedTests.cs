@@ -2,7 +2,7 @@ using ActorQuorum.TestKit.Voting;
 
 namespace ActorQuorum.Voting.Tests.Simulations;
 
-/// <summary>Replays seeds that once exposed a bug in the constant election, using their original settings.</summary>
+/// <summary>Replays seeds that once exposed a bug in the broadcast election, using their original settings.</summary>
 [Trait("Row", "QC-14")]
 public sealed class PastVotingSeedTests
 {

@@ -3,8 +3,8 @@ using Akka.Actor;
 namespace ActorQuorum.AkkaHosting.Persistence.Copying;
 
 /// <summary>
-/// The actor systems in which the plugins of a <see cref="JournalCopy"/> run. Each is either a <see cref="RawPayloadSystem"/>, to copy raw
-/// bytes, or the caller's system, to copy deserialized objects.
+/// The actor systems in which the plugins of a <see cref="JournalCopy"/> run. Each system is either a <see cref="RawPayloadSystem"/>, to
+/// copy raw bytes, or the caller's system, to copy deserialized objects.
 /// </summary>
 /// <param name="Caller">The system that has the application's serializers.</param>
 /// <param name="Events">The system of both journals.</param>

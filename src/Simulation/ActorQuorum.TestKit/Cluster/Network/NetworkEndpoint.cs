@@ -21,7 +21,7 @@ internal sealed class NetworkEndpoint(
 
     public string Name => identity.Contact.Name;
 
-    /// <summary>What the node tells connecting peers about the cluster's membership, or null.</summary>
+    /// <summary>The cluster membership that the node announces to connecting peers, or null.</summary>
     public MembershipAnnouncement? Announcement => identity.GetAnnouncement();
 
     public long Number => number;

@@ -38,7 +38,7 @@ internal static class Disks
         trial.N3.Disk.RemoveOtherFiles();
     }
 
-    /// <summary>Long keys stay in the snapshot, so it needs more room than the log's next entries.</summary>
+    /// <summary>Long keys stay in the snapshot, so it needs more disk space than the log's next entries.</summary>
     public static async Task FillBeforeSnapshotAsync(Trial trial)
     {
         await trial.StartAsync(1, "storage.reserve = 64KiB, snapshot.entries = 60");

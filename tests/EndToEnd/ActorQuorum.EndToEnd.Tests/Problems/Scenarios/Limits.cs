@@ -55,7 +55,7 @@ internal static class Limits
         await trial.N1.StartProcessAsync();
     }
 
-    /// <summary>This heap has room for about 600 connections.</summary>
+    /// <summary>This heap is large enough for about 600 connections.</summary>
     public static async Task ConnectToSmallHeapAsync(Trial trial)
     {
         trial.Create(1);

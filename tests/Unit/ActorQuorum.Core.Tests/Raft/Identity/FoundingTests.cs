@@ -6,7 +6,7 @@ namespace ActorQuorum.Core.Tests.Raft.Identity;
 
 /// <summary>
 /// The first start of a cluster (docs/internals/protocols.md, "Bootstrapping a cluster"). A member does not vote until it knows the
-/// incarnation of every founder.
+/// incarnation of every initial member.
 /// </summary>
 [Trait("Row", "RN-5")]
 public sealed class FoundingTests

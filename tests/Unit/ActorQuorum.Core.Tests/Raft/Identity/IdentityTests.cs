@@ -224,8 +224,8 @@ public sealed class IdentityTests
     [Fact]
     public void A_view_that_never_founded_a_cluster_is_not_passed_on()
     {
-        // The member prepared a founding view with its new data directory, then learned that the cluster was founded with its old
-        // directory.
+        // The member stored a list of initial members with its new data directory, then learned that the cluster was bootstrapped with its
+        // old directory.
         var founders = new Membership(CoreCluster.View(3));
         var prepared = founders.Bind(CoreCluster.Id(1), 1001).Bind(CoreCluster.Id(3), 3001).Voters;
         var cluster = CoreCluster.Of(3);

@@ -231,7 +231,7 @@ public sealed class WipedMemberTests
     }
 
     /// <summary>
-    /// The wiped node's configuration file lists no other member, so the node immediately founds a new cluster, although its original
+    /// The wiped node's configuration file lists no other member, so the node immediately bootstraps a new cluster, although its original
     /// cluster has grown.
     /// </summary>
     [Fact]

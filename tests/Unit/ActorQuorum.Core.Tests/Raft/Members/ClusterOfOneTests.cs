@@ -7,7 +7,7 @@ using static ActorQuorum.Core.Tests.Harness.Changes;
 namespace ActorQuorum.Core.Tests.Raft.Members;
 
 /// <summary>
-/// A solo member founds a new cluster of one and keeps its whole log. Members that are added later get the same founder list.
+/// A solo member bootstraps a cluster of one and keeps its whole log. Members added later get the same list of initial members.
 /// </summary>
 [Trait("Row", "CO-4")]
 public sealed class ClusterOfOneTests

@@ -5,8 +5,8 @@ using ActorQuorum.Core.Voting.Members;
 namespace ActorQuorum.Core.Tests.Voting.Harness;
 
 /// <summary>
-/// Runs constant election cores in virtual time, over a network that can be partitioned. After each step, it checks that no two
-/// nodes act as master in the same formation or in the same epoch.
+/// Runs broadcast election cores in virtual time, over a network that can be partitioned. After each step, it checks that no two nodes act
+/// as master in the same formation or in the same epoch.
 /// </summary>
 internal sealed class VotingCoreCluster(ulong seed = 1)
 {

@@ -80,7 +80,7 @@ internal sealed class NodeFixture
     /// <summary>Returns the ids of the reads that were sent to the core since the last call.</summary>
     public long[] TakeReadIds() => [.. TakeInputs<Read>().Select(read => read.RequestId)];
 
-    /// <summary>Returns the indexes that requests and duties wait for.</summary>
+    /// <summary>Returns the indexes that requests and background tasks wait for.</summary>
     public long[] AwaitedIndexes => [.. Storage.OfType<AwaitIndexes>().SelectMany(waits => waits.Waits).Select(wait => wait.Index)];
 
     /// <summary>Publishes the state at an index, and ends the waits up to it, as the StorageActor does.</summary>

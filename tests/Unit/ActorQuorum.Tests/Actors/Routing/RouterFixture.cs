@@ -15,7 +15,7 @@ using ActorQuorum.Tests.Replicas;
 
 namespace ActorQuorum.Tests.Actors.Routing;
 
-/// <summary>A real router and lease keeper. The test simulates the core, the storage, the other duties and the other members.</summary>
+/// <summary>A real router and lease manager. The test fakes the core, the storage, other background tasks and other members.</summary>
 internal sealed class RouterFixture : IBackgroundTask
 {
     private readonly ActorFixture _actors = new();

@@ -4,7 +4,7 @@ using ActorQuorum.Journals.Snapshots;
 
 namespace ActorQuorum.Tests.Journals.Slicing;
 
-/// <summary>An erased id begins again with the same sequence numbers. Nothing may join the two lives.</summary>
+/// <summary>An erased persistence ID restarts with the same sequence numbers. Its two incarnations must never be mixed.</summary>
 [Trait("Kind", "gate")]
 public sealed class OtherLifeTests : ActorsFixture
 {
