@@ -4,6 +4,7 @@ using Microsoft.Extensions.Logging;
 
 namespace ActorQuorum.Replicas;
 
+/// <summary>Estimates the work of replaying the log entries that a node has found on its disk at startup.</summary>
 internal static class RecoveredEntries
 {
     /// <summary>Whether replaying the entries after the snapshot takes too long for a request to wait for it.</summary>
@@ -17,10 +18,13 @@ internal static class RecoveredEntries
 }
 
 /// <summary>
-/// Tracks a node from the opening of its ports until it serves reads, and reports the progress of a slow start as a problem and in the log.
-/// The commit index is not persisted, so a node replays its log only once it has a leader, and then catches up with the entries that it has
-/// missed. <c>StartupMonitor</c> updates it.
+/// Tracks a node from the opening of its ports until it serves reads, and reports the progress of a slow start in the log and as a problem
+/// (a named condition that operators see). <c>StartupMonitor</c> calls <see cref="Update"/> periodically.
 /// </summary>
+/// <remarks>
+/// The commit index is not persisted, so a start has three phases: the node waits for a leader, replays its own log up to <c>ReplayEnd</c>,
+/// and then catches up with the entries that it has missed. All timestamps are measured from the first call of <see cref="Update"/>.
+/// </remarks>
 internal sealed class StartProgress(Replica replica, bool isLongReplay)
 {
     public static readonly TimeSpan LogPeriod = TimeSpan.FromSeconds(3);
@@ -37,12 +41,29 @@ internal sealed class StartProgress(Replica replica, bool isLongReplay)
     /// How long a replay may lack a leader, or be blocked, before startup stops waiting for it. It allows for an election.
     /// </summary>
     private readonly TimeSpan _gracePeriod = TimeSpan.FromSeconds(1) + (3 * replica.Options.Election.Timeout);
+
+    /// <summary>The last index in the node's snapshot, after which the replay begins.</summary>
     private readonly long _firstIndex = replica.Storage.Durable.Snapshot.Index;
+
+    /// <summary>The applied index that the previous update saw.</summary>
     private long _appliedIndex;
+
+    /// <summary>When the applied index last changed. The time since then is how long the replay has stalled.</summary>
     private TimeSpan _advancedAt;
+
+    /// <summary>The last update that found a leader. The time since then is how long the node has been without one.</summary>
     private TimeSpan _leaderSeenAt;
+
+    /// <summary>The last update that found no leader. The time since then is how long the node has had one.</summary>
     private TimeSpan _lastLeaderlessAt;
+
+    /// <summary>
+    /// The last update at which the node was not blocked, so the time since then is how long it has been blocked. A node is blocked while
+    /// its next entry needs a stored value that is unreadable, or while it cannot install the leader's snapshot.
+    /// </summary>
     private TimeSpan _unblockedAt;
+
+    /// <summary>The earliest time for the next progress line in the log.</summary>
     private TimeSpan _nextLogAt = LogPeriod;
 
     /// <summary>The commit index of the first leader. The node serves reads when it has applied this index.</summary>
@@ -65,8 +86,7 @@ internal sealed class StartProgress(Replica replica, bool isLongReplay)
         if (hasLeader) _leaderSeenAt = now;
         else _lastLeaderlessAt = now;
 
-        // Record when the node was last unblocked. It is blocked while the next entry needs an unreadable value (Blocking), or while it
-        // cannot install the leader's snapshot.
+        // Neither cause of blocking applies: no unreadable value (Values.Blocking), and no failed snapshot installation (CannotCatchUp).
         if (view.Values?.Blocking is null && view.Problems.Find(ProblemKind.CannotCatchUp) is null) _unblockedAt = now;
 
         // Stop waiting for a blocked node, which reports its own problem and must finish starting to accept the operator's commands.
@@ -74,6 +94,8 @@ internal sealed class StartProgress(Replica replica, bool isLongReplay)
         var isReplaying = applied < replayEnd;
         HasStarted = hasLeader && !isReplaying && applied >= LeaderIndex;
         view.IsCatchingUp = !HasStarted;
+
+        // Wait for a long replay unless the node has been blocked or without a leader for the grace period, or the replay has stalled.
         IsWorthWaiting = isLongReplay && isReplaying && !isBlocked && now - _leaderSeenAt <= _gracePeriod
             && now - _advancedAt <= s_maxStall;
 

@@ -25,8 +25,11 @@ internal sealed class EventReader(StoreReader reader, PersistenceKeys keys)
     /// </summary>
     public async Task<long?> FindOffsetAsync(KeyName id, long sequenceNr)
     {
+        // A record's key ends with its last sequence number, so the first key from this number on holds the event.
         var (found, _) = await reader.RangeAsync(StoreReader.Request(keys.Records(id, sequenceNr), 1), default).AnyContext();
         if (found.Kvs is not [var stored] || EventRecord.TryDecode(stored, out _) is not { } record) return null;
+
+        // A null tag selects the index of all events.
         var (entry, _) = await reader.GetAsync(keys.IndexKey(null, record.Epoch, id, record.LastSequenceNr), default).AnyContext();
 
         // To save space, several records of one transaction can share an index key. If the record has no key of its own, search for that
@@ -34,6 +37,8 @@ internal sealed class EventReader(StoreReader reader, PersistenceKeys keys)
         var search = SharedIndexEntry.GetSearchRange(keys.AllIndex, record.Epoch, stored.CreateRevision, id, record.LastSequenceNr);
         entry ??= (await reader.RangeAsync(StoreReader.Request(search, 1), default).AnyContext()).Response.Kvs.FirstOrDefault();
         if (entry is null) return null;
+
+        // The entry has the offset of the record's last event, so subtract the number of events that follow the wanted one.
         return SharedIndexEntry.Read(keys.AllIndex, entry).FindAll(next => next.RefersTo(id, record.LastSequenceNr)) is [var matching]
             ? matching.LastOffset - record.Events.Count(next => next.SequenceNr > sequenceNr)
             : null;

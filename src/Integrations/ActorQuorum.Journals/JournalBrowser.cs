@@ -27,6 +27,7 @@ internal sealed class JournalBrowser(StoreReader reader, PersistenceKeys keys)
         var remaining = PersistenceKeys.WithPrefix(ByteString.CopyFrom(CompactionWatermark.JournalRoot));
         while (await reader.FindFirstAsync(remaining, default).AnyContext() is { } key)
         {
+            // A journal's keys have the form ROOT/PREFIX/REST. After finding one, skip all other keys of that journal.
             var parts = Encoding.Latin1.GetString(key.Span).Split('/', 3);
             var isJournal = parts.Length == 3 && PersistenceKeys.IsName(parts[1]);
             remaining.Start = isJournal ? new PersistenceKeys(parts[1]).All.RangeEnd : PersistenceKeys.After(key).Memory;
@@ -89,5 +90,6 @@ internal sealed class JournalBrowser(StoreReader reader, PersistenceKeys keys)
         }
     }
 
+    /// <summary>Returns the range of the keys of one kind, for one persistence ID or, by default, for all.</summary>
     private KeyInterval GetKeys(char kind, KeyName id = default) => PersistenceKeys.WithPrefix(keys.Key(kind, id.Span));
 }

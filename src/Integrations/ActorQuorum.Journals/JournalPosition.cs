@@ -9,12 +9,13 @@ namespace ActorQuorum.Journals;
 /// <c>FIRST-LAST:MOVES:OFFSET,OFFSET</c>, or a plain number for a journal on one cluster.
 /// </summary>
 /// <remarks>
-/// Persistence IDs are hashed into slices, and a move reassigns slices to another cluster after the source cluster has sealed them against
-/// further writes.
+/// Persistence IDs are hashed into slices, and each slice belongs to one cluster. A move reassigns slices to another cluster, after their
+/// source cluster has stopped accepting writes for them. The stored events stay in the source.
 /// </remarks>
 /// <param name="Slices">The slices that the query reads. The offsets are not valid for other slices.</param>
 /// <param name="PassedMoves">
-/// The number of moves for which the query has returned all events that the source cluster stored before its seal.
+/// How many of the journal's moves the query has passed. A move is passed once the query has returned all events that the moved slices left
+/// in the source cluster.
 /// </param>
 /// <param name="Offsets">The last returned offset of each cluster, by cluster number. A missing element means zero.</param>
 internal sealed record JournalPosition(SliceRange Slices, int PassedMoves, ImmutableArray<long> Offsets)

@@ -82,6 +82,9 @@ internal sealed class JournalQueries(QuorumStore store, PersistenceKeys keys, bo
         string persistenceId, long from, long to, [EnumeratorCancellation] CancellationToken cancellationToken = default)
     {
         var (id, events) = (KeyName.Of(persistenceId), new EventReader(_reader, keys));
+
+        // What earlier passes of the loop have seen, which reveals a restore (lastSeenOffset), an erasure (createdAt, the create revision
+        // of the ID's head key) or a rollback (knownRollback and knownHead).
         var lastSeenOffset = 0L;
         long? createdAt = null;
         long? knownRollback = null;
@@ -90,7 +93,8 @@ internal sealed class JournalQueries(QuorumStore store, PersistenceKeys keys, bo
         {
             var (head, revision) = await _reader.GetAsync(keys.Head(id), cancellationToken).AnyContext();
 
-            // The head key holds the ID's highest sequence number. If it has changed across a rollback, returned events may be lost.
+            // The head key holds the ID's highest sequence number. If a rollback was detected since the previous pass and that key has
+            // changed, events that were already returned may be lost.
             if (knownRollback != RolledBackAt && knownHead?.Equals(head) == false) throw CreateRestoredError(persistenceId, from - 1);
             knownRollback = RolledBackAt;
             knownHead = head;
@@ -106,7 +110,7 @@ internal sealed class JournalQueries(QuorumStore store, PersistenceKeys keys, bo
 
             if (highest > 0) createdAt ??= record.CreatedAt;
 
-            // A record that was created again, or that ends before a known event, shows that the ID was erased.
+            // The ID was erased (all its data was removed) if its head key was created again, or if it ends before a known event.
             if ((createdAt ?? record.CreatedAt) != record.CreatedAt || (highest > 0 && highest < KnownHighest))
                 throw CreateErasedError(persistenceId, from - 1);
             await foreach (var page in events.ReadAsync(id, from, Math.Min(to, highest), cancellationToken).AnyContext())
@@ -124,6 +128,8 @@ internal sealed class JournalQueries(QuorumStore store, PersistenceKeys keys, bo
     {
         var (index, checkedEra) = (GetIndex(tag), 0L);
         IndexCursor? cursor = null;
+
+        // "offset" follows the last returned event, while "scannedOffset" follows the index, including entries that were filtered out.
         var scannedOffset = offset;
         var start = offset;
         long? knownRollback = null;
@@ -256,6 +262,9 @@ internal sealed class JournalQueries(QuorumStore store, PersistenceKeys keys, bo
     private static bool HasTag(FoundEvent found, string? tag) =>
         tag is null || found.Event.Tags.Contains(tag) || found.Event.Corruption is not null;
 
+    /// <summary>
+    /// Returns the listed IDs that are in the query's slices, without those that began in another cluster and moved here.
+    /// </summary>
     private List<string> ToIds(IEnumerable<KeyValue> listed) =>
     [
         .. listed.Where(entry => Head.DecodeEarlier(entry) == 0 && Slices.Contains(new KeyName(entry.Key.Memory[keys.Ids.Length..])))

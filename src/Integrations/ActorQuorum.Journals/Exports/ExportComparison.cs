@@ -22,6 +22,8 @@ internal static class ExportComparison
         var exported = file.Where(item => item.PersistenceId == persistenceId).Select(Identify).ToHashSet();
         var reader = new ChainReader(router, isUrgent: false);
         var before = await reader.FindAsync(KeyName.Of(persistenceId), cancellationToken).AnyContext();
+
+        // An erasure has already begun, so the ID can no longer be read or written, and there is nothing to compare.
         if (before.Record.IsErasing) return null;
         await foreach (var item in new JournalExport(router, snapshots).ReadIdAsync(persistenceId, cancellationToken).AnyContext())
             if (Identify(item) is { } stored && !exported.Contains(stored))
@@ -30,6 +32,9 @@ internal static class ExportComparison
         return after.Record == before.Record ? null : "the newest changes";
     }
 
+    /// <summary>
+    /// Returns the values by which an item is compared, or null for an item that is not compared. Unused values are zero.
+    /// </summary>
     private static (string Kind, long Number, long Ticks, int Writer)? Identify(ExportItem item) => item switch
     {
         ExportedEvent { Event: var next } => ("event", next.SequenceNr, next.Timestamp, next.Writer),

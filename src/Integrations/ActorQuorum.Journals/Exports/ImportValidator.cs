@@ -43,17 +43,22 @@ internal sealed class ImportedId(IdLocation location)
     /// </summary>
     public int WriterAtHead { get; set; }
 
+    /// <summary>The sum of the checksums of the ID's events in the file.</summary>
     public long Checksum { get; set; }
 
     /// <summary>The last event up to which the file continues the journal without a gap.</summary>
     public long ContinuedTo { get; set; } = location.Record.Head;
 
+    /// <summary>Whether events are missing between two of the file's events, and the journal does not have them either.</summary>
     public bool HasGap { get; set; }
 
+    /// <summary>The sequence numbers of the ID's snapshots in the file.</summary>
     public List<long> Snapshots => field ??= [];
 
+    /// <summary>The sequence number of the last deleted event according to the closing line, or zero.</summary>
     public long DeletedTo => Record?.Deleted.SequenceNr ?? 0;
 
+    /// <summary>The ID's highest sequence number according to the file, even if that event is deleted.</summary>
     public long Highest => Math.Max(Last, DeletedTo);
 
     /// <summary>
@@ -74,11 +79,18 @@ internal sealed class ImportedId(IdLocation location)
 /// The validation pass of <see cref="JournalImport"/>: compares the whole file with the journal before anything is stored. Each persistence
 /// ID's events must be in order, must equal those that are already stored, and must continue the stored history.
 /// </summary>
+/// <remarks>
+/// An ID's record (<c>IdRecord</c>) holds its highest sequence number (<c>Head</c>) and its last deleted one (<c>DeletedTo</c>). An erasure
+/// permanently removes all data of a persistence ID, which can then be reused.
+/// </remarks>
 internal sealed class ImportValidator(ChainReader reader)
 {
     public Dictionary<string, ImportedId> Ids { get; } = [];
 
-    /// <summary>The persistence IDs and tags of the events that the import would add. Each event is also listed with a null tag.</summary>
+    /// <summary>
+    /// The events that the import would add, as one (persistence ID, tag) pair per tag. Each ID is also paired with null, which stands for
+    /// a query of all events.
+    /// </summary>
     public HashSet<(string Id, string? Tag)> NewTags { get; } = [];
 
     /// <summary>Validates the next page of lines.</summary>

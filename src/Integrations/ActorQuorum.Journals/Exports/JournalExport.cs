@@ -23,6 +23,13 @@ namespace ActorQuorum.Journals.Exports;
 /// <item>Read the ID's record (its highest sequence number and delete state) again. Repeat the previous step if a concurrent delete or a
 /// move to another cluster has interfered, and fail if an erasure or a restore has replaced the ID's history.</item>
 /// </list>
+/// <para>Terms:</para>
+/// <list type="bullet">
+/// <item>The journal's map assigns slices (hash partitions of the persistence IDs) to clusters. A view (<c>JournalView</c>) is one version
+/// of the map, and has a client for each cluster, called a part (<c>JournalPart</c>).</item>
+/// <item>An ID moves when its slice is reassigned to another cluster, its new owner. Its stored events stay in the former owner.</item>
+/// <item>An erasure permanently removes all data of a persistence ID, which can then be reused.</item>
+/// </list>
 /// </remarks>
 internal sealed class JournalExport(JournalRouter router, SlicedSnapshots snapshots)
 {
@@ -172,6 +179,8 @@ internal sealed class JournalExport(JournalRouter router, SlicedSnapshots snapsh
             if (lacksAllSnapshots)
                 Problems[persistenceId] = "its snapshots are incomplete, or keep changing. Stop its actor, and export it again";
             var missingTo = progress.GetMissingTo(record);
+
+            // The ID's reads are final. Check for a lost snapshot, and write the closing line.
             if (chain.Problem is null && await FindLossAsync(location, record, progress, cancellationToken).AnyContext() is { } loss)
                 chain = new(chain.Ranges, missingTo, loss);
             if (CreateClosingItem(persistenceId, record, chain, progress) is { } last) yield return last;
@@ -263,8 +272,10 @@ internal sealed class JournalExport(JournalRouter router, SlicedSnapshots snapsh
     /// <summary>What has been exported of one persistence ID so far.</summary>
     private sealed class IdProgress
     {
+        /// <summary>Which cluster holds which of the ID's sequence numbers. Null if the scan of all events has not seen the ID.</summary>
         public List<(int Cluster, long First, long Last)>? ClusterRanges { get; set; }
 
+        /// <summary>The sequence number of the first exported event, or zero if there is none.</summary>
         public long First { get; private set; }
 
         public int FirstWriter { get; private set; }
@@ -287,6 +298,9 @@ internal sealed class JournalExport(JournalRouter router, SlicedSnapshots snapsh
         /// <summary>Whether a snapshot was skipped because it is newer than the record that was read.</summary>
         public bool HasNewerSnapshot { get; set; }
 
+        /// <summary>
+        /// The highest sequence number of an exported snapshot, or -1 if there is none. Zero is a valid number for a snapshot.
+        /// </summary>
         public long NewestSnapshot => Snapshots.DefaultIfEmpty(-1).Max();
 
         /// <summary>

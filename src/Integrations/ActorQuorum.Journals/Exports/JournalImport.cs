@@ -23,6 +23,14 @@ namespace ActorQuorum.Journals.Exports;
 /// import.</item>
 /// <item>Write the events, and then the snapshots.</item>
 /// </list>
+/// <para>Terms:</para>
+/// <list type="bullet">
+/// <item>An ID's record (<c>IdRecord</c>) holds its highest sequence number (<c>Head</c>) and its last deleted one
+/// (<c>DeletedTo</c>).</item>
+/// <item>An event's writer is a hash that identifies the actor incarnation that stored it. Zero means unknown.</item>
+/// <item>The journal's map assigns slices (hash partitions of the persistence IDs) to clusters. A view (<c>JournalView</c>) is one version
+/// of the map, and has a client for each cluster, called a part (<c>JournalPart</c>).</item>
+/// </list>
 /// </remarks>
 /// <param name="router">The journal.</param>
 /// <param name="snapshots">The journal's snapshot store.</param>
@@ -86,8 +94,8 @@ internal sealed class JournalImport(JournalRouter router, SlicedSnapshots snapsh
         await validator.FinishAsync(cancellationToken).AnyContext();
         _ids = validator.Ids;
 
-        // Check whether the journal has any projections. Every cluster lists them all, so ask a cluster that the import writes to anyway.
-        // Without projections, the import then works even while the other clusters are down.
+        // If the import adds events, stop the affected projections. Every cluster lists all projections, so look for them in a cluster that
+        // the import writes to anyway. A journal without projections can then import while its other clusters are down.
         if (_ids.Values.FirstOrDefault(id => id.Last > id.Head) is { } growing
             && await ProjectionRegistration.ListNamesAsync(growing.Location.Part, cancellationToken).AnyContext() is [_, ..])
         {
@@ -105,9 +113,9 @@ internal sealed class JournalImport(JournalRouter router, SlicedSnapshots snapsh
             && await ProjectionRegistration.ListNamesAsync(_ids[truncatedIds[0]].Location.Part, cancellationToken).AnyContext() is [_, ..])
             IncompleteProjections = await new ProjectionAdmin(router).MarkGapsAsync(truncatedIds, cancellationToken).AnyContext();
 
-        // If the IDs' slices (hash partitions) are still moving between clusters, finish the move, so that no late copy of an old record
-        // can arrive during the import. One call covers all slices of a cluster, so pick one ID per cluster. A chain of several clusters
-        // means that the slice has had a former owner.
+        // The new IDs' slices may still be moving between clusters. Finish copying their records to the new owner (settle them), so that no
+        // late copy of an old record can arrive during the import. One call covers all moved slices of a cluster, so pick one ID per
+        // cluster. A chain of several clusters means that the ID's slice has moved.
         foreach (var location in newIds.Select(id => id.Value.Location)
             .DistinctBy(location => (location.Part, location.View.GetChain(location.Id).Count > 1)))
             await new RecordMover(router).SettleSliceAsync(location.Id, cancellationToken).AnyContext();
@@ -125,6 +133,10 @@ internal sealed class JournalImport(JournalRouter router, SlicedSnapshots snapsh
         }
     }
 
+    /// <summary>
+    /// Whether the ID has a gap between two events, or lacks its first events (up to <c>missingTo</c>) although neither the journal nor a
+    /// snapshot in the file covers them.
+    /// </summary>
     private static bool IsIncomplete(ImportedId id)
     {
         var missingTo = Math.Max(id.DeletedTo, id.First?.Event.SequenceNr - 1 ?? 0);
@@ -225,6 +237,9 @@ internal sealed class JournalImport(JournalRouter router, SlicedSnapshots snapsh
             var stored = await snapshots.Router.RunAsync(
                 view => snapshots.ListMetadataAsync(view, name, same, cancellationToken), cancellationToken).AnyContext();
             var isStored = stored.Exists(listed => listed.Manifest.Timestamp == whole.Timestamp);
+
+            // Skip a snapshot that is already stored, that would hide the operator's edits, or that is unconfirmed while the ID has events
+            // from another source.
             if (isStored || !id.ShouldImportSnapshot(sequenceNr) || !(id.HasOnlyImportedEvents || isConfirmed)) continue;
 
             // All snapshots of an actor without events have sequence number zero, so an older one would overwrite its current state.

@@ -23,6 +23,9 @@ namespace ActorQuorum.Journals.PersistenceIds;
 /// <item>Delete the owner's events.</item>
 /// </list>
 /// If only the owner has events, the record is updated in the same command that deletes them.
+/// <para>The journal's map assigns slices (hash partitions of the persistence IDs) to clusters. A view (<c>JournalView</c>) is one version
+/// of the map, and has a client for each cluster, called a part (<c>JournalPart</c>). Throwing <c>StaleRouteException</c> makes the router
+/// retry the operation with the newest map.</para>
 /// </remarks>
 /// <param name="router">The journal.</param>
 /// <param name="persistenceId">The persistence ID.</param>
@@ -74,9 +77,9 @@ internal sealed class IdDeleter(JournalRouter router, string persistenceId, Inca
             .AnyContext();
         foreach (var (part, record, _, last) in formerOwners)
         {
-            // If the owner has recorded the delete, always flag the former owner's record, so that a recovery notices when a restore makes
-            // the owner forget the delete. Otherwise the owner will copy this record later, so set the flag only if a snapshot really
-            // exists.
+            // Decide whether the former owner's record must say that a snapshot is required. If the owner has recorded the delete, it
+            // always must, so that a recovery notices when a restore makes the owner forget the delete. Otherwise the owner will copy this
+            // record later, so require a snapshot only if one really exists.
             var needsSnapshot = isRecorded || step.NeedsSnapshot;
             var inFormer = new DeleteEventsStep(_id, record.CreatedAt, Math.Min(last, record.Head)) { NeedsSnapshot = needsSnapshot };
             if (inFormer.To == to) inFormer = inFormer with { Writer = step.Writer };
@@ -88,7 +91,8 @@ internal sealed class IdDeleter(JournalRouter router, string persistenceId, Inca
         if (!location.IsAtOwner) return;
         await DeleteInAsync(location.Part, step, isRecorded || to <= location.Record.DeletedTo, cancellationToken).AnyContext();
 
-        // Earlier.Head is the ID's last sequence number in the former owners.
+        // Continue only if the delete covers all events in the former owners, whose last sequence number is Earlier.Head. The negated
+        // comparison also returns if Earlier is null.
         if (!isRecorded || !(location.Record.Earlier?.Head <= to)) return;
 
         // All events in former owners are deleted, so the ID no longer depends on those clusters.
@@ -134,6 +138,9 @@ internal sealed class IdDeleter(JournalRouter router, string persistenceId, Inca
     {
         var result = await part.TryChangeAsync(step, cancellationToken).AnyContext();
         if (result == ChangeResult.Outdated) throw RecordErrors.Changed();
+
+        // NoSnapshot means that the cluster lacks the snapshot that should replace the events. That is a loss if the actor still relies on
+        // a snapshot there. Otherwise the actor's snapshot has changed meanwhile, so the delete is retried.
         if (result != ChangeResult.NoSnapshot) return result is not null;
         if (actor!.Snapshot is { } known && known.IsIn(part)) throw RecordErrors.LostSnapshot(known.SequenceNr);
         throw new StaleRouteException();
@@ -155,7 +162,10 @@ internal sealed class IdDeleter(JournalRouter router, string persistenceId, Inca
         }
     }
 
-    /// <summary>Writes the delete markers for a former owner. Returns false if that cluster has nothing to delete.</summary>
+    /// <summary>
+    /// Writes the delete markers, which record a delete in a former owner when the ID's records cannot. Returns false if that cluster has
+    /// nothing to delete.
+    /// </summary>
     private async Task<bool> TryWriteMarkersAsync(JournalView view, JournalPart former, CancellationToken cancellationToken)
     {
         var oldest = await new StoreReader(former.NonUrgent).FindFirstAsync(router.Keys.Records(_id, 0), cancellationToken).AnyContext();

@@ -10,8 +10,8 @@ using ActorQuorum.StateMachine.Journal;
 namespace ActorQuorum.Journals.PersistenceIds;
 
 /// <summary>
-/// Implements <c>aq journal erase</c>: removes every trace of a persistence ID from all clusters (parts) of a journal. The ID's chain
-/// consists of the cluster that owns it, followed by the clusters that owned it earlier.
+/// Implements <c>aq journal erase</c>: removes every trace of a persistence ID from all clusters of a journal. The ID's chain consists of
+/// the cluster that owns it, followed by the clusters that owned it earlier.
 /// </summary>
 /// <remarks>
 /// <list type="number">
@@ -22,6 +22,9 @@ namespace ActorQuorum.Journals.PersistenceIds;
 /// </list>
 /// Because the owner's record is marked first and deleted last, an interrupted erasure leaves an ID that can neither recover nor write
 /// until it is erased again.
+/// <para>The journal's map assigns slices (hash partitions of the persistence IDs) to clusters. A view (<c>JournalView</c>) is one version
+/// of the map, and has a client for each cluster, called a part (<c>JournalPart</c>). An ID's record (<c>IdRecord</c>) holds its highest
+/// sequence number (<c>Head</c>) and its last deleted one (<c>DeletedTo</c>).</para>
 /// </remarks>
 internal sealed class IdEraser(JournalRouter router, string persistenceId)
 {
@@ -62,7 +65,8 @@ internal sealed class IdEraser(JournalRouter router, string persistenceId)
         new(QuorumError.Refused, $"the ID has {change} during the erasure. Stop its actor and any other erasure, and erase it again");
 
     /// <summary>
-    /// Returns the upload ID of a snapshot's chunks. A corrupt value yields null, so that its chunks stay but the rest is still erased.
+    /// Returns the upload ID in the keys of a snapshot's chunks, given the snapshot's manifest or the marker of its unfinished upload. A
+    /// corrupt value yields null, so that its chunks stay but the rest is still erased.
     /// </summary>
     private static Guid? FindUpload(KeyValue stored, bool isMarker)
     {
@@ -124,9 +128,7 @@ internal sealed class IdEraser(JournalRouter router, string persistenceId)
         return chain;
     }
 
-    /// <summary>
-    /// Asks a cluster (a part of the journal) to rewrite its files without the deleted data, and polls until every member has done so.
-    /// </summary>
+    /// <summary>Asks a cluster to rewrite its files without the deleted data, and polls until every member has done so.</summary>
     private async Task PurgeAsync(JournalPart part, CancellationToken cancellationToken)
     {
         var revision = 0L;
@@ -165,6 +167,10 @@ internal sealed class IdEraser(JournalRouter router, string persistenceId)
         await router.ConfirmAsync(view, part, found, cancellationToken).AnyContext();
     }
 
+    /// <summary>
+    /// Erases the ID in one cluster. <paramref name="isMarked"/> is false if the cluster is too old to mark the ID's record as being
+    /// erased, and <paramref name="searchesIndexes"/> adds a full scan for orphaned index entries.
+    /// </summary>
     private async Task EraseAsync(JournalPart part, bool isMarked, bool searchesIndexes, CancellationToken cancellationToken)
     {
         var record = await ReadAsync().AnyContext();
@@ -194,6 +200,8 @@ internal sealed class IdEraser(JournalRouter router, string persistenceId)
         // The record has lost its erasure mark, so another erasure has finished and the ID is in use again.
         if (isMarked && head is not null && head.Value.Span is not [IdRecord.ErasingFormat, ..])
             throw CreateConcurrentChangeError("begun again");
+
+        // The condition that the ID's record has not changed since it was read. Revision zero means that it does not exist.
         var unchanged = Txn.ModifiedAt(_keys.Head(_id), head?.ModRevision ?? 0);
         await EraseSnapshotsAsync(part, unchanged, cancellationToken).AnyContext();
 

@@ -13,6 +13,16 @@ namespace ActorQuorum.Journals.PersistenceIds;
 /// An erasure, a restore from backup or an unfinished import can leave a snapshot and events that do not belong together. The recovery
 /// therefore fails if the snapshot that replaced deleted events is missing, if the snapshot's last event differs from the stored one, or if
 /// the ID's <c>IdRecord</c> shows that its history changed during the replay.
+/// <para>Terms:</para>
+/// <list type="bullet">
+/// <item>An ID's record (<c>IdRecord</c>) holds its highest sequence number (<c>Head</c>) and its last deleted one
+/// (<c>DeletedTo</c>).</item>
+/// <item>An event's writer is a hash that identifies the actor incarnation that stored it. Zero means unknown.</item>
+/// <item>An erasure permanently removes all data of a persistence ID, and an import adds the events of an export file to the
+/// journal.</item>
+/// <item>The journal's map assigns slices (hash partitions of the persistence IDs) to clusters. A view (<c>JournalView</c>) is one version
+/// of the map, and has a client for each cluster, called a part (<c>JournalPart</c>).</item>
+/// </list>
 /// </remarks>
 internal sealed class IdRecovery
 {
@@ -59,6 +69,8 @@ internal sealed class IdRecovery
         // Start early enough to see the snapshot's basis, but after the deleted events.
         var start = Math.Max(Math.Min(from, _unverifiedBasis?.SequenceNr ?? from), record.DeletedTo + 1);
         var first = Math.Max(start, from);
+
+        // "start" is the first event to read, "first" is the first one to return, and "last" is the one that was returned last.
         var last = new EventFingerprint(first - 1, Writer: 0);
         var lacksStart = false;
         var hasGap = false;
@@ -79,9 +91,8 @@ internal sealed class IdRecovery
 
         if (first > to) yield break;
 
-        // If the events have no gap and the last one has the record's writer (a hash of the actor incarnation), they match the record. A
-        // replay that stops before the last event needs only the first condition. Otherwise, read the record again to check that the
-        // history has not changed during the replay.
+        // Read the record again to check that the history has not changed during the replay, unless the events prove that by themselves.
+        // They do if they have no gap and, when the replay reaches the ID's last event, that event has the writer that the record names.
         var isVerified = !hasGap && last.SequenceNr == to && (to < record.Head || record.Writer == last.Writer);
         if (!isVerified || _unverifiedBasis is not null)
         {
@@ -123,8 +134,9 @@ internal sealed class IdRecovery
         // The application has switched to a new journal, but has kept its snapshot store.
         if (record.Head == 0 && snapshot.Journal != _location.Part.Keys.Prefix) return;
 
-        // IsIn returns null if only the stored event can confirm the basis. If that event is in the owner's cluster and later events are
-        // replayed anyway, let the replay compare it, which saves a request. Earlier.Head is the last event in previous clusters.
+        // The basis is the last event that the snapshot includes, and IsIn returns null if only that stored event can confirm it. The
+        // replay can compare the event without an extra request if later events are replayed anyway, and if the event is in the same
+        // cluster as the record (after Earlier.Head, the last event in earlier clusters).
         var isReplayed = snapshot.SequenceNr < record.Head && basis.SequenceNr > (record.Earlier?.Head ?? 0);
         if (basis.IsIn(record) is null && isReplayed) _unverifiedBasis = basis;
         else if (!await _reader.HasAsync(_location, basis, cancellationToken).AnyContext())

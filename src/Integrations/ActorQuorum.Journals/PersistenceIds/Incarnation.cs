@@ -7,16 +7,34 @@ using ActorQuorum.StateMachine.Journal;
 namespace ActorQuorum.Journals.PersistenceIds;
 
 /// <summary>
-/// Tracks which events and snapshot one running persistent actor has built its state from, between its recovery and its stop. The journal
-/// and snapshot plugins check each write, snapshot and delete against it, so that an actor that outlives an erasure or a restore from
-/// backup cannot mix its state with a different stored history. Any thread can use this class.
+/// Tracks which events and snapshot one running persistent actor has built its state from, between its recovery and its stop. Any thread
+/// can use this class.
 /// </summary>
+/// <remarks>
+/// <para>A persistence ID's stored history can be replaced while its actor runs, either by a restore from backup, or by an erasure (which
+/// removes all data of the ID) followed by new writes. The journal and snapshot plugins therefore check each write, snapshot and delete
+/// against this class.</para>
+/// <para>Two histories can have the same sequence numbers, so an event is identified by its sequence number and its writer: a hash of the
+/// writer GUID of the actor that stored it, or zero if that is unknown. The journal keeps both values for the ID's last event in an
+/// <see cref="IdRecord"/>, as <c>Head</c> and <c>Writer</c>.</para>
+/// </remarks>
 internal sealed class Incarnation(string persistenceId)
 {
+    /// <summary>
+    /// What this actor expects the ID's record to say: the values read at recovery, and later those of its own last write.
+    /// </summary>
     private volatile LastEvent _lastEvent = new(Head: 0, Writer: 0);
 
-    /// <summary>This actor's writer fingerprint (a hash of its writer GUID), or zero before its first write.</summary>
+    /// <summary>
+    /// The writer of this actor's own events, or zero before its first write. It is set before the write is sent, so it also identifies a
+    /// write that is stored but not yet acknowledged.
+    /// </summary>
     private volatile int _ownWriter;
+
+    /// <summary>
+    /// The last event that existed at recovery, which an earlier actor wrote. Its writer is zero until the recovery has found it out.
+    /// Unlike <see cref="_lastEvent"/>, it stays the same when this actor writes.
+    /// </summary>
     private EventFingerprint _recovered;
 
     public string PersistenceId => persistenceId;
@@ -24,12 +42,13 @@ internal sealed class Incarnation(string persistenceId)
     /// <summary>The journal that the actor recovers from. Null until it begins to recover from an ActorQuorum journal.</summary>
     public JournalRouter? Journal { get; private set; }
 
-    /// <summary>Whether the actor has requested its latest snapshot, so that having none means that none exists.</summary>
+    /// <summary>
+    /// Whether the actor asked for its latest snapshot without restricting the selection. Only then does a null <see cref="Snapshot"/> mean
+    /// that the store has no snapshot, because an actor can also choose to recover without one.
+    /// </summary>
     public bool HasRequestedSnapshot { get; set; }
 
-    /// <summary>
-    /// The snapshot store's routing table (its list of clusters) when the actor last loaded a snapshot, or null before that.
-    /// </summary>
+    /// <summary>The snapshot store's map of clusters when the actor last loaded a snapshot, or null before that.</summary>
     public JournalView? SnapshotView { get; set; }
 
     /// <summary>
@@ -48,8 +67,9 @@ internal sealed class Incarnation(string persistenceId)
     {
         _lastEvent = new(record.Head, record.Writer);
 
-        // A deleted event is not replayed, so take its writer from the record. Without a writer, a snapshot would also match a later
-        // history of the same persistence ID.
+        // The replay normally reveals the last event's writer (see OnReplayed). If all events are deleted, nothing is replayed, so take the
+        // writer from the record. The actor's next snapshot stores that writer, and with zero it could not be told apart from a snapshot of
+        // another history that reaches the same sequence number.
         _recovered = new(record.Head, record.DeletedTo == record.Head ? record.DeletedWriter : 0);
         Journal = journal;
     }
@@ -72,24 +92,32 @@ internal sealed class Incarnation(string persistenceId)
     }
 
     /// <summary>
-    /// Returns the last stored event that the actor's state at <paramref name="sequenceNr"/> includes. Its number can be lower, because
-    /// rejected writes consume sequence numbers.
+    /// Returns the basis of a snapshot at <paramref name="sequenceNr"/>, which is the last stored event that the snapshot includes. The
+    /// event's number can be lower, because rejected writes consume sequence numbers.
     /// </summary>
     public EventFingerprint FindBasis(long sequenceNr)
     {
         var head = Math.Min(sequenceNr, _lastEvent.Head);
+
+        // This actor wrote all events after the recovered one. The writers of the events before the recovered one are unknown.
         if (head > _recovered.SequenceNr) return new(head, _ownWriter);
         return head == _recovered.SequenceNr ? _recovered : new(head, Writer: 0);
     }
 
     /// <summary>Reads the persistence ID's record, and throws unless the stored events are still the ones that this actor knows.</summary>
+    /// <param name="view">The map of clusters to route the read by, or null for the journal's current map.</param>
+    /// <param name="cancellationToken">Cancels the read.</param>
     public async Task<IdLocation> RequireCurrentAsync(JournalView? view, CancellationToken cancellationToken) =>
         (await RequireAsync(view, mayBeContinued: false, cancellationToken).AnyContext()).Place;
 
     /// <summary>
-    /// Like <see cref="RequireCurrentAsync"/>, but also accepts that a later incarnation has continued this actor's events, because an
-    /// actor can request deletes and stop before they run. The delete must not go beyond the returned sequence number.
+    /// Like <see cref="RequireCurrentAsync"/>, but also accepts that a restarted actor has appended to this actor's events, because an
+    /// actor can request a delete and stop before it runs.
     /// </summary>
+    /// <returns>
+    /// The record with its cluster, and the highest sequence number that may be deleted. That limit is this actor's last event if another
+    /// actor has appended, and otherwise <c>long.MaxValue</c>.
+    /// </returns>
     public Task<(IdLocation Place, long Limit)> RequireForDeleteAsync(JournalView? view, CancellationToken cancellationToken) =>
         RequireAsync(view, mayBeContinued: true, cancellationToken);
 
@@ -104,9 +132,12 @@ internal sealed class Incarnation(string persistenceId)
             : IdLocation.FindAsync(Journal!, view, id, isUrgent: false, cancellationToken)).AnyContext();
         var stored = location.Record;
 
-        // The last stored event is accepted if its writer is unknown (zero), is the one that this actor last saw, or is this actor itself.
+        // The history is this actor's if the writer of the last stored event is unknown (zero), is the expected one, or is this actor,
+        // whose write may have been stored after "known" was captured.
         var isOwn = stored.Writer == 0 || stored.Writer == known.Writer || stored.Writer == _ownWriter;
         if (isOwn && stored.Head >= known.Head && !stored.IsErasing) return (location, long.MaxValue);
+
+        // The history has changed. A delete may still proceed if it has only grown, and still contains this actor's last event.
         var last = FindBasis(known.Head);
         var isContinued = mayBeContinued && stored.Head > known.Head && last.Writer != 0
             && await new ChainReader(Journal!, isUrgent: false).ConfirmsAsync(location, last, cancellationToken).AnyContext();

@@ -26,8 +26,10 @@ internal sealed record KnownSnapshot(
     /// </summary>
     public DeletedSnapshots? Deleted { get; init; }
 
+    /// <summary>The client for the cluster that stores the snapshot.</summary>
     public JournalPart Part => Router.Current!.Parts[Cluster];
 
+    /// <summary>Whether the snapshot is in the same cluster and under the same key prefix as <paramref name="part"/>.</summary>
     public bool IsIn(JournalPart part) => part.Keys.Prefix == Router.Keys.Prefix && part.Name == Part.Name;
 
     /// <summary>Throws if the snapshot's key was deleted or created again.</summary>

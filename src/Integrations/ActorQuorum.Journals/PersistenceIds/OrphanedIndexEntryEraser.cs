@@ -8,13 +8,14 @@ using ActorQuorum.StateMachine.Journal;
 namespace ActorQuorum.Journals.PersistenceIds;
 
 /// <summary>
-/// Scans all journal indexes of a cluster during an erasure, and deletes the erased persistence ID's orphaned entries, which no event
-/// record points to.
+/// Scans all journal indexes of a cluster during an erasure (the permanent removal of a persistence ID), and deletes that ID's orphaned
+/// entries, which no event record points to.
 /// </summary>
 /// <remarks>
 /// One index key can hold the entries of several IDs, and its name contains one of those IDs. Older releases (below feature level 9) could
 /// delete that ID's entry but keep the key's name. Such a name may reveal an ID that was erased earlier, so the scan also renames every key
 /// that no longer holds the entry that it is named after.
+/// <para>A part (<c>JournalPart</c>) is the client for one cluster of the journal, which can span several.</para>
 /// </remarks>
 internal sealed class OrphanedIndexEntryEraser(JournalPart part, KeyName erased)
 {
@@ -42,6 +43,7 @@ internal sealed class OrphanedIndexEntryEraser(JournalPart part, KeyName erased)
         }
     }
 
+    /// <summary>Returns the entries to delete from one index key. An empty (default) tag stands for the index of all events.</summary>
     private IEnumerable<(KeyName Id, DeletedEntry Entry)> FindEntries(KeyValue stored)
     {
         var isTagged = !stored.Key.Span.StartsWith(_keys.AllIndex.Span);

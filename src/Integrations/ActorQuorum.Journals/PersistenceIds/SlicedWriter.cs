@@ -8,13 +8,17 @@ using ActorQuorum.StateMachine.Journal;
 namespace ActorQuorum.Journals.PersistenceIds;
 
 /// <summary>
-/// Routes each journal write to the cluster that owns its slice (the hash partition of its persistence ID), and follows redirects when
-/// slices move.
+/// Routes each journal write to the cluster that owns its slice (the hash partition of its persistence ID), and follows redirects when a
+/// slice has been reassigned to another cluster.
 /// </summary>
 /// <remarks>
 /// A cluster that redirects a write has stored nothing, so a retry is safe. If the cluster no longer owns the slice, the writer fetches the
-/// newer map and passes it to the new owner, so that a move takes effect even if the process that began it has stopped. If the new owner
-/// does not know the ID yet, the writer first verifies the ID's last event in the former owner.
+/// newer map (the assignment of slices to clusters) and passes it to the new owner, so that the reassignment takes effect even if the
+/// process that began it has stopped. If the new owner does not know the ID yet, the writer first verifies the ID's last event in the
+/// former owner.
+/// <para>A view (<c>JournalView</c>) is one version of the journal's map, and has a client for each cluster, called a part
+/// (<c>JournalPart</c>). An ID's record (<c>IdRecord</c>) holds its highest sequence number (<c>Head</c>) and its last deleted one
+/// (<c>DeletedTo</c>).</para>
 /// </remarks>
 internal sealed class SlicedWriter(JournalRouter router, IndexPacking sharing = IndexPacking.Auto)
 {
@@ -80,8 +84,8 @@ internal sealed class SlicedWriter(JournalRouter router, IndexPacking sharing = 
         _pipelines.GetOrAdd(part, static (part, sharing) => new(part, sharing), sharing);
 
     /// <summary>
-    /// Commits one cluster's part of a batch, leaving redirected writes incomplete. If an ID's first write is redirected, its later writes
-    /// wait too.
+    /// Commits the writes of a batch that belong to one cluster, leaving redirected writes incomplete. If an ID's first write is
+    /// redirected, its later writes wait too.
     /// </summary>
     private async Task CommitAsync(
         JournalView view, JournalPart owner, List<RecordWrite> writes, Dictionary<string, JournalPart> verifiedOwner)
@@ -122,8 +126,9 @@ internal sealed class SlicedWriter(JournalRouter router, IndexPacking sharing = 
             var location = await IdLocation.FindAsync(router, view, write.Id, isUrgent: true, write.CancellationToken).AnyContext();
             var earlier = location.Record;
 
-            // The stored history must end where the write expects, must not be in the middle of an import or an erasure, and must have the
-            // expected last writer if both sides know it.
+            // The stored history must end where the write expects, and must not be in the middle of an import (Head below ImportedTo) or an
+            // erasure. Its last event must also have the expected writer (a hash of the actor incarnation), unless the stored writer is
+            // unknown (zero) or the write expects none (null).
             var isKnown = earlier.Head == write.KnownHighest && earlier.Head >= earlier.ImportedTo && !earlier.IsErasing
                 && (earlier.Writer == 0 || (write.KnownWriter ?? earlier.Writer) == earlier.Writer);
             if (!isKnown) write.Reject(earlier);
@@ -137,8 +142,8 @@ internal sealed class SlicedWriter(JournalRouter router, IndexPacking sharing = 
     }
 
     /// <summary>
-    /// Copies the ID's record to the new owner before the write. The record includes the last writer, whereas a sequence number alone could
-    /// also match a different history that a restore brings back.
+    /// Copies the ID's record to the new owner before the write, so that the new owner also learns who wrote the last event. With the
+    /// sequence number alone, it could not notice if a restore of the former owner brought back a different history of the same length.
     /// </summary>
     private async Task TryMoveAsync(JournalView view, RecordWrite write)
     {

@@ -11,6 +11,8 @@ namespace ActorQuorum.Journals.Projections;
 /// The batch size halves after each failure, and doubles again after eight successes. Shrinking isolates the event that causes an error. It
 /// also lets a handler make progress that writes too much for one transaction, or that reads a key after writing it, which would miss the
 /// uncommitted write.
+/// <para>A projection passes journal events to a handler, usually to update a read model. A slice is a hash partition of the persistence
+/// IDs.</para>
 /// </remarks>
 internal sealed class BatchRunner(ProjectionPlan plan, SliceRange slices)
 {
@@ -48,6 +50,10 @@ internal sealed class BatchRunner(ProjectionPlan plan, SliceRange slices)
     public int Size { get; private set; } = plan.BatchSize;
 
     /// <summary>Handles and commits one batch. Returns false if the caller must retry the events in smaller batches.</summary>
+    /// <param name="events">The events to handle.</param>
+    /// <param name="offsets">The worker's stored offsets.</param>
+    /// <param name="positions">The positions after the events, which the commit stores.</param>
+    /// <param name="abort">Cancels the batch.</param>
     public async Task<bool> TryRunAsync(
         List<FoundEvent> events, WorkerOffsets offsets, List<JournalPosition> positions, CancellationToken abort)
     {
@@ -114,6 +120,9 @@ internal sealed class BatchRunner(ProjectionPlan plan, SliceRange slices)
         if (_warnings.Add(text)) plan.Failed?.Invoke(new(text));
     }
 
+    /// <summary>
+    /// Halves the batch size. Always returns false, which is the result of <see cref="TryRunAsync"/> for a batch that must be retried.
+    /// </summary>
     private bool Shrink(List<FoundEvent> failed)
     {
         Size = Math.Max(1, failed.Count / 2);
@@ -121,6 +130,9 @@ internal sealed class BatchRunner(ProjectionPlan plan, SliceRange slices)
         return false;
     }
 
+    /// <summary>
+    /// Counts a committed batch, and doubles the size after every eighth. Always returns true, the result for a committed batch.
+    /// </summary>
     private bool Grow()
     {
         if (++_successes % BatchesBeforeGrowth == 0) Size = Math.Min(2 * Size, plan.BatchSize);

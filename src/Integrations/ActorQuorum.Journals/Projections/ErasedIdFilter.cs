@@ -9,13 +9,16 @@ using ActorQuorum.StateMachine.Journal;
 namespace ActorQuorum.Journals.Projections;
 
 /// <summary>
-/// Records which persistence IDs were erased from one cluster since a projection began its read model. An import consults it, because
-/// importing an erased ID would deliver events that the read model may already contain. Like a Bloom filter, it can report false positives.
+/// Records which persistence IDs were erased (permanently removed) from one cluster since a projection began its read model. An import of
+/// an export file consults it, because importing an erased ID would deliver events that the read model may already contain. Like a Bloom
+/// filter, it can report false positives.
 /// </summary>
 /// <remarks>
 /// Before each erasure, a 32-bit hash of the ID is stored as a key for each projection. The cluster also counts erasures by itself, so a
 /// missing hash is noticed, for example after an erasure by an older tool. The filter is then incomplete, and any ID may have been erased.
 /// The same holds after a restore from backup, because the IDs that it lost are unknown.
+/// <para>A projection's registration is its state as each cluster of the journal stores it. The registration's slot says which events the
+/// projection still needs. A part (<c>JournalPart</c>) is the client for one cluster of the journal, which can span several.</para>
 /// </remarks>
 internal sealed class ErasedIdFilter(HashSet<long> hashes, bool isComplete)
 {
@@ -45,7 +48,8 @@ internal sealed class ErasedIdFilter(HashSet<long> hashes, bool isComplete)
         HashSet<long> hashes = [];
 
         // Count the erasures that the filter knows of: those before the read model began (its Origin), plus one for each write of a hash
-        // key. The filter is complete if that count reaches the cluster's own, and no restore has changed the Raft cluster ID.
+        // key, which that key's version counts. The filter is complete if the total reaches the cluster's own count, and no restore has
+        // changed the Raft cluster ID.
         var erasures = registration.Origin.Erasures;
         var reader = new StoreReader(registration.Part.NonUrgent);
         await foreach (var page in reader.ReadPagesAsync(GetRange(registration), FirstPageKeys, cancellationToken).AnyContext())

@@ -5,13 +5,23 @@ using ActorQuorum.Scheduling;
 
 namespace ActorQuorum.Journals.Projections;
 
-/// <summary>Keeps <c>IdEraser</c> from silently erasing events that a projection has not handled yet.</summary>
+/// <summary>
+/// Keeps an erasure (the permanent removal of a persistence ID by <c>IdEraser</c>) from silently removing events that a projection has not
+/// handled yet.
+/// </summary>
 /// <remarks>
 /// <list type="number">
 /// <item><see cref="WaitAsync"/> gives the running projections up to 15 seconds to catch up. The persistence ID is still usable then, so
 /// cancelling the wait does no harm.</item>
 /// <item>Once the ID accepts no more events, and before any are deleted, <see cref="RecordOvertakenAsync"/> records a defect for each
 /// projection that is still behind, so that an operator learns that its read model may be wrong.</item>
+/// </list>
+/// <para>Terms:</para>
+/// <list type="bullet">
+/// <item>A projection passes journal events to a handler, usually to update a read model.</item>
+/// <item>A projection's registration is its state as each cluster of the journal stores it. The registration's slot says which events the
+/// projection still needs.</item>
+/// <item>A part (<c>JournalPart</c>) is the client for one cluster of the journal, which can span several.</item>
 /// </list>
 /// </remarks>
 internal sealed class ErasureBarrier(JournalRouter router, string persistenceId)
@@ -35,6 +45,7 @@ internal sealed class ErasureBarrier(JournalRouter router, string persistenceId)
 
     public async Task WaitAsync(JournalPart part, CancellationToken stop)
     {
+        // Skip the projections that select none of the ID's events (Last is zero), and the one whose handler has called this erasure.
         var projections = await FindLastOffsetsAsync(part, stop).AnyContext();
         foreach (var (listed, last) in projections.Where(next => next.Last > 0 && next.Stored.Name != _callingBatch?.Plan.Name))
         {
@@ -53,10 +64,13 @@ internal sealed class ErasureBarrier(JournalRouter router, string persistenceId)
             }
         }
 
-        // Record the ID, so that a later import of it stops the projections that have seen its events.
+        // Record the ID, so that importing it again from an export file stops the projections that have seen its events.
         await Task.WhenAll(projections.Select(next => ErasedIdFilter.AddAsync(next.Stored, _id, stop))).AnyContext();
     }
 
+    /// <summary>
+    /// Adds each projection that has not handled the ID's last event to <see cref="Overtaken"/>, and records a defect in its registration.
+    /// </summary>
     public async Task RecordOvertakenAsync(JournalPart part, CancellationToken stop)
     {
         foreach (var (stored, last) in await FindLastOffsetsAsync(part, stop).AnyContext())
@@ -65,7 +79,8 @@ internal sealed class ErasureBarrier(JournalRouter router, string persistenceId)
             var batches = stored.Name == _callingBatch?.Plan.Name ? [_callingBatch] : RunningBatch.FindBlocked(router, stored.Name);
             var holder = batches.FirstOrDefault(batch => batch.Contains(persistenceId, last));
 
-            // A running batch that already holds the event can still handle it.
+            // A running batch that already holds the event can still handle it. Leave a marker, which becomes a defect only if that batch
+            // fails.
             if (holder is not null && await holder.TryMarkErasedAsync(part, persistenceId, last, stop).AnyContext()) continue;
             if (!(await ProjectionProgress.ReadAsync(router, stored, stop).AnyContext()).Slot.Needs(_id, last)) continue;
             Overtaken.Add(stored.Name);

@@ -4,16 +4,23 @@ using ActorQuorum.Scheduling;
 namespace ActorQuorum.Journals.Projections;
 
 /// <summary>
-/// Finds and rewinds a projection's stored offsets that the journal has not issued, usually because it was restored from a backup that
-/// lacks those events.
+/// Finds and rewinds a projection's lost offsets. A stored offset is lost if the journal rejects it with
+/// <see cref="UnknownOffsetException"/>, usually because the journal was restored from a backup that predates the offset's event.
 /// </summary>
+/// <remarks>
+/// A journal can span several clusters, so a <see cref="JournalPosition"/> holds one offset per cluster, which is zero before the first
+/// event. Each <c>cluster</c> parameter is an index into those offsets, and into the journal's cluster clients (<c>Parts</c>).
+/// </remarks>
 internal sealed class LostOffsets(JournalRouter journal)
 {
-    /// <summary>Whether the offset can be rewound, either to a surviving event or to the start of the journal.</summary>
+    /// <summary>
+    /// Whether a lost offset can be rewound: either to the last event that survived the restore (<c>ResumeOffset</c>), or to zero because
+    /// the offset lies before all stored events. Neither applies to an offset of a different journal.
+    /// </summary>
     public static bool CanResume(UnknownOffsetException loss) => loss.ResumeOffset > 0 || loss.PrecedesAllEvents;
 
     /// <summary>
-    /// Returns the error for the first of the positions whose offset in <paramref name="cluster"/> is unknown to the journal, or null.
+    /// Returns the error for the first of the positions whose offset in <paramref name="cluster"/> is lost, or null if none is.
     /// </summary>
     public async Task<UnknownOffsetException?> FindAsync(List<JournalPosition> positions, int cluster, CancellationToken stop)
     {
@@ -24,8 +31,8 @@ internal sealed class LostOffsets(JournalRouter journal)
     }
 
     /// <summary>
-    /// Rewinds each offset that the restore invalidated to the last surviving event. Offsets issued by a different journal cannot be
-    /// rewound, and are left unchanged.
+    /// Rewinds each of a worker's lost offsets in <paramref name="cluster"/>, and stores the result. An offset that cannot be rewound is
+    /// left unchanged.
     /// </summary>
     public async Task RewindAsync(WorkerOffsets offsets, int cluster, CancellationToken stop)
     {
@@ -36,9 +43,14 @@ internal sealed class LostOffsets(JournalRouter journal)
             rewound.Add(loss is not null && CanResume(loss) ? position.With(cluster, loss.ResumeOffset) : position);
         }
 
+        // The first argument is an empty transaction, because no handler writes accompany the new offsets.
         await offsets.TryCommitAsync(new(), rewound, stop).AnyContext();
     }
 
+    /// <summary>
+    /// Returns the cluster's error if the offset is lost, and otherwise null. It throws if the cluster itself must not be used, for example
+    /// because it was restored and an operator has not accepted it yet.
+    /// </summary>
     private async Task<UnknownOffsetException?> FindAsync(int cluster, long offset, CancellationToken stop)
     {
         var part = journal.Current!.Parts[cluster];

@@ -15,9 +15,18 @@ internal sealed record ProjectionReport(ProjectionRegistration[] Clusters, Found
 
 /// <summary>Implements <c>aq journal projections</c>: lists, stops, repositions and removes the projections of a journal.</summary>
 /// <remarks>
-/// It never touches a projection's offsets, which may be in another store. Instead, it updates the <see cref="ProjectionRegistration"/> in
-/// every cluster, and the application acts on that. A request to resume or reposition is called an order. Each operation needs all
-/// clusters, and is safe to retry.
+/// It never touches a projection's offsets, which may be in another store. Instead, it updates the <see cref="ProjectionRegistration"/>
+/// (the projection's state as the journal stores it) in every cluster, and the application acts on that. A request to resume or reposition
+/// is called an order. Each operation needs all clusters, and is safe to retry.
+/// <para>Terms:</para>
+/// <list type="bullet">
+/// <item>A projection passes journal events to a handler, usually to update a read model.</item>
+/// <item>An erasure permanently removes all data of a persistence ID, and an import adds the events of an export file to the
+/// journal.</item>
+/// <item>The journal's map assigns slices (hash partitions of the persistence IDs) to clusters. A view (<c>JournalView</c>) is one version
+/// of the map, and has a client for each cluster, called a part (<c>JournalPart</c>).</item>
+/// <item>A <c>RaftId</c> is the ID of a Raft cluster, which a restore from backup changes.</item>
+/// </list>
 /// </remarks>
 internal sealed class ProjectionAdmin(JournalRouter router)
 {
@@ -68,9 +77,9 @@ internal sealed class ProjectionAdmin(JournalRouter router)
             // OrderedIn marks the order as pending, and holds the Raft cluster ID so that a restore can be detected.
             var next = stored with { Halt = Halt.None, Problem = "", IsIdle = false, OrderedIn = stored.RaftId };
 
-            // An order also acknowledges problems: losses (deleted events that could not be retained for the projection) and other defects.
-            // An order that merely resumes a stopped projection does not acknowledge the losses, nor the defects after an operator's own
-            // stop, because the operator may not know of them.
+            // An order also acknowledges the losses (deleted events that could not be retained for the projection) and the other defects.
+            // There are two exceptions for an order without a target, because the operator may not know of these problems: resuming any
+            // stopped projection does not acknowledge the losses, and resuming after an operator's own stop does not clear the defects.
             if (target is not null || stored.Halt == Halt.None) next = next with { AcceptedLosses = stored.Counters.Losses };
             if (target is not null || stored.Halt != Halt.ByOperator) next = next with { Defects = Defects.None, ErasedInBatches = [] };
 
@@ -151,7 +160,9 @@ internal sealed class ProjectionAdmin(JournalRouter router)
     }
 
     /// <summary>Stops the projections that may already have handled some of an import's events, and returns their names.</summary>
-    /// <param name="events">The persistence IDs of the new events, each with every tag of those events and with null.</param>
+    /// <param name="events">
+    /// One (ID, tag) pair for each tag of each new event. Each ID is also paired with null, which matches the projections of all events.
+    /// </param>
     /// <param name="cancellationToken">Cancels the operation.</param>
     public Task<List<string>> StopForImportAsync(
         IReadOnlyCollection<(string Id, string? Tag)> events, CancellationToken cancellationToken) => ChangeAffectedAsync(
@@ -183,6 +194,10 @@ internal sealed class ProjectionAdmin(JournalRouter router)
         (stored, erased) => stored.RetainedErasures > 0 && ids.Any(erased.MayContain), stored => stored with { AcceptedLosses = -1 },
         cancellationToken);
 
+    /// <summary>
+    /// Returns the IDs whose new events match the projection's tag. It returns none if the journal has lost nothing since the read model
+    /// began, because the projection then cannot have seen those events.
+    /// </summary>
     private static IEnumerable<string> SelectIds(IEnumerable<(string Id, string? Tag)> events, ProjectionRegistration stored) =>
         events.Where(next => stored.MayContainLostEvents && next.Tag == stored.Slot.Tag).Select(next => next.Id);
 
@@ -214,7 +229,10 @@ internal sealed class ProjectionAdmin(JournalRouter router)
             await ErasedIdFilter.ClearAsync(stored, cancellationToken).AnyContext();
     }
 
-    /// <summary>Marks a registration as stopped. A more serious reason is kept, so that an operator's stop does not hide it.</summary>
+    /// <summary>
+    /// Marks a registration as stopped. A more serious reason (a higher <see cref="Halt"/> value) is kept, so that an operator's stop does
+    /// not hide it. A first stop clears <c>IsIdle</c>, so that the application must confirm it.
+    /// </summary>
     private static ProjectionRegistration Stop(ProjectionRegistration stored, Halt reason) => stored with
     {
         Halt = reason > stored.Halt ? reason : stored.Halt, IsIdle = stored.IsIdle && stored.Halt != Halt.None, Problem = "",

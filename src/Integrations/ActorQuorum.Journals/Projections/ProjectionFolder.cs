@@ -59,6 +59,8 @@ internal sealed record OffsetSource(string KeyPrefix, long RaftId, long Order)
 /// <item><c>running/</c>: one leased <see cref="ProcessClaim"/> per process.</item>
 /// <item><c>source</c>: the <see cref="OffsetSource"/>.</item>
 /// </list>
+/// <para>A projection's registration is its state as each cluster of the journal stores it. The registration's slot says which events the
+/// projection still needs. A part (<c>JournalPart</c>) is the client for one cluster of the journal, which can span several.</para>
 /// </remarks>
 internal sealed class ProjectionFolder
 {
@@ -134,6 +136,7 @@ internal sealed class ProjectionFolder
         var keyPrefix = plan.Journal.Keys.Prefix;
         while (true)
         {
+            // "outer" is the folder of the projection's name, and "inner" is this journal's subfolder in it.
             var outer = await ReadAsync(plan.Store, $"{ProjectionPlan.Root}{plan.Name}/", stop).AnyContext();
             if (outer.Source?.KeyPrefix == keyPrefix) return outer;
             var inner = await ReadAsync(plan.Store, $"{outer.Path}{OtherJournalMarker}{keyPrefix}/", stop).AnyContext();
@@ -144,6 +147,8 @@ internal sealed class ProjectionFolder
             // already contains, so an operator must choose the position.
             var needsPosition = !isFirst && await HasEventsAsync(plan.Journal, stop).AnyContext();
             var raftId = needsPosition ? 0 : await outer.FindOriginAsync(plan, stop).AnyContext();
+
+            // Store a source with no order carried out yet (zero) and no position (null). The next iteration reads the result.
             await (isFirst ? outer : inner).TrySetAsync(new(keyPrefix, raftId, 0), null, stop).AnyContext();
         }
     }
@@ -169,7 +174,10 @@ internal sealed class ProjectionFolder
 
     public Task<ProjectionFolder> ReadAgainAsync(CancellationToken stop) => ReadAsync(_store, Path, stop);
 
-    /// <summary>Whether a registration names no offset store yet, or names this store or the one that it was restored from.</summary>
+    /// <summary>
+    /// Whether a registration belongs to these offsets. Its <c>OffsetsIn</c> is the Raft cluster ID of the offset store, and must be unset
+    /// (zero), this store's ID, or an ID that this store had before a restore.
+    /// </summary>
     public bool Owns(ProjectionRegistration stored) =>
         stored.OffsetsIn is var id && (id == 0 || id == RaftId || id == Source?.RaftId || id == Source?.FormerRaftId);
 

@@ -165,7 +165,8 @@ internal sealed class ProjectionProcess
         // source is missing if somebody has deleted all keys to start over, or if a restored backup predates it.
         var source = folder.Source ?? new(_plan.Journal.Keys.Prefix, Status.Source?.RaftId ?? folder.RaftId, Order: 0);
 
-        // Accept a restore automatically if that is configured. Zero means that an operator must still choose the first position.
+        // Accept a restore automatically if that is configured, by recording the current Raft cluster ID in the source. A RaftId of zero
+        // means that an operator must still choose the first position.
         if (_plan.ContinuesAfterRestore && source.RaftId != 0) source = source.MoveTo(folder.RaftId);
         if (source != folder.Source)
         {
@@ -182,6 +183,8 @@ internal sealed class ProjectionProcess
 
         var wanted = Status.MayWork ? AssignSlices(folder) : [];
         _workerPool.StopAllExcept(wanted);
+
+        // Start only the wanted ranges that overlap neither a worker of this process nor another process's claim.
         List<SliceRange> taken =
             [.. _workerPool.Slices, .. folder.Claims.Where(claim => claim.Id != _id).SelectMany(claim => claim.Slices)];
         var free = wanted.FindAll(own => !taken.Exists(other => other.First <= own.Last && own.First <= other.Last));
@@ -199,6 +202,10 @@ internal sealed class ProjectionProcess
         _started.TrySetResult();
     }
 
+    /// <summary>
+    /// Returns the slices of the workers that this process should run. The value of the newest process's key is the total number of
+    /// workers.
+    /// </summary>
     private List<SliceRange> AssignSlices(ProjectionFolder folder)
     {
         var all = folder.Processes;

@@ -11,6 +11,13 @@ namespace ActorQuorum.Journals.Projections;
 /// <remarks>
 /// Both facts are exact if the projection's leased keys and offsets can be read in the journal's first cluster. Otherwise they come from
 /// the projection's last report, which does not reveal a crash.
+/// <para>Terms:</para>
+/// <list type="bullet">
+/// <item>A projection passes journal events to a handler, usually to update a read model.</item>
+/// <item>A projection's registration is its state as each cluster of the journal stores it. The registration's slot says which events the
+/// projection still needs.</item>
+/// <item>A part (<c>JournalPart</c>) is the client for one cluster of the journal, which can span several.</item>
+/// </list>
 /// </remarks>
 /// <param name="IsRunning">Whether any replica runs the projection.</param>
 /// <param name="Slot">The projection's query and handled offsets, which show whether it still needs an event.</param>
@@ -34,6 +41,8 @@ internal sealed record ProjectionProgress(bool IsRunning, ProjectionSlot Slot)
 
                 // An operator has ordered a new position, so the stored offsets are about to be replaced.
                 if (stored.HasOrder) return new(hasProcess, stored.Slot);
+
+                // Find the index of the registration's cluster, because the stored positions have one offset per cluster.
                 var cluster = parts.TakeWhile(part => part.Name != stored.Part.Name).Count();
                 var slot = stored.Slot with { Positions = folder.ReadHandledOffsets(cluster) };
                 return new(hasProcess, slot) { AwaitsDecision = folder.Source?.RaftId != folder.RaftId };
@@ -44,7 +53,8 @@ internal sealed record ProjectionProgress(bool IsRunning, ProjectionSlot Slot)
             // Fall back to the last report, because a user of the journal may lack permission for the projection's keys.
         }
 
-        // OffsetsIn is zero until an application has reported, and after the projection was removed.
+        // Use the last report. OffsetsIn (the Raft cluster ID of the offset store) is zero until an application has reported, and after the
+        // projection was removed.
         return new(stored.OffsetsIn != 0 && !stored.IsIdle, stored.Slot);
     }
 

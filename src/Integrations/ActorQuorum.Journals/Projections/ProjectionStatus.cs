@@ -8,6 +8,15 @@ namespace ActorQuorum.Journals.Projections;
 /// run workers. It reports no problem only if every slice (hash partition of the persistence IDs) has a worker that keeps up, and that
 /// information is recent. Any thread can read it.
 /// </summary>
+/// <remarks>
+/// Terms:
+/// <list type="bullet">
+/// <item>A projection passes journal events to a handler, usually to update a read model.</item>
+/// <item>The folder (<c>ProjectionFolder</c>) holds the projection's offsets, and each process's claim on the slices that it
+/// handles.</item>
+/// <item>An order is an operator's command to resume or reposition the projection.</item>
+/// </list>
+/// </remarks>
 internal sealed class ProjectionStatus(ProjectionPlan plan, ProjectionWorkerPool workerPool, string processId)
 {
     public const string Starting = "A worker is starting.";
@@ -111,11 +120,12 @@ internal sealed class ProjectionStatus(ProjectionPlan plan, ProjectionWorkerPool
     private ProjectionProblem? Failure =>
         _failure ?? Registrars.Select(registrar => registrar.Problem).FirstOrDefault(problem => problem is not null);
 
-    /// <summary>
-    /// Reports that this process's information is outdated, or else that some slices have no worker. The information is outdated until
-    /// every other process has renewed its claim since this one joined, and whenever a registrar's last poll is too old. A registrar polls
-    /// only after the coordination keys were read, so its age also covers those keys.
-    /// </summary>
+    /// <summary>Reports that this process's information is outdated, or else that some slices have no worker.</summary>
+    /// <remarks>
+    /// The information is outdated before the first read (a null reading), until every other process has renewed its claim since this one
+    /// joined, and whenever a registrar's last poll is too old. A registrar polls only after the coordination keys were read, so its age
+    /// also covers those keys.
+    /// </remarks>
     private ProjectionProblem? StaleStateProblem =>
         _reading?.Folder.IsConfirmedFor(processId) != true || Registrars.Any(registrar => registrar.Age > s_maxAge)
             ? new("Its state is not known, because a cluster or a replica has not responded.")
@@ -175,5 +185,9 @@ internal sealed class ProjectionStatus(ProjectionPlan plan, ProjectionWorkerPool
         _wasLate = isLate;
     }
 
+    /// <summary>
+    /// The last read of the keys in which the processes claim their slices, with the timestamp since which some slices have been unclaimed,
+    /// or null if none are.
+    /// </summary>
     private sealed record FolderReading(ProjectionFolder Folder, long? UnassignedSince);
 }

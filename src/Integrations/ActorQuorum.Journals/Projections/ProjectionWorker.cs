@@ -12,6 +12,17 @@ namespace ActorQuorum.Journals.Projections;
 /// from them, and passes the events to the handler through a <see cref="BatchRunner"/>. After any error, it backs off and restarts from the
 /// stored offsets, so it never misses an event.
 /// </summary>
+/// <remarks>
+/// Terms:
+/// <list type="bullet">
+/// <item>A projection passes journal events to a handler, usually to update a read model.</item>
+/// <item>A projection's registration is its state as each cluster of the journal stores it. The registration's slot says which events the
+/// projection still needs.</item>
+/// <item>An erasure permanently removes all data of a persistence ID, and an import adds the events of an export file to the
+/// journal.</item>
+/// <item>A part (<c>JournalPart</c>) is the client for one cluster of the journal, which can span several.</item>
+/// </list>
+/// </remarks>
 internal sealed class ProjectionWorker(ProjectionPlan plan, string offsetPrefix, SliceRange slices)
 {
     private readonly Backoff _backoff = new(plan.MinBackoff, plan.MaxBackoff);
@@ -180,11 +191,11 @@ internal sealed class ProjectionWorker(ProjectionPlan plan, string offsetPrefix,
     private bool IsSkipped(FoundEvent found) =>
         _skipped.TryGetValue(plan.Journal.Current!.Parts[found.Cluster].Name, out var offsets) && offsets.Contains(found.Offset);
 
-    /// <summary>
-    /// Checks that the projection may still run, and returns the deleted events that are retained for it. An import marks the registration
-    /// as stopped before it stores any events, and the query calls this method after reading each page, so a page with imported events is
-    /// always stopped here.
-    /// </summary>
+    /// <summary>Checks that the projection may still run, and returns the deleted events that the cluster has retained for it.</summary>
+    /// <remarks>
+    /// This check keeps imported events from reaching a projection that the import has stopped: the import marks the registration before it
+    /// stores any events, and the query calls this method after it has read each page.
+    /// </remarks>
     private async Task<List<FoundEvent>> ReadRetainedAsync(JournalPart part, long after, long last, CancellationToken stop)
     {
         var reader = new StoreReader(part.NonUrgent, waitsForQuorum: true);

@@ -11,6 +11,13 @@ namespace ActorQuorum.Journals.Projections;
 /// One process of the projection also acts as the reporter: it copies the current position and status into the registration, frees the
 /// retained deleted events that have been handled, and carries out an operator's orders to resume or reposition. Two simultaneous reporters
 /// do no harm.
+/// <para>Terms:</para>
+/// <list type="bullet">
+/// <item>A projection passes journal events to a handler, usually to update a read model.</item>
+/// <item>The folder (<c>ProjectionFolder</c>) holds the projection's offsets, and each process's claim on the slices that it
+/// handles.</item>
+/// <item>A <c>RaftId</c> is the ID of a Raft cluster, which a restore from backup changes.</item>
+/// </list>
 /// </remarks>
 internal sealed class Registrar(ProjectionPlan plan, int cluster)
 {
@@ -86,6 +93,8 @@ internal sealed class Registrar(ProjectionPlan plan, int cluster)
         var ownsOffsets = folder.Source?.RaftId == folder.RaftId;
         if (stored.Halt != Halt.Removed)
         {
+            // A limit of zero means that the projection is not registered yet. Otherwise keep the registered tag, so that ApplyQueryChange
+            // can detect a change.
             var tag = stored.Slot.MaxKeptBytes > 0 ? stored.Slot.Tag : plan.Tag;
             next = ApplyQueryChange(next with { Slot = new(tag, plan.MaxKeptBytes, handledOffsets) }, folder);
             if (ownsOffsets) next = next with { OffsetsIn = folder.RaftId };
@@ -117,22 +126,25 @@ internal sealed class Registrar(ProjectionPlan plan, int cluster)
         return stored with { Slot = stored.Slot with { Tag = isMixed ? null : plan.Tag }, Defects = stored.Defects | Defects.ChangedQuery };
     }
 
-    /// <summary>
-    /// Carries out an operator's order once all clusters have it and all workers have stopped. <paramref name="folder"/> must have been
-    /// read before the order was. Its conditional write then fails if another reporter has carried out a later order meanwhile.
-    /// </summary>
+    /// <summary>Carries out an operator's order once all clusters have it and all workers have stopped.</summary>
+    /// <remarks>
+    /// <paramref name="folder"/> (the projection's offsets and claims) must have been read before the order was, so that the write to the
+    /// folder fails if another reporter has carried out a later order meanwhile.
+    /// </remarks>
     private async Task ExecuteOrderAsync(ProjectionFolder folder, CancellationToken stop)
     {
         var parts = plan.Journal.Current!.Parts;
         var all = await Task.WhenAll(parts.Select(part => ProjectionRegistration.ReadAsync(part, plan.Name, stop))).AnyContext();
         var own = all[cluster];
 
-        // Wait unless the order is pending and was stored since the last restore, every cluster has the same order, and all registrations
-        // name this offset store.
+        // Proceed only if three conditions hold: the order was stored under the current Raft cluster ID (OrderedIn), and so is pending and
+        // not from a restored backup; every cluster has the same order ID (Order); and all registrations name this offset store.
         if (own.OrderedIn != own.RaftId || all.Any(other => other.Order != own.Order || !folder.Owns(other))) return;
         if (folder.Source?.Order != own.Order)
         {
-            // Only the first cluster with a pending order moves the offsets. The others merely mark their order as done.
+            // The folder's source records the ID of the last order that was carried out, so this one is new. Only the first cluster with a
+            // pending order changes the offsets, and the others merely mark their order as done. An order without a target resumes from the
+            // stored offsets, after rewinding those that a restore has lost.
             if (!folder.IsIdle || all.Take(cluster).Any(other => other.HasOrder)) return;
             if (own.Target is null)
             {
@@ -145,6 +157,7 @@ internal sealed class Registrar(ProjectionPlan plan, int cluster)
             if (!await folder.TrySetAsync(source with { Order = own.Order }, own.Target, stop).AnyContext()) return;
         }
 
+        // Setting OrderedIn to zero marks the order as done. OffsetsIn records the Raft cluster ID of the offset store.
         var slot = own.Slot with { Tag = plan.Tag, MaxKeptBytes = plan.MaxKeptBytes };
         await own.TryReplaceAsync(own with { OrderedIn = 0, OffsetsIn = folder.RaftId, Slot = slot }, stop).AnyContext();
         await ReadAsync(stop).AnyContext();

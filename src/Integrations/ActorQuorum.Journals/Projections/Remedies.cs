@@ -7,6 +7,17 @@ namespace ActorQuorum.Journals.Projections;
 /// The messages that explain why a projection needs an operator's decision, and which <c>aq journal projections</c> command resolves it.
 /// The application and <c>aq</c> share them, so that both use the same words.
 /// </summary>
+/// <remarks>
+/// Terms:
+/// <list type="bullet">
+/// <item>A projection passes journal events to a handler, usually to update a read model.</item>
+/// <item>A projection's registration is its state as each cluster of the journal stores it. The registration's slot says which events the
+/// projection still needs.</item>
+/// <item>An erasure permanently removes all data of a persistence ID, and an import adds the events of an export file to the
+/// journal.</item>
+/// <item>An order is an operator's command to resume or reposition the projection.</item>
+/// </list>
+/// </remarks>
 internal readonly record struct Remedies(string Name, string KeyPrefix)
 {
     public string Command =>

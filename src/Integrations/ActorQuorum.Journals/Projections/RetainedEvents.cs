@@ -13,6 +13,15 @@ namespace ActorQuorum.Journals.Projections;
 /// not handled yet, the cluster keeps a copy of their records until the projection has passed them, much like a PostgreSQL replication
 /// slot.
 /// </summary>
+/// <remarks>
+/// Terms:
+/// <list type="bullet">
+/// <item>A projection's registration is its state as each cluster of the journal stores it. The registration's slot says which events the
+/// projection still needs.</item>
+/// <item>An erasure permanently removes all data of a persistence ID, which can then be reused.</item>
+/// <item>A part (<c>JournalPart</c>) is the client for one cluster of the journal, which can span several.</item>
+/// </list>
+/// </remarks>
 internal sealed class RetainedEvents(JournalPart part, string name)
 {
     private const int FirstPageRecords = 32;
@@ -20,8 +29,8 @@ internal sealed class RetainedEvents(JournalPart part, string name)
     private readonly SlotKeys _keys = new(part.Keys, KeyName.Of(name));
 
     /// <summary>
-    /// Deletes the retained events of a persistence ID for all projections. The ID must be marked as being erased, so that no new copies
-    /// appear.
+    /// Deletes the retained events of a persistence ID for all projections, up to <paramref name="revision"/>. The ID must be marked as
+    /// being erased, so that no new copies appear.
     /// </summary>
     public static async Task EraseAsync(JournalPart part, KeyName id, long revision, CancellationToken cancellationToken)
     {
@@ -95,9 +104,9 @@ internal sealed class RetainedEvents(JournalPart part, string name)
     }
 
     /// <summary>
-    /// Returns the key range of the offsets after <paramref name="after"/>, up to and including <paramref name="last"/>. Both bounds omit
-    /// the persistence ID, so they sort before all real keys of their offset. If <paramref name="last"/> is <c>long.MaxValue</c>, the
-    /// addition overflows, but the encoded key still sorts last.
+    /// Returns the key range of the offsets after <paramref name="after"/> (-1 for all), up to and including <paramref name="last"/>. Both
+    /// bounds omit the persistence ID, so they sort before all real keys of their offset. If <paramref name="last"/> is
+    /// <c>long.MaxValue</c>, the addition overflows, but the encoded key still sorts last.
     /// </summary>
     private KeyInterval GetRange(long after, long last) =>
         new(_keys.GetRetainedKey(after + 1).Memory, _keys.GetRetainedKey(unchecked(last + 1)).Memory);

@@ -13,6 +13,14 @@ namespace ActorQuorum.Journals.Projections;
 /// The cluster has no record of what it has lost, so each running process remembers the highest offsets that it has seen. When its client
 /// detects a rollback, the process checks that those offsets and their events still exist, and otherwise marks the
 /// <see cref="OffsetSource"/> as rolled back.
+/// <para>Terms:</para>
+/// <list type="bullet">
+/// <item>A projection passes journal events to a handler, usually to update a read model.</item>
+/// <item>The folder (<c>ProjectionFolder</c>) holds the projection's offsets, and each process's claim on the slices that it
+/// handles.</item>
+/// <item>A <c>RaftId</c> is the ID of a Raft cluster, which a restore from backup changes.</item>
+/// <item>A part (<c>JournalPart</c>) is the client for one cluster of the journal, which can span several.</item>
+/// </list>
 /// </remarks>
 internal sealed class RollbackGuard(ProjectionPlan plan)
 {
@@ -35,6 +43,9 @@ internal sealed class RollbackGuard(ProjectionPlan plan)
     /// <summary>Whether workers must wait for <see cref="ResolveAsync"/>.</summary>
     public bool IsPending => DetectedAt > Volatile.Read(ref _resolvedAt);
 
+    /// <summary>
+    /// The timestamp of the latest rollback that the client has detected in any cluster of the journal or in the offset store, or null.
+    /// </summary>
     private long? DetectedAt =>
         plan.Journal.Current?.Parts.Select(part => part.Unqueued).Append(plan.Store).Max(store => store.Gateway.Epoch?.RolledBackAt);
 
@@ -46,6 +57,7 @@ internal sealed class RollbackGuard(ProjectionPlan plan)
     /// </summary>
     public void WarnOfEarlierSkip(ProjectionFolder folder)
     {
+        // A different Raft cluster ID means an ordinary restore, which is detected without this warning.
         var isSameCluster = folder.Source?.RaftId == folder.RaftId;
         if (isSameCluster && !plan.ContinuesAfterRestore && folder.RevisionsSinceOffsets > MinSkippedRevisions)
             plan.Failed?.Invoke(new(StartedFromCopiesWarning));
@@ -105,6 +117,10 @@ internal sealed class RollbackGuard(ProjectionPlan plan)
     private void Record(int cluster, long offset) => _highestOffsets.AddOrUpdate(
         cluster, static (_, next) => next, static (_, known, next) => Math.Max(known, next), offset);
 
+    /// <summary>
+    /// Whether, for each cluster, the stored offsets still reach the highest offset that this process has seen, and that event still
+    /// exists.
+    /// </summary>
     private async Task<bool> HasProgressSurvivedAsync(ProjectionFolder folder, CancellationToken stop)
     {
         var stored = ReadOffsets(folder);

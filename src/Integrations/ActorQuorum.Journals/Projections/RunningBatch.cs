@@ -14,6 +14,12 @@ namespace ActorQuorum.Journals.Projections;
 /// Instead of waiting, the erasure deletes the event and leaves a marker in the projection's <see cref="ProjectionRegistration"/>, because
 /// the batch then holds the only copy. The marker is removed when the batch is committed. If the batch is discarded or its lease expires,
 /// the marker becomes a defect that tells the operator that the read model has missed an event.
+/// <para>Terms:</para>
+/// <list type="bullet">
+/// <item>A projection passes journal events to a handler, usually to update a read model.</item>
+/// <item>An erasure permanently removes all data of a persistence ID, which can then be reused.</item>
+/// <item>A part (<c>JournalPart</c>) is the client for one cluster of the journal, which can span several.</item>
+/// </list>
 /// </remarks>
 internal sealed class RunningBatch(ProjectionPlan plan)
 {
@@ -23,9 +29,15 @@ internal sealed class RunningBatch(ProjectionPlan plan)
     /// <summary>An erasure waits this long for a batch, including its retries, before it assumes that the handler is blocked.</summary>
     private static readonly TimeSpan s_blockedAfter = TimeSpan.FromSeconds(1);
 
+    /// <summary>The running batches of this process for each journal, each with the name of its projection.</summary>
     private static readonly ConditionalWeakTable<JournalRouter, ConcurrentDictionary<RunningBatch, string>> s_running = [];
 
     private readonly Lock _gate = new();
+
+    /// <summary>
+    /// The markers that this worker still has to remove, by event: the cluster that stores the marker, and whether a batch with the event
+    /// has been committed.
+    /// </summary>
     private readonly Dictionary<(string Id, long Offset), (JournalPart Part, bool IsCommitted)> _erased = [];
     private List<FoundEvent> _events = [];
     private long _startedAt;
@@ -78,7 +90,8 @@ internal sealed class RunningBatch(ProjectionPlan plan)
         await ProjectionRegistration.ChangeAsync(part, plan.Name, AddMarker, stop).AnyContext();
         if (isMarked && Contains(id, offset)) return true;
 
-        // The batch has ended meanwhile or the marker did not fit, so the caller decides from the projection's offsets.
+        // The batch has ended meanwhile or the marker did not fit. Remove the marker without recording a defect (isCommitted: true),
+        // because the caller decides that from the projection's offsets.
         await RemoveMarkerAsync(part, offset, isCommitted: true, stop).AnyContext();
         return false;
 

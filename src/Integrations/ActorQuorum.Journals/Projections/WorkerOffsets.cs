@@ -54,6 +54,9 @@ internal sealed class WorkerOffsets
             var range = StoreRange.StartingWith(prefix);
             var page = await store.RangeAsync(range, SliceRange.Count, cancellationToken: cancellationToken).AnyContext();
             var stored = page.Entries.Select(entry => (entry.Key, entry.ModRevision, Positions: Parse(entry))).ToList();
+
+            // A new projection has no keys, so assume one key for all slices. Its revision of zero requires that the key does not exist
+            // yet.
             if (stored.Count == 0) stored.Add((GetKey(prefix, 0), 0, [JournalPosition.Start]));
             RequireAllSlices(prefix, [.. stored.SelectMany(key => key.Positions)]);
             var overlapping = stored.Where(key => Restrict(key.Positions, slices.First, slices.Last).Count > 0).Take(KeysPerStep).ToList();
@@ -69,6 +72,8 @@ internal sealed class WorkerOffsets
             foreach (var key in overlapping.Where(key => !parts.ContainsKey(key.Key))) transaction.Delete(key.Key);
             foreach (var (key, positions) in parts) transaction.Put(key, string.Join(' ', positions));
             var (isStored, revision) = await store.CommitAsync(transaction, cancellationToken).AnyContext();
+
+            // If the slices span more keys than one transaction can merge, the next iteration continues.
             if (isStored && own[^1].Slices.Last == slices.Last) return new(store, GetKey(prefix, slices.First), revision, own);
             if (!isStored) await Task.Delay(backoff.Next(), Scheduler.Time, cancellationToken).AnyContext();
         }
@@ -150,6 +155,7 @@ internal sealed class WorkerOffsets
             position with { Slices = new(Math.Max(first, position.Slices.First), Math.Min(last, position.Slices.Last)) }),
     ];
 
+    /// <summary>Joins adjacent positions that have the same offsets.</summary>
     private static List<JournalPosition> Merge(List<JournalPosition> positions)
     {
         List<JournalPosition> merged = [];
@@ -164,6 +170,7 @@ internal sealed class WorkerOffsets
     }
 }
 
+/// <summary>Makes a worker restart from the stored offsets without reporting an error.</summary>
 #pragma warning disable CA1032, CA1064 // Only the worker catches it.
 internal sealed class WorkerReplacedException() : Exception("Another worker has taken over some of the slices, or all must stop.");
 #pragma warning restore CA1032, CA1064

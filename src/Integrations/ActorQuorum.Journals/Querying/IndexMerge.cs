@@ -9,12 +9,14 @@ namespace ActorQuorum.Journals.Querying;
 /// order.
 /// </summary>
 /// <remarks>
-/// A move reassigns slices (hash partitions of the IDs) to another cluster. Their earlier events stay in the source cluster, which is
-/// sealed against further writes for them. A destination cluster is therefore opened only after each of its moves is passed, which means
-/// that the move's source has been read to its end once. The position counts these moves as <c>PassedMoves</c>. The merge is valid for one
-/// version of the map. If a cluster has a newer map, the merge ends, and the caller starts a new one from <see cref="Position"/>.
+/// <para>A move reassigns slices (hash partitions of the IDs) to another cluster. Their earlier events stay in the source cluster, which
+/// accepts no more writes for them, and those events must be returned first. The merge therefore starts reading a destination cluster only
+/// after it has passed each move to that cluster, which means that it has read the move's source to its end once. The position counts these
+/// moves as <c>PassedMoves</c>.</para>
+/// <para>The merge is valid for one version of the map (the list of clusters and moves). If a cluster has a newer map, the merge ends, and
+/// the caller starts a new one from <see cref="Position"/>.</para>
 /// </remarks>
-/// <param name="view">The map of the journal's clusters and moves.</param>
+/// <param name="view">One version of the map, with a client (a part) for each cluster.</param>
 /// <param name="start">The position to resume from.</param>
 /// <param name="open">Queries a cluster from an offset. An empty page means that the query has caught up.</param>
 /// <param name="cancellationToken">Cancels the query.</param>
@@ -28,6 +30,8 @@ internal sealed class IndexMerge(
     private readonly List<int> _unopenedClusters = view.FindClusters(start.Slices);
     private readonly int _clusterCount = view.FindClusters(start.Slices).Count;
     private readonly HashSet<int> _caughtUp = [];
+
+    /// <summary>The moves that have taken effect, oldest first. Moves that are only planned are left out.</summary>
     private readonly List<SliceMove> _moves = view.Map is { } map ? [.. map.Moves.Take(map.SealedMoves)] : [];
 
     public JournalPosition Position { get; private set; } = start;
@@ -99,6 +103,10 @@ internal sealed class IndexMerge(
         }
     }
 
+    /// <summary>
+    /// Advances <see cref="Position"/> past the events, and gives each event the position after it. Plain offsets need only the last event.
+    /// The merger's key is the number of the cluster that the events came from.
+    /// </summary>
     private List<FoundEvent> Advance(List<FoundEvent> events)
     {
         for (var i = UsesPlainOffsets ? events.Count - 1 : 0; i < events.Count; i++)
@@ -123,6 +131,9 @@ internal sealed class IndexMerge(
         }
     }
 
+    /// <summary>
+    /// Converts one cluster's error to an error for the whole position, including the position to resume from if that is known.
+    /// </summary>
     private UnknownOffsetException Explain(UnknownOffsetException unknown, int cluster)
     {
         var isKnown = unknown.ResumeOffset > 0 || (unknown.PrecedesAllEvents && view.Map is not null);

@@ -7,6 +7,7 @@ namespace ActorQuorum.Journals.Querying;
 /// Finds the starting position, across all clusters of a journal, for a query that begins a number of events before the end or at a point
 /// in time.
 /// </summary>
+/// <remarks>A part (<c>JournalPart</c>) is the client for one cluster of the journal, which can span several.</remarks>
 /// <param name="view">The map of the journal's clusters.</param>
 /// <param name="slices">The slices (hash partitions of the persistence IDs) that the query reads.</param>
 /// <param name="open">Creates the non-live queries of a cluster.</param>

@@ -8,6 +8,11 @@ namespace ActorQuorum.Journals.Querying;
 /// Lists and measures the contents of a journal across all its clusters, for the operator commands and exports, by combining the results of
 /// a <see cref="JournalBrowser"/> for each cluster.
 /// </summary>
+/// <remarks>
+/// The journal's map assigns slices (hash partitions of the persistence IDs) to clusters. A view (<c>JournalView</c>) is one version of the
+/// map, and has a client for each cluster, called a part (<c>JournalPart</c>). An ID moves when its slice is reassigned to another cluster,
+/// its new owner. Its stored events stay in the former owner.
+/// </remarks>
 internal sealed class SlicedBrowser(JournalRouter router)
 {
     /// <summary>Lists the persistence IDs that have snapshots. An ID can appear once per cluster.</summary>
@@ -37,6 +42,8 @@ internal sealed class SlicedBrowser(JournalRouter router)
             {
                 var (_, highest, writes, snapshots) = await Open(part).SummarizeAsync(persistenceId).AnyContext();
                 await router.ConfirmAsync(view, part, CancellationToken.None).AnyContext();
+
+                // The chain lists the ID's current cluster first, so the first nonzero sequence number is the highest.
                 sum = new(persistenceId, sum.Highest > 0 ? sum.Highest : highest, sum.Writes + writes, sum.Snapshots + snapshots);
             }
 
@@ -47,6 +54,7 @@ internal sealed class SlicedBrowser(JournalRouter router)
     /// <inheritdoc cref="JournalBrowser.MeasureAsync"/>
     public async Task<(long Count, long SizeBytes)> MeasureAsync(char kind, KeyName id)
     {
+        // An empty ID measures the whole journal. Otherwise only the clusters that have owned the ID (its chain) are read.
         var parts = id.Span.IsEmpty
             ? (await router.RequireAllAsync(CancellationToken.None).AnyContext()).Parts
             : (await router.GetViewAsync(CancellationToken.None).AnyContext()).GetChain(id);

@@ -7,10 +7,15 @@ using ActorQuorum.StateMachine.Journal;
 namespace ActorQuorum.Journals.Querying;
 
 /// <summary>
-/// Runs the Akka.Persistence queries over a journal that is sharded across clusters by slices (hash partitions of the persistence IDs), by
-/// combining the <see cref="JournalQueries"/> of each cluster. Events are ordered only within one persistence ID. When slices move, a
-/// running query continues from its position under the new map of clusters.
+/// Runs the Akka.Persistence queries over a journal that is sharded across clusters, by combining the <see cref="JournalQueries"/> of each
+/// cluster. Events are ordered only within one persistence ID. When the assignment of IDs to clusters changes, a running query continues
+/// from its position.
 /// </summary>
+/// <remarks>
+/// The journal's map assigns slices (hash partitions of the persistence IDs) to clusters. A view (<c>JournalView</c>) is one version of the
+/// map, and has a client for each cluster, called a part (<c>JournalPart</c>). An ID moves when its slice is reassigned to another cluster,
+/// its new owner. Its stored events stay in the former owner.
+/// </remarks>
 internal sealed record SlicedQueries(JournalRouter Router, bool IsLive)
 {
     /// <summary>The merger's key for the sequence that only signals a new map. The other keys are cluster numbers.</summary>

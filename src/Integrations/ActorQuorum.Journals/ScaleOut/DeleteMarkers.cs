@@ -19,6 +19,9 @@ namespace ActorQuorum.Journals.ScaleOut;
 /// if the owner's marker is missing or older than that revision.</para>
 /// <para>From feature level 10, the <see cref="IdRecord"/>s of both clusters serve this purpose. Markers remain for clusters below that
 /// level, and for deletes by older releases.</para>
+/// <para>The journal's map assigns slices (hash partitions of the persistence IDs) to clusters. A view (<c>JournalView</c>) is one version
+/// of the map, and has a client for each cluster, called a part (<c>JournalPart</c>). An ID's record (<c>IdRecord</c>) holds its highest
+/// sequence number (<c>Head</c>) and its last deleted one (<c>DeletedTo</c>).</para>
 /// </remarks>
 internal static class DeleteMarkers
 {
@@ -26,6 +29,8 @@ internal static class DeleteMarkers
     public static async Task WriteAsync(JournalView view, JournalPart former, KeyName id, CancellationToken cancellationToken)
     {
         var owner = view.GetOwner(id);
+
+        // The owner's marker has revision zero. The former owner's marker holds the revision at which the owner's was written.
         var marker = new DeleteMarker(owner.Keys, id, view.Parts.IndexOf(owner), Revision: 0);
         var revision = await SendAsync(owner, marker, cancellationToken).AnyContext();
         await SendAsync(former, marker with { Revision = revision }, cancellationToken).AnyContext();
@@ -40,7 +45,8 @@ internal static class DeleteMarkers
             if ((await new StoreReader(former.Urgent).GetAsync(key, cancellationToken).AnyContext()).Entry is not { } stored) continue;
             var (cluster, revision) = DeleteMarker.Decode(stored);
 
-            // A marker that names a cluster unknown to this view was written after the recovery began.
+            // Skip a marker with revision zero, which this cluster received while it was the owner. Also skip a marker that names a cluster
+            // which this version of the map lacks, because it was written after the recovery began.
             if (revision == 0 || cluster < 0 || cluster >= view.Parts.Length) continue;
             var laterCluster = view.Parts[(int)cluster];
             var (ownerMarker, _) = await new StoreReader(laterCluster.Urgent).GetAsync(key, cancellationToken).AnyContext();
@@ -56,11 +62,15 @@ internal static class DeleteMarkers
         await FindLossAsync(location.View, location.Id, cancellationToken).AnyContext()
         ?? (HasOwnPrefix(snapshots, location) ? await FindSnapshotLossAsync(location, snapshots, cancellationToken).AnyContext() : null);
 
-    /// <summary>
-    /// Returns an error if a snapshot is lost although the ID's record does not say that one is needed. This can happen when an older
-    /// release deleted the events, and the ID then moved. The move copies the delete into the record, but cannot see snapshots in the new
-    /// owner or under another key prefix, so it may wrongly conclude that there is none.
-    /// </summary>
+    /// <summary>Returns an error if a snapshot is lost although the ID's record does not say that one is needed.</summary>
+    /// <remarks>
+    /// This can happen when an older release deleted the events, and the ID then moved. The move copies the delete into the record, but
+    /// cannot see snapshots in the new owner or under another key prefix, so it may wrongly conclude that there is none.
+    /// </remarks>
+    /// <param name="location">The ID's record and the cluster that holds it.</param>
+    /// <param name="snapshotAt">The sequence number of the loaded snapshot, or zero.</param>
+    /// <param name="snapshots">The snapshot store's map of clusters, or null if it is not known.</param>
+    /// <param name="cancellationToken">Cancels the operation.</param>
     public static async Task<QuorumException?> FindMovedLossAsync(
         IdLocation location, long snapshotAt, JournalView? snapshots, CancellationToken cancellationToken)
     {
@@ -110,6 +120,7 @@ internal static class DeleteMarkers
             consulted.RemoveAll(part => (snapshotClusterMask & (1L << view.Parts.IndexOf(part))) == 0);
         }
 
+        // Search the older clusters that can hold the ID's events, but in which the snapshot store no longer looks for its snapshots.
         var withEvents = location.View.GetChain(id).Select(part => part.Name);
         foreach (var former in view.Parts.TakeWhile(part => part != owner).Except(consulted).IntersectBy(withEvents, part => part.Name))
         {

@@ -17,6 +17,8 @@ namespace ActorQuorum.Journals.ScaleOut;
 /// </list>
 /// <para>Each step is derived from the newest map alone, so the work can be interrupted at any point, and several processes can run it
 /// concurrently.</para>
+/// <para>A view (<c>JournalView</c>) is one version of the journal's map, and has a client for each cluster, called a part
+/// (<c>JournalPart</c>).</para>
 /// </remarks>
 internal sealed class JournalGrowth(JournalRouter router)
 {
@@ -51,6 +53,8 @@ internal sealed class JournalGrowth(JournalRouter router)
         ValidateEndpointsLength(FirstEndpoints);
         for (var step = 0; step < JournalRouter.MaxAttempts; step++)
         {
+            // Finish any planned moves first. Then settle if the map has the cluster, and otherwise perform the next step of adding it,
+            // which also assigns its ID.
             var map = (await router.RequireAllAsync(cancellationToken).AnyContext()).Map;
             if (map?.NextMove is not null) await FinishMovesAsync(cancellationToken).AnyContext();
             else if (map?.Find(name) >= 0) return await SettleAsync(cancellationToken).AnyContext();
@@ -60,7 +64,9 @@ internal sealed class JournalGrowth(JournalRouter router)
         throw JournalRouter.TooManyChanges();
     }
 
-    /// <summary>Lets a restored or emptied cluster serve its slices again, after giving it the seals that it has lost.</summary>
+    /// <summary>
+    /// Lets a restored or emptied cluster serve its slices again, after telling it which slices have moved away since its backup.
+    /// </summary>
     /// <param name="name">The cluster's name.</param>
     /// <param name="endpoints">Its new endpoints, or null.</param>
     /// <param name="cancellationToken">Cancels the operation.</param>
@@ -105,6 +111,7 @@ internal sealed class JournalGrowth(JournalRouter router)
         ? number
         : throw Reject($"the journal has no cluster '{name}', only {string.Join(", ", map.Clusters.Select(next => $"'{next.Name}'"))}");
 
+    /// <summary>Returns a random ID for a cluster. Setting the lowest bit keeps it from being zero, which stands for no ID.</summary>
     private static long NewId() => (long)(Scheduler.NewId() | 1);
 
     /// <summary>
@@ -124,6 +131,9 @@ internal sealed class JournalGrowth(JournalRouter router)
 
         // Another process may have begun the same work since the map was read.
         if (share is not null && (await router.RequireAllAsync(cancellationToken).AnyContext()).Version != (stored?.Version ?? 0)) return;
+
+        // A cluster without a share must be empty. A cluster with a share must have joined this journal in an unfinished run of this
+        // command.
         if (share is null && hasData) throw ClusterErrors.ForeignData(added);
         if (share is not null && share.JournalId != map.JournalId) throw ClusterErrors.OtherJournal(added);
         if (share is not null && map.Find(share.Id) is >= 0 and var known)
@@ -152,8 +162,9 @@ internal sealed class JournalGrowth(JournalRouter router)
     }
 
     /// <summary>
-    /// Fences the replaced cluster by advancing the map's version in two large leaps, so that it is recognized as outdated if it ever
-    /// returns. If the first cluster was emptied too, it cannot commit the leaps until it has been accepted itself.
+    /// Fences the old instance of a replaced cluster by advancing the map's version in two large leaps, so that the old instance is
+    /// recognized as outdated if it ever returns. If the first cluster was emptied too, it cannot commit the leaps until it has been
+    /// accepted itself.
     /// </summary>
     private async Task FenceReplacedClusterAsync(CancellationToken cancellationToken)
     {

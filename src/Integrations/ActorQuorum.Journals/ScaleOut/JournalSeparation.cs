@@ -26,6 +26,7 @@ internal static class JournalSeparation
         QuorumStore store, PersistenceKeys keys, IReadOnlyDictionary<string, string> endpoints, string backup,
         CancellationToken cancellationToken)
     {
+        // Create a client (a part) for this one cluster. Its name is a placeholder, and its ID (zero) and endpoints are not needed.
         var part = new JournalRouter(new(new Dictionary<string, QuorumStore> { ["restored"] = store }), keys).Open(new(0, "restored", ""));
 
         // A share is the cluster's identity and slices within a multi-cluster journal. Without one, there is nothing to detach.
@@ -35,6 +36,8 @@ internal static class JournalSeparation
         var separate = map.WithClusters(map.Clusters.Select(next => new JournalCluster(NewId(next), next.Name, endpoints[next.Name])));
         var step = new DetachRestoredClusterStep(share.Id, separate.Clusters[map.Find(share.Id)].Id, separate);
         var result = await part.TryChangeAsync(step, cancellationToken).AnyContext();
+
+        // Outdated means that the cluster's state is not the expected one, and null means that the cluster lacks the command.
         return result == ChangeResult.Outdated
             ? throw new QuorumException(QuorumError.Refused, "the cluster is not freshly restored, so it stays in its journal")
             : result is not null;

@@ -8,6 +8,9 @@ namespace ActorQuorum.Journals.ScaleOut;
 /// Polls all clusters of a journal, and reports for each one how many slices (hash partitions of the persistence IDs) it owns and whether
 /// it can serve them.
 /// </summary>
+/// <remarks>
+/// A view (<c>JournalView</c>) is one version of the journal's map, and has a client for each cluster, called a part (<c>JournalPart</c>).
+/// </remarks>
 internal static class JournalStatusPoll
 {
     /// <summary>Returns the status of each cluster, waiting up to <paramref name="timeout"/> for each request.</summary>
@@ -38,10 +41,17 @@ internal static class JournalStatusPoll
         }
     }
 
+    /// <summary>
+    /// Builds each cluster's status from the map. <paramref name="failures"/> holds each cluster's error by cluster number, or is null if
+    /// the clusters were not polled.
+    /// </summary>
     public static List<JournalClusterStatus> Describe(JournalView view, QuorumException?[]? failures = null)
     {
-        // A slice's chain lists its current owner first, and then its former owners.
+        // A slice's chain lists the number of its current owner first, and then its former owners. Without a map, cluster 0 owns all
+        // slices.
         var chains = Enumerable.Range(0, Slices.Count).Select(slice => view.Map?.GetChain(slice) ?? [0]).ToList();
+
+        // The first SealedMoves reassignments of slices have taken effect, and the rest are only planned.
         var planned = view.Map?.Moves.Skip(view.Map.SealedMoves).ToList() ?? [];
         return
         [

@@ -8,7 +8,10 @@ using ActorQuorum.StateMachine.Journal.Slots;
 
 namespace ActorQuorum.Journals.ScaleOut;
 
-/// <summary>Why a projection is stopped. The numeric values are stored, and must not change.</summary>
+/// <summary>
+/// Why a projection is stopped: by an operator's command, because an import (of events from an export file) could repeat events that it has
+/// handled, or because an operator has removed it. The numeric values are stored, and must not change.
+/// </summary>
 internal enum Halt
 {
     None = 0,
@@ -24,26 +27,48 @@ internal enum Halt
 internal enum Defects
 {
     None = 0,
+
+    /// <summary>The query's tag has changed, so the read model mixes the events of two queries.</summary>
     ChangedQuery = 1,
+
+    /// <summary>A persistence ID was erased (all its data was permanently removed) before the projection had handled its events.</summary>
     MissedErasedEvents = 2,
+
+    /// <summary>An import may have delivered events that the projection had already handled.</summary>
     PossiblyRepeatedEvents = 4,
 }
 
 /// <summary>
-/// An erased event whose only remaining copy is in a batch that a projection is processing, with the lease of the process that runs the
-/// batch.
+/// An event that was erased from the journal while a projection's handler was processing it, so that the running batch holds the only copy.
 /// </summary>
+/// <param name="Lease">The lease of the process that runs the batch.</param>
+/// <param name="Offset">The event's offset.</param>
 internal readonly record struct ErasedInFlightEvent(long Lease, long Offset);
 
 /// <summary>
-/// The state that one cluster of a journal stores about a projection (a handler that builds a read model from the events), updated by
-/// compare-and-swap.
+/// The state of a projection (a handler that builds a read model from journal events), which each cluster of the journal stores in one key
+/// and which is updated by compare-and-swap.
 /// </summary>
 /// <remarks>
-/// A projection's offsets can be in an external store that the operator's tools cannot reach, so this key is the channel between them. The
-/// application reports its position and errors here. An operator leaves an order here (a command such as resuming from another position),
-/// which the application carries out. The slot tells the cluster which deleted events to retain until the projection has processed them.
+/// The projection's offsets can be in another store that the operator's tools cannot reach, so the registration is the channel between
+/// three parties:
+/// <list type="bullet">
+/// <item>The application reports its position and its errors.</item>
+/// <item>An operator leaves an order, which is a command to resume or reposition the projection. The application carries it out.</item>
+/// <item>The cluster reads <see cref="Slot"/> when an actor deletes events, and retains copies of those that the projection has not
+/// handled.</item>
+/// </list>
+/// Several properties hold a Raft cluster ID. A restore from backup changes that ID, so comparing them with <see cref="RaftId"/> reveals a
+/// restore.
+/// <para>An erasure permanently removes all data of a persistence ID, and an import adds the events of an export file to the
+/// journal.</para>
 /// </remarks>
+/// <param name="Part">The client for the cluster that stores this registration.</param>
+/// <param name="Name">The projection's name.</param>
+/// <param name="Slot">
+/// Which events the projection still needs, like a PostgreSQL replication slot: its tag, its handled offsets, and a size limit for the
+/// retained copies (<c>MaxKeptBytes</c>). A limit of zero means that the projection is removed or not registered.
+/// </param>
 internal sealed record ProjectionRegistration(JournalPart Part, string Name, ProjectionSlot Slot)
 {
     private const int MaxAttempts = 100;
@@ -56,23 +81,29 @@ internal sealed record ProjectionRegistration(JournalPart Part, string Name, Pro
     /// <summary>Whether the application last reported that none of the projection's workers is running.</summary>
     public bool IsIdle { get; init; }
 
-    /// <summary>The random ID of the operator's last order.</summary>
+    /// <summary>
+    /// The ID of the last order: a random number that is the same in every cluster, so that the order is carried out only once.
+    /// </summary>
     public long Order { get; init; }
 
     /// <summary>
-    /// Nonzero while an order is pending. The value is the Raft cluster ID at the time of the order, so it differs from
-    /// <see cref="RaftId"/> after a restore.
+    /// The Raft cluster ID under which the pending order was stored, or zero if no order is pending. If it differs from
+    /// <see cref="RaftId"/>, the order comes from a restored backup.
     /// </summary>
     public long OrderedIn { get; init; }
 
     /// <summary>The position that the order moves the projection to, or null to continue from the current one.</summary>
     public JournalPosition? Target { get; init; }
 
-    /// <summary>The value of <see cref="SlotCounters.Losses"/> at the last order, or -1 if an import has found a gap.</summary>
+    /// <summary>
+    /// How many lost records (<see cref="SlotCounters.Losses"/>) an operator has acknowledged with an order. An import that lacks deleted
+    /// events sets it to -1, which makes <see cref="HasGap"/> true even without losses.
+    /// </summary>
     public long AcceptedLosses { get; init; }
 
     /// <summary>
-    /// The Raft cluster ID (or zero) and the value of <see cref="SlotCounters.Erasures"/> when the read model was started.
+    /// The Raft cluster ID and the cluster's count of erasures when the read model was started from empty. A zero <c>RaftId</c> matches no
+    /// cluster, so that <see cref="MayContainLostEvents"/> is true.
     /// </summary>
     public (long RaftId, long Erasures) Origin { get; init; }
 
@@ -80,13 +111,20 @@ internal sealed record ProjectionRegistration(JournalPart Part, string Name, Pro
     public IReadOnlyList<long> Skipped { get; init; } = [];
 
     /// <summary>
-    /// The ID of the Raft cluster that stores the offsets. It is zero until the application reports, and after the projection is removed.
+    /// The Raft cluster ID of the store that holds the projection's offsets. It is zero until the application first reports, and after the
+    /// projection is removed.
     /// </summary>
     public long OffsetsIn { get; init; }
 
     /// <summary>
-    /// Incremented before and after an erasure deletes retained events that the projection still needs. Setting a new position resets it.
+    /// A counter that changes when an erasure deletes retained events that the projection still needs. A worker that sees it change
+    /// discards the events that it has read, and an import takes a nonzero value to mean that events may be missing. An order with a
+    /// <see cref="Target"/> resets it to zero.
     /// </summary>
+    /// <remarks>
+    /// The erasure increments it twice: before the delete, in case the erasure is interrupted, and afterwards, in case a worker has read
+    /// the events in between.
+    /// </remarks>
     public long RetainedErasures { get; init; }
 
     /// <summary>The known defects, which remain until an operator rebuilds or accepts the read model.</summary>
@@ -117,12 +155,19 @@ internal sealed record ProjectionRegistration(JournalPart Part, string Name, Pro
     public bool HasOrder => OrderedIn != 0;
 
     /// <summary>
-    /// Whether a worker may still be running. A projection with a pending order counts as not working, and so does a stopped one unless it
-    /// has a <see cref="Problem"/>. The stop clears that text, so a new one must come from an application whose worker has not stopped yet.
+    /// Whether a worker may still be updating the read model, in which case <c>aq</c> tells the operator to stop the projection before
+    /// repositioning it.
     /// </summary>
+    /// <remarks>
+    /// That requires a registered projection whose last report was not idle, and which has no pending order. If the projection was told to
+    /// stop, only a nonempty <see cref="Problem"/> shows a live worker: the stop command clears that text, so a running application must
+    /// have written it since.
+    /// </remarks>
     public bool MayBeWorking => Exists && !IsIdle && !HasOrder && (Halt == Halt.None || Problem.Length > 0);
 
-    /// <summary>Whether the projection has missed deleted events since an operator last accepted such losses.</summary>
+    /// <summary>
+    /// Whether the projection may lack deleted events that were not retained for it, and no operator has acknowledged that yet.
+    /// </summary>
     public bool HasGap => Counters.Losses > AcceptedLosses;
 
     /// <summary>
@@ -138,6 +183,8 @@ internal sealed record ProjectionRegistration(JournalPart Part, string Name, Pro
         JournalPart part, StoreReader reader, string name, CancellationToken cancellationToken)
     {
         var keys = new SlotKeys(part.Keys, KeyName.Of(name));
+
+        // The registration is stored in the slot key, and the key of the counters has that key as its prefix.
         var slotAndCounters = StoreReader.Request(PersistenceKeys.WithPrefix(keys.Slot), limit: 2);
         var (found, _) = await reader.RangeAsync(slotAndCounters, cancellationToken).AnyContext();
         var counters = found.Kvs.FirstOrDefault(entry => entry.Key == keys.Counters) ?? new();
@@ -149,7 +196,7 @@ internal sealed record ProjectionRegistration(JournalPart Part, string Name, Pro
 
     public static async Task<List<string>> ListNamesAsync(JournalPart part, CancellationToken cancellationToken)
     {
-        // Each projection has two keys: its slot and its counters.
+        // Each projection has two keys: its registration (the slot key) and its counters.
         var request = StoreReader.Request(SlotKeys.GetAll(part.Keys), 2 * ProjectionSlot.MaxPerJournal);
         request.KeysOnly = true;
         var (found, _) = await part.Unqueued.RangeAsync(request, cancellationToken).AnyContext();
@@ -175,6 +222,9 @@ internal sealed record ProjectionRegistration(JournalPart Part, string Name, Pro
         return all.FindAll(stored => stored.Slot.MaxKeptBytes > 0);
     }
 
+    /// <summary>
+    /// Reads the registration, applies <paramref name="change"/> and stores the result, retrying after a concurrent modification.
+    /// </summary>
     public static async Task ChangeAsync(
         JournalPart part, string name, Func<ProjectionRegistration, ProjectionRegistration> change, CancellationToken cancellationToken)
     {
@@ -206,7 +256,10 @@ internal sealed record ProjectionRegistration(JournalPart Part, string Name, Pro
         }
     }
 
-    /// <summary>Removes the erased events whose batches have ended, and records a defect unless those batches were committed.</summary>
+    /// <summary>
+    /// Removes the entries of <see cref="ErasedInBatches"/> whose batch has ended. If the batch was not committed, its erased events are
+    /// lost, which is recorded as a defect.
+    /// </summary>
     public ProjectionRegistration ResolveErasedEvents(Func<ErasedInFlightEvent, bool> hasEnded, bool isCommitted) => this with
     {
         ErasedInBatches = [.. ErasedInBatches.Where(erased => !hasEnded(erased))],
@@ -221,6 +274,8 @@ internal sealed record ProjectionRegistration(JournalPart Part, string Name, Pro
     {
         var value = next.Encode();
         if (value.AsSpan().SequenceEqual(Encode())) return true;
+
+        // A null result means that the cluster runs a release that lacks this command.
         return await Part.TryChangeAsync(new UpdateSlotStep(Keys.Name, ModifiedAt, value), cancellationToken).AnyContext() switch
         {
             null => throw new QuorumException(

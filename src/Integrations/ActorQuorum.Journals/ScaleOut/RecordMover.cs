@@ -19,6 +19,13 @@ namespace ActorQuorum.Journals.ScaleOut;
 /// consulted for it.</item>
 /// </list>
 /// Several processes can do this concurrently.
+/// <para>Terms:</para>
+/// <list type="bullet">
+/// <item>A view (<c>JournalView</c>) is one version of the journal's map, and has a client for each cluster, called a part
+/// (<c>JournalPart</c>).</item>
+/// <item>Throwing <c>StaleRouteException</c> makes the router retry the operation with the newest map.</item>
+/// <item>An erasure permanently removes all data of a persistence ID, which can then be reused.</item>
+/// </list>
 /// </remarks>
 internal sealed class RecordMover(JournalRouter router)
 {
@@ -52,7 +59,7 @@ internal sealed class RecordMover(JournalRouter router)
     }
 
     /// <summary>
-    /// Settles the slices of every cluster, except where the owner or a former owner is below the feature level that introduced records.
+    /// Settles the slices of every cluster, except where the owner or a former owner runs a release that is too old to support records.
     /// </summary>
     public async Task SettleAsync(CancellationToken cancellationToken)
     {
@@ -68,9 +75,7 @@ internal sealed class RecordMover(JournalRouter router)
         if (view.GetChain(id) is [var owner, _, ..]) await SettleAsync(view.Parts.IndexOf(owner), cancellationToken).AnyContext();
     }
 
-    /// <summary>
-    /// Copies the record of one persistence ID to its owner. Returns false if a cluster is below the feature level that introduced records.
-    /// </summary>
+    /// <summary>Copies the record of one persistence ID to its owner. Returns false if a cluster is too old to support records.</summary>
     public async Task<bool> TryMoveAsync(JournalView view, KeyName id, CancellationToken cancellationToken)
     {
         var (location, snapshotClusters, newestSnapshot) = await FindInFormerOwnersAsync(view, id, cancellationToken).AnyContext();
@@ -81,8 +86,9 @@ internal sealed class RecordMover(JournalRouter router)
             ? await BuildMovedRecordAsync(location, newestSnapshot, cancellationToken).AnyContext()
             : ("", location?.Record ?? IdRecord.None);
 
-        // Building the record may have revealed deletes by an older release. Record them in the former cluster too, so that they survive a
-        // restore of the owner. If a write is waiting, do that only when something new was found.
+        // Building the record may have revealed events that an older release deleted without recording that. Record the delete in the
+        // former owner too, so that it survives a restore of the new owner. If a write is waiting, do that only when a new delete was
+        // found.
         if (location is { Record.IsErasing: false } && (!IsForWrite || record.DeletedTo != location.Record.DeletedTo))
         {
             var found = new DeleteEventsStep(id, location.Record.CreatedAt, record.DeletedTo) { NeedsSnapshot = record.NeedsSnapshot };
@@ -96,18 +102,21 @@ internal sealed class RecordMover(JournalRouter router)
     }
 
     /// <summary>
-    /// Adds the earlier deletes to the record of a persistence ID that wrote to its new owner before its record was copied there.
+    /// Copies the ID's record now if the ID has written to its new owner before the copy, because the new owner's record then lacks the
+    /// deletes in former owners. Returns the up-to-date record.
     /// </summary>
     public async Task<IdLocation> CompleteAsync(IdLocation location, CancellationToken cancellationToken)
     {
         var (view, part, id, record) = location;
 
-        // The chain lists the owner and the former owners. A record's Earlier names the cluster with the earlier events, and is set only
-        // once the record has been copied.
+        // The ID is moving if its chain (the owner and the former owners) has several clusters, and its slice is not known to be settled. A
+        // record's Earlier names the cluster with the earlier events, and is set only once the record has been copied.
         var isMoving = view.GetChain(id).Count > 1 && part.Share?.IsSettled(Slices.Of(id)) != true;
         if (!isMoving || !location.IsAtOwner || record.Earlier is not null) return location;
         var reads = await ConfirmedReads.OpenAsync(router, view, part, isUrgent: false, cancellationToken).AnyContext();
         var (idEntry, _) = await reads.Reader.GetAsync(part.Keys.Id(id), cancellationToken).AnyContext();
+
+        // Zero means that the ID began in this cluster, so no former owner has a record of it.
         if (Head.DecodeEarlier(idEntry) == 0 || !await TryMoveAsync(view, id, cancellationToken).AnyContext()) return location;
         var current = await IdLocation.FindAsync(router, view, id, isUrgent: false, cancellationToken).AnyContext();
         return current.Record.CreatedAt == record.CreatedAt ? current : throw new StaleRouteException();
@@ -146,8 +155,8 @@ internal sealed class RecordMover(JournalRouter router)
         cancellationToken);
 
     /// <summary>
-    /// Whether a cluster has IDs to move, but is too old to support records. It is probed with a command whose version matches no map, and
-    /// which therefore changes nothing.
+    /// Whether a cluster has IDs to move, but is too old to support records. The test sends a command with version -1, which matches no map
+    /// and so changes nothing. A null result means that the cluster does not know the command.
     /// </summary>
     private async Task<bool> PreventsSettlementAsync(
         JournalView view, JournalPart former, HashSet<int> slices, CancellationToken cancellationToken) =>
@@ -235,9 +244,9 @@ internal sealed class RecordMover(JournalRouter router)
         var persistenceId = id.Text ?? (idEntry is null ? "" : new PackedReader(idEntry).Text());
         if (record.IsSnapshotColocated)
         {
-            // The record expects its snapshot in the same cluster, which no longer holds after the move. A snapshot is still required if it
-            // exists, or if a delete marker shows that a newer snapshot in the new owner has replaced it. Otherwise it was deleted on
-            // purpose.
+            // The record says that the snapshot which replaces the deleted events is in the same cluster, which is no longer true after the
+            // move. Keep requiring a snapshot if one exists, or if a delete marker (a key that a delete leaves in a former owner) shows
+            // that a newer snapshot in the new owner has replaced it. Otherwise the snapshot was deleted on purpose.
             var (deleteMarker, _) = await reader.GetAsync(part.Keys.DeleteMarkerKey(id), cancellationToken).AnyContext();
             record = record
                 with { IsSnapshotColocated = false, NeedsSnapshot = newestSnapshot >= record.DeletedTo || deleteMarker is not null };
@@ -267,6 +276,7 @@ internal sealed class RecordMover(JournalRouter router)
             record = record.Delete(deletedTo, writer: 0, needsSnapshot);
         }
 
+        // Link the new record to the cluster with the earlier events, or to Nowhere if none are left.
         var cluster = oldest.Kvs.Count == 0 && beganHere ? EarlierEvents.Nowhere : view.Parts.IndexOf(part);
         return (persistenceId, record with { Earlier = new(cluster, record.Head, record.Writer, record.CreatedAt) });
     }

@@ -9,6 +9,10 @@ namespace ActorQuorum.Journals.ScaleOut;
 /// copy has the original's map (the list of the journal's clusters), so accepting it would modify the original's clusters. Only the
 /// endpoints and the clusters that the operator has named can distinguish a copy from a replacement.
 /// </summary>
+/// <remarks>
+/// A view (<c>JournalView</c>) is one version of the journal's map, and has a client for each cluster, called a part (<c>JournalPart</c>).
+/// A cluster's share is the key that stores its identity, its slices and its map version.
+/// </remarks>
 internal static class RestoredCopyGuard
 {
     /// <summary>Throws unless the restored cluster is evidently a replacement for its original.</summary>
@@ -31,8 +35,8 @@ internal static class RestoredCopyGuard
         var named = view.Parts.Where(part => router.Connections.IsConfigured(part.Name)).ToList();
         var belongs = await Task.WhenAll(named.Select(part => BelongsAsync(router, part, cancellationToken))).AnyContext();
 
-        // Accept if the caller has declared a replacement, if a named cluster demonstrably belongs to the journal, or if the operator has
-        // named every cluster, so that no endpoints from the map are used.
+        // "named" are the clusters whose endpoints the operator has given. Accept if the caller has declared a replacement, if a named
+        // cluster demonstrably belongs to the journal, or if all clusters are named, so that no endpoints from the map are used.
         if (isDeclared || belongs.Contains(true) || named.Count == view.Parts.Length) return;
         throw new QuorumException(
             QuorumError.Refused,
@@ -72,6 +76,7 @@ internal static class RestoredCopyGuard
             return false;
         }
 
+        // Equal Raft cluster IDs mean that the map's endpoints lead to the named cluster itself.
         if (original.GetRaftId(found) == part.GetRaftId(own)) return true;
         var isServing = original.FindShare(found) is { } share && share.Id == part.Cluster.Id && share.RaftId == original.GetRaftId(found);
         if (!isServing) return false;

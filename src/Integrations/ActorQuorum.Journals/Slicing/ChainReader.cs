@@ -9,6 +9,17 @@ namespace ActorQuorum.Journals.Slicing;
 /// Reads the events of one persistence ID from its chain: the clusters that have owned the ID, each of which holds a consecutive range of
 /// its events. Recoveries, queries and exports use it, and it reports a gap when a restore has removed events from an earlier cluster.
 /// </summary>
+/// <remarks>
+/// Terms:
+/// <list type="bullet">
+/// <item>The journal's map assigns slices (hash partitions of the persistence IDs) to clusters. A view (<c>JournalView</c>) is one version
+/// of the map, and has a client for each cluster, called a part (<c>JournalPart</c>).</item>
+/// <item>An ID moves when its slice is reassigned to another cluster, its new owner. Its stored events stay in the former owner.</item>
+/// <item>An ID's record (<c>IdRecord</c>) holds its highest sequence number (<c>Head</c>) and its last deleted one
+/// (<c>DeletedTo</c>).</item>
+/// <item>An event's writer is a hash that identifies the actor incarnation that stored it. Zero means unknown.</item>
+/// </list>
+/// </remarks>
 internal sealed class ChainReader(JournalRouter router, bool isUrgent)
 {
     /// <summary>Whether reads skip the events that an earlier cluster has lost, instead of failing.</summary>
@@ -120,6 +131,8 @@ internal sealed class ChainReader(JournalRouter router, bool isUrgent)
     /// </summary>
     public async Task<bool> HasAsync(IdLocation location, EventFingerprint wanted, CancellationToken cancellationToken)
     {
+        // IsIn returns true or false if the record decides the question, and null if only the stored event can. Below, "!= false" therefore
+        // means that a record does not contradict the event, and "== true" that it confirms the event.
         if (wanted.IsIn(location.Record) is { } known) return known;
         var chain = await FindChainAsync(location, wanted.SequenceNr, wanted.SequenceNr, cancellationToken).AnyContext();
 
@@ -128,7 +141,7 @@ internal sealed class ChainReader(JournalRouter router, bool isUrgent)
         if (chain.Problem is not null)
         {
             // The event's cluster does not have it. If it has just been deleted, the latest record knows its writer. Otherwise, accept it
-            // only if it was the ID's last event before a move (Earlier) that recorded no writer to compare with.
+            // only if it was the ID's last event in a former owner (Earlier.Head), and no writer was recorded to compare it with.
             var latestRecord = await ReadAgainAsync(location, wanted.SequenceNr + 1, cancellationToken).AnyContext();
             if (latestRecord?.DeletedTo == wanted.SequenceNr) return wanted.IsIn(latestRecord) == true;
             return location.Record.Earlier is { Writer: 0 } earlier && earlier.Head == wanted.SequenceNr;

@@ -16,7 +16,10 @@ internal sealed class ClusterConnections(
 
     public IEnumerable<string> Names => configured.Keys.Order(StringComparer.Ordinal);
 
-    /// <summary>Returns a cluster's store and its request queue, connecting on first use.</summary>
+    /// <summary>
+    /// Returns a cluster's store and its request queue, connecting on first use. A configured store takes precedence over the endpoints in
+    /// the journal's map (its stored list of clusters).
+    /// </summary>
     /// <exception cref="QuorumException">Neither the configuration nor the map has endpoints for the cluster.</exception>
     public (QuorumStore Store, RequestQueue Queue) Get(JournalCluster cluster)
     {

@@ -6,6 +6,11 @@ namespace ActorQuorum.Journals.Slicing;
 /// Creates the errors for a cluster of a multi-cluster journal that is not the one that the journal's map or the application's setup
 /// expects, for example because it was restored, emptied or swapped with another. Each message names the remedy.
 /// </summary>
+/// <remarks>
+/// The journal's map assigns slices (hash partitions of the persistence IDs) to clusters. A view (<c>JournalView</c>) is one version of the
+/// map, and has a client for each cluster, called a part (<c>JournalPart</c>). A cluster's share is the key that stores its identity, its
+/// slices and its map version.
+/// </remarks>
 internal static class ClusterErrors
 {
     /// <summary>The cluster has no share, which is its stored identity and slice assignment in the journal.</summary>

@@ -11,8 +11,11 @@ namespace ActorQuorum.Journals.Slicing;
 /// slice assignment) was still the one that the caller routed by.
 /// </summary>
 /// <remarks>
-/// From feature level 10, each request carries a token of the share, which the cluster checks itself. Below that level, the share is read
-/// again after each read.
+/// A cluster with feature level 10 or higher checks this itself, because each request carries a token that identifies the expected share.
+/// For an older cluster, the share is read again after each read.
+/// <para>The journal's map assigns slices (hash partitions of the persistence IDs) to clusters. A view (<c>JournalView</c>) is one version
+/// of the map, and has a client for each cluster, called a part (<c>JournalPart</c>). Throwing <c>StaleRouteException</c> makes the router
+/// retry the operation with the newest map.</para>
 /// </remarks>
 internal sealed class ConfirmedReads
 {
@@ -47,7 +50,8 @@ internal sealed class ConfirmedReads
     }
 
     /// <summary>
-    /// Whether this cluster has received the records of all IDs in the slice from its former owners, so that those need not be consulted.
+    /// Whether the ID's slice is settled: this cluster has received the records of all its IDs from the slice's former owners, so that
+    /// those need not be consulted. A journal on a single cluster is always settled.
     /// </summary>
     public bool IsSettled(KeyName id) => Share?.IsSettled(Slices.Of(id)) ?? true;
 

@@ -10,6 +10,14 @@ internal readonly record struct EventRange(JournalPart Part, IdRecord Record, lo
 /// <remarks>
 /// The ID's record in each cluster names the previous cluster and the last event that it must have. <see cref="FindAsync"/> follows these
 /// links backwards from the newest record, and checks each one, which reveals events that a restore has lost.
+/// <para>Terms:</para>
+/// <list type="bullet">
+/// <item>The journal's map assigns slices (hash partitions of the persistence IDs) to clusters. A view (<c>JournalView</c>) is one version
+/// of the map, and has a client for each cluster, called a part (<c>JournalPart</c>).</item>
+/// <item>An ID moves when its slice is reassigned to another cluster, its new owner. Its stored events stay in the former owner.</item>
+/// <item>An ID's record (<c>IdRecord</c>) holds its highest sequence number (<c>Head</c>) and its last deleted one
+/// (<c>DeletedTo</c>).</item>
+/// </list>
 /// </remarks>
 /// <param name="Ranges">
 /// The range of events in each cluster, oldest first. The search stops at a cluster that has lost all its events.
@@ -25,6 +33,7 @@ internal sealed record EventChain(List<EventRange> Ranges, long LostTo = 0, Quor
     /// </summary>
     public IdRecord? UnmovedRecord { get; init; }
 
+    /// <summary>Whether <see cref="Problem"/> reports lost data, rather than a record that has not been copied yet.</summary>
     public bool HasLoss => Problem is not null && UnmovedRecord is null;
 
     /// <summary>
@@ -82,6 +91,8 @@ internal sealed record EventChain(List<EventRange> Ranges, long LostTo = 0, Quor
 
             // The record and the entry in the list of IDs are created and erased together, so the ID was erased meanwhile.
             if (record.Head > 0 && listed is null) throw RecordErrors.Changed();
+
+            // The entry does not name the earlier cluster, so Anywhere makes the search try each former owner.
             return new(EarlierEvents.Anywhere, Head.DecodeEarlier(listed));
         }
 

@@ -6,8 +6,16 @@ namespace ActorQuorum.Journals.Slicing;
 
 /// <summary>
 /// The newest <see cref="IdRecord"/> of a persistence ID (its highest sequence number, last writer and delete state), with the cluster that
-/// holds it. That cluster is normally the ID's current owner, but can be a former owner until the record has been copied after a move.
+/// holds it.
 /// </summary>
+/// <remarks>
+/// A journal can span several clusters, and can reassign an ID to another one, its new owner. The record is normally in the current owner,
+/// but stays in a former owner until it has been copied.
+/// </remarks>
+/// <param name="View">The version of the journal's map (its assignment of IDs to clusters) that the search used.</param>
+/// <param name="Part">The client for the cluster that holds the record.</param>
+/// <param name="Id">The persistence ID.</param>
+/// <param name="Record">The record. Its <c>CreatedAt</c> is zero if the ID does not exist.</param>
 internal sealed record IdLocation(JournalView View, JournalPart Part, KeyName Id, IdRecord Record)
 {
     public bool IsAtOwner => Part == View.GetOwner(Id);

@@ -8,10 +8,14 @@ using Google.Protobuf;
 namespace ActorQuorum.Journals.Slicing;
 
 /// <summary>
-/// Decorates the connection to one cluster of a journal. When the cluster rejects a request as misrouted, it refreshes the journal's map of
-/// clusters and throws <see cref="StaleRouteException"/>. If the journal has a map, it also flags each read as routed by the map, and adds
-/// the cluster's name to errors.
+/// Decorates the connection to one cluster of a journal. A journal that spans several clusters has a map, which assigns persistence IDs to
+/// them.
 /// </summary>
+/// <remarks>
+/// When the cluster rejects a request as misrouted, the gateway refreshes the map and throws <see cref="StaleRouteException"/>, so that the
+/// caller retries. If the journal has a map, the gateway also adds the cluster's name to errors, and flags each read as routed by the map,
+/// because the cluster rejects reads from clients that do not know of the map.
+/// </remarks>
 /// <param name="name">The cluster's name.</param>
 /// <param name="isMapped">Whether the journal has a map.</param>
 /// <param name="connect">Returns the underlying gateway. If it throws, the next request calls it again.</param>
@@ -54,6 +58,7 @@ internal sealed class JournalClusterGateway(string name, bool isMapped, Func<ISt
         ? (byte[])[.. query.Span[..^request.Length], .. s_routedFlag, .. request.Span]
         : query;
 
+    /// <summary>Sends a read with the given consistency, or a write if <paramref name="consistency"/> is null.</summary>
     private async Task<CommandResult> SendAsync(ReadOnlyMemory<byte> request, Consistency? consistency, CancellationToken cancellationToken)
     {
         if (consistency is not null) Outage?.ThrowIfTripped();

@@ -2,11 +2,14 @@ using ActorQuorum.Scheduling;
 
 namespace ActorQuorum.Journals.Slicing;
 
-/// <summary>
-/// Keeps a router's map of clusters current while live queries run, because they wait for events in the clusters they know and would never
-/// notice a new one. It watches every cluster, because only the source of a move may know that the move has happened. All queries of the
-/// router share these watches, which are reference-counted.
-/// </summary>
+/// <summary>Keeps a <see cref="JournalRouter"/>'s copy of the journal's map up to date while live queries run.</summary>
+/// <remarks>
+/// <para>A journal can span several clusters. Its map assigns slices (hash partitions of the persistence IDs) to those clusters, and adding
+/// a cluster moves some slices to it. A live query waits for events only in the clusters that it knows, so it would never notice the new
+/// one.</para>
+/// <para>The monitor watches every cluster, because at first only the cluster that gives up the slices may know of the change. All queries
+/// of the router share these watches, which run while there is at least one subscriber.</para>
+/// </remarks>
 #pragma warning disable CA1001 // The token source uses neither a wait handle nor a timer.
 internal sealed class JournalMapMonitor(JournalRouter router)
 #pragma warning restore CA1001
@@ -37,6 +40,8 @@ internal sealed class JournalMapMonitor(JournalRouter router)
     {
         while (!stop.IsCancellationRequested)
         {
+            // The view is the current map with a client (a part) for each cluster. A newer map cancels its Outdated token, which restarts
+            // the watches for the new set of clusters.
             var view = router.Current!;
             using var ended = CancellationTokenSource.CreateLinkedTokenSource(stop, view.Outdated);
             await Task.WhenAll(view.Parts.Select(part => FollowAsync(part, ended.Token))).AnyContext();
@@ -58,12 +63,15 @@ internal sealed class JournalMapMonitor(JournalRouter router)
     }
 
     /// <summary>
-    /// Adopts the cluster's map if it is newer, and then waits until the cluster's share (its slice assignment and map version) changes.
+    /// Waits until the cluster's share changes, which is the key that stores its slices and its map version. Verifying the share beforehand
+    /// makes the router adopt the cluster's map if that is newer.
     /// </summary>
     private async Task WaitForChangeAsync(JournalPart part, CancellationToken ended)
     {
         var (found, revision) = await part.ReadShareAsync(part.Unqueued, ended).AnyContext();
         await router.VerifyAsync(part, found, ended).AnyContext();
+
+        // An empty range end selects the single key.
         await new StoreReader(part.Unqueued).WaitForChangeAsync(new(part.Keys.Share.Memory, default), revision, ended).AnyContext();
     }
 

@@ -7,10 +7,15 @@ using ActorQuorum.Stores;
 namespace ActorQuorum.Journals.Slicing;
 
 /// <summary>
-/// The client for one cluster of a journal, which can be sharded across several. It offers the cluster's store at three priorities, and
-/// reads and updates the cluster's routing state: its copy of the map (which cluster owns which slices of the persistence IDs) and its
-/// share (its own identity and slices).
+/// The client for one cluster of a journal, which is called a part because the journal can be sharded across several clusters.
 /// </summary>
+/// <remarks>
+/// It offers the cluster's store at three priorities, and reads and updates two keys that a cluster of a sharded journal stores:
+/// <list type="bullet">
+/// <item>The map assigns slices (hash partitions of the persistence IDs) to clusters. Every cluster has a copy.</item>
+/// <item>The share holds this cluster's own identity, its slices and its map version.</item>
+/// </list>
+/// </remarks>
 internal sealed class JournalPart
 {
     private readonly ClusterConnections _connections;
@@ -35,7 +40,8 @@ internal sealed class JournalPart
         NonUrgent = Open(isUrgent: false);
         Unqueued = Open(isUrgent: null);
 
-        // Null opens the store without a queue. The circuit breaker and the replacement check use that store themselves, so it has neither.
+        // An isUrgent of null opens the store without a queue. The circuit breaker (Outage) and the replacement check send their own
+        // requests through that store, so it has neither of them.
         QuorumStore Open(bool? isUrgent) =>
             new(new JournalClusterGateway(cluster.Name, isMapped, () => Connect(isUrgent), () => onMisrouted(this))
         {
@@ -51,8 +57,10 @@ internal sealed class JournalPart
 
     public string Name => Cluster.Name;
 
+    /// <summary>Whether the journal has a map, which it gets when a second cluster is added.</summary>
     public bool IsMapped { get; }
 
+    /// <summary>Detects that this client has reached an old instance of the cluster, which a restored one has replaced.</summary>
     public ReplacementCheck Replacement { get; }
 
     /// <summary>The store for writes and recoveries, which block an actor and therefore have their own queue.</summary>

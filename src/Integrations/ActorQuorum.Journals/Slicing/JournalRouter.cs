@@ -6,11 +6,13 @@ namespace ActorQuorum.Journals.Slicing;
 
 /// <summary>Routes the requests of one journal to its clusters. Any thread can use this class.</summary>
 /// <remarks>
-/// <para>Persistence IDs are hashed into slices, and a versioned map assigns the slices to clusters. Each cluster stores a copy of the map
-/// and its share: its own identity, its slices and its map version. A journal on a single cluster has neither.</para>
-/// <para>The router caches the map, and the cache may be stale at any time. A cluster then rejects a write, or reveals a newer version with
-/// a read. The router adopts the newer map, and <see cref="RunAsync"/> retries. Reading a share also verifies that the cluster is the
-/// expected one, and has not been restored, replaced or swapped.</para>
+/// <para>Persistence IDs are hashed into slices, and a versioned map assigns the slices to clusters. Each cluster stores a copy of the map,
+/// and a key called its share, which holds its own identity, its slices and its map version. A journal on a single cluster has neither, and
+/// is called unmapped.</para>
+/// <para>The router caches the map in a <see cref="JournalView"/>, together with a client (<see cref="JournalPart"/>) for each cluster. The
+/// cache may be stale at any time. A cluster then rejects a write, or reveals a newer version with a read. The router adopts the newer map,
+/// and <see cref="RunAsync"/> retries. Reading a share also verifies that the cluster is the expected one, and has not been restored,
+/// replaced or swapped.</para>
 /// </remarks>
 internal sealed class JournalRouter
 {
@@ -196,6 +198,9 @@ internal sealed class JournalRouter
 
     private Task<JournalShare?> OnMisroutedAsync(JournalPart part) => VerifyAsync(part, CancellationToken.None);
 
+    /// <summary>
+    /// Creates the view of a journal on a single cluster: no map, and one client whose cluster has no ID (zero) and no recorded endpoints.
+    /// </summary>
     private JournalView CreateUnmapped() =>
         new(null, [new(this, new(0, JournalMap.FirstClusterName, ""), isMapped: false, OnMisroutedAsync, ScheduleMapRefresh)]);
 
@@ -245,6 +250,7 @@ internal sealed class JournalRouter
 
     private async Task SearchAsync()
     {
+        // The clusters' IDs and recorded endpoints are unknown until the map is found, so open them by name alone.
         List<JournalPart> named = [.. _connections.Names.Select(name => Open(new(0, name, "")))];
         if (await MapSearch.FindAsync(named, AcceptsAnyMap).AnyContext() is { } map) await AdoptAsync(map).AnyContext();
         else _view = CreateUnmapped();

@@ -6,8 +6,8 @@ using ActorQuorum.StateMachine.Journal;
 namespace ActorQuorum.Journals.Slicing;
 
 /// <summary>
-/// An immutable routing table of a journal: one version of the map that assigns slices (hash partitions of the persistence IDs) to
-/// clusters, with a client for each cluster. <see cref="JournalRouter"/> replaces it when it learns a newer map.
+/// One immutable version of a journal's map, which assigns slices (hash partitions of the persistence IDs) to clusters, together with a
+/// client for each cluster. <see cref="JournalRouter"/> routes requests by it, and replaces it when it learns of a newer map.
 /// </summary>
 /// <param name="map">The map, or null for a journal on a single cluster.</param>
 /// <param name="parts">The clients of the clusters, by cluster number.</param>

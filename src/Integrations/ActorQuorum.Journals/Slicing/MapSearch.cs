@@ -14,8 +14,10 @@ internal static class MapSearch
     private static readonly TimeSpan s_grace = TimeSpan.FromSeconds(1);
 
     /// <summary>Returns the newest map, or null for a journal on a single cluster.</summary>
-    /// <param name="parts">The configured clusters.</param>
-    /// <param name="acceptsAnyMap">See <see cref="JournalRouter.AcceptsAnyMap"/>.</param>
+    /// <param name="parts">The clients of the configured clusters.</param>
+    /// <param name="acceptsAnyMap">
+    /// Whether to also accept the map of a restored cluster, or of another cluster if the first has none.
+    /// </param>
     public static async Task<JournalMap?> FindAsync(List<JournalPart> parts, bool acceptsAnyMap)
     {
         var reads = parts.ConvertAll(part => ReadAsync(part, acceptsAnyMap));
@@ -30,7 +32,8 @@ internal static class MapSearch
             return results.Find(result => result.HasStrayData) is { } stray ? throw ClusterErrors.ForeignData(stray.Part) : null;
         }
 
-        // The first cluster gets its map before the others, but its response can be older than theirs, so read it again if it had none.
+        // The journal's original cluster (the first) must have a map if any other has one, because it gets the map before them. Its
+        // response can be older than theirs, so read it again if it had none.
         if (results.Find(result => result is { Part.Name: JournalMap.FirstClusterName, Failure: null }) is { } first)
         {
             var own = first.Map ?? await first.Part.ReadMapAsync(CancellationToken.None).AnyContext();
@@ -67,5 +70,9 @@ internal static class MapSearch
         }
     }
 
+    /// <summary>
+    /// What one cluster returned. <c>HasStrayData</c> matters only without a map: a cluster other than the first then holds journal data
+    /// that it should not have.
+    /// </summary>
     private sealed record ClusterResult(JournalPart Part, JournalMap? Map, bool HasStrayData, QuorumException? Failure);
 }

@@ -12,6 +12,8 @@ namespace ActorQuorum.Journals.Slicing;
 /// map (its list of clusters), and accepting a replacement advances that version by two large leaps. This class reads the other clusters'
 /// versions at a cluster's first response, and at each response that follows five seconds of silence. It rejects the response if the
 /// cluster is about two leaps behind.
+/// <para>A part (<c>JournalPart</c>) is the client for one cluster of the journal, which can span several. A cluster's share is the key
+/// that stores its identity, its slices and its map version.</para>
 /// </remarks>
 internal sealed class ReplacementCheck(JournalRouter router, JournalPart part)
 {
@@ -64,6 +66,9 @@ internal sealed class ReplacementCheck(JournalRouter router, JournalPart part)
         // Without a map there are no other clusters to ask, as when the restore command works on a single cluster.
         if (router.Current?.Map is null) return;
         await PollAfterSilenceAsync().AnyContext();
+
+        // If the cluster's last known version is far behind, verify the cluster, which throws if it was replaced. A write may have been
+        // stored by then, so its outcome is reported as unknown.
         if (router.Current!.Version - (part.Share?.Version ?? 0) < MinMissedVersions) return;
         try
         {
@@ -92,6 +97,7 @@ internal sealed class ReplacementCheck(JournalRouter router, JournalPart part)
         await polling.WaitAsync(s_grace, Scheduler.Time).AnyContext(ConfigureAwaitOptions.SuppressThrowing);
     }
 
+    /// <summary>Makes the router adopt another cluster's map if that is at least one leap ahead.</summary>
     private async Task PollAsync(JournalPart other)
     {
         try

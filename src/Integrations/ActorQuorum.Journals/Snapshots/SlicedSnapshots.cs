@@ -8,9 +8,20 @@ using ActorQuorum.Scheduling;
 namespace ActorQuorum.Journals.Snapshots;
 
 /// <summary>
-/// Finds and loads Akka.Persistence snapshots in a store that can be sharded across clusters. Snapshots stay where they were saved when a
-/// persistence ID moves, so it searches the ID's current owner first, and then the former owners that the ID's record lists.
+/// Finds and loads Akka.Persistence snapshots in a store that can be sharded across clusters. When a persistence ID is reassigned to
+/// another cluster (its new owner), its snapshots stay where they were saved. The search therefore covers the current owner first, and then
+/// the former owners that the ID's record lists.
 /// </summary>
+/// <remarks>
+/// Terms:
+/// <list type="bullet">
+/// <item>The journal's map assigns slices (hash partitions of the persistence IDs) to clusters. A view (<c>JournalView</c>) is one version
+/// of the map, and has a client for each cluster, called a part (<c>JournalPart</c>).</item>
+/// <item>An ID's record (<c>IdRecord</c>) holds its highest sequence number (<c>Head</c>) and its last deleted one
+/// (<c>DeletedTo</c>).</item>
+/// <item>An erasure permanently removes all data of a persistence ID, which can then be reused.</item>
+/// </list>
+/// </remarks>
 /// <param name="router">The router of the snapshot store.</param>
 /// <param name="chunkBytes">The size above which a snapshot is split into chunks.</param>
 /// <param name="getJournal">Returns the router of the journal with a given key prefix.</param>
@@ -53,7 +64,8 @@ internal sealed class SlicedSnapshots(JournalRouter router, int chunkBytes, Func
     {
         var chain = view.GetChain(id);
 
-        // One bit per cluster to search. All are set until a record says which clusters hold the ID's snapshots.
+        // One bit per cluster to search. All bits are set (-1) until the search reaches a cluster that has received the records of the
+        // former owners (IsSettled). The ID's record there says which of those hold its snapshots.
         var clusterMask = -1L;
         foreach (var part in chain)
         {
@@ -115,12 +127,12 @@ internal sealed class SlicedSnapshots(JournalRouter router, int chunkBytes, Func
         throw new QuorumException(QuorumError.Refused, "another writer keeps replacing the snapshots of this persistence ID. Try again");
     }
 
-    /// <summary>
-    /// Finds the latest matching snapshot whose basis (the last event that it includes) is part of the ID's history. A snapshot in the same
-    /// cluster and key prefix as the ID's record needs no check, because both are erased and restored together. Any other snapshot may be
-    /// left over from before an erasure or a restore, and is skipped if it does not match. If the journal has no events for the ID, the
-    /// snapshot is returned and the recovery decides, because the application may have switched journals.
-    /// </summary>
+    /// <summary>Finds the latest matching snapshot whose basis (the last event that it includes) is part of the ID's history.</summary>
+    /// <remarks>
+    /// A snapshot in the same cluster and key prefix as the ID's record needs no check, because both are erased and restored together. Any
+    /// other snapshot may be left over from before an erasure or a restore, and is skipped if it does not match. If the journal has no
+    /// events for the ID, the snapshot is returned and the recovery decides, because the application may have switched journals.
+    /// </remarks>
     private async Task<ListedSnapshot?> FindAsync(
         JournalView view, KeyName id, SnapshotCriteria criteria, CancellationToken cancellationToken)
     {

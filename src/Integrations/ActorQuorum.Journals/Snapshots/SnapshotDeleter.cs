@@ -12,6 +12,14 @@ namespace ActorQuorum.Journals.Snapshots;
 /// An actor that keeps a newer snapshot relies on it, so older ones are deleted only if that snapshot still exists, which a restore could
 /// have changed. An actor that deletes its last snapshot does so on purpose, so the ID's <see cref="IdRecord"/> is first updated to no
 /// longer require a snapshot for recovery.
+/// <para>Terms:</para>
+/// <list type="bullet">
+/// <item>The journal's map assigns slices (hash partitions of the persistence IDs) to clusters. A view (<c>JournalView</c>) is one version
+/// of the map, and has a client for each cluster, called a part (<c>JournalPart</c>).</item>
+/// <item>An ID moves when its slice is reassigned to another cluster, its new owner. Its stored events stay in the former owner.</item>
+/// <item>An ID's record (<c>IdRecord</c>) holds its highest sequence number (<c>Head</c>) and its last deleted one
+/// (<c>DeletedTo</c>).</item>
+/// </list>
 /// </remarks>
 /// <param name="snapshots">The snapshot store.</param>
 /// <param name="persistenceId">The persistence ID.</param>
@@ -66,15 +74,17 @@ internal sealed class SnapshotDeleter(SlicedSnapshots snapshots, string persiste
 
         // The ID's slice (hash partition) is settled once the owner has received all records from the former owners.
         var isSettled = owner.Share?.IsSettled(Slices.Of(_id)) == true;
+
+        // If the surviving snapshot is in this cluster, make each delete conditional on it. Otherwise check beforehand that it exists.
         var condition = surviving?.IsIn(part) == true
             ? Txn.CreatedAt(part.Keys.Snapshot(_id, surviving.SequenceNr), surviving.CreatedAt)
             : null;
         if (surviving is not null && condition is null) await surviving.RequireAsync(_id, cancellationToken).AnyContext();
         var hasOwnPrefix = actor?.Journal is { } journal && journal.Keys.Prefix != part.Keys.Prefix;
 
-        // In a former owner, write a delete marker, which lets a recovery detect that a restore of the owner has lost the newer snapshot.
-        // The ID's records normally reveal that, but not if they are still being copied, are under another key prefix, or expect the
-        // snapshot in the former owner.
+        // Before deleting in a former owner, write a delete marker (a key that records the delete in both clusters), so that a recovery can
+        // detect that a restore of the owner has lost the newer snapshot. The ID's records normally reveal that loss, so the marker is
+        // needed only if they are still being copied, are under another key prefix, or expect the snapshot in the former owner.
         if (part != owner && (!isSettled || hasOwnPrefix || await IsSnapshotColocatedAsync(view, part, cancellationToken).AnyContext()))
             await DeleteMarkers.WriteAsync(view, part, _id, cancellationToken).AnyContext();
         foreach (var listed in toDelete)
@@ -109,6 +119,8 @@ internal sealed class SnapshotDeleter(SlicedSnapshots snapshots, string persiste
     /// </summary>
     private async Task<IdRecord?> FindUnmovedAsync(JournalRouter journal, IdLocation location, CancellationToken cancellationToken)
     {
+        // There is none if the record has been copied (Earlier is set), if the slice is settled, or if the journal has only one cluster
+        // (Share is null).
         if (location.Record.Earlier is not null || location.Part.Share?.IsSettled(Slices.Of(_id)) != false) return null;
         var reader = new ChainReader(journal, isUrgent: false);
         return (await reader.FindChainAsync(location, 1, location.Record.Head, cancellationToken).AnyContext()).UnmovedRecord;

@@ -11,6 +11,16 @@ namespace ActorQuorum.Journals.Snapshots;
 /// erased or lost. If the ID's record is in the same cluster, the check is part of the saving transaction. Otherwise it runs before and
 /// after the save.
 /// </summary>
+/// <remarks>
+/// Terms:
+/// <list type="bullet">
+/// <item>The journal's map assigns slices (hash partitions of the persistence IDs) to clusters. A view (<c>JournalView</c>) is one version
+/// of the map, and has a client for each cluster, called a part (<c>JournalPart</c>).</item>
+/// <item>An ID's record (<c>IdRecord</c>) holds its highest sequence number (<c>Head</c>) and its last deleted one
+/// (<c>DeletedTo</c>).</item>
+/// <item>An erasure permanently removes all data of a persistence ID, which can then be reused.</item>
+/// </list>
+/// </remarks>
 internal sealed class SnapshotSaver(SlicedSnapshots snapshots)
 {
     private readonly JournalRouter _router = snapshots.Router;
@@ -59,6 +69,9 @@ internal sealed class SnapshotSaver(SlicedSnapshots snapshots)
             var conditions = isBesideRecord ? GetConditions(location!, actor?.Snapshot) : [];
             var createdAt = await snapshots.Open(owner)
                 .TrySaveAsync(id, sequenceNr, whole, conditions, isBesideRecord ? null : check, cancellationToken).AnyContext();
+
+            // A null createdAt means that a condition of the save was false, in which case the check throws the specific error if there is
+            // one.
             if (check is not null && (createdAt is null || !isBesideRecord))
                 await CheckAgainAsync(owner, id, sequenceNr, createdAt, check).AnyContext();
             if (owner.IsMapped) await _router.VerifyAsync(owner, cancellationToken).AnyContext();
@@ -75,6 +88,8 @@ internal sealed class SnapshotSaver(SlicedSnapshots snapshots)
     {
         var (_, part, id, record) = location;
         var head = part.Keys.Head(id);
+
+        // An ID without events has no record to compare, so require the actor's previous snapshot instead, if that is in this cluster.
         if (record.Head == 0)
             return previous?.IsIn(part) == true ? [Txn.CreatedAt(part.Keys.Snapshot(id, previous.SequenceNr), previous.CreatedAt)] : [];
 

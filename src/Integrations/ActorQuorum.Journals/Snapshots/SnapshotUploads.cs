@@ -33,6 +33,8 @@ internal sealed class SnapshotUploads(QuorumStore store, PersistenceKeys keys, i
         var (key, value) = (keys.Upload(id), new PackedWriter().Bytes(upload.ToByteArray(bigEndian: true)).ToValue());
         if ((await _reader.GetAsync(key, cancellationToken).AnyContext()).Entry is { } unfinished)
             await DiscardAsync(unfinished, cancellationToken).AnyContext();
+
+        // Each chunk rewrites the marker, on condition that the marker is unchanged. Revision zero requires that it does not exist yet.
         var revision = 0L;
         for (var (number, remaining) = (0, bytes.AsMemory()); !remaining.IsEmpty; number++)
         {

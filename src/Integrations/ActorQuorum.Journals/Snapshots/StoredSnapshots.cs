@@ -14,6 +14,7 @@ internal sealed record ListedSnapshot(JournalPart Part, long SequenceNr, long Cr
 /// Saves, lists and deletes serialized Akka.Persistence snapshots in one cluster. A snapshot exists exactly as long as its
 /// <see cref="SnapshotManifest"/> key does, so a large snapshot's chunks are uploaded first.
 /// </summary>
+/// <remarks>A part (<c>JournalPart</c>) is the client for one cluster of the journal, which can span several.</remarks>
 internal sealed class StoredSnapshots(JournalPart part, int chunkBytes)
 {
     private readonly PersistenceKeys _keys = part.Keys;

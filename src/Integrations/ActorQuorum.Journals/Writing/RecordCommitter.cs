@@ -8,9 +8,9 @@ namespace ActorQuorum.Journals.Writing;
 
 /// <summary>Stores a batch of journal writes in one cluster, in order, with a single append command.</summary>
 /// <remarks>
-/// The command has a newer form at each feature level. The newest is tried first, and a form that the cluster has rejected is not tried
-/// again for a second. If the cluster supports none, <see cref="TxnCommitter"/> stores the writes with transactions. A batch that is too
-/// large is split in half.
+/// The command has several forms, each introduced by a feature level (the set of commands that all members of a cluster support). The
+/// newest is tried first, and a form that the cluster has rejected is not tried again for a second. If the cluster supports none,
+/// <see cref="TxnCommitter"/> stores the writes with transactions. A batch that is too large is split in half.
 /// </remarks>
 internal sealed class RecordCommitter(QuorumStore store, PersistenceKeys keys, IndexPacking sharing = IndexPacking.Auto)
 {
@@ -19,7 +19,9 @@ internal sealed class RecordCommitter(QuorumStore store, PersistenceKeys keys, I
 
     private readonly TxnCommitter _transactions = new(store, keys);
 
-    /// <summary>When the cluster last rejected the form of each feature level, starting with <see cref="FeatureLevel.Appends"/>.</summary>
+    /// <summary>
+    /// When the cluster last rejected the form of each feature level, starting with <see cref="FeatureLevel.Appends"/>. Zero means never.
+    /// </summary>
     private readonly long[] _rejectedAt = new long[FeatureLevel.IdRecords - FeatureLevel.Appends + 1];
 
     /// <inheritdoc cref="AppendBatch.ShareId"/>
@@ -108,6 +110,7 @@ internal sealed class RecordCommitter(QuorumStore store, PersistenceKeys keys, I
         return store.TrySendAsync(CommandKind.Append, request, CancellationToken.None);
     }
 
+    /// <summary>Reads the ID's stored state, and fails a conflicting write with the error that explains the conflict.</summary>
     private async Task FailAsync(RecordWrite write)
     {
         var (head, _) = await new StoreReader(store).GetAsync(keys.Head(write.Id), CancellationToken.None).AnyContext();

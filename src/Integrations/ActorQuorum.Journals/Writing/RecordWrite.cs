@@ -34,7 +34,7 @@ internal sealed class RecordWrite(string persistenceId, long knownHighest, Cance
     /// <summary>An upper bound for the size of this write in a request.</summary>
     public long SizeBytes { get; private set; }
 
-    /// <summary>The stored head that caused this write to be rejected, or null.</summary>
+    /// <summary>The stored head that caused this write to be rejected (<c>long.MaxValue</c> if the ID is being erased), or null.</summary>
     public long? ConflictingHead { get; private set; }
 
     /// <inheritdoc cref="AppendRecord.IsContinuation"/>
@@ -96,7 +96,10 @@ internal sealed class RecordWrite(string persistenceId, long knownHighest, Cance
         append, Id, knownHighest, _events[^1].SequenceNr, (IReadOnlyCollection<string>?)_tags ?? [],
         new EventRecord(0, Id.IsHashed ? persistenceId : "", _events).WriteTo(scratch.Reset()).Written);
 
-    /// <summary>Adds this write to a transaction: the comparison that rejects a second writer or a gap, and the puts.</summary>
+    /// <summary>
+    /// Adds this write to a transaction: the comparison that rejects a second writer or a gap, and the puts.
+    /// <paramref name="lastPosition"/> is the index of this write's last event among all events of the transaction.
+    /// </summary>
     public void AddTo(TxnRequest txn, List<RequestOp> puts, PersistenceKeys keys, Epoch epoch, int lastPosition)
     {
         var record = new EventRecord(epoch.Number, Id.IsHashed ? persistenceId : "", _events);

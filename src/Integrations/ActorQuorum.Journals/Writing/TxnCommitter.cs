@@ -102,6 +102,8 @@ internal sealed class TxnCommitter(QuorumStore store, PersistenceKeys keys)
             Failure = { Txn.Get(keys.Epoch), Txn.Get(keys.LastWrite) },
         };
         List<RequestOp> puts = [Txn.Put(keys.LastWrite, PackedWriter.Empty)];
+
+        // The index of the last event added so far, which becomes part of its offset. It starts before the first event.
         var position = -1;
         foreach (var write in writes) write.AddTo(txn, puts, keys, epoch, position += write.EventCount);
         txn.Success.Add(Txn.NestIfNeeded(puts));
