@@ -51,6 +51,9 @@ internal sealed class JournalQueries(QuorumStore store, PersistenceKeys keys, bo
     /// <summary>Whether an index query returns an empty page each time it has caught up with the stored events.</summary>
     public bool ReportsCatchingUp { get; init; }
 
+    /// <summary>Called when a live query by tag has caught up and then sees a change, before it reads the new events.</summary>
+    public Action? ChangeSeen { get; init; }
+
     /// <summary>An index query combines already stored events into one page until the page has this many events or 16 MiB.</summary>
     public int PageEvents { get; init; } = 1;
 
@@ -171,6 +174,7 @@ internal sealed class JournalQueries(QuorumStore store, PersistenceKeys keys, bo
             if (ReportsCatchingUp) yield return [];
             if (!isLive) yield break;
             await _reader.WaitForChangeAsync(PersistenceKeys.WithPrefix(index), revision, cancellationToken).AnyContext();
+            ChangeSeen?.Invoke();
         }
 
         // Adds the retained deleted events up to the offset "last", drops unwanted events, and advances the query's offset.

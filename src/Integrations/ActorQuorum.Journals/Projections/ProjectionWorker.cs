@@ -82,7 +82,7 @@ internal sealed class ProjectionWorker(ProjectionPlan plan, string offsetPrefix,
 #pragma warning restore CA1031
             {
                 if (stop.IsCancellationRequested) break;
-                Interlocked.CompareExchange(ref _behindSince, Scheduler.UtcNow.Ticks, 0);
+                StartLag();
                 if (e is not WorkerReplacedException) Report(e);
             }
 
@@ -124,6 +124,7 @@ internal sealed class ProjectionWorker(ProjectionPlan plan, string offsetPrefix,
         var queries = new SlicedQueries(plan.Journal, IsLive: true)
         {
             Slices = slices, ReportsCatchingUp = true, PageEvents = plan.BatchSize, ReadRetainedEvents = ReadRetainedAsync,
+            ChangeSeen = StartLag,
         };
         HashSet<(int Cluster, int Era)> checkedEras = [];
         try
@@ -158,6 +159,9 @@ internal sealed class ProjectionWorker(ProjectionPlan plan, string offsetPrefix,
             if (offsets.Start.Offsets.Length > plan.Journal.Current!.Parts.Length) throw;
         }
     }
+
+    /// <summary>The lag starts before the new events are read, because the query retries a failing read without reporting it.</summary>
+    private void StartLag() => Interlocked.CompareExchange(ref _behindSince, Scheduler.UtcNow.Ticks, 0);
 
     private void OnCaughtUp()
     {

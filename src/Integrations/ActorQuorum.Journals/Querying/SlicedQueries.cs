@@ -30,6 +30,9 @@ internal sealed record SlicedQueries(JournalRouter Router, bool IsLive)
     /// <inheritdoc cref="IndexMerge.ReportsCatchingUp"/>
     public bool ReportsCatchingUp { get; init; }
 
+    /// <inheritdoc cref="JournalQueries.ChangeSeen"/>
+    public Action? ChangeSeen { get; init; }
+
     /// <inheritdoc cref="JournalQueries.PageEvents"/>
     public int PageEvents { get; init; } = 1;
 
@@ -163,6 +166,7 @@ internal sealed record SlicedQueries(JournalRouter Router, bool IsLive)
     {
         Slices = Slices,
         ReportsCatchingUp = isLive is null,
+        ChangeSeen = ChangeSeen,
         PageEvents = PageEvents,
         ReadRetainedEvents = ReadRetainedEvents is { } read ? (after, last, token) => read(part, after, last, token) : null,
         SharedMetadataRead = isLive ?? IsLive ? part.SharedMetadataRead : null,
