@@ -44,7 +44,7 @@ public sealed class ElectionBugs(ITestOutputHelper output) : KnownBugs(output)
             new Edit(Elections,
                 "_votes.Clear(); ResetElectionDeadline(); RequestVotes(",
                 "_votes.Clear(); _votes[Self] = true; ResetElectionDeadline(); RequestVotes("),
-            new Edit(Core, "if (IsStateDurable) {", "if (IsStateDurable || Role == Role.LockWaiter) {")),
+            new Edit(Core, "if (IsStateDurable) {", "if (IsStateDurable || Role == Role.Candidate) {")),
         new("member votes although it may have lost its state",
             new Edit(Elections, "CanVote && request.Term == Term", "request.Term == Term"),
             new Edit(Elections, "SendVoteReply(request, CanVote && request.Term >= Term", "SendVoteReply(request, request.Term >= Term")),

@@ -7,17 +7,18 @@ namespace ActorQuorum.Mutants.Tests;
 public sealed class JournalClusterBugs(ITestOutputHelper output) : KnownBugs(output)
 {
     private const string Node = "src/ActorQuorum/";
-    private const string Appends = Node + "StateMachine/Appends/";
+    private const string Appends = Node + "StateMachine/Journal/";
     private const string Slicing = "src/Integrations/ActorQuorum.Journals/Slicing/";
 
     private static readonly ImmutableArray<Mutant> All =
     [
-        Bug("sealed slice takes an append", new Edit(Appends + "AppendRun.cs", "!share.Owns(slice)", "slice < 0")),
+        Bug("sealed slice takes an append", new Edit(Appends + "AppendApplier.cs", "!share.Owns(slice)", "slice < 0")),
         Bug("new cluster trusts a writer's head",
-            new Edit(Appends + "AppendRun.cs", "record.IsContinuation ? AppendResult.Stored", "slice >= 0 ? AppendResult.Stored")),
-        Bug("restored cluster takes an append", new Edit(Appends + "AppendRun.cs", "share.RaftId != batch.ClusterId", "share.Version < 0")),
+            new Edit(Appends + "AppendApplier.cs", "record.IsContinuation ? AppendResult.Stored", "slice >= 0 ? AppendResult.Stored")),
+        Bug("restored cluster takes an append", new Edit(Appends + "AppendApplier.cs",
+            "share.RaftId != batch.ClusterId", "share.Version < 0")),
         Bug("seal forgets the cluster's data", new Edit(Appends + "MapChange.cs", "leavesData: hasData ||", "leavesData:")),
-        Bug("old plugin reads a sealed head", new Edit(Appends + "ShareGuard.cs", "range.Revision == 0", "range.Revision > 0")),
+        Bug("old plugin reads a sealed head", new Edit(Appends + "JournalRoutingGuard.cs", "range.Revision == 0", "range.Revision > 0")),
         Bug("reader keeps an old map",
             new Edit(Slicing + "ConfirmedReads.cs", "if (isCheckedByCluster) request.Revision", "if (request.Limit < 0) request.Revision"),
             new Edit(Slicing + "ConfirmedReads.cs", "current?.Token == share.Token ?", "current is not null ?")),
@@ -27,7 +28,7 @@ public sealed class JournalClusterBugs(ITestOutputHelper output) : KnownBugs(out
             new Edit(Slicing + "ChainReader.cs", "is { } problem && !ToleratesHoles", "is { } problem && to < 0")),
         Bug("shared key keeps an erased id", new Edit(Appends + "DeleteBatch.cs", "if (canErase &&", "if (revision < 0 &&")),
         Bug("purge leaves the value files",
-            new Edit(Node + "Actors/Upkeep/FilePurger.cs", "number => number <= old.LastNumber", "number => number < 0")),
+            new Edit(Node + "Actors/Maintenance/FilePurger.cs", "number => number <= old.LastNumber", "number => number < 0")),
     ];
 
     public static TheoryData<string> Names => GetNames(All);

@@ -11,13 +11,13 @@ public sealed class LimitBugs(ITestOutputHelper output) : KnownBugs(output)
     private static readonly ImmutableArray<Mutant> All =
     [
         Bug("value files stay open after a read",
-            new Edit(Node + "Durability/Values/FileHandleCache.cs", "_entries.Count > maxCount", "_entries.Count > 1000 + maxCount")),
+            new Edit(Node + "Storage/Values/FileHandleCache.cs", "_entries.Count > maxCount", "_entries.Count > 1000 + maxCount")),
         Bug("transfer kept until its values are copied",
-            new Edit(Node + "Durability/Snapshots/TransferFile.cs", "if (offset > 0) DeleteUpTo", "if (offset > Length) DeleteUpTo")),
+            new Edit(Node + "Storage/Snapshots/TransferFile.cs", "if (offset > 0) DeleteUpTo", "if (offset > Length) DeleteUpTo")),
         Bug("outdated values keep a snapshot from fitting",
             new Edit(Node + "Actors/Snapshots/TransferSpaceReclaimer.cs", "!incoming.MayDiscard ||", "incoming.MayDiscard ||")),
         Bug("limit of a member forgotten while it is down",
-            new Edit(Node + "Duties/Alarms/DiskLimits.cs", "? report.HighestBytes :", "? (long?)null :")),
+            new Edit(Node + "BackgroundTasks/Alarms/DiskLimits.cs", "? report.HighestBytes :", "? (long?)null :")),
     ];
 
     public static TheoryData<string> Names => GetNames(All);

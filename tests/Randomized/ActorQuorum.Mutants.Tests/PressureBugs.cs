@@ -7,19 +7,19 @@ namespace ActorQuorum.Mutants.Tests;
 public sealed class PressureBugs(ITestOutputHelper output) : KnownBugs(output)
 {
     private const string Node = "src/ActorQuorum/";
-    private const string Runs = Node + "StateMachine/Runs/";
+    private const string Runs = Node + "StateMachine/Lsm/SortedRuns/";
 
     private static readonly ImmutableArray<Mutant> All =
     [
         Bug("watch from the past skips a revision between two reads",
             new Edit(Node + "StateMachine/Watches/Watch.cs", "latest = revision; break;", "latest = revision + 1; break;")),
         Bug("merge step cuts its inputs after the next key",
-            new Edit(Runs + "RunWriter.cs", "KeyRange.Separate(_last.Key, next.Key).ToArray()", "KeyRange.After(next.Key)")),
+            new Edit(Runs + "SortedRunWriter.cs", "KeyRange.Separate(_last.Key, next.Key).ToArray()", "KeyRange.After(next.Key)")),
         Bug("list of layers forgets a removal",
-            new Edit(Runs + "LayerList.cs", "var layer in layers.All", "var layer in layers.All.OfType<SortedRun>().Cast<ILayer>()")),
-        Bug("removal also hides later puts", new Edit(Runs + "RunSet.cs", "var at = layer - 1;", "var at = All.Length - 1;")),
+            new Edit(Runs + "LayerSerializer.cs", "var layer in layers.All", "var layer in layers.All.OfType<SortedRun>().Cast<ILayer>()")),
+        Bug("removal also hides later puts", new Edit(Runs + "LayerStack.cs", "var at = layer - 1;", "var at = All.Length - 1;")),
         Bug("locks wait in the lane of the writers",
-            new Edit(Node + "Duties/Admission/WriteClass.cs", "return WriteClass.Lock;", "return WriteClass.Write;")),
+            new Edit(Node + "BackgroundTasks/Admission/WriteClass.cs", "return WriteClass.Lock;", "return WriteClass.Write;")),
     ];
 
     public static TheoryData<string> Names => GetNames(All);

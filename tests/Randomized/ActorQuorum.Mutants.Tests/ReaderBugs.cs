@@ -7,9 +7,9 @@ namespace ActorQuorum.Mutants.Tests;
 public sealed class ReaderBugs(ITestOutputHelper output) : KnownBugs(output)
 {
     private const string Node = "src/ActorQuorum/";
-    private const string Files = Node + "Durability/Snapshots/SnapshotFiles.cs";
+    private const string Files = Node + "Storage/Snapshots/SnapshotFiles.cs";
     private const string View = Node + "StateMachine/Views/KeyValueView.cs";
-    private const string Values = Node + "Durability/Values/ValueFiles.cs";
+    private const string Values = Node + "Storage/Values/ValueFiles.cs";
 
     private static readonly ImmutableArray<Mutant> All =
     [

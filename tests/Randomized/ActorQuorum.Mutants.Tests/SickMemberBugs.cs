@@ -7,7 +7,7 @@ namespace ActorQuorum.Mutants.Tests;
 public sealed class SickMemberBugs(ITestOutputHelper output) : KnownBugs(output)
 {
     private const string Node = "src/ActorQuorum/";
-    private const string Withdrawal = Node + "Duties/Members/UnhealthyMemberDrainer.cs";
+    private const string Withdrawal = Node + "BackgroundTasks/Members/UnhealthyMemberDrainer.cs";
 
     private static readonly ImmutableArray<Mutant> All =
     [

@@ -25,7 +25,7 @@ public sealed class ValueBugs(ITestOutputHelper output) : KnownBugs(output)
         Bug("checksum of a value not verified", ["DamageValues"],
             new Edit("src/ActorQuorum/Storage/Values/ValueFiles.cs", "&& (crc is null || Crc32C.Append(0, into) == crc) ?", "?")),
         Bug("old versions skipped when space is reclaimed", ["Crash"],
-            new Edit(State + "Merges/ValueScan.cs", "index.Versions(NextKey)", "index.Versions(NextKey).DistinctBy(next => next.Key)")),
+            new Edit(State + "Lsm/Merges/ValueScan.cs", "index.Versions(NextKey)", "index.Versions(NextKey).DistinctBy(next => next.Key)")),
         Bug("imported values reclaimed before their snapshot is installed", ["StalledActor", "Partition", "SlowDisk"],
             new Edit(
                 "src/ActorQuorum/Storage/Values/ValueCopier.cs", "_file = null;",
