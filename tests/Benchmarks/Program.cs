@@ -1,6 +1,5 @@
 using ActorQuorum.Benchmarks;
 using ActorQuorum.Benchmarks.Harness;
-using ActorQuorum.Benchmarks.Workloads;
 
 const string Usage = """
     usage: dotnet run -c Release --project tests/Benchmarks -- BENCHMARK
@@ -11,7 +10,6 @@ const string Usage = """
       journal [ROUNDS]     256 persistent actors on three nodes, compared with the node's own puts and with inserts into PostgreSQL
                            with a synchronous standby; and the replay of one actor (default 5 rounds)
       events N,... [AQ]    fills a journal on one node with a heap of 512 MiB; its memory, disk, restart and cold replay at each N
-      locks                acquiring and releasing an uncontended lock, compared with two puts; three nodes in one process
       processors [ROUNDS]  64 callers of one processor on one key; three nodes in one process (default 9 rounds)
       restart [ENTRIES]    restart time of a single node with ENTRIES 100-byte log entries (default 1000000),
                            and then with a snapshot plus 100000 entries
@@ -25,11 +23,7 @@ const string Usage = """
                            a fourth node joins a cluster with ENTRIES 100-byte entries (default 1000000) at 1,000 puts/s,
                            compared with a control run of SECONDS seconds (default 20)
       vote [ROUNDS]        time to elect a master at startup, after a kill and after a planned stop (default 20 rounds)
-      etcd [ROUNDS [put|get]]
-                           etcd and ActorQuorum in alternating rounds, three processes each (default 9 rounds)
       rounds [AQ]          the puts, processor time and thread switches of a round, with 1 to 512 clients, and the formula that fits
-      workloads ROUNDS AQ [NAME...]
-                           19 kinds of work in a filled store, such as lists, watches, locks and large values, relative to etcd
       callers [ROUNDS [AQ]]
                            puts and gets of 64 callers of one QuorumClient, on etcd and ActorQuorum (default 9 rounds)
       start ROUNDS AQ...   puts in the first nine seconds of new clusters, relative to etcd; AQ is the path of a command
@@ -42,13 +36,12 @@ const string Usage = """
       clusters ROUNDS [AQ] the events that one and four clusters hold, and the pause of actors whose slices move
       client               100,000 watches and 20,000 live queries on one client, and a setting for ten replicas
       queries [AQ]         only those live queries
-      leases [ROUNDS]      keep-alives for 10,000 leases, on etcd and ActorQuorum (default 3 rounds)
-      watches [ROUNDS]     1,000 watches of one key at 200 puts/s, on etcd and ActorQuorum (default 3 rounds)
       fairness [AQ...]     the waits of a light client beside 16 scans, and beside a delete of 30,000 keys with 60 watchers
       attack [TXNS [follower]]
                            a node's memory and a well-behaved client's latency under four attacks: unread responses,
                            silent connections, TXNS transactions with large responses (default 1000000), and large sorts
-      all                  everything except compare, workloads, start, growth, events, clusters, singleton and attack
+      all                  everything except compare, start, growth, events, clusters, singleton and attack
+    tests/Benchmarks/Comparisons has the comparisons with etcd and ZooKeeper, and with the locks of PostgreSQL and Redis.
     """;
 
 switch (args)
@@ -67,7 +60,6 @@ switch (args)
         return 0;
     case ["client"]: await ClientBenchmark.RunAsync(); return 0;
     case ["queries", .. { Length: < 2 } program]: await ClientBenchmark.RunQueriesAsync(program.FirstOrDefault()); return 0;
-    case ["locks"]: await LockBenchmark.RunAsync(); return 0;
     case ["processors"]: await ProcessorBenchmark.RunAsync(9); return 0;
     case ["processors", var rounds]: await ProcessorBenchmark.RunAsync(Number(rounds)); return 0;
     case ["restart"]: await RestartBenchmark.RunAsync(1_000_000); return 0;
@@ -95,41 +87,29 @@ switch (args)
         return 0;
     case ["vote"]: await VoteBenchmark.RunAsync(20); return 0;
     case ["vote", var rounds]: await VoteBenchmark.RunAsync(Number(rounds)); return 0;
-    case ["etcd"]: await EtcdBenchmark.RunAsync(9); return 0;
-    case ["etcd", var rounds]: await EtcdBenchmark.RunAsync(Number(rounds)); return 0;
-    case ["etcd", var rounds, var kind]: await EtcdBenchmark.RunAsync(Number(rounds), kind); return 0;
     case ["rounds", .. { Length: < 2 } program]: await RoundBenchmark.RunAsync(program.FirstOrDefault()); return 0;
-    case ["workloads", var rounds, var program, .. var names]: await WorkloadBenchmark.RunAsync(Number(rounds), program, names); return 0;
     case ["callers"]: await CallerBenchmark.RunAsync(9); return 0;
     case ["callers", var rounds, .. { Length: < 2 } program]:
         await CallerBenchmark.RunAsync(Number(rounds), program.FirstOrDefault());
         return 0;
-    case ["start", var rounds, .. { Length: > 0 } programs]: await EtcdBenchmark.RunStartAsync(Number(rounds), programs); return 0;
+    case ["start", var rounds, .. { Length: > 0 } programs]: await StartBenchmark.RunAsync(Number(rounds), programs); return 0;
     case ["compare", var kind and ("put" or "get"), var clients, var rounds, .. { Length: > 0 } clusters]:
         await CompareBenchmark.RunAsync(kind, Number(clients), Number(rounds), clusters);
         return 0;
     case ["growth", var keys, var bytes, .. var options]:
         await new GrowthBenchmark(Number(bytes), options).RunAsync([.. keys.Split(',').Select(Number)]);
         return 0;
-    case ["leases"]: await LeaseBenchmark.RunAsync(3); return 0;
-    case ["leases", var rounds]: await LeaseBenchmark.RunAsync(Number(rounds)); return 0;
-    case ["watches"]: await WatchBenchmark.RunAsync(3); return 0;
-    case ["watches", var rounds]: await WatchBenchmark.RunAsync(Number(rounds)); return 0;
     case ["fairness", .. var programs]: await FairnessBenchmark.RunAsync(programs); return 0;
     case ["attack"]: await AttackBenchmark.RunAsync(1_000_000); return 0;
     case ["attack", var transactions]: await AttackBenchmark.RunAsync(Number(transactions)); return 0;
     case ["attack", var transactions, "follower"]: await AttackBenchmark.RunAsync(Number(transactions), attacksFollower: true); return 0;
     case ["all"]:
         Report.Machine();
-        await EtcdBenchmark.RunAsync(9);
         await RoundBenchmark.RunAsync();
         await CallerBenchmark.RunAsync(9);
-        await LeaseBenchmark.RunAsync(3);
-        await WatchBenchmark.RunAsync(3);
         await FairnessBenchmark.RunAsync([]);
         await InProcessBenchmark.RunAsync(9);
         await JournalBenchmark.RunAsync(5);
-        await LockBenchmark.RunAsync();
         await ProcessorBenchmark.RunAsync(9);
         await ClientBenchmark.RunAsync();
         await FailoverBenchmark.RunAsync(40);

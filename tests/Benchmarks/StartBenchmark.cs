@@ -2,23 +2,10 @@ using ActorQuorum.Benchmarks.Harness;
 
 namespace ActorQuorum.Benchmarks;
 
-/// <summary>Starts etcd and ActorQuorum with three processes each, and compares their puts and gets.</summary>
-internal static class EtcdBenchmark
+/// <summary>Compares the first seconds of new clusters with an etcd that is measured before and after each of them.</summary>
+internal static class StartBenchmark
 {
-    public static async Task RunAsync(int rounds, string? only = null)
-    {
-        using ThreeProcesses etcd = new EtcdProcesses(), quorum = new QuorumProcesses();
-        await etcd.StartAsync();
-        await quorum.StartAsync();
-        string[] clusters = [string.Join(',', etcd.Endpoints), string.Join(',', quorum.Endpoints)];
-        Report.Line($"The first line of each pair is etcd.");
-        foreach (var (kind, clients) in ((string, int)[])[("put", 64), ("put", 1), ("get", 64)])
-            if (only is null || kind == only)
-                await CompareBenchmark.RunAsync(kind, clients, rounds, clusters);
-    }
-
-    /// <summary>Compares the first seconds of new clusters with an etcd that is measured before and after each of them.</summary>
-    public static async Task RunStartAsync(int rounds, string[] programs)
+    public static async Task RunAsync(int rounds, string[] programs)
     {
         const int Runs = 3;
         using var etcd = new EtcdProcesses();
