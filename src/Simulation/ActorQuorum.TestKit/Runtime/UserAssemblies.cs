@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
+using System.Diagnostics.CodeAnalysis;
 using System.Reflection;
 
 namespace ActorQuorum.TestKit.Runtime;
@@ -32,6 +33,7 @@ internal static class UserAssemblies
 
     public static bool IsOptimized(Type type) => s_known.GetOrAdd(type.Assembly, Inspect).IsOptimized;
 
+    [UnconditionalSuppressMessage("SingleFile", "IL3000", Justification = "The method handles the empty location of a bundled assembly.")]
     private static (AssemblyOrigin, bool) Inspect(Assembly assembly)
     {
         var isOptimized = assembly.GetCustomAttribute<DebuggableAttribute>()?.IsJITOptimizerDisabled != true;
