@@ -1,5 +1,6 @@
 #!/usr/bin/env pwsh
-# Usage: ./build.ps1 [restore|build|test|test-slow|pack|docs|release]
+# Usage: ./build.ps1 [restore|build|test|test-slow|pack|docs]
+#        ./build.ps1 release [a sysroot with glibc 2.28; default: download one from conda-forge]
 #        ./build.ps1 publish [native, or a runtime identifier, such as linux-arm64; default: this machine's]
 #        ./build.ps1 prove [names of runs in docs/internals/soak-tests.md and proof.md; default: all long runs] [no-build]
 #        ./build.ps1 prove pressure [seed=FIRST] [seeds=COUNT] [minutes=30] [aq=PATH]
@@ -32,7 +33,7 @@ switch ($Target) {
     'prove'   { ./tests/Scripts/prove.ps1 @Arguments }
     'pack'    { dotnet pack ActorQuorum.sln -c Release -o artifacts }
     'docs'    { ./docs/site/build.ps1 }
-    'release' { ./src/Packaging/release.ps1 }
+    'release' { ./src/Packaging/release.ps1 @Arguments }
     'publish' {
         if ($Arguments.Count -gt 1) { throw 'publish takes the word native or one runtime identifier, such as linux-arm64 or win-x64.' }
         $project = 'src/ActorQuorum.Cli'

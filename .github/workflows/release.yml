@@ -13,21 +13,20 @@ env:
 
 jobs:
   build:
-    # A native program needs at least the C library that it was built with.
-    runs-on: ubuntu-22.04
+    # The image's own glibc does not matter, because the release links against a sysroot, which it downloads with the image's conda.
+    runs-on: ubuntu-24.04
     timeout-minutes: 60
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v6
         with:
           # Tests read and build earlier releases.
           fetch-depth: 0
-      - uses: actions/setup-dotnet@v4
+      - uses: actions/setup-dotnet@v5
         with:
           dotnet-version: 10.0.x
       - run: dotnet test ActorQuorum.sln --filter 'Length!=long'
-      - run: ./build.ps1 release
-        shell: pwsh
-      - uses: actions/upload-artifact@v4
+      - run: PATH="$PATH:$CONDA/bin" pwsh build.ps1 release
+      - uses: actions/upload-artifact@v6
         with:
           name: release
           path: artifacts/release
@@ -41,7 +40,7 @@ jobs:
     permissions:
       contents: write
     steps:
-      - uses: actions/download-artifact@v4
+      - uses: actions/download-artifact@v7
         with:
           name: release
       - run: gh release create "$GITHUB_REF_NAME" ./* --draft --verify-tag --notes 'CHANGELOG.md lists the changes.'

@@ -53,7 +53,11 @@ try {
     dotnet nuget add source $Files --name release --configfile nuget.config
     dotnet tool install aq --version $Version --tool-path tools
     tar -xzf (Get-Item "$Files/aq-*.tar.gz")
-    New-Item config, tests -ItemType Directory | Out-Null
+    foreach ($file in 'LICENSE', 'THIRD-PARTY-NOTICES.txt', 'config/actorquorum.service', 'config/alerts.yml') {
+        if (-not (Test-Path $file)) { throw "The archive of aq lacks $file. Add it in src/Packaging/release.ps1." }
+    }
+
+    New-Item tests -ItemType Directory | Out-Null
     Copy-Item "$root/config/*.conf" config
     Assert-Output 'hello$' (Invoke-Tour)
     Assert-Output '→ Leader.*→ Leader' (Select-String '→ Leader' n?.log -Raw)
