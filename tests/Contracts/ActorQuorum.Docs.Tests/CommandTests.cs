@@ -30,14 +30,15 @@ public sealed partial class CommandTests
     [MemberData(nameof(Page.Names), MemberType = typeof(Page))]
     public void Every_command_and_option_in_the_text_exists(string name)
     {
+        var root = CommandLine.Build();
         foreach (Match code in InlineCommand().Matches(new Page(name).Prose))
         {
-            Command command = CommandLine.Build();
+            Command command = root;
             var words = code.Groups["words"].Value.Split(' ', StringSplitOptions.RemoveEmptyEntries);
             foreach (var word in words.TakeWhile(word => word != "--"))
             {
                 if (word is ['-', _, ..])
-                    GetOptionNames(command).ShouldContain(word.Split('=')[0], $"{name}: {code.Value}");
+                    GetOptionNames(root, command).ShouldContain(word.Split('=')[0], $"{name}: {code.Value}");
                 else if (command.Subcommands.FirstOrDefault(next => next.Name == word || next.Aliases.Contains(word)) is { } next)
                     command = next;
                 else if (command.Subcommands.Count > 0)
@@ -46,8 +47,8 @@ public sealed partial class CommandTests
         }
     }
 
-    private static IEnumerable<string> GetOptionNames(Command command) =>
-        CommandLine.Build().Options.Concat(command.Options).SelectMany(option => option.Aliases.Prepend(option.Name));
+    private static IEnumerable<string> GetOptionNames(Command root, Command command) =>
+        root.Options.Concat(command.Options).SelectMany(option => option.Aliases.Prepend(option.Name));
 
     /// <summary>Returns the arguments passed to <c>aq</c>, directly or through <c>dotnet run</c>; null for other programs.</summary>
     private static string[]? GetAqArguments(string[] command) => command switch

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Text.RegularExpressions;
 using Mono.Cecil;
 using Mono.Cecil.Cil;
@@ -10,7 +11,11 @@ internal sealed record FolderUse(string From, string To, string User, string Use
 /// <summary>Finds which folders of a project use which, from the compiled code. Constants leave no trace there.</summary>
 internal static partial class FolderGraph
 {
-    public static IReadOnlyList<FolderUse> Read(string project)
+    private static readonly ConcurrentDictionary<string, IReadOnlyList<FolderUse>> s_graphs = new();
+
+    public static IReadOnlyList<FolderUse> Read(string project) => s_graphs.GetOrAdd(project, ReadAssembly);
+
+    private static IReadOnlyList<FolderUse> ReadAssembly(string project)
     {
         var folders = FindFolders(Repository.SourceProjects[project]);
         var assembly = project == "ActorQuorum.Cli" ? "aq" : project.Replace(".Slim", "");

@@ -113,6 +113,7 @@ internal sealed record CodeBlock(string Place, string Language, int Indent, List
         _ => [],
     };
 
-    public static IEnumerable<CodeBlock> In(params string[] languages) =>
-        Page.All.SelectMany(page => page.Blocks).Where(block => languages.Contains(block.Language));
+    public static IEnumerable<CodeBlock> In(params string[] languages) => All.Where(block => languages.Contains(block.Language));
+
+    private static IReadOnlyList<CodeBlock> All => field ??= [.. Page.All.SelectMany(page => page.Blocks)];
 }
