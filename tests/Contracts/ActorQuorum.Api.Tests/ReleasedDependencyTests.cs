@@ -14,6 +14,7 @@ public sealed class ReleasedDependencyTests
     [InlineData("4e250e24")]
     [InlineData("035d1b92")]
     [InlineData("4b4404f9")]
+    [InlineData("ec59cde1")]
     public async Task Each_package_brings_the_packages_and_frameworks_that_it_brought(string commit)
     {
         Skip.IfNot(Path.Exists(Path.Combine(Repository.Root, ".git")), "The sources are not in a git repository.");
@@ -40,7 +41,7 @@ public sealed class ReleasedDependencyTests
         Skip.IfNot(Path.Exists(Path.Combine(Repository.Root, ".git")), "The sources are not in a git repository.");
         Skip.If((await RunGitAsync("rev-parse", "--is-shallow-repository")).Trim() == "true", "A shallow clone lacks the releases.");
         const string Versions = "Directory.Packages.props";
-        var released = ReadLowestVersions(XDocument.Parse(await RunGitAsync("show", $"4b4404f9:{Versions}")));
+        var released = ReadLowestVersions(XDocument.Parse(await RunGitAsync("show", $"ec59cde1:{Versions}")));
         var current = ReadLowestVersions(XDocument.Load(Path.Combine(Repository.Root, Versions)));
 
         released["Akka"].ShouldBe(new(1, 5, 75));

@@ -1,5 +1,6 @@
 using ActorQuorum.EndToEnd.Tests.Harness;
 using ActorQuorum.EndToEnd.Tests.Problems.Fixtures;
+using ActorQuorum.Platform;
 
 namespace ActorQuorum.EndToEnd.Tests.Problems.Scenarios;
 
@@ -43,7 +44,7 @@ internal static class Members
     public static async Task RunOlderReleaseAsync(Trial trial)
     {
         trial.Create(3);
-        trial.N3.Member.Library = await Release.Last.BuildAsync();
+        trial.N3.Member.Library = await Release.All.Last(release => release.Level < FeatureLevel.Current).BuildAsync();
         await trial.N3.StartProcessAsync();
         await trial.N1.StartAsync();
         await trial.N2.StartAsync();
