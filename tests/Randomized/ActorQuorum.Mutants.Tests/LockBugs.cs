@@ -8,7 +8,7 @@ public sealed class LockBugs(ITestOutputHelper output) : KnownBugs(output)
     private const string Lease = "src/Client/ActorQuorum.Abstractions/Locks/RenewedLease.cs";
     private const string Lock = "src/Client/ActorQuorum.Abstractions/Locks/QuorumLock.cs";
     private const string Locks = "src/Client/ActorQuorum.Abstractions/Locks/LockAcquirer.cs";
-    private const string Queue = "src/Client/ActorQuorum.Abstractions/Locks/LockQueue.cs";
+    private const string Queue = "src/Client/ActorQuorum.Abstractions/Locks/LockQueueWatch.cs";
 
     private static readonly ImmutableArray<Mutant> All =
     [
@@ -18,7 +18,7 @@ public sealed class LockBugs(ITestOutputHelper output) : KnownBugs(output)
             new Edit(Lease, "{ pause = backoff.Next(); }", "{ pause = backoff.Next(); TryRenew(sentAt); }"))
             with { Faults = ["Partition"], Options = ["SilentCuts"] },
         Bug("lock taken when the predecessor leaves, although an earlier candidate holds it",
-            new Edit(Queue, "watches.Token).AnyContext();", "watches.Token).AnyContext(); if (revision > 0) return revision;")),
+            new Edit(Queue, "_blockers.ExceptWith(departures.Keys);", "if (_blockers.Overlaps(departures.Keys)) _blockers.Clear();")),
         Bug("deadline not checked after a pause", new Edit(Lease, "|| GetTimeUntil(LostAfter) == TimeSpan.Zero", ""))
             with { Faults = ["Pause"] },
         Bug("token taken from the process's own counter", new Edit(Locks, "key, joined.Waiter.CreateRevision)", "key, _lastNumber)")),

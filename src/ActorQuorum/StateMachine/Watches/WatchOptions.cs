@@ -10,6 +10,9 @@ internal sealed record WatchOptions(KeyInterval Keys)
 {
     public bool SkipsPuts { get; init; }
 
+    /// <summary>Whether the puts that create a key are omitted.</summary>
+    public bool SkipsCreates { get; init; }
+
     public bool SkipsDeletes { get; init; }
 
     /// <summary>
@@ -22,11 +25,16 @@ internal sealed record WatchOptions(KeyInterval Keys)
     public bool Includes(KeyVersion change) => Accepts(change) && Keys.Contains(change.Key);
 
     /// <summary>Whether a change passes the put and delete filters, whatever its key.</summary>
-    public bool Accepts(KeyVersion change) => !(change.IsLive ? SkipsPuts : SkipsDeletes);
+    public bool Accepts(KeyVersion change)
+    {
+        if (!change.IsLive) return !SkipsDeletes;
+        return !SkipsPuts && !(SkipsCreates && change.CreateRevision == change.ModRevision);
+    }
 
     public bool Equals(WatchOptions? other) =>
         other is not null && IntervalEquality.Instance.Equals(Keys, other.Keys)
-        && (SkipsPuts, SkipsDeletes, SkipsPrevious) == (other.SkipsPuts, other.SkipsDeletes, other.SkipsPrevious);
+        && (SkipsPuts, SkipsCreates, SkipsDeletes) == (other.SkipsPuts, other.SkipsCreates, other.SkipsDeletes)
+        && SkipsPrevious == other.SkipsPrevious;
 
     public override int GetHashCode() => IntervalEquality.Instance.GetHashCode(Keys);
 }

@@ -12,23 +12,19 @@ namespace ActorQuorum.Locks;
 /// <remarks>
 /// <list type="number">
 /// <item>Create a unique key in the lock queue, attached to the lease of the current <see cref="LockSession"/>.</item>
-/// <item>Unless the lock is granted immediately, wait in <see cref="LockQueue"/> (exclusive locks) or <see cref="SharedLockQueue"/>
-/// (readers and semaphores).</item>
+/// <item>Unless the lock is granted immediately, wait in the <see cref="LockQueue"/>.</item>
 /// <item>On a timeout, leave the queue, unless the waiter has reached its head in the meantime.</item>
 /// <item>If the key or the lease is lost while waiting, start again with a new key.</item>
 /// </list>
 /// </remarks>
-internal sealed class LockAcquirer(QuorumStore store, QuorumLockOptions options, Func<Task<LockSession>> getSession)
+internal sealed class LockAcquirer(QuorumStore store, LockQueue queue, QuorumLockOptions options, Func<Task<LockSession>> getSession)
 {
     private const int MaxAttempts = 3;
 
     /// <summary>An attempt with an unknown outcome is retried within this time, even if the caller's own timeout is shorter.</summary>
     private static readonly TimeSpan s_minRetryWindow = TimeSpan.FromSeconds(5);
 
-    private readonly LockQueue _queue = new(store);
-    private readonly SharedLockQueue _sharedQueue = new(store);
-    private readonly NonBlockingLockJoin _nonBlockingJoin = new(store, new(store));
-    private readonly LockQueueScanner _scanner = new(store);
+    private readonly NonBlockingLockJoin _nonBlockingJoin = new(store, queue);
     private readonly ByteString _holder = ByteString.CopyFromUtf8(options.CliOverrides?.Value ?? options.Holder);
     private long _lastNumber;
 
@@ -92,12 +88,13 @@ internal sealed class LockAcquirer(QuorumStore store, QuorumLockOptions options,
                 continue;
             }
 
-            (joined, var isAdmitted) = await FindPositionAsync(session, joined, sharing, cancellationToken).AnyContext();
+            if (joined.Position is null) joined = await ReadPositionAsync(session, joined, cancellationToken).AnyContext();
+            var isAdmitted = joined.Position?.Admits(sharing) == true;
             var remaining = wait == Timeout.InfiniteTimeSpan ? wait : wait - options.Time.GetElapsedTime(start);
 
             // A waiter that holds the lock already need not wait. Any other waits if time remains, and otherwise times out immediately.
             var result = isAdmitted ? WaitResult.Acquired : wait == Timeout.InfiniteTimeSpan || remaining > TimeSpan.Zero
-                ? await WaitAsync(session, joined, sharing, remaining, cancellationToken).AnyContext()
+                ? await WaitAsync(session, joined, remaining, cancellationToken).AnyContext()
                 : WaitResult.TimedOut;
             if (result == WaitResult.TimedOut && await LeaveUnlessFirstAsync(session, joined.Waiter, cancellationToken).AnyContext())
                 return null;
@@ -151,7 +148,7 @@ internal sealed class LockAcquirer(QuorumStore store, QuorumLockOptions options,
         {
             return wait == TimeSpan.Zero
                 ? await _nonBlockingJoin.TryAsync(name, key, session.Lease.Id, _holder, sharing, cancellationToken).AnyContext()
-                : await _queue.JoinAsync(name, key, session.Lease.Id, _holder, cancellationToken).AnyContext();
+                : await queue.JoinAsync(name, key, session.Lease.Id, _holder, sharing, cancellationToken).AnyContext();
         }
         catch (QuorumException e) when (e.Error == QuorumError.Refused && e.Code == ErrorCode.NoSuchLease)
         {
@@ -176,18 +173,12 @@ internal sealed class LockAcquirer(QuorumStore store, QuorumLockOptions options,
         }
     }
 
-    /// <summary>
-    /// Determines whether a new waiter holds the lock immediately (is admitted), and removes its key if that check fails.
-    /// </summary>
-    private async Task<(JoinedWaiter Joined, bool IsAdmitted)> FindPositionAsync(
-        LockSession session, JoinedWaiter joined, LockSharing sharing, CancellationToken cancellationToken)
+    /// <summary>Reads the position of a new waiter whose join did not reveal it, and removes the waiter's key if that fails.</summary>
+    private async Task<JoinedWaiter> ReadPositionAsync(LockSession session, JoinedWaiter joined, CancellationToken cancellationToken)
     {
         try
         {
-            if (sharing != LockSharing.Exclusive && !joined.IsFirst)
-                return (joined, await _sharedQueue.IsAdmittedAsync(joined.Waiter, sharing, cancellationToken).AnyContext());
-            joined = await _scanner.SkipOtherKeysAsync(joined, cancellationToken).AnyContext();
-            return (joined, joined.IsFirst);
+            return joined with { Position = await queue.ReadPositionAsync(joined.Waiter, cancellationToken).AnyContext() };
         }
         catch
         {
@@ -197,7 +188,7 @@ internal sealed class LockAcquirer(QuorumStore store, QuorumLockOptions options,
     }
 
     private async Task<WaitResult> WaitAsync(
-        LockSession session, JoinedWaiter joined, LockSharing sharing, TimeSpan limit, CancellationToken cancellationToken)
+        LockSession session, JoinedWaiter joined, TimeSpan limit, CancellationToken cancellationToken)
     {
         using var stop = new CancellationTokenSource(limit, options.Time);
         await using var cancelRegistration =
@@ -208,10 +199,7 @@ internal sealed class LockAcquirer(QuorumStore store, QuorumLockOptions options,
         {
             try
             {
-                var isHolder = sharing == LockSharing.Exclusive
-                    ? await _queue.WaitAsync(joined, stop.Token).AnyContext() is not null
-                    : await _sharedQueue.WaitAsync(joined.Waiter, sharing, stop.Token).AnyContext();
-                return isHolder ? WaitResult.Acquired : WaitResult.Lost;
+                return await queue.WaitAsync(joined, stop.Token).AnyContext() is null ? WaitResult.Lost : WaitResult.Acquired;
             }
             catch (OperationCanceledException) when (stop.IsCancellationRequested && !cancellationToken.IsCancellationRequested)
             {

@@ -6,59 +6,67 @@ using Google.Protobuf;
 namespace ActorQuorum.Locks;
 
 /// <summary>
-/// The lock queue: the first-in, first-out queue of waiters behind an exclusive lock or an election, implemented with etcd's lock recipe.
+/// The first-in, first-out queue of waiters behind a lock, a semaphore or an election. Its keys are those of etcd's lock recipe.
 /// </summary>
 /// <remarks>
 /// <list type="number">
 /// <item>A waiter joins by creating a leased key under NAME/. Keys are ordered by their create revision.</item>
-/// <item>If no older waiter exists, the waiter holds the lock.</item>
-/// <item>Otherwise it watches only its predecessor's key and its own, so that a release wakes a single waiter.</item>
-/// <item>When either key is deleted, it reads its position again, because the predecessor may have left without ever holding the
-/// lock.</item>
+/// <item>The same transaction reads the older keys. If they leave a slot free, the waiter holds the lock.</item>
+/// <item>Otherwise the waiter follows the queue's <see cref="LockQueueWatch"/>, and holds the lock once enough of those keys are deleted.
+/// That needs no further read, because a new key can only join behind it. A handover therefore takes one commit: the release.</item>
 /// </list>
+/// To avoid a thundering herd, a waiter far back in the queue of an exclusive lock first watches only its own key and one key ahead of it.
+/// When either is deleted, it reads its position again, and is then usually near enough to the head for step 3.
 /// </remarks>
-internal sealed class LockQueue(QuorumStore store)
+internal sealed class LockQueue(QuorumStore store) : IDisposable
 {
     private readonly LockQueueScanner _scanner = new(store);
+    private readonly LockQueueWatches _watches = new(store);
 
     /// <summary>
     /// Adds a waiter, or returns the existing waiter with this key. If the call is cancelled, the waiter may still be added.
     /// </summary>
     public async Task<JoinedWaiter> JoinAsync(
-        ByteString name, ByteString key, long lease, ByteString value, CancellationToken cancellationToken)
+        ByteString name, ByteString key, long lease, ByteString value, LockSharing sharing, CancellationToken cancellationToken)
     {
         var request = LockWaiter.Join(name, key, lease, value);
         var (response, revision) = await store.CommitAsync(request, cancellationToken).AnyContext();
-        return JoinedWaiter.Read(name, key, value, response, revision);
+        return JoinedWaiter.Read(name, key, value, sharing, response, revision);
     }
 
-    /// <summary>Waits until a waiter is first in the queue.</summary>
-    /// <returns>The store's revision at that time, or null if the waiter's key was deleted.</returns>
+    /// <summary>Reads a waiter's current position. Returns null if its key was deleted.</summary>
+    public async Task<QueuePosition?> ReadPositionAsync(LockWaiter waiter, CancellationToken cancellationToken)
+    {
+        var (response, revision) = await store.RangeAsync(waiter.QueryPosition(), cancellationToken).AnyContext();
+        if (!waiter.IsFirstKeyOf(response)) return null;
+        return QueuePosition.Read(waiter.Name, waiter.Sharing, response, revision)
+            ?? await _scanner.ScanPositionAsync(waiter, cancellationToken).AnyContext();
+    }
+
+    /// <summary>Waits until a waiter holds the lock.</summary>
+    /// <returns>A revision at which it held the lock, or null if its key was deleted before.</returns>
     public async Task<long?> WaitAsync(JoinedWaiter joined, CancellationToken cancellationToken)
     {
         var waiter = joined.Waiter;
-        var (position, revision) = (joined.Position, joined.Revision);
-        if (position is null) (position, revision) = await store.RangeAsync(waiter.QueryPosition(), cancellationToken).AnyContext();
-        while (true)
+        for (var position = joined.Position; ; position = null)
         {
-            joined = await _scanner.SkipOtherKeysAsync(joined with { Position = position, Revision = revision }, cancellationToken)
-                .AnyContext();
-            if (!waiter.TryReadPosition(joined.Position!, out var predecessor)) return null;
-            if (predecessor is null) return joined.Revision;
-
-            // Closing the watches takes time, so it happens in the background, where it does not delay the new holder.
-            var watches = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+            position ??= await ReadPositionAsync(waiter, cancellationToken).AnyContext();
+            if (position is null) return null;
+            if (position.Admits(waiter.Sharing)) return position.Revision;
             try
             {
-                await WaitForEitherDeleteAsync(predecessor, waiter.Key, joined.Revision, watches.Token).AnyContext();
-                (position, revision) = await store.RangeAsync(waiter.QueryPosition(), cancellationToken).AnyContext();
+                if (position.IsComplete) return await _watches.WaitAsync(waiter, position, cancellationToken).AnyContext();
+                await WaitForEitherDeleteAsync(position.Blockers[0], waiter.Key, position.Revision, cancellationToken).AnyContext();
             }
-            finally
+            catch (CompactedException)
             {
-                Scheduler.Detach(CancelWatchesAsync, watches);
+                // The watch may have missed a delete, so read the position again.
             }
         }
     }
+
+    /// <summary>Closes the watches that were kept for the next wait.</summary>
+    public void Dispose() => _watches.Dispose();
 
     private static async Task CancelWatchesAsync(CancellationTokenSource watches)
     {
@@ -68,16 +76,18 @@ internal sealed class LockQueue(QuorumStore store)
     private async Task WaitForEitherDeleteAsync(
         ByteString firstKey, ByteString secondKey, long afterRevision, CancellationToken cancellationToken)
     {
+        var watches = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         try
         {
             var completed = await Task.WhenAny(
-                    WaitForDeleteAsync(firstKey, afterRevision, cancellationToken),
-                    WaitForDeleteAsync(secondKey, afterRevision, cancellationToken)).AnyContext();
+                    WaitForDeleteAsync(firstKey, afterRevision, watches.Token),
+                    WaitForDeleteAsync(secondKey, afterRevision, watches.Token)).AnyContext();
             await completed.AnyContext();
         }
-        catch (CompactedException)
+        finally
         {
-            // The watch may have missed a delete. That is harmless, because the caller reads the waiter's position again.
+            // Closing the watches takes time, so it happens in the background, where it does not delay the waiter.
+            Scheduler.Detach(CancelWatchesAsync, watches);
         }
     }
 
@@ -85,9 +95,6 @@ internal sealed class LockQueue(QuorumStore store)
     {
         var interval = new KeyInterval(key.Memory, default);
         await foreach (var changes in store.WatchAsync(interval, afterRevision + 1, WatchKind.Lock, cancellationToken).AnyContext())
-        {
-            // The waiter has left if its key was deleted, or was overwritten so that it no longer has a lease that fits the key's name.
-            if (changes.Changes[0].Entry is not { } entry || !LockWaiterKey.HasLeaseSuffix(key.Span, entry.Lease)) return;
-        }
+            if (LockWaiterKey.HasLeft(changes.Changes[0])) return;
     }
 }

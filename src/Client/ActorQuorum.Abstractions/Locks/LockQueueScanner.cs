@@ -7,8 +7,8 @@ using Google.Protobuf;
 namespace ActorQuorum.Locks;
 
 /// <summary>
-/// Finds the waiters of a lock or an election for <see cref="LockQueue"/> when unrelated keys, such as application data, share the
-/// prefix NAME/. A read of the oldest or the preceding key normally suffices, so the range is scanned only if that key is not a waiter's.
+/// Reads all waiters of a lock or an election in pages. That is needed only when a short read does not suffice: for a semaphore or read
+/// lock with a long queue, or when unrelated keys, such as application data, share the prefix NAME/.
 /// </summary>
 internal sealed class LockQueueScanner(QuorumStore store)
 {
@@ -32,7 +32,7 @@ internal sealed class LockQueueScanner(QuorumStore store)
             var (found, revision) = await store.RangeAsync(LockWaiter.First(name), cancellationToken).AnyContext();
             var oldest = found.Kvs.FirstOrDefault();
             if (oldest is null || LockWaiterKey.Matches(name, oldest)) return (oldest, null, revision);
-            var (first, _) = await ScanAsync(name, long.MaxValue, cancellationToken).AnyContext();
+            var first = await ScanForOldestAsync(name, cancellationToken).AnyContext();
             if (first is null) return (null, oldest, revision);
 
             // The oldest waiter found joined after the first read. The pages of the scan are read at different revisions, so it may have
@@ -43,20 +43,22 @@ internal sealed class LockQueueScanner(QuorumStore store)
         }
     }
 
-    /// <summary>If the predecessor in a waiter's position is an unrelated key, replaces it with the nearest older waiter.</summary>
-    public async Task<JoinedWaiter> SkipOtherKeysAsync(JoinedWaiter joined, CancellationToken cancellationToken)
+    /// <summary>Finds a waiter's position by reading the whole queue. Returns null if the waiter's key was deleted.</summary>
+    public async Task<QueuePosition?> ScanPositionAsync(LockWaiter waiter, CancellationToken cancellationToken)
     {
-        var waiter = joined.Waiter;
-        if (joined.Position?.Kvs is not [var own, var before] || own.CreateRevision != waiter.CreateRevision
-            || LockWaiterKey.Matches(waiter.Name, before))
-            return joined;
-        var (_, predecessor) = await ScanAsync(waiter.Name, waiter.CreateRevision - 1, cancellationToken).AnyContext();
-        if (predecessor is not null) return joined with { Position = new() { Kvs = { own, predecessor } } };
+        List<KeyValue> blockers = [];
+        var revision = await VisitAsync(waiter.Name, waiter.CreateRevision - 1, AddIfBlocking, cancellationToken).AnyContext();
+        if (waiter.Sharing == LockSharing.Exclusive && blockers.MaxBy(key => key.CreateRevision) is { } predecessor)
+            return QueuePosition.Behind(predecessor, revision);
 
-        // The waiter's own key may have been deleted during the scan.
-        var request = new RangeRequest { Key = waiter.Key, KeysOnly = true };
-        var (position, revision) = await store.RangeAsync(request, cancellationToken).AnyContext();
-        return joined with { Position = position, Revision = revision };
+        // The pages were read at different revisions, so a blocker may be missing because it was deleted after the waiter's own key.
+        var (own, _) = await store.RangeAsync(new RangeRequest { Key = waiter.Key, KeysOnly = true }, cancellationToken).AnyContext();
+        return waiter.IsFirstKeyOf(own) ? new(revision, [.. blockers.Select(key => key.Key)], IsComplete: true) : null;
+
+        void AddIfBlocking(KeyValue key)
+        {
+            if (waiter.Sharing.IsBlockedBy(key.Key)) blockers.Add(key);
+        }
     }
 
     /// <summary>
@@ -84,19 +86,16 @@ internal sealed class LockQueueScanner(QuorumStore store)
         }
     }
 
-    /// <summary>Finds the oldest and the newest waiter that joined at or before a revision.</summary>
-    private async Task<(KeyValue? Oldest, KeyValue? Newest)> ScanAsync(ByteString name, long revision, CancellationToken cancellationToken)
+    private async Task<KeyValue?> ScanForOldestAsync(ByteString name, CancellationToken cancellationToken)
     {
-        KeyValue? oldest = null, newest = null;
-        await VisitAsync(
-            name, revision,
-            key =>
-            {
-                if (oldest is null || key.CreateRevision < oldest.CreateRevision) oldest = key;
-                if (newest is null || key.CreateRevision > newest.CreateRevision) newest = key;
-            },
-            cancellationToken).AnyContext();
-        return (oldest, newest);
+        KeyValue? oldest = null;
+        await VisitAsync(name, long.MaxValue, KeepIfOlder, cancellationToken).AnyContext();
+        return oldest;
+
+        void KeepIfOlder(KeyValue key)
+        {
+            if (oldest is null || key.CreateRevision < oldest.CreateRevision) oldest = key;
+        }
     }
 
     private static ByteString Concat(ByteString start, ReadOnlySpan<byte> end) => ByteString.CopyFrom([.. start.Span, .. end]);

@@ -12,7 +12,7 @@ namespace ActorQuorum.Locks;
 /// </summary>
 /// <remarks>
 /// This is etcd's lock recipe. Each waiter creates a leased key under NAME/, and the key with the lowest create revision holds the lock (or
-/// is the leader). Every other waiter watches its predecessor's key, so that a release wakes only one client.
+/// is the leader). The others wait until the older keys are deleted.
 /// </remarks>
 /// <param name="Name">The name of the lock or the election.</param>
 /// <param name="Key">The waiter's key. It is deleted when the client's lease expires or is revoked.</param>
@@ -20,6 +20,8 @@ namespace ActorQuorum.Locks;
 internal sealed record LockWaiter(ByteString Name, ByteString Key, long CreateRevision)
 {
     private const byte Separator = (byte)'/';
+
+    public LockSharing Sharing { get; init; } = LockSharing.Exclusive;
 
     /// <summary>
     /// Builds the key NAME/LEASE, with the lease ID in hexadecimal. This matches etcd's Go client, so both can compete for the same lock.
@@ -37,17 +39,17 @@ internal sealed record LockWaiter(ByteString Name, ByteString Key, long CreateRe
     public static TxnRequest Join(ByteString name, ByteString key, long lease, ByteString value) => new()
     {
         Compare = { CreatedAt(key, 0) },
-        Success = { Put(key, lease, value), new RequestOp { RequestRange = LastTwoKeys(name) } },
+        Success = { Put(key, lease, value), new RequestOp { RequestRange = NewestKeys(name) } },
         Failure = { new RequestOp { RequestRange = new() { Key = key } } },
     };
 
     /// <summary>
     /// Like <see cref="Join"/> for a new key, but the transaction fails if any key under the name was created after
-    /// <paramref name="revision"/>. On failure it reads the two newest keys.
+    /// <paramref name="revision"/>. On failure it reads the newest keys.
     /// </summary>
     public static TxnRequest JoinIfNoneNewer(ByteString name, ByteString key, long lease, ByteString value, long revision)
     {
-        var newest = LastTwoKeys(name);
+        var newest = NewestKeys(name);
         var allAreOlder = CreatedAt(newest.Key, revision + 1);
         allAreOlder.RangeEnd = newest.RangeEnd;
         allAreOlder.Result = Compare.Types.CompareResult.Less;
@@ -100,32 +102,23 @@ internal sealed record LockWaiter(ByteString Name, ByteString Key, long CreateRe
         };
     }
 
-    /// <summary>Selects this waiter's key and the key created before it, which may be an unrelated key rather than a waiter's.</summary>
+    /// <summary>Selects this waiter's key and the keys created before it, newest first. Some may be data rather than waiters.</summary>
     public RangeRequest QueryPosition()
     {
-        var request = LastTwoKeys(Name);
+        var request = NewestKeys(Name);
         request.MaxCreateRevision = CreateRevision;
         return request;
     }
 
-    /// <summary>Parses this waiter's position in the queue.</summary>
-    /// <param name="response">The response to <see cref="QueryPosition"/>, or the range in the response to <see cref="Join"/>.</param>
-    /// <param name="predecessor">The predecessor's key, or null if this waiter is first.</param>
-    /// <returns>Whether this waiter's key exists.</returns>
-    public bool TryReadPosition(RangeResponse response, out ByteString? predecessor)
-    {
-        predecessor = response.Kvs.Count > 1 ? response.Kvs[1].Key : null;
-        return response.Kvs is [var own, ..] && own.CreateRevision == CreateRevision && LockWaiterKey.Matches(Name, own);
-    }
+    /// <summary>Whether a response starts with this waiter's key, which proves that the waiter was still in the queue.</summary>
+    public bool IsFirstKeyOf(RangeResponse response) =>
+        response.Kvs is [var own, ..] && own.CreateRevision == CreateRevision && LockWaiterKey.Matches(Name, own);
 
     private static byte[] Concat(ByteString name, byte separator) => [.. name.Span, separator];
 
-    /// <summary>
-    /// Selects the two newest keys. The values are omitted, because a waiter keeps the response in memory while it waits.
-    /// </summary>
-    private static RangeRequest LastTwoKeys(ByteString name)
+    private static RangeRequest NewestKeys(ByteString name)
     {
-        var request = Select(name, RangeRequest.Types.SortOrder.Descend, limit: 2);
+        var request = Select(name, RangeRequest.Types.SortOrder.Descend, QueuePosition.MaxKeys);
         request.KeysOnly = true;
         return request;
     }

@@ -2,6 +2,7 @@ using System.Buffers;
 using System.Globalization;
 using System.Text;
 using ActorQuorum.Etcd;
+using ActorQuorum.Stores;
 using Google.Protobuf;
 
 namespace ActorQuorum.Locks;
@@ -57,6 +58,9 @@ internal static class LockWaiterKey
             || (lease < 0 && id == "-" + unchecked(-lease).ToString("x", CultureInfo.InvariantCulture))
             || id == lease.ToString(CultureInfo.InvariantCulture);
     }
+
+    /// <summary>Whether a change removes a waiter: it deletes the key, or leaves it without a lease that fits its name.</summary>
+    public static bool HasLeft(StoreChange change) => change.Entry is not { } entry || !HasLeaseSuffix(change.Key.Span, entry.Lease);
 
     /// <summary>Whether the key belongs to a reader of a reader-writer lock.</summary>
     public static bool IsReader(ReadOnlySpan<byte> key) => key[(key.LastIndexOf((byte)'/') + 1)..].IndexOf("-0"u8) > 0;

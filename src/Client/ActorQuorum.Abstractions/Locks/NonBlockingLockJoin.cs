@@ -31,15 +31,16 @@ internal sealed class NonBlockingLockJoin(QuorumStore store, LockQueue queue)
             // Several callers may have seen the last free slot, but only one of them may join.
             var request = LockWaiter.JoinIfNoneNewer(name, key, lease, value, revision);
             var (response, joinedAt) = await store.CommitAsync(request, cancellationToken).AnyContext();
-            if (response.Succeeded) return JoinedWaiter.Read(name, key, value, response, joinedAt);
+            if (response.Succeeded) return JoinedWaiter.Read(name, key, value, sharing, response, joinedAt);
 
-            // The transaction failed because a newer key exists under the name. If the newest keys are application data rather than
+            // The transaction failed because a newer key exists under the name. If the new keys are application data rather than
             // waiters, nobody has taken the slot, so join unconditionally.
-            if (!response.Responses[0].ResponseRange.Kvs.Any(other => LockWaiterKey.Matches(name, other))) break;
+            var newer = response.Responses[0].ResponseRange.Kvs.Where(other => other.CreateRevision > revision);
+            if (!newer.Any(other => LockWaiterKey.Matches(name, other))) break;
             if (sharing == LockSharing.Exclusive) return null;
         }
 
-        return await queue.JoinAsync(name, key, lease, value, cancellationToken).AnyContext();
+        return await queue.JoinAsync(name, key, lease, value, sharing, cancellationToken).AnyContext();
     }
 
     private async Task<(int Slots, long Revision)> CountFreeSlotsAsync(ByteString name, LockSharing sharing, CancellationToken token)

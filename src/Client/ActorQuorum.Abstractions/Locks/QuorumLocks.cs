@@ -20,6 +20,7 @@ public sealed class QuorumLocks : IAsyncDisposable, IDisposable
 
     private readonly QuorumStore _store;
     private readonly QuorumLockOptions _options;
+    private readonly LockQueue _queue;
     private readonly Lock _gate = new();
     private Task<LockSession>? _session;
     private bool _isDisposed;
@@ -32,7 +33,8 @@ public sealed class QuorumLocks : IAsyncDisposable, IDisposable
         ArgumentNullException.ThrowIfNull(store);
         _store = store;
         _options = (options ?? new()).ForCurrentProcess();
-        Acquirer = new(store, _options, GetSessionAsync);
+        _queue = new(store);
+        Acquirer = new(store, _queue, _options, GetSessionAsync);
     }
 
     /// <inheritdoc cref="IStoreGateway.Term"/>
@@ -127,6 +129,7 @@ public sealed class QuorumLocks : IAsyncDisposable, IDisposable
     {
         Task<LockSession>? last;
         lock (_gate) (last, _session, _isDisposed) = (_session, null, true);
+        _queue.Dispose();
         if (last is null) return;
         await ((Task)last).AnyContext(ConfigureAwaitOptions.SuppressThrowing);
         if (last.IsCompletedSuccessfully) await (await last.AnyContext()).DisposeAsync().AnyContext();

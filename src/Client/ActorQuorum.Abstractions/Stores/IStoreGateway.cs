@@ -9,7 +9,10 @@ internal enum WatchKind
 {
     Ordinary,
 
-    /// <summary>A lock's watch, which is never queued behind ordinary watches.</summary>
+    /// <summary>
+    /// A lock's watch, which is never queued behind ordinary watches. It only looks for keys that leave the lock's queue, so the gateway
+    /// may omit new keys and previous values.
+    /// </summary>
     Lock,
 
     /// <summary>

@@ -43,19 +43,18 @@ internal sealed class NodeWatches
         watch.Id = ++_lastId;
         _byId.Add(watch.Id, watch);
         _unconfirmed.Enqueue(watch.Id);
-        return new()
+        var request = new WatchCreateRequest
         {
-            CreateRequest = new()
-            {
-                WatchId = watch.Id,
-                Key = UnsafeByteOperations.UnsafeWrap(watch.Keys.Start),
-                RangeEnd = UnsafeByteOperations.UnsafeWrap(watch.Keys.RangeEnd),
-                StartRevision = watch.NextRevision,
-                PrevKv = watch.Details.HasFlag(WatchDetails.PreviousValues),
-                Fragment = watch.Details.HasFlag(WatchDetails.Fragments),
-                ProgressNotify = true,
-            },
+            WatchId = watch.Id,
+            Key = UnsafeByteOperations.UnsafeWrap(watch.Keys.Start),
+            RangeEnd = UnsafeByteOperations.UnsafeWrap(watch.Keys.RangeEnd),
+            StartRevision = watch.NextRevision,
+            PrevKv = watch.Details.HasFlag(WatchDetails.PreviousValues),
+            Fragment = watch.Details.HasFlag(WatchDetails.Fragments),
+            ProgressNotify = true,
         };
+        if (watch.Details.HasFlag(WatchDetails.NoCreates)) request.Filters.Add(WatchFilters.NoCreate);
+        return new() { CreateRequest = request };
     }
 
     /// <summary>

@@ -16,6 +16,9 @@ internal enum WatchDetails : byte
     /// The node may split a revision across responses. Such a watch cannot be paused, so a slow reader blocks its whole stream.
     /// </summary>
     Fragments = 2,
+
+    /// <summary>The node may omit the puts that create a key.</summary>
+    NoCreates = 4,
 }
 
 /// <summary>

@@ -34,7 +34,7 @@ internal sealed class WatchMultiplexer(Session session, WatchBuffers buffers)
 
         // Resolve "now" to a revision first, so that the watch can resume on another node even before its first event.
         if (fromRevision == 0) fromRevision = await startRevisions.ReadAsync(keys).WaitAsync(cancellationToken).AnyContext() + 1;
-        var watch = Open(keys, fromRevision, kind, WatchDetails.PreviousValues);
+        var watch = Open(keys, fromRevision, kind, kind == WatchKind.Lock ? WatchDetails.NoCreates : WatchDetails.PreviousValues);
         try
         {
             while (true)
@@ -80,7 +80,11 @@ internal sealed class WatchMultiplexer(Session session, WatchBuffers buffers)
             throw new QuorumException(QuorumError.TooLarge, $"a watch's start and end keys exceed {MaxKeyBytes} bytes; use shorter keys");
     }
 
-    private static List<StoreChanges> ToChanges(WatchResponse response) =>
+    private static List<StoreChanges> ToChanges(WatchResponse response) => response.Events is [var only]
+        ? [new(only.Kv.ModRevision, [ToChange(only)])]
+        : GroupByRevision(response);
+
+    private static List<StoreChanges> GroupByRevision(WatchResponse response) =>
     [
         .. response.Events.GroupBy(change => change.Kv.ModRevision)
             .Select(revision => new StoreChanges(revision.Key, [.. revision.Select(ToChange)])),

@@ -17,7 +17,6 @@ internal sealed class LockWaiterCall(QuorumStore store, ClientCall call, Cancell
     // The TTL of the lease that is granted if the request specifies none. As in etcd, that lease is never renewed.
     private static readonly TimeSpan s_defaultLease = TimeSpan.FromSeconds(60);
     private static readonly TimeSpan s_leaveTimeout = TimeSpan.FromSeconds(5);
-    private readonly LockQueue _queue = new(store);
 
     // Whether this call granted the lease itself. The client then does not know the lease, so a retry cannot find the same key.
     private bool _hasGrantedLease;
@@ -32,8 +31,11 @@ internal sealed class LockWaiterCall(QuorumStore store, ClientCall call, Cancell
     }
 
     /// <summary>Adds the client to the queue of waiters. Joining again with the same lease reuses the existing key.</summary>
-    public Task<JoinedWaiter> JoinAsync(ByteString name, long lease, ByteString value, CancellationToken cancellationToken) =>
-        _queue.JoinAsync(name, LockWaiter.CreateKey(name, lease), lease, value, cancellationToken);
+    public async Task<JoinedWaiter> JoinAsync(ByteString name, long lease, ByteString value, CancellationToken cancellationToken)
+    {
+        using var queue = new LockQueue(store);
+        return await queue.JoinAsync(name, LockWaiter.CreateKey(name, lease), lease, value, LockSharing.Exclusive, cancellationToken);
+    }
 
     /// <summary>
     /// Waits until the client is first in the queue, and fails with <paramref name="expired"/> if its lease expires. A failed wait normally
@@ -43,9 +45,10 @@ internal sealed class LockWaiterCall(QuorumStore store, ClientCall call, Cancell
     /// <returns>The revision at which the client was found to be first.</returns>
     public async Task<long> WaitAsync(JoinedWaiter joined, Status expired, CancellationToken cancellationToken)
     {
+        using var queue = new LockQueue(store);
         try
         {
-            return await _queue.WaitAsync(joined, cancellationToken) ?? throw expired.ToException();
+            return await queue.WaitAsync(joined, cancellationToken) ?? throw expired.ToException();
         }
         catch when (_hasGrantedLease || !(longCallsEnd.IsCancellationRequested || call.IsCanceledByDrain))
         {

@@ -158,6 +158,7 @@ internal sealed class WatchStream : IDisposable
         {
             SkipsPrevious = !request.PrevKv,
             SkipsPuts = request.Filters.Contains(WatchCreateRequest.Types.FilterType.Noput),
+            SkipsCreates = request.Filters.Contains(WatchFilters.NoCreate),
             SkipsDeletes = request.Filters.Contains(WatchCreateRequest.Types.FilterType.Nodelete),
         };
         watch.Read = () => ReadAsync(watch);

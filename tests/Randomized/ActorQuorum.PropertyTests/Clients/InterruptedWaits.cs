@@ -54,7 +54,7 @@ internal sealed class InterruptedWaits(Random random, QuorumStore store, string 
     }
 
     private Task<JoinedWaiter> JoinAsync(long lease) =>
-        new LockQueue(store).JoinAsync(_name, LockWaiter.CreateKey(_name, lease), lease, ByteString.Empty, default);
+        new LockQueue(store).JoinAsync(_name, LockWaiter.CreateKey(_name, lease), lease, ByteString.Empty, LockSharing.Exclusive, default);
 
     private async Task WaitAsync(QuorumLocks locks)
     {

@@ -53,7 +53,7 @@ internal sealed class LeaseValidity(Random random, QuorumStore store)
         _gateway.Epoch = new(Task.CompletedTask, replaced.Token);
         _acknowledgedAt = _clock.GetTimestamp();
         await using var session = await LockSession.StartAsync(new(_gateway), new() { TimeToLive = _ttl, Time = _clock });
-        var taker = new LockAcquirer(new(_gateway), new() { Time = _clock }, () => Task.FromResult(session));
+        var taker = new LockAcquirer(new(_gateway), new(new(_gateway)), new() { Time = _clock }, () => Task.FromResult(session));
         var name = $"{session.Lease.Id}";
         var held = (await taker.AcquireAsync(name, ByteString.CopyFromUtf8(name), LockSharing.Exclusive, TimeSpan.Zero, default))!;
         var extensions = 0;

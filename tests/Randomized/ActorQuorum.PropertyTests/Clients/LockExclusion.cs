@@ -52,6 +52,7 @@ internal sealed class LockExclusion(Random random, QuorumStore store, string nam
         else Check.That(_wasFull, "a free place is refused", (_sharing, _rivals));
         await PassAsync(0.05);
         (await ListOwnAsync()).ShouldBeEmpty();
+        await PassAsync(LockQueueWatch.IdleTimeout.TotalSeconds);
         Check.Equal(0, _gateway.OpenWatches);
     }
 

@@ -9,6 +9,20 @@ public sealed class SharedLockTests
 {
     private static readonly QuorumLockOptions s_lasting = new() { TimeToLive = TimeSpan.FromHours(1) };
 
+    [Fact]
+    public async Task The_watch_of_a_lock_reports_overwrites_and_deletes_but_no_new_keys()
+    {
+        await using var served = await ServedNode.StartAsync();
+        var first = await served.Store.PutAsync("name/1", "new").InTime();
+        await served.Store.PutAsync("name/1", "overwritten").InTime();
+        await served.Store.PutAsync("name/2", "new").InTime();
+        await served.Store.DeleteAsync("name/1").InTime();
+
+        var watch = served.Connect().Store.WatchAsync(StoreRange.StartingWith("name/").Interval, first, WatchKind.Lock, default);
+
+        (await watch.Take(2).Select(changes => changes.Revision).ToListAsync().AsTask().InTime()).ShouldBe([first + 1, first + 3]);
+    }
+
     /// <summary>After each step, the holders are exactly those of a fair queue.</summary>
     [Theory]
     [Trait("Length", "medium")]

@@ -17,6 +17,10 @@ internal sealed class HookedGateway(IStoreGateway inner) : IStoreGateway
 
     public int Requests { get; private set; }
 
+    public int StartedWatches { get; private set; }
+
+    public int WatchedRevisions { get; private set; }
+
     public int OpenWatches { get; private set; }
 
     public Task<CommandResult> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken) =>
@@ -28,11 +32,16 @@ internal sealed class HookedGateway(IStoreGateway inner) : IStoreGateway
     public async IAsyncEnumerable<StoreChanges> WatchAsync(
         KeyInterval keys, long fromRevision, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
+        StartedWatches++;
         OpenWatches++;
         try
         {
             if (BeforeWatchAsync is not null) await BeforeWatchAsync(cancellationToken);
-            await foreach (var changes in inner.WatchAsync(keys, fromRevision, cancellationToken)) yield return changes;
+            await foreach (var changes in inner.WatchAsync(keys, fromRevision, cancellationToken))
+            {
+                WatchedRevisions++;
+                yield return changes;
+            }
         }
         finally
         {

@@ -26,6 +26,8 @@ public sealed class LockRequestEndTests : SimulatedLockTests
     [Theory, AllCombinations]
     public void A_failed_read_of_the_queue_leaves_nothing_behind(bool releaseFails) => RunBesideHolder(releaseFails, async () =>
     {
+        // With this many other keys, the join does not reveal the waiter's position.
+        for (var i = 0; i < QueuePosition.MaxKeys; i++) await Store.PutAsync($"{Name}/data{i}", "");
         Fail(CommandKind.Range, QuorumError.TimedOut);
         (await GetErrorAsync(Locks.AcquireReadAsync(Name))).ShouldBe(QuorumError.TimedOut);
     });
@@ -136,20 +138,20 @@ public sealed class LockRequestEndTests : SimulatedLockTests
     [Theory, AllCombinations]
     public void A_candidate_that_joins_again_keeps_its_position_unless_its_key_was_deleted(bool hasData, bool hasValue) => Run(async () =>
     {
-        var queue = new LockQueue(Store);
+        using var queue = new LockQueue(Store);
         var election = ByteString.CopyFromUtf8(Name);
         var lease = await Store.Leases.GrantAsync(TimeSpan.FromSeconds(10));
         var key = LockWaiter.CreateKey(election, lease);
         if (hasData) await Store.PutAsync($"{Name}/data", "");
-        var first = await queue.JoinAsync(election, key, lease, ByteString.Empty, default);
+        var first = await queue.JoinAsync(election, key, lease, ByteString.Empty, LockSharing.Exclusive, default);
         var value = hasValue ? election : ByteString.Empty;
-        var again = await queue.JoinAsync(election, key, lease, value, default);
-        (again.Waiter, again.HasOtherValue, again.IsFirst).ShouldBe((first.Waiter, hasValue, false));
+        var again = await queue.JoinAsync(election, key, lease, value, LockSharing.Exclusive, default);
+        (again.Waiter, again.HasOtherValue, again.Position).ShouldBe((first.Waiter, hasValue, null));
         (await queue.WaitAsync(again, default)).ShouldNotBeNull();
 
         await Store.DeleteAsync(key.Memory);
-        await queue.JoinAsync(election, key, lease, value, default);
-        (await queue.WaitAsync(first.IsFirst ? again : first, default)).ShouldBeNull();
+        await queue.JoinAsync(election, key, lease, value, LockSharing.Exclusive, default);
+        (await queue.WaitAsync(again, default)).ShouldBeNull();
     });
 
     /// <summary>A failed release revokes the lease only if the session remembers no other key, so that reveals a leaked request.</summary>

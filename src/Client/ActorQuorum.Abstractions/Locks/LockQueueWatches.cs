@@ -1,0 +1,55 @@
+using ActorQuorum.Scheduling;
+using ActorQuorum.Stores;
+using Google.Protobuf;
+
+namespace ActorQuorum.Locks;
+
+/// <summary>Gives all waiters of a <see cref="LockQueue"/> that wait for the same name one <see cref="LockQueueWatch"/>.</summary>
+internal sealed class LockQueueWatches(QuorumStore store) : IDisposable
+{
+    private readonly Lock _gate = new();
+    private readonly Dictionary<ByteString, LockQueueWatch> _watches = [];
+
+    /// <summary>Waits until enough blockers of a complete position have left.</summary>
+    /// <returns>The revision that admitted the waiter, or null if its own key was deleted first.</returns>
+    /// <exception cref="CompactedException">The watch has missed changes, so the position must be read again.</exception>
+    public async Task<long?> WaitAsync(LockWaiter waiter, QueuePosition position, CancellationToken cancellationToken)
+    {
+        LockQueueWatch watch;
+        LockQueueWatch.Subscription subscription;
+        lock (_gate)
+        {
+            watch = GetWatch(waiter.Name, position.Revision);
+            subscription = watch.Subscribe(waiter, position);
+        }
+
+        try
+        {
+            return await subscription.Task.WaitAsync(cancellationToken).AnyContext();
+        }
+        finally
+        {
+            lock (_gate) watch.Unsubscribe(subscription);
+        }
+    }
+
+    public void Dispose()
+    {
+        lock (_gate)
+            foreach (var watch in _watches.Values) watch.Dispose();
+    }
+
+    private LockQueueWatch GetWatch(ByteString name, long afterRevision)
+    {
+        if (_watches.TryGetValue(name, out var watch) && watch.Covers(afterRevision)) return watch;
+        watch?.Dispose();
+        watch = _watches[name] = new(store, name, afterRevision, _gate, Forget);
+        watch.Start();
+        return watch;
+    }
+
+    private void Forget(LockQueueWatch watch)
+    {
+        if (_watches.GetValueOrDefault(watch.Name) == watch) _watches.Remove(watch.Name);
+    }
+}

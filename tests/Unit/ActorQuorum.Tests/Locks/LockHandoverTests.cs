@@ -1,0 +1,190 @@
+using ActorQuorum.Commands;
+using ActorQuorum.Locks;
+using ActorQuorum.Scheduling;
+
+namespace ActorQuorum.Tests.Locks;
+
+/// <summary>Counts the requests and watches that a contended lock needs, and checks when a shared watch ends.</summary>
+[Trait("Kind", "gate")]
+public sealed class LockHandoverTests : SimulatedLockTests
+{
+    [Theory]
+    [InlineData("lock")]
+    [InlineData("semaphore")]
+    [InlineData("read lock")]
+    public void Handovers_need_no_read_and_share_one_watch(string kind) => Run(async () =>
+    {
+        var reads = 0;
+        Gateway.BeforeAsync = async (command, _) => reads += command == CommandKind.Range ? 1 : 0;
+        for (var round = 0; round < 10; round++)
+        {
+            var rival = await AddRivalAsync();
+            var request = kind switch
+            {
+                "lock" => Locks.AcquireAsync(Name),
+                "semaphore" => Locks.AcquireSemaphoreAsync(Name, maxCount: 2),
+                _ => Locks.AcquireReadAsync(Name),
+            };
+            await PassAsync(0.1);
+            request.IsCompleted.ShouldBeFalse();
+
+            await Store.DeleteAsync(rival);
+            await (await request).DisposeAsync();
+        }
+
+        (reads, Gateway.StartedWatches).ShouldBe((0, 1));
+    });
+
+    [Fact]
+    public void A_waiter_behind_many_processes_hears_of_no_release_until_it_nears_the_head() => Run(async () =>
+    {
+        List<string> rivals = [];
+        for (var i = 0; i < 3 * QueuePosition.MaxLeasesAhead; i++) rivals.Add(await AddRivalAsync());
+        var request = Locks.AcquireAsync(Name);
+        await PassAsync(0.1);
+
+        foreach (var rival in rivals[..^(QueuePosition.MaxLeasesAhead + 1)]) await RemoveAsync(rival);
+        Gateway.WatchedRevisions.ShouldBe(0);
+
+        foreach (var rival in rivals[^(QueuePosition.MaxLeasesAhead + 1)..^1]) await RemoveAsync(rival);
+        request.IsCompleted.ShouldBeFalse();
+        Fail(CommandKind.Range, QuorumError.Refused);
+        await RemoveAsync(rivals[^1]);
+        request.IsCompletedSuccessfully.ShouldBeTrue();
+    });
+
+    [Fact]
+    public void More_callers_than_one_read_returns_get_the_lock_in_order() => Run(async () =>
+    {
+        var rival = await AddRivalAsync();
+        List<long> tokens = [];
+        var callers = Enumerable.Range(0, 2 * QueuePosition.MaxKeys).Select(async _ =>
+        {
+            await using var held = await Locks.AcquireAsync(Name);
+            tokens.Add(held.FencingToken);
+        }).ToList();
+        await PassAsync(1);
+        tokens.ShouldBeEmpty();
+
+        await Store.DeleteAsync(rival);
+        await Task.WhenAll(callers);
+
+        tokens.ShouldBeInOrder();
+    });
+
+    [Theory, AllCombinations]
+    public void A_holder_blocks_a_waiter_that_is_too_far_back_to_read_its_key(bool isReader) => Run(async () =>
+    {
+        var holder = await AddRivalAsync();
+        using var cancel = new CancellationTokenSource();
+        for (var i = 0; i < QueuePosition.MaxKeys; i++) _ = Locks.AcquireReadAsync(Name, cancel.Token);
+        await PassAsync(1);
+        var request = isReader ? Locks.AcquireReadAsync(Name) : Locks.AcquireAsync(Name);
+        await PassAsync(0.1);
+
+        cancel.Cancel();
+        await PassAsync(1);
+        request.IsCompleted.ShouldBeFalse();
+
+        await RemoveAsync(holder);
+        request.IsCompletedSuccessfully.ShouldBeTrue();
+    });
+
+    [Fact]
+    public void A_waiter_does_not_watch_the_data_under_the_locks_name() => Run(async () =>
+    {
+        await Store.PutAsync($"{Name}/data", "1");
+        await AddRivalAsync();
+        _ = Locks.AcquireAsync(Name);
+        await PassAsync(0.1);
+
+        await Store.PutAsync($"{Name}/data", "2");
+        await PassAsync(0.1);
+
+        (Gateway.OpenWatches, Gateway.WatchedRevisions).ShouldBe((2, 0));
+    });
+
+    [Theory]
+    [InlineData("time")]
+    [InlineData("releases")]
+    [InlineData("disposal")]
+    public void An_idle_watch_closes(string cause) => Run(async () =>
+    {
+        await WaitOnceAsync();
+        Gateway.OpenWatches.ShouldBe(1);
+
+        if (cause == "time") await PassAsync(LockQueueWatch.IdleTimeout.TotalSeconds);
+        if (cause == "disposal") await Locks.DisposeAsync();
+        for (var i = 0; cause == "releases" && i < 4; i++) await Store.DeleteAsync(await AddRivalAsync());
+        await PassAsync(0.1);
+
+        Gateway.OpenWatches.ShouldBe(0);
+    });
+
+    [Fact]
+    public void A_watch_from_before_a_restore_is_not_reused() => Run(async () =>
+    {
+        using var restored = new CancellationTokenSource();
+        Gateway.Epoch = new(Task.CompletedTask, restored.Token);
+        await WaitOnceAsync();
+
+        Gateway.Epoch = new(Task.CompletedTask, CancellationToken.None);
+        restored.Cancel();
+        await WaitOnceAsync();
+
+        Gateway.StartedWatches.ShouldBe(2);
+    });
+
+    [Theory]
+    [InlineData(0)]
+    [InlineData(20)]
+    public void A_release_that_overtakes_the_response_to_a_join_is_not_missed(int laterReleases) => Run(async () =>
+    {
+        await WaitOnceAsync();
+        var rival = await AddRivalAsync();
+        using var cancel = new CancellationTokenSource();
+        var other = Locks.AcquireReadAsync(Name, cancel.Token);
+        await PassAsync(0.1);
+        Gateway.AfterAsync = async (command, stop) =>
+        {
+            if (command != CommandKind.Txn) return;
+            Gateway.AfterAsync = null;
+
+            // A waiter at the end of the queue keeps the shared watch open.
+            await AddRivalAsync();
+            _ = Locks.AcquireAsync(Name, cancel.Token);
+            await RemoveAsync(rival);
+            for (var i = 0; i < laterReleases; i++) await RemoveAsync(await AddRivalAsync());
+        };
+
+        await using var held = await Locks.AcquireReadAsync(Name);
+
+        other.IsCompletedSuccessfully.ShouldBeTrue();
+        cancel.Cancel();
+    });
+
+    private static Task PassAsync(double seconds) => Task.Delay(TimeSpan.FromSeconds(seconds), Scheduler.Time);
+
+    private async Task WaitOnceAsync()
+    {
+        var rival = await AddRivalAsync();
+        var request = Locks.AcquireAsync(Name);
+        await PassAsync(0.1);
+        await Store.DeleteAsync(rival);
+        await (await request).DisposeAsync();
+    }
+
+    /// <summary>Joins the queue as an etcd client in another process would, and returns its key.</summary>
+    private async Task<string> AddRivalAsync()
+    {
+        var lease = await Store.Leases.GrantAsync(TimeSpan.FromMinutes(10));
+        await Store.PutAsync($"{Name}/{lease:x}", "", lease);
+        return $"{Name}/{lease:x}";
+    }
+
+    private async Task RemoveAsync(string key)
+    {
+        await Store.DeleteAsync(key);
+        await PassAsync(0.1);
+    }
+}
