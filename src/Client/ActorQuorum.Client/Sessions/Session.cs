@@ -58,6 +58,9 @@ internal sealed class Session : IEndpointOrder, IDisposable
         set => _lastUsed = value;
     }
 
+    /// <summary>The endpoint of the leader, if the session prefers the leader and has found it.</summary>
+    public Endpoint? Leader => _leaderSearch?.Leader;
+
     /// <summary>Whether no endpoint is known to work, because none has responded yet or the preferred one has failed.</summary>
     public bool IsSearching => _preferred is null;
 
@@ -133,7 +136,7 @@ internal sealed class Session : IEndpointOrder, IDisposable
         Outage = null;
         Volatile.Write(ref _lastResponseAt, Scheduler.Time.GetTimestamp());
         _lastUsed = endpoint;
-        _preferred = _leaderSearch?.Leader ?? endpoint;
+        _preferred = Leader ?? endpoint;
         if (needsLeader && Endpoints.Count > 1) _leaderSearch?.OnResponse(endpoint);
         OnClusterResponse(endpoint, needsLeader);
     }

@@ -17,7 +17,8 @@ namespace ActorQuorum.Client.Watches;
 /// <para>Responses are read immediately into each watch's buffer, so that a slow reader does not block the others. When a buffer is full,
 /// that watch is cancelled at the node, and created again once its reader has caught up.</para>
 /// <para>A stream's authentication token is fixed when it opens. When the node no longer accepts the token, the stream is split off: it
-/// keeps its existing watches, and a successor stream gets the new ones.</para>
+/// keeps its existing watches, and a successor stream gets the new ones. The stream for locks also passes all its watches to a successor
+/// when the session finds a new leader, because a follower learns of a release one message later than the leader does.</para>
 /// <para>Callers of the public methods must hold the lock of the <see cref="WatchBuffers"/>.</para>
 /// </remarks>
 internal sealed class WatchStream(Session session, WatchBuffers buffers, WatchKind kind, TimeSpan reconnectTimeout)
@@ -34,6 +35,9 @@ internal sealed class WatchStream(Session session, WatchBuffers buffers, WatchKi
     private static readonly WriteOptions s_bufferedWrite = new(WriteFlags.BufferHint);
 
     private readonly HashSet<SharedWatch> _watches = [];
+
+    /// <summary>The leader that this stream tried first. If the stream has failed there, it does not move back.</summary>
+    private readonly Endpoint? _leaderAtStart = session.Leader;
 
     // The following fields describe the current connection.
     private readonly NodeWatches _nodeWatches = new();
@@ -54,7 +58,7 @@ internal sealed class WatchStream(Session session, WatchBuffers buffers, WatchKi
     /// <summary>Whether the stream accepts no new watches, and therefore closes with its last one.</summary>
     private bool _isSplitOff;
 
-    /// <summary>The stream that gets the new watches once the node no longer accepts this stream's token.</summary>
+    /// <summary>The stream that gets the new watches once this one is split off.</summary>
     private WatchStream? _successor;
 
     /// <summary>The last stream in the chain of successors, which may be this one.</summary>
@@ -137,7 +141,10 @@ internal sealed class WatchStream(Session session, WatchBuffers buffers, WatchKi
         try
         {
             // The heartbeat detects a silent node, so the stream needs no probes.
-            var rules = new CallRules(RetryMode.Stream, Deadline.After(reconnectTimeout)) { SkipsProbes = true, AdmitsItself = true };
+            var rules = new CallRules(RetryMode.Stream, Deadline.After(reconnectTimeout))
+            {
+                SkipsProbes = true, AdmitsItself = true, First = kind == WatchKind.Lock ? _leaderAtStart : null,
+            };
             await session.Runner.StreamAsync(AttemptAsync, rules, Scheduler.Time, CancellationToken.None).AnyContext();
         }
         catch (CallFailedException outage)
@@ -227,6 +234,7 @@ internal sealed class WatchStream(Session session, WatchBuffers buffers, WatchKi
                 _heartbeat.OnTick(channel.ReceivedBytes, buffers.EventResponses);
                 _hasRequests.Set();
                 isSilent = _heartbeat.IsSilent;
+                if (kind == WatchKind.Lock) MoveToLeader(endpoint);
             }
         }
 
@@ -326,14 +334,22 @@ internal sealed class WatchStream(Session session, WatchBuffers buffers, WatchKi
     private bool TryMoveToNewLogin(SharedWatch watch)
     {
         watch.HasRetriedLogin = true;
-        if (_successor is null)
-        {
-            if (_isSplitOff || buffers.SplitOffStreams >= MaxSplitOffStreams) return false;
-            SplitOff();
-            _successor = new(session, buffers, kind, reconnectTimeout);
-        }
-
+        if (_successor is null && !TryCreateSuccessor()) return false;
         Resume(watch);
+        return true;
+    }
+
+    private void MoveToLeader(Endpoint current)
+    {
+        if (session.Leader is not { } leader || leader == current || leader == _leaderAtStart || !TryCreateSuccessor()) return;
+        foreach (var watch in _watches.Where(watch => !watch.IsPaused).ToList()) Resume(watch);
+    }
+
+    private bool TryCreateSuccessor()
+    {
+        if (_isSplitOff || buffers.SplitOffStreams >= MaxSplitOffStreams) return false;
+        SplitOff();
+        _successor = new(session, buffers, kind, reconnectTimeout);
         return true;
     }
 

@@ -75,6 +75,39 @@ public sealed class BusyClientTests
     }
 
     [Fact]
+    [Trait("Length", "medium")]
+    public async Task The_watch_of_a_lock_moves_to_the_leader_and_away_when_it_fails_and_reports_each_change_once()
+    {
+        await using var cluster = await InMemoryCluster.StartAsync(3);
+        var leader = await cluster.LeaderAsync();
+        await using var near = await ServerFixture.StartAsync(cluster.Nodes.First(node => node != leader), "127.0.0.1:0");
+        await using var far = await ServerFixture.StartAsync(leader, "127.0.0.1:0");
+        using var client = new QuorumClient(QuorumClientOptions.Parse($"{near.Address},{far.Address};RequestTimeout=60s"));
+        var created = await leader.Store.PutAsync("name/1", "").InTime();
+        await using var watch = client.Store.WatchAsync(StoreRange.StartingWith("name/").Interval, created + 1, WatchKind.Lock, default)
+            .GetAsyncEnumerator();
+        await OverwriteAsync(leader.Store);
+
+        await Eventually.ShouldBeAsync(IsWatchAtLeaderAsync, "the watch moves to the leader");
+        await OverwriteAsync(client.Store);
+        await far.StopAsync();
+        await OverwriteAsync(client.Store);
+
+        async Task<bool> IsWatchAtLeaderAsync()
+        {
+            await OverwriteAsync(client.Store);
+            return await CountAsync(far.Address, "Watch") > 0;
+        }
+
+        async Task OverwriteAsync(QuorumStore store)
+        {
+            var revision = await store.PutAsync("name/1", "").InTime();
+            (await watch.MoveNextAsync().AsTask().InTime()).ShouldBeTrue();
+            watch.Current.Revision.ShouldBe(revision);
+        }
+    }
+
+    [Fact]
     public async Task A_read_moves_on_if_its_node_is_stuck()
     {
         await using ServerFixture stuck = await ServerFixture.OpenAsync(), other = await ServerFixture.OpenAsync();
