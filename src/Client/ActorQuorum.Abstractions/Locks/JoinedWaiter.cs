@@ -16,7 +16,11 @@ internal sealed record JoinedWaiter(LockWaiter Waiter, bool HasOtherValue, long 
     {
         if (response.Succeeded)
         {
-            var position = QueuePosition.Read(name, sharing, response.Responses[1].ResponseRange, revision);
+            // Without their leases, the keys of other waiters would look like data, and would not block this waiter.
+            var queue = response.Responses[1].ResponseRange;
+            if (queue.Kvs[0].Lease == 0)
+                throw new NotSupportedException("the server omits leases from keys-only reads, as etcd 3.7 does, so locks cannot use it");
+            var position = QueuePosition.Read(name, sharing, queue, revision);
             return new(new(name, key, revision) { Sharing = sharing }, false, revision, position);
         }
 

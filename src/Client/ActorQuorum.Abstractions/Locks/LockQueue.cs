@@ -1,4 +1,5 @@
 using ActorQuorum.Commands;
+using ActorQuorum.Etcd;
 using ActorQuorum.Scheduling;
 using ActorQuorum.Stores;
 using Google.Protobuf;
@@ -30,8 +31,27 @@ internal sealed class LockQueue(QuorumStore store) : IDisposable
         ByteString name, ByteString key, long lease, ByteString value, LockSharing sharing, CancellationToken cancellationToken)
     {
         var request = LockWaiter.Join(name, key, lease, value);
-        var (response, revision) = await store.CommitAsync(request, cancellationToken).AnyContext();
+
+        // The first attempt has created the key if its response was dropped, so the second attempt only finds that key.
+        var (response, revision) = await TryCommitAsync(request, cancellationToken).AnyContext()
+            ?? await store.CommitAsync(request, cancellationToken).AnyContext();
         return JoinedWaiter.Read(name, key, value, sharing, response, revision);
+    }
+
+    /// <summary>
+    /// Commits a transaction that reads the queue. Returns null if it was applied but its response was dropped, which happens when the
+    /// transaction is retried after a leader change and the response was too large for the deduplication table.
+    /// </summary>
+    public async Task<(TxnResponse Response, long Revision)?> TryCommitAsync(TxnRequest request, CancellationToken cancellationToken)
+    {
+        try
+        {
+            return await store.CommitAsync(request, cancellationToken).AnyContext();
+        }
+        catch (QuorumException e) when (EtcdErrors.Mentions(e.Message, ErrorCode.TookEffect))
+        {
+            return null;
+        }
     }
 
     /// <summary>Reads a waiter's current position. Returns null if its key was deleted.</summary>
@@ -44,7 +64,10 @@ internal sealed class LockQueue(QuorumStore store) : IDisposable
     }
 
     /// <summary>Waits until a waiter holds the lock.</summary>
-    /// <returns>A revision at which it held the lock, or null if its key was deleted before.</returns>
+    /// <returns>
+    /// A revision at which it held the lock, or null if its key was deleted before. A watch can lag, so the caller must check that the
+    /// waiter's lease has not expired since that revision.
+    /// </returns>
     public async Task<long?> WaitAsync(JoinedWaiter joined, CancellationToken cancellationToken)
     {
         var waiter = joined.Waiter;

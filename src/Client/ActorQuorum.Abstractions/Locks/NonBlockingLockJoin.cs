@@ -30,7 +30,7 @@ internal sealed class NonBlockingLockJoin(QuorumStore store, LockQueue queue)
 
             // Several callers may have seen the last free slot, but only one of them may join.
             var request = LockWaiter.JoinIfNoneNewer(name, key, lease, value, revision);
-            var (response, joinedAt) = await store.CommitAsync(request, cancellationToken).AnyContext();
+            if (await queue.TryCommitAsync(request, cancellationToken).AnyContext() is not var (response, joinedAt)) break;
             if (response.Succeeded) return JoinedWaiter.Read(name, key, value, sharing, response, joinedAt);
 
             // The transaction failed because a newer key exists under the name. If the new keys are application data rather than

@@ -26,6 +26,9 @@ internal static class WatchErrors
         return new(QuorumError.Refused, $"{endpoint.Address}: {explained}", cause);
     }
 
+    public static QuorumException IgnoresIds(Endpoint endpoint) => new(
+        QuorumError.Refused, $"{endpoint.Address} ignores the IDs of watches, as etcd's grpc-proxy does; connect to the members directly");
+
     public static QuorumException NotResumed(long revision, CallFailedException outage) =>
         new(QuorumError.NoLeader, $"no node can resume the watch at revision {revision}; last error: {outage.Message}.", outage);
 

@@ -275,7 +275,7 @@ internal sealed class WatchStream(Session session, WatchBuffers buffers, WatchKi
         }
     }
 
-    /// <summary>Dispatches a response to its watch. Returns false if the stream must reconnect with a new token.</summary>
+    /// <summary>Dispatches a response to its watch. Returns false if the connection must end.</summary>
     private bool TryHandle(Endpoint endpoint, WatchResponse response)
     {
         var id = _nodeWatches.OnResponse(response);
@@ -283,6 +283,13 @@ internal sealed class WatchStream(Session session, WatchBuffers buffers, WatchKi
         {
             _heartbeat.OnPongWithoutLeader();
             return true;
+        }
+
+        // A server that assigns its own IDs would deliver each watch's events to another watch.
+        if (response is { Created: true, Canceled: false } && id != NodeWatches.PingId && response.WatchId != id)
+        {
+            FailAll(_ => WatchErrors.IgnoresIds(endpoint));
+            return false;
         }
 
         _heartbeat.OnResponse(isPong: id == NodeWatches.PingId);

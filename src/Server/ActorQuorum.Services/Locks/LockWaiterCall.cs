@@ -48,7 +48,12 @@ internal sealed class LockWaiterCall(QuorumStore store, ClientCall call, Cancell
         using var queue = new LockQueue(store);
         try
         {
-            return await queue.WaitAsync(joined, cancellationToken) ?? throw expired.ToException();
+            if (joined.Position?.Admits(LockSharing.Exclusive) == true) return joined.Position.Revision;
+            if (await queue.WaitAsync(joined, cancellationToken) is null) throw expired.ToException();
+
+            // A lagging member learns of the release late, when the lease may have expired or the user may have lost the permission.
+            // Unlike a .NET lock, this call does not renew the lease, so only a linearizable read can tell.
+            return (await queue.ReadPositionAsync(joined.Waiter, cancellationToken))?.Revision ?? throw expired.ToException();
         }
         catch when (_hasGrantedLease || !(longCallsEnd.IsCancellationRequested || call.IsCanceledByDrain))
         {

@@ -13,6 +13,8 @@ internal sealed class HookedGateway(IStoreGateway inner) : IStoreGateway
 
     public Func<CancellationToken, Task>? BeforeWatchAsync { get; set; }
 
+    public Func<CommandResult, CommandResult>? ChangeResult { get; set; }
+
     public ClusterEpoch? Epoch { get; set; }
 
     public int Requests { get; private set; }
@@ -57,6 +59,6 @@ internal sealed class HookedGateway(IStoreGateway inner) : IStoreGateway
         stop.ThrowIfCancellationRequested();
         var result = await send();
         if (AfterAsync is not null) await AfterAsync(kind, stop);
-        return result;
+        return ChangeResult?.Invoke(result) ?? result;
     }
 }

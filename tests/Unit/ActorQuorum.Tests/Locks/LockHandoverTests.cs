@@ -1,6 +1,11 @@
 using ActorQuorum.Commands;
+using ActorQuorum.Etcd;
 using ActorQuorum.Locks;
 using ActorQuorum.Scheduling;
+using ActorQuorum.Server.Locks;
+using ActorQuorum.Stores;
+using Google.Protobuf;
+using Grpc.Core;
 
 namespace ActorQuorum.Tests.Locks;
 
@@ -161,6 +166,57 @@ public sealed class LockHandoverTests : SimulatedLockTests
 
         other.IsCompletedSuccessfully.ShouldBeTrue();
         cancel.Cancel();
+    });
+
+    [Fact]
+    public void A_lagging_server_does_not_grant_a_lock_to_a_waiter_whose_lease_has_since_ended() => Run(async () =>
+    {
+        var rival = await AddRivalAsync();
+        Gateway.BeforeWatchAsync = _ => PassAsync(1);
+        var call = new LockWaiterCall(new(Gateway), call: null!, CancellationToken.None);
+        var lease = await call.GetLeaseAsync(0, default);
+        var joined = await call.JoinAsync(ByteString.CopyFromUtf8(Name), lease, ByteString.Empty, default);
+        var request = call.WaitAsync(joined, new(StatusCode.Unknown, "expired"), default);
+
+        await RemoveAsync(rival);
+        await Store.Leases.RevokeAsync(lease);
+
+        (await Should.ThrowAsync<RpcException>(request)).Status.Detail.ShouldBe("expired");
+    });
+
+    [Theory, AllCombinations]
+    public void A_join_whose_response_was_too_large_to_keep_for_a_retry_keeps_its_key(bool waits) => Run(async () =>
+    {
+        long? joinedAt = null;
+        Gateway.AfterAsync = async (command, _) =>
+        {
+            if (command != CommandKind.Txn || joinedAt is not null) return;
+            joinedAt = (await Store.RangeAsync(StoreRange.StartingWith($"{Name}/"))).Entries.Single().CreateRevision;
+            throw new QuorumException(QuorumError.OutcomeUnknown, $"n1: {EtcdErrors.TookEffect} in an earlier attempt");
+        };
+
+        await using var held = waits ? await Locks.AcquireAsync(Name) : await Locks.TryAcquireAsync(Name);
+
+        held.ShouldNotBeNull().FencingToken.ShouldBe(joinedAt!.Value);
+    });
+
+    [Fact]
+    public void A_server_that_omits_leases_from_keys_only_reads_grants_no_lock() => Run(async () =>
+    {
+        await AddRivalAsync();
+        Gateway.BeforeAsync = async (command, _) => Gateway.ChangeResult = command == CommandKind.Txn ? OmitLeases : null;
+
+        await Should.ThrowAsync<NotSupportedException>(Locks.AcquireAsync(Name));
+
+        await PassAsync(0.1);
+        (await CountKeysAsync()).ShouldBe(1);
+
+        static CommandResult OmitLeases(CommandResult result)
+        {
+            var response = TxnResponse.Parser.ParseFrom(result.Payload.Span);
+            foreach (var key in response.Responses[^1].ResponseRange.Kvs) key.Lease = 0;
+            return result with { Payload = response.ToByteArray() };
+        }
     });
 
     private static Task PassAsync(double seconds) => Task.Delay(TimeSpan.FromSeconds(seconds), Scheduler.Time);
