@@ -71,6 +71,7 @@ internal sealed class LockQueue(QuorumStore store) : IDisposable
     public async Task<long?> WaitAsync(JoinedWaiter joined, CancellationToken cancellationToken)
     {
         var waiter = joined.Waiter;
+        var watchesQueue = true;
         for (var position = joined.Position; ; position = null)
         {
             position ??= await ReadPositionAsync(waiter, cancellationToken).AnyContext();
@@ -78,12 +79,15 @@ internal sealed class LockQueue(QuorumStore store) : IDisposable
             if (position.Admits(waiter.Sharing)) return position.Revision;
             try
             {
-                if (position.IsComplete) return await _watches.WaitAsync(waiter, position, cancellationToken).AnyContext();
+                if (position.IsComplete && watchesQueue)
+                    return await _watches.WaitAsync(waiter, position, cancellationToken).AnyContext();
                 await WaitForEitherDeleteAsync(position.Blockers[0], waiter.Key, position.Revision, cancellationToken).AnyContext();
             }
             catch (CompactedException)
             {
-                // The watch may have missed a delete, so read the position again.
+                // The watch may have missed a delete, so read the position again. The queue's watch also ends in this way when it delivers
+                // application data, which the waiter for an exclusive lock avoids by watching only its predecessor from now on.
+                watchesQueue = waiter.Sharing != LockSharing.Exclusive;
             }
         }
     }
@@ -91,27 +95,25 @@ internal sealed class LockQueue(QuorumStore store) : IDisposable
     /// <summary>Closes the watches that were kept for the next wait.</summary>
     public void Dispose() => _watches.Dispose();
 
-    private static async Task CancelWatchesAsync(CancellationTokenSource watches)
+    private static async Task CancelWatchesAsync((CancellationTokenSource Source, Task[] Tasks) watches)
     {
-        using (watches) await watches.SignalAsync().AnyContext();
+        using (watches.Source) await watches.Source.SignalAsync().AnyContext();
+
+        // Observe the error of the watch that did not end first.
+        await Task.WhenAll(watches.Tasks).AnyContext(ConfigureAwaitOptions.SuppressThrowing);
     }
 
     private async Task WaitForEitherDeleteAsync(
         ByteString firstKey, ByteString secondKey, long afterRevision, CancellationToken cancellationToken)
     {
-        var watches = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        try
-        {
-            var completed = await Task.WhenAny(
-                    WaitForDeleteAsync(firstKey, afterRevision, watches.Token),
-                    WaitForDeleteAsync(secondKey, afterRevision, watches.Token)).AnyContext();
-            await completed.AnyContext();
-        }
-        finally
-        {
-            // Closing the watches takes time, so it happens in the background, where it does not delay the waiter.
-            Scheduler.Detach(CancelWatchesAsync, watches);
-        }
+        var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        Task[] watches =
+            [WaitForDeleteAsync(firstKey, afterRevision, stop.Token), WaitForDeleteAsync(secondKey, afterRevision, stop.Token)];
+        var completed = await Task.WhenAny(watches).AnyContext();
+
+        // Closing the watches takes time, so it happens in the background, where it does not delay the waiter.
+        Scheduler.Detach(CancelWatchesAsync, (stop, watches));
+        await completed.AnyContext();
     }
 
     private async Task WaitForDeleteAsync(ByteString key, long afterRevision, CancellationToken cancellationToken)

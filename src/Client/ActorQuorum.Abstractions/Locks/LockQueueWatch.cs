@@ -66,6 +66,8 @@ internal sealed class LockQueueWatch(QuorumStore store, ByteString name, long af
         if (_subscriptions.Count == 0) ScheduleClose();
     }
 
+    private static CompactedException CreateClosedError() => new("the watch of the lock's queue has closed", compactedRevision: 1);
+
     private void ScheduleClose()
     {
         if (_isClosing) return;
@@ -78,7 +80,7 @@ internal sealed class LockQueueWatch(QuorumStore store, ByteString name, long af
         Activity.Current = null;
 
         // The idle timer can fire just as a waiter subscribes. That waiter then reads its position again, as it does after a compaction.
-        Exception error = new CompactedException("the watch of the lock's queue has closed", compactedRevision: 1);
+        Exception error = CreateClosedError();
         try
         {
             var keys = LockQueueScanner.GetKeys(name);
@@ -86,7 +88,12 @@ internal sealed class LockQueueWatch(QuorumStore store, ByteString name, long af
             {
                 if (!changes.Changes.Any(LockWaiterKey.HasLeft)) continue;
                 ByteString[] left = [.. changes.Changes.Where(LockWaiterKey.HasLeft).Select(change => change.Key.ToByteString())];
-                lock (gate) Publish(new(changes.Revision, left));
+                var hasData = changes.Changes.Any(change => change.Entry is not null && LockWaiterKey.HasLeft(change));
+                lock (gate)
+                {
+                    Publish(new(changes.Revision, left));
+                    if (hasData) foreach (var subscription in _subscriptions) subscription.EndIfExclusive();
+                }
             }
         }
         catch (Exception e)
@@ -125,6 +132,12 @@ internal sealed class LockQueueWatch(QuorumStore store, ByteString name, long af
             _blockers.ExceptWith(departures.Keys);
             if (departures.Keys.Contains(waiter.Key)) TrySetResult(null);
             else if (waiter.Sharing.CountFreeSlots(_blockers) > 0) TrySetResult(departures.Revision);
+        }
+
+        /// <summary>Ends the wait for an exclusive lock, which needs only its predecessor's key and so need not receive data.</summary>
+        public void EndIfExclusive()
+        {
+            if (waiter.Sharing == LockSharing.Exclusive) TrySetException(CreateClosedError());
         }
     }
 }

@@ -109,6 +109,23 @@ public sealed class LockHandoverTests : SimulatedLockTests
         (Gateway.OpenWatches, Gateway.WatchedRevisions).ShouldBe((2, 0));
     });
 
+    [Fact]
+    public void A_waiter_stops_watching_the_queue_when_data_appears_under_the_locks_name() => Run(async () =>
+    {
+        var rival = await AddRivalAsync();
+        var request = Locks.AcquireAsync(Name);
+        for (var i = 0; i < 50; i++)
+        {
+            await PassAsync(0.1);
+            await Store.PutAsync($"{Name}/data", $"{i}");
+        }
+
+        Gateway.WatchedRevisions.ShouldBeLessThan(10);
+        request.IsCompleted.ShouldBeFalse();
+        await RemoveAsync(rival);
+        request.IsCompletedSuccessfully.ShouldBeTrue();
+    });
+
     [Theory]
     [InlineData("time")]
     [InlineData("releases")]
