@@ -42,7 +42,7 @@ internal sealed class StaticField(FieldInfo info)
         {
             var type = value?.GetType();
             if (value is SemaphoreSlim semaphore) hash.Add(semaphore.CurrentCount);
-            else if (type is null || ObjectFields.IsScalar(type)) hash.Add(value);
+            else if (type is null || value is Pointer || ObjectFields.IsScalar(type)) hash.Add(value);
             else if (!type.IsValueType) hash.Add(RuntimeHelpers.GetHashCode(value));
             if (type is null || !HoldsApplicationData(type)) continue;
             foreach (var part in ObjectFields.Read(value!).Take(MaxHashedValues - count - pending.Count)) pending.Enqueue(part);

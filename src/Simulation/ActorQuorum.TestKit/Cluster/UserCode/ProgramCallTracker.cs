@@ -118,8 +118,9 @@ internal sealed partial class ProgramCallTracker(UserProcess process) : ILockObs
 
     /// <summary>
     /// Matches the key of a lock's waiter: the lock's name (group 1), a slash, and optionally a hexadecimal lease ID with a suffix.
+    /// The watch on a whole queue starts at the key NAME/-.
     /// </summary>
-    [GeneratedRegex(@"^(.*)/([0-9a-f]{8,}(-[^/]*)?)?\z")]
+    [GeneratedRegex(@"^(.*)/(-|[0-9a-f]{8,}(-[^/]*)?)?\z")]
     private static partial Regex LockKey();
 
     [GeneratedRegex("[A-Za-z]{1,32}")]
