@@ -60,9 +60,9 @@ public sealed partial class QuorumNode : ISoloNode
 
         // The new cluster is "split off" if the old cluster still has a quorum. The new cluster ID encodes this, so that the old members do
         // not conclude that a recovery has replaced their cluster. If the node is already the only member, the flag is copied from its
-        // current cluster ID.
-        async Task PrepareAsync() =>
-            isSplitOff = Members.Count == 1 ? SoloClusterId.Matches(Status.ClusterId) : await HasQuorumAsync().ConfigureAwait(false);
+        // current cluster ID. A removed member cannot read, but its cluster has continued without it.
+        async Task PrepareAsync() => isSplitOff = View.SeemsRemoved
+            || (Members.Count == 1 ? SoloClusterId.Matches(Status.ClusterId) : await HasQuorumAsync().ConfigureAwait(false));
     }
 
     /// <summary>Deletes the log, term, vote, snapshots and data of a node that is the only member of its cluster.</summary>

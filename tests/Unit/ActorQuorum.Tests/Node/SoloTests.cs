@@ -38,6 +38,21 @@ public sealed class SoloTests
 
     [Fact]
     [Trait("Length", "medium")]
+    public async Task A_removed_member_that_goes_solo_does_not_count_as_a_recovery()
+    {
+        await using var cluster = await DiskCluster.StartAsync(3);
+        var leader = await cluster.LeaderAsync();
+        var node = cluster.Nodes.First(other => other != leader);
+        await leader.RemoveMemberAsync(node.Status.Self.Id).InTime();
+        await Eventually.ShouldBeAsync(() => node.View.SeemsRemoved, "the node knows of its removal");
+
+        await node.SoloAsync().InTime();
+
+        SoloClusterId.Matches(node.Status.ClusterId).ShouldBeTrue();
+    }
+
+    [Fact]
+    [Trait("Length", "medium")]
     public async Task Waiting_requests_fail_with_what_is_known_about_their_outcome()
     {
         await using var cluster = new DiskCluster(3);
