@@ -5,11 +5,26 @@ namespace ActorQuorum.Platform.Certificates;
 /// <summary>Checks the host names in a certificate, which distinguish a node's certificate from a user's.</summary>
 internal static class CertificateHosts
 {
+    private const string CommonNameId = "2.5.4.3";
+
     /// <summary>Whether a client that dials the host would accept the certificate's names.</summary>
     public static bool IsValidFor(this X509Certificate2 certificate, string host, bool allowsCommonName = true)
     {
         var bare = host.Trim('[', ']').Split('%')[0];
-        return Uri.CheckHostName(bare) != UriHostNameType.Unknown && certificate.MatchesHostname(bare, allowCommonName: allowsCommonName);
+        var kind = Uri.CheckHostName(bare);
+        if (kind == UriHostNameType.Unknown) return false;
+        if (certificate.MatchesHostname(bare, allowCommonName: allowsCommonName)) return true;
+        if (!allowsCommonName) return false;
+
+        // SslStream on Linux accepts more common names than MatchesHostname does: any of several, a wildcard, and an IP address although
+        // the certificate has alternative names. Members with such certificates can dial each other, so they must also be admitted.
+        var commonNames = certificate.SubjectName.EnumerateRelativeDistinguishedNames()
+            .Where(name => !name.HasMultipleElements && name.GetSingleElementType().Value == CommonNameId)
+            .Select(name => name.GetSingleElementValue());
+        if (kind != UriHostNameType.Dns) return commonNames.Contains(bare, StringComparer.OrdinalIgnoreCase);
+        var wildcard = bare.IndexOf('.', StringComparison.Ordinal) is > 0 and var dot ? $"*{bare[dot..]}" : bare;
+        return !certificate.Extensions.OfType<X509SubjectAlternativeNameExtension>().Any(names => names.EnumerateDnsNames().Any())
+            && commonNames.Intersect([bare, wildcard], StringComparer.OrdinalIgnoreCase).Any();
     }
 
     /// <summary>

@@ -30,6 +30,7 @@ public sealed class PeerAdmissionTests : IDisposable
     [SkippableTheory]
     [InlineData(Receiver.KnowsCaller, "n2", "IP:127.0.0.2", "127.0.0.2", true)]
     [InlineData(Receiver.KnowsCaller, "127.0.0.2", "", "127.0.0.2", true)]
+    [InlineData(Receiver.KnowsCaller, "127.0.0.2", "IP:127.0.0.77", "127.0.0.2", true)]
     [InlineData(Receiver.KnowsCaller, "members", "IP:127.0.0.1,IP:127.0.0.2", "127.0.0.2", true)]
     [InlineData(Receiver.DialsCallerElsewhere, "n2", "IP:127.0.0.9", "127.0.0.2", true)]
     [InlineData(Receiver.HasNoLeader, "added", "IP:127.0.0.2", "127.0.0.2", true)]
@@ -120,6 +121,21 @@ public sealed class PeerAdmissionTests : IDisposable
         using var certificate = X509CertificateLoader.LoadCertificateFromFile(_files.GetPath("n2.crt"));
 
         certificate.IsValidFor(host).ShouldBe(isValid);
+    }
+
+    [SkippableTheory]
+    [InlineData("*.quorum.test", "", true)]
+    [InlineData("n2.quorum.test", "subjectAltName=IP:127.0.0.1", true)]
+    [InlineData("*.test", "", false)]
+    [InlineData("n2.quorum.test", "subjectAltName=DNS:other.test", false)]
+    public async Task A_common_name_counts_as_it_does_for_an_outgoing_connection(string commonName, string extensions, bool isValid)
+    {
+        await _files.CreateRootAsync("ca");
+        await _files.IssueAsync("n2", "ca", extensions, commonName);
+        using var certificate = X509CertificateLoader.LoadCertificateFromFile(_files.GetPath("n2.crt"));
+
+        certificate.IsValidFor("n2.quorum.test").ShouldBe(isValid);
+        certificate.IsValidFor("n2.quorum.test", allowsCommonName: false).ShouldBeFalse();
     }
 
     [Theory]
