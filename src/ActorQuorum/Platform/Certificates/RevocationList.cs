@@ -39,6 +39,9 @@ internal sealed class RevocationList
     /// <summary>The issuing distribution point (§5.2.5), which limits the CRL to one partition. Otherwise empty.</summary>
     private byte[] _partition = [];
 
+    /// <summary>The encoded number of a delta CRL's base CRL. Otherwise null.</summary>
+    private byte[]? _baseNumber;
+
     private bool _isIndirect;
     private bool _hasUnknownExtension;
 
@@ -72,7 +75,7 @@ internal sealed class RevocationList
     public byte[] Signature { get; }
 
     /// <summary>Whether the CRL lists only the changes since a base CRL (§5.2.4).</summary>
-    public bool IsDelta { get; private set; }
+    public bool IsDelta => _baseNumber is not null;
 
     public bool IsEmpty => _entries.Count == 0;
 
@@ -90,12 +93,16 @@ internal sealed class RevocationList
     public bool RevokesAllOf(RevocationList other) => _entries.IsSupersetOf(other._entries);
 
     /// <summary>
-    /// Whether this CRL is complete for the other CRL's scope, so that a certificate that it omits is known not to be revoked. It must be a
-    /// full CRL without unknown critical extensions, and have no partition or the same one. Neither CRL may be indirect (list certificates
-    /// of other CAs).
+    /// Whether this CRL is complete for the other CRL's scope, so that a certificate that it omits is known not to be revoked. It must have
+    /// no unknown critical extensions, and either the same scope or that of all the CA's certificates. A delta CRL covers only another
+    /// delta of the same base CRL, because deltas are cumulative (§5.2.4).
     /// </summary>
-    public bool CoversScopeOf(RevocationList other) => !IsDelta && !_isIndirect && !_hasUnknownExtension && !other._isIndirect
-        && (_partition.Length == 0 || _partition.AsSpan().SequenceEqual(other._partition));
+    public bool CoversScopeOf(RevocationList other)
+    {
+        if (_hasUnknownExtension || (IsDelta && !_baseNumber.AsSpan().SequenceEqual(other._baseNumber))) return false;
+        if (_partition.Length > 0) return _partition.AsSpan().SequenceEqual(other._partition);
+        return !_isIndirect && !other._isIndirect;
+    }
 
     /// <summary>
     /// Whether this CRL is at least as recent as the other. It must be strictly newer than a delta CRL, because a base CRL with the same
@@ -157,7 +164,7 @@ internal sealed class RevocationList
     private void ReadScope(AsnReader container)
     {
         var extensions = ReadExtensions(container, DeltaIndicatorId, DistributionPointId);
-        IsDelta = extensions.ContainsKey(DeltaIndicatorId);
+        _baseNumber = extensions.GetValueOrDefault(DeltaIndicatorId);
         if (!extensions.TryGetValue(DistributionPointId, out var point)) return;
         _partition = point;
         _isIndirect |= FindField(point, s_indirectTag)?.ReadBoolean(s_indirectTag) == true;

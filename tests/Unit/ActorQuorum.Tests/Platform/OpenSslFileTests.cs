@@ -86,8 +86,10 @@ public sealed class OpenSslFileTests : IDisposable
     [InlineData("", First, true)]
     [InlineData("", "1.2.3.4=critical,ASN1:NULL", true)]
     [InlineData(First, Second, true)]
-    [InlineData(Indirect, Indirect, true)]
-    [InlineData(Delta, Delta, true)]
+    [InlineData(Indirect, First, true)]
+    [InlineData(Indirect, "", true)]
+    [InlineData(Delta, Delta + "0", true)]
+    [InlineData(Indirect, Indirect, false)]
     [InlineData("", "", false)]
     [InlineData("", "1.2.3.4=ASN1:NULL", false)]
     [InlineData(First, First, false)]
@@ -124,6 +126,23 @@ public sealed class OpenSslFileTests : IDisposable
             Judge(port, "revoked.pem").ShouldNotBeNull().ShouldContain("revoked");
             port.Faults.ShouldBeEmpty();
         }
+    }
+
+    [SkippableFact]
+    public async Task A_newer_delta_CRL_replaces_a_delta_of_the_same_base()
+    {
+        await CreateMemberAsync();
+        await _files.CreateListAsync("base", minute: 1, "", "2001");
+        await _files.CreateListAsync("delta", minute: 2, Delta, "1001");
+        _files.Join("list", "base", "delta");
+        Open("member.pem", "ca.crt", "list").Dispose();
+        await _files.CreateListAsync("delta", minute: 3, Delta, "2002");
+        _files.Join("list", "base", "delta");
+
+        using var port = Open("member.pem", "ca.crt", "list");
+
+        Judge(port, "member.pem").ShouldBeNull();
+        port.Faults.ShouldBeEmpty();
     }
 
     [SkippableFact]
