@@ -78,6 +78,7 @@ internal sealed class ElectionActor(ActorHost host, Replica replica, RaftCore co
         {
             case Received received: OnReceived(received); break;
             case FromForeignNode foreign: _foreignClusters.OnRejected(foreign); break;
+            case RejectedCaller caller: _foreignClusters.OnRejected(caller); break;
             case ElectionWork(var messages):
                 foreach (var each in messages)
                 {

@@ -77,6 +77,7 @@ internal sealed partial class RemotePeers : IPeers
     {
         _nodeActor = node;
         _isStarted = true;
+        PeerAdmission.Get(_system).OnRejectedCaller = caller => _system.ActorSelection($"/user/{PeerRouting.Election}").Tell(caller);
         PeerMessageReceiver.Get(_system).Open(this);
     }
 

@@ -58,6 +58,14 @@ internal sealed class ForeignClusterMonitor(ActorHost host, Replica replica, Raf
             OnClaim(message, PeerMessageValidator.NameOf(foreign.Header));
     }
 
+    /// <summary>Checks a caller whose certificate was rejected. Such a caller is not trusted, so its claim never stops this node.</summary>
+    public void OnRejected(RejectedCaller caller)
+    {
+        var announcement = caller.Announcement;
+        if (announcement.ClusterId != replica.Storage.ClusterId && announcement.Members.Contains(replica.Self))
+            Report(Describe($"The node at {caller.Host}"));
+    }
+
     public void Tick()
     {
         if (_lastClaim is null || host.Now - _lastClaim < s_problemTime + 2 * replica.Options.Election.Timeout) return;
@@ -68,12 +76,19 @@ internal sealed class ForeignClusterMonitor(ActorHost host, Replica replica, Raf
     private void OnClaim(RaftMessage claim, string sender)
     {
         if (WasBootstrappedByAccident(claim)) throw Stop(sender);
-        var description = $"{sender} belongs to another cluster, which counts {replica.Name} as a member.";
+        var description = Describe(sender);
 
         // This node would wait forever for the other initial members, and serve serializable reads from an empty store. Stop it while its
         // data directory can still join the other cluster.
         if (claim is Heartbeat && !core.UnknownFounders.IsEmpty && !replica.Storage.IsRebuilt && host.Now >= _gracePeriodEnd)
             throw new DataDirectoryException($"{description} {replica.Name} has no data, so start it {ForeignClusterMarker.JoinAdvice}.");
+        Report(description);
+    }
+
+    private string Describe(string sender) => $"{sender} belongs to another cluster, which counts {replica.Name} as a member.";
+
+    private void Report(string description)
+    {
         var isReported = _lastClaim is not null;
         _lastClaim = host.Now;
         if (isReported) return;

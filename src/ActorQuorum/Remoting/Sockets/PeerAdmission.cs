@@ -1,3 +1,4 @@
+using System.Buffers.Binary;
 using System.Net.Sockets;
 using System.Security.Cryptography.X509Certificates;
 using ActorQuorum.Platform;
@@ -22,7 +23,10 @@ internal sealed class PeerAdmission : IExtension
 
     private const string NotForMember = "its certificate is not valid for the host of a member's peer address";
 
+    private const int MaxReplyBytes = 4 << 10;
+
     private static readonly TimeSpan s_checkPeriod = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan s_replyTimeout = TimeSpan.FromSeconds(1);
 
     /// <summary>A live view of the other members' hosts, which any thread can enumerate.</summary>
     public IEnumerable<string> MemberHosts { get; set; } = [];
@@ -34,6 +38,8 @@ internal sealed class PeerAdmission : IExtension
 
     /// <summary>Returns the committed membership, which is sent to callers so that a removed member learns of its removal.</summary>
     public Func<MembershipAnnouncement?> GetAnnouncement { get; set; } = static () => null;
+
+    public Action<RejectedCaller> OnRejectedCaller { get; set; } = static _ => { };
 
     public static PeerAdmission Get(ActorSystem system) => system.WithExtension<PeerAdmission, Provider>();
 
@@ -71,6 +77,30 @@ internal sealed class PeerAdmission : IExtension
         {
             if (!AdmitsUnknownHosts() && !IsForLeader(certificate)) connection.Fail("provisional", NotForMember);
             await connection.Closed.WaitAsync(s_checkPeriod).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+    }
+
+    /// <summary>
+    /// Sends the committed membership to a caller that was rejected as <see cref="UnknownHost"/>, so that it can find out whether it was
+    /// removed. A caller from another cluster replies with its own membership, which is only used to report that cluster.
+    /// </summary>
+    public async Task ExchangeAnnouncementsAsync(Stream stream, FrameBuffer received, string host, CancellationToken cancellationToken)
+    {
+        if (GetAnnouncement()?.ToFrame() is not { } own) return;
+        byte[] prefixed = [0, 0, 0, 0, .. own];
+        BinaryPrimitives.WriteInt32LittleEndian(prefixed, own.Length);
+        await stream.WriteAsync(prefixed, cancellationToken).ConfigureAwait(false);
+
+        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        timeout.CancelAfter(s_replyTimeout);
+        while (await received.FillAsync(timeout.Token).ConfigureAwait(false))
+        {
+            for (var frames = received.TakeComplete(MaxReplyBytes); !frames.IsEmpty;)
+            {
+                if (MembershipAnnouncement.Read(FrameBuffer.Split(ref frames)) is not { } reply) continue;
+                OnRejectedCaller(new(host, reply));
+                return;
+            }
         }
     }
 

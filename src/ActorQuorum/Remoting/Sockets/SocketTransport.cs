@@ -1,4 +1,3 @@
-using System.Buffers.Binary;
 using System.Collections.Concurrent;
 using System.Net;
 using System.Net.Security;
@@ -253,11 +252,12 @@ internal sealed class SocketTransport : global::Akka.Remote.Transport.Transport,
             var certificate = stream is SslStream secured ? (X509Certificate2)secured.RemoteCertificate! : null;
             if (certificate is not null)
             {
-                var rejection = await PeerAdmission.Get(System).CheckAsync(
-                    certificate, RemoteFrame.ReadAdvertisedHost(received.FirstFrame),
-                    _tls!.Loaded.Certificate.TargetCertificate, Options.Host, handshake.Token).ConfigureAwait(false);
+                var (admission, host) = (PeerAdmission.Get(System), RemoteFrame.ReadAdvertisedHost(received.FirstFrame));
+                var rejection = await admission.CheckAsync(
+                    certificate, host, _tls!.Loaded.Certificate.TargetCertificate, Options.Host, handshake.Token).ConfigureAwait(false);
                 validation = validation with { Rejection = rejection };
-                if (rejection == PeerAdmission.UnknownHost) await SendAnnouncementAsync(stream, handshake.Token).ConfigureAwait(false);
+                if (rejection == PeerAdmission.UnknownHost)
+                    await admission.ExchangeAnnouncementsAsync(stream, received, host, handshake.Token).ConfigureAwait(false);
                 if (rejection is not null) throw new IOException(rejection);
             }
 
@@ -286,15 +286,6 @@ internal sealed class SocketTransport : global::Akka.Remote.Transport.Transport,
         {
             _pending.Remove(pending);
         }
-    }
-
-    /// <summary>Sends the committed membership to a rejected caller, so that it can find out whether it was removed.</summary>
-    private async Task SendAnnouncementAsync(Stream stream, CancellationToken cancellationToken)
-    {
-        if (PeerAdmission.Get(System).GetAnnouncement()?.ToFrame() is not { } frame) return;
-        byte[] prefixed = [0, 0, 0, 0, .. frame];
-        BinaryPrimitives.WriteInt32LittleEndian(prefixed, frame.Length);
-        await stream.WriteAsync(prefixed, cancellationToken).ConfigureAwait(false);
     }
 
     /// <summary>

@@ -109,6 +109,16 @@ public sealed class SecondClusterTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_caller_with_a_rejected_certificate_is_reported_but_stops_nothing()
+    {
+        var node = await StartAloneAsync("n1");
+
+        node.Actors.Host.Election.Tell(new RejectedCaller("10.0.0.2", new(ClusterId: 5, 1, 1, [node.Status.Self.Id])));
+
+        await ShouldOnlyReportAsync(node);
+    }
+
+    [Fact]
     public async Task A_leftover_member_does_not_stop_a_new_cluster_of_several()
     {
         var node = await Cluster.StartAsync("n1");

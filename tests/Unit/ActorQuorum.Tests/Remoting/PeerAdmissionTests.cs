@@ -67,6 +67,34 @@ public sealed class PeerAdmissionTests : IDisposable
     }
 
     [SkippableFact]
+    public async Task A_rejected_caller_from_another_cluster_announces_its_members()
+    {
+        await _files.CreateRootAsync("ca");
+        await using var systems = new NodeSystems();
+        var receiver = await StartAsync(1, clusterId: 0xC);
+        var caller = await StartAsync(2, clusterId: 0xD);
+        await receiver.ConnectAsync(await StartAsync(3, clusterId: 0xC));
+
+        (await IsAdmittedAsync(systems, caller, receiver)).ShouldBeFalse();
+
+        await Eventually.ShouldBeAsync(
+            () =>
+            {
+                caller.Peers.Send(receiver.Id, Greeting.Instance);
+                return receiver.Messages.Any(message => message is RejectedCaller("127.0.0.2", { ClusterId: 0xD }));
+            },
+            "the node learns of the other cluster");
+
+        async Task<TestMember> StartAsync(ulong id, ulong clusterId)
+        {
+            await _files.IssueAsync($"n{id}", "ca", $"subjectAltName=IP:127.0.0.{id}");
+            return new(
+                systems, id, change: options => options with { GetAnnouncement = () => new(clusterId, 1, 1, [new(1), new(id)]) },
+                host: $"127.0.0.{id}", akka: CreateSettings(_files.GetPath($"n{id}.pem"), _files.GetPath("ca.crt")));
+        }
+    }
+
+    [SkippableFact]
     [Trait("Length", "medium")]
     public async Task Once_a_node_has_a_leader_only_that_leader_and_members_stay_connected()
     {
