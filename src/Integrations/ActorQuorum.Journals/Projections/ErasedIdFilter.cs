@@ -63,10 +63,7 @@ internal sealed class ErasedIdFilter(HashSet<long> hashes, bool isComplete)
     }
 
     /// <summary>Whether the ID may have been erased or lost, which is true of every ID if the filter is incomplete.</summary>
-    public bool MayContain(string persistenceId) => !isComplete || Contains(persistenceId);
-
-    /// <summary>Whether the ID's hash was recorded as erased.</summary>
-    public bool Contains(string persistenceId) => hashes.Contains(Hash(KeyName.Of(persistenceId)));
+    public bool MayContain(string persistenceId) => !isComplete || hashes.Contains(Hash(KeyName.Of(persistenceId)));
 
     private static long Hash(KeyName id) => BinaryPrimitives.ReadUInt32BigEndian(SHA256.HashData(id.Span));
 

@@ -169,23 +169,6 @@ internal sealed class ProjectionAdmin(JournalRouter router)
         (stored, erased) => SelectIds(events, stored).Any(erased.MayContain), stored => Stop(stored, Halt.AfterImport), cancellationToken);
 
     /// <summary>
-    /// Like <see cref="StopForImportAsync"/>, for a file that shares no persistence ID with the journal. A projection is stopped only if
-    /// one of the file's IDs is known to have been erased. If it is unknown which IDs an earlier restore or erasure has removed, the
-    /// projection keeps running and reports a defect, because only the operator can tell whether the file contains those IDs.
-    /// </summary>
-    public async Task<List<string>> StopForForeignImportAsync(
-        IReadOnlyCollection<(string Id, string? Tag)> events, CancellationToken cancellationToken)
-    {
-        var stopped = await ChangeAffectedAsync(
-            (stored, erased) => SelectIds(events, stored).Any(erased.Contains), stored => Stop(stored, Halt.AfterImport), cancellationToken)
-            .AnyContext();
-        await ChangeAffectedAsync(
-            (stored, erased) => stored.Halt != Halt.AfterImport && SelectIds(events, stored).Any(erased.MayContain),
-            stored => stored with { Defects = stored.Defects | Defects.PossiblyRepeatedEvents }, cancellationToken).AnyContext();
-        return stopped;
-    }
-
-    /// <summary>
     /// Flags the projections that may never see some events of <paramref name="ids"/>, and returns their names. The import lacks the
     /// deleted events of those IDs, and an erasure has removed the copies that were retained for the projection. Setting the accepted
     /// losses to -1 makes the projection report a gap.

@@ -51,10 +51,6 @@ internal readonly record struct Remedies(string Name, string KeyPrefix)
         "Events were erased before it had handled them, so its read model may keep data of an erased persistence ID. "
         + $"Remove that data, and run `{Command} --continue`.";
 
-    private string PossiblyRepeatedEvents =>
-        "It continues after an import of new persistence IDs, but it is unknown which IDs an earlier restore or erasure has removed. If "
-        + $"the journal never had the imported events, run `{Command} --continue`. Otherwise rebuild the read model.";
-
     private string Decide => $"Empty the read model and run `{Command} --rebuild`, or keep it with --continue.";
 
     private string StopAndDecide => $"Run `{Command} --stop`, empty the read model and use --rebuild, or keep it with --continue";
@@ -68,7 +64,6 @@ internal readonly record struct Remedies(string Name, string KeyPrefix)
         if (clusters.Any(stored => stored.HasGap)) found.Add(Gap);
         if (clusters.Any(stored => stored.Defects.HasFlag(Defects.ChangedQuery))) found.Add(ChangedQuery);
         if (clusters.Any(stored => stored.Defects.HasFlag(Defects.MissedErasedEvents))) found.Add(MissedErasedEvents);
-        if (clusters.Any(stored => stored.Defects.HasFlag(Defects.PossiblyRepeatedEvents))) found.Add(PossiblyRepeatedEvents);
         return found.Count == 0 ? null : $"{string.Join(' ', found)} After a --stop, the first --continue only resumes it.";
     }
 

@@ -33,9 +33,6 @@ internal enum Defects
 
     /// <summary>A persistence ID was erased (all its data was permanently removed) before the projection had handled its events.</summary>
     MissedErasedEvents = 2,
-
-    /// <summary>An import may have delivered events that the projection had already handled.</summary>
-    PossiblyRepeatedEvents = 4,
 }
 
 /// <summary>

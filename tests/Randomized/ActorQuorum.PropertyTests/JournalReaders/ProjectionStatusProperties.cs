@@ -174,7 +174,7 @@ internal sealed class ProjectionStatusProperties(Random random)
         if (first > 1 && file.Count == 0) file.Add(new ExportedRecord("a", new(1, Writer: 0), NeedsSnapshot: false, Checksum: 0));
         var import = await _site.Connect().ImportAsync(file);
         var getsEvents = events.Skip(known).Any(next => next.Tags[0] == (_given.Slot.Tag ?? next.Tags[0]));
-        var stops = getsEvents && known > 0 && _given is { Origin.RaftId: Former, Halt: not Halt.Removed };
+        var stops = getsEvents && _given is { Origin.RaftId: Former, Halt: not Halt.Removed };
         var leavesGap = first > 1 && known == 0 && _given is { RetainedErasures: > 0, Origin.RaftId: Former, Halt: not Halt.Removed };
         (import.StoppedProjections.Count > 0, import.IncompleteProjections.Count > 0).ShouldBe((stops, leavesGap));
         var stored = await ReadAsync();

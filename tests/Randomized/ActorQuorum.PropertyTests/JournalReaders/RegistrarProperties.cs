@@ -230,7 +230,7 @@ internal sealed class RegistrarProperties(Random random)
         (await Admin.ReadAsync(Name, default)).ShouldAllBe(stored => stored.IsIdle);
     }
 
-    /// <summary>An import stops the projection exactly if it stores events of an ID that is known to be erased.</summary>
+    /// <summary>An import stops the projection exactly if it stores events of an ID that may have been erased.</summary>
     private async Task ImportAsync()
     {
         await WriteAsync();
@@ -243,11 +243,10 @@ internal sealed class RegistrarProperties(Random random)
         var lacksHash = erases && random.OneIn(3);
         foreach (var stored in lacksHash ? await Admin.ReadAsync(Name, default) : []) await ErasedIdFilter.ClearAsync(stored, default);
         if (!isRelated) file = [new ExportedEvent(new(0, $"new-{random.Next()}", ListActor.ToEvent(1, 0, "writer")))];
-        var stops = isRelated && !lacksHash;
+        var stops = isRelated || lacksHash;
         (await _site.Connect().ImportAsync(file)).StoppedProjections.Count
             .ShouldBe(stops ? 1 : 0, $"stopped projections after an import with {new { erases, isRelated, lacksHash }}");
         (await PollAsync()).MayWork.ShouldBe(!stops);
-        (Plan.Remedies.FindDefects(await Admin.ReadAsync(Name, default))?.Contains("after an import") == true).ShouldBe(lacksHash);
         (await _site.Connect().ImportAsync(file)).StoppedProjections.ShouldBeEmpty();
     }
 

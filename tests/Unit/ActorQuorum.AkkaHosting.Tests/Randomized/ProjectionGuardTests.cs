@@ -186,7 +186,7 @@ public sealed class ProjectionGuardTests : ProjectionFixture
     [InlineData("restore", "new known")]
     [InlineData("older erasure", "new")]
     [InlineData("older erasure", "new known")]
-    public void After_unknown_ids_have_vanished_only_a_file_of_this_journal_stops_a_projection(string loss, string ids) => Run(() =>
+    public void After_unknown_ids_have_vanished_any_import_stops_a_projection_before_it_can_repeat_events(string loss, string ids) => Run(() =>
     {
         Write(Record("known", 1, count: 1));
         Write(Record("erased", 1, count: 1));
@@ -215,8 +215,8 @@ public sealed class ProjectionGuardTests : ProjectionFixture
         Cluster.Run(program => new JournalImport(Route(program), new(Route(program), 1024, _ => null!), () => file).RunAsync(default));
 
         Cluster.RunFor(TimeSpan.FromSeconds(6));
-        ShouldBe(HealthStatus.Unhealthy, ids == "new" ? "It continues after an import" : "It has stopped after an import");
-        if (ids == "new") Batches.Count.ShouldBeGreaterThan(batches);
+        ShouldBe(HealthStatus.Unhealthy, "It has stopped after an import");
+        Batches.Count.ShouldBe(batches);
         Operate(admin => admin.OrderAsync(Name, null, default));
         ShouldBe(HealthStatus.Healthy);
     });
