@@ -29,13 +29,19 @@ public sealed class ProjectionExampleTests
         await node.Store.PutAsync(slot, (byte[])[.. (await node.Store.GetAsync(slot))!.Value.Span, 7, 2]);
         (await admin.ReadAsync("view", default)).Select(stored => (stored.OffsetsIn, stored.RetainedErasures)).ShouldBe([(7, 2)]);
 
-        // The defects, and one erased event with lease 9 and offset 300. Both are appended, because release 0.12 ignores further bytes.
+        // One erased event with lease 9 and offset 300 is appended, because release 0.12 ignores further bytes.
         byte[] known = [.. (await node.Store.GetAsync(slot))!.Value.Span];
-        await node.Store.PutAsync(slot, (byte[])[.. known, 2, 1, 9, 0xAC, 2]);
+        await node.Store.PutAsync(slot, (byte[])[.. known, 1, 9, 0xAC, 2]);
         var noted = (await admin.ReadAsync("view", default)).Single();
-        (noted.Defects, noted.ErasedInBatches.Single()).ShouldBe((Defects.MissedErasedEvents, new(Lease: 9, Offset: 300)));
-        await noted.TryReplaceAsync(noted with { ErasedInBatches = [new(8, 301)] }, default);
-        (await node.Store.GetAsync(slot))!.Value.Span.ToArray().ShouldBe([.. known, 2, 1, 8, 0xAD, 2]);
+        noted.ErasedInBatches.ShouldBe([new(Lease: 9, Offset: 300)]);
+
+        // The defects are the skipped offset -2, among the fields that release 0.12 preserves.
+        await noted.TryReplaceAsync(noted with { Defects = Defects.MissedErasedEvents, ErasedInBatches = [new(8, 301)] }, default);
+        byte[] preserved = [.. known[..^3], 1, .. Convert.FromHexString("FEFFFFFFFFFFFFFFFF01"), 7, 2];
+        (await node.Store.GetAsync(slot))!.Value.Span.ToArray().ShouldBe([.. preserved, 1, 8, 0xAD, 2]);
+        await node.Store.PutAsync(slot, preserved);
+        noted = (await admin.ReadAsync("view", default)).Single();
+        (noted.Defects, noted.Skipped.Count).ShouldBe((Defects.MissedErasedEvents, 0));
 
         await node.Store.PutAsync("akka-projections/view/source", "actorquorum 7 3 -5");
         var folder = await ProjectionFolder.ReadAsync(node.Store, "akka-projections/view/", default);

@@ -112,11 +112,6 @@ internal sealed class ProjectionFolder
     public bool AllProcessesHaveClaims =>
         Processes.TrueForAll(process => Claims.Exists(claim => ProcessPrefix + claim.Id == $"{process.Key}"));
 
-    /// <summary>
-    /// Whether a replica runs a release that is too old to follow a change of the query, or to preserve the record of such a change.
-    /// </summary>
-    public bool HasOlderReplica => Claims.Exists(claim => claim.QueryId.Length == 0);
-
     public bool IsIdle => AllProcessesHaveClaims && Claims.TrueForAll(claim => claim.Slices.Count == 0);
 
     /// <summary>How far the store's revision has advanced since the offsets were last written, or zero if there are none.</summary>
@@ -126,6 +121,14 @@ internal sealed class ProjectionFolder
     private string ClaimPrefix => $"{Path}running/";
 
     private string SourceKey => $"{Path}source";
+
+    /// <summary>
+    /// Whether a replica runs the query with this tag. A replica of an older release does not name its query, and is assumed to run it.
+    /// </summary>
+    public bool HasReplicaOf(string? tag) => Claims.Exists(claim => claim.QueryId is "" || claim.QueryId == ProjectionPlan.GetQueryId(tag));
+
+    /// <summary>Whether a replica runs another query than the one with this tag, or does not name its query.</summary>
+    public bool HasReplicaOfOtherThan(string? tag) => Claims.Exists(claim => claim.QueryId != ProjectionPlan.GetQueryId(tag));
 
     /// <summary>
     /// Reads a projection's keys, creating its source if needed. The first journal that uses a name gets that name's folder, as in version

@@ -54,7 +54,9 @@ internal sealed record ProjectionPlan(
     public long Lease { get; init; }
 
     /// <summary>Identifies the query in this process's claim.</summary>
-    public string QueryId => Tag is null ? "all" : Convert.ToHexStringLower(KeyName.Of(Tag).Span);
+    public string QueryId => GetQueryId(Tag);
+
+    public static string GetQueryId(string? tag) => tag is null ? "all" : Convert.ToHexStringLower(KeyName.Of(tag).Span);
 
     public Remedies Remedies => new(Name, Journal.Keys.Prefix);
 }

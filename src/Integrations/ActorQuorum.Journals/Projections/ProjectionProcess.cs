@@ -71,7 +71,7 @@ internal sealed class ProjectionProcess
         if (folder is null) return;
         _rollbackGuard.Start();
         _rollbackGuard.WarnOfEarlierSkip(folder);
-        if (folder.HasOlderReplica) await WaitForOlderReplicasAsync(folder, stop).AnyContext();
+        if (folder.HasReplicaOfOtherThan(_plan.Tag)) await WaitForFormerQueryAsync(folder, stop).AnyContext();
         var count = _workerCount.ToString(CultureInfo.InvariantCulture);
         await new LeasedKey(_plan.Store, folder.ProcessPrefix + _id, count, _timeToLive, Scheduler.Time)
         {
@@ -89,17 +89,18 @@ internal sealed class ProjectionProcess
     }
 
     /// <summary>
-    /// Waits while a replica of an older release runs a different query. This process must not store its key yet, because the others would
+    /// Waits while other replicas run a different, registered query. This process must not store its key yet, because the others would
     /// assign slices to it.
     /// </summary>
-    private async Task WaitForOlderReplicasAsync(ProjectionFolder folder, CancellationToken stop)
+    private async Task WaitForFormerQueryAsync(ProjectionFolder folder, CancellationToken stop)
     {
         while (!stop.IsCancellationRequested)
         {
-            // The decision needs the coordination keys and, if an older replica exists, the query that is registered in the first cluster.
+            // The decision needs the coordination keys and, if the queries may differ, the one that is registered in the first cluster.
             // A registrar polls that registration.
-            var isKnown = await TryAsync(ReadAsync).AnyContext() && (!folder.HasOlderReplica || Status.Registrars[0].Latest is not null);
-            if (isKnown && !Status.WaitsForOlderReplicas) return;
+            var isKnown = await TryAsync(ReadAsync).AnyContext()
+                && (!folder.HasReplicaOfOtherThan(_plan.Tag) || Status.Registrars[0].Latest is not null);
+            if (isKnown && !Status.WaitsForFormerQuery) return;
             _started.TrySetResult();
             await Task.Delay(s_period, Scheduler.Time, stop).AnyContext(ConfigureAwaitOptions.SuppressThrowing);
         }

@@ -28,7 +28,6 @@ internal sealed class ProjectionStatus(ProjectionPlan plan, ProjectionWorkerPool
     private volatile ProjectionProblem? _failure;
     private string? _logged;
     private bool _wasLate;
-    private volatile bool _hasOlderReplica;
 
     /// <summary>
     /// One registrar for each cluster of the journal. It polls the projection's registration, which is the state that the cluster stores
@@ -50,13 +49,16 @@ internal sealed class ProjectionStatus(ProjectionPlan plan, ProjectionWorkerPool
         UnassignedDuration > plan.MaxLag || workerPool.Workers.Any(worker => worker.Lag > plan.MaxLag && !worker.IsCatchingUp);
 
     /// <summary>
-    /// Whether this process may run workers. While a replica of an older release runs, a registration must first show that the query is
-    /// unchanged.
+    /// Whether this process may run workers. While a replica may run another query, a registration must first show which query is current.
     /// </summary>
-    public bool MayWork => (!_hasOlderReplica || Registrations.Any()) && Halt is null && !HasOrder;
+    public bool MayWork => (_reading?.Folder.HasReplicaOfOtherThan(plan.Tag) != true || Registrations.Any()) && Halt is null && !HasOrder;
 
-    /// <summary>Whether this replica's query differs from that of a replica whose release is too old to follow such a change.</summary>
-    public bool WaitsForOlderReplicas => _hasOlderReplica && Registrations.Any(stored => stored.Exists && stored.Slot.Tag != plan.Tag);
+    /// <summary>
+    /// Whether this replica's query differs from the registered one, which other replicas still run. All replicas share the offsets, so
+    /// a worker with a new query would skip events that the registered query selects, even if the deploy is then reverted.
+    /// </summary>
+    public bool WaitsForFormerQuery =>
+        Registrations.Any(stored => stored.Exists && stored.Slot.Tag != plan.Tag && _reading?.Folder.HasReplicaOf(stored.Slot.Tag) == true);
 
     /// <summary>
     /// The problem that this process publishes to the other processes and to the operator. It is the first of these that applies: the
@@ -99,8 +101,8 @@ internal sealed class ProjectionStatus(ProjectionPlan plan, ProjectionWorkerPool
         }
     }
 
-    private ProjectionProblem? QueryMismatchProblem => WaitsForOlderReplicas
-        ? new("A replica with a different query waits until no replica has an older ActorQuorum version. Finish or revert the deploy.")
+    private ProjectionProblem? QueryMismatchProblem => WaitsForFormerQuery
+        ? new("A replica with a different query waits until no replica runs the former query. Finish or revert the deploy.")
         : null;
 
     /// <summary>
@@ -152,7 +154,6 @@ internal sealed class ProjectionStatus(ProjectionPlan plan, ProjectionWorkerPool
         while (Registrars.Count < clusters) Registrars = [.. Registrars, new(plan, Registrars.Count)];
         var claimed = folder.Claims.SelectMany(claim => claim.Slices).Sum(slices => slices.Last - slices.First + 1);
         var hasUnassignedSlices = claimed < SliceRange.Count && folder.AllProcessesHaveClaims;
-        _hasOlderReplica = folder.HasOlderReplica;
         _reading = new(folder, hasUnassignedSlices ? _reading?.UnassignedSince ?? Scheduler.Time.GetTimestamp() : null);
     }
 

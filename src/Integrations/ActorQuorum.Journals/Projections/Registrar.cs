@@ -114,17 +114,11 @@ internal sealed class Registrar(ProjectionPlan plan, int cluster)
             await RetainedEvents.ReleaseAsync(await ReadAsync(stop).AnyContext(), stop).AnyContext();
     }
 
-    /// <summary>
-    /// Records a change of the query's tag. While the replicas of a rolling deployment have different queries, all deleted events are
-    /// retained.
-    /// </summary>
-    private ProjectionRegistration ApplyQueryChange(ProjectionRegistration stored, ProjectionFolder folder)
-    {
-        if (folder.HasOlderReplica) return stored;
-        var isMixed = folder.Claims.Exists(claim => claim.QueryId != plan.QueryId);
-        if (!isMixed && stored.Slot.Tag == plan.Tag) return stored;
-        return stored with { Slot = stored.Slot with { Tag = isMixed ? null : plan.Tag }, Defects = stored.Defects | Defects.ChangedQuery };
-    }
+    /// <summary>Registers this replica's query once no replica runs the registered one.</summary>
+    private ProjectionRegistration ApplyQueryChange(ProjectionRegistration stored, ProjectionFolder folder) =>
+        stored.Slot.Tag == plan.Tag || folder.HasReplicaOf(stored.Slot.Tag)
+            ? stored
+            : stored with { Slot = stored.Slot with { Tag = plan.Tag }, Defects = stored.Defects | Defects.ChangedQuery };
 
     /// <summary>Carries out an operator's order once all clusters have it and all workers have stopped.</summary>
     /// <remarks>

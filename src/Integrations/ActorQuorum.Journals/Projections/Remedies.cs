@@ -45,7 +45,7 @@ internal readonly record struct Remedies(string Name, string KeyPrefix)
         + $"If it was renamed or is no longer used, run `{Command} --remove`.";
 
     private string ChangedQuery =>
-        $"Its query has changed, so the earlier events in its read model are those of the former query. After the deploy: {StopAndDecide}.";
+        $"Its query has changed, so its read model lacks the events that it passed under another query. After the deploy: {StopAndDecide}.";
 
     private string MissedErasedEvents =>
         "Events were erased before it had handled them, so its read model may keep data of an erased persistence ID. "

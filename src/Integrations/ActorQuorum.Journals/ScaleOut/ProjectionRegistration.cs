@@ -297,19 +297,24 @@ internal sealed record ProjectionRegistration(JournalPart Part, string Name, Pro
 
         // A value from an older release lacks the following fields.
         if (!reader.IsAtEnd) registration = registration with { OffsetsIn = reader.Number(), RetainedErasures = reader.Number() };
-        if (!reader.IsAtEnd) registration = registration with { Defects = (Defects)reader.Number() };
         var erased = new ErasedInFlightEvent[reader.IsAtEnd ? 0 : reader.Count()];
         for (var i = 0; i < erased.Length; i++) erased[i] = new(reader.Number(), reader.Number());
-        return registration with { Skipped = skipped, ErasedInBatches = erased };
+        var defects = (Defects)(-skipped.FirstOrDefault(offset => offset < 0));
+        return registration with { Skipped = Array.FindAll(skipped, offset => offset >= 0), Defects = defects, ErasedInBatches = erased };
     }
 
     private byte[] Encode()
     {
         var writer = Slot.WriteTo(new()).Number((int)Halt).Text(Problem).Number(IsIdle ? 1 : 0);
         writer.Number(Order).Number(OrderedIn).Text(Target?.ToString() ?? "");
-        writer.Number(AcceptedLosses).Number(Origin.RaftId).Number(Origin.Erasures).Number(Skipped.Count);
-        foreach (var offset in Skipped) writer.Number(offset);
-        writer.Number(OffsetsIn).Number(RetainedErasures).Number((int)Defects);
+        writer.Number(AcceptedLosses).Number(Origin.RaftId).Number(Origin.Erasures);
+
+        // The defects are stored as a negative skipped offset, because a replica of version 0.12 preserves that list when it rewrites the
+        // registration, whereas it drops the fields that it does not know.
+        var skipped = Defects == Defects.None ? Skipped : [.. Skipped, -(long)Defects];
+        writer.Number(skipped.Count);
+        foreach (var offset in skipped) writer.Number(offset);
+        writer.Number(OffsetsIn).Number(RetainedErasures);
         if (ErasedInBatches.Count > 0) writer.Number(ErasedInBatches.Count);
         foreach (var (lease, offset) in ErasedInBatches) writer.Number(lease).Number(offset);
         return writer.Written.ToArray();

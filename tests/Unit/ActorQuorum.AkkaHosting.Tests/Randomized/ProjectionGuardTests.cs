@@ -92,21 +92,24 @@ public sealed class ProjectionGuardTests : ProjectionFixture
         Cluster.Run(program => program.Store.RangeAsync(range)).Entries.Count(claim => claim.Lease == lease).ShouldBe(claims);
     });
 
-    [Fact]
-    public void A_changed_query_takes_no_slices_from_an_older_replica() => Run(() =>
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_changed_query_waits_until_no_replica_runs_the_former_one(bool isOfVersion012) => Run(() =>
     {
         const string Folder = "akka-projections/view/";
         Start(AppendAsync, tag: "red");
         Cluster.Stop(Host);
         Cluster.RunFor(TimeSpan.FromSeconds(5));
+        var claim = isOfVersion012 ? "0-1023\n" : $"0-1023 query={ProjectionPlan.GetQueryId("red")}\n";
         Cluster.Run(program => program.Store.CommitAsync(
-            new StoreTransaction().Put($"{Folder}processes/older", "1").Put($"{Folder}running/older", "0-1023\n")));
+            new StoreTransaction().Put($"{Folder}processes/older", "1").Put($"{Folder}running/older", claim)));
         Write(Record("a", 1, count: 1));
 
         Start(AppendAsync);
 
         Cluster.Run(program => program.Store.RangeAsync(StoreRange.StartingWith($"{Folder}processes/"))).Count.ShouldBe(1);
-        ShouldBe(HealthStatus.Degraded, "older ActorQuorum version");
+        ShouldBe(HealthStatus.Degraded, "the former query");
         Cluster.Run(program => program.Store.CommitAsync(
             new StoreTransaction().Delete($"{Folder}processes/older").Delete($"{Folder}running/older")));
         Cluster.RunUntil(() => Batches.Count > 0, "the new replica works");
