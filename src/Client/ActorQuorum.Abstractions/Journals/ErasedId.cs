@@ -29,7 +29,8 @@ public sealed record ErasedId
 
     /// <summary>
     /// The projections that had not handled all events of the persistence ID, because they were not running or did not catch up within
-    /// 15 seconds. They never receive those events, so remove the ID's data from their read models yourself.
+    /// 15 seconds, or within one second in a batch of this process. They receive only the events that they had already read, possibly
+    /// after the erasure has returned. Remove the ID's data from their read models yourself, once they have caught up.
     /// </summary>
     public IReadOnlyList<string> OvertakenProjections { get; internal init; } = [];
 
@@ -40,5 +41,5 @@ public sealed record ErasedId
         + FormattableString.Invariant($"from before {ErasedAt.UtcDateTime.AddSeconds(1):yyyy-MM-dd HH:mm:ss} UTC ")
         + "can still contain the persistence ID. Delete them, or erase the ID again after a restore."
         + string.Concat(OvertakenProjections.Select(name =>
-            $" The projection '{name}' has missed erased events, so remove the ID's data from its read model."));
+            $" The projection '{name}' had not handled all erased events, so remove the ID's data from its read model."));
 }

@@ -151,7 +151,7 @@ public sealed class JournalAdmin
             && (_foreignSnapshots != LocalSnapshots || Directory.Exists(_system.Settings.Config.GetString($"{LocalSnapshots}.dir")));
         var erased = await AddErrorContextAsync(RunAsync(), "erase", persistenceId).ConfigureAwait(false);
         foreach (var name in erased.OvertakenProjections)
-            _system.Log.Warning("The projection {0} has missed events of an erased persistence ID. See `aq journal projections`.", name);
+            _system.Log.Warning("The projection {0} had not handled all events of an erased ID. See `aq journal projections`.", name);
         return erased;
 
         async Task<ErasedId> RunAsync()

@@ -80,8 +80,13 @@ internal sealed class ErasureBarrier(JournalRouter router, string persistenceId)
             var holder = batches.FirstOrDefault(batch => batch.Contains(persistenceId, last));
 
             // A running batch that already holds the event can still handle it. Leave a marker, which becomes a defect only if that batch
-            // fails.
-            if (holder is not null && await holder.TryMarkErasedAsync(part, persistenceId, last, stop).AnyContext()) continue;
+            // fails. A caller outside a handler is still told, because the batch can write the ID's data after the erasure has returned.
+            if (holder is not null && await holder.TryMarkErasedAsync(part, persistenceId, last, stop).AnyContext())
+            {
+                if (_callingBatch is null) Overtaken.Add(stored.Name);
+                continue;
+            }
+
             if (!(await ProjectionProgress.ReadAsync(router, stored, stop).AnyContext()).Slot.Needs(_id, last)) continue;
             Overtaken.Add(stored.Name);
             await ProjectionRegistration.ChangeAsync(

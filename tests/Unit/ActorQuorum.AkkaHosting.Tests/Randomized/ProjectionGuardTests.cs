@@ -62,7 +62,7 @@ public sealed class ProjectionGuardTests : ProjectionFixture
         Write(Record("a", 1, count: 1));
         Start(batch => Task.Delay(TimeSpan.FromSeconds(60), batch.Services.GetRequiredService<TimeProvider>(), batch.CancellationToken));
         Host.Run(program => new JournalAdmin(program.Services.GetRequiredService<ActorSystem>()).EraseAsync("a"))
-            .OvertakenProjections.ShouldBeEmpty();
+            .OvertakenProjections.ShouldBe([Name]);
 
         if (replica == "finishes") Cluster.RunFor(TimeSpan.FromSeconds(60));
         if (replica == "is stopped") Cluster.Stop(Host);
