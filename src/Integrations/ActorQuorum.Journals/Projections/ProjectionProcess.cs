@@ -72,6 +72,20 @@ internal sealed class ProjectionProcess
         _rollbackGuard.Start();
         _rollbackGuard.WarnOfEarlierSkip(folder);
         if (folder.HasReplicaOfOtherThan(_plan.Tag)) await WaitForFormerQueryAsync(folder, stop).AnyContext();
+        while (!stop.IsCancellationRequested)
+        {
+            await TakePartAsync(folder, stop, abort).AnyContext();
+            await WaitForFormerQueryAsync(folder, stop).AnyContext();
+        }
+    }
+
+    /// <summary>
+    /// Keeps this process's key and runs its share of the workers. Returns early if a replica with the registered query has appeared while
+    /// this process has another one, which happens when both start at the same time.
+    /// </summary>
+    private async Task TakePartAsync(ProjectionFolder folder, CancellationToken stop, CancellationToken abort)
+    {
+        using var leave = CancellationTokenSource.CreateLinkedTokenSource(stop);
         var count = _workerCount.ToString(CultureInfo.InvariantCulture);
         await new LeasedKey(_plan.Store, folder.ProcessPrefix + _id, count, _timeToLive, Scheduler.Time)
         {
@@ -83,9 +97,9 @@ internal sealed class ProjectionProcess
             WorkAsync = async (lease, lost) =>
             {
                 using var aborted = CancellationTokenSource.CreateLinkedTokenSource(lost, abort);
-                await WorkAsync(folder, lease, stop, aborted.Token).AnyContext();
+                await WorkAsync(folder, lease, leave, aborted.Token).AnyContext();
             },
-        }.KeepAsync(stop).AnyContext();
+        }.KeepAsync(leave.Token).AnyContext();
     }
 
     /// <summary>
@@ -117,14 +131,16 @@ internal sealed class ProjectionProcess
         }
     }
 
-    private async Task WorkAsync(ProjectionFolder folder, long lease, CancellationToken stop, CancellationToken lost)
+    private async Task WorkAsync(ProjectionFolder folder, long lease, CancellationTokenSource leave, CancellationToken lost)
     {
+        var stop = leave.Token;
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(stop, lost);
         using var ticks = Scheduler.Time.CreateTimer(_ => _changed.Set(), null, s_period, s_period);
         var following = FollowAsync(folder, ended.Token);
         while (!ended.IsCancellationRequested)
         {
             await TryAsync(() => ReconcileAsync(folder, lease, ended.Token, lost)).AnyContext();
+            if (Status.WaitsForFormerQuery) await leave.SignalAsync().AnyContext();
             await _changed.WaitAsync(ended.Token).AnyContext(ConfigureAwaitOptions.SuppressThrowing);
         }
 

@@ -50,6 +50,22 @@ public sealed class SearchTests(ITestOutputHelper output)
         "ann holds the lock 'stock', and waits for the lock 'prices'\nbob holds the lock 'prices', and waits for the lock 'stock'");
 
     [Fact]
+    public void The_report_shows_a_contended_lock_without_its_watch() => Fail((cluster, faults) =>
+    {
+        foreach (var name in new[] { "ann", "bob" })
+        {
+            cluster.StartProgram(name, async program =>
+            {
+                await using var held = await program.Locks.AcquireAsync("stock");
+                await Task.Delay(TimeSpan.FromSeconds(1), program.Time);
+            });
+        }
+
+        faults.Run();
+        throw new InvalidOperationException("show the report");
+    }, Quick).Message.ShouldNotContain("stock/");
+
+    [Fact]
     public void A_cancellation_names_its_line() => Fail(Alone(async program =>
     {
         using var timeout = new CancellationTokenSource(TimeSpan.FromSeconds(1), program.Time);

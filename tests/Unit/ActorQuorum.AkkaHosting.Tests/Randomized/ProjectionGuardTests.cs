@@ -115,6 +115,25 @@ public sealed class ProjectionGuardTests : ProjectionFixture
         Cluster.RunUntil(() => Batches.Count > 0, "the new replica works");
     });
 
+    [Fact]
+    public void A_running_replica_leaves_when_another_query_is_registered_and_running() => Run(() =>
+    {
+        const string Folder = "akka-projections/view/";
+        Start(AppendAsync);
+
+        Cluster.Run(program => program.Store.CommitAsync(new StoreTransaction()
+            .Put($"{Folder}processes/other", "1").Put($"{Folder}running/other", $" query={ProjectionPlan.GetQueryId("red")}\n")));
+        Operate(async admin =>
+        {
+            var stored = (await admin.ReadAsync(Name, default))[0];
+            await stored.TryReplaceAsync(stored with { Slot = stored.Slot with { Tag = "red" } }, default);
+        });
+        Cluster.RunFor(TimeSpan.FromSeconds(5));
+
+        Cluster.Run(program => program.Store.RangeAsync(StoreRange.StartingWith($"{Folder}processes/"))).Count.ShouldBe(1);
+        ShouldBe(HealthStatus.Degraded, "the former query");
+    });
+
     [Theory]
     [InlineData(true)]
     [InlineData(false)]

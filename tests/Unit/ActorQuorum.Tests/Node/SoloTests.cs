@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Net.Sockets;
+using ActorQuorum.Etcd;
 using ActorQuorum.Platform.Metrics;
 
 namespace ActorQuorum.Tests.Node;
