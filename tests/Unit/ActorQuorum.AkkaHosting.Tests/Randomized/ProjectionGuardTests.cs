@@ -208,7 +208,7 @@ public sealed class ProjectionGuardTests : ProjectionFixture
     [InlineData("restore", "new known")]
     [InlineData("older erasure", "new")]
     [InlineData("older erasure", "new known")]
-    public void After_unknown_ids_have_vanished_any_import_stops_a_projection_before_it_can_repeat_events(string loss, string ids) => Run(() =>
+    public void After_unknown_ids_have_vanished_any_import_stops_a_projection(string loss, string ids) => Run(() =>
     {
         Write(Record("known", 1, count: 1));
         Write(Record("erased", 1, count: 1));

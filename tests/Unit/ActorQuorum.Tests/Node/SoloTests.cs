@@ -44,7 +44,7 @@ public sealed class SoloTests
         await using var cluster = await DiskCluster.StartAsync(3);
         var leader = await cluster.LeaderAsync();
         var node = cluster.Nodes.First(other => other != leader);
-        await leader.RemoveMemberAsync(node.Status.Self.Id).InTime();
+        await leader.DetachAsync([node.Status.Self.Id]).InTime();
         await Eventually.ShouldBeAsync(() => node.View.SeemsRemoved, "the node knows of its removal");
 
         await node.SoloAsync().InTime();
