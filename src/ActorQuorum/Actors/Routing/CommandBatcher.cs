@@ -34,6 +34,9 @@ internal sealed class CommandBatcher(ActorHost host, Replica replica, PendingReq
     /// </summary>
     public const int OverlapCommands = 24;
 
+    /// <summary>A <see cref="BlockedLockJoin"/> waits for another command until the first clock tick after this time.</summary>
+    public static readonly TimeSpan MaxJoinDelay = TimeSpan.FromMilliseconds(10);
+
     private readonly int _maxBatchBytes = Math.Min(PutBatch.MaxBytes, replica.Options.Limits.RequestSizeBytes);
     private readonly int _maxBatchPuts = Math.Min(PutBatch.MaxPuts, replica.Options.Limits.BatchPuts);
     private readonly GroupCommitGate _inFlight = new();
@@ -118,11 +121,24 @@ internal sealed class CommandBatcher(ActorHost host, Replica replica, PendingReq
         // The ProcessorGate batches processor commands itself.
         if (_commands[^1].Processor is not null) return false;
 
+        if (_batchEndId == 0 && AreAllBlockedJoins()) return true;
+
         // Do not wait if the quorum is a long network round trip away, or if no batch is in flight to wait for.
         if (host.IsQuorumFar || !_inFlight.TryAwait(host.Now)) return false;
         if (_hasOverlapped || _commands.Count < OverlapCommands) return true;
         _hasOverlapped = true;
         return false;
+    }
+
+    private bool AreAllBlockedJoins()
+    {
+        var waited = host.Now - (_commands[0].Deadline - _commands[0].Timeout);
+        if (waited >= MaxJoinDelay || _commands.Count >= OverlapCommands) return false;
+
+        // Start with the newest command, which is the one that ends the wait.
+        for (var i = _commands.Count - 1; i >= 0; i--)
+            if (!BlockedLockJoin.Matches(_commands[i].Payload, replica.View.State.View.Index)) return false;
+        return true;
     }
 
     private void AddPut(Request put)

@@ -24,6 +24,9 @@ internal sealed class LockAcquirer(QuorumStore store, LockQueue queue, QuorumLoc
     /// <summary>An attempt with an unknown outcome is retried within this time, even if the caller's own timeout is shorter.</summary>
     private static readonly TimeSpan s_minRetryWindow = TimeSpan.FromSeconds(5);
 
+    /// <summary>A caller that waits at least this long does not notice if the leader delays its join by one clock tick.</summary>
+    private static readonly TimeSpan s_minPatientWait = TimeSpan.FromSeconds(1);
+
     private readonly NonBlockingLockJoin _nonBlockingJoin = new(store, queue);
     private readonly ByteString _holder = ByteString.CopyFromUtf8(options.CliOverrides?.Value ?? options.Holder);
     private long _lastNumber;
@@ -144,11 +147,12 @@ internal sealed class LockAcquirer(QuorumStore store, LockQueue queue, QuorumLoc
     private async Task<JoinedWaiter?> JoinAsync(
         LockSession session, ByteString name, ByteString key, LockSharing sharing, TimeSpan wait, CancellationToken cancellationToken)
     {
+        var isPatient = wait == Timeout.InfiniteTimeSpan || wait >= s_minPatientWait;
         try
         {
             return wait == TimeSpan.Zero
                 ? await _nonBlockingJoin.TryAsync(name, key, session.Lease.Id, _holder, sharing, cancellationToken).AnyContext()
-                : await queue.JoinAsync(name, key, session.Lease.Id, _holder, sharing, cancellationToken).AnyContext();
+                : await queue.JoinAsync(name, key, session.Lease.Id, _holder, sharing, isPatient, cancellationToken).AnyContext();
         }
         catch (QuorumException e) when (e.Error == QuorumError.Refused && e.Code == ErrorCode.NoSuchLease)
         {

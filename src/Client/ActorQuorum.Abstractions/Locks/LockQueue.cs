@@ -28,9 +28,10 @@ internal sealed class LockQueue(QuorumStore store) : IDisposable
     /// Adds a waiter, or returns the existing waiter with this key. If the call is cancelled, the waiter may still be added.
     /// </summary>
     public async Task<JoinedWaiter> JoinAsync(
-        ByteString name, ByteString key, long lease, ByteString value, LockSharing sharing, CancellationToken cancellationToken)
+        ByteString name, ByteString key, long lease, ByteString value, LockSharing sharing, bool isPatient,
+        CancellationToken cancellationToken)
     {
-        var request = LockWaiter.Join(name, key, lease, value);
+        var request = LockWaiter.Join(name, key, lease, value, isPatient && sharing == LockSharing.Exclusive);
 
         // The first attempt has created the key if its response was dropped, so the second attempt only finds that key.
         var (response, revision) = await TryCommitAsync(request, cancellationToken).AnyContext()

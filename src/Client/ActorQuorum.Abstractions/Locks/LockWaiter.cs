@@ -36,10 +36,14 @@ internal sealed record LockWaiter(ByteString Name, ByteString Key, long CreateRe
     public static KeyInterval AllKeys(ByteString name) => new(Concat(name, Separator), Concat(name, Separator + 1));
 
     /// <summary>Builds a transaction that adds a waiter and reads its position in the queue. An existing key is left unchanged.</summary>
-    public static TxnRequest Join(ByteString name, ByteString key, long lease, ByteString value) => new()
+    /// <remarks>
+    /// If <paramref name="isPatient"/> is true, the caller wants an exclusive lock and will wait long for it, so the leader may delay the
+    /// transaction while the lock is taken. The serializable flag carries that hint, because it has no other effect in a write.
+    /// </remarks>
+    public static TxnRequest Join(ByteString name, ByteString key, long lease, ByteString value, bool isPatient) => new()
     {
         Compare = { CreatedAt(key, 0) },
-        Success = { Put(key, lease, value), new RequestOp { RequestRange = NewestKeys(name) } },
+        Success = { Put(key, lease, value), new RequestOp { RequestRange = NewestKeys(name, isSerializable: isPatient) } },
         Failure = { new RequestOp { RequestRange = new() { Key = key } } },
     };
 
@@ -116,10 +120,11 @@ internal sealed record LockWaiter(ByteString Name, ByteString Key, long CreateRe
 
     private static byte[] Concat(ByteString name, byte separator) => [.. name.Span, separator];
 
-    private static RangeRequest NewestKeys(ByteString name)
+    private static RangeRequest NewestKeys(ByteString name, bool isSerializable = false)
     {
         var request = Select(name, RangeRequest.Types.SortOrder.Descend, QueuePosition.MaxKeys);
         request.KeysOnly = true;
+        request.Serializable = isSerializable;
         return request;
     }
 

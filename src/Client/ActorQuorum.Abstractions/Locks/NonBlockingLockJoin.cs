@@ -40,7 +40,7 @@ internal sealed class NonBlockingLockJoin(QuorumStore store, LockQueue queue)
             if (sharing == LockSharing.Exclusive) return null;
         }
 
-        return await queue.JoinAsync(name, key, lease, value, sharing, cancellationToken).AnyContext();
+        return await queue.JoinAsync(name, key, lease, value, sharing, isPatient: false, cancellationToken).AnyContext();
     }
 
     private async Task<(int Slots, long Revision)> CountFreeSlotsAsync(ByteString name, LockSharing sharing, CancellationToken token)

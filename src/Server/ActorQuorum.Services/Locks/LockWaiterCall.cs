@@ -34,7 +34,8 @@ internal sealed class LockWaiterCall(QuorumStore store, ClientCall call, Cancell
     public async Task<JoinedWaiter> JoinAsync(ByteString name, long lease, ByteString value, CancellationToken cancellationToken)
     {
         using var queue = new LockQueue(store);
-        return await queue.JoinAsync(name, LockWaiter.CreateKey(name, lease), lease, value, LockSharing.Exclusive, cancellationToken);
+        var key = LockWaiter.CreateKey(name, lease);
+        return await queue.JoinAsync(name, key, lease, value, LockSharing.Exclusive, isPatient: false, cancellationToken);
     }
 
     /// <summary>

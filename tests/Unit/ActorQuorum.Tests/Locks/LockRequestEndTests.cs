@@ -143,14 +143,14 @@ public sealed class LockRequestEndTests : SimulatedLockTests
         var lease = await Store.Leases.GrantAsync(TimeSpan.FromSeconds(10));
         var key = LockWaiter.CreateKey(election, lease);
         if (hasData) await Store.PutAsync($"{Name}/data", "");
-        var first = await queue.JoinAsync(election, key, lease, ByteString.Empty, LockSharing.Exclusive, default);
+        var first = await queue.JoinAsync(election, key, lease, ByteString.Empty, LockSharing.Exclusive, isPatient: false, default);
         var value = hasValue ? election : ByteString.Empty;
-        var again = await queue.JoinAsync(election, key, lease, value, LockSharing.Exclusive, default);
+        var again = await queue.JoinAsync(election, key, lease, value, LockSharing.Exclusive, isPatient: false, default);
         (again.Waiter, again.HasOtherValue, again.Position).ShouldBe((first.Waiter, hasValue, null));
         (await queue.WaitAsync(again, default)).ShouldNotBeNull();
 
         await Store.DeleteAsync(key.Memory);
-        await queue.JoinAsync(election, key, lease, value, LockSharing.Exclusive, default);
+        await queue.JoinAsync(election, key, lease, value, LockSharing.Exclusive, isPatient: false, default);
         (await queue.WaitAsync(again, default)).ShouldBeNull();
     });
 

@@ -3,12 +3,15 @@ using ActorQuorum.Actors.Shared;
 using ActorQuorum.Commands;
 using ActorQuorum.Core.Raft.Members;
 using ActorQuorum.Core.Raft.Messages;
+using ActorQuorum.Locks;
 using ActorQuorum.Platform;
 using ActorQuorum.Remoting;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Requests;
+using ActorQuorum.StateMachine.Leases;
 using ActorQuorum.StateMachine.Operations;
 using ActorQuorum.TestKit.Cluster;
+using Google.Protobuf;
 
 namespace ActorQuorum.Tests.Actors.Routing;
 
@@ -59,6 +62,36 @@ public sealed class GroupCommitGateTests
         Put("c");
 
         _node.TakeProposals().Length.ShouldBe(2);
+    }
+
+    [Theory]
+    [InlineData("release")]
+    [InlineData("tick")]
+    public void A_join_behind_a_holder_waits_for_the_next_command_or_a_tick(string next)
+    {
+        LeadWithKey("lock/7");
+
+        Join(isPatient: true);
+        _node.TakeProposals().ShouldBeEmpty();
+        if (next == "release") Ask(StringCommands.Delete("lock/7"));
+        else _node.Advance(CommandBatcher.MaxJoinDelay);
+
+        _node.TakeProposals().Select(propose => GetKind(propose.Payload))
+            .ShouldBe(next == "release" ? [CommandKind.Txn, CommandKind.DeleteRange] : [CommandKind.Txn]);
+    }
+
+    [Theory]
+    [InlineData("other/7", true)]
+    [InlineData("lock/data", true)]
+    [InlineData("lock/a/7", true)]
+    [InlineData("lock/7", false)]
+    public void A_join_leaves_at_once_if_the_lock_is_free_or_its_caller_has_little_time(string key, bool isPatient)
+    {
+        LeadWithKey(key);
+
+        Join(isPatient);
+
+        _node.TakeProposals().ShouldHaveSingleItem();
     }
 
     [Fact]
@@ -212,6 +245,21 @@ public sealed class GroupCommitGateTests
     {
         _node.Turn(NodeFixture.Self);
         _node.TakeProposals();
+    }
+
+    private void LeadWithKey(string key)
+    {
+        _node.Node.Store.Apply(++_index, LeaseRequests.Grant(7, 60));
+        _node.Node.Store.Apply(++_index, StringCommands.Put(key, "", lease: 7));
+        _node.Apply(_index);
+        Lead();
+    }
+
+    private void Join(bool isPatient)
+    {
+        var name = ByteString.CopyFromUtf8("lock");
+        var join = LockWaiter.Join(name, LockWaiter.CreateKey(name, 7, "-1"), 7, ByteString.Empty, isPatient);
+        Ask(Command.Encode(CommandKind.Txn, join.ToByteArray()));
     }
 
     private (Forward Batch, RecordedReply[] Replies) ForwardBatch()
