@@ -7,6 +7,7 @@ using ActorQuorum.Core.Raft;
 using ActorQuorum.Core.Raft.Messages;
 using ActorQuorum.Remoting;
 using ActorQuorum.Remoting.Messages;
+using ActorQuorum.Remoting.Sockets;
 using ActorQuorum.Replicas;
 using ActorQuorum.Requests;
 using Akka.Actor;

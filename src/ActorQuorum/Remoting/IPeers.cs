@@ -91,9 +91,6 @@ internal sealed record FromForeignNode(MessageHeader Header, RaftMessage Message
     public int SizeBytes { get; init; }
 }
 
-/// <summary>A caller whose certificate is not for a member's host has announced the members of its own cluster.</summary>
-internal sealed record RejectedCaller(string Host, MembershipAnnouncement Announcement);
-
 /// <summary>The connection to a member was lost, so messages that have no response yet may not have arrived.</summary>
 internal sealed record PeerLost(MemberId Peer);
 

@@ -6,6 +6,7 @@ using ActorQuorum.DataDirectories;
 using ActorQuorum.DataDirectories.Live;
 using ActorQuorum.Platform.Files;
 using ActorQuorum.Remoting;
+using ActorQuorum.Remoting.Sockets;
 using ActorQuorum.Replicas;
 
 namespace ActorQuorum.Actors.Election;

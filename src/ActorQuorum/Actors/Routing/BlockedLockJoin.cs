@@ -1,7 +1,7 @@
 using ActorQuorum.Commands;
 using ActorQuorum.Locks;
-using ActorQuorum.StateMachine.Lsm;
 using ActorQuorum.StateMachine.Operations;
+using ActorQuorum.StateMachine.Views;
 using Google.Protobuf;
 
 namespace ActorQuorum.Actors.Routing;
@@ -17,7 +17,7 @@ namespace ActorQuorum.Actors.Routing;
 internal static class BlockedLockJoin
 {
     /// <summary>Whether a command is a join that <see cref="LockWaiter.Join"/> has marked as patient, and another waiter exists.</summary>
-    public static bool Matches(ReadOnlyMemory<byte> command, in KeyIndexRoot index)
+    public static bool Matches(ReadOnlyMemory<byte> command, KeyValueView view)
     {
         if (command.Span is not [_, (byte)CommandKind.Txn, ..] || !Command.TryDecode(command, out _, out var request)) return false;
         var operations = new TxnBody(request).Success.GetEnumerator();
@@ -28,7 +28,7 @@ internal static class BlockedLockJoin
 
         // Only the memtable is read, so that this never waits for the disk. The keys of a contended lock are recent, so they are there.
         var name = UnsafeByteOperations.UnsafeWrap(put.Key[..Math.Max(0, put.Key.Span.LastIndexOf((byte)'/'))]);
-        using var keys = new LiveKeys(index, LockQueueScanner.GetKeys(name), IKeyReader.Newest);
+        using var keys = view.ScanMemtable(LockQueueScanner.GetKeys(name));
         return keys.MoveNext() && LockWaiterKey.Matches(name, keys.Current.Key, keys.Current.Newest.Lease);
     }
 }

@@ -137,7 +137,7 @@ internal sealed class CommandBatcher(ActorHost host, Replica replica, PendingReq
 
         // Start with the newest command, which is the one that ends the wait.
         for (var i = _commands.Count - 1; i >= 0; i--)
-            if (!BlockedLockJoin.Matches(_commands[i].Payload, replica.View.State.View.Index)) return false;
+            if (!BlockedLockJoin.Matches(_commands[i].Payload, replica.View.State.View)) return false;
         return true;
     }
 

@@ -129,6 +129,9 @@ internal sealed class KeyValueView(
         };
     }
 
+    /// <summary>Lists only those keys of a range that are recent enough to be in the memtable, so it never reads the disk.</summary>
+    public LiveKeys ScanMemtable(KeyInterval interval) => new(Index, interval, IKeyReader.Newest);
+
     /// <summary>Whether a command would noticeably delay the commands after it.</summary>
     public bool IsExpensiveWrite(ReadOnlyMemory<byte> command) =>
         Command.TryDecode(command, out var kind, out var request) && kind == CommandKind.Txn

@@ -54,7 +54,8 @@ internal sealed class InterruptedWaits(Random random, QuorumStore store, string 
     }
 
     private Task<JoinedWaiter> JoinAsync(long lease) =>
-        new LockQueue(store).JoinAsync(_name, LockWaiter.CreateKey(_name, lease), lease, ByteString.Empty, LockSharing.Exclusive, default);
+        new LockQueue(store).JoinAsync(
+            _name, LockWaiter.CreateKey(_name, lease), lease, ByteString.Empty, LockSharing.Exclusive, isPatient: false, default);
 
     private async Task WaitAsync(QuorumLocks locks)
     {

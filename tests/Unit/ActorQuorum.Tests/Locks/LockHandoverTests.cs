@@ -208,7 +208,8 @@ public sealed class LockHandoverTests : SimulatedLockTests
         Gateway.AfterAsync = async (command, _) =>
         {
             if (command != CommandKind.Txn || joinedAt is not null) return;
-            joinedAt = (await Store.RangeAsync(StoreRange.StartingWith($"{Name}/"))).Entries.Single().CreateRevision;
+            var queue = await Store.RangeAsync(StoreRange.StartingWith($"{Name}/"), cancellationToken: CancellationToken.None);
+            joinedAt = queue.Entries.Single().CreateRevision;
             throw new QuorumException(QuorumError.OutcomeUnknown, $"n1: {EtcdErrors.TookEffect} in an earlier attempt");
         };
 

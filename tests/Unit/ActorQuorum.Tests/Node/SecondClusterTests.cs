@@ -5,6 +5,7 @@ using ActorQuorum.DataDirectories.Offline;
 using ActorQuorum.Platform.LocalFiles;
 using ActorQuorum.Remoting;
 using ActorQuorum.Remoting.Messages;
+using ActorQuorum.Remoting.Sockets;
 using Akka.Actor;
 
 namespace ActorQuorum.Tests.Node;

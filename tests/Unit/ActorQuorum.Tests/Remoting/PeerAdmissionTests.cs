@@ -4,6 +4,7 @@ using System.Security.Cryptography.X509Certificates;
 using ActorQuorum.Platform.Certificates;
 using ActorQuorum.Remoting;
 using ActorQuorum.Remoting.Messages;
+using ActorQuorum.Remoting.Sockets;
 using ActorQuorum.Tests.ActorSystems;
 using ActorQuorum.Tests.Platform;
 

@@ -259,7 +259,7 @@ public sealed class GroupCommitGateTests
     {
         var name = ByteString.CopyFromUtf8("lock");
         var join = LockWaiter.Join(name, LockWaiter.CreateKey(name, 7, "-1"), 7, ByteString.Empty, isPatient);
-        Ask(Command.Encode(CommandKind.Txn, join.ToByteArray()));
+        Ask(Command.Encode(CommandKind.Txn, join));
     }
 
     private (Forward Batch, RecordedReply[] Replies) ForwardBatch()
