@@ -75,8 +75,11 @@ internal sealed class ProjectionStatus(ProjectionPlan plan, ProjectionWorkerPool
     /// problems of other processes.
     /// </summary>
     public ProjectionProblem? Problem =>
-        Combine(Halt, OtherStoreProblem, Defect, PendingOrderProblem, Halt is null ? OwnProblem : null, Failure) ?? StaleStateProblem
-            ?? OtherProcessProblem;
+        Combine(Halt, OtherStoreProblem, Defect, PendingOrderProblem, Halt is null ? OwnProblem : null, Failure, CauseOfLag)
+            ?? StaleStateProblem ?? OtherProcessProblem;
+
+    /// <summary>A cluster that does not respond makes the lag grow, and the operator needs to know that cause.</summary>
+    private ProjectionProblem? CauseOfLag => IsLate && Halt is null ? StaleStateProblem : null;
 
     private IEnumerable<ProjectionRegistration> Registrations =>
         Registrars.Select(registrar => registrar.Latest).OfType<ProjectionRegistration>();
