@@ -44,8 +44,10 @@ internal static class GateUnitTests
         from row in method.GetCustomAttributes<DataAttribute>().SelectMany(data => data.GetData(method)).DefaultIfEmpty([])
         select row.Concat(method.GetParameters().Skip(row.Length).Select(parameter => parameter.DefaultValue)).ToArray();
 
-    private static SeededRun Create(MethodInfo method, object?[] row, string replay) =>
-        new(Kind, $"{method.DeclaringType!.Name}.{method.Name}({string.Join(", ", row)})", method.Name, replay, () => Invoke(method, row));
+    // A name must fit on one line, because mutation testing sends it to a worker process as a line of input.
+    private static SeededRun Create(MethodInfo method, object?[] row, string replay) => new(
+        Kind, $"{method.DeclaringType!.Name}.{method.Name}({string.Join(", ", row).ReplaceLineEndings("\\n")})", method.Name, replay,
+        () => Invoke(method, row));
 
     private static void Invoke(MethodInfo method, object?[] row)
     {

@@ -139,7 +139,9 @@ internal sealed class Application(SimulatedCluster cluster, string name)
             if (MustStayReady)
             {
                 var probe = await program.Services.GetRequiredService<HealthCheckService>().CheckHealthAsync(stop);
-                probe.Entries.Values.Where(entry => entry.Status == HealthStatus.Unhealthy).Select(entry => entry.Description)
+
+                // A probe that outlasts the ordinary event can fail because of the next episode's fault.
+                probe.Entries.Values.Where(entry => MustStayReady && entry.Status == HealthStatus.Unhealthy).Select(entry => entry.Description)
                     .ShouldBeEmpty($"{program.Name} must stay ready under ordinary events");
             }
 
