@@ -141,8 +141,8 @@ internal sealed class Application(SimulatedCluster cluster, string name)
                 var probe = await program.Services.GetRequiredService<HealthCheckService>().CheckHealthAsync(stop);
 
                 // A probe that outlasts the ordinary event can fail because of the next episode's fault.
-                probe.Entries.Values.Where(entry => MustStayReady && entry.Status == HealthStatus.Unhealthy).Select(entry => entry.Description)
-                    .ShouldBeEmpty($"{program.Name} must stay ready under ordinary events");
+                probe.Entries.Values.Where(entry => MustStayReady && entry.Status == HealthStatus.Unhealthy)
+                    .Select(entry => entry.Description).ShouldBeEmpty($"{program.Name} must stay ready under ordinary events");
             }
 
             var due = cluster.Now - s_statedLag;
