@@ -121,6 +121,7 @@ internal sealed class CommandBatcher(ActorHost host, Replica replica, PendingReq
         // The ProcessorGate batches processor commands itself.
         if (_commands[^1].Processor is not null) return false;
 
+        // With no batch in flight, the applied state shows whether a lock is taken.
         if (_batchEndId == 0 && AreAllBlockedJoins()) return true;
 
         // Do not wait if the quorum is a long network round trip away, or if no batch is in flight to wait for.

@@ -3,7 +3,7 @@ using Google.Protobuf;
 
 namespace ActorQuorum.Locks;
 
-/// <summary>What a waiter knows about the earlier waiters that block it, as of one revision. See <see cref="LockQueue"/>.</summary>
+/// <summary>The earlier waiters that block a waiter, as read at one revision. See <see cref="LockQueue"/>.</summary>
 /// <param name="Revision">The revision at which the queue was read.</param>
 /// <param name="Blockers">
 /// The keys of all blocking waiters if <paramref name="IsComplete"/> is true. Otherwise one key, after whose deletion the waiter reads its

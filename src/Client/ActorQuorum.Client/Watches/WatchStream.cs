@@ -36,7 +36,7 @@ internal sealed class WatchStream(Session session, WatchBuffers buffers, WatchKi
 
     private readonly HashSet<SharedWatch> _watches = [];
 
-    /// <summary>The leader that this stream tried first. If the stream has failed there, it does not move back.</summary>
+    /// <summary>The leader that a stream for locks tries first. If the stream fails there, it does not move back.</summary>
     private readonly Endpoint? _leaderAtStart = session.Leader;
 
     // The following fields describe the current connection.
