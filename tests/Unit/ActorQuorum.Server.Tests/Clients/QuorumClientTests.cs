@@ -1,3 +1,5 @@
+using System.Net;
+using System.Net.Sockets;
 using ActorQuorum.Client;
 using ActorQuorum.Locks;
 using ActorQuorum.Stores;
@@ -131,9 +133,11 @@ public sealed class QuorumClientTests : IAsyncLifetime, IAsyncDisposable
     [Fact]
     public async Task An_unreachable_cluster_and_invalid_endpoints_are_errors()
     {
-        foreach (var server in _servers) await server.DisposeAsync();
+        // A bound socket that does not listen rejects connections, and keeps the servers of parallel tests from taking its port.
+        using var closedPort = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
+        closedPort.Bind(new IPEndPoint(IPAddress.Loopback, 0));
         using var client = new QuorumClient(
-            new QuorumClientOptions { Endpoints = [_servers[0].Address], RequestTimeout = TimeSpan.FromMilliseconds(500) });
+            new QuorumClientOptions { Endpoints = [$"{closedPort.LocalEndPoint}"], RequestTimeout = TimeSpan.FromMilliseconds(500) });
         var error = await Should.ThrowAsync<QuorumException>(() => client.Store.PutAsync("a", "1").InTime());
         error.Error.ShouldBe(QuorumError.NoLeader);
         error.Message.ShouldStartWith("cannot connect: 127.0.0.1:");
