@@ -45,6 +45,10 @@ internal sealed class IndexScrubber(ActorHost host, Replica replica, Maintenance
         var corrupt = runs.CorruptFile;
         var remedy = corrupt is null ? null : GetRemedy();
         if (corrupt != _reportedFile || remedy != _reportedRemedy) Log(corrupt, remedy);
+
+        // A merge that had already read the corrupt file can replace it without a repair. Until the next snapshot, a restart would
+        // return to that file.
+        if (corrupt is null && _reportedFile is not null) host.Storage.Tell(FilesReplaced.Instance);
         _reportedFile = corrupt;
         _reportedRemedy = remedy;
         replica.View.NeedsFullSnapshot = corrupt is not null && repairer.HasGivenUp;

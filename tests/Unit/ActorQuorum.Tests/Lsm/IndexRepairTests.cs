@@ -167,6 +167,11 @@ public sealed class IndexRepairTests
         SortedRun? FindMerge() => GetLayers(node).All.OfType<SortedRun>().FirstOrDefault(run => run.PendingInputs > 0);
     }
 
+    /// <summary>With this seed, the merge has already read the damaged block, and replaces the file before a repair starts.</summary>
+    [Fact]
+    public void A_restart_does_not_return_to_a_corrupt_file_that_a_merge_has_replaced() =>
+        Damage_in_an_unfinished_merge_is_repaired(seed: 2395366);
+
     [Theory]
     [Trait("Kind", "search")]
     [MemberData(nameof(Seeds))]
