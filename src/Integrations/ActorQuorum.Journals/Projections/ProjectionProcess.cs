@@ -38,8 +38,8 @@ internal sealed class ProjectionProcess
     /// <summary>Stops the projection if the cluster has returned to older data and lost events that were already handled.</summary>
     private readonly RollbackGuard _rollbackGuard;
 
-    /// <summary>When the current series of attempts to read the coordination keys began, or zero if the last attempt succeeded.</summary>
-    private long _readingSince;
+    /// <summary>When the current series of requests for the coordination keys began, or zero if the last request succeeded.</summary>
+    private long _waitingSince;
 
     public ProjectionProcess(ProjectionPlan plan, int workers, TimeSpan timeToLive)
     {
@@ -91,8 +91,8 @@ internal sealed class ProjectionProcess
         {
             Failed = Status.OnFailed,
 
-            // Give up the lease if keep-alives succeed but reads fail, because the process could neither handle its slices nor report that.
-            CanWork = () => Volatile.Read(ref _readingSince) is var since
+            // Give up the lease if only keep-alives succeed, because the process could neither handle its slices nor report that.
+            CanWork = () => Volatile.Read(ref _waitingSince) is var since
                 && (since == 0 || Scheduler.Time.GetElapsedTime(since) < _timeToLive / 2),
             WorkAsync = async (lease, lost) =>
             {
@@ -144,7 +144,7 @@ internal sealed class ProjectionProcess
             await _changed.WaitAsync(ended.Token).AnyContext(ConfigureAwaitOptions.SuppressThrowing);
         }
 
-        Volatile.Write(ref _readingSince, 0);
+        Volatile.Write(ref _waitingSince, 0);
         var problem = Status.OwnProblem?.StoredText is { } text and not ProjectionStatus.Starting ? text : "";
         await _workerPool.StopAsync().AnyContext();
 
@@ -173,9 +173,7 @@ internal sealed class ProjectionProcess
             await _rollbackGuard.ResolveAsync(folder, stop).AnyContext();
         }
 
-        Interlocked.CompareExchange(ref _readingSince, Scheduler.Time.GetTimestamp(), 0);
-        folder = await folder.ReadAgainAsync(stop).AnyContext();
-        Volatile.Write(ref _readingSince, 0);
+        folder = await TrackAsync(folder.ReadAgainAsync(stop)).AnyContext();
         _rollbackGuard.OnRead(folder);
 
         // The source records the journal and the Raft cluster ID that the offsets belong to, and a different ID stops the projection. The
@@ -187,7 +185,7 @@ internal sealed class ProjectionProcess
         if (_plan.ContinuesAfterRestore && source.RaftId != 0) source = source.MoveTo(folder.RaftId);
         if (source != folder.Source)
         {
-            await folder.TrySetAsync(source, position: null, stop).AnyContext();
+            await TrackAsync(folder.TrySetAsync(source, position: null, stop)).AnyContext();
             return;
         }
 
@@ -208,9 +206,18 @@ internal sealed class ProjectionProcess
         var problem = Status.OwnProblem?.StoredText ?? (free.Count > 0 ? ProjectionStatus.Starting : "");
         var claim = new ProcessClaim(_id, [.. _workerPool.Slices, .. free], problem) { QueryId = _plan.QueryId };
         if (free.Count == 0 && folder.IsClaimCurrent(claim, lease)) return;
-        if (!await folder.TryClaimAsync(claim, lease, stop).AnyContext()) return;
+        if (!await TrackAsync(folder.TryClaimAsync(claim, lease, stop)).AnyContext()) return;
         free.ForEach(
             own => _workerPool.Start(folder.OffsetPrefix, own, lease, read => _rollbackGuard.IsPending || Status.MustRestart(read), lost));
+    }
+
+    /// <summary>Awaits a request for the coordination keys, and records for how long no such request has succeeded.</summary>
+    private async Task<T> TrackAsync<T>(Task<T> request)
+    {
+        Interlocked.CompareExchange(ref _waitingSince, Scheduler.Time.GetTimestamp(), 0);
+        var result = await request.AnyContext();
+        Volatile.Write(ref _waitingSince, 0);
+        return result;
     }
 
     private async Task SignalStartedAsync()
