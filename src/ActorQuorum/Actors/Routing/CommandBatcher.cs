@@ -37,6 +37,12 @@ internal sealed class CommandBatcher(ActorHost host, Replica replica, PendingReq
     /// <summary>A <see cref="BlockedLockJoin"/> waits for another command until the first clock tick after this time.</summary>
     public static readonly TimeSpan MaxJoinDelay = TimeSpan.FromMilliseconds(10);
 
+    /// <summary>
+    /// A <see cref="BlockedLockJoin"/> waits only if another command followed the previous one within this time. If a lock is held for
+    /// longer, the join is better committed during that time, so that the release has a batch to itself.
+    /// </summary>
+    public static readonly TimeSpan QuickHandover = TimeSpan.FromMilliseconds(2);
+
     private readonly int _maxBatchBytes = Math.Min(PutBatch.MaxBytes, replica.Options.Limits.RequestSizeBytes);
     private readonly int _maxBatchPuts = Math.Min(PutBatch.MaxPuts, replica.Options.Limits.BatchPuts);
     private readonly GroupCommitGate _inFlight = new();
@@ -50,9 +56,16 @@ internal sealed class CommandBatcher(ActorHost host, Replica replica, PendingReq
     private long _batchEndId;
     private bool _hasOverlapped;
 
+    /// <summary>When a <see cref="BlockedLockJoin"/> arrived, if it is the most recent command.</summary>
+    private TimeSpan? _blockedJoinAt;
+    private bool _areHandoversQuick;
+
     public void Add(Request command)
     {
-        command.Deadline = host.Now + command.Timeout;
+        var now = host.Now;
+        if (_blockedJoinAt is { } joinedAt) _areHandoversQuick = now - joinedAt < QuickHandover;
+        _blockedJoinAt = null;
+        command.Deadline = now + command.Timeout;
         _commands.Add(command);
         _sizeBytes += command.Payload.Length;
         if (_commands.Count >= replica.Options.Limits.GroupCommitCommands || _sizeBytes >= MaxBytes) Release();
@@ -89,6 +102,8 @@ internal sealed class CommandBatcher(ActorHost host, Replica replica, PendingReq
         _sizeBytes = 0;
     }
 
+    private static TimeSpan GetArrivalTime(Request command) => command.Deadline - command.Timeout;
+
     private void Release()
     {
         // Do not combine puts while the node is at its limit of pending requests. A combined request stays pending until all its callers
@@ -122,7 +137,11 @@ internal sealed class CommandBatcher(ActorHost host, Replica replica, PendingReq
         if (_commands[^1].Processor is not null) return false;
 
         // With no batch in flight, the applied state shows whether a lock is taken.
-        if (_batchEndId == 0 && AreAllBlockedJoins()) return true;
+        if (_batchEndId == 0 && AreAllBlockedJoins())
+        {
+            _blockedJoinAt = GetArrivalTime(_commands[^1]);
+            if (_areHandoversQuick && host.Now - GetArrivalTime(_commands[0]) < MaxJoinDelay) return true;
+        }
 
         // Do not wait if the quorum is a long network round trip away, or if no batch is in flight to wait for.
         if (host.IsQuorumFar || !_inFlight.TryAwait(host.Now)) return false;
@@ -133,8 +152,7 @@ internal sealed class CommandBatcher(ActorHost host, Replica replica, PendingReq
 
     private bool AreAllBlockedJoins()
     {
-        var waited = host.Now - (_commands[0].Deadline - _commands[0].Timeout);
-        if (waited >= MaxJoinDelay || _commands.Count >= OverlapCommands) return false;
+        if (_commands.Count >= OverlapCommands) return false;
 
         // Start with the newest command, which is the one that ends the wait.
         for (var i = _commands.Count - 1; i >= 0; i--)

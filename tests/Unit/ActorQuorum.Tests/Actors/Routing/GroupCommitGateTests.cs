@@ -70,6 +70,7 @@ public sealed class GroupCommitGateTests
     public void A_join_behind_a_holder_waits_for_the_next_command_or_a_tick(string next)
     {
         LeadWithKey("lock/7");
+        HandOverLock(holdTime: TimeSpan.Zero);
 
         Join(isPatient: true);
         _node.TakeProposals().ShouldBeEmpty();
@@ -88,8 +89,21 @@ public sealed class GroupCommitGateTests
     public void A_join_leaves_at_once_if_the_lock_is_free_or_its_caller_has_little_time(string key, bool isPatient)
     {
         LeadWithKey(key);
+        HandOverLock(holdTime: TimeSpan.Zero);
 
         Join(isPatient);
+
+        _node.TakeProposals().ShouldHaveSingleItem();
+    }
+
+    [Theory, AllCombinations]
+    public void A_join_leaves_at_once_unless_the_previous_handover_was_quick(bool isFirstJoin)
+    {
+        LeadWithKey("lock/7");
+        if (!isFirstJoin) HandOverLock(holdTime: TimeSpan.Zero);
+        if (!isFirstJoin) HandOverLock(holdTime: CommandBatcher.QuickHandover);
+
+        Join(isPatient: true);
 
         _node.TakeProposals().ShouldHaveSingleItem();
     }
@@ -251,13 +265,23 @@ public sealed class GroupCommitGateTests
     {
         _node.Node.Store.Apply(++_index, LeaseRequests.Grant(7, 60));
         _node.Node.Store.Apply(++_index, StringCommands.Put(key, "", lease: 7));
+        _node.Node.Store.Apply(++_index, StringCommands.Put("busy/7", "", lease: 7));
         _node.Apply(_index);
         Lead();
     }
 
-    private void Join(bool isPatient)
+    /// <summary>Joins the queue of another lock that is taken, and deletes that waiter's key after some time.</summary>
+    private void HandOverLock(TimeSpan holdTime)
     {
-        var name = ByteString.CopyFromUtf8("lock");
+        Join(isPatient: true, "busy");
+        _node.Advance(holdTime);
+        Ask(StringCommands.Delete("busy/7-1"));
+        while (_node.TakeProposals() is [_, ..] batch) Array.ForEach(batch, Apply);
+    }
+
+    private void Join(bool isPatient, string lockName = "lock")
+    {
+        var name = ByteString.CopyFromUtf8(lockName);
         var join = LockWaiter.Join(name, LockWaiter.CreateKey(name, 7, "-1"), 7, ByteString.Empty, isPatient);
         Ask(Command.Encode(CommandKind.Txn, join));
     }
