@@ -224,8 +224,7 @@ internal sealed class KeyValueStore
     /// </summary>
     public void NotifyPublished()
     {
-        Watches.Published = View.Keys;
-        Watches.NotifyChanges();
+        Watches.NotifyChanges(View.Keys, View.Revision);
         Files.OnPublished();
     }
 

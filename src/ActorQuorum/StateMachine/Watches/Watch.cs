@@ -1,4 +1,5 @@
 using ActorQuorum.Durability.Values;
+using ActorQuorum.Locks;
 using ActorQuorum.Platform.ReadScheduling;
 using ActorQuorum.StateMachine.Mvcc;
 
@@ -49,10 +50,14 @@ internal sealed class Watch : IDisposable
     {
         (_hub, Options, _startRevision) = (hub, options, from);
         NextRevision = from > 0 ? from : (now ?? hub.Source.History.Revision) + 1;
+        LockOwner = LockWatchRange.FindOwner(options.Keys);
         _wasCompacted = NextRevision < hub.Source.Compacted.Watermark.For(options.Keys);
     }
 
     public WatchOptions Options { get; }
+
+    /// <summary>For a watch on a lock's queue, the prefix of its own waiters' keys. See <see cref="DeferredLockWatches"/>.</summary>
+    public byte[]? LockOwner { get; }
 
     /// <summary>The next revision to read. All changes before it were read.</summary>
     public long NextRevision { get; internal set; }

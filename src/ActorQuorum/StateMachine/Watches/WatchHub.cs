@@ -36,6 +36,7 @@ internal sealed class WatchHub(KeyHistory history, CompactedRevision compacted) 
     private const int VersionsPerBatch = 4096;
     private readonly Lock _gate = new();
     private readonly WatchGroups _groups = new();
+    private readonly DeferredLockWatches _deferred = new();
     private readonly List<WatchGroup> _found = [];
     private readonly List<Watch> _ready = [];
     private volatile WatchSource _source = new(history, compacted, LayerStack.Empty);
@@ -47,6 +48,9 @@ internal sealed class WatchHub(KeyHistory history, CompactedRevision compacted) 
 
     /// <summary>All changes up to this revision have been matched against the waiting watches.</summary>
     private long _matchedRevision;
+
+    /// <summary><see cref="Published"/> includes at least this revision.</summary>
+    private long _publishedRevision;
 
     /// <summary>Schedules an action on another thread. Null selects the thread pool.</summary>
     public Action<Action>? Run { get; set; }
@@ -114,14 +118,19 @@ internal sealed class WatchHub(KeyHistory history, CompactedRevision compacted) 
     public long FindRevisionReadByAll()
     {
         if (!_gate.TryEnter()) return 0;
-        var matched = _waiting == Count ? _matchedRevision : 0;
+        var matched = _waiting == Count ? Math.Min(_matchedRevision, _deferred.RevisionReadByAll) : 0;
         _gate.Exit();
         return matched;
     }
 
     /// <summary>Wakes the watches affected by new changes. Only the thread that modifies the store may call this method.</summary>
-    public void NotifyChanges()
+    /// <param name="published">The index that readers now see.</param>
+    /// <param name="revision">The revision of that index.</param>
+    public void NotifyChanges(IKeyReader? published, long revision)
     {
+        Published = published;
+        Volatile.Write(ref _publishedRevision, revision);
+
         // Prevents a lost wakeup: either this thread sees a watch that is starting to wait, or that watch sees the new revision.
         Interlocked.MemoryBarrier();
         if (Volatile.Read(ref _waiting) > 0) Schedule();
@@ -164,6 +173,7 @@ internal sealed class WatchHub(KeyHistory history, CompactedRevision compacted) 
         lock (_gate)
         {
             while (HasUnmatchedChanges) MatchBatch(woken);
+            if (_deferred.Contains(watch)) Wake(watch, watch.NextRevision, woken);
             progress = watch.IsWaiting ? Math.Max(_matchedRevision, Math.Min(watch.NextRevision - 1, _source.History.Revision)) : null;
         }
 
@@ -243,6 +253,9 @@ internal sealed class WatchHub(KeyHistory history, CompactedRevision compacted) 
 
         var reader = memory.ReadFrom(first);
         var matchedRevision = reader.Latest;
+
+        // The history can be ahead of the published index, which then cannot show who holds a lock after these changes.
+        var index = Volatile.Read(ref _publishedRevision) >= matchedRevision ? Published : null;
         while (reader.MoveNext())
         {
             var change = reader.Current;
@@ -254,17 +267,18 @@ internal sealed class WatchHub(KeyHistory history, CompactedRevision compacted) 
             }
 
             _groups.Find(change.Key, _found);
-            foreach (var group in _found) Wake(group, change, first, woken);
+            foreach (var group in _found) Wake(group, change, first, index, woken);
             _found.Clear();
         }
 
         // If revisions were compacted before they could be matched, or were skipped by a restore, any watch may be affected. Wake them all,
         // so that each can check its own position.
         if (source.Retained.Highest > first || source.History.Gaps.HasEndBetween(first, matchedRevision)) WakeAll(woken);
+        foreach (var overdue in _deferred.EndBatch(matchedRevision)) Wake(overdue, first, woken);
         Volatile.Write(ref _matchedRevision, matchedRevision);
     }
 
-    private void Wake(WatchGroup group, KeyVersion change, long first, List<Watch> woken)
+    private void Wake(WatchGroup group, KeyVersion change, long first, IKeyReader? index, List<Watch> woken)
     {
         // A txn can both put and delete a key. The history lists only the last change, but a filter may pass the other one.
         var hasChangedTwice = change.Older?.ModRevision == change.ModRevision;
@@ -272,7 +286,16 @@ internal sealed class WatchHub(KeyHistory history, CompactedRevision compacted) 
         {
             // Skip watches that start at a later revision.
             if (!watch.IsWaiting || change.ModRevision < watch.NextRevision) continue;
-            if (hasChangedTwice || watch.Options.Accepts(change)) Wake(watch, first, woken);
+            if (!hasChangedTwice && !watch.Options.Accepts(change)) continue;
+            if (index is not null && _deferred.CanDefer(watch, change, index))
+            {
+                Advance(watch, first);
+                _deferred.Add(watch);
+            }
+            else
+            {
+                Wake(watch, first, woken);
+            }
         }
     }
 
@@ -287,18 +310,22 @@ internal sealed class WatchHub(KeyHistory history, CompactedRevision compacted) 
         }
     }
 
-    /// <summary>
-    /// Wakes a watch and advances it to revision <paramref name="first"/>. The skipped revisions have no matching changes.
-    /// </summary>
+    /// <summary>Skips the revisions before <paramref name="first"/>, which have no changes for a watch unless it was deferred.</summary>
+    private void Advance(Watch watch, long first)
+    {
+        if (!_deferred.Contains(watch)) watch.NextRevision = Math.Max(watch.NextRevision, first);
+    }
+
     private void Wake(Watch watch, long first, List<Watch> woken)
     {
-        watch.NextRevision = Math.Max(watch.NextRevision, first);
+        Advance(watch, first);
         StopWaiting(watch);
         woken.Add(watch);
     }
 
     private void StopWaiting(Watch watch)
     {
+        _deferred.Remove(watch);
         watch.IsWaiting = false;
         watch.Group!.WaitingCount--;
         Interlocked.Decrement(ref _waiting);

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using ActorQuorum.Commands;
 using ActorQuorum.Scheduling;
 using ActorQuorum.Stores;
 using Google.Protobuf;
@@ -6,7 +7,8 @@ using Google.Protobuf;
 namespace ActorQuorum.Locks;
 
 /// <summary>
-/// One watch on all keys of a lock's queue, which the waiters of a process share. It admits a waiter when enough of its blockers have left.
+/// One watch on all keys of a lock's queue, which the waiters with one lease share. It admits a waiter when enough of its blockers have
+/// left.
 /// </summary>
 /// <remarks>
 /// <para>A waiter's own key is in the same range as its blockers, so the watch reports their departures in the true order. A waiter whose
@@ -16,7 +18,7 @@ namespace ActorQuorum.Locks;
 /// <para>The watch stays open for a short time after its last waiter, because a process that has just held a contended lock often waits
 /// for it again. Callers of the public methods must hold <c>gate</c>.</para>
 /// </remarks>
-internal sealed class LockQueueWatch(QuorumStore store, ByteString name, long afterRevision, Lock gate, Action<LockQueueWatch> onClosed)
+internal sealed class LockQueueWatch(QuorumStore store, KeyInterval keys, long afterRevision, Lock gate, Action<LockQueueWatch> onClosed)
     : IDisposable
 {
     /// <summary>How long a watch without waiters stays open.</summary>
@@ -36,8 +38,6 @@ internal sealed class LockQueueWatch(QuorumStore store, ByteString name, long af
     private int _idleRevisions;
     private bool _isClosing;
     private bool _isDisposed;
-
-    public ByteString Name => name;
 
     /// <summary>Whether the watch can report every departure after a revision of the current cluster history.</summary>
     public bool Covers(long revision) => !_isClosing && revision >= _knownAfter && _epoch is not { HasEnded: true };
@@ -83,7 +83,6 @@ internal sealed class LockQueueWatch(QuorumStore store, ByteString name, long af
         Exception error = CreateClosedError();
         try
         {
-            var keys = LockQueueScanner.GetKeys(name);
             await foreach (var changes in store.WatchAsync(keys, _knownAfter + 1, WatchKind.Lock, _stop.Token).AnyContext())
             {
                 if (!changes.Changes.Any(LockWaiterKey.HasLeft)) continue;

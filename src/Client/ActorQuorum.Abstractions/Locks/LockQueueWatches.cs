@@ -4,7 +4,7 @@ using Google.Protobuf;
 
 namespace ActorQuorum.Locks;
 
-/// <summary>Gives all waiters of a <see cref="LockQueue"/> that wait for the same name one <see cref="LockQueueWatch"/>.</summary>
+/// <summary>Gives all waiters of a <see cref="LockQueue"/> that have the same name and lease one <see cref="LockQueueWatch"/>.</summary>
 internal sealed class LockQueueWatches(QuorumStore store) : IDisposable
 {
     private readonly Lock _gate = new();
@@ -19,7 +19,7 @@ internal sealed class LockQueueWatches(QuorumStore store) : IDisposable
         LockQueueWatch.Subscription subscription;
         lock (_gate)
         {
-            watch = GetWatch(waiter.Name, position.Revision);
+            watch = GetWatch(waiter, position.Revision);
             subscription = watch.Subscribe(waiter, position);
         }
 
@@ -39,17 +39,18 @@ internal sealed class LockQueueWatches(QuorumStore store) : IDisposable
             foreach (var watch in _watches.Values) watch.Dispose();
     }
 
-    private LockQueueWatch GetWatch(ByteString name, long afterRevision)
+    private LockQueueWatch GetWatch(LockWaiter waiter, long afterRevision)
     {
-        if (_watches.TryGetValue(name, out var watch) && watch.Covers(afterRevision)) return watch;
+        var owner = LockWatchRange.GetOwner(waiter);
+        if (_watches.TryGetValue(owner, out var watch) && watch.Covers(afterRevision)) return watch;
         watch?.Dispose();
-        watch = _watches[name] = new(store, name, afterRevision, _gate, Forget);
+        watch = _watches[owner] = new(store, LockWatchRange.Create(waiter), afterRevision, _gate, closed => Forget(owner, closed));
         watch.Start();
         return watch;
     }
 
-    private void Forget(LockQueueWatch watch)
+    private void Forget(ByteString owner, LockQueueWatch watch)
     {
-        if (_watches.GetValueOrDefault(watch.Name) == watch) _watches.Remove(watch.Name);
+        if (_watches.GetValueOrDefault(owner) == watch) _watches.Remove(owner);
     }
 }

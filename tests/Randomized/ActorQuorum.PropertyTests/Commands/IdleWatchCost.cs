@@ -106,14 +106,14 @@ internal sealed class IdleWatchCost(Random random)
             history.Close();
         }
 
-        hub.NotifyChanges();
+        hub.NotifyChanges(published: null, history.Revision);
         turns.Dequeue()();
         (wasSplit, late.IsWaiting).ShouldBe((true, false));
         early.Read([], int.MaxValue, long.MaxValue).ShouldBe(WatchState.Behind);
         early.Read([], int.MaxValue, long.MaxValue).ShouldBe(WatchState.UpToDate);
         early.TryWait().ShouldBeTrue();
         early.Dispose();
-        hub.NotifyChanges();
+        hub.NotifyChanges(published: null, history.Revision);
         turns.ShouldBeEmpty("no watch waits");
     }
 

@@ -1,0 +1,86 @@
+using ActorQuorum.Commands;
+using ActorQuorum.Durability.Values;
+using ActorQuorum.Locks;
+using ActorQuorum.Platform.ReadScheduling;
+using ActorQuorum.StateMachine.Lsm;
+using ActorQuorum.StateMachine.Mvcc;
+using Google.Protobuf;
+
+namespace ActorQuorum.StateMachine.Watches;
+
+/// <summary>
+/// Avoids a thundering herd when a lock is released. It tells the <see cref="WatchHub"/> which watches on the lock's queue can keep
+/// waiting, and remembers them, because they have unread changes. The hub's lock protects it.
+/// </summary>
+/// <remarks>
+/// A <see cref="LockWatchRange"/> names the lease of the watch's waiters. A delete cannot admit any of them while the first key of the
+/// queue is an exclusive holder with another lease. No event is dropped: the watch receives the deferred deletes when one of its own keys
+/// becomes the first or is deleted, when its client asks for progress, or after <see cref="MaxRevisions"/>.
+/// </remarks>
+internal sealed class DeferredLockWatches
+{
+    /// <summary>Limits the history that a deferred watch retains, and must search when it wakes.</summary>
+    public const int MaxRevisions = 256;
+
+    private readonly HashSet<Watch> _watches = [];
+
+    /// <summary>The start of the queue that was read last, and its exclusive holder. All watches of one release share that read.</summary>
+    private (ReadOnlyMemory<byte> Queue, byte[]? Key) _holder;
+
+    /// <summary>A revision that all deferred watches have read.</summary>
+    public long RevisionReadByAll => _watches.Count == 0 ? long.MaxValue : _watches.Min(watch => watch.NextRevision) - 1;
+
+    public bool Contains(Watch watch) => watch.LockOwner is not null && _watches.Contains(watch);
+
+    /// <summary>Whether a change cannot admit any waiter of a watch. <paramref name="index"/> must include that change.</summary>
+    public bool CanDefer(Watch watch, KeyVersion change, IKeyReader index)
+    {
+        if (watch.LockOwner is not { } owner || change.IsLive || change.Key.AsSpan().StartsWith(owner)) return false;
+        var keys = watch.Options.Keys;
+        if (!_holder.Queue.Span.SequenceEqual(keys.Start.Span)) _holder = (keys.Start, FindExclusiveHolder(keys, index));
+        return _holder.Key is { } holder && !holder.AsSpan().StartsWith(owner);
+    }
+
+    public void Add(Watch watch) => _watches.Add(watch);
+
+    public void Remove(Watch watch)
+    {
+        if (watch.LockOwner is not null) _watches.Remove(watch);
+    }
+
+    /// <summary>Ends the matching of the changes up to a revision, and returns the watches that have been deferred for too long.</summary>
+    public Watch[] EndBatch(long revision)
+    {
+        _holder = default;
+        List<Watch>? overdue = null;
+        foreach (var watch in _watches)
+            if (revision - watch.NextRevision >= MaxRevisions) (overdue ??= []).Add(watch);
+        return overdue?.ToArray() ?? [];
+    }
+
+    /// <summary>Returns the first key of a queue if it excludes all other waiters and is cheap to find, or else null.</summary>
+    private static byte[]? FindExclusiveHolder(KeyInterval queue, IKeyReader index)
+    {
+        KeyVersion? first = null;
+        try
+        {
+            using var reads = DiskReads.Forbid();
+            using var meter = ReadMeter.BeginShared();
+            using var keys = index.Scan(queue);
+            while (keys.MoveNext())
+            {
+                ReadMeter.Spend();
+                if (first is null || keys.Current.Newest.CreateRevision < first.CreateRevision) first = keys.Current.Newest;
+            }
+        }
+        catch (Exception failure) when (failure is ValueUnavailableException or LongReadException)
+        {
+            return null;
+        }
+
+        var name = UnsafeByteOperations.UnsafeWrap(queue.Start[..^"/-".Length]);
+        var isExclusive = first is not null && LockWaiterKey.Matches(name, first.Key, first.Lease)
+            && !LockWaiterKey.IsReader(first.Key) && LockWaiterKey.GetMaxHolders(first.Key) == 1;
+        return isExclusive ? first!.Key : null;
+    }
+}
