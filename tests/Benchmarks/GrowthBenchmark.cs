@@ -120,12 +120,12 @@ internal sealed class GrowthBenchmark(int valueBytes, string[] options)
         Report.Line($"The lines of each kind are: a store of 10,000 keys, the large one, and any other program's.");
         foreach (var kind in (string[])["get", "put"])
         {
-            var plan = CompareBenchmark.CreatePlan(kind, 64, string.Join(',', small.Endpoints))
+            var plan = ClusterLoad.CreatePlan(kind, 64, string.Join(',', small.Endpoints))
                 with { Keyspace = s_keys, ValueBytes = valueBytes, Duration = TimeSpan.FromSeconds(1) };
             LoadPlan[] plans =
                 [plan, .. large.Select(cluster => plan with { Endpoints = cluster.Endpoints, Keys = keys, DoKeysExist = true })];
             foreach (var cluster in large) cluster.EvictFiles();
-            await CompareBenchmark.RunAsync(Rounds, plans, warmup: TimeSpan.FromSeconds(30));
+            await ClusterLoad.CompareAsync(Rounds, plans, warmup: TimeSpan.FromSeconds(30));
         }
     }
 

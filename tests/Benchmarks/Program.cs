@@ -31,8 +31,6 @@ const string Usage = """
                            fills a store with values of BYTES bytes; its memory, disk, pauses and restart at each number of keys.
                            "load" compares random requests with a small store, and "against" runs another aq beside it.
                            "sweep" deletes keys at the end, and measures the room that rewriting the index takes
-      compare put|get CLIENTS ROUNDS ENDPOINTS...
-                           throughput of running clusters relative to the first one; ENDPOINTS is HOST:PORT,... for each cluster
       clusters ROUNDS [AQ] the events that one and four clusters hold, and the pause of actors whose slices move
       client               100,000 watches and 20,000 live queries on one client, and a setting for ten replicas
       queries [AQ]         only those live queries
@@ -40,7 +38,7 @@ const string Usage = """
       attack [TXNS [follower]]
                            a node's memory and a well-behaved client's latency under four attacks: unread responses,
                            silent connections, TXNS transactions with large responses (default 1000000), and large sorts
-      all                  everything except compare, start, growth, events, clusters, singleton and attack
+      all                  everything except start, growth, events, clusters, singleton and attack
     tests/Benchmarks/Comparisons has the comparisons with etcd and ZooKeeper, and with the locks of PostgreSQL and Redis.
     """;
 
@@ -93,9 +91,6 @@ switch (args)
         await CallerBenchmark.RunAsync(Number(rounds), program.FirstOrDefault());
         return 0;
     case ["start", var rounds, .. { Length: > 0 } programs]: await StartBenchmark.RunAsync(Number(rounds), programs); return 0;
-    case ["compare", var kind and ("put" or "get"), var clients, var rounds, .. { Length: > 0 } clusters]:
-        await CompareBenchmark.RunAsync(kind, Number(clients), Number(rounds), clusters);
-        return 0;
     case ["growth", var keys, var bytes, .. var options]:
         await new GrowthBenchmark(Number(bytes), options).RunAsync([.. keys.Split(',').Select(Number)]);
         return 0;

@@ -40,9 +40,9 @@ internal static class RoundBenchmark
 
         async Task<Run> MeasureAsync(int clients, TimeSpan duration)
         {
-            var plan = CompareBenchmark.CreatePlan("put", clients, string.Join(',', cluster.Endpoints));
+            var plan = ClusterLoad.CreatePlan("put", clients, string.Join(',', cluster.Endpoints));
             var before = await CountAsync();
-            var rate = await CompareBenchmark.MeasureAsync(plan with { Warmup = TimeSpan.Zero, Duration = duration, DoKeysExist = true });
+            var rate = await ClusterLoad.MeasureAsync(plan with { Warmup = TimeSpan.Zero, Duration = duration, DoKeysExist = true });
             var after = await CountAsync();
             var rounds = after.Rounds - before.Rounds;
             return new(clients, rate, rate * duration.TotalSeconds / rounds, (after.Microseconds - before.Microseconds) / rounds);

@@ -32,6 +32,6 @@ internal static class StartBenchmark
                 Report.Line($"{program}, run {run + 1} of 3 s: {Report.Median([.. starts.Select(start => start[run])]):0.00} times etcd");
     }
 
-    private static Task<double> PutAsync(ThreeProcesses cluster, int seconds) => CompareBenchmark.MeasureAsync(
-        CompareBenchmark.CreatePlan("put", 64, string.Join(',', cluster.Endpoints)) with { Duration = TimeSpan.FromSeconds(seconds) });
+    private static Task<double> PutAsync(ThreeProcesses cluster, int seconds) => ClusterLoad.MeasureAsync(
+        ClusterLoad.CreatePlan("put", 64, string.Join(',', cluster.Endpoints)) with { Duration = TimeSpan.FromSeconds(seconds) });
 }

@@ -5,17 +5,12 @@ using ActorQuorum.Cli.Keys;
 namespace ActorQuorum.Benchmarks;
 
 /// <summary>
-/// Compares running clusters, such as two builds. The load switches clusters every half second, so background activity on the machine
-/// affects all clusters equally.
+/// Loads running clusters for the other benchmarks. A comparison switches clusters every half second, so that background activity on the
+/// machine affects all clusters equally.
 /// </summary>
-internal static class CompareBenchmark
+internal static class ClusterLoad
 {
-    private static readonly TimeSpan s_warmup = TimeSpan.FromSeconds(30);
-
-    public static Task RunAsync(string kind, int clients, int rounds, string[] clusters) =>
-        RunAsync(rounds, [.. clusters.Select(endpoints => CreatePlan(kind, clients, endpoints))], s_warmup);
-
-    public static async Task RunAsync(int rounds, LoadPlan[] plans, TimeSpan warmup)
+    public static async Task CompareAsync(int rounds, LoadPlan[] plans, TimeSpan warmup)
     {
         foreach (var plan in plans) await MeasureAsync(plan with { Warmup = warmup });
 
