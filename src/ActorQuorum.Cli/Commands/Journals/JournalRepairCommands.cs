@@ -40,6 +40,7 @@ internal static class JournalRepairCommands
             if (parsed.GetValue(exported) is { } path) await RequireExportedAsync(journal, persistenceId, path);
             var eraser = new IdEraser(journal.Router, persistenceId)
             {
+                IsRepair = parsed.GetValue(exported) is not null,
                 Snapshots = journal.SnapshotConnection?.Router,
                 OnWaiting = (cluster, members) => ErrorLine.Write(
                     $"Waiting for {string.Join(", ", members)} of cluster '{cluster}'. If one is down, start it or remove it."),

@@ -39,6 +39,9 @@ internal sealed class IdEraser(JournalRouter router, string persistenceId)
     /// <summary>The snapshot store, if it has its own key prefix.</summary>
     public JournalRouter? Snapshots { get; init; }
 
+    /// <summary>Whether the events were exported, and will be imported again after an edit.</summary>
+    public bool IsRepair { get; init; }
+
     /// <summary>Deletes the snapshots in a third-party snapshot store. It is called while the persistence ID cannot recover.</summary>
     public Func<Task>? EraseExternalSnapshotsAsync { get; init; }
 
@@ -107,7 +110,7 @@ internal sealed class IdEraser(JournalRouter router, string persistenceId)
         var chain = view.GetChain(_id);
         foreach (var part in chain) await ConfirmAsync(view, part, cancellationToken).AnyContext();
         await new RecordMover(router).SettleSliceAsync(_id, cancellationToken).AnyContext();
-        foreach (var part in chain) await _projections.WaitAsync(part, cancellationToken).AnyContext();
+        foreach (var part in chain) await _projections.WaitAsync(part, IsRepair, cancellationToken).AnyContext();
         HashSet<JournalPart> marked = [];
         foreach (var part in chain)
             if (await part.TryChangeAsync(new BeginErasureStep(_id, RequiresOwnership: part == chain[0]), cancellationToken)

@@ -16,7 +16,8 @@ namespace ActorQuorum.Journals.Projections;
 /// <remarks>
 /// Before each erasure, a 32-bit hash of the ID is stored as a key for each projection. The cluster also counts erasures by itself, so a
 /// missing hash is noticed, for example after an erasure by an older tool. The filter is then incomplete, and any ID may have been erased.
-/// The same holds after a restore from backup, because the IDs that it lost are unknown.
+/// An erasure for a repair omits the hash on purpose, because the repair can change the ID. The filter is also incomplete after a restore
+/// from backup, because the IDs that it lost are unknown.
 /// <para>A projection's registration is its state as each cluster of the journal stores it. The registration's slot says which events the
 /// projection still needs. A part (<c>JournalPart</c>) is the client for one cluster of the journal, which can span several.</para>
 /// </remarks>
@@ -24,10 +25,12 @@ internal sealed class ErasedIdFilter(HashSet<long> hashes, bool isComplete)
 {
     private const char KeyKind = 'f';
     private const int FirstPageKeys = 256;
+    private const int HashBits = 32;
 
     public static async Task AddAsync(ProjectionRegistration registration, KeyName id, CancellationToken cancellationToken)
     {
-        var put = Txn.Put(registration.Part.Keys.Key(KeyKind, registration.Keys.Name.Span, Hash(id)), PackedWriter.Empty);
+        var number = (GetGeneration(registration) << HashBits) | Hash(id);
+        var put = Txn.Put(registration.Part.Keys.Key(KeyKind, registration.Keys.Name.Span, number), PackedWriter.Empty);
         try
         {
             // Store the hash only if the ID exists, because the cluster does not count the erasure of an unknown ID either.
@@ -54,9 +57,14 @@ internal sealed class ErasedIdFilter(HashSet<long> hashes, bool isComplete)
         var reader = new StoreReader(registration.Part.NonUrgent);
         await foreach (var page in reader.ReadPagesAsync(GetRange(registration), FirstPageKeys, cancellationToken).AnyContext())
         {
-            // The hash is the number at the end of the key, where other keys have a sequence number.
-            hashes.UnionWith(page.Select(entry => PersistenceKeys.GetSequenceNr(entry.Key)));
-            erasures += page.Sum(entry => entry.Version);
+            foreach (var entry in page)
+            {
+                // The number is at the end of the key, where other keys have a sequence number.
+                var number = PersistenceKeys.GetSequenceNr(entry.Key);
+                if (number >> HashBits != GetGeneration(registration)) continue;
+                hashes.Add((uint)number);
+                erasures += entry.Version;
+            }
         }
 
         return new(hashes, registration.Origin.RaftId == registration.RaftId && erasures >= registration.Counters.Erasures);
@@ -64,6 +72,9 @@ internal sealed class ErasedIdFilter(HashSet<long> hashes, bool isComplete)
 
     /// <summary>Whether the ID may have been erased or lost, which is true of every ID if the filter is incomplete.</summary>
     public bool MayContain(string persistenceId) => !isComplete || hashes.Contains(Hash(KeyName.Of(persistenceId)));
+
+    /// <summary>Distinguishes the hashes from before the last rebuild, which an older tool does not delete.</summary>
+    private static long GetGeneration(ProjectionRegistration registration) => registration.Origin.Erasures & int.MaxValue;
 
     private static long Hash(KeyName id) => BinaryPrimitives.ReadUInt32BigEndian(SHA256.HashData(id.Span));
 

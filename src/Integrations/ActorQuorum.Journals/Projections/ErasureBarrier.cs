@@ -43,7 +43,7 @@ internal sealed class ErasureBarrier(JournalRouter router, string persistenceId)
     /// <summary>The names of the projections that had not handled all events when they were erased.</summary>
     public SortedSet<string> Overtaken { get; } = new(StringComparer.Ordinal);
 
-    public async Task WaitAsync(JournalPart part, CancellationToken stop)
+    public async Task WaitAsync(JournalPart part, bool isRepair, CancellationToken stop)
     {
         // Skip the projections that select none of the ID's events (Last is zero), and the one whose handler has called this erasure.
         var projections = await FindLastOffsetsAsync(part, stop).AnyContext();
@@ -64,7 +64,9 @@ internal sealed class ErasureBarrier(JournalRouter router, string persistenceId)
             }
         }
 
-        // Record the ID, so that importing it again from an export file stops the projections that have seen its events.
+        // Record the ID, so that importing it again from an export file stops the projections that have seen its events. A repair can
+        // bring those events back under another ID, so it leaves the filter incomplete, which makes every matching import stop them.
+        if (isRepair) return;
         await Task.WhenAll(projections.Select(next => ErasedIdFilter.AddAsync(next.Stored, _id, stop))).AnyContext();
     }
 

@@ -69,6 +69,9 @@ internal sealed class ProjectionAdmin(JournalRouter router)
     {
         if (target is not null) await RequireIssuedAsync(target, cancellationToken).AnyContext();
         var order = (long)Scheduler.NewId();
+
+        // A new name can take over the read model of another projection, including the events that the journal has lost since.
+        var mayInheritLostEvents = await MayAnyContainLostEventsAsync(cancellationToken).AnyContext();
         await ChangeAsync(name, Order, cancellationToken).AnyContext();
         if (target == JournalPosition.Start) await ClearErasureFiltersAsync(name, cancellationToken).AnyContext();
 
@@ -84,7 +87,7 @@ internal sealed class ProjectionAdmin(JournalRouter router)
             if (target is not null || stored.Halt != Halt.ByOperator) next = next with { Defects = Defects.None, ErasedInBatches = [] };
 
             // Record the Raft cluster ID and the erasure count from which the read model starts.
-            if (!stored.Exists) next = next with { Origin = (stored.RaftId, 0) };
+            if (!stored.Exists && !mayInheritLostEvents) next = next with { Origin = (stored.RaftId, 0) };
 
             // The slot tells the cluster which deleted events to retain, and a limit of zero means that it is inactive. Retain all deleted
             // events until the application reports its query and its limit.
@@ -204,6 +207,25 @@ internal sealed class ProjectionAdmin(JournalRouter router)
         }
 
         return changed;
+    }
+
+    private async Task<bool> MayAnyContainLostEventsAsync(CancellationToken cancellationToken)
+    {
+        try
+        {
+            foreach (var name in await ListNamesAsync(cancellationToken).AnyContext())
+            {
+                var clusters = await ReadAsync(name, cancellationToken).AnyContext();
+                if (clusters.Any(stored => stored is { Exists: true, MayContainLostEvents: true })) return true;
+            }
+
+            return false;
+        }
+        catch (InvalidDataException)
+        {
+            // Another projection's corrupt registration must not prevent an order.
+            return true;
+        }
     }
 
     private async Task ClearErasureFiltersAsync(string name, CancellationToken cancellationToken)

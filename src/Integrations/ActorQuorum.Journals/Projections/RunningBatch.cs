@@ -39,6 +39,9 @@ internal sealed class RunningBatch(ProjectionPlan plan)
     /// has been committed.
     /// </summary>
     private readonly Dictionary<(string Id, long Offset), (JournalPart Part, bool IsCommitted)> _erased = [];
+
+    /// <summary>The markers on which an erasure has relied. A replica of version 0.12 can drop them from the registration.</summary>
+    private readonly HashSet<(string Cluster, long Offset)> _confirmedOffsets = [];
     private List<FoundEvent> _events = [];
     private long _startedAt;
 
@@ -88,7 +91,14 @@ internal sealed class RunningBatch(ProjectionPlan plan)
         var marker = new ErasedInFlightEvent(plan.Lease, offset);
         var isMarked = false;
         await ProjectionRegistration.ChangeAsync(part, plan.Name, AddMarker, stop).AnyContext();
-        if (isMarked && Contains(id, offset)) return true;
+        lock (_gate)
+        {
+            if (isMarked && Contains(id, offset))
+            {
+                _confirmedOffsets.Add((part.Name, offset));
+                return true;
+            }
+        }
 
         // The batch has ended meanwhile or the marker did not fit. Remove the marker without recording a defect (isCommitted: true),
         // because the caller decides that from the projection's offsets.
@@ -113,11 +123,17 @@ internal sealed class RunningBatch(ProjectionPlan plan)
         {
             await RemoveMarkerAsync(part, key.Offset, isCommitted, abort).AnyContext();
             _erased.Remove(key);
+            _confirmedOffsets.Remove((part.Name, key.Offset));
         }
     }
 
-    private Task RemoveMarkerAsync(JournalPart part, long offset, bool isCommitted, CancellationToken stop) =>
-        ProjectionRegistration.ChangeAsync(
-        part, plan.Name, stored =>
-            stored.ResolveErasedEvents(marker => marker == new ErasedInFlightEvent(plan.Lease, offset), isCommitted), stop);
+    private Task RemoveMarkerAsync(JournalPart part, long offset, bool isCommitted, CancellationToken stop)
+    {
+        var marker = new ErasedInFlightEvent(plan.Lease, offset);
+        var missed = !isCommitted && _confirmedOffsets.Contains((part.Name, offset)) ? Defects.MissedErasedEvents : Defects.None;
+        return ProjectionRegistration.ChangeAsync(part, plan.Name, Remove, stop);
+
+        ProjectionRegistration Remove(ProjectionRegistration stored) =>
+            (stored with { Defects = stored.Defects | missed }).ResolveErasedEvents(next => next == marker, isCommitted);
+    }
 }

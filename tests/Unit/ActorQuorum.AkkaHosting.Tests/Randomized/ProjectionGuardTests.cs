@@ -2,7 +2,9 @@ using ActorQuorum.AkkaHosting.Persistence.Access;
 using ActorQuorum.Journals.Exports;
 using ActorQuorum.Journals.PersistenceIds;
 using ActorQuorum.Journals.Projections;
+using ActorQuorum.Journals.ScaleOut;
 using ActorQuorum.Stores;
+using ActorQuorum.TestKit.Cluster;
 using ActorQuorum.TestKit.Cluster.Calls;
 using ActorQuorum.TestKit.Hosting;
 using Akka.Actor;
@@ -208,6 +210,8 @@ public sealed class ProjectionGuardTests : ProjectionFixture
     [InlineData("restore", "new known")]
     [InlineData("older erasure", "new")]
     [InlineData("older erasure", "new known")]
+    [InlineData("repair", "new")]
+    [InlineData("older rebuild", "new")]
     public void After_unknown_ids_have_vanished_any_import_stops_a_projection(string loss, string ids) => Run(() =>
     {
         Write(Record("known", 1, count: 1));
@@ -224,10 +228,15 @@ public sealed class ProjectionGuardTests : ProjectionFixture
             Start(AppendAsync);
             Operate(admin => admin.OrderAsync(Name, null, default));
         }
-        else
+        else if (loss == "older erasure")
         {
             Erase("erased");
             Operate(async admin => await ErasedIdFilter.ClearAsync((await admin.ReadAsync(Name, default))[0], default));
+        }
+        else
+        {
+            if (loss == "older rebuild") EraseAndRebuildWithoutClearingHashes();
+            Cluster.Run(program => new IdEraser(Route(program), "erased") { IsRepair = true }.EraseAsync(waitsForFiles: false, default));
         }
 
         ShouldBe(HealthStatus.Healthy);
@@ -241,6 +250,37 @@ public sealed class ProjectionGuardTests : ProjectionFixture
         Batches.Count.ShouldBe(batches);
         Operate(admin => admin.OrderAsync(Name, null, default));
         ShouldBe(HealthStatus.Healthy);
+    });
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_new_name_that_begins_at_the_end_inherits_the_erasures_of_other_projections(bool erases) => Run(() =>
+    {
+        Write(Record("a", 1, count: 1));
+        Start(AppendAsync);
+        if (erases) Erase("a");
+
+        Operate(async admin => await admin.OrderAsync("renamed", await admin.FindEndAsync(default), default));
+
+        Cluster.Run(program => Admin(program).StopForImportAsync([("a", null)], default)).Contains("renamed").ShouldBe(erases);
+    });
+
+    [Fact]
+    public void A_failed_batch_reports_its_erased_event_although_an_older_replica_has_dropped_the_marker() => Run(() =>
+    {
+        Write(Record("a", 1, count: 1));
+        Start(async batch =>
+        {
+            var program = batch.Services.GetRequiredService<ProgramContext>();
+            await new JournalAdmin(batch.Services.GetRequiredService<ActorSystem>()).EraseAsync("a");
+            var part = (await Admin(program).ReadAsync(Name, default))[0].Part;
+            await ProjectionRegistration.ChangeAsync(part, Name, stored => stored with { ErasedInBatches = [] }, default);
+            throw new IOException("the database is down");
+        });
+        Cluster.RunFor(TimeSpan.FromSeconds(10));
+
+        Cluster.Run(program => Admin(program).ReadAsync(Name, default))[0].Defects.ShouldBe(Defects.MissedErasedEvents);
     });
 
     [Fact]
@@ -318,6 +358,15 @@ public sealed class ProjectionGuardTests : ProjectionFixture
             .WithQuorumProjection("p", ProjectionQuery.AllEvents, handle).AddStartup(afterEach)
             .WithQuorumProjection("q", ProjectionQuery.AllEvents, handle).AddStartup(afterEach)));
         Cluster.RunUntil(() => host.IsCompleted, "the host has started", withinSeconds: 15);
+    }
+
+    private void EraseAndRebuildWithoutClearingHashes()
+    {
+        Write(Record("earlier", 1, count: 1));
+        Erase("earlier");
+        Operate(async admin => await ProjectionRegistration.ChangeAsync(
+            (await admin.ReadAsync(Name, default))[0].Part, Name,
+            stored => stored with { Origin = (stored.RaftId, stored.Counters.Erasures) }, default));
     }
 
     private ErasedId Erase(string id) => Cluster.Run(program => new IdEraser(Route(program), id).EraseAsync(waitsForFiles: false, default));
