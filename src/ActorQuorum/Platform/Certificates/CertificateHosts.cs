@@ -1,4 +1,6 @@
+using System.Formats.Asn1;
 using System.Security.Cryptography.X509Certificates;
+using System.Text;
 
 namespace ActorQuorum.Platform.Certificates;
 
@@ -10,7 +12,7 @@ internal static class CertificateHosts
     /// <summary>Whether a client that dials the host would accept the certificate's names.</summary>
     public static bool IsValidFor(this X509Certificate2 certificate, string host, bool allowsCommonName = true)
     {
-        var bare = host.Trim('[', ']').Split('%')[0];
+        var bare = host.Trim('[', ']').Split('%')[0].TrimEnd('.');
         var kind = Uri.CheckHostName(bare);
         if (kind == UriHostNameType.Unknown) return false;
         if (certificate.MatchesHostname(bare, allowCommonName: allowsCommonName)) return true;
@@ -18,9 +20,7 @@ internal static class CertificateHosts
 
         // SslStream on Linux accepts more common names than MatchesHostname does: any of several, a wildcard, and an IP address although
         // the certificate has alternative names. Members with such certificates can dial each other, so they must also be admitted.
-        var commonNames = certificate.SubjectName.EnumerateRelativeDistinguishedNames()
-            .Where(name => !name.HasMultipleElements && name.GetSingleElementType().Value == CommonNameId)
-            .Select(name => name.GetSingleElementValue());
+        var commonNames = certificate.SubjectName.EnumerateRelativeDistinguishedNames().SelectMany(ReadCommonNames);
         if (kind != UriHostNameType.Dns) return commonNames.Contains(bare, StringComparer.OrdinalIgnoreCase);
         var wildcard = bare.IndexOf('.', StringComparison.Ordinal) is > 0 and var dot ? $"*{bare[dot..]}" : bare;
         return !certificate.Extensions.OfType<X509SubjectAlternativeNameExtension>().Any(names => names.EnumerateDnsNames().Any())
@@ -33,4 +33,19 @@ internal static class CertificateHosts
     /// </summary>
     public static bool ListsHosts(this X509Certificate2 certificate) => certificate.Extensions.OfType<X509SubjectAlternativeNameExtension>()
         .Any(names => names.EnumerateDnsNames().Any(name => name.Length > 0) || names.EnumerateIPAddresses().Any());
+
+    /// <summary>.NET reads only names with a single attribute, so one such as <c>CN=host+OU=servers</c> is parsed here.</summary>
+    private static IEnumerable<string?> ReadCommonNames(X500RelativeDistinguishedName name)
+    {
+        if (!name.HasMultipleElements) return name.GetSingleElementType().Value == CommonNameId ? [name.GetSingleElementValue()] : [];
+        List<string> found = [];
+        var attributes = new AsnReader(name.RawData, AsnEncodingRules.BER).ReadSetOf();
+        while (attributes.HasData)
+        {
+            var attribute = attributes.ReadSequence();
+            if (attribute.ReadObjectIdentifier() == CommonNameId) found.Add(Encoding.UTF8.GetString(attribute.PeekContentBytes().Span));
+        }
+
+        return found;
+    }
 }

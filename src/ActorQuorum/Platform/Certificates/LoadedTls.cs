@@ -149,7 +149,7 @@ internal sealed class LoadedTls
         if (_requiresOwnNameAllowed && !Rules.IsAllowed(own))
             return $"has no name from {_settings.Section}.allowed-common-names or allowed-hostnames";
         var canBeDialled = Uri.CheckHostName(host) != UriHostNameType.Unknown && !new HostAndPort(host, 0).HasWildcard;
-        return canBeDialled && !own.MatchesHostname(host) ? $"is not valid for {host}" : null;
+        return canBeDialled && !own.IsValidFor(host) ? $"is not valid for {host}" : null;
     }
 }
 

@@ -11,12 +11,13 @@ namespace ActorQuorum.Platform.Certificates;
 /// </summary>
 internal sealed class RevocationList
 {
+    private const string NumberId = "2.5.29.20";
     private const string DeltaIndicatorId = "2.5.29.27";
     private const string DistributionPointId = "2.5.29.28";
     private const string CertificateIssuerId = "2.5.29.29";
 
-    /// <summary>Issuer's alternative name, CRL number, reason code, invalidity date and authority key identifier.</summary>
-    private static readonly string[] s_ignorableExtensionIds = ["2.5.29.18", "2.5.29.20", "2.5.29.21", "2.5.29.24", "2.5.29.35"];
+    /// <summary>Issuer's alternative name, reason code, invalidity date and authority key identifier.</summary>
+    private static readonly string[] s_ignorableExtensionIds = ["2.5.29.18", "2.5.29.21", "2.5.29.24", "2.5.29.35"];
 
     private static readonly Asn1Tag s_extensionsTag = new(TagClass.ContextSpecific, 0, isConstructed: true);
     private static readonly Asn1Tag s_indirectTag = new(TagClass.ContextSpecific, 4);
@@ -39,8 +40,11 @@ internal sealed class RevocationList
     /// <summary>The issuing distribution point (§5.2.5), which limits the CRL to one partition. Otherwise empty.</summary>
     private byte[] _partition = [];
 
-    /// <summary>The encoded number of a delta CRL's base CRL. Otherwise null.</summary>
-    private byte[]? _baseNumber;
+    /// <summary>The CRL number (§5.2.3), if there is one.</summary>
+    private BigInteger? _number;
+
+    /// <summary>The number of a delta CRL's base CRL. Otherwise null.</summary>
+    private BigInteger? _baseNumber;
 
     private bool _isIndirect;
     private bool _hasUnknownExtension;
@@ -90,6 +94,9 @@ internal sealed class RevocationList
     public bool IsFrom(X509Certificate2 authority) =>
         s_verifiableAlgorithms.Contains(_algorithm) ? IsSignedBy(authority) : Issuer == authority.SubjectName.Name;
 
+    /// <summary>Whether a delta CRL completes this CRL, which must not be older than the base CRL that the delta names (§5.2.4).</summary>
+    public bool IsBaseOf(RevocationList delta) => !IsDelta && Issuer == delta.Issuer && (_number is null || _number >= delta._baseNumber);
+
     public bool RevokesAllOf(RevocationList other) => _entries.IsSupersetOf(other._entries);
 
     /// <summary>
@@ -99,7 +106,7 @@ internal sealed class RevocationList
     /// </summary>
     public bool CoversScopeOf(RevocationList other)
     {
-        if (_hasUnknownExtension || (IsDelta && !_baseNumber.AsSpan().SequenceEqual(other._baseNumber))) return false;
+        if (_hasUnknownExtension || (IsDelta && _baseNumber != other._baseNumber)) return false;
         if (_partition.Length > 0) return _partition.AsSpan().SequenceEqual(other._partition);
         return !_isIndirect && !other._isIndirect;
     }
@@ -111,6 +118,10 @@ internal sealed class RevocationList
     public bool Follows(RevocationList other) => other.IsDelta ? _issuedAt > other._issuedAt : _issuedAt >= other._issuedAt;
 
     private static bool IsTime(Asn1Tag tag) => tag == Asn1Tag.UtcTime || tag == Asn1Tag.GeneralizedTime;
+
+    /// <summary>Reads an integer leniently, so that a wrongly padded number does not make the CRL unusable.</summary>
+    private static BigInteger ReadNumber(byte[] encoded) =>
+        new(new AsnReader(encoded, AsnEncodingRules.BER).PeekContentBytes().Span, isUnsigned: true, isBigEndian: true);
 
     private static string ReadName(AsnReader reader) => new X500DistinguishedName(reader.ReadEncodedValue().Span).Name;
 
@@ -163,8 +174,9 @@ internal sealed class RevocationList
 
     private void ReadScope(AsnReader container)
     {
-        var extensions = ReadExtensions(container, DeltaIndicatorId, DistributionPointId);
-        _baseNumber = extensions.GetValueOrDefault(DeltaIndicatorId);
+        var extensions = ReadExtensions(container, NumberId, DeltaIndicatorId, DistributionPointId);
+        if (extensions.TryGetValue(NumberId, out var number)) _number = ReadNumber(number);
+        if (extensions.TryGetValue(DeltaIndicatorId, out var baseNumber)) _baseNumber = ReadNumber(baseNumber);
         if (!extensions.TryGetValue(DistributionPointId, out var point)) return;
         _partition = point;
         _isIndirect |= FindField(point, s_indirectTag)?.ReadBoolean(s_indirectTag) == true;

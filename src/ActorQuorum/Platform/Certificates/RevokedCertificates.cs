@@ -49,9 +49,9 @@ internal sealed class RevokedCertificates
     public string? FindForeignIssuer(IReadOnlyList<X509Certificate2> authorities) =>
         _lists.Find(list => !authorities.Any(list.IsFrom))?.Issuer;
 
-    /// <summary>Returns the issuer of a delta CRL whose base CRL is not in the file, or null.</summary>
+    /// <summary>Returns the issuer of a delta CRL whose base CRL is missing from the file or outdated, or null.</summary>
     public string? FindDeltaWithoutBase() =>
-        _lists.Find(delta => delta.IsDelta && !_lists.Exists(list => !list.IsDelta && list.Issuer == delta.Issuer))?.Issuer;
+        _lists.Find(delta => delta.IsDelta && !_lists.Exists(list => list.IsBaseOf(delta)))?.Issuer;
 
     /// <summary>
     /// Returns the earlier CRLs that must stay in force, because these CRLs do not replace them. A CRL replaces an earlier one of the same

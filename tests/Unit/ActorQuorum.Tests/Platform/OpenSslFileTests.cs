@@ -157,6 +157,22 @@ public sealed class OpenSslFileTests : IDisposable
     }
 
     [SkippableTheory]
+    [InlineData(2, true)]
+    [InlineData(3, false)]
+    [InlineData(300, false)]
+    public async Task A_base_CRL_that_is_older_than_its_delta_requires_is_a_problem(int number, bool isProblem)
+    {
+        await CreateMemberAsync();
+        await _files.CreateListAsync("base", minute: 1, $"2.5.29.20=ASN1:INTEGER:{number}", "2001");
+        await _files.CreateListAsync("delta", minute: 2, "2.5.29.27=critical,ASN1:INTEGER:3", "2002");
+        _files.Join("list", "base", "delta");
+
+        using var port = Open("member.pem", "ca.crt", "list");
+
+        port.Faults.Any(fault => fault.Description.Contains("without its base CRL", StringComparison.Ordinal)).ShouldBe(isProblem);
+    }
+
+    [SkippableTheory]
     [InlineData("Ed25519", "own.crt", "own.key")]
     [InlineData("Ed448", "own.crt", "own.key")]
     [InlineData("Ed25519", "own.pfx", null)]

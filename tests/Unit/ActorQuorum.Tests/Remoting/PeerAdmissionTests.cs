@@ -67,6 +67,22 @@ public sealed class PeerAdmissionTests : IDisposable
         (await IsAdmittedAsync(systems, caller, receiver)).ShouldBe(isAdmitted, string.Join('\n', systems.Loggers.Lines));
     }
 
+    [SkippableTheory]
+    [InlineData("n1.quorum.test", true)]
+    [InlineData("127.0.0.1", false)]
+    public async Task An_unknown_host_may_be_a_common_name_only_if_the_nodes_own_host_is(string ownHost, bool isAdmitted)
+    {
+        await _files.CreateRootAsync("ca");
+        await _files.IssueAsync("n1", "ca", "subjectAltName=IP:127.0.0.1", commonName: "n1.quorum.test");
+        await _files.IssueAsync("added", "ca", "subjectAltName=IP:127.0.0.4", commonName: "localhost");
+        using var own = X509CertificateLoader.LoadCertificateFromFile(_files.GetPath("n1.crt"));
+        using var added = X509CertificateLoader.LoadCertificateFromFile(_files.GetPath("added.crt"));
+
+        var rejection = await new PeerAdmission().CheckAsync(added, "localhost", own, ownHost, default);
+
+        (rejection is null).ShouldBe(isAdmitted, rejection);
+    }
+
     [SkippableFact]
     public async Task A_rejected_caller_from_another_cluster_announces_its_members()
     {
@@ -155,6 +171,8 @@ public sealed class PeerAdmissionTests : IDisposable
     [SkippableTheory]
     [InlineData("*.quorum.test", "", true)]
     [InlineData("n2.quorum.test", "subjectAltName=IP:127.0.0.1", true)]
+    [InlineData("n2.quorum.test+OU=servers", "", true)]
+    [InlineData("other.test+OU=n2.quorum.test", "", false)]
     [InlineData("*.test", "", false)]
     [InlineData("n2.quorum.test", "subjectAltName=DNS:other.test", false)]
     public async Task A_common_name_counts_as_it_does_for_an_outgoing_connection(string commonName, string extensions, bool isValid)
@@ -164,6 +182,7 @@ public sealed class PeerAdmissionTests : IDisposable
         using var certificate = X509CertificateLoader.LoadCertificateFromFile(_files.GetPath("n2.crt"));
 
         certificate.IsValidFor("n2.quorum.test").ShouldBe(isValid);
+        certificate.IsValidFor("n2.quorum.test.").ShouldBe(isValid);
         certificate.IsValidFor("n2.quorum.test", allowsCommonName: false).ShouldBeFalse();
     }
 
