@@ -82,7 +82,8 @@ internal static class SoloCommand
         PrintLogState(state.LastIndex, state.LastTerm, state.CommittedIndex, state.CommittedIndex == 0
             ? "nothing: the node has no snapshot yet"
             : $"up to entry {state.CommittedIndex}, revision {state.Snapshot.Revision}: committed, according to the newest snapshot");
-        var others = state.Durable.LatestMembership().Members.Where(member => member.Id != store.Identity.Member).ToArray();
+        var members = state.Durable.LatestMembership().Members;
+        var others = members.Where(member => member.Id != store.Identity.Member).ToArray();
         var addresses = others.Select(member => member.Contact.ClientAddress);
         var clusters = ServingCluster.FindAsync(options, addresses, tls: null, CancellationToken.None).GetAwaiter().GetResult();
         if (isRecovery) ThrowIfClusterIsServing(options, store.Identity, [.. others.Select(member => member.Id)], clusters);
@@ -92,9 +93,12 @@ internal static class SoloCommand
 
         // The new cluster ID carries a flag that says whether the node split off from a cluster that is still serving, so that other
         // members and clients do not mistake it for that cluster's successor. If the node has no other members to ask, aq solo keeps the
-        // flag of its current ID, and aq recover clears it.
+        // flag of its current ID, and aq recover clears it. The cluster of a removed node has continued without it, even if it cannot be
+        // reached now.
         var oldId = store.Identity.ClusterId;
-        var isSplitOff = others.Length == 0 ? !isRecovery && SoloClusterId.Matches(oldId) : clusters.Any(cluster => cluster.Id == oldId);
+        var isRemoved = store.HasRemovalMarker || (others.Length > 0 && others.Length == members.Length);
+        var isSplitOff = (isRemoved && !isRecovery)
+            || (others.Length == 0 ? !isRecovery && SoloClusterId.Matches(oldId) : clusters.Any(cluster => cluster.Id == oldId));
         ulong NewClusterId() => isSplitOff ? SoloClusterId.From(OfflineNode.NewClusterId()) : OfflineNode.NewClusterId();
         var identity = store.MakeSolo(state, OfflineNode.NewIncarnation, NewClusterId, DateTimeOffset.UtcNow, lost);
 

@@ -2,6 +2,7 @@ using ActorQuorum.Commands;
 using ActorQuorum.Configuration;
 using ActorQuorum.Core.Raft.Log;
 using ActorQuorum.Core.Raft.Members;
+using ActorQuorum.DataDirectories.Live;
 using ActorQuorum.Durability.Values;
 using ActorQuorum.Platform;
 using ActorQuorum.Platform.Files;
@@ -41,6 +42,9 @@ internal sealed class OfflineNodeStore : IDisposable
     }
 
     public IdentityFile Identity => _directory.Identity;
+
+    /// <summary>Whether another member had told this node that it was removed.</summary>
+    public bool HasRemovalMarker => new RemovalMarker(_files, _directory.Root, _directory.Incarnation).Exists;
 
     /// <summary>Opens the data directory of the configured node.</summary>
     /// <exception cref="DataDirectoryException">The directory does not exist, belongs to another node, or its node is running.</exception>

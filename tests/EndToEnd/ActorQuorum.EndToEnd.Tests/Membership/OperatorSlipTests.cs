@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text.Json.Nodes;
 using ActorQuorum.EndToEnd.Tests.Harness;
+using ActorQuorum.Etcd;
 
 namespace ActorQuorum.EndToEnd.Tests.Membership;
 
@@ -202,6 +203,19 @@ public sealed class OperatorSlipTests : IAsyncLifetime
         foreach (var node in new[] { N1, N2 }) await StartWithJoin(node, N3).WaitForOutputAsync("ignores cluster.join");
 
         (await N1.ReadAsync("key")).ShouldBe("old");
+    }
+
+    [Fact]
+    public async Task A_solo_of_a_stopped_removed_member_is_no_recovery_although_its_cluster_is_down()
+    {
+        await CliProcess.SucceedAsync("member", "remove", "n3", "--endpoints", N1.ClientAddress);
+        await N3.Process!.WaitForOutputAsync("was removed from the cluster.");
+        foreach (var node in Cluster.Nodes) await node.KillAsync();
+
+        var solo = await CliProcess.SucceedAsync("solo", "-c", N3.ConfigFile, "--yes");
+
+        var clusterId = solo.Output.Split("now forms cluster ")[1][..16];
+        SoloClusterId.Matches(ulong.Parse(clusterId, NumberStyles.HexNumber, CultureInfo.InvariantCulture)).ShouldBeTrue();
     }
 
     [Fact]
