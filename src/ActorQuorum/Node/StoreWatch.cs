@@ -1,6 +1,7 @@
 using System.Runtime.CompilerServices;
 using ActorQuorum.Commands;
 using ActorQuorum.Durability.Values;
+using ActorQuorum.Locks;
 using ActorQuorum.Platform;
 using ActorQuorum.Platform.ReadScheduling;
 using ActorQuorum.Platform.Threads;
@@ -31,7 +32,8 @@ internal static class StoreWatch
         [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         var signal = new ChangeSignal();
-        using var watch = hub.Open(new(keys), fromRevision, signal.Set, currentRevision);
+        var options = new WatchOptions(keys) { SkipsCreates = LockWatchRange.FindName(keys) is not null };
+        using var watch = hub.Open(options, fromRevision, signal.Set, currentRevision);
         var changes = new List<KeyVersion>();
         while (true)
         {

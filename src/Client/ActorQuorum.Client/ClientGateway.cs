@@ -68,6 +68,9 @@ internal sealed class ClientGateway : IStoreGateway
     /// </summary>
     public ClusterEpoch Epoch => _session.Home.Epoch;
 
+    /// <summary>False for a cluster that reports no feature level, such as etcd.</summary>
+    public bool ReauthorizesWatches => _session.Home.Current is not { FeatureLevel: 0 };
+
     public QuorumException? Outage => _session.Outage is { } failure
         ? new(QuorumError.NoLeader, FormatMessage(QuorumError.NoLeader, failure)) { Cause = GetCause(QuorumError.NoLeader, failure) }
         : null;

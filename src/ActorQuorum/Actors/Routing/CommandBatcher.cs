@@ -58,12 +58,14 @@ internal sealed class CommandBatcher(ActorHost host, Replica replica, PendingReq
 
     /// <summary>When a <see cref="BlockedLockJoin"/> arrived, if it is the most recent command.</summary>
     private TimeSpan? _blockedJoinAt;
-    private bool _areHandoversQuick;
+
+    /// <summary>Blocked joins wait until this time, which is shortly after the last quick handover.</summary>
+    private TimeSpan _joinsWaitUntil;
 
     public void Add(Request command)
     {
         var now = host.Now;
-        if (_blockedJoinAt is { } joinedAt) _areHandoversQuick = now - joinedAt < QuickHandover;
+        if (_blockedJoinAt is { } joinedAt) _joinsWaitUntil = now - joinedAt < QuickHandover ? now + MaxJoinDelay : default;
         _blockedJoinAt = null;
         command.Deadline = now + command.Timeout;
         _commands.Add(command);
@@ -140,7 +142,7 @@ internal sealed class CommandBatcher(ActorHost host, Replica replica, PendingReq
         if (_batchEndId == 0 && AreAllBlockedJoins())
         {
             _blockedJoinAt = GetArrivalTime(_commands[^1]);
-            if (_areHandoversQuick && host.Now - GetArrivalTime(_commands[0]) < MaxJoinDelay) return true;
+            if (host.Now < _joinsWaitUntil && host.Now - GetArrivalTime(_commands[0]) < MaxJoinDelay) return true;
         }
 
         // Do not wait if the quorum is a long network round trip away, or if no batch is in flight to wait for.

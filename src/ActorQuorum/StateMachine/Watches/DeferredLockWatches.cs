@@ -15,7 +15,8 @@ namespace ActorQuorum.StateMachine.Watches;
 /// <remarks>
 /// A <see cref="LockWatchRange"/> names the lease of the watch's waiters. A delete cannot admit any of them while the first key of the
 /// queue is an exclusive holder with another lease. No event is dropped: the watch receives the deferred deletes when one of its own keys
-/// becomes the first or is deleted, when its client asks for progress, or after <see cref="MaxRevisions"/>.
+/// becomes the first or is deleted, when its client asks for progress, when a compaction needs its history, or after
+/// <see cref="MaxRevisions"/>.
 /// </remarks>
 internal sealed class DeferredLockWatches
 {
@@ -27,8 +28,7 @@ internal sealed class DeferredLockWatches
     /// <summary>The start of the queue that was read last, and its exclusive holder. All watches of one release share that read.</summary>
     private (ReadOnlyMemory<byte> Queue, byte[]? Key) _holder;
 
-    /// <summary>A revision that all deferred watches have read.</summary>
-    public long RevisionReadByAll => _watches.Count == 0 ? long.MaxValue : _watches.Min(watch => watch.NextRevision) - 1;
+    public Watch[] ToArray() => [.. _watches];
 
     public bool Contains(Watch watch) => watch.LockOwner is not null && _watches.Contains(watch);
 

@@ -113,13 +113,16 @@ internal sealed class WatchHub(KeyHistory history, CompactedRevision compacted) 
 
     /// <summary>
     /// Returns a revision that all watches have read. Returns zero if that is unknown, because a watch is still reading or another thread
-    /// holds the lock.
+    /// holds the lock. Deferred watches are woken, so that they do not keep a compaction waiting.
     /// </summary>
     public long FindRevisionReadByAll()
     {
         if (!_gate.TryEnter()) return 0;
-        var matched = _waiting == Count ? Math.Min(_matchedRevision, _deferred.RevisionReadByAll) : 0;
+        var deferred = _deferred.ToArray();
+        foreach (var watch in deferred) StopWaiting(watch);
+        var matched = _waiting == Count ? _matchedRevision : 0;
         _gate.Exit();
+        foreach (var watch in deferred) watch.OnReady();
         return matched;
     }
 

@@ -81,9 +81,15 @@ internal sealed class LockQueue(QuorumStore store) : IDisposable
             if (position.Admits(waiter.Sharing)) return position.Revision;
             try
             {
-                if (position.IsComplete && watchesQueue)
-                    return await _watches.WaitAsync(waiter, position, cancellationToken).AnyContext();
-                await WaitForEitherDeleteAsync(position.Blockers[0], waiter.Key, position.Revision, cancellationToken).AnyContext();
+                if (!position.IsComplete || !watchesQueue)
+                {
+                    await WaitForEitherDeleteAsync(position.Blockers[0], waiter.Key, position.Revision, cancellationToken).AnyContext();
+                    continue;
+                }
+
+                // On etcd, only the next read shows whether the user has lost its permission during the wait.
+                var admittedAt = await _watches.WaitAsync(waiter, position, cancellationToken).AnyContext();
+                if (store.Gateway.ReauthorizesWatches) return admittedAt;
             }
             catch (CompactedException)
             {

@@ -27,12 +27,15 @@ internal static class LockWatchRange
         return new(LockQueueScanner.GetKeys(waiter.Name).Start, end);
     }
 
-    /// <summary>Returns NAME/LEASE if <see cref="Create"/> has made the range, and otherwise null.</summary>
-    public static byte[]? FindOwner(KeyInterval keys)
+    /// <summary>Returns the lock's name if <see cref="Create"/> has made the range, and otherwise null.</summary>
+    public static ByteString? FindName(KeyInterval keys)
     {
         if (keys.Start.Span is not [.. var name, (byte)'/', (byte)'-']) return null;
         var end = keys.RangeEnd.Span;
-        if (!end.StartsWith(name) || !end[name.Length..].StartsWith(EndMarker)) return null;
-        return [.. name, (byte)'/', .. end[(name.Length + EndMarker.Length)..]];
+        return end.StartsWith(name) && end[name.Length..].StartsWith(EndMarker) ? ByteString.CopyFrom(name) : null;
     }
+
+    /// <summary>Returns NAME/LEASE if <see cref="Create"/> has made the range, and otherwise null.</summary>
+    public static byte[]? FindOwner(KeyInterval keys) =>
+        FindName(keys) is { } name ? [.. name.Span, (byte)'/', .. keys.RangeEnd.Span[(name.Length + EndMarker.Length)..]] : null;
 }

@@ -14,6 +14,8 @@ internal abstract class GatewayDecorator(IStoreGateway inner) : IStoreGateway
 
     public ClusterEpoch? Epoch => inner.Epoch;
 
+    public bool ReauthorizesWatches => inner.ReauthorizesWatches;
+
     public QuorumException? Outage => inner.Outage;
 
     public TimeSpan LeaveTimeout => inner.LeaveTimeout;

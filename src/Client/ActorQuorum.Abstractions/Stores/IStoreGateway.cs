@@ -59,6 +59,9 @@ internal interface IStoreGateway : IWatchSource
     /// <summary>The period with the current cluster, or null for a gateway that never switches to another cluster.</summary>
     ClusterEpoch? Epoch => null;
 
+    /// <summary>Whether a watch ends when its user loses the permission. etcd checks the permission only when it creates a watch.</summary>
+    bool ReauthorizesWatches => true;
+
     /// <summary>
     /// Why no node currently accepts requests, or null. A caller whose own timeout expires uses this to explain the failure.
     /// </summary>

@@ -1,6 +1,7 @@
 using ActorQuorum.Client.Calls;
 using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
+using ActorQuorum.Locks;
 using Grpc.Core;
 
 namespace ActorQuorum.Client.Watches;
@@ -22,7 +23,8 @@ internal static class WatchErrors
         }
 
         cause ??= new CallFailedException(CallFailure.Rejected, reason) { Address = endpoint.Address };
-        var explained = AuthErrorMessages.Explain(reason, endpoint.Login?.Name, $"watch {AuthErrorMessages.Describe(keys)}");
+        var needed = LockWatchRange.FindName(keys) is { } lockName ? LockWaiter.AllKeys(lockName) : keys;
+        var explained = AuthErrorMessages.Explain(reason, endpoint.Login?.Name, $"watch {AuthErrorMessages.Describe(needed)}");
         return new(QuorumError.Refused, $"{endpoint.Address}: {explained}", cause);
     }
 

@@ -7,6 +7,8 @@ namespace ActorQuorum.Tests.Locks;
 /// <summary>Lets a test act before and after each request of a client, and counts the client's watches.</summary>
 internal sealed class HookedGateway(IStoreGateway inner) : IStoreGateway
 {
+    public bool ReauthorizesWatches { get; set; } = true;
+
     public Func<CommandKind, CancellationToken, Task>? BeforeAsync { get; set; }
 
     public Func<CommandKind, CancellationToken, Task>? AfterAsync { get; set; }

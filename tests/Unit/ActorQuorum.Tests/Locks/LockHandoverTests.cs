@@ -41,6 +41,20 @@ public sealed class LockHandoverTests : SimulatedLockTests
     });
 
     [Fact]
+    public void On_etcd_a_waiter_that_has_lost_its_permission_does_not_get_the_lock() => Run(async () =>
+    {
+        Gateway.ReauthorizesWatches = false;
+        var rival = await AddRivalAsync();
+        var request = Locks.AcquireAsync(Name);
+        await PassAsync(0.1);
+
+        Fail(CommandKind.Range, QuorumError.Refused);
+        await RemoveAsync(rival);
+
+        (await Should.ThrowAsync<QuorumException>(request)).Error.ShouldBe(QuorumError.Refused);
+    });
+
+    [Fact]
     public void A_waiter_behind_many_processes_hears_of_no_release_until_it_nears_the_head() => Run(async () =>
     {
         List<string> rivals = [];

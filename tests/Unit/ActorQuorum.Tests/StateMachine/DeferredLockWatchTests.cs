@@ -71,18 +71,31 @@ public sealed class DeferredLockWatchTests
     }
 
     [Fact]
-    public void A_deferred_watch_reports_no_progress_and_keeps_its_history()
+    public void A_deferred_watch_reports_no_progress_before_it_has_read_its_changes()
     {
         var queue = JoinAll();
         var watch = Wait(queue[3]);
-        var before = _store.View.Revision;
         Leave(queue[0]);
 
-        _store.Watches.FindRevisionReadByAll().ShouldBe(before);
         _store.Watches.GetProgress(watch).ShouldBeNull();
 
         _woken.ShouldBe([4]);
         Read(watch).Count.ShouldBe(1);
+    }
+
+    [Fact]
+    public void A_deferred_watch_does_not_keep_a_compaction_waiting()
+    {
+        var queue = JoinAll();
+        var watch = Wait(queue[3]);
+        Leave(queue[0]);
+
+        _store.Watches.FindRevisionReadByAll().ShouldBe(0);
+        _woken.ShouldBe([4]);
+        Read(watch).Count.ShouldBe(1);
+        watch.TryWait().ShouldBeTrue();
+
+        _store.Watches.FindRevisionReadByAll().ShouldBe(_store.View.Revision);
     }
 
     [Fact]

@@ -96,12 +96,15 @@ public sealed class GroupCommitGateTests
         _node.TakeProposals().ShouldHaveSingleItem();
     }
 
-    [Theory, AllCombinations]
-    public void A_join_leaves_at_once_unless_the_previous_handover_was_quick(bool isFirstJoin)
+    [Theory]
+    [InlineData("slow")]
+    [InlineData("long ago")]
+    public void A_join_leaves_at_once_unless_the_previous_handover_was_quick_and_recent(string previous)
     {
         LeadWithKey("lock/7");
-        if (!isFirstJoin) HandOverLock(holdTime: TimeSpan.Zero);
-        if (!isFirstJoin) HandOverLock(holdTime: CommandBatcher.QuickHandover);
+        HandOverLock(holdTime: TimeSpan.Zero);
+        if (previous == "slow") HandOverLock(holdTime: CommandBatcher.QuickHandover);
+        else _node.Advance(CommandBatcher.MaxJoinDelay);
 
         Join(isPatient: true);
 
