@@ -56,7 +56,7 @@ internal sealed class CommandBatcher(ActorHost host, Replica replica, PendingReq
     private long _batchEndId;
     private bool _hasOverlapped;
 
-    /// <summary>When a <see cref="BlockedLockJoin"/> arrived, if it is the most recent command.</summary>
+    /// <summary>When a <see cref="BlockedLockJoin"/> could first have started a batch, if it is the most recent command.</summary>
     private TimeSpan? _blockedJoinAt;
 
     /// <summary>Blocked joins wait until this time, which is shortly after the last quick handover.</summary>
@@ -104,8 +104,6 @@ internal sealed class CommandBatcher(ActorHost host, Replica replica, PendingReq
         _sizeBytes = 0;
     }
 
-    private static TimeSpan GetArrivalTime(Request command) => command.Deadline - command.Timeout;
-
     private void Release()
     {
         // Do not combine puts while the node is at its limit of pending requests. A combined request stays pending until all its callers
@@ -141,8 +139,9 @@ internal sealed class CommandBatcher(ActorHost host, Replica replica, PendingReq
         // With no batch in flight, the applied state shows whether a lock is taken.
         if (_batchEndId == 0 && AreAllBlockedJoins())
         {
-            _blockedJoinAt = GetArrivalTime(_commands[^1]);
-            if (host.Now < _joinsWaitUntil && host.Now - GetArrivalTime(_commands[0]) < MaxJoinDelay) return true;
+            _blockedJoinAt ??= host.Now;
+            var waited = host.Now - (_commands[0].Deadline - _commands[0].Timeout);
+            if (host.Now < _joinsWaitUntil && waited < MaxJoinDelay) return true;
         }
 
         // Do not wait if the quorum is a long network round trip away, or if no batch is in flight to wait for.

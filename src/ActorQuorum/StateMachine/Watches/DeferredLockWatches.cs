@@ -61,26 +61,35 @@ internal sealed class DeferredLockWatches
     /// <summary>Returns the first key of a queue if it excludes all other waiters and is cheap to find, or else null.</summary>
     private static byte[]? FindExclusiveHolder(KeyInterval queue, IKeyReader index)
     {
-        KeyVersion? first = null;
+        var name = UnsafeByteOperations.UnsafeWrap(queue.Start[..^"/-".Length]);
+        var keys = LockWaiter.AllKeys(name);
+        KeyVersion? first;
         try
         {
             using var reads = DiskReads.Forbid();
             using var meter = ReadMeter.BeginShared();
-            using var keys = index.Scan(queue);
-            while (keys.MoveNext())
-            {
-                ReadMeter.Spend();
-                if (first is null || keys.Current.Newest.CreateRevision < first.CreateRevision) first = keys.Current.Newest;
-            }
+
+            // The keys of a busy lock are all in the memtable, whose scan skips the former holders' tombstones much faster.
+            var (oldest, count) = index is KeyIndexRoot root ? FindOldest(new(root, keys, IKeyReader.Newest)) : (null, 0);
+            first = count == index.Count(keys) ? oldest : FindOldest(index.Scan(keys)).Oldest;
         }
         catch (Exception failure) when (failure is ValueUnavailableException or LongReadException)
         {
             return null;
         }
 
-        var name = UnsafeByteOperations.UnsafeWrap(queue.Start[..^"/-".Length]);
         var isExclusive = first is not null && LockWaiterKey.Matches(name, first.Key, first.Lease)
             && !LockWaiterKey.IsReader(first.Key) && LockWaiterKey.GetMaxHolders(first.Key) == 1;
         return isExclusive ? first!.Key : null;
+    }
+
+    private static (KeyVersion? Oldest, int Count) FindOldest(LiveKeys scan)
+    {
+        using var keys = scan;
+        KeyVersion? oldest = null;
+        var count = 0;
+        for (; keys.MoveNext(); count++)
+            if (oldest is null || keys.Current.Newest.CreateRevision < oldest.CreateRevision) oldest = keys.Current.Newest;
+        return (oldest, count);
     }
 }

@@ -96,6 +96,23 @@ public sealed class GroupCommitGateTests
         _node.TakeProposals().ShouldHaveSingleItem();
     }
 
+    [Fact]
+    public void The_time_that_a_join_waits_for_a_batch_in_flight_does_not_make_a_handover_slow()
+    {
+        LeadWithKey("lock/7");
+        Put("first");
+        var first = _node.TakeProposals().ShouldHaveSingleItem();
+        Join(isPatient: true, "busy");
+        _node.Advance(CommandBatcher.QuickHandover);
+        Apply(first);
+        Ask(StringCommands.Delete("busy/7-1"));
+        while (_node.TakeProposals() is [_, ..] batch) Array.ForEach(batch, Apply);
+
+        Join(isPatient: true);
+
+        _node.TakeProposals().ShouldBeEmpty();
+    }
+
     [Theory]
     [InlineData("slow")]
     [InlineData("long ago")]
