@@ -6,6 +6,8 @@ using ActorQuorum.StateMachine;
 using ActorQuorum.StateMachine.Leases;
 using ActorQuorum.StateMachine.Mvcc;
 using ActorQuorum.StateMachine.Watches;
+using ActorQuorum.Tests.Lsm;
+using ActorQuorum.Tests.Values;
 using static ActorQuorum.Tests.StateMachine.Transactions.Txns;
 
 namespace ActorQuorum.Tests.StateMachine;
@@ -16,12 +18,14 @@ public sealed class DeferredLockWatchTests
 {
     private const int Leases = 4;
 
-    private readonly KeyValueStore _store = new();
+    private readonly ValueFixture _fixture = new(ValueFixture.Options with { CacheBytes = 1 << 20 });
+    private readonly KeyValueStore _store;
     private readonly List<long> _woken = [];
     private long _lastNumber;
 
     public DeferredLockWatchTests()
     {
+        _store = _fixture.Store;
         _store.Watches.Run = action => action();
         for (var lease = 1; lease <= Leases; lease++) Apply(LeaseRequests.Grant(lease, 60, Caller.Process));
     }
@@ -39,6 +43,21 @@ public sealed class DeferredLockWatchTests
 
         _woken.Skip(2).ShouldBe([3, 4]);
         Read(watches[3]).ShouldBe(queue[..3].Select(waiter => waiter.Key.ToStringUtf8()));
+    }
+
+    [Fact]
+    public void The_next_holder_is_found_in_an_SSTable_although_newer_waiters_are_in_the_memtable()
+    {
+        var holder = Join(1, LockSharing.Exclusive);
+        var next = Join(2, LockSharing.Exclusive);
+        _store.Files.SealIndex();
+        _fixture.Flush();
+        Wait(next);
+        Wait(Join(3, LockSharing.Exclusive));
+
+        Leave(holder);
+
+        _woken.ShouldContain(2);
     }
 
     [Fact]
