@@ -2,7 +2,6 @@ using ActorQuorum.Commands;
 using ActorQuorum.Configuration;
 using ActorQuorum.Core.Raft.Log;
 using ActorQuorum.Core.Raft.Members;
-using ActorQuorum.DataDirectories.Live;
 using ActorQuorum.Durability.Values;
 using ActorQuorum.Platform;
 using ActorQuorum.Platform.Files;

@@ -1,6 +1,6 @@
 using ActorQuorum.Platform.Files;
 
-namespace ActorQuorum.DataDirectories.Live;
+namespace ActorQuorum.DataDirectories;
 
 /// <summary>
 /// A marker file that records that this member was removed from its cluster. It is needed when the removal never reached the member's own
