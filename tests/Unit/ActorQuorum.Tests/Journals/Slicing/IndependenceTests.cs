@@ -12,7 +12,6 @@ namespace ActorQuorum.Tests.Journals.Slicing;
 /// <summary>Once a move has settled, a former cluster is asked only for what it really has.</summary>
 public sealed class IndependenceTests(ITestOutputHelper output) : ActorsFixture
 {
-    /// <summary>docs/performance.md has the printed figures.</summary>
     [Fact]
     public async Task The_first_of_four_clusters_gets_about_a_quarter_of_the_requests_for_new_ids()
     {

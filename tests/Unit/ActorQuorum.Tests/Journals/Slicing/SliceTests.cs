@@ -59,7 +59,6 @@ public sealed class SliceTests(ITestOutputHelper output)
     [InlineData("99999999999999999999")]
     public void Other_text_is_no_position(string text) => JournalPosition.Parse(text).ShouldBeNull();
 
-    /// <summary>docs/performance.md has the printed figures.</summary>
     [Theory]
     [Trait("Length", "long")]
     [InlineData(4)]
