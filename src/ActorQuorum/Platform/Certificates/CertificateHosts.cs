@@ -22,7 +22,10 @@ internal static class CertificateHosts
         // the certificate has alternative names. Members with such certificates can dial each other, so they must also be admitted.
         var commonNames = certificate.SubjectName.EnumerateRelativeDistinguishedNames().SelectMany(ReadCommonNames);
         if (kind != UriHostNameType.Dns) return commonNames.Contains(bare, StringComparer.OrdinalIgnoreCase);
-        var wildcard = bare.IndexOf('.', StringComparison.Ordinal) is > 0 and var dot ? $"*{bare[dot..]}" : bare;
+
+        // As in OpenSSL, a wildcard needs two labels after it, and does not match an underscore.
+        var labels = bare.Split('.');
+        var wildcard = labels.Length > 2 && !labels[0].Contains('_', StringComparison.Ordinal) ? $"*{bare[labels[0].Length..]}" : bare;
         return !certificate.Extensions.OfType<X509SubjectAlternativeNameExtension>().Any(names => names.EnumerateDnsNames().Any())
             && commonNames.Intersect([bare, wildcard], StringComparer.OrdinalIgnoreCase).Any();
     }

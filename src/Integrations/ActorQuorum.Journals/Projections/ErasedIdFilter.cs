@@ -16,8 +16,7 @@ namespace ActorQuorum.Journals.Projections;
 /// <remarks>
 /// Before each erasure, a 32-bit hash of the ID is stored as a key for each projection. The cluster also counts erasures by itself, so a
 /// missing hash is noticed, for example after an erasure by an older tool. The filter is then incomplete, and any ID may have been erased.
-/// An erasure for a repair omits the hash on purpose, because the repair can change the ID. The filter is also incomplete after a restore
-/// from backup, because the IDs that it lost are unknown.
+/// The same holds after a restore from backup, because the IDs that it lost are unknown, and after a repair, which can change an ID.
 /// <para>A projection's registration is its state as each cluster of the journal stores it. The registration's slot says which events the
 /// projection still needs. A part (<c>JournalPart</c>) is the client for one cluster of the journal, which can span several.</para>
 /// </remarks>

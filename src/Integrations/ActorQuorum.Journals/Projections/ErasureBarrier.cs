@@ -64,10 +64,13 @@ internal sealed class ErasureBarrier(JournalRouter router, string persistenceId)
             }
         }
 
-        // Record the ID, so that importing it again from an export file stops the projections that have seen its events. A repair can
-        // bring those events back under another ID, so it leaves the filter incomplete, which makes every matching import stop them.
-        if (isRepair) return;
-        await Task.WhenAll(projections.Select(next => ErasedIdFilter.AddAsync(next.Stored, _id, stop))).AnyContext();
+        // Record the ID, so that importing it again from an export file stops the projections that have seen its events.
+        await Task.WhenAll(projections.Select(next => RecordAsync(next.Stored))).AnyContext();
+
+        // A repair can bring the events back under another ID. Without an origin, every matching import stops the projection.
+        Task RecordAsync(ProjectionRegistration stored) => isRepair
+            ? ProjectionRegistration.ChangeAsync(part, stored.Name, current => current with { Origin = default }, stop)
+            : ErasedIdFilter.AddAsync(stored, _id, stop);
     }
 
     /// <summary>

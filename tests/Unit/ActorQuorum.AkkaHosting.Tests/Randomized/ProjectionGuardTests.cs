@@ -1,8 +1,11 @@
 using ActorQuorum.AkkaHosting.Persistence.Access;
+using ActorQuorum.Commands;
+using ActorQuorum.Journals;
 using ActorQuorum.Journals.Exports;
 using ActorQuorum.Journals.PersistenceIds;
 using ActorQuorum.Journals.Projections;
 using ActorQuorum.Journals.ScaleOut;
+using ActorQuorum.StateMachine.Journal;
 using ActorQuorum.Stores;
 using ActorQuorum.TestKit.Cluster;
 using ActorQuorum.TestKit.Cluster.Calls;
@@ -211,6 +214,7 @@ public sealed class ProjectionGuardTests : ProjectionFixture
     [InlineData("older erasure", "new")]
     [InlineData("older erasure", "new known")]
     [InlineData("repair", "new")]
+    [InlineData("repair after an interrupted erasure", "new")]
     [InlineData("older rebuild", "new")]
     public void After_unknown_ids_have_vanished_any_import_stops_a_projection(string loss, string ids) => Run(() =>
     {
@@ -228,6 +232,19 @@ public sealed class ProjectionGuardTests : ProjectionFixture
             Start(AppendAsync);
             Operate(admin => admin.OrderAsync(Name, null, default));
         }
+        else if (loss == "older rebuild")
+        {
+            EraseAndRebuildWithoutClearingHashes();
+            Erase("erased");
+
+            // The older tool's erasure stores no hash, so delete the newest one.
+            Cluster.Run(async program =>
+            {
+                var keys = PersistenceKeys.WithPrefix(Route(program).Keys.Key('f'));
+                var (found, _) = await program.Store.RangeAsync(StoreReader.Request(keys, limit: 10), default);
+                await program.Store.DeleteAsync(found.Kvs.MaxBy(key => key.ModRevision)!.Key.ToByteArray());
+            });
+        }
         else if (loss == "older erasure")
         {
             Erase("erased");
@@ -235,7 +252,8 @@ public sealed class ProjectionGuardTests : ProjectionFixture
         }
         else
         {
-            if (loss == "older rebuild") EraseAndRebuildWithoutClearingHashes();
+            if (loss != "repair")
+                Operate(async admin => await ErasedIdFilter.AddAsync(await ReadAsync(admin), KeyName.Of("known"), default));
             Cluster.Run(program => new IdEraser(Route(program), "erased") { IsRepair = true }.EraseAsync(waitsForFiles: false, default));
         }
 
@@ -359,6 +377,8 @@ public sealed class ProjectionGuardTests : ProjectionFixture
             .WithQuorumProjection("q", ProjectionQuery.AllEvents, handle).AddStartup(afterEach)));
         Cluster.RunUntil(() => host.IsCompleted, "the host has started", withinSeconds: 15);
     }
+
+    private static async Task<ProjectionRegistration> ReadAsync(ProjectionAdmin admin) => (await admin.ReadAsync(Name, default))[0];
 
     private void EraseAndRebuildWithoutClearingHashes()
     {

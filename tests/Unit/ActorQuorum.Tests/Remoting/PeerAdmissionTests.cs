@@ -186,6 +186,18 @@ public sealed class PeerAdmissionTests : IDisposable
         certificate.IsValidFor("n2.quorum.test", allowsCommonName: false).ShouldBeFalse();
     }
 
+    [SkippableTheory]
+    [InlineData("*.test", "n2.test")]
+    [InlineData("*.quorum.test", "n_2.quorum.test")]
+    public async Task A_wildcard_that_the_handshake_rejects_is_not_valid(string commonName, string host)
+    {
+        await _files.CreateRootAsync("ca");
+        await _files.IssueAsync("n2", "ca", commonName: commonName);
+        using var certificate = X509CertificateLoader.LoadCertificateFromFile(_files.GetPath("n2.crt"));
+
+        certificate.IsValidFor(host).ShouldBeFalse();
+    }
+
     [Theory]
     [InlineData("member", true)]
     [InlineData("alice", false)]

@@ -101,7 +101,8 @@ internal sealed class Trial(ProblemRow row) : IAsyncDisposable
         $"--- {machine.Member.Name}\n{string.Join('\n', machine.Log.Split('\n').TakeLast(ShownLogLines))}";
 
     private bool IsSettled(Machine machine) =>
-        machine.Node.Status is { CanVote: true, FeatureLevel: FeatureLevel.Current } status && status.Leader == N1.Node.Status.Self.Id;
+        machine.Node.Status is { CanVote: true, FeatureLevel: FeatureLevel.Current } status && status.Leader == N1.Node.Status.Self.Id
+        && !machine.Node.View.IsCatchingUp;
 
     private async Task<bool> IsReportedAsync(Machine machine) => await new ProblemViews(machine, row).FindAsync() is not null;
 }
