@@ -32,8 +32,8 @@ public sealed partial class QuorumNode : ISoloNode
     /// <para>
     /// The node first waits for a quorum, for up to two seconds plus the election timeout. If there is one, the other members continue,
     /// and list the node as a member until you remove it. Otherwise the operation is a recovery, like <c>aq recover</c>: clients prefer
-    /// this node to the old members, which stay stopped if their <c>cluster.join</c> leads them to it. Solo on a removed member is
-    /// never a recovery.
+    /// this node to the old members, which stay stopped if their <c>cluster.join</c> leads them to it. Solo is no recovery on a member
+    /// that knows of its own removal.
     /// </para>
     /// <para>
     /// A leader first tries to transfer its leadership for up to one second. Until the node has restarted, requests fail with

@@ -38,7 +38,7 @@ internal sealed class CommandBatcher(ActorHost host, Replica replica, PendingReq
     public static readonly TimeSpan MaxJoinDelay = TimeSpan.FromMilliseconds(10);
 
     /// <summary>
-    /// A <see cref="BlockedLockJoin"/> waits only if another command followed the previous one within this time. If a lock is held for
+    /// A <see cref="BlockedLockJoin"/> waits only if another command followed the previous join within this time. If a lock is held for
     /// longer, the join is better committed during that time, so that the release has a batch to itself.
     /// </summary>
     public static readonly TimeSpan QuickHandover = TimeSpan.FromMilliseconds(2);

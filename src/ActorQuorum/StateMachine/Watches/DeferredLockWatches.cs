@@ -10,7 +10,7 @@ namespace ActorQuorum.StateMachine.Watches;
 
 /// <summary>
 /// Avoids a thundering herd when a lock is released. It tells the <see cref="WatchHub"/> which watches on the lock's queue can keep
-/// waiting, and remembers them, because they have unread changes. The hub's lock protects it.
+/// waiting, and remembers them, because they have unread changes. Callers must hold the hub's lock.
 /// </summary>
 /// <remarks>
 /// A <see cref="LockWatchRange"/> names the lease of the watch's waiters. A delete cannot admit any of them while the first key of the

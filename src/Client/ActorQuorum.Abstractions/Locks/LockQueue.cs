@@ -16,7 +16,7 @@ namespace ActorQuorum.Locks;
 /// <item>Otherwise the waiter follows the queue's <see cref="LockQueueWatch"/>, and holds the lock once enough of those keys are deleted.
 /// That needs no further read, because a new key can only join behind it. A handover therefore takes one commit: the release.</item>
 /// </list>
-/// To avoid a thundering herd, a node sends a release only to the next holder's watch (see <see cref="LockWatchRange"/>). A waiter far back
+/// To avoid a thundering herd, a node defers a release for all but the next holder (<see cref="LockWatchRange"/>). A waiter far back
 /// in the queue of an exclusive lock also first watches only its own key and one key ahead of it. When either is deleted, it reads its
 /// position again, and is then usually near enough to the head for step 3.
 /// </remarks>
