@@ -1,6 +1,7 @@
 using ActorQuorum.Client.Calls;
 using ActorQuorum.Client.Transport;
 using ActorQuorum.Configuration;
+using ActorQuorum.Core.Raft.Members;
 using ActorQuorum.DataDirectories.Offline;
 using ActorQuorum.Etcd;
 using ActorQuorum.Platform;
@@ -30,16 +31,40 @@ internal sealed record ServingCluster(string Address, MemberListResponse Respons
     public static async Task<ServingCluster[]> FindAsync(
         NodeOptions options, IEnumerable<string> addresses, TlsClient? tls, CancellationToken cancellationToken)
     {
-        var results = await Task.WhenAll(addresses.Where(address => address.Length > 0).Select(QueryAsync)).ConfigureAwait(false);
-        return [.. results.OfType<ServingCluster>()];
+        var lists = await ListMembersAsync(options, addresses, tls, needsQuorum: true, cancellationToken).ConfigureAwait(false);
+        return [.. lists.Select(list => new ServingCluster(list.Address, list.Response))];
+    }
 
-        async Task<ServingCluster?> QueryAsync(string address)
+    /// <summary>
+    /// Asks the other members whether they have removed a stopped member, which they can tell without a quorum. A list from before the
+    /// member was added does not count.
+    /// </summary>
+    public static async Task<bool> HasRemovedAsync(
+        NodeOptions options, IEnumerable<string> addresses, ulong clusterId, ClusterMember member, CancellationToken cancellationToken)
+    {
+        var lists = await ListMembersAsync(options, addresses, tls: null, needsQuorum: false, cancellationToken).ConfigureAwait(false);
+        return lists.Select(list => list.Response).Any(list => list.Header.ClusterId == clusterId && list.MembersIndex >= member.Session
+            && list.Members.Count > 0 && list.Members.All(listed => listed.ID != member.Id.Value));
+    }
+
+    public bool HasMember(MemberId id) => Response.Members.Any(member => member.ID == id.Value);
+
+    public bool HasPeerAddress(string address) =>
+        Response.Members.Any(member => HostAndPort.Matches(address, ClusterJoiner.GetAddress(member.PeerURLs)));
+
+    private static async Task<(string Address, MemberListResponse Response)[]> ListMembersAsync(
+        NodeOptions options, IEnumerable<string> addresses, TlsClient? tls, bool needsQuorum, CancellationToken cancellationToken)
+    {
+        var results = await Task.WhenAll(addresses.Where(address => address.Length > 0).Select(QueryAsync)).ConfigureAwait(false);
+        return [.. results.OfType<(string, MemberListResponse)>()];
+
+        async Task<(string, MemberListResponse)?> QueryAsync(string address)
         {
             try
             {
                 var list = ClusterJoiner.ListMembersAsync(
-                    options with { JoinAddresses = [address] }, tls, needsQuorum: true, triesOnce: true, cancellationToken);
-                return new(address, await list.ConfigureAwait(false));
+                    options with { JoinAddresses = [address] }, tls, needsQuorum, triesOnce: true, cancellationToken);
+                return (address, await list.ConfigureAwait(false));
             }
             catch (Exception e) when (e is CallFailedException or IOException or UnauthorizedAccessException or ArgumentException)
             {
@@ -47,9 +72,4 @@ internal sealed record ServingCluster(string Address, MemberListResponse Respons
             }
         }
     }
-
-    public bool HasMember(MemberId id) => Response.Members.Any(member => member.ID == id.Value);
-
-    public bool HasPeerAddress(string address) =>
-        Response.Members.Any(member => HostAndPort.Matches(address, ClusterJoiner.GetAddress(member.PeerURLs)));
 }

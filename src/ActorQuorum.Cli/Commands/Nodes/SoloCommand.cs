@@ -82,8 +82,8 @@ internal static class SoloCommand
         PrintLogState(state.LastIndex, state.LastTerm, state.CommittedIndex, state.CommittedIndex == 0
             ? "nothing: the node has no snapshot yet"
             : $"up to entry {state.CommittedIndex}, revision {state.Snapshot.Revision}: committed, according to the newest snapshot");
-        var members = state.Durable.LatestMembership().Members;
-        var others = members.Where(member => member.Id != store.Identity.Member).ToArray();
+        var membership = state.Durable.LatestMembership();
+        var others = membership.Members.Where(member => member.Id != store.Identity.Member).ToArray();
         var addresses = others.Select(member => member.Contact.ClientAddress);
         var clusters = ServingCluster.FindAsync(options, addresses, tls: null, CancellationToken.None).GetAwaiter().GetResult();
         if (isRecovery) ThrowIfClusterIsServing(options, store.Identity, [.. others.Select(member => member.Id)], clusters);
@@ -96,9 +96,7 @@ internal static class SoloCommand
         // flag of its current ID, and aq recover clears it. The cluster of a removed node has continued without it, even if it cannot be
         // reached now.
         var oldId = store.Identity.ClusterId;
-        var isRemoved = store.HasRemovalMarker || (others.Length > 0 && others.Length == members.Length);
-        var isSplitOff = (isRemoved && !isRecovery)
-            || (others.Length == 0 ? !isRecovery && SoloClusterId.Matches(oldId) : clusters.Any(cluster => cluster.Id == oldId));
+        var isSplitOff = clusters.Any(cluster => cluster.Id == oldId) || (!isRecovery && WasRemovedOrSplitOff());
         ulong NewClusterId() => isSplitOff ? SoloClusterId.From(OfflineNode.NewClusterId()) : OfflineNode.NewClusterId();
         var identity = store.MakeSolo(state, OfflineNode.NewIncarnation, NewClusterId, DateTimeOffset.UtcNow, lost);
 
@@ -113,6 +111,14 @@ internal static class SoloCommand
             + $"Start it with the same configuration, and then add members."));
         OfflineNode.AdviseJoin(options);
         return ExitCode.Ok;
+
+        bool WasRemovedOrSplitOff()
+        {
+            if (store.HasRemovalMarker) return true;
+            if (others.Length == 0) return SoloClusterId.Matches(oldId);
+            return membership.Find(store.Identity.Member) is not { } self
+                || ServingCluster.HasRemovedAsync(options, addresses, oldId, self, CancellationToken.None).GetAwaiter().GetResult();
+        }
     }
 
     /// <summary>

@@ -218,6 +218,23 @@ public sealed class OperatorSlipTests : IAsyncLifetime
         SoloClusterId.Matches(ulong.Parse(clusterId, NumberStyles.HexNumber, CultureInfo.InvariantCulture)).ShouldBeTrue();
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_solo_asks_a_member_without_a_quorum_whether_it_was_removed_while_stopped(bool isRemoved)
+    {
+        await N3.KillAsync();
+        await N1.ReadAsync("key");
+        if (isRemoved) await CliProcess.SucceedAsync("member", "remove", "n3", "--endpoints", N1.ClientAddress);
+        await N1.WriteAsync("key", "new");
+        await N2.KillAsync();
+
+        var solo = await CliProcess.SucceedAsync("solo", "-c", N3.ConfigFile, "--yes");
+
+        var clusterId = solo.Output.Split("now forms cluster ")[1][..16];
+        SoloClusterId.Matches(ulong.Parse(clusterId, NumberStyles.HexNumber, CultureInfo.InvariantCulture)).ShouldBe(isRemoved);
+    }
+
     [Fact]
     public async Task A_recovered_cluster_at_a_stale_join_address_does_not_keep_a_member_from_starting()
     {
