@@ -94,20 +94,27 @@ internal sealed class RevocationList
     public bool IsFrom(X509Certificate2 authority) =>
         s_verifiableAlgorithms.Contains(_algorithm) ? IsSignedBy(authority) : Issuer == authority.SubjectName.Name;
 
-    /// <summary>Whether a delta CRL completes this CRL, which must not be older than the base CRL that the delta names (§5.2.4).</summary>
-    public bool IsBaseOf(RevocationList delta) => !IsDelta && Issuer == delta.Issuer && (_number is null || _number >= delta._baseNumber);
+    /// <summary>Whether a delta CRL has its base among <paramref name="lists"/>, and that base is not outdated (§5.2.4).</summary>
+    public bool HasBaseIn(IEnumerable<RevocationList> lists)
+    {
+        // Some CAs publish a delta under a distribution point of its own. Only then may its base have a different one.
+        var bases = lists.Where(list => !list.IsDelta && list.Issuer == Issuer).ToList();
+        if (bases.Exists(HasPartitionOf)) bases = bases.FindAll(HasPartitionOf);
+        return bases.Exists(list => list._number is null || list._number >= _baseNumber);
+    }
 
     public bool RevokesAllOf(RevocationList other) => _entries.IsSupersetOf(other._entries);
 
     /// <summary>
     /// Whether this CRL is complete for the other CRL's scope, so that a certificate that it omits is known not to be revoked. It must have
     /// no unknown critical extensions, and either the same scope or that of all the CA's certificates. A delta CRL covers only another
-    /// delta of the same base CRL, because deltas are cumulative (§5.2.4).
+    /// delta (§5.2.4): one of the same base CRL, because deltas are cumulative, or any other if its own base is in <paramref name="file"/>.
     /// </summary>
-    public bool CoversScopeOf(RevocationList other)
+    public bool CoversScopeOf(RevocationList other, IEnumerable<RevocationList> file)
     {
-        if (_hasUnknownExtension || (IsDelta && _baseNumber != other._baseNumber)) return false;
-        if (_partition.Length > 0) return _partition.AsSpan().SequenceEqual(other._partition);
+        if (_hasUnknownExtension) return false;
+        if (IsDelta && _baseNumber != other._baseNumber && !(other.IsDelta && HasBaseIn(file))) return false;
+        if (_partition.Length > 0) return HasPartitionOf(other);
         return !_isIndirect && !other._isIndirect;
     }
 
@@ -132,6 +139,8 @@ internal sealed class RevocationList
         while (fields.HasData && fields.PeekTag() != tag) fields.ReadEncodedValue();
         return fields.HasData ? fields : null;
     }
+
+    private bool HasPartitionOf(RevocationList other) => _partition.AsSpan().SequenceEqual(other._partition);
 
     private bool IsSignedBy(byte[]? issuerBytes)
     {

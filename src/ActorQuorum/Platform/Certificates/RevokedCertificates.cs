@@ -50,8 +50,7 @@ internal sealed class RevokedCertificates
         _lists.Find(list => !authorities.Any(list.IsFrom))?.Issuer;
 
     /// <summary>Returns the issuer of a delta CRL whose base CRL is missing from the file or outdated, or null.</summary>
-    public string? FindDeltaWithoutBase() =>
-        _lists.Find(delta => delta.IsDelta && !_lists.Exists(list => list.IsBaseOf(delta)))?.Issuer;
+    public string? FindDeltaWithoutBase() => _lists.Find(list => list.IsDelta && !list.HasBaseIn(_lists))?.Issuer;
 
     /// <summary>
     /// Returns the earlier CRLs that must stay in force, because these CRLs do not replace them. A CRL replaces an earlier one of the same
@@ -74,7 +73,7 @@ internal sealed class RevokedCertificates
             // The new CRL takes precedence if it is at least as recent. Regardless of age, it also does if it is from a trusted CA and the
             // old CRL is from an untrusted CA with the same name.
             var takesPrecedence = list.Follows(old) || (authority is null && authorities.Any(list.IsFrom));
-            return (takesPrecedence && list.CoversScopeOf(old)) || list.RevokesAllOf(old);
+            return (takesPrecedence && list.CoversScopeOf(old, _lists)) || list.RevokesAllOf(old);
         }
     }
 

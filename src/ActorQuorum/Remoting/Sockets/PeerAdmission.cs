@@ -54,10 +54,10 @@ internal sealed class PeerAdmission : IExtension
     {
         if (IsForMember(certificate, ownHost) || IsForLeader(certificate)) return null;
 
-        // The certificate is not for a known member, so it must be valid for the host that the caller advertises. A common name is usually
-        // a user's name, so it counts as a host only if this node's own certificate also relies on its common name.
-        var allowsCommonName = !own.ListsHosts() || (own.IsValidFor(ownHost) && !own.IsValidFor(ownHost, allowsCommonName: false));
-        if (!certificate.IsValidFor(advertisedHost, allowsCommonName)) return NotForMember;
+        // The certificate is not for a known member, so it must be valid for the host that the caller advertises. If it has nothing but a
+        // common name, it is usually a user's, and counts only if this node's own certificate also relies on its common name.
+        var reliesOnCommonName = !own.ListsHosts() || (own.IsValidFor(ownHost) && !own.IsValidFor(ownHost, allowsCommonName: false));
+        if (!certificate.IsValidFor(advertisedHost, allowsCommonName: reliesOnCommonName || certificate.ListsHosts())) return NotForMember;
         if (!AdmitsUnknownHosts()) return UnknownHost;
         try
         {

@@ -146,6 +146,41 @@ public sealed class OpenSslFileTests : IDisposable
     }
 
     [SkippableFact]
+    public async Task A_new_base_and_delta_replace_a_delta_that_has_its_own_distribution_point()
+    {
+        await CreateMemberAsync();
+        await CreateBaseAndDeltaAsync(number: 1, revokedInDelta: "1001");
+        Open("member.pem", "ca.crt", "list").Dispose();
+        await CreateBaseAndDeltaAsync(number: 3, revokedInDelta: "2002");
+
+        using var port = Open("member.pem", "ca.crt", "list");
+
+        Judge(port, "member.pem").ShouldBeNull();
+        port.Faults.ShouldBeEmpty();
+
+        async Task CreateBaseAndDeltaAsync(int number, string revokedInDelta)
+        {
+            await _files.CreateListAsync("base", minute: number, $"2.5.29.20=ASN1:INTEGER:{number}\n{First}", "2001");
+            await _files.CreateListAsync("delta", number + 1, $"2.5.29.27=critical,ASN1:INTEGER:{number}\n{Second}", revokedInDelta);
+            _files.Join("list", "base", "delta");
+        }
+    }
+
+    [SkippableFact]
+    public async Task Another_partition_does_not_hide_an_outdated_base_CRL()
+    {
+        await CreateMemberAsync();
+        await _files.CreateListAsync("base", minute: 1, $"2.5.29.20=ASN1:INTEGER:1\n{First}", "2001");
+        await _files.CreateListAsync("other", minute: 2, $"2.5.29.20=ASN1:INTEGER:5\n{Second}", "2002");
+        await _files.CreateListAsync("delta", minute: 3, $"2.5.29.27=critical,ASN1:INTEGER:3\n{First}", "2003");
+        _files.Join("list", "base", "other", "delta");
+
+        using var port = Open("member.pem", "ca.crt", "list");
+
+        port.Faults.ShouldHaveSingleItem().Description.ShouldContain("without its base CRL");
+    }
+
+    [SkippableFact]
     public async Task A_delta_CRL_alone_is_a_problem_at_the_first_start()
     {
         await CreateMemberAsync();

@@ -68,13 +68,16 @@ public sealed class PeerAdmissionTests : IDisposable
     }
 
     [SkippableTheory]
-    [InlineData("n1.quorum.test", true)]
-    [InlineData("127.0.0.1", false)]
-    public async Task An_unknown_host_may_be_a_common_name_only_if_the_nodes_own_host_is(string ownHost, bool isAdmitted)
+    [InlineData("n1.quorum.test", "", true)]
+    [InlineData("127.0.0.1", "subjectAltName=IP:127.0.0.4", true)]
+    [InlineData("127.0.0.1", "subjectAltName=DNS:alice", false)]
+    [InlineData("127.0.0.1", "", false)]
+    public async Task An_unknown_host_may_be_a_common_name_unless_the_certificate_looks_like_a_users(
+        string ownHost, string extensions, bool isAdmitted)
     {
         await _files.CreateRootAsync("ca");
         await _files.IssueAsync("n1", "ca", "subjectAltName=IP:127.0.0.1", commonName: "n1.quorum.test");
-        await _files.IssueAsync("added", "ca", "subjectAltName=IP:127.0.0.4", commonName: "localhost");
+        await _files.IssueAsync("added", "ca", extensions, commonName: "localhost");
         using var own = X509CertificateLoader.LoadCertificateFromFile(_files.GetPath("n1.crt"));
         using var added = X509CertificateLoader.LoadCertificateFromFile(_files.GetPath("added.crt"));
 
