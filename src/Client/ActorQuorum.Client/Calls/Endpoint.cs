@@ -158,12 +158,13 @@ internal sealed class Endpoint : IDisposable
         return Home?.IsForeign(status.Header?.ClusterId) == true ? throw TranslateException(OtherCluster()) : status;
     }
 
-    /// <summary>Starts a call that identifies the node's cluster. It lists the members, which needs neither a login nor a leader.</summary>
+    /// <summary>Starts a call that identifies the node's cluster. It lists the members, which needs no leader.</summary>
     public static AsyncUnaryCall<MemberListResponse> StartClusterProbe(Endpoint endpoint, CallOptions options) =>
         endpoint.Calls.AsyncUnaryCall(EtcdMethods.MemberList, null, options.WithHeaders(s_anyCluster), new MemberListRequest());
 
     /// <summary>
-    /// Starts a call that succeeds only if the node's cluster has a quorum. It lists the members linearizably, which needs no login.
+    /// Starts a call that succeeds only if the node's cluster has a quorum. It lists the members linearizably, for which ActorQuorum needs
+    /// no login.
     /// </summary>
     public static AsyncUnaryCall<MemberListResponse> StartQuorumProbe(Endpoint endpoint, CallOptions options) =>
         endpoint.Calls.AsyncUnaryCall(

@@ -70,6 +70,20 @@ public sealed class ClusterFingerprintTests
     }
 
     [Fact]
+    public async Task A_client_relies_on_the_server_to_reauthorize_watches_only_once_it_has_identified_the_cluster()
+    {
+        await using var served = await ServedNode.StartAsync();
+        await served.ReplaceAsync();
+        var store = served.Connect().Store;
+        store.Gateway.ReauthorizesWatches.ShouldBeFalse();
+
+        await served.ServeAsync();
+        await store.PutAsync("key", "").InTime();
+
+        store.Gateway.ReauthorizesWatches.ShouldBeTrue();
+    }
+
+    [Fact]
     [Trait("Length", "medium")]
     public async Task A_client_with_a_login_follows_a_new_cluster_only_when_that_has_its_user()
     {
