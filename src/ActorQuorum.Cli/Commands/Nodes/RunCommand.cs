@@ -40,8 +40,8 @@ internal static class RunCommand
         var isChildProcess = new Option<bool>(ChildNode.FollowInput) { Hidden = true };
         var command = new DocumentedCommand(
             "run",
-            "Runs one node from a configuration file. To stop the node gracefully, press Ctrl-C, send SIGTERM, or type q and press Enter: "
-            + "the node finishes its requests and transfers leadership first. A second signal stops it immediately.",
+            "Runs one node from a configuration file. To stop the node gracefully, press Ctrl-C, send SIGTERM or SIGHUP, or type q and "
+            + "press Enter: the node finishes its requests and transfers leadership first. A second signal stops it immediately.",
             "aq run -c config/n1.conf",
             "aq run -c config/cluster.conf -n n2 -d",
             "aq run -c n4.conf --join 127.0.0.1:2391",
