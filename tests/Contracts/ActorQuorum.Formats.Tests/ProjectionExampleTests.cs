@@ -1,5 +1,6 @@
 using ActorQuorum.Configuration;
 using ActorQuorum.Formats.Tests.Harness;
+using ActorQuorum.Journals;
 using ActorQuorum.Journals.Projections;
 using ActorQuorum.Journals.ScaleOut;
 using ActorQuorum.Journals.Slicing;
@@ -29,19 +30,25 @@ public sealed class ProjectionExampleTests
         await node.Store.PutAsync(slot, (byte[])[.. (await node.Store.GetAsync(slot))!.Value.Span, 7, 2]);
         (await admin.ReadAsync("view", default)).Select(stored => (stored.OffsetsIn, stored.RetainedErasures)).ShouldBe([(7, 2)]);
 
-        // One erased event with lease 9 and offset 300 is appended, because release 0.12 ignores further bytes.
+        // An erased event with lease 9 and offset 300, and the defects, are negative skipped offsets, which release 0.12 preserves.
         byte[] known = [.. (await node.Store.GetAsync(slot))!.Value.Span];
-        await node.Store.PutAsync(slot, (byte[])[.. known, 1, 9, 0xAC, 2]);
         var noted = (await admin.ReadAsync("view", default)).Single();
-        noted.ErasedInBatches.ShouldBe([new(Lease: 9, Offset: 300)]);
-
-        // The defects are the skipped offset -2, among the fields that release 0.12 preserves.
-        await noted.TryReplaceAsync(noted with { Defects = Defects.MissedErasedEvents, ErasedInBatches = [new(8, 301)] }, default);
-        byte[] preserved = [.. known[..^3], 1, .. Convert.FromHexString("FEFFFFFFFFFFFFFFFF01"), 7, 2];
-        (await node.Store.GetAsync(slot))!.Value.Span.ToArray().ShouldBe([.. preserved, 1, 8, 0xAD, 2]);
-        await node.Store.PutAsync(slot, preserved);
+        var marker = ErasedInFlightEvent.Of(lease: 9, offset: 300);
+        await noted.TryReplaceAsync(noted with { Defects = Defects.MissedErasedEvents, ErasedInBatches = [marker] }, default);
+        byte[] preserved = [.. known[..^3], 2, .. Convert.FromHexString("D4FDFFFFB7FFFFFFBF01" + "FEFFFFFFFFFFFFFFFF01"), 7, 2];
+        (await node.Store.GetAsync(slot))!.Value.Span.ToArray().ShouldBe(preserved);
         noted = (await admin.ReadAsync("view", default)).Single();
-        (noted.Defects, noted.Skipped.Count).ShouldBe((Defects.MissedErasedEvents, 0));
+        (noted.Defects, noted.Skipped.Count, noted.ErasedInBatches.Single()).ShouldBe((Defects.MissedErasedEvents, 0, marker));
+
+        // The key of an erased ID: generation 0, the hash of "b", and the hash of an event of the writer "w" at tick 5.
+        await noted.TryReplaceAsync(noted with { Origin = (noted.RaftId, 0) }, default);
+        var prefix = noted.Part.Keys.Key('f', noted.Keys.Name.Span);
+        byte[] erased = [.. prefix.Span, .. Convert.FromHexString("00000000DD6B3699D1748810ABF12F4E")];
+        await node.Store.PutAsync(erased, "");
+        var filter = await ErasedIdFilter.ReadAsync((await admin.ReadAsync("view", default)).Single(), default);
+        var eventHash = ErasedIdFilter.Hash(new StoredEvent(1, 5, "w", "", [], default));
+        (filter.MayContain("b"), filter.MayContain("c"), filter.MayContain(new NewEvents("c", null, eventHash)))
+            .ShouldBe((true, false, true));
 
         await node.Store.PutAsync("akka-projections/view/source", "actorquorum 7 3 -5");
         var folder = await ProjectionFolder.ReadAsync(node.Store, "akka-projections/view/", default);

@@ -1,4 +1,5 @@
 using ActorQuorum.Commands;
+using ActorQuorum.Journals.Projections;
 using ActorQuorum.Journals.Slicing;
 using ActorQuorum.Scheduling;
 
@@ -85,13 +86,14 @@ internal sealed class ImportedId(IdLocation location)
 /// </remarks>
 internal sealed class ImportValidator(ChainReader reader)
 {
+    /// <summary>The last new event of each persistence ID and tag, without its payload. A null tag stands for all events.</summary>
+    private readonly Dictionary<(string Id, string? Tag), StoredEvent> _lastNewEvents = [];
+
     public Dictionary<string, ImportedId> Ids { get; } = [];
 
-    /// <summary>
-    /// The events that the import would add, as one (persistence ID, tag) pair per tag. Each ID is also paired with null, which stands for
-    /// a query of all events.
-    /// </summary>
-    public HashSet<(string Id, string? Tag)> NewTags { get; } = [];
+    /// <summary>The events that the import would add, grouped by persistence ID and tag.</summary>
+    public List<NewEvents> NewEvents =>
+        [.. _lastNewEvents.Select(last => new NewEvents(last.Key.Id, last.Key.Tag, ErasedIdFilter.Hash(last.Value)))];
 
     /// <summary>Validates the next page of lines.</summary>
     /// <exception cref="InvalidLineException">A line cannot be stored.</exception>
@@ -164,7 +166,8 @@ internal sealed class ImportValidator(ChainReader reader)
                 id.HasGap |= id.First is not null && number - 1 > Math.Max(id.Last, id.Head);
                 id.First ??= next with { Found = next.Found with { Event = next.Event with { Payload = default } } };
                 id.Last = number;
-                if (number > id.Head) NewTags.UnionWith(next.Event.Tags.Append<string?>(null).Select(tag => (item.PersistenceId, tag)));
+                foreach (var tag in number > id.Head ? next.Event.Tags.Append<string?>(null) : [])
+                    _lastNewEvents[(item.PersistenceId, tag)] = next.Event with { Payload = default };
                 if (number == id.ContinuedTo + 1) id.ContinuedTo = number;
                 if (number == id.Head) id.WriterAtHead = next.Event.Writer;
                 id.Checksum += next.Checksum;

@@ -163,13 +163,18 @@ internal sealed class ProjectionAdmin(JournalRouter router)
     }
 
     /// <summary>Stops the projections that may already have handled some of an import's events, and returns their names.</summary>
-    /// <param name="events">
-    /// One (ID, tag) pair for each tag of each new event. Each ID is also paired with null, which matches the projections of all events.
-    /// </param>
-    /// <param name="cancellationToken">Cancels the operation.</param>
-    public Task<List<string>> StopForImportAsync(
-        IReadOnlyCollection<(string Id, string? Tag)> events, CancellationToken cancellationToken) => ChangeAffectedAsync(
-        (stored, erased) => SelectIds(events, stored).Any(erased.MayContain), stored => Stop(stored, Halt.AfterImport), cancellationToken);
+    public Task<List<string>> StopForImportAsync(IReadOnlyCollection<NewEvents> events, CancellationToken cancellationToken)
+    {
+        return ChangeAffectedAsync(MayHaveHandledAsync, stored => Stop(stored, Halt.AfterImport), cancellationToken);
+
+        async Task<bool> MayHaveHandledAsync(ProjectionRegistration stored)
+        {
+            var selected = events.Where(next => next.Tag == stored.Slot.Tag).ToList();
+            if (selected.Count == 0) return false;
+            if ((await ProjectionProgress.ReadAsync(router, stored, cancellationToken).AnyContext()).MayHaveMissedRollback) return true;
+            return selected.Exists((await ErasedIdFilter.ReadAsync(stored, cancellationToken).AnyContext()).MayContain);
+        }
+    }
 
     /// <summary>
     /// Flags the projections that may never see some events of <paramref name="ids"/>, and returns their names. The import lacks the
@@ -177,19 +182,13 @@ internal sealed class ProjectionAdmin(JournalRouter router)
     /// losses to -1 makes the projection report a gap.
     /// </summary>
     public Task<List<string>> MarkGapsAsync(IReadOnlyCollection<string> ids, CancellationToken cancellationToken) => ChangeAffectedAsync(
-        (stored, erased) => stored.RetainedErasures > 0 && ids.Any(erased.MayContain), stored => stored with { AcceptedLosses = -1 },
-        cancellationToken);
-
-    /// <summary>
-    /// Returns the IDs whose new events match the projection's tag. It returns none if the journal has lost nothing since the read model
-    /// began, because the projection then cannot have seen those events.
-    /// </summary>
-    private static IEnumerable<string> SelectIds(IEnumerable<(string Id, string? Tag)> events, ProjectionRegistration stored) =>
-        events.Where(next => stored.MayContainLostEvents && next.Tag == stored.Slot.Tag).Select(next => next.Id);
+        async stored => stored.RetainedErasures > 0
+            && ids.Any((await ErasedIdFilter.ReadAsync(stored, cancellationToken).AnyContext()).MayContain),
+        stored => stored with { AcceptedLosses = -1 }, cancellationToken);
 
     /// <summary>Changes each projection that is affected in one of its clusters. Returns their names.</summary>
     private async Task<List<string>> ChangeAffectedAsync(
-        Func<ProjectionRegistration, ErasedIdFilter, bool> isAffected, Func<ProjectionRegistration, ProjectionRegistration> change,
+        Func<ProjectionRegistration, Task<bool>> isAffectedAsync, Func<ProjectionRegistration, ProjectionRegistration> change,
         CancellationToken cancellationToken)
     {
         List<string> changed = [];
@@ -197,9 +196,7 @@ internal sealed class ProjectionAdmin(JournalRouter router)
         {
             foreach (var stored in await ReadAsync(name, cancellationToken).AnyContext())
             {
-                if (stored is not { Exists: true, Halt: not Halt.Removed }) continue;
-                var erased = await ErasedIdFilter.ReadAsync(stored, cancellationToken).AnyContext();
-                if (!isAffected(stored, erased)) continue;
+                if (stored is not { Exists: true, Halt: not Halt.Removed } || !await isAffectedAsync(stored).AnyContext()) continue;
                 await ChangeAsync(name, (current, _) => change(current), cancellationToken).AnyContext();
                 changed.Add(name);
                 break;

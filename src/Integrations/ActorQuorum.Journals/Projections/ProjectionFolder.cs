@@ -67,6 +67,9 @@ internal sealed class ProjectionFolder
     private const int MaxProblemLength = 2000;
     private const string QueryMarker = " query=";
 
+    /// <summary>A cluster that starts from copied data directories skips more revisions than this. Ordinary writes add far fewer.</summary>
+    private const long MinSkippedRevisions = 500_000_000;
+
     private const string NewAfterRestoreWarning =
         "It is new to a journal that was once restored. If it ran before that restore, rebuild its read model, which may contain lost "
         + "events.";
@@ -114,9 +117,12 @@ internal sealed class ProjectionFolder
 
     public bool IsIdle => AllProcessesHaveClaims && Claims.TrueForAll(claim => claim.Slices.Count == 0);
 
-    /// <summary>How far the store's revision has advanced since the offsets were last written, or zero if there are none.</summary>
-    public long RevisionsSinceOffsets =>
-        _revision - GetEntries(OffsetPrefix).Select(entry => entry.ModRevision).DefaultIfEmpty(_revision).Max();
+    /// <summary>
+    /// Whether the cluster has started from copied data directories since the offsets were last stored. A restore from a backup also skips
+    /// revisions, but does not count, because it changes the Raft cluster ID.
+    /// </summary>
+    public bool HasStartedFromCopies => Source?.RaftId == RaftId
+        && _revision - GetEntries(OffsetPrefix).Select(entry => entry.ModRevision).DefaultIfEmpty(_revision).Max() > MinSkippedRevisions;
 
     private string ClaimPrefix => $"{Path}running/";
 

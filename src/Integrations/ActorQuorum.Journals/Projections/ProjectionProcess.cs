@@ -66,17 +66,23 @@ internal sealed class ProjectionProcess
     {
         ProjectionFolder? folder = null;
         for (var backoff = Backoff.Patient(); !stop.IsCancellationRequested; await backoff.PauseAsync(stop).AnyContext())
-            if (await TryAsync(async () => folder = await ProjectionFolder.OpenAsync(_plan, stop).AnyContext()).AnyContext())
+            if (await TryAsync(async () => folder = await OpenAsync(stop).AnyContext()).AnyContext())
                 break;
         if (folder is null) return;
         _rollbackGuard.Start();
-        _rollbackGuard.WarnOfEarlierSkip(folder);
         if (folder.HasReplicaOfOtherThan(_plan.Tag)) await WaitForFormerQueryAsync(folder, stop).AnyContext();
         while (!stop.IsCancellationRequested)
         {
             await TakePartAsync(folder, stop, abort).AnyContext();
             await WaitForFormerQueryAsync(folder, stop).AnyContext();
         }
+    }
+
+    private async Task<ProjectionFolder> OpenAsync(CancellationToken stop)
+    {
+        var folder = await ProjectionFolder.OpenAsync(_plan, stop).AnyContext();
+        await _rollbackGuard.CheckEarlierSkipAsync(folder, stop).AnyContext();
+        return folder;
     }
 
     /// <summary>

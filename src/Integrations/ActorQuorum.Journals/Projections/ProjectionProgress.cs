@@ -26,6 +26,9 @@ internal sealed record ProjectionProgress(bool IsRunning, ProjectionSlot Slot)
     /// <summary>Whether the replicas are waiting for an operator to confirm the offsets, as after a restore.</summary>
     public bool AwaitsDecision { get; private init; }
 
+    /// <summary>Whether the cluster has started from copied files, and no replica is running that could notice lost events.</summary>
+    public bool MayHaveMissedRollback { get; private init; }
+
     /// <summary>Reads the progress of a registered projection.</summary>
     /// <param name="router">The journal, which must already have read its map.</param>
     /// <param name="stored">The projection's registration in the cluster.</param>
@@ -45,7 +48,11 @@ internal sealed record ProjectionProgress(bool IsRunning, ProjectionSlot Slot)
                 // Find the index of the registration's cluster, because the stored positions have one offset per cluster.
                 var cluster = parts.TakeWhile(part => part.Name != stored.Part.Name).Count();
                 var slot = stored.Slot with { Positions = folder.ReadHandledOffsets(cluster) };
-                return new(hasProcess, slot) { AwaitsDecision = folder.Source?.RaftId != folder.RaftId };
+                return new(hasProcess, slot)
+                {
+                    AwaitsDecision = folder.Source?.RaftId != folder.RaftId,
+                    MayHaveMissedRollback = !hasProcess && folder.HasStartedFromCopies,
+                };
             }
         }
         catch (Exception e) when (e is QuorumException or InvalidDataException)

@@ -87,7 +87,7 @@ internal sealed class Registrar(ProjectionPlan plan, int cluster)
         var next = stored with { IsIdle = folder.IsIdle, Problem = folder.Claims.Find(claim => claim.Problem.Length > 0)?.Problem ?? "" };
 
         // An event that was erased while it was in a running batch counts as missed if the batch's process has lost its lease.
-        next = next.ResolveErasedEvents(erased => !folder.Claims.Exists(claim => claim.Lease == erased.Lease), isCommitted: false);
+        next = next.ResolveErasedEvents(erased => !folder.Claims.Exists(claim => erased.IsHeldBy(claim.Lease)), isCommitted: false);
 
         // False after a restore, until an operator has decided how to continue.
         var ownsOffsets = folder.Source?.RaftId == folder.RaftId;
@@ -151,9 +151,15 @@ internal sealed class Registrar(ProjectionPlan plan, int cluster)
             if (!await folder.TrySetAsync(source with { Order = own.Order }, own.Target, stop).AnyContext()) return;
         }
 
-        // Setting OrderedIn to zero marks the order as done. OffsetsIn records the Raft cluster ID of the offset store.
-        var slot = own.Slot with { Tag = plan.Tag, MaxKeptBytes = plan.MaxKeptBytes };
-        await own.TryReplaceAsync(own with { OrderedIn = 0, OffsetsIn = folder.RaftId, Slot = slot }, stop).AnyContext();
+        // An order to resume accepts only the defects that were known when it was given, so a query that has changed since is a new one.
+        // OffsetsIn, the Raft cluster ID of the offset store, is zero if no query is registered. Clearing OrderedIn completes the order.
+        var hasChangedQuery = own.Target is null && own.OffsetsIn != 0 && own.Slot.Tag != plan.Tag;
+        var done = own with
+        {
+            OrderedIn = 0, OffsetsIn = folder.RaftId, Slot = own.Slot with { Tag = plan.Tag, MaxKeptBytes = plan.MaxKeptBytes },
+            Defects = hasChangedQuery ? own.Defects | Defects.ChangedQuery : own.Defects,
+        };
+        await own.TryReplaceAsync(done, stop).AnyContext();
         await ReadAsync(stop).AnyContext();
     }
 }

@@ -24,12 +24,6 @@ namespace ActorQuorum.Journals.Projections;
 /// </remarks>
 internal sealed class RollbackGuard(ProjectionPlan plan)
 {
-    /// <summary>
-    /// A cluster that starts from copied data directories skips many revisions. If the revision has advanced by more than this since the
-    /// offsets were stored, such a start is assumed, because ordinary writes add far fewer.
-    /// </summary>
-    private const long MinSkippedRevisions = 500_000_000;
-
     private const string StartedFromCopiesWarning =
         "Its cluster has started from copied data directories since the offsets were last stored. If those files came from a backup, "
         + "rebuild the read model, because it may contain lost events. After a plain move, nothing is wrong.";
@@ -53,14 +47,15 @@ internal sealed class RollbackGuard(ProjectionPlan plan)
 
     /// <summary>
     /// Warns if the cluster has started from copied files since the offsets were stored. A new process remembers no offsets, so only the
-    /// operator can tell whether the files were restored or merely moved.
+    /// operator can tell whether the files were restored or merely moved. Clearing the origin makes later imports assume that events
+    /// were lost.
     /// </summary>
-    public void WarnOfEarlierSkip(ProjectionFolder folder)
+    public async Task CheckEarlierSkipAsync(ProjectionFolder folder, CancellationToken stop)
     {
-        // A different Raft cluster ID means an ordinary restore, which is detected without this warning.
-        var isSameCluster = folder.Source?.RaftId == folder.RaftId;
-        if (isSameCluster && !plan.ContinuesAfterRestore && folder.RevisionsSinceOffsets > MinSkippedRevisions)
-            plan.Failed?.Invoke(new(StartedFromCopiesWarning));
+        if (!folder.HasStartedFromCopies || plan.ContinuesAfterRestore) return;
+        foreach (var part in (await plan.Journal.GetViewAsync(stop).AnyContext()).Parts)
+            await ProjectionRegistration.ChangeAsync(part, plan.Name, stored => stored with { Origin = default }, stop).AnyContext();
+        plan.Failed?.Invoke(new(StartedFromCopiesWarning));
     }
 
     /// <summary>Records the events' offsets, and passes the events to the projection's handler.</summary>

@@ -39,9 +39,6 @@ internal sealed class RunningBatch(ProjectionPlan plan)
     /// has been committed.
     /// </summary>
     private readonly Dictionary<(string Id, long Offset), (JournalPart Part, bool IsCommitted)> _erased = [];
-
-    /// <summary>The markers on which an erasure has relied. A replica of version 0.12 can drop them from the registration.</summary>
-    private readonly HashSet<(string Cluster, long Offset)> _confirmedOffsets = [];
     private List<FoundEvent> _events = [];
     private long _startedAt;
 
@@ -88,17 +85,10 @@ internal sealed class RunningBatch(ProjectionPlan plan)
             _erased[(id, offset)] = (part, IsCommitted: false);
         }
 
-        var marker = new ErasedInFlightEvent(plan.Lease, offset);
+        var marker = ErasedInFlightEvent.Of(plan.Lease, offset);
         var isMarked = false;
         await ProjectionRegistration.ChangeAsync(part, plan.Name, AddMarker, stop).AnyContext();
-        lock (_gate)
-        {
-            if (isMarked && Contains(id, offset))
-            {
-                _confirmedOffsets.Add((part.Name, offset));
-                return true;
-            }
-        }
+        if (isMarked && Contains(id, offset)) return true;
 
         // The batch has ended meanwhile or the marker did not fit. Remove the marker without recording a defect (isCommitted: true),
         // because the caller decides that from the projection's offsets.
@@ -123,17 +113,13 @@ internal sealed class RunningBatch(ProjectionPlan plan)
         {
             await RemoveMarkerAsync(part, key.Offset, isCommitted, abort).AnyContext();
             _erased.Remove(key);
-            _confirmedOffsets.Remove((part.Name, key.Offset));
         }
     }
 
     private Task RemoveMarkerAsync(JournalPart part, long offset, bool isCommitted, CancellationToken stop)
     {
-        var marker = new ErasedInFlightEvent(plan.Lease, offset);
-        var missed = !isCommitted && _confirmedOffsets.Contains((part.Name, offset)) ? Defects.MissedErasedEvents : Defects.None;
-        return ProjectionRegistration.ChangeAsync(part, plan.Name, Remove, stop);
-
-        ProjectionRegistration Remove(ProjectionRegistration stored) =>
-            (stored with { Defects = stored.Defects | missed }).ResolveErasedEvents(next => next == marker, isCommitted);
+        var marker = ErasedInFlightEvent.Of(plan.Lease, offset);
+        return ProjectionRegistration.ChangeAsync(
+            part, plan.Name, stored => stored.ResolveErasedEvents(next => next == marker, isCommitted), stop);
     }
 }

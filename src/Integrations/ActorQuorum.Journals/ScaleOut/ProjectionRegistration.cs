@@ -38,9 +38,19 @@ internal enum Defects
 /// <summary>
 /// An event that was erased from the journal while a projection's handler was processing it, so that the running batch holds the only copy.
 /// </summary>
-/// <param name="Lease">The lease of the process that runs the batch.</param>
-/// <param name="Offset">The event's offset.</param>
-internal readonly record struct ErasedInFlightEvent(long Lease, long Offset);
+/// <param name="Code">A number with bit 62 set, followed by 31 bits each of the process's lease and of the event's offset.</param>
+internal readonly record struct ErasedInFlightEvent(long Code)
+{
+    public const long MinCode = 1L << (2 * FieldBits);
+
+    private const int FieldBits = 31;
+
+    public static ErasedInFlightEvent Of(long lease, long offset) => new(MinCode | (Truncate(lease) << FieldBits) | Truncate(offset));
+
+    public bool IsHeldBy(long lease) => Truncate(Code >> FieldBits) == Truncate(lease);
+
+    private static long Truncate(long number) => number & int.MaxValue;
+}
 
 /// <summary>
 /// The state of a projection (a handler that builds a read model from journal events), which each cluster of the journal stores in one key
@@ -297,10 +307,14 @@ internal sealed record ProjectionRegistration(JournalPart Part, string Name, Pro
 
         // A value from an older release lacks the following fields.
         if (!reader.IsAtEnd) registration = registration with { OffsetsIn = reader.Number(), RetainedErasures = reader.Number() };
-        var erased = new ErasedInFlightEvent[reader.IsAtEnd ? 0 : reader.Count()];
-        for (var i = 0; i < erased.Length; i++) erased[i] = new(reader.Number(), reader.Number());
-        var defects = (Defects)(-skipped.FirstOrDefault(offset => offset < 0));
-        return registration with { Skipped = Array.FindAll(skipped, offset => offset >= 0), Defects = defects, ErasedInBatches = erased };
+        var negated = skipped.Where(offset => offset < 0).Select(offset => -offset).ToList();
+        var markers = negated.Where(number => number >= ErasedInFlightEvent.MinCode).Select(code => new ErasedInFlightEvent(code));
+        return registration with
+        {
+            Skipped = Array.FindAll(skipped, offset => offset >= 0),
+            Defects = (Defects)negated.Find(number => number < ErasedInFlightEvent.MinCode),
+            ErasedInBatches = [.. markers],
+        };
     }
 
     private byte[] Encode()
@@ -309,14 +323,13 @@ internal sealed record ProjectionRegistration(JournalPart Part, string Name, Pro
         writer.Number(Order).Number(OrderedIn).Text(Target?.ToString() ?? "");
         writer.Number(AcceptedLosses).Number(Origin.RaftId).Number(Origin.Erasures);
 
-        // The defects are stored as a negative skipped offset, because a replica of version 0.12 preserves that list when it rewrites the
-        // registration, whereas it drops the fields that it does not know.
-        var skipped = Defects == Defects.None ? Skipped : [.. Skipped, -(long)Defects];
+        // The markers and the defects are stored as negative skipped offsets, because a replica of version 0.12 preserves that list when it
+        // rewrites the registration, whereas it drops the fields that it does not know.
+        List<long> skipped = [.. Skipped, .. ErasedInBatches.Select(erased => -erased.Code)];
+        if (Defects != Defects.None) skipped.Add(-(long)Defects);
         writer.Number(skipped.Count);
         foreach (var offset in skipped) writer.Number(offset);
         writer.Number(OffsetsIn).Number(RetainedErasures);
-        if (ErasedInBatches.Count > 0) writer.Number(ErasedInBatches.Count);
-        foreach (var (lease, offset) in ErasedInBatches) writer.Number(lease).Number(offset);
         return writer.Written.ToArray();
     }
 }

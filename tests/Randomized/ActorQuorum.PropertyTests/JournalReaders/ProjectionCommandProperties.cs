@@ -48,7 +48,7 @@ internal sealed class ProjectionCommandProperties(Random random, QuorumStore sto
     private Task ContinueAsync() => _fleet.Admin.OrderAsync(Name, null, default);
 
     private async Task CheckImportAsync(string id, string tag, bool stops) =>
-        (await _fleet.Admin.StopForImportAsync([(id, tag), (id, null)], default)).Count.ShouldBe(stops ? 1 : 0);
+        (await _fleet.Admin.StopForImportAsync([new(id, tag), new(id, null)], default)).Count.ShouldBe(stops ? 1 : 0);
 
     private async Task DecideAsync(string problem)
     {

@@ -101,7 +101,7 @@ internal sealed class RegistrarProperties(Random random)
         var scenario = $"{new { isSameCluster, isMissing, stored, plan.ContinuesAfterRestore }}";
         ((await folder.ReadAgainAsync(default)).Source?.RaftId == OffsetSource.RolledBack).ShouldBe(isLost, scenario);
         var mayRepeat = isLost && !(isSameCluster && plan.ContinuesAfterRestore);
-        (await Admin.StopForImportAsync([(_id, null)], default)).Count.ShouldBe(mayRepeat ? 1 : 0, scenario);
+        (await Admin.StopForImportAsync([new(_id, null)], default)).Count.ShouldBe(mayRepeat ? 1 : 0, scenario);
     }
 
     private async Task RunAsync()

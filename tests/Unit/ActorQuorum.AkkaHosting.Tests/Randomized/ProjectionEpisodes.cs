@@ -83,7 +83,10 @@ internal sealed class ProjectionEpisodes(SimulatedCluster cluster, Application s
             var journal = _operator.Open(program.Store);
             var items = await Operator.ListAsync(new JournalExport(journal.Router, journal).ReadIdAsync(id, default));
             await EraseAsync(program, id);
-            var file = items.OfType<ExportedEvent>().Select(next => new ExportedEvent(next.Found with { PersistenceId = "imported" }));
+
+            // With the same writer, these would be the erased events under a new ID, for which a projection must stop.
+            var file = items.OfType<ExportedEvent>().Select(next =>
+                new ExportedEvent(next.Found with { PersistenceId = "imported", Event = next.Event with { WriterGuid = "unrelated" } }));
             await new JournalImport(journal.Router, journal, () => file).RunAsync(default);
         });
         RequireHandled("imported");

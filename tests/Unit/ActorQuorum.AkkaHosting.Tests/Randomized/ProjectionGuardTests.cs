@@ -1,5 +1,4 @@
 using ActorQuorum.AkkaHosting.Persistence.Access;
-using ActorQuorum.Commands;
 using ActorQuorum.Journals;
 using ActorQuorum.Journals.Exports;
 using ActorQuorum.Journals.PersistenceIds;
@@ -7,7 +6,6 @@ using ActorQuorum.Journals.Projections;
 using ActorQuorum.Journals.ScaleOut;
 using ActorQuorum.StateMachine.Journal;
 using ActorQuorum.Stores;
-using ActorQuorum.TestKit.Cluster;
 using ActorQuorum.TestKit.Cluster.Calls;
 using ActorQuorum.TestKit.Hosting;
 using Akka.Actor;
@@ -140,17 +138,28 @@ public sealed class ProjectionGuardTests : ProjectionFixture
     });
 
     [Theory]
+    [InlineData(true, true)]
+    [InlineData(true, false)]
+    [InlineData(false, true)]
+    [InlineData(false, false)]
+    public void An_import_stops_a_projection_that_was_down_during_a_start_from_copied_files(bool areCopies, bool startsFirst) => Run(() =>
+    {
+        Write(Record("a", 1, count: 1));
+        Start(AppendAsync);
+        RestartWithoutHost(areCopies);
+        if (startsFirst) Start(AppendAsync);
+
+        Cluster.Run(program => Admin(program).StopForImportAsync([new("lost", null)], default)).Count.ShouldBe(areCopies ? 1 : 0);
+    });
+
+    [Theory]
     [InlineData(true)]
     [InlineData(false)]
     public void A_replica_that_starts_after_a_start_from_copied_files_warns_once(bool areCopies) => Run(() =>
     {
         Write(Record("a", 1, count: 1));
         Start(AppendAsync);
-        Cluster.Crash(Host);
-        Cluster.Crash(Cluster.Nodes[0]);
-        Cluster.Nodes[0].HasCopiedFiles = areCopies;
-        Cluster.Restart(Cluster.Nodes[0]);
-        Cluster.RunFor(TimeSpan.FromSeconds(20));
+        RestartWithoutHost(areCopies);
 
         Start(AppendAsync);
         Start(AppendAsync);
@@ -214,7 +223,7 @@ public sealed class ProjectionGuardTests : ProjectionFixture
     [InlineData("older erasure", "new")]
     [InlineData("older erasure", "new known")]
     [InlineData("repair", "new")]
-    [InlineData("repair after an interrupted erasure", "new")]
+    [InlineData("repair after the erasure of an unknown ID", "new")]
     [InlineData("older rebuild", "new")]
     public void After_unknown_ids_have_vanished_any_import_stops_a_projection(string loss, string ids) => Run(() =>
     {
@@ -252,8 +261,7 @@ public sealed class ProjectionGuardTests : ProjectionFixture
         }
         else
         {
-            if (loss != "repair")
-                Operate(async admin => await ErasedIdFilter.AddAsync(await ReadAsync(admin), KeyName.Of("known"), default));
+            if (loss != "repair") Erase("unknown");
             Cluster.Run(program => new IdEraser(Route(program), "erased") { IsRepair = true }.EraseAsync(waitsForFiles: false, default));
         }
 
@@ -281,24 +289,55 @@ public sealed class ProjectionGuardTests : ProjectionFixture
 
         Operate(async admin => await admin.OrderAsync("renamed", await admin.FindEndAsync(default), default));
 
-        Cluster.Run(program => Admin(program).StopForImportAsync([("a", null)], default)).Contains("renamed").ShouldBe(erases);
+        Cluster.Run(program => Admin(program).StopForImportAsync([new("a", null)], default)).Contains("renamed").ShouldBe(erases);
+    });
+
+    [Theory]
+    [InlineData("w", 5, true)]
+    [InlineData("w", 6, false)]
+    [InlineData("other", 5, false)]
+    public void An_import_recognizes_erased_events_under_another_id(string writer, long ticks, bool stops) => Run(() =>
+    {
+        Write(Record("a", 1, count: 2, ticks: 5));
+        Start(AppendAsync);
+        Erase("a");
+        ExportItem[] file = [new ExportedEvent(new(0, "renamed", new(1, ticks, writer, "", [], new(4, "", [1]))))];
+
+        Cluster.Run(program => new JournalImport(Route(program), new(Route(program), 1024, _ => null!), () => file).RunAsync(default));
+
+        Cluster.Run(program => ReadAsync(Admin(program))).Halt.ShouldBe(stops ? Halt.AfterImport : Halt.None);
+    });
+
+    [Theory]
+    [InlineData("red")]
+    [InlineData(null)]
+    public void A_pending_order_to_resume_does_not_accept_a_later_change_of_the_query(string? nextTag) => Run(() =>
+    {
+        Start(AppendAsync, tag: "red");
+        Operate(admin => admin.StopAsync(Name, default));
+        Cluster.Stop(Host);
+        Cluster.RunFor(TimeSpan.FromSeconds(5));
+        Operate(admin => admin.OrderAsync(Name, null, default));
+
+        Start(AppendAsync, tag: nextTag);
+
+        Cluster.RunFor(TimeSpan.FromSeconds(5));
+        var stored = Cluster.Run(program => ReadAsync(Admin(program)));
+        (stored.HasOrder, stored.Defects).ShouldBe((false, nextTag is null ? Defects.ChangedQuery : Defects.None));
     });
 
     [Fact]
-    public void A_failed_batch_reports_its_erased_event_although_an_older_replica_has_dropped_the_marker() => Run(() =>
+    public void A_failed_batch_reports_its_erased_event() => Run(() =>
     {
         Write(Record("a", 1, count: 1));
         Start(async batch =>
         {
-            var program = batch.Services.GetRequiredService<ProgramContext>();
             await new JournalAdmin(batch.Services.GetRequiredService<ActorSystem>()).EraseAsync("a");
-            var part = (await Admin(program).ReadAsync(Name, default))[0].Part;
-            await ProjectionRegistration.ChangeAsync(part, Name, stored => stored with { ErasedInBatches = [] }, default);
             throw new IOException("the database is down");
         });
         Cluster.RunFor(TimeSpan.FromSeconds(10));
 
-        Cluster.Run(program => Admin(program).ReadAsync(Name, default))[0].Defects.ShouldBe(Defects.MissedErasedEvents);
+        Cluster.Run(program => ReadAsync(Admin(program))).Defects.ShouldBe(Defects.MissedErasedEvents);
     });
 
     [Fact]
@@ -379,6 +418,15 @@ public sealed class ProjectionGuardTests : ProjectionFixture
     }
 
     private static async Task<ProjectionRegistration> ReadAsync(ProjectionAdmin admin) => (await admin.ReadAsync(Name, default))[0];
+
+    private void RestartWithoutHost(bool areCopies)
+    {
+        Cluster.Crash(Host);
+        Cluster.Crash(Cluster.Nodes[0]);
+        Cluster.Nodes[0].HasCopiedFiles = areCopies;
+        Cluster.Restart(Cluster.Nodes[0]);
+        Cluster.RunFor(TimeSpan.FromSeconds(20));
+    }
 
     private void EraseAndRebuildWithoutClearingHashes()
     {

@@ -182,7 +182,7 @@ public sealed class ProjectionSlipTests : ProjectionFixture
 
         ShouldBe(HealthStatus.Healthy);
         Read("seen").ShouldBe("12");
-        Cluster.Run(program => Admin(program).StopForImportAsync([("other", null)], default)).Count
+        Cluster.Run(program => Admin(program).StopForImportAsync([new("other", null)], default)).Count
             .ShouldBe(isInBackup && !continues ? 1 : 0, "only a read model that can contain lost events stops for any import");
     });
 
