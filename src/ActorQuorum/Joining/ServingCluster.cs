@@ -1,7 +1,6 @@
 using ActorQuorum.Client.Calls;
 using ActorQuorum.Client.Transport;
 using ActorQuorum.Configuration;
-using ActorQuorum.Core.Raft.Members;
 using ActorQuorum.DataDirectories.Offline;
 using ActorQuorum.Etcd;
 using ActorQuorum.Platform;
@@ -36,15 +35,18 @@ internal sealed record ServingCluster(string Address, MemberListResponse Respons
     }
 
     /// <summary>
-    /// Asks the other members whether they have removed a stopped member, which they can tell without a quorum. A list from before the
-    /// member was added does not count.
+    /// Asks the other members of a node's cluster whether they have removed or replaced the node, which they can tell without a quorum. A
+    /// member that has only missed the node's addition gives the same response, and one that has not bootstrapped yet does not count.
     /// </summary>
     public static async Task<bool> HasRemovedAsync(
-        NodeOptions options, IEnumerable<string> addresses, ulong clusterId, ClusterMember member, CancellationToken cancellationToken)
+        NodeOptions options, IEnumerable<string> addresses, ulong clusterId, MemberId self, string ownAddress)
     {
-        var lists = await ListMembersAsync(options, addresses, tls: null, needsQuorum: false, cancellationToken).ConfigureAwait(false);
-        return lists.Select(list => list.Response).Any(list => list.Header.ClusterId == clusterId && list.MembersIndex >= member.Session
-            && list.Members.Count > 0 && list.Members.All(listed => listed.ID != member.Id.Value));
+        var lists = await ListMembersAsync(options, addresses, tls: null, needsQuorum: false, CancellationToken.None).ConfigureAwait(false);
+        return lists.Select(list => list.Response)
+            .Any(list => list.Header.ClusterId == clusterId && list.Founding != 0 && !list.Members.Any(IsSelf));
+
+        // A replacement with the same name has the same ID, so compare the address too.
+        bool IsSelf(Member member) => member.ID == self.Value && HostAndPort.Matches(ownAddress, ClusterJoiner.GetAddress(member.PeerURLs));
     }
 
     public bool HasMember(MemberId id) => Response.Members.Any(member => member.ID == id.Value);

@@ -2,6 +2,7 @@ using System.Net.Sockets;
 using ActorQuorum.Configuration;
 using ActorQuorum.DataDirectories.Offline;
 using ActorQuorum.Etcd;
+using ActorQuorum.Joining;
 using ActorQuorum.Requests;
 using ActorQuorum.RoleScripting;
 using ActorQuorum.StateMachine.Processors;
@@ -62,8 +63,9 @@ public sealed partial class QuorumNode : ISoloNode
         // The new cluster is "split off" if the old cluster still has a quorum. The new cluster ID encodes this, so that the old members do
         // not conclude that a recovery has replaced their cluster. If the node is already the only member, the flag is copied from its
         // current cluster ID. A removed member cannot read, but its cluster has continued without it.
-        async Task PrepareAsync() => isSplitOff = View.SeemsRemoved
-            || (Members.Count == 1 ? SoloClusterId.Matches(Status.ClusterId) : await HasQuorumAsync().ConfigureAwait(false));
+        async Task PrepareAsync() => isSplitOff = View.SeemsRemoved || (Members.Count == 1
+            ? SoloClusterId.Matches(Status.ClusterId)
+            : await HasQuorumAsync().ConfigureAwait(false) || await WasRemovedAsync().ConfigureAwait(false));
     }
 
     /// <summary>Deletes the log, term, vote, snapshots and data of a node that is the only member of its cluster.</summary>
@@ -158,6 +160,13 @@ public sealed partial class QuorumNode : ISoloNode
         {
             return false;
         }
+    }
+
+    private Task<bool> WasRemovedAsync()
+    {
+        var self = Status.Self;
+        var addresses = Members.Where(member => member.Id != self.Id).Select(member => member.ClientAddress);
+        return ServingCluster.HasRemovedAsync(_options, addresses, Status.ClusterId, self.Id, self.PeerAddress);
     }
 
     private void MakeSolo(OfflineNodeStore store, bool isSplitOff)

@@ -27,9 +27,6 @@ internal static class Txn
     public static Compare Exists(ByteString key) =>
         new() { Key = key, Target = CompareTarget.Create, Result = CompareResult.Greater, CreateRevision = 0 };
 
-    public static Compare WasOverwritten(ByteString key) =>
-        new() { Key = key, Target = CompareTarget.Version, Result = CompareResult.Greater, Version = 1 };
-
     public static Compare CreatedAt(ByteString key, long revision) =>
         new() { Key = key, Target = CompareTarget.Create, Result = CompareResult.Equal, CreateRevision = revision };
 

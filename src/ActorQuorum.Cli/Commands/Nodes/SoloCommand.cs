@@ -117,7 +117,7 @@ internal static class SoloCommand
             if (store.HasRemovalMarker) return true;
             if (others.Length == 0) return SoloClusterId.Matches(oldId);
             return membership.Find(store.Identity.Member) is not { } self
-                || ServingCluster.HasRemovedAsync(options, addresses, oldId, self, CancellationToken.None).GetAwaiter().GetResult();
+                || ServingCluster.HasRemovedAsync(options, addresses, oldId, self.Id, self.Contact.PeerAddress).GetAwaiter().GetResult();
         }
     }
 

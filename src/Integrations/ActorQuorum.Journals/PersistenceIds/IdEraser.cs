@@ -110,13 +110,13 @@ internal sealed class IdEraser(JournalRouter router, string persistenceId)
         var chain = view.GetChain(_id);
         foreach (var part in chain) await ConfirmAsync(view, part, cancellationToken).AnyContext();
         await new RecordMover(router).SettleSliceAsync(_id, cancellationToken).AnyContext();
-        foreach (var part in chain) await _projections.WaitAsync(part, cancellationToken).AnyContext();
+        foreach (var part in chain) await _projections.WaitAsync(part, IsRepair, cancellationToken).AnyContext();
         HashSet<JournalPart> marked = [];
         foreach (var part in chain)
             if (await part.TryChangeAsync(new BeginErasureStep(_id, RequiresOwnership: part == chain[0]), cancellationToken)
                 .AnyContext() is not null)
                 marked.Add(part);
-        foreach (var part in chain) await _projections.RecordAsync(part, IsRepair, cancellationToken).AnyContext();
+        foreach (var part in chain) await _projections.RecordOvertakenAsync(part, cancellationToken).AnyContext();
         return marked;
     }
 

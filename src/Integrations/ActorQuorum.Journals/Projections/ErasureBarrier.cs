@@ -13,7 +13,7 @@ namespace ActorQuorum.Journals.Projections;
 /// <list type="number">
 /// <item><see cref="WaitAsync"/> gives the running projections up to 15 seconds to catch up. The persistence ID is still usable then, so
 /// cancelling the wait does no harm.</item>
-/// <item>Once the ID accepts no more events, and before any are deleted, <see cref="RecordAsync"/> records a defect for each
+/// <item>Once the ID accepts no more events, and before any are deleted, <see cref="RecordOvertakenAsync"/> records a defect for each
 /// projection that is still behind, so that an operator learns that its read model may be wrong.</item>
 /// </list>
 /// <para>Terms:</para>
@@ -43,11 +43,11 @@ internal sealed class ErasureBarrier(JournalRouter router, string persistenceId)
     /// <summary>The names of the projections that had not handled all events when they were erased.</summary>
     public SortedSet<string> Overtaken { get; } = new(StringComparer.Ordinal);
 
-    public async Task WaitAsync(JournalPart part, CancellationToken stop)
+    public async Task WaitAsync(JournalPart part, bool isRepair, CancellationToken stop)
     {
         // Skip the projections that select none of the ID's events (Last is zero), and the one whose handler has called this erasure.
         var projections = await FindLastOffsetsAsync(part, stop).AnyContext();
-        foreach (var (listed, _, last) in projections.Where(next => next.Last > 0 && next.Stored.Name != _callingBatch?.Plan.Name))
+        foreach (var (listed, last) in projections.Where(next => next.Last > 0 && next.Stored.Name != _callingBatch?.Plan.Name))
         {
             while (Scheduler.Time.GetElapsedTime(_startedAt) < s_maxWait)
             {
@@ -63,18 +63,23 @@ internal sealed class ErasureBarrier(JournalRouter router, string persistenceId)
                 await Task.Delay(s_pollInterval, Scheduler.Time, stop).AnyContext();
             }
         }
+
+        // Record the ID, so that importing it again from an export file stops the projections that have seen its events.
+        await Task.WhenAll(projections.Select(next => RecordAsync(next.Stored))).AnyContext();
+
+        // A repair can bring the events back under another ID. Without an origin, every matching import stops the projection.
+        Task RecordAsync(ProjectionRegistration stored) => isRepair
+            ? ProjectionRegistration.ChangeAsync(part, stored.Name, current => current with { Origin = default }, stop)
+            : ErasedIdFilter.AddAsync(stored, _id, stop);
     }
 
     /// <summary>
-    /// Records the erasure, so that importing its events again stops the projections that have seen them. Adds each projection that has not
-    /// handled the ID's last event to <see cref="Overtaken"/>, and records a defect in its registration.
+    /// Adds each projection that has not handled the ID's last event to <see cref="Overtaken"/>, and records a defect in its registration.
     /// </summary>
-    public async Task RecordAsync(JournalPart part, bool isRepair, CancellationToken stop)
+    public async Task RecordOvertakenAsync(JournalPart part, CancellationToken stop)
     {
-        foreach (var (stored, lastEvent, last) in await FindLastOffsetsAsync(part, stop).AnyContext())
+        foreach (var (stored, last) in await FindLastOffsetsAsync(part, stop).AnyContext())
         {
-            // A repair can bring the events back in any form. It leaves the filter incomplete, so every matching import stops a projection.
-            if (!isRepair) await ErasedIdFilter.AddAsync(stored, _id, lastEvent, stop).AnyContext();
             if (last == 0) continue;
             var batches = stored.Name == _callingBatch?.Plan.Name ? [_callingBatch] : RunningBatch.FindBlocked(router, stored.Name);
             var holder = batches.FirstOrDefault(batch => batch.Contains(persistenceId, last));
@@ -98,18 +103,17 @@ internal sealed class ErasureBarrier(JournalRouter router, string persistenceId)
     private static bool Matches(StoredEvent next, ProjectionRegistration stored) =>
         stored.Slot.Tag is not { } tag || next.Tags.Contains(tag);
 
-    /// <summary>Returns each projection with the ID's last event that its query selects, and that event's offset or zero.</summary>
-    private async Task<List<(ProjectionRegistration Stored, StoredEvent? Event, long Last)>> FindLastOffsetsAsync(
-        JournalPart part, CancellationToken stop)
+    /// <summary>Returns each projection with the offset of the ID's last event that its query selects, or zero if there is none.</summary>
+    private async Task<List<(ProjectionRegistration Stored, long Last)>> FindLastOffsetsAsync(JournalPart part, CancellationToken stop)
     {
         var projections = await ProjectionRegistration.ListAsync(part, stop).AnyContext();
         if (projections.Count == 0) return [];
-        var events = new StoredEvent?[projections.Count];
+        var sequenceNrs = new long[projections.Count];
         await foreach (var page in new EventReader(new(part.NonUrgent), part.Keys).ReadAsync(_id, 1, long.MaxValue, stop).AnyContext())
             foreach (var (i, stored) in projections.Index())
-                events[i] = page.FindLast(next => next.Corruption is null && Matches(next, stored)) ?? events[i];
-        var offsets = projections.Select((stored, i) => FindOffsetAsync(stored, events[i]?.SequenceNr ?? 0, stop));
-        return [.. projections.Zip(events, await Task.WhenAll(offsets).AnyContext())];
+                sequenceNrs[i] = page.FindLast(next => next.Corruption is null && Matches(next, stored))?.SequenceNr ?? sequenceNrs[i];
+        var offsets = await Task.WhenAll(projections.Select((stored, i) => FindOffsetAsync(stored, sequenceNrs[i], stop))).AnyContext();
+        return [.. projections.Zip(offsets)];
     }
 
     /// <summary>

@@ -29,8 +29,6 @@ internal sealed class ClusterService(IQuorumNode node, CallAccess access, bool? 
             await node.QueryAsync(ReadProbe.Barrier, Consistency.Linearizable, context.CancellationToken);
         }
 
-        // Read the index first, so that it is never newer than the members.
-        var membersIndex = IServedNode.Of(node)?.View?.Announcement?.Index ?? 0;
         var status = node.Status;
         var response = new MemberListResponse { Header = Header, Members = { ToWire(status.Members, context) } };
 
@@ -39,7 +37,6 @@ internal sealed class ClusterService(IQuorumNode node, CallAccess access, bool? 
 
         // The cluster-wide version that determines which commands may be used, like etcd's cluster version.
         response.FeatureLevel = (uint)status.FeatureLevel;
-        response.MembersIndex = membersIndex;
 
         // The bootstrap ID, which tells apart clusters that were started from the same configuration.
         response.Founding = IServedNode.Of(node)?.View?.Core.BootstrapId ?? 0;

@@ -219,20 +219,30 @@ public sealed class OperatorSlipTests : IAsyncLifetime
     }
 
     [Theory]
-    [InlineData(true)]
-    [InlineData(false)]
-    public async Task A_solo_asks_a_member_without_a_quorum_whether_it_was_removed_while_stopped(bool isRemoved)
+    [InlineData("removed", false)]
+    [InlineData("removed", true)]
+    [InlineData("replaced", false)]
+    [InlineData("kept", false)]
+    [InlineData("kept", true)]
+    public async Task A_solo_asks_a_member_without_a_quorum_whether_it_was_removed_while_stopped(string fate, bool isRunning)
     {
         await N3.KillAsync();
         await N1.ReadAsync("key");
-        if (isRemoved) await CliProcess.SucceedAsync("member", "remove", "n3", "--endpoints", N1.ClientAddress);
+        if (fate != "kept") await CliProcess.SucceedAsync("member", "remove", "n3", "--endpoints", N1.ClientAddress);
+        if (fate == "replaced")
+            await CliProcess.SucceedAsync("member", "add", $"n3={N2.ClientAddress},{N3.ClientAddress}", "--endpoints", N1.ClientAddress);
         await N1.WriteAsync("key", "new");
         await N2.KillAsync();
+        await N1.KillAsync();
+
+        // If it is still a member, a running n3 would form a quorum with n1.
+        if (fate != "kept" || !isRunning) await N1.Start().WaitForOutputAsync("serving clients");
+        if (isRunning) await N3.Start().WaitForOutputAsync("serving clients");
 
         var solo = await CliProcess.SucceedAsync("solo", "-c", N3.ConfigFile, "--yes");
 
         var clusterId = solo.Output.Split("now forms cluster ")[1][..16];
-        SoloClusterId.Matches(ulong.Parse(clusterId, NumberStyles.HexNumber, CultureInfo.InvariantCulture)).ShouldBe(isRemoved);
+        SoloClusterId.Matches(ulong.Parse(clusterId, NumberStyles.HexNumber, CultureInfo.InvariantCulture)).ShouldBe(fate != "kept");
     }
 
     [Fact]
