@@ -37,7 +37,7 @@ internal sealed class LoadedTls
         Rules = new(settings.Section, RevocationLists, settings.CommonNames, settings.HostNames);
         _requiresOwnNameAllowed = previous is { _requiresOwnNameAllowed: true } || Rules.IsAllowed(certificate.TargetCertificate);
         Expirations = [.. ListExpirations()];
-        Faults = [.. FindFaults(foreignIssuer, lists?.FindDeltaWithoutBase(), dropped?.FindTrustedIssuer(signers))];
+        Faults = [.. FindFaults(foreignIssuer, lists?.FindDeltaWithoutBase(signers), dropped?.FindTrustedIssuer(signers))];
     }
 
     public SslStreamCertificateContext Certificate { get; }

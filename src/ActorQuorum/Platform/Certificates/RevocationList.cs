@@ -94,26 +94,29 @@ internal sealed class RevocationList
     public bool IsFrom(X509Certificate2 authority) =>
         s_verifiableAlgorithms.Contains(_algorithm) ? IsSignedBy(authority) : Issuer == authority.SubjectName.Name;
 
-    /// <summary>Whether a delta CRL has its base among <paramref name="lists"/>, and that base is not outdated (§5.2.4).</summary>
+    /// <summary>Whether a delta CRL has its base among the CRLs of its CA, and that base is not outdated (§5.2.4).</summary>
     public bool HasBaseIn(IEnumerable<RevocationList> lists)
     {
-        // Some CAs publish a delta under a distribution point of its own. Only then may its base have a different one.
-        var bases = lists.Where(list => !list.IsDelta && list.Issuer == Issuer).ToList();
-        if (bases.Exists(HasPartitionOf)) bases = bases.FindAll(HasPartitionOf);
-        return bases.Exists(list => list._number is null || list._number >= _baseNumber);
+        // Some CAs publish a delta under a distribution point of its own. Any partition can then be its base, so all must be current.
+        var bases = lists.Where(list => !list.IsDelta).ToList();
+        return bases.Exists(HasPartitionOf) ? bases.Where(HasPartitionOf).Any(IsCurrent) : bases.Count > 0 && bases.TrueForAll(IsCurrent);
+
+        bool IsCurrent(RevocationList list) => list._number is null || list._number >= _baseNumber;
     }
+
+    public bool HasPartitionOf(RevocationList other) => _partition.AsSpan().SequenceEqual(other._partition);
 
     public bool RevokesAllOf(RevocationList other) => _entries.IsSupersetOf(other._entries);
 
     /// <summary>
     /// Whether this CRL is complete for the other CRL's scope, so that a certificate that it omits is known not to be revoked. It must have
     /// no unknown critical extensions, and either the same scope or that of all the CA's certificates. A delta CRL covers only another
-    /// delta (§5.2.4): one of the same base CRL, because deltas are cumulative, or any other if its own base is in <paramref name="file"/>.
+    /// delta (§5.2.4): one of the same base CRL, because deltas are cumulative, or any other if its own base is present.
     /// </summary>
-    public bool CoversScopeOf(RevocationList other, IEnumerable<RevocationList> file)
+    public bool CoversScopeOf(RevocationList other, bool hasBase)
     {
         if (_hasUnknownExtension) return false;
-        if (IsDelta && _baseNumber != other._baseNumber && !(other.IsDelta && HasBaseIn(file))) return false;
+        if (IsDelta && _baseNumber != other._baseNumber && !(other.IsDelta && hasBase)) return false;
         if (_partition.Length > 0) return HasPartitionOf(other);
         return !_isIndirect && !other._isIndirect;
     }
@@ -139,8 +142,6 @@ internal sealed class RevocationList
         while (fields.HasData && fields.PeekTag() != tag) fields.ReadEncodedValue();
         return fields.HasData ? fields : null;
     }
-
-    private bool HasPartitionOf(RevocationList other) => _partition.AsSpan().SequenceEqual(other._partition);
 
     private bool IsSignedBy(byte[]? issuerBytes)
     {

@@ -50,7 +50,8 @@ internal sealed class RevokedCertificates
         _lists.Find(list => !authorities.Any(list.IsFrom))?.Issuer;
 
     /// <summary>Returns the issuer of a delta CRL whose base CRL is missing from the file or outdated, or null.</summary>
-    public string? FindDeltaWithoutBase() => _lists.Find(list => list.IsDelta && !list.HasBaseIn(_lists))?.Issuer;
+    public string? FindDeltaWithoutBase(IReadOnlyList<X509Certificate2> authorities) =>
+        _lists.Find(list => list.IsDelta && !HasBase(list, _lists, authorities))?.Issuer;
 
     /// <summary>
     /// Returns the earlier CRLs that must stay in force, because these CRLs do not replace them. A CRL replaces an earlier one of the same
@@ -59,8 +60,8 @@ internal sealed class RevokedCertificates
     /// </summary>
     public RevokedCertificates FindDropped(IEnumerable<RevokedCertificates> earlier, IReadOnlyList<X509Certificate2> authorities)
     {
-        var earlierNonEmpty = earlier.SelectMany(file => file._lists).Where(old => !old.IsEmpty);
-        var dropped = earlierNonEmpty.Where(old => !_lists.Exists(list => Replaces(list, old)));
+        var earlierLists = earlier.SelectMany(file => file._lists).ToList();
+        var dropped = earlierLists.Where(old => !old.IsEmpty && !_lists.Exists(list => Replaces(list, old)));
         return new(dropped.DistinctBy(old => Convert.ToHexString(old.Signature)));
 
         bool Replaces(RevocationList list, RevocationList old)
@@ -73,9 +74,19 @@ internal sealed class RevokedCertificates
             // The new CRL takes precedence if it is at least as recent. Regardless of age, it also does if it is from a trusted CA and the
             // old CRL is from an untrusted CA with the same name.
             var takesPrecedence = list.Follows(old) || (authority is null && authorities.Any(list.IsFrom));
-            return (takesPrecedence && list.CoversScopeOf(old, _lists)) || list.RevokesAllOf(old);
+
+            // If a delta's partition had a base CRL earlier, the base of another partition must not stand in for it.
+            var hasBase = list.IsDelta && HasBase(list, _lists.Concat(earlierLists.Where(list.HasPartitionOf)), authorities);
+            return (takesPrecedence && list.CoversScopeOf(old, hasBase)) || list.RevokesAllOf(old);
         }
     }
 
     public bool Contains(ChainLink link) => _lists.Exists(list => list.Contains(link));
+
+    /// <summary>Looks for the base CRL among those that the same CA has signed, because two CAs can share a name.</summary>
+    private static bool HasBase(RevocationList delta, IEnumerable<RevocationList> lists, IReadOnlyList<X509Certificate2> authorities)
+    {
+        var authority = authorities.FirstOrDefault(delta.IsFrom);
+        return delta.HasBaseIn(lists.Where(list => authority is null ? list.Issuer == delta.Issuer : list.IsFrom(authority)));
+    }
 }

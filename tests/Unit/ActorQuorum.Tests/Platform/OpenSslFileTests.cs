@@ -167,12 +167,49 @@ public sealed class OpenSslFileTests : IDisposable
     }
 
     [SkippableFact]
-    public async Task Another_partition_does_not_hide_an_outdated_base_CRL()
+    public async Task A_delta_CRL_that_has_lost_its_base_does_not_readmit_beside_another_partition()
+    {
+        await CreateMemberAsync();
+        await _files.CreateListAsync("base", minute: 1, $"2.5.29.20=ASN1:INTEGER:1\n{First}");
+        await _files.CreateListAsync("delta", minute: 2, $"{Delta}\n{First}", "1001");
+        _files.Join("list", "base", "delta");
+        Open("member.pem", "ca.crt", "list").Dispose();
+        await _files.CreateListAsync("other", minute: 3, $"2.5.29.20=ASN1:INTEGER:5\n{Second}", "2002");
+        await _files.CreateListAsync("delta", minute: 4, $"2.5.29.27=critical,ASN1:INTEGER:3\n{First}");
+        _files.Join("list", "other", "delta");
+
+        using var port = Open("member.pem", "ca.crt", "list");
+
+        Judge(port, "member.pem").ShouldNotBeNull().ShouldContain("revoked");
+        port.Faults.ShouldNotBeEmpty();
+    }
+
+    [SkippableFact]
+    public async Task A_CA_of_the_same_name_does_not_hide_an_outdated_base_CRL()
+    {
+        await _files.CreateRootAsync("ca");
+        await _files.CreateListAsync("other", minute: 1, "2.5.29.20=ASN1:INTEGER:5", "2002");
+        _files.Join("former.crt", "ca.crt");
+        await CreateMemberAsync();
+        await _files.CreateListAsync("base", minute: 1, "2.5.29.20=ASN1:INTEGER:1", "2001");
+        await _files.CreateListAsync("delta", minute: 3, "2.5.29.27=critical,ASN1:INTEGER:3", "2003");
+        _files.Join("list", "base", "other", "delta");
+        _files.Join("both.crt", "ca.crt", "former.crt");
+
+        using var port = Open("member.pem", "both.crt", "list");
+
+        port.Faults.ShouldHaveSingleItem().Description.ShouldContain("without its base CRL");
+    }
+
+    [SkippableTheory]
+    [InlineData(First)]
+    [InlineData(Partition + "delta")]
+    public async Task Another_partition_does_not_hide_an_outdated_base_CRL(string deltaPoint)
     {
         await CreateMemberAsync();
         await _files.CreateListAsync("base", minute: 1, $"2.5.29.20=ASN1:INTEGER:1\n{First}", "2001");
         await _files.CreateListAsync("other", minute: 2, $"2.5.29.20=ASN1:INTEGER:5\n{Second}", "2002");
-        await _files.CreateListAsync("delta", minute: 3, $"2.5.29.27=critical,ASN1:INTEGER:3\n{First}", "2003");
+        await _files.CreateListAsync("delta", minute: 3, $"2.5.29.27=critical,ASN1:INTEGER:3\n{deltaPoint}", "2003");
         _files.Join("list", "base", "other", "delta");
 
         using var port = Open("member.pem", "ca.crt", "list");
