@@ -68,8 +68,8 @@ internal sealed class ClientGateway : IStoreGateway
     /// </summary>
     public ClusterEpoch Epoch => _session.Home.Epoch;
 
-    /// <summary>False for etcd, which reports no feature level, and for a cluster that has not accepted the probe.</summary>
-    public bool ReauthorizesWatches => _session.Home.Current is { FeatureLevel: > 0 };
+    /// <summary>False until a probe has identified the cluster.</summary>
+    public bool ReauthorizesWatches => _session.Home.Current is { ReauthorizesWatches: true };
 
     public QuorumException? Outage => _session.Outage is { } failure
         ? new(QuorumError.NoLeader, FormatMessage(QuorumError.NoLeader, failure)) { Cause = GetCause(QuorumError.NoLeader, failure) }

@@ -22,6 +22,7 @@ internal sealed record SeenCluster(ClusterFingerprint Fingerprint, string[] Addr
     private const ulong MinRestoredTerm = 1_000_000_000;
 
     private const int MinLevelForProgress = 10;
+    private const int MinLevelForReauthorization = 11;
 
     /// <summary>
     /// Whether a linearizable read has succeeded, or null if none was tried. Only a cluster that may have been replaced is checked.
@@ -41,6 +42,9 @@ internal sealed record SeenCluster(ClusterFingerprint Fingerprint, string[] Addr
 
     /// <summary>Whether all nodes are known to send a watch's progress notification only after the events that it covers.</summary>
     public bool ReportsProgress => FeatureLevel >= MinLevelForProgress;
+
+    /// <summary>Whether all nodes are known to end a watch when its user loses the permission. etcd reports no feature level.</summary>
+    public bool ReauthorizesWatches => FeatureLevel >= MinLevelForReauthorization;
 
     private (int Addresses, int Members) Rank => (Addresses.Length, Members.Length);
 

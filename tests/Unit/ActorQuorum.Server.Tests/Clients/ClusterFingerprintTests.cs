@@ -69,6 +69,13 @@ public sealed class ClusterFingerprintTests
         home.Current!.Fingerprint.ShouldBe(working.Fingerprint);
     }
 
+    [Theory]
+    [InlineData(0, false)]
+    [InlineData(10, false)]
+    [InlineData(11, true)]
+    public void Only_recent_releases_reauthorize_watches(uint level, bool reauthorizes) =>
+        new SeenCluster(new(Id: 1, BootstrapId: 7), ["a"], Members: [1], Term: 1, level).ReauthorizesWatches.ShouldBe(reauthorizes);
+
     [Fact]
     public async Task A_client_relies_on_the_server_to_reauthorize_watches_only_once_it_has_identified_the_cluster()
     {
