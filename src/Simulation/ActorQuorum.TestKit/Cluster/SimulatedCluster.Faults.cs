@@ -42,7 +42,10 @@ public sealed partial class SimulatedCluster
     }
 
     /// <summary>Starts a stopped node.</summary>
-    /// <param name="node">The node.</param>
+    /// <param name="node">
+    /// The node. Start a node from <see cref="Add"/> with <see cref="Join"/> first, or it bootstraps a cluster of its own, and the test
+    /// fails with two leaders.
+    /// </param>
     /// <exception cref="IOException">The node's data is corrupt, so it does not start.</exception>
     public void Restart(SimulatedNode node)
     {
