@@ -1,6 +1,5 @@
 using ActorQuorum.Configuration;
 using ActorQuorum.Formats.Tests.Harness;
-using ActorQuorum.Journals;
 using ActorQuorum.Journals.Projections;
 using ActorQuorum.Journals.ScaleOut;
 using ActorQuorum.Journals.Slicing;
@@ -40,15 +39,14 @@ public sealed class ProjectionExampleTests
         noted = (await admin.ReadAsync("view", default)).Single();
         (noted.Defects, noted.Skipped.Count, noted.ErasedInBatches.Single()).ShouldBe((Defects.MissedErasedEvents, 0, marker));
 
-        // The key of an erased ID: generation 0, the hash of "b", and the hash of an event of the writer "w" at tick 5.
+        // The key of an erased ID: generation 0, the hash of "b", and the writers 5 and 6.
         await noted.TryReplaceAsync(noted with { Origin = (noted.RaftId, 0) }, default);
         var prefix = noted.Part.Keys.Key('f', noted.Keys.Name.Span);
-        byte[] erased = [.. prefix.Span, .. Convert.FromHexString("00000000DD6B3699D1748810ABF12F4E")];
+        byte[] erased = [.. prefix.Span, .. Convert.FromHexString("00000000DD6B36990000000500000006")];
         await node.Store.PutAsync(erased, "");
         var filter = await ErasedIdFilter.ReadAsync((await admin.ReadAsync("view", default)).Single(), default);
-        var eventHash = ErasedIdFilter.Hash(new StoredEvent(1, 5, "w", "", [], default));
-        (filter.MayContain("b"), filter.MayContain("c"), filter.MayContain(new NewEvents("c", null, eventHash)))
-            .ShouldBe((true, false, true));
+        (filter.MayContain("b"), filter.MayContain("c")).ShouldBe((true, false));
+        Enumerable.Range(4, 4).Where(writer => filter.MayContain(new NewEvents("c", null, [writer]))).ShouldBe([5, 6]);
 
         await node.Store.PutAsync("akka-projections/view/source", "actorquorum 7 3 -5");
         var folder = await ProjectionFolder.ReadAsync(node.Store, "akka-projections/view/", default);

@@ -86,14 +86,19 @@ internal sealed class ImportedId(IdLocation location)
 /// </remarks>
 internal sealed class ImportValidator(ChainReader reader)
 {
-    /// <summary>The last new event of each persistence ID and tag, without its payload. A null tag stands for all events.</summary>
-    private readonly Dictionary<(string Id, string? Tag), StoredEvent> _lastNewEvents = [];
+    /// <summary>Each persistence ID that would get events, paired with each of their tags, and with null for all events.</summary>
+    private readonly HashSet<(string Id, string? Tag)> _newTags = [];
+
+    private readonly HashSet<(string Id, int Writer)> _newWriters = [];
 
     public Dictionary<string, ImportedId> Ids { get; } = [];
 
-    /// <summary>The events that the import would add, grouped by persistence ID and tag.</summary>
-    public List<NewEvents> NewEvents =>
-        [.. _lastNewEvents.Select(last => new NewEvents(last.Key.Id, last.Key.Tag, ErasedIdFilter.Hash(last.Value)))];
+    /// <summary>Returns the events that the import would add, grouped by persistence ID and tag.</summary>
+    public List<NewEvents> ListNewEvents()
+    {
+        var writers = _newWriters.ToLookup(next => next.Id, next => next.Writer);
+        return [.. _newTags.Select(next => new NewEvents(next.Id, next.Tag, writers[next.Id]))];
+    }
 
     /// <summary>Validates the next page of lines.</summary>
     /// <exception cref="InvalidLineException">A line cannot be stored.</exception>
@@ -166,8 +171,8 @@ internal sealed class ImportValidator(ChainReader reader)
                 id.HasGap |= id.First is not null && number - 1 > Math.Max(id.Last, id.Head);
                 id.First ??= next with { Found = next.Found with { Event = next.Event with { Payload = default } } };
                 id.Last = number;
-                foreach (var tag in number > id.Head ? next.Event.Tags.Append<string?>(null) : [])
-                    _lastNewEvents[(item.PersistenceId, tag)] = next.Event with { Payload = default };
+                if (number > id.Head) _newTags.UnionWith(next.Event.Tags.Append<string?>(null).Select(tag => (item.PersistenceId, tag)));
+                if (number > id.Head) _newWriters.Add((item.PersistenceId, next.Event.Writer));
                 if (number == id.ContinuedTo + 1) id.ContinuedTo = number;
                 if (number == id.Head) id.WriterAtHead = next.Event.Writer;
                 id.Checksum += next.Checksum;

@@ -98,7 +98,10 @@ internal sealed class JournalImport(JournalRouter router, SlicedSnapshots snapsh
         // the import writes to anyway. A journal without projections can then import while its other clusters are down.
         if (_ids.Values.FirstOrDefault(id => id.Last > id.Head) is { } growing
             && await ProjectionRegistration.ListNamesAsync(growing.Location.Part, cancellationToken).AnyContext() is [_, ..])
-            StoppedProjections = await new ProjectionAdmin(router).StopForImportAsync(validator.NewEvents, cancellationToken).AnyContext();
+        {
+            var added = validator.ListNewEvents();
+            StoppedProjections = await new ProjectionAdmin(router).StopForImportAsync(added, cancellationToken).AnyContext();
+        }
 
         var newIds = _ids.Where(id => id.Value.Head == 0 && id.Value.Highest > 0).ToList();
 

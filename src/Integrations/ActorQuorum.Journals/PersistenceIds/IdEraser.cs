@@ -113,9 +113,13 @@ internal sealed class IdEraser(JournalRouter router, string persistenceId)
         foreach (var part in chain) await _projections.WaitAsync(part, IsRepair, cancellationToken).AnyContext();
         HashSet<JournalPart> marked = [];
         foreach (var part in chain)
-            if (await part.TryChangeAsync(new BeginErasureStep(_id, RequiresOwnership: part == chain[0]), cancellationToken)
-                .AnyContext() is not null)
-                marked.Add(part);
+        {
+            var step = new BeginErasureStep(_id, RequiresOwnership: part == chain[0]);
+            if (await part.TryChangeAsync(step, cancellationToken).AnyContext() is null) continue;
+            marked.Add(part);
+            await _projections.RecordErasedIdAsync(part, cancellationToken).AnyContext();
+        }
+
         foreach (var part in chain) await _projections.RecordOvertakenAsync(part, cancellationToken).AnyContext();
         return marked;
     }

@@ -1,4 +1,5 @@
 using ActorQuorum.Commands;
+using ActorQuorum.Etcd;
 using ActorQuorum.Journals.ScaleOut;
 using ActorQuorum.Journals.Slicing;
 using ActorQuorum.Scheduling;
@@ -40,6 +41,9 @@ internal sealed class ErasureBarrier(JournalRouter router, string persistenceId)
     private readonly RunningBatch? _callingBatch =
         BatchRunner.Current?.Plan.Journal.Keys.Prefix == router.Keys.Prefix ? BatchRunner.Current : null;
 
+    /// <summary>The ID's record in each cluster just before the erasure has overwritten it, by the cluster's name.</summary>
+    private readonly Dictionary<string, KeyValue?> _records = [];
+
     /// <summary>The names of the projections that had not handled all events when they were erased.</summary>
     public SortedSet<string> Overtaken { get; } = new(StringComparer.Ordinal);
 
@@ -64,13 +68,20 @@ internal sealed class ErasureBarrier(JournalRouter router, string persistenceId)
             }
         }
 
-        // Record the ID, so that importing it again from an export file stops the projections that have seen its events.
-        await Task.WhenAll(projections.Select(next => RecordAsync(next.Stored))).AnyContext();
+        // A repair can bring the events back in any form. Without an origin, every matching import stops the projection.
+        foreach (var (stored, _) in isRepair ? projections : [])
+            await ProjectionRegistration.ChangeAsync(part, stored.Name, current => current with { Origin = default }, stop).AnyContext();
+        if (projections.Count > 0 && !isRepair)
+            (_records[part.Name], _) = await new StoreReader(part.NonUrgent).GetAsync(part.Keys.Head(_id), stop).AnyContext();
+    }
 
-        // A repair can bring the events back under another ID. Without an origin, every matching import stops the projection.
-        Task RecordAsync(ProjectionRegistration stored) => isRepair
-            ? ProjectionRegistration.ChangeAsync(part, stored.Name, current => current with { Origin = default }, stop)
-            : ErasedIdFilter.AddAsync(stored, _id, stop);
+    /// <summary>
+    /// Records an erasure that has just begun, so that importing its events again stops the projections that have seen them.
+    /// </summary>
+    public async Task RecordErasedIdAsync(JournalPart part, CancellationToken stop)
+    {
+        if (!_records.Remove(part.Name, out var record) || record is null) return;
+        await ErasedIdFilter.AddAsync(part, _id, record, stop).AnyContext();
     }
 
     /// <summary>

@@ -41,18 +41,18 @@ internal sealed record ProjectionProgress(bool IsRunning, ProjectionSlot Slot)
             if (await ProjectionFolder.FindAsync(router.Connections.Get(parts[0].Cluster).Store, stored, stop).AnyContext() is { } folder)
             {
                 var hasProcess = folder.Processes.Count > 0;
+                var progress = new ProjectionProgress(hasProcess, stored.Slot)
+                {
+                    MayHaveMissedRollback = !hasProcess && folder.HasStartedFromCopies && !stored.AwaitsRebuild,
+                };
 
                 // An operator has ordered a new position, so the stored offsets are about to be replaced.
-                if (stored.HasOrder) return new(hasProcess, stored.Slot);
+                if (stored.HasOrder) return progress;
 
                 // Find the index of the registration's cluster, because the stored positions have one offset per cluster.
                 var cluster = parts.TakeWhile(part => part.Name != stored.Part.Name).Count();
                 var slot = stored.Slot with { Positions = folder.ReadHandledOffsets(cluster) };
-                return new(hasProcess, slot)
-                {
-                    AwaitsDecision = folder.Source?.RaftId != folder.RaftId,
-                    MayHaveMissedRollback = !hasProcess && folder.HasStartedFromCopies,
-                };
+                return progress with { Slot = slot, AwaitsDecision = folder.Source?.RaftId != folder.RaftId };
             }
         }
         catch (Exception e) when (e is QuorumException or InvalidDataException)

@@ -54,8 +54,11 @@ internal sealed class RollbackGuard(ProjectionPlan plan)
     {
         if (!folder.HasStartedFromCopies || plan.ContinuesAfterRestore) return;
         foreach (var part in (await plan.Journal.GetViewAsync(stop).AnyContext()).Parts)
-            await ProjectionRegistration.ChangeAsync(part, plan.Name, stored => stored with { Origin = default }, stop).AnyContext();
+            await ProjectionRegistration.ChangeAsync(part, plan.Name, ClearOrigin, stop).AnyContext();
         plan.Failed?.Invoke(new(StartedFromCopiesWarning));
+
+        static ProjectionRegistration ClearOrigin(ProjectionRegistration stored) =>
+            stored.AwaitsRebuild ? stored : stored with { Origin = default };
     }
 
     /// <summary>Records the events' offsets, and passes the events to the projection's handler.</summary>

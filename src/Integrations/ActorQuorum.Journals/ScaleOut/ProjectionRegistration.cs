@@ -161,6 +161,9 @@ internal sealed record ProjectionRegistration(JournalPart Part, string Name, Pro
 
     public bool HasOrder => OrderedIn != 0;
 
+    /// <summary>Whether a rebuild is pending, for which the operator has emptied the read model.</summary>
+    public bool AwaitsRebuild => OrderedIn == RaftId && Target?.Offsets is [0];
+
     /// <summary>
     /// Whether a worker may still be updating the read model, in which case <c>aq</c> tells the operator to stop the projection before
     /// repositioning it.

@@ -35,12 +35,14 @@ public abstract class ProjectionFixture
     private protected static async Task AppendAsync(ProjectionBatch batch) => batch.Transaction.Put(
         "seen", $"{(await batch.Store.GetAsync("seen"))?.Value}{string.Concat(batch.Events.Select(found => found.SequenceNr))}");
 
-    private protected static RecordWrite Record(string id, int first, int count, long ticks = long.MaxValue, int size = 1)
+    private protected static RecordWrite Record(
+        string id, int first, int count, long ticks = long.MaxValue, int size = 1, string writer = "w")
     {
         const int Bytes = 4;
         var write = new RecordWrite(id, first - 1, default);
         var data = new byte[size];
-        write.Add([.. Enumerable.Range(first, count).Select(next => new StoredEvent(next, ticks, "w", "", [], new(Bytes, "", data)))], 0);
+        var events = Enumerable.Range(first, count).Select(next => new StoredEvent(next, ticks, writer, "", [], new(Bytes, "", data)));
+        write.Add([.. events], 0);
         return write;
     }
 

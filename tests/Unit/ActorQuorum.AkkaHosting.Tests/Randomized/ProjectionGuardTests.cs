@@ -168,15 +168,17 @@ public sealed class ProjectionGuardTests : ProjectionFixture
         ShouldBe(HealthStatus.Healthy);
     });
 
-    [Fact]
-    public void A_full_journal_with_a_projection_does_not_prevent_an_erasure() => Run(
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_full_journal_with_a_projection_does_not_prevent_an_erasure(bool isRepair) => Run(
         seed => new(1, seed, node => node with { Log = node.Log with { DiskQuotaBytes = 1_000_000 } }), () =>
         {
             Operate(admin => admin.OrderAsync(Name, null, default));
             Write(Record("a", 1, count: 1, size: 710_000));
             Should.Throw<QuorumException>(() => Write(Record("b", 1, count: 1))).Error.ShouldBe(QuorumError.NoSpace);
 
-            Erase("a").OvertakenProjections.ShouldBe([Name]);
+            Erase("a", isRepair).OvertakenProjections.ShouldBe([Name]);
 
             (Count('e'), Count('f')).ShouldBe((0, 0));
         });
@@ -262,12 +264,12 @@ public sealed class ProjectionGuardTests : ProjectionFixture
         else
         {
             if (loss != "repair") Erase("unknown");
-            Cluster.Run(program => new IdEraser(Route(program), "erased") { IsRepair = true }.EraseAsync(waitsForFiles: false, default));
+            Erase("erased", isRepair: true);
         }
 
         ShouldBe(HealthStatus.Healthy);
         var batches = Batches.Count;
-        var file = ids.Split(' ').Select(id => new ExportedEvent(new(0, id, new(id == "new" ? 1 : 2, 1, "w", "", [], new(4, "", [1])))));
+        var file = ids.Split(' ').Select(id => new ExportedEvent(new(0, id, new(id == "new" ? 1 : 2, 1, "v", "", [], new(4, "", [1])))));
 
         Cluster.Run(program => new JournalImport(Route(program), new(Route(program), 1024, _ => null!), () => file).RunAsync(default));
 
@@ -293,19 +295,55 @@ public sealed class ProjectionGuardTests : ProjectionFixture
     });
 
     [Theory]
-    [InlineData("w", 5, true)]
-    [InlineData("w", 6, false)]
-    [InlineData("other", 5, false)]
-    public void An_import_recognizes_erased_events_under_another_id(string writer, long ticks, bool stops) => Run(() =>
+    [InlineData("first", false, true)]
+    [InlineData("last", false, true)]
+    [InlineData("last", true, true)]
+    [InlineData("other", false, false)]
+    public void An_import_recognizes_erased_events_under_another_id(string writer, bool areDeleted, bool stops) => Run(() =>
     {
-        Write(Record("a", 1, count: 2, ticks: 5));
+        Write(Record("a", 1, count: 1, writer: "first"));
+        Write(Record("a", 2, count: 1, writer: "last"));
         Start(AppendAsync);
+        if (areDeleted) Cluster.Run(program => new IdDeleter(Route(program), "a", actor: null).DeleteAsync(2, mayExceed: null, default));
         Erase("a");
-        ExportItem[] file = [new ExportedEvent(new(0, "renamed", new(1, ticks, writer, "", [], new(4, "", [1]))))];
+        ExportItem[] file = [new ExportedEvent(new(0, "renamed", new(1, 1, writer, "", [], new(4, "", [1]))))];
 
         Cluster.Run(program => new JournalImport(Route(program), new(Route(program), 1024, _ => null!), () => file).RunAsync(default));
 
         Cluster.Run(program => ReadAsync(Admin(program))).Halt.ShouldBe(stops ? Halt.AfterImport : Halt.None);
+    });
+
+    [Theory]
+    [InlineData("a", 0)]
+    [InlineData("unknown", 1)]
+    public void Concurrent_erasures_never_record_more_than_the_cluster_counts(string id, int uncounted) => Run(() =>
+    {
+        Write(Record("a", 1, count: 1));
+        Start(AppendAsync);
+
+        Cluster.Run(program => Task.WhenAll(
+            Enumerable.Range(0, 2).Select(_ => new IdEraser(Route(program), id).EraseAsync(waitsForFiles: false, default))));
+
+        var (found, _) = Cluster.Run(program =>
+            program.Store.RangeAsync(StoreReader.Request(PersistenceKeys.WithPrefix(Keys.Key('f')), limit: 10), default));
+        var counted = Cluster.Run(program => ReadAsync(Admin(program))).Counters.Erasures;
+        counted.ShouldBe(2 - uncounted);
+        found.Kvs.Sum(key => key.Version).ShouldBeLessThanOrEqualTo(counted);
+    });
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void Only_a_rebuild_after_a_start_from_copied_files_lets_imports_pass(bool rebuilds) => Run(() =>
+    {
+        Write(Record("a", 1, count: 1));
+        Start(AppendAsync);
+        RestartWithoutHost(areCopies: true);
+
+        Operate(admin => admin.OrderAsync(Name, rebuilds ? JournalPosition.Start : null, default));
+        if (rebuilds) Start(AppendAsync);
+
+        Cluster.Run(program => Admin(program).StopForImportAsync([new("lost", null)], default)).Count.ShouldBe(rebuilds ? 0 : 1);
     });
 
     [Theory]
@@ -437,7 +475,8 @@ public sealed class ProjectionGuardTests : ProjectionFixture
             stored => stored with { Origin = (stored.RaftId, stored.Counters.Erasures) }, default));
     }
 
-    private ErasedId Erase(string id) => Cluster.Run(program => new IdEraser(Route(program), id).EraseAsync(waitsForFiles: false, default));
+    private ErasedId Erase(string id, bool isRepair = false) =>
+        Cluster.Run(program => new IdEraser(Route(program), id) { IsRepair = isRepair }.EraseAsync(waitsForFiles: false, default));
 
     private sealed class Reader : ReceiveActor
     {
