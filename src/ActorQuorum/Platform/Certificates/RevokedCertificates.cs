@@ -75,8 +75,9 @@ internal sealed class RevokedCertificates
             // old CRL is from an untrusted CA with the same name.
             var takesPrecedence = list.Follows(old) || (authority is null && authorities.Any(list.IsFrom));
 
-            // If a delta's partition had a base CRL earlier, the base of another partition must not stand in for it.
-            var hasBase = list.IsDelta && HasBase(list, _lists.Concat(earlierLists.Where(list.HasPartitionOf)), authorities);
+            // A base CRL that has left the file may be the delta's, so the base of another partition must not stand in for it.
+            var missing = earlierLists.Where(other => !_lists.Exists(current => !current.IsDelta && current.HasPartitionOf(other)));
+            var hasBase = list.IsDelta && HasBase(list, _lists.Concat(missing), authorities);
             return (takesPrecedence && list.CoversScopeOf(old, hasBase)) || list.RevokesAllOf(old);
         }
     }

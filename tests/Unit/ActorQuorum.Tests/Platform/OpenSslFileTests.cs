@@ -166,16 +166,18 @@ public sealed class OpenSslFileTests : IDisposable
         }
     }
 
-    [SkippableFact]
-    public async Task A_delta_CRL_that_has_lost_its_base_does_not_readmit_beside_another_partition()
+    [SkippableTheory]
+    [InlineData(First)]
+    [InlineData(Partition + "delta")]
+    public async Task A_delta_CRL_that_has_lost_its_base_does_not_readmit_beside_another_partition(string deltaPoint)
     {
         await CreateMemberAsync();
         await _files.CreateListAsync("base", minute: 1, $"2.5.29.20=ASN1:INTEGER:1\n{First}");
-        await _files.CreateListAsync("delta", minute: 2, $"{Delta}\n{First}", "1001");
+        await _files.CreateListAsync("delta", minute: 2, $"{Delta}\n{deltaPoint}", "1001");
         _files.Join("list", "base", "delta");
         Open("member.pem", "ca.crt", "list").Dispose();
         await _files.CreateListAsync("other", minute: 3, $"2.5.29.20=ASN1:INTEGER:5\n{Second}", "2002");
-        await _files.CreateListAsync("delta", minute: 4, $"2.5.29.27=critical,ASN1:INTEGER:3\n{First}");
+        await _files.CreateListAsync("delta", minute: 4, $"2.5.29.27=critical,ASN1:INTEGER:3\n{deltaPoint}");
         _files.Join("list", "other", "delta");
 
         using var port = Open("member.pem", "ca.crt", "list");
