@@ -120,7 +120,7 @@ internal sealed record SeenCluster(ClusterFingerprint Fingerprint, string[] Addr
     public SeenCluster UpdateFrom(SeenCluster newer, string[] inUse)
     {
         var description = newer.Fingerprint.BootstrapId != 0 || Fingerprint.BootstrapId == 0 ? newer : this;
-        return description with { Addresses = [.. Addresses.Intersect(inUse).Union(newer.Addresses)] };
+        return description with { Addresses = [.. Addresses.Intersect(inUse).Union(newer.Addresses)], FeatureLevel = newer.FeatureLevel };
     }
 
     public override string ToString() => $"cluster {Fingerprint} at {string.Join(',', Addresses)}";

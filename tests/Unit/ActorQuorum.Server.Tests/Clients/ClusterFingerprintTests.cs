@@ -77,6 +77,16 @@ public sealed class ClusterFingerprintTests
         new SeenCluster(new(Id: 1, BootstrapId: 7), ["a"], Members: [1], Term: 1, level).ReauthorizesWatches.ShouldBe(reauthorizes);
 
     [Fact]
+    public void The_feature_level_falls_when_an_older_release_returns_without_a_bootstrap_ID()
+    {
+        var upgraded = new SeenCluster(new(Id: 1, BootstrapId: 7), ["a"], Members: [1], Term: 2, FeatureLevel: 11);
+
+        var updated = upgraded.UpdateFrom(upgraded with { Fingerprint = new(Id: 1, BootstrapId: 0), FeatureLevel = 10 }, ["a"]);
+
+        (updated.Fingerprint, updated.FeatureLevel).ShouldBe((upgraded.Fingerprint, 10u));
+    }
+
+    [Fact]
     public async Task A_client_relies_on_the_server_to_reauthorize_watches_only_once_it_has_identified_the_cluster()
     {
         await using var served = await ServedNode.StartAsync();
