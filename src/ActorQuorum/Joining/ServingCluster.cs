@@ -35,24 +35,32 @@ internal sealed record ServingCluster(string Address, MemberListResponse Respons
     }
 
     /// <summary>
-    /// Asks the other members of a node's cluster whether they have removed or replaced the node, which they can tell without a quorum. A
-    /// member that has only missed the node's addition gives the same response, and one that has not bootstrapped yet does not count.
+    /// Asks the other members of a node's cluster whether they have removed or replaced the node, which they can tell without a quorum.
     /// </summary>
+    /// <remarks>
+    /// A member's list counts only if its log is more up to date than the node's (Raft §5.4.1), because the member could otherwise have
+    /// missed the node's addition or move. Older releases do not describe their log, so their lists count once they have bootstrapped.
+    /// </remarks>
     public static async Task<bool> HasRemovedAsync(
-        NodeOptions options, IEnumerable<string> addresses, ulong clusterId, MemberId self, string ownAddress)
+        NodeOptions options, IEnumerable<string> addresses, ulong clusterId, MemberInfo self, (long Term, long Index) lastEntry)
     {
         var lists = await ListMembersAsync(options, addresses, tls: null, needsQuorum: false, CancellationToken.None).ConfigureAwait(false);
         return lists.Select(list => list.Response)
-            .Any(list => list.Header.ClusterId == clusterId && list.Founding != 0 && !list.Members.Any(IsSelf));
+            .Any(list => list.Header.ClusterId == clusterId && list.Founding != 0 && IsNewer(list) && !list.Members.Any(IsSelf));
+
+        bool IsNewer(MemberListResponse list) => list.LastLogIndex == 0 || (list.LastLogTerm, list.LastLogIndex).CompareTo(lastEntry) > 0;
 
         // A replacement with the same name has the same ID, so compare the address too.
-        bool IsSelf(Member member) => member.ID == self.Value && HostAndPort.Matches(ownAddress, ClusterJoiner.GetAddress(member.PeerURLs));
+        bool IsSelf(Member member) => member.ID == self.Id.Value && HasPeerAddress(member, self.PeerAddress);
     }
 
     public bool HasMember(MemberId id) => Response.Members.Any(member => member.ID == id.Value);
 
-    public bool HasPeerAddress(string address) =>
-        Response.Members.Any(member => HostAndPort.Matches(address, ClusterJoiner.GetAddress(member.PeerURLs)));
+    public bool HasPeerAddress(string address) => Response.Members.Any(member => HasPeerAddress(member, address));
+
+    /// <summary>Compares normalized addresses, because an IPv6 address has several spellings.</summary>
+    private static bool HasPeerAddress(Member member, string address) =>
+        HostAndPort.Matches(EndpointAddress.Parse(address) ?? address, ClusterJoiner.GetAddress(member.PeerURLs));
 
     private static async Task<(string Address, MemberListResponse Response)[]> ListMembersAsync(
         NodeOptions options, IEnumerable<string> addresses, TlsClient? tls, bool needsQuorum, CancellationToken cancellationToken)

@@ -34,7 +34,7 @@ public sealed partial class QuorumNode : ISoloNode
     /// The node first waits for a quorum, for up to two seconds plus the election timeout. If there is one, the other members continue,
     /// and list the node as a member until you remove it. Otherwise the operation is a recovery, like <c>aq recover</c>: clients prefer
     /// this node to the old members, which stay stopped if their <c>cluster.join</c> leads them to it. Solo is no recovery on a member
-    /// that knows of its own removal.
+    /// that knows of its own removal, or learns of it from another member's client address.
     /// </para>
     /// <para>
     /// A leader first tries to transfer its leadership for up to one second. Until the node has restarted, requests fail with
@@ -166,7 +166,7 @@ public sealed partial class QuorumNode : ISoloNode
     {
         var self = Status.Self;
         var addresses = Members.Where(member => member.Id != self.Id).Select(member => member.ClientAddress);
-        return ServingCluster.HasRemovedAsync(_options, addresses, Status.ClusterId, self.Id, self.PeerAddress);
+        return ServingCluster.HasRemovedAsync(_options, addresses, Status.ClusterId, self, (View.Core.LastTerm, View.Core.LastIndex));
     }
 
     private void MakeSolo(OfflineNodeStore store, bool isSplitOff)

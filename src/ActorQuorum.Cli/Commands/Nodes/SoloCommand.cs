@@ -35,8 +35,8 @@ internal static class SoloCommand
             var options = node.LoadOptions(parsed);
             string Warning(long lastIndex) =>
                 $"{options.Name} will leave its cluster permanently. "
-                + $"It continues alone with its log entries up to {lastIndex}. If the cluster has a quorum, the other members "
-                + "continue without it. Otherwise this is a recovery, and they must stay stopped.";
+                + $"It continues alone with its log entries up to {lastIndex}. If the cluster has a quorum or has removed it, the other "
+                + "members continue without it. Otherwise this is a recovery, and they must stay stopped.";
             return OfflineNode.RunAsync(
                 () => MakeSolo(node, discardOptions, parsed, options, state => Warning(state.LastIndex)),
                 inUse => discardOptions.IsUsed(parsed)
@@ -116,8 +116,10 @@ internal static class SoloCommand
         {
             if (store.HasRemovalMarker) return true;
             if (others.Length == 0) return SoloClusterId.Matches(oldId);
-            return membership.Find(store.Identity.Member) is not { } self
-                || ServingCluster.HasRemovedAsync(options, addresses, oldId, self.Id, self.Contact.PeerAddress).GetAwaiter().GetResult();
+            if (membership.Find(store.Identity.Member) is not { } member) return true;
+            var self = new MemberInfo(member.Id, options.Name, member.Contact.PeerAddress, member.Contact.ClientAddress);
+            var check = ServingCluster.HasRemovedAsync(options, addresses, oldId, self, (state.LastTerm, state.LastIndex));
+            return check.GetAwaiter().GetResult();
         }
     }
 

@@ -2,7 +2,7 @@ namespace ActorQuorum.Etcd;
 
 /// <summary>
 /// Creates and recognizes the ID of a single-member cluster that the <c>aq solo</c> command has split off from a cluster that still has a
-/// quorum. Such an ID ends in a fixed 24-bit suffix.
+/// quorum or has removed the member. Such an ID ends in a fixed 24-bit suffix.
 /// </summary>
 /// <remarks>
 /// The distinction matters because the original cluster keeps running after such a split, whereas a restore, <c>aq recover</c>, or <c>aq

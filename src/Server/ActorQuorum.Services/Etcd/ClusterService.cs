@@ -40,6 +40,8 @@ internal sealed class ClusterService(IQuorumNode node, CallAccess access, bool? 
 
         // The bootstrap ID, which tells apart clusters that were started from the same configuration.
         response.Founding = IServedNode.Of(node)?.View?.Core.BootstrapId ?? 0;
+        response.LastLogTerm = IServedNode.Of(node)?.View?.Core.LastTerm ?? 0;
+        response.LastLogIndex = status.LastIndex;
 
         // The client reports the latest revision that it has seen. Tell it if a restore from a backup has lost that revision, which is so
         // if the store has not reached it, or if it lies in a gap (a range of revisions that the restore skipped).

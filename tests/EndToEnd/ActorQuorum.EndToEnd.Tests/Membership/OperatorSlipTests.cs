@@ -214,8 +214,7 @@ public sealed class OperatorSlipTests : IAsyncLifetime
 
         var solo = await CliProcess.SucceedAsync("solo", "-c", N3.ConfigFile, "--yes");
 
-        var clusterId = solo.Output.Split("now forms cluster ")[1][..16];
-        SoloClusterId.Matches(ulong.Parse(clusterId, NumberStyles.HexNumber, CultureInfo.InvariantCulture)).ShouldBeTrue();
+        IsSplitOff(solo).ShouldBeTrue();
     }
 
     [Theory]
@@ -241,8 +240,22 @@ public sealed class OperatorSlipTests : IAsyncLifetime
 
         var solo = await CliProcess.SucceedAsync("solo", "-c", N3.ConfigFile, "--yes");
 
-        var clusterId = solo.Output.Split("now forms cluster ")[1][..16];
-        SoloClusterId.Matches(ulong.Parse(clusterId, NumberStyles.HexNumber, CultureInfo.InvariantCulture)).ShouldBe(fate != "kept");
+        IsSplitOff(solo).ShouldBe(fate != "kept");
+    }
+
+    [Fact]
+    public async Task A_solo_is_a_recovery_beside_a_member_that_has_only_missed_a_move()
+    {
+        await N3.KillAsync();
+        await N1.ReadAsync("key");
+        await CliProcess.SucceedAsync("member", "update", "n2", "--peer", N2.ClientAddress, "--endpoints", N1.ClientAddress);
+        await N1.KillAsync();
+        await N2.KillAsync();
+        await N3.Start().WaitForOutputAsync("serving clients");
+
+        var solo = await CliProcess.SucceedAsync("solo", "-c", N2.ConfigFile, "--yes");
+
+        IsSplitOff(solo).ShouldBeFalse();
     }
 
     [Fact]
@@ -261,6 +274,9 @@ public sealed class OperatorSlipTests : IAsyncLifetime
 
         (await N1.ReadAsync("key")).ShouldBe("old");
     }
+
+    private static bool IsSplitOff(CliProcess solo) => SoloClusterId.Matches(
+        ulong.Parse(solo.Output.Split("now forms cluster ")[1][..16], NumberStyles.HexNumber, CultureInfo.InvariantCulture));
 
     private static CliProcess StartWithJoin(RealNode node, RealNode target) => node.Start("--set", $"cluster.join={target.ClientAddress}");
 
