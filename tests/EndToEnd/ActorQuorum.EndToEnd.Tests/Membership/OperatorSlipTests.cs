@@ -227,9 +227,8 @@ public sealed class OperatorSlipTests : IAsyncLifetime
     {
         await N3.KillAsync();
         await N1.ReadAsync("key");
-        if (fate != "kept") await CliProcess.SucceedAsync("member", "remove", "n3", "--endpoints", N1.ClientAddress);
-        if (fate == "replaced")
-            await CliProcess.SucceedAsync("member", "add", $"n3={N2.ClientAddress},{N3.ClientAddress}", "--endpoints", N1.ClientAddress);
+        if (fate != "kept") await N1.ChangeMembersAsync("remove", "n3");
+        if (fate == "replaced") await N1.ChangeMembersAsync("add", $"n3={Cluster.CreateNewcomer().PeerAddress},{N3.ClientAddress}");
         await N1.WriteAsync("key", "new");
         await N2.KillAsync();
         await N1.KillAsync();
@@ -244,16 +243,18 @@ public sealed class OperatorSlipTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_solo_is_a_recovery_beside_a_member_that_has_only_missed_a_move()
+    public async Task A_solo_is_a_recovery_beside_a_member_that_has_only_missed_its_addition()
     {
         await N3.KillAsync();
         await N1.ReadAsync("key");
-        await CliProcess.SucceedAsync("member", "update", "n2", "--peer", N2.ClientAddress, "--endpoints", N1.ClientAddress);
-        await N1.KillAsync();
-        await N2.KillAsync();
+        var added = Cluster.CreateNewcomer();
+        await N1.ChangeMembersAsync("add", added.MemberArgument);
+        StartWithJoin(added, N1);
+        await added.WaitForVotersAsync(4);
+        foreach (var node in new[] { N1, N2, added }) await node.KillAsync();
         await N3.Start().WaitForOutputAsync("serving clients");
 
-        var solo = await CliProcess.SucceedAsync("solo", "-c", N2.ConfigFile, "--yes");
+        var solo = await CliProcess.SucceedAsync("solo", "-c", added.ConfigFile, "--yes");
 
         IsSplitOff(solo).ShouldBeFalse();
     }
