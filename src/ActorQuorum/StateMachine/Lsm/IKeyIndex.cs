@@ -50,6 +50,12 @@ internal interface IKeyReader
     LiveKeys Scan(KeyInterval interval, long revision = Newest);
 
     /// <summary>
+    /// Like <see cref="Scan"/> at the newest revision, for a caller that knows the range's <see cref="Count"/>. It skips the older layers
+    /// if the memtable has all of these keys, as it does for the queue of a busy lock.
+    /// </summary>
+    LiveKeys ScanCounted(KeyInterval interval, int count);
+
+    /// <summary>
     /// Lists all versions in key order, newest first within a key. For the key <paramref name="from"/>, versions newer than
     /// <paramref name="revision"/> are skipped. Compacted versions may be included.
     /// </summary>

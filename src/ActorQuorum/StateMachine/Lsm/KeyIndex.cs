@@ -118,6 +118,8 @@ internal sealed class KeyIndex : IKeyIndex
 
     public LiveKeys Scan(KeyInterval interval, long revision = IKeyReader.Newest) => Current.Scan(interval, revision);
 
+    public LiveKeys ScanCounted(KeyInterval interval, int count) => Current.ScanCounted(interval, count);
+
     public IEnumerable<KeyVersion> Versions(ReadOnlyMemory<byte> from = default, long revision = IKeyReader.Newest) =>
         Current.Versions(from, revision);
 

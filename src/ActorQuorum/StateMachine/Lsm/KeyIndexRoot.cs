@@ -178,6 +178,13 @@ internal readonly record struct KeyIndexRoot(IndexNode Node, int Live, LeaseTabl
         return new(revision == Newest ? AllLayers.ScanNewest(keys) : AllLayers.ScanAt(keys, revision));
     }
 
+    public LiveKeys ScanCounted(KeyInterval interval, int count)
+    {
+        if (Older.IsEmpty || interval.IsSingle || interval.IsOpen) return Scan(interval);
+        var inTree = Node.CountKeysBelow(interval.RangeEnd.Span) - Node.CountKeysBelow(interval.Start.Span);
+        return inTree.Live == count ? new(this, interval, Newest) : Scan(interval);
+    }
+
     public IEnumerable<KeyVersion> Versions(ReadOnlyMemory<byte> from = default, long revision = Newest) =>
         AllLayers.Versions(from, revision);
 

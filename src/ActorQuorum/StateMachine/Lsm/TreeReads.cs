@@ -22,17 +22,19 @@ internal static class TreeReads
     }
 
     /// <inheritdoc cref="IVersionLayer.CountBelow"/>
-    public static int CountBelow(this IndexNode node, ReadOnlySpan<byte> key)
+    public static int CountBelow(this IndexNode node, ReadOnlySpan<byte> key) => node.CountKeysBelow(key).Net;
+
+    public static KeyCounts CountKeysBelow(this IndexNode node, ReadOnlySpan<byte> key)
     {
-        var below = 0;
+        KeyCounts below = default;
         while (node is IndexBranch branch)
         {
             var at = branch.Search(key);
-            below += branch.CountKeys(at).Net;
+            below += branch.CountKeys(at);
             node = branch.Children[at].Node;
         }
 
-        return below + node.CountKeys(CountSlotsBelow((IndexLeaf)node, key)).Net;
+        return below + node.CountKeys(CountSlotsBelow((IndexLeaf)node, key));
     }
 
     /// <summary>

@@ -166,7 +166,7 @@ internal ref struct RequestCost
             var isCounted = !ScansHistory && !interval.IsSingle && (limit <= 0 || limit > _keysLeft);
             var count = isCounted ? _index.Count(interval) : (int?)null;
             if (count > _keysLeft) return false;
-            return count == 0 ? _bytesLeft >= 0 : TryScan(interval, limit, readsValues, revision);
+            return count == 0 ? _bytesLeft >= 0 : TryScan(interval, count, limit, readsValues, revision);
         }
         catch (ValueUnavailableException) when (!ScansHistory)
         {
@@ -184,9 +184,9 @@ internal ref struct RequestCost
         return count <= range.Limit || sizeBytes <= MaxLoadedBytes;
     }
 
-    private bool TryScan(KeyInterval interval, long limit, bool readsValues, long revision)
+    private bool TryScan(KeyInterval interval, int? count, long limit, bool readsValues, long revision)
     {
-        using var scan = _index.Scan(interval, revision);
+        using var scan = count is { } known ? _index.ScanCounted(interval, known) : _index.Scan(interval, revision);
         for (var visited = 0L; (limit <= 0 || visited < limit) && scan.MoveNext(); visited++)
         {
             _bytesLeft -= scan.Current.Key.Length + (readsValues ? scan.Current.Newest.ValueLength : 0);

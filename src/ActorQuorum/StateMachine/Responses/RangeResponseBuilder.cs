@@ -60,9 +60,9 @@ internal static class RangeResponseBuilder
         var (count, matches, sizeBytes, loadedBytes) = (0, 0, 0L, 0L);
 
         // Cache the keys of a short range, because scanning the SSTables twice would cost more.
-        var isShort = revision == IKeyReader.Newest && index.Count(fields.Interval) <= MaxCachedKeys;
-        List<KeyVersion>? cached = isShort ? [] : null;
-        foreach (var slot in index.Scan(fields.Interval, revision))
+        var liveKeys = revision == IKeyReader.Newest ? index.Count(fields.Interval) : (int?)null;
+        List<KeyVersion>? cached = liveKeys <= MaxCachedKeys ? [] : null;
+        foreach (var slot in liveKeys is { } known ? index.ScanCounted(fields.Interval, known) : index.Scan(fields.Interval, revision))
         {
             count++;
             if (slot.Key.Length > MaxCachedKeyBytes) cached = null;

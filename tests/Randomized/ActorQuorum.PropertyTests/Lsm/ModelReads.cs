@@ -88,6 +88,9 @@ internal sealed class ModelReads(Random random, KeyModel model)
         var expected = model.List(range, revision);
         index.Count(range.Interval).ShouldBe(expected.Count);
         RequireSame(Scan(index, range, IKeyReader.Newest), expected, "a range");
+        List<ModelVersion> counted = [];
+        foreach (var slot in index.ScanCounted(range.Interval, expected.Count)) counted.Add(ModelVersion.Of(slot.Newest));
+        RequireSame(counted, expected, "a counted range");
         var first = new KeyVersion[random.Next(1, 40)];
         if (index.TryListFirst(range.Interval, first) is not { } count) return;
         RequireSame(first.Take(count).Select(ModelVersion.Of), expected.Take(first.Length), "the first keys");

@@ -41,6 +41,27 @@ public sealed class IndexCostTests
         _fixture.Get(ValueFixture.Key(77)).ShouldBe("v");
     }
 
+    [Theory]
+    [InlineData(3, false)]
+    [InlineData(2, true)]
+    public void A_counted_scan_reads_no_file_once_all_live_keys_are_in_the_memtable(int replaced, bool readsFiles)
+    {
+        var keys = new KeyInterval(Encoding.UTF8.GetBytes(ValueFixture.Key(4000)), Encoding.UTF8.GetBytes(ValueFixture.Key(4003)));
+        _fixture.Apply(StringCommands.Delete(ValueFixture.Key(4000)));
+        for (var i = 1; i < replaced; i++) _fixture.Apply(StringCommands.Put(ValueFixture.Key(4000 + i), "new"));
+        var root = _fixture.Store.View.Index;
+        var count = root.Count(keys);
+        List<string> found = [];
+
+        var readBytes = _fixture.CountReadBytes(() =>
+        {
+            foreach (var slot in root.ScanCounted(keys, count)) found.Add(Encoding.UTF8.GetString(slot.Key));
+        });
+
+        found.ShouldBe([ValueFixture.Key(4001), ValueFixture.Key(4002)]);
+        (readBytes > 0).ShouldBe(readsFiles);
+    }
+
     [Fact]
     public void A_range_that_no_file_has_is_searched_in_the_files_only_once()
     {
