@@ -221,20 +221,24 @@ public sealed class LocalCopy : IAsyncDisposable, IDisposable
         }
     }
 
-    /// <summary>Returns false if the first page, which determines the revision, took longer than the limit.</summary>
-    private async Task<bool> TryReadAsync(TimeSpan maxFirstPageTime)
+    /// <summary>
+    /// Returns false if a page took longer than the limit. All pages have the revision of the first one, so any slow page makes the result
+    /// outdated. The limit is not on the whole read, because a large range needs many pages.
+    /// </summary>
+    private async Task<bool> TryReadAsync(TimeSpan maxPageTime)
     {
-        var startedAt = _time.GetTimestamp();
+        var requestedAt = _time.GetTimestamp();
         var entries = s_empty.ToBuilder();
         var revision = 0L;
         _sizeBytes = 0;
         await foreach (var page in _store.ReadPagesAsync(_range, _stop.Token).AnyContext())
         {
-            if (revision == 0 && _time.GetElapsedTime(startedAt) > maxFirstPageTime) return false;
+            if (_time.GetElapsedTime(requestedAt) > maxPageTime) return false;
             revision = page.Revision;
             _sizeBytes += page.Entries.Sum(GetSize);
             ThrowIfTooLarge();
             foreach (var entry in page.Entries) entries.Add(entry.Key, entry);
+            requestedAt = _time.GetTimestamp();
         }
 
         Volatile.Write(ref _tickedAt, _time.GetTimestamp());

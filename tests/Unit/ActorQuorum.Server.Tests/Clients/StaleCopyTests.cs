@@ -36,6 +36,30 @@ public sealed class StaleCopyTests
     }
 
     [Theory]
+    [InlineData(1, 7, true)]
+    [InlineData(2, 7, true)]
+    [InlineData(2, 1.5, false)]
+    public void A_copy_reads_again_if_any_page_was_slow(int page, double seconds, bool readsAgain)
+    {
+        var cluster = new SimulatedCluster(nodes: 1, seed: 1);
+        cluster.RunUntilConverged();
+        var loaded = cluster.Run(async program =>
+        {
+            await Task.WhenAll(Enumerable.Range(0, 100).Select(i => program.Store.PutAsync($"{i}", "")));
+            var gateway = new DelayedQuery(program.Store.Gateway, page, async () =>
+            {
+                await program.Store.PutAsync("late", "");
+                await Task.Delay(TimeSpan.FromSeconds(seconds), program.Time);
+            });
+            await using var copy = new LocalCopy(new QuorumStore(gateway), StoreRange.All);
+            return await copy.LoadAsync();
+        });
+
+        loaded.IsCurrent.ShouldBeTrue();
+        loaded.Entries.ContainsKey("late").ShouldBe(readsAgain);
+    }
+
+    [Theory]
     [InlineData(false)]
     [InlineData(true)]
     public void An_overloaded_node_is_up_to_date_while_it_applies_writes(bool applies)
@@ -45,6 +69,19 @@ public sealed class StaleCopyTests
         var node = new OverloadedNode(cluster.Leader!.Actors!.View.Status, applies);
 
         cluster.Run(program => ReadProbe.IsUpToDateAsync(node, TimeSpan.FromSeconds(2), program.Time, default)).ShouldBe(applies);
+    }
+
+    private sealed class DelayedQuery(IStoreGateway inner, int number, Func<Task> delay) : GatewayDecorator(inner)
+    {
+        private int _queries;
+
+        public override async Task<CommandResult> QueryAsync(
+            ReadOnlyMemory<byte> query, Consistency consistency, CancellationToken cancellationToken)
+        {
+            var result = await base.QueryAsync(query, consistency, cancellationToken);
+            if (++_queries == number) await delay();
+            return result;
+        }
     }
 
     private sealed class OverloadedNode(NodeStatus status, bool applies) : IQuorumNode
