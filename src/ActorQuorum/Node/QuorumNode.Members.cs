@@ -26,7 +26,7 @@ public sealed partial class QuorumNode : IMembershipNode
         var catchUpTimeout = timeout ?? AttachMembers.Forever;
         ArgumentOutOfRangeException.ThrowIfLessThan(catchUpTimeout, TimeSpan.FromMilliseconds(1), nameof(timeout));
         ArgumentOutOfRangeException.ThrowIfGreaterThan(catchUpTimeout, AttachMembers.Forever, nameof(timeout));
-        return ChangeMembersAsync(new AttachMembers([.. ToNewcomers(newcomers)], catchUpTimeout), cancellationToken);
+        return AddMembersAsync(new AttachMembers([.. ToNewcomers(newcomers)], catchUpTimeout), newcomers, cancellationToken);
     }
 
     /// <summary>Adds learners, which replicate the log but cannot vote until they are promoted.</summary>
@@ -36,7 +36,7 @@ public sealed partial class QuorumNode : IMembershipNode
     /// <exception cref="QuorumException">The change failed or has an unknown outcome. See <see cref="QuorumException.Error"/>.</exception>
     public Task<IReadOnlyList<MemberInfo>> AttachLearnersAsync(
         IReadOnlyCollection<MemberContact> newcomers, CancellationToken cancellationToken = default) =>
-        ChangeMembersAsync(new AddLearners([.. ToNewcomers(newcomers)]), cancellationToken);
+        AddMembersAsync(new AddLearners([.. ToNewcomers(newcomers)]), newcomers, cancellationToken);
 
     /// <summary>Turns learners that have caught up into voters.</summary>
     /// <param name="members">The members.</param>
@@ -66,9 +66,8 @@ public sealed partial class QuorumNode : IMembershipNode
         MemberId member, MemberContact contact, CancellationToken cancellationToken = default)
     {
         var change = new UpdateContact(member, AdvertisedAddresses.ForChange(ValidateContact(contact, isAdded: false), Members, member));
-        if (contact.Name.Length > 0 && Members.Any(other => other.Id != member && other.Name == contact.Name))
-            throw CreateRejection(QuorumError.AlreadyAMember, $"{contact.Name} is the name of another member");
-        return ChangeMembersAsync(change, cancellationToken);
+        return ChangeIfNamesAreFreeAsync(
+            change, other => other.Id != member && other.Name == contact.Name, "is the name of another member", cancellationToken);
     }
 
     /// <summary>Requests a membership change. Once it is committed, returns all members sorted by name.</summary>
@@ -85,6 +84,24 @@ public sealed partial class QuorumNode : IMembershipNode
         return [.. membership.Members.Select(_instance.Actors.View.ToMemberInfo).OrderBy(member => member.Name, StringComparer.Ordinal)];
     }
 
+    private Task<IReadOnlyList<MemberInfo>> AddMembersAsync(
+        MembershipChange change, IReadOnlyCollection<MemberContact> newcomers, CancellationToken cancellationToken)
+    {
+        var names = newcomers.Select(newcomer => newcomer.Name).ToList();
+        return ChangeIfNamesAreFreeAsync(change, member => names.Contains(member.Name), "is already a member", cancellationToken);
+    }
+
+    private async Task<IReadOnlyList<MemberInfo>> ChangeIfNamesAreFreeAsync(
+        MembershipChange change, Func<MemberInfo, bool> hasName, string reason, CancellationToken cancellationToken)
+    {
+        // A follower can still list a member that was just removed or renamed, so a linearizable read updates the list before a rejection.
+        if (FindOwner() is not null) await HasQuorumAsync().WaitAsync(cancellationToken).ConfigureAwait(false);
+        if (FindOwner() is { } owner) throw CreateRejection(QuorumError.AlreadyAMember, $"{owner.Name} {reason}");
+        return await ChangeMembersAsync(change, cancellationToken).ConfigureAwait(false);
+
+        MemberInfo? FindOwner() => Members.FirstOrDefault(member => member.Name.Length > 0 && hasName(member));
+    }
+
     private IEnumerable<Newcomer> ToNewcomers(IReadOnlyCollection<MemberContact> newcomers)
     {
         ArgumentNullException.ThrowIfNull(newcomers);
@@ -93,8 +110,6 @@ public sealed partial class QuorumNode : IMembershipNode
         foreach (var newcomer in newcomers)
         {
             var contact = AdvertisedAddresses.ForChange(ValidateContact(newcomer, isAdded: true), Members);
-            if (contact.Name.Length > 0 && Members.Any(member => member.Name == contact.Name))
-                throw CreateRejection(QuorumError.AlreadyAMember, $"{contact.Name} is already a member");
             yield return new(ClusterIdentity.ComputeMemberId(_options.ClusterName, contact.Name, contact.PeerAddress), contact);
         }
     }

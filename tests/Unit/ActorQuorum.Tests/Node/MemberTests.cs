@@ -101,6 +101,28 @@ public sealed class MemberTests
         members.Single(member => member.Id == id).ShouldBe(new MemberInfo(id, "n3", "n3:1", "elsewhere:2"));
     }
 
+    [Theory]
+    [Trait("Length", "medium")]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_follower_that_missed_a_removal_can_reuse_the_name(bool renames)
+    {
+        await using var cluster = await InMemoryCluster.StartAsync(3, electionTimeout: Leadership.SteadyTimeout);
+        var leader = await cluster.LeaderAsync();
+        var follower = cluster.Nodes.First(node => node != leader);
+        var members = await Retry.WhileAsync(() => leader.AttachLearnersAsync([new("n4", "n4:1")]), QuorumError.ChangeInProgress);
+        await Eventually.ShouldBeAsync(() => follower.Members.Count == 4, "the follower lists n4");
+        cluster.Network.Cut(leader, follower);
+        await leader.DetachAsync([members.Single(member => member.Name == "n4").Id]).InTime();
+
+        var change = renames
+            ? follower.UpdateAsync(follower.Status.Self.Id, new("n4", ""))
+            : follower.AttachLearnersAsync([new("n4", "n4:3")]);
+        cluster.Network.Heal(leader, follower);
+
+        (await change.InTime()).ShouldContain(member => member.Name == "n4");
+    }
+
     private static async Task ShouldBeRefusedAsync(QuorumError error, Func<Task> change) =>
         (await Should.ThrowAsync<QuorumException>(() => change().InTime())).Error.ShouldBe(error);
 }

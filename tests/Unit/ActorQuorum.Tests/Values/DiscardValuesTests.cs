@@ -100,7 +100,6 @@ public sealed class DiscardValuesTests
         {
             // Make n3 a learner, because a blocked leader transfers leadership, and a leader that has applied the write keeps it.
             await cluster["n1"].DetachAsync([cluster["n3"].Status.Self.Id]).InTime();
-            await Eventually.ShouldBeAsync(() => cluster["n1"].Members.Count == 2, "n1, which can be a follower, knows of the removal");
             await cluster["n1"].AttachLearnersAsync([cluster.Options("n3").Members[2]]).InTime();
         }
 
