@@ -12,6 +12,7 @@ namespace ActorQuorum.RoleScripting;
 /// </summary>
 internal sealed class ScriptRunner(string node, string cluster, TimeSpan timeout, TimeProvider time, ILogger logger)
 {
+    private const int MaxOutputPauses = 10;
     private const int BufferBytes = 16 << 10;
 
     // ETXTBSY on Unix.
@@ -20,8 +21,7 @@ internal sealed class ScriptRunner(string node, string cluster, TimeSpan timeout
 
     private static readonly TimeSpan s_busyPause = TimeSpan.FromMilliseconds(100);
 
-    /// <summary>How long to wait for output after the script exits, because a child process can keep the pipes open.</summary>
-    private static readonly TimeSpan OutputTimeout = TimeSpan.FromMilliseconds(200);
+    private static readonly TimeSpan s_outputPause = TimeSpan.FromMilliseconds(20);
 
     /// <summary>How long to wait for a killed process to exit. A process that is blocked on faulty hardware may never exit.</summary>
     private static readonly TimeSpan KillTimeout = TimeSpan.FromSeconds(2);
@@ -57,7 +57,11 @@ internal sealed class ScriptRunner(string node, string cluster, TimeSpan timeout
             ReadAsync(process.StandardOutput.BaseStream, script.Name, LogLevel.Information, outputEnd.Token),
             ReadAsync(process.StandardError.BaseStream, script.Name, LogLevel.Warning, outputEnd.Token));
         var hasExited = await WaitOrKillAsync(process, script, processes, input.StopCause, interrupt).ConfigureAwait(false);
-        await Task.WhenAny(output, Task.Delay(OutputTimeout, CancellationToken.None)).ConfigureAwait(false);
+
+        // A child process can keep the pipes open, so the wait for the last output is limited. It consists of several pauses, because a
+        // single one could pass while this process is stalled, before the readers have had a turn.
+        for (var i = 0; i < MaxOutputPauses && !output.IsCompleted; i++)
+            await Task.WhenAny(output, Task.Delay(s_outputPause, CancellationToken.None)).ConfigureAwait(false);
         await outputEnd.CancelAsync().ConfigureAwait(false);
         await output.ConfigureAwait(false);
         if (hasExited) LogExit(script, process.ExitCode, time.GetElapsedTime(startedAt));
