@@ -1,6 +1,7 @@
 using ActorQuorum.Journals;
 using ActorQuorum.Journals.PersistenceIds;
 using ActorQuorum.Journals.Projections;
+using ActorQuorum.Journals.ScaleOut;
 using ActorQuorum.Journals.Slicing;
 using ActorQuorum.Journals.Writing;
 using ActorQuorum.Platform;
@@ -87,6 +88,21 @@ public abstract class ProjectionFixture
             return handle(batch);
         }
     }
+
+    private protected void StartTwo(Func<ProjectionBatch, Task> handle, StartupTask afterEach)
+    {
+        var host = Cluster.StartHost("two", builder => builder.Services.AddAkka("a", (akka, services) => Application
+            .RecordWarnings(akka, Warnings).WithQuorum(services.GetRequiredService<QuorumStore>()).WithQuorumPersistence()
+            .WithQuorumProjection("p", ProjectionQuery.AllEvents, handle).AddStartup(afterEach)
+            .WithQuorumProjection("q", ProjectionQuery.AllEvents, handle).AddStartup(afterEach)));
+        Cluster.RunUntil(() => host.IsCompleted, "the host has started", withinSeconds: 15);
+    }
+
+    private protected static async Task<ProjectionRegistration> ReadAsync(ProjectionAdmin admin) =>
+        (await admin.ReadAsync(Name, default))[0];
+
+    private protected ErasedId Erase(string id, bool isRepair = false) =>
+        Cluster.Run(program => new IdEraser(Route(program), id) { IsRepair = isRepair }.EraseAsync(waitsForFiles: false, default));
 
     private protected void Operate(Func<ProjectionAdmin, Task> command)
     {
