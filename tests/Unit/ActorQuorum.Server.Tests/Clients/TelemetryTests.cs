@@ -9,7 +9,11 @@ using ActorQuorum.Stores;
 
 namespace ActorQuorum.Server.Tests.Clients;
 
-/// <summary>The listeners get the spans of all tests, so each test picks those of its own server.</summary>
+/// <summary>
+/// Runs alone, because a listener adds a step to the requests of all clients in the process, including those of another test's simulation.
+/// </summary>
+[Collection(nameof(TelemetryTests))]
+[CollectionDefinition(nameof(TelemetryTests), DisableParallelization = true)]
 public sealed class TelemetryTests : IDisposable
 {
     private readonly ConcurrentQueue<Activity> _spans = new();

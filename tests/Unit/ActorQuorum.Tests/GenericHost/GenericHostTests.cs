@@ -29,37 +29,6 @@ public sealed class GenericHostTests
     }
 
     [Fact]
-    public async Task A_failed_node_stops_the_host_if_configured()
-    {
-        foreach (var stopsHost in new[] { true, false })
-        {
-            var builder = Host.CreateEmptyApplicationBuilder(null);
-            builder.Configuration.AddInMemoryCollection(Settings("memory", Loopback.FreeAddress()));
-            builder.Services.AddActorQuorum(builder.Configuration, quorum =>
-            {
-                if (stopsHost) quorum.StopHostWhenNodeFails();
-            });
-            using var host = builder.Build();
-            await host.StartAsync().InTime();
-            var node = host.Services.GetRequiredService<QuorumNode>();
-
-            // A version from the future breaks an invariant of the next put.
-            await node.Store.PutAsync("k", "v").InTime();
-            node.Replica.Store.Index.Put("k"u8, default, revision: 1000);
-            (await Should.ThrowAsync<QuorumException>(() => node.Store.PutAsync("k", "v").InTime()))
-                .Error.ShouldBe(QuorumError.OutcomeUnknown);
-
-            await Should.ThrowAsync<Core.InvariantViolationException>(() => node.Completion.InTime());
-            var lifetime = host.Services.GetRequiredService<IHostApplicationLifetime>();
-            if (stopsHost) await Eventually.ShouldBeAsync(() => lifetime.ApplicationStopping.IsCancellationRequested, "the host stops");
-            else lifetime.ApplicationStopping.IsCancellationRequested.ShouldBeFalse();
-            await host.StopAsync().InTime();
-            Environment.ExitCode.ShouldBe(1);
-            Environment.ExitCode = 0;
-        }
-    }
-
-    [Fact]
     public void A_container_that_is_disposed_synchronously_stops_its_node_too()
     {
         var services = new ServiceCollection();
@@ -141,7 +110,7 @@ public sealed class GenericHostTests
     private static IConfigurationRoot Configuration(IEnumerable<KeyValuePair<string, string?>> settings) =>
         new ConfigurationBuilder().AddInMemoryCollection(settings).Build();
 
-    private static KeyValuePair<string, string?>[] Settings(string storage, string peer = "127.0.0.1:7101") =>
+    internal static KeyValuePair<string, string?>[] Settings(string storage, string peer = "127.0.0.1:7101") =>
     [
         new("actorquorum:node:name", "n1"),
         new("actorquorum:storage:kind", storage),
