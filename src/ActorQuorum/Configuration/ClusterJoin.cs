@@ -39,19 +39,25 @@ public sealed record ClusterJoin(ulong ClusterId, MemberId Self, IReadOnlyList<M
         }
 
         var found = members.FirstOrDefault(member => member.Name == self.Name)
-            ?? members.FirstOrDefault(member => member.Name.Length == 0 && HostAndPort.Matches(self.PeerAddress, member.PeerAddress))
+            ?? members.FirstOrDefault(IsUnnamedSelf)
             ?? throw new InvalidOperationException(
                 $"{self.Name} ({self.PeerAddress}) is not a member of this cluster yet (members {FormatNames(members)}). "
                 + $"Add it first: aq member add {self.Name}={self.PeerAddress},{self.ClientAddress}{commandOptions}");
         if (!HostAndPort.Matches(self.PeerAddress, found.PeerAddress))
         {
+            // etcdctl adds a member without its name, so a replacement can be added while the former member is still listed.
+            var remedy = members.Any(IsUnnamedSelf)
+                ? $"If this node replaces that member, run: aq member remove {self.Name}"
+                : $"Correct the configuration, or run: aq member update {self.Name} --peer {self.PeerAddress}";
             throw new InvalidOperationException(
                 $"{self.Name} was added with the peer address {found.PeerAddress}, but its configuration has {self.PeerAddress}. "
-                + $"Correct the configuration, or run: aq member update {self.Name} --peer {self.PeerAddress}{commandOptions}");
+                + remedy + commandOptions);
         }
 
         var updated = found with { Name = self.Name, ClientAddress = self.ClientAddress };
         return new(clusterId, found.Id, [.. members.Select(member => member.Id == found.Id ? updated : member)]);
+
+        bool IsUnnamedSelf(MemberInfo member) => member.Name.Length == 0 && HostAndPort.Matches(self.PeerAddress, member.PeerAddress);
     }
 
     private static string FormatNames(IReadOnlyList<MemberInfo> members) =>

@@ -63,6 +63,15 @@ public sealed class ClusterJoinTests
     }
 
     [Fact]
+    public void A_replacement_that_was_added_without_its_name_is_told_to_remove_the_former_member()
+    {
+        MemberInfo[] members = [.. s_founders, new(new(4), "n4", "10.0.0.4:7104", ""), new(new(5), "", "127.0.0.1:7104", "")];
+
+        Should.Throw<InvalidOperationException>(() => ClusterJoin.Find(Options(), Cluster, members))
+            .Message.ShouldEndWith("run: aq member remove n4");
+    }
+
+    [Fact]
     public void A_member_gets_the_same_id_from_every_client()
     {
         var founders = ClusterIdentity.Create(Options() with { Name = "n4" });
