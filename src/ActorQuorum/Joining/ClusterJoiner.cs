@@ -8,6 +8,7 @@ using ActorQuorum.Etcd;
 using ActorQuorum.Platform;
 using ActorQuorum.Platform.LocalFiles;
 using Google.Protobuf;
+using Grpc.Core;
 using Member = ActorQuorum.Etcd.Member;
 
 namespace ActorQuorum.Joining;
@@ -113,6 +114,19 @@ internal static class ClusterJoiner
     public static async Task<MemberListResponse> ListMembersAsync(
         NodeOptions options, TlsClient? tls, bool needsQuorum, bool triesOnce, CancellationToken cancellationToken)
     {
+        var request = new MemberListRequest { Linearizable = needsQuorum }.ToByteString();
+        var response = await CallAsync(options, tls, EtcdMethods.Encoded("Cluster", "MemberList"), request, triesOnce, cancellationToken)
+            .ConfigureAwait(false);
+        return MemberListResponse.Parser.ParseFrom(response);
+    }
+
+    /// <summary>Reads from the node at one of the join addresses.</summary>
+    public static async Task<TResponse> CallAsync<TRequest, TResponse>(
+        NodeOptions options, TlsClient? tls, Method<TRequest, TResponse> method, TRequest request, bool triesOnce,
+        CancellationToken cancellationToken)
+        where TRequest : class
+        where TResponse : class
+    {
         var usesOwnCertificates = tls is null
             && (options.Server.Tls is { AllowsPlain: false } || options.JoinAddresses.All(EndpointAddress.IsTls));
 
@@ -120,7 +134,6 @@ internal static class ClusterJoiner
         // for https:// addresses, because the cluster may not have TLS yet.
         var clients = (usesOwnCertificates ? NodeTlsClientFactory.GetAuthorities(options) : [])
             .Select(TlsClient? (authority) => NodeTlsClientFactory.CreateClient(options, authority)).Append(tls);
-        var request = new MemberListRequest { Linearizable = needsQuorum }.ToByteString();
         CallFailedException? firstFailure = null;
         foreach (var client in clients)
         {
@@ -131,10 +144,9 @@ internal static class ClusterJoiner
             };
             try
             {
-                var response = await session.Runner.CallAsync(
-                    (node, call) => node.Calls.AsyncUnaryCall(EtcdMethods.Encoded("Cluster", "MemberList"), null, call, request),
+                return await session.Runner.CallAsync(
+                    (node, call) => node.Calls.AsyncUnaryCall(method, null, call, request),
                     CallRules.Read(triesOnce ? RejoinTimeout : Timeout), cancellationToken).ConfigureAwait(false);
-                return MemberListResponse.Parser.ParseFrom(response);
             }
             catch (CallFailedException e) when (e.IsTlsError)
             {

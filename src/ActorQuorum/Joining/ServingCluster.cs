@@ -39,16 +39,24 @@ internal sealed record ServingCluster(string Address, MemberListResponse Respons
     /// </summary>
     /// <remarks>
     /// A member's list counts only if its log is more up to date than the node's (Raft §5.4.1), because the member could otherwise have
-    /// missed the node's addition or move. Older releases do not describe their log, so their lists count once they have bootstrapped.
+    /// missed the node's addition or move.
     /// </remarks>
     public static async Task<bool> HasRemovedAsync(
         NodeOptions options, IEnumerable<string> addresses, ulong clusterId, MemberInfo self, (long Term, long Index) lastEntry)
     {
         var lists = await ListMembersAsync(options, addresses, tls: null, needsQuorum: false, CancellationToken.None).ConfigureAwait(false);
-        return lists.Select(list => list.Response)
-            .Any(list => list.Header.ClusterId == clusterId && list.Founding != 0 && IsNewer(list) && !list.Members.Any(IsSelf));
+        foreach (var (address, list) in lists)
+        {
+            if (list.Header.ClusterId != clusterId || list.Founding == 0 || list.Members.Any(IsSelf)) continue;
 
-        bool IsNewer(MemberListResponse list) => list.LastLogIndex == 0 || (list.LastLogTerm, list.LastLogIndex).CompareTo(lastEntry) > 0;
+            // Older releases do not describe their log in the list, but a commit index beyond the node's log proves the same.
+            var isNewer = list.LastLogIndex == 0
+                ? await ReadCommitIndexAsync(options, address).ConfigureAwait(false) > lastEntry.Index
+                : (list.LastLogTerm, list.LastLogIndex).CompareTo(lastEntry) > 0;
+            if (isNewer) return true;
+        }
+
+        return false;
 
         // A replacement with the same name has the same ID, so compare the address too.
         bool IsSelf(Member member) => member.ID == self.Id.Value && HasPeerAddress(member, self.PeerAddress);
@@ -61,6 +69,24 @@ internal sealed record ServingCluster(string Address, MemberListResponse Respons
     /// <summary>Compares normalized addresses, because an IPv6 address has several spellings.</summary>
     private static bool HasPeerAddress(Member member, string address) =>
         HostAndPort.Matches(EndpointAddress.Parse(address) ?? address, ClusterJoiner.GetAddress(member.PeerURLs));
+
+    /// <summary>Returns zero if the member does not respond.</summary>
+    private static async Task<long> ReadCommitIndexAsync(NodeOptions options, string address)
+    {
+        try
+        {
+            var status = ClusterJoiner.CallAsync(
+                options with { JoinAddresses = [address] }, tls: null, EtcdMethods.Status, new(), triesOnce: true, CancellationToken.None);
+            return (long)(await status.ConfigureAwait(false)).RaftIndex;
+        }
+        catch (Exception e) when (IsUnreachable(e))
+        {
+            return 0;
+        }
+    }
+
+    private static bool IsUnreachable(Exception error) =>
+        error is CallFailedException or IOException or UnauthorizedAccessException or ArgumentException;
 
     private static async Task<(string Address, MemberListResponse Response)[]> ListMembersAsync(
         NodeOptions options, IEnumerable<string> addresses, TlsClient? tls, bool needsQuorum, CancellationToken cancellationToken)
@@ -76,7 +102,7 @@ internal sealed record ServingCluster(string Address, MemberListResponse Respons
                     options with { JoinAddresses = [address] }, tls, needsQuorum, triesOnce: true, cancellationToken);
                 return (address, await list.ConfigureAwait(false));
             }
-            catch (Exception e) when (e is CallFailedException or IOException or UnauthorizedAccessException or ArgumentException)
+            catch (Exception e) when (IsUnreachable(e))
             {
                 return null;
             }
