@@ -24,7 +24,8 @@ public sealed class LocalCopyState
     /// </summary>
     /// <remarks>
     /// This becomes false within 6 seconds when the node hangs or stops applying changes, and within 4 seconds when this process is paused
-    /// or its thread pool is blocked.
+    /// or its thread pool is blocked. If a response takes longer than 2 seconds while the keys are loaded, they are loaded again. The
+    /// second result counts as current however slow it was, so on a slow link the copy can be behind until its watch has caught up.
     /// </remarks>
     public bool IsCurrent => StaleSince is null;
 
