@@ -6,6 +6,7 @@ using ActorQuorum.Platform.Files;
 using ActorQuorum.Replicas;
 using ActorQuorum.StateMachine.Lsm;
 using ActorQuorum.StateMachine.Lsm.Merges;
+using ActorQuorum.StateMachine.Lsm.SortedRuns;
 using Akka.Actor;
 
 namespace ActorQuorum.Actors.Indexes;
@@ -251,6 +252,9 @@ internal sealed class IndexMerger(
 
     private void OnPublished()
     {
+        // The step can replace a corrupt file before IndexScrubber has noticed it. Until the next snapshot, a restart would return to it.
+        if (_step!.Inputs.OfType<SortedRun>().SelectMany(run => run.Files).Any(file => file.File.IsCorrupt))
+            host.Storage.Tell(FilesReplaced.Instance);
         _step = null;
         _mover!.OnPublished();
         if (_beginsSweep) _sweep?.HasBegun = true;

@@ -147,6 +147,7 @@ public sealed class IndexRepairTests
     [Theory]
     [Trait("Kind", "search")]
     [MemberData(nameof(Seeds))]
+    [InlineData(2439762)] // The merge replaces the file before the scrubber has seen the damage.
     [Trait("Length", "long")]
     public void Damage_in_an_unfinished_merge_is_repaired(int seed)
     {
