@@ -57,8 +57,13 @@ func main() {
 	for _, l := range selected {
 		results := make([][]result, len(stores))
 		for trial := 0; trial < *trials; trial++ {
-			for i, s := range stores {
-				results[i] = append(results[i], s.measure(l, harness.Seconds(*seconds)))
+			// A store's background work slows the store that runs after it, so odd trials run in reverse order.
+			for turn := range stores {
+				i := turn
+				if trial%2 == 1 {
+					i = len(stores) - 1 - turn
+				}
+				results[i] = append(results[i], stores[i].measure(l, harness.Seconds(*seconds)))
 			}
 		}
 		for i := 1; i < len(stores); i++ {
@@ -142,11 +147,14 @@ func printSummary(name string, loads []load, comparisons []comparison) {
 		}
 	}
 	count := float64(len(comparisons))
-	fmt.Printf("# %s: geometric mean of rate %.2f, of efficiency %.2f; lowest rate %.2f (%s)\n",
+	fmt.Printf("# %s: geometric mean of rate %.3f, of efficiency %.3f; lowest rate %.2f (%s)\n",
 		name, math.Exp(rateLogs/count), math.Exp(efficiencyLogs/count), comparisons[lowest].rateRatio, loads[lowest].name)
 }
 
+// quantile interpolates between the two nearest values, so that the median of an even number of trials is not biased upwards.
 func quantile(values []float64, fraction float64) float64 {
 	sort.Float64s(values)
-	return values[int(fraction*float64(len(values)-1)+0.5)]
+	position := fraction * float64(len(values)-1)
+	below, above := values[int(math.Floor(position))], values[int(math.Ceil(position))]
+	return below + (above-below)*(position-math.Floor(position))
 }

@@ -2,6 +2,7 @@
 # usage: workloads/run.sh NAME=AQ... [--loads get,update] [--trials 3] [--seconds 1]
 #
 # Compares three nodes of each given aq with three nodes of etcd, under the 19 loads in loads.go.
+# ETCD=none leaves etcd out, so that the first aq is the baseline.
 # SECURE=1 adds TLS for clients and peers, and a user with a password. ../README.md lists the requirements.
 set -euo pipefail
 here=$(dirname "$(realpath "$0")")
@@ -25,8 +26,10 @@ COMMANDS
 
 env -C "$here" ../go.sh go build -o "$work/benchmark" .
 [ -z "${SECURE:-}" ] || enable_tls
-start_etcd --quota-backend-bytes $((8 << 30))
-enable_auth
+if [ "${ETCD:-}" != none ]; then
+  start_etcd --quota-backend-bytes $((8 << 30))
+  enable_auth
+fi
 while [[ ${1:-} == [!-]*=* ]]; do
   start_actorquorum "${1%%=*}" "${1#*=}"
   enable_auth
