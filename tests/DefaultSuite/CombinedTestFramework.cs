@@ -25,6 +25,14 @@ public sealed class CombinedTestFramework(IMessageSink messageSink) : XunitTestF
     {
         public CombinedExecutor(AssemblyName assemblyName, ISourceInformationProvider sources, IMessageSink diagnostics)
             : base(assemblyName, sources, diagnostics) => AssemblyInfo = new CombinedAssembly(AssemblyInfo);
+
+        protected override async void RunTestCases(
+            IEnumerable<IXunitTestCase> testCases, IMessageSink executionMessageSink, ITestFrameworkExecutionOptions executionOptions)
+        {
+            using var runner =
+                new OrderedAssemblyRunner(TestAssembly, testCases, DiagnosticMessageSink, executionMessageSink, executionOptions);
+            await runner.RunAsync();
+        }
     }
 
     /// <summary>Has the name and the attributes of the host assembly, and the types of the assemblies that Projects.props lists.</summary>

@@ -47,6 +47,9 @@ internal sealed class OpenSsl : IDisposable
     public async Task RunAsync(string arguments)
     {
         Skip.IfNot(OperatingSystem.IsLinux() && File.Exists("/usr/bin/openssl"), "It needs Linux and openssl.");
-        await CliWrap.Cli.Wrap("openssl").WithArguments(arguments).WithWorkingDirectory(_directory.Path).ExecuteBufferedAsync();
+
+        // openssl would spend most of its time on loading the system's CAs.
+        await CliWrap.Cli.Wrap("openssl").WithArguments(arguments).WithWorkingDirectory(_directory.Path)
+            .WithEnvironmentVariables(variables => variables.Set("SSL_CERT_FILE", "/dev/null")).ExecuteBufferedAsync();
     }
 }
