@@ -7,5 +7,6 @@ internal static class TlsKeys
 {
     /// <summary>Prepares a client's certificate for TLS. Windows refuses a key that is only in memory.</summary>
     public static SslStreamCertificateContext ToContext(this X509Certificate2 certificate) => SslStreamCertificateContext.Create(
-        X509CertificateLoader.LoadPkcs12(certificate.Export(X509ContentType.Pkcs12), null), null, offline: true);
+        OperatingSystem.IsLinux() ? new(certificate) : X509CertificateLoader.LoadPkcs12(certificate.Export(X509ContentType.Pkcs12), null),
+        null, offline: true);
 }

@@ -133,12 +133,16 @@ internal static class CertificateFile
         if (ToText(content) is var text && IsPem(text))
         {
             var key = string.IsNullOrEmpty(keyPath) ? text : ToText(Read(keyPath));
-            using var pem = string.IsNullOrEmpty(password)
+            leaf = string.IsNullOrEmpty(password)
                 ? X509Certificate2.CreateFromPem(text, key)
                 : X509Certificate2.CreateFromEncryptedPem(text, key, password);
+            if (!OperatingSystem.IsLinux())
+            {
+                // Only OpenSSL supports ephemeral keys for TLS, so round-trip the key through PKCS#12, whose key derivation is slow.
+                using var ephemeral = leaf;
+                leaf = X509CertificateLoader.LoadPkcs12(ephemeral.Export(X509ContentType.Pkcs12), null);
+            }
 
-            // TLS on Windows does not support ephemeral keys, so round-trip the key through PKCS#12.
-            leaf = X509CertificateLoader.LoadPkcs12(pem.Export(X509ContentType.Pkcs12), null);
             chain.ImportFromPem(text);
             chain.RemoveAt(0);
         }
