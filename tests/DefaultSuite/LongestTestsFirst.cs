@@ -6,14 +6,17 @@ using Xunit.Abstractions;
 namespace ActorQuorum.DefaultSuite.Tests;
 
 /// <summary>
-/// Keeps the cores busy until the end of the run. Long simulations and tests with real nodes start first, so that the short tests which
-/// only compute fill the time while the last nodes wait for elections and leases. The order does not affect any result.
+/// Keeps the cores busy until the end of the run. Simulations start first, while the heap is small. Tests with real nodes follow, so that
+/// the short tests which only compute fill the time while the last nodes wait for elections and leases. The order does not affect any
+/// result.
 /// </summary>
 public sealed class LongestTestsFirst : ITestCollectionOrderer
 {
-    // Both lists have parts of the names of test collections.
+    // The lists have parts of the names of test collections.
+    private static readonly string[] s_simulations = [".Tests.Randomized.", ".Api.Tests.Partitions.", "PartitionTests."];
+
     private static readonly string[] s_longest =
-        ["SharedNode", ".FrameTransportTests", ".QuorumLocksTests", ".Tests.Randomized.", ".Api.Tests.Partitions.", "PartitionTests."];
+        ["SharedNode", ".FrameTransportTests", ".QuorumLocksTests", ".EnqueueTests", ".BackupTests", ".TutorialTests", ".CSharpTests"];
 
     private static readonly string[] s_withRealNodes =
     [
@@ -24,7 +27,10 @@ public sealed class LongestTestsFirst : ITestCollectionOrderer
 
     // The IDs are random, which mixes the projects.
     public IEnumerable<ITestCollection> OrderTestCollections(IEnumerable<ITestCollection> testCollections) => testCollections
-        .OrderByDescending(collection => s_longest.Any(collection.DisplayName.Contains))
+        .OrderByDescending(IsSimulation)
+        .ThenByDescending(collection => s_longest.Any(collection.DisplayName.Contains))
         .ThenByDescending(collection => s_withRealNodes.Any(collection.DisplayName.Contains))
         .ThenBy(collection => collection.UniqueID);
+
+    internal static bool IsSimulation(ITestCollection collection) => s_simulations.Any(collection.DisplayName.Contains);
 }

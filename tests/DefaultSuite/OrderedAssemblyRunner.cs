@@ -9,6 +9,10 @@ namespace ActorQuorum.DefaultSuite.Tests;
 /// Starts the test collections in exactly the order of <see cref="LongestTestsFirst"/>. xUnit's own runner lets them race for its
 /// semaphore, so a long collection could start last, and then leave the cores idle until it had ended.
 /// </summary>
+/// <remarks>
+/// A collection takes one of a fixed number of slots. A simulation takes several, because it never waits: running more simulations than
+/// there are cores would only enlarge the heap, which the TestKit collects whenever it looks for unobserved exceptions.
+/// </remarks>
 internal sealed class OrderedAssemblyRunner(
     ITestAssembly assembly, IEnumerable<IXunitTestCase> testCases, IMessageSink diagnostics, IMessageSink results,
     ITestFrameworkExecutionOptions options) : XunitTestAssemblyRunner(assembly, testCases, diagnostics, results, options)
@@ -20,22 +24,34 @@ internal sealed class OrderedAssemblyRunner(
         if (ExecutionOptions.MaxParallelThreads() is not null || ExecutionOptions.DisableParallelization() is not null)
             return await base.RunTestCollectionsAsync(messageBus, cancellationTokenSource);
 
-        var total = new RunSummary();
-        var collectionsByMustRunAlone = OrderTestCollections().ToLookup(collection => MustRunAlone(collection.Item1));
-        var maxParallel = typeof(OrderedAssemblyRunner).Assembly.GetCustomAttribute<CollectionBehaviorAttribute>()!.MaxParallelThreads;
+        var slotCount = typeof(OrderedAssemblyRunner).Assembly.GetCustomAttribute<CollectionBehaviorAttribute>()!.MaxParallelThreads;
+        using var freeSlots = new SemaphoreSlim(slotCount);
+        List<Task<RunSummary>> runs = [];
 
-        // The collections that must run alone go first, because the other test processes still keep the cores busy then.
-        await RunCollectionsAsync(collectionsByMustRunAlone[true], 1);
-        await RunCollectionsAsync(collectionsByMustRunAlone[false], maxParallel);
-        return total;
-
-        Task RunCollectionsAsync(IEnumerable<Tuple<ITestCollection, List<IXunitTestCase>>> collections, int atOnce) =>
-            Parallel.ForEachAsync(collections, new ParallelOptions { MaxDegreeOfParallelism = atOnce }, async (collection, _) =>
+        // The collections that must run alone go first, because the compatibility tests still keep the cores busy then.
+        foreach (var (collection, tests) in OrderTestCollections().OrderByDescending(next => MustRunAlone(next.Item1)))
+        {
+            var slots = MustRunAlone(collection) ? slotCount
+                : LongestTestsFirst.IsSimulation(collection) ? Math.Max(1, slotCount / (Environment.ProcessorCount + 1))
+                : 1;
+            for (var i = 0; i < slots; i++) await freeSlots.WaitAsync();
+            if (cancellationTokenSource.IsCancellationRequested) break;
+            runs.Add(Task.Run(async () =>
             {
-                if (cancellationTokenSource.IsCancellationRequested) return;
-                var summary = await RunTestCollectionAsync(messageBus, collection.Item1, collection.Item2, cancellationTokenSource);
-                lock (total) total.Aggregate(summary);
-            });
+                try
+                {
+                    return await RunTestCollectionAsync(messageBus, collection, tests, cancellationTokenSource);
+                }
+                finally
+                {
+                    freeSlots.Release(slots);
+                }
+            }));
+        }
+
+        var total = new RunSummary();
+        foreach (var summary in await Task.WhenAll(runs)) total.Aggregate(summary);
+        return total;
     }
 
     private static bool MustRunAlone(ITestCollection collection) =>

@@ -31,7 +31,7 @@ public sealed class CSharpTests
     public void A_snippet_compiles(string place)
     {
         var code = CodeBlock.In("csharp").Single(block => block.Place == place).Text;
-        Snippet.Compile(code).GetDiagnostics()
+        Snippet.Compile(code, typeof(CSharpTests).Assembly).GetDiagnostics()
             .Where(problem => problem.Severity == DiagnosticSeverity.Error).Select(problem => problem.ToString()).ShouldBeEmpty(place);
     }
 

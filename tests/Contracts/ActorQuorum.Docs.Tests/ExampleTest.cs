@@ -20,7 +20,7 @@ internal static class ExampleTest
     public static Assembly Compile(params string[] files)
     {
         // Akka finds the type of a remote message by its assembly's name, so two versions of an example must not share that name.
-        var program = Snippet.Compile(files[0]).WithAssemblyName($"Example{Guid.NewGuid():N}");
+        var program = Snippet.Compile(files[0], typeof(ExampleTest).Assembly).WithAssemblyName($"Example{Guid.NewGuid():N}");
         var options = (CSharpParseOptions)program.SyntaxTrees.First().Options;
         using var compiled = new MemoryStream();
         using var symbols = new MemoryStream();

@@ -19,7 +19,8 @@ internal static class MetricReference
         using var voting = new VotingInstruments("voting", new(new(default, "n1", "localhost", 1, 0)), new());
         using var server = new ServerInstruments("server", "n1", new(1));
         server.ObserveConnections(() => 0);
-        var scopes = published.ToLookup(instrument => instrument.Meter.Scope, instrument => new MetricFamily(instrument).Snapshot());
+        var scopes = published.Where(instrument => instrument.Meter.Scope is string)
+            .ToLookup(instrument => instrument.Meter.Scope, instrument => new MetricFamily(instrument).Snapshot());
         MetricFamilySnapshot[] served = [.. scopes["node"], .. scopes["server"]];
         var derived = EtcdSeries.Derive(served, []).Concat(GrpcSeries.Derive(served, [])).Concat(ProcessSeries.Measure(new(1, () => 0)));
         return

@@ -1,3 +1,5 @@
+using System.Collections.Concurrent;
+using System.Reflection;
 using Microsoft.CodeAnalysis;
 using Microsoft.CodeAnalysis.CSharp;
 using Microsoft.CodeAnalysis.CSharp.Syntax;
@@ -19,14 +21,12 @@ internal static class Snippet
         global using Microsoft.Extensions.Hosting; global using Microsoft.Extensions.Logging;
         """;
 
-    private static readonly MetadataReference[] s_references =
-    [
-        .. ((string)AppContext.GetData("TRUSTED_PLATFORM_ASSEMBLIES")!).Split(Path.PathSeparator)
-            .Select(path => MetadataReference.CreateFromFile(path)),
-    ];
+    private static readonly ConcurrentDictionary<Assembly, MetadataReference[]> s_references = [];
 
     /// <summary>Compiles a C# snippet as a program if it has top-level statements, and otherwise as a library.</summary>
-    public static CSharpCompilation Compile(string code)
+    /// <param name="code">The snippet.</param>
+    /// <param name="tests">The snippet can use the libraries that this test assembly references.</param>
+    public static CSharpCompilation Compile(string code, Assembly tests)
     {
         var usings = code.Contains("WebApplication.", StringComparison.Ordinal) ? ImplicitUsings + WebUsings : ImplicitUsings;
         var program = CSharpSyntaxTree.ParseText(code);
@@ -34,6 +34,20 @@ internal static class Snippet
         var options = new CSharpCompilationOptions(
             isProgram ? OutputKind.ConsoleApplication : OutputKind.DynamicallyLinkedLibrary,
             nullableContextOptions: NullableContextOptions.Enable);
-        return CSharpCompilation.Create("Snippet", [CSharpSyntaxTree.ParseText(usings), program], s_references, options);
+        var references = s_references.GetOrAdd(tests, FindReferences);
+        return CSharpCompilation.Create("Snippet", [CSharpSyntaxTree.ParseText(usings), program], references, options);
+    }
+
+    /// <summary>Leaves out the libraries of other test projects that share the process.</summary>
+    private static MetadataReference[] FindReferences(Assembly tests)
+    {
+        var dependencies = File.ReadAllText(Path.ChangeExtension(tests.Location, "deps.json")).Split('"', '/').ToHashSet();
+        return
+        [
+            .. from path in ((string)AppContext.GetData("TRUSTED_PLATFORM_ASSEMBLIES")!).Split(Path.PathSeparator)
+               let isFramework = !path.StartsWith(AppContext.BaseDirectory, StringComparison.Ordinal)
+               where isFramework || dependencies.Contains(Path.GetFileName(path))
+               select MetadataReference.CreateFromFile(path),
+        ];
     }
 }

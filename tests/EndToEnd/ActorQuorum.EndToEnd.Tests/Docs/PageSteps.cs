@@ -43,7 +43,8 @@ internal sealed partial class PageSteps(ScratchFolder folder)
         _counts[block.Language] = _counts.GetValueOrDefault(block.Language) + 1;
         var name = $"{block.Language}-{_counts[block.Language]}";
         var file = folder.Write(name, block.Text);
-        if (block.Language == "csharp" && Snippet.Compile(block.Text) is { Options.OutputKind: OutputKind.ConsoleApplication } program)
+        if (block.Language == "csharp"
+            && Snippet.Compile(block.Text, typeof(PageSteps).Assembly) is { Options.OutputKind: OutputKind.ConsoleApplication } program)
         {
             var compiled = program.WithAssemblyName(name).Emit($"{file}.dll");
             compiled.Success.ShouldBeTrue($"{block.Place} does not compile: {string.Join('\n', compiled.Diagnostics)}");
