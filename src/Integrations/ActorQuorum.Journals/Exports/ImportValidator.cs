@@ -53,6 +53,9 @@ internal sealed class ImportedId(IdLocation location)
     /// <summary>Whether events are missing between two of the file's events, and the journal does not have them either.</summary>
     public bool HasGap { get; set; }
 
+    /// <summary>The signature of the file's events that the journal lacks.</summary>
+    public HistorySignature Signature => field ??= new();
+
     /// <summary>The sequence numbers of the ID's snapshots in the file.</summary>
     public List<long> Snapshots => field ??= [];
 
@@ -89,16 +92,10 @@ internal sealed class ImportValidator(ChainReader reader)
     /// <summary>Each persistence ID that would get events, paired with each of their tags, and with null for all events.</summary>
     private readonly HashSet<(string Id, string? Tag)> _newTags = [];
 
-    private readonly HashSet<(string Id, int Writer)> _newWriters = [];
-
     public Dictionary<string, ImportedId> Ids { get; } = [];
 
     /// <summary>Returns the events that the import would add, grouped by persistence ID and tag.</summary>
-    public List<NewEvents> ListNewEvents()
-    {
-        var writers = _newWriters.ToLookup(next => next.Id, next => next.Writer);
-        return [.. _newTags.Select(next => new NewEvents(next.Id, next.Tag, writers[next.Id]))];
-    }
+    public List<NewEvents> ListNewEvents() => [.. _newTags.Select(next => new NewEvents(next.Id, next.Tag, Ids[next.Id].Signature))];
 
     /// <summary>Validates the next page of lines.</summary>
     /// <exception cref="InvalidLineException">A line cannot be stored.</exception>
@@ -172,7 +169,7 @@ internal sealed class ImportValidator(ChainReader reader)
                 id.First ??= next with { Found = next.Found with { Event = next.Event with { Payload = default } } };
                 id.Last = number;
                 if (number > id.Head) _newTags.UnionWith(next.Event.Tags.Append<string?>(null).Select(tag => (item.PersistenceId, tag)));
-                if (number > id.Head) _newWriters.Add((item.PersistenceId, next.Event.Writer));
+                if (number > id.Head) id.Signature.Add(next.Event);
                 if (number == id.ContinuedTo + 1) id.ContinuedTo = number;
                 if (number == id.Head) id.WriterAtHead = next.Event.Writer;
                 id.Checksum += next.Checksum;

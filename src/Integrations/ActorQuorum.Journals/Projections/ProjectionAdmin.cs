@@ -171,7 +171,7 @@ internal sealed class ProjectionAdmin(JournalRouter router)
         {
             var selected = events.Where(next => next.Tag == stored.Slot.Tag).ToList();
             if (selected.Count == 0) return false;
-            if ((await ProjectionProgress.ReadAsync(router, stored, cancellationToken).AnyContext()).MayHaveMissedRollback) return true;
+            if (await RollbackGuard.MayBeUnnoticedAsync(router, stored, cancellationToken).AnyContext()) return true;
             return selected.Exists((await ErasedIdFilter.ReadAsync(stored, cancellationToken).AnyContext()).MayContain);
         }
     }

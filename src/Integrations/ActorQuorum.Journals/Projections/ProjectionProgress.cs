@@ -26,9 +26,6 @@ internal sealed record ProjectionProgress(bool IsRunning, ProjectionSlot Slot)
     /// <summary>Whether the replicas are waiting for an operator to confirm the offsets, as after a restore.</summary>
     public bool AwaitsDecision { get; private init; }
 
-    /// <summary>Whether the cluster has started from copied files, and no replica is running that could notice lost events.</summary>
-    public bool MayHaveMissedRollback { get; private init; }
-
     /// <summary>Reads the progress of a registered projection.</summary>
     /// <param name="router">The journal, which must already have read its map.</param>
     /// <param name="stored">The projection's registration in the cluster.</param>
@@ -40,11 +37,7 @@ internal sealed record ProjectionProgress(bool IsRunning, ProjectionSlot Slot)
         {
             if (await ProjectionFolder.FindAsync(router.Connections.Get(parts[0].Cluster).Store, stored, stop).AnyContext() is { } folder)
             {
-                var hasProcess = folder.Processes.Count > 0;
-                var progress = new ProjectionProgress(hasProcess, stored.Slot)
-                {
-                    MayHaveMissedRollback = !hasProcess && folder.HasStartedFromCopies && !stored.AwaitsRebuild,
-                };
+                var progress = new ProjectionProgress(folder.Processes.Count > 0, stored.Slot);
 
                 // An operator has ordered a new position, so the stored offsets are about to be replaced.
                 if (stored.HasOrder) return progress;

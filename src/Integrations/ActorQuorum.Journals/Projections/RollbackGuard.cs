@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using ActorQuorum.Journals.ScaleOut;
+using ActorQuorum.Journals.Slicing;
 using ActorQuorum.Scheduling;
 using ActorQuorum.Stores;
 
@@ -28,6 +29,8 @@ internal sealed class RollbackGuard(ProjectionPlan plan)
         "Its cluster has started from copied data directories since the offsets were last stored. If those files came from a backup, "
         + "rebuild the read model, because it may contain lost events. After a plain move, nothing is wrong.";
 
+    private static readonly TimeSpan s_leasePollInterval = TimeSpan.FromMilliseconds(250);
+
     /// <summary>The highest offset of each cluster that this process has passed to the handler or has found stored.</summary>
     private readonly ConcurrentDictionary<int, long> _highestOffsets = [];
 
@@ -42,6 +45,27 @@ internal sealed class RollbackGuard(ProjectionPlan plan)
     /// </summary>
     private long? DetectedAt =>
         plan.Journal.Current?.Parts.Select(part => part.Unqueued).Append(plan.Store).Max(store => store.Gateway.Epoch?.RolledBackAt);
+
+    /// <summary>
+    /// Whether the cluster has started from copied files, and no replica is running that could notice lost events. After such a start, the
+    /// call can take a lease's TTL, because the copies can contain the leased keys of replicas that have stopped since.
+    /// </summary>
+    public static async Task<bool> MayBeUnnoticedAsync(JournalRouter router, ProjectionRegistration stored, CancellationToken stop)
+    {
+        var store = router.Connections.Get(router.Current!.Parts[0].Cluster).Store;
+        try
+        {
+            var folder = await ProjectionFolder.FindAsync(store, stored, stop).AnyContext();
+            if (folder is not { HasStartedFromCopies: true } || stored.AwaitsRebuild) return false;
+            var renewals = folder.Processes.Select(process => IsRenewedAsync(store, process.Lease, stop));
+            return !(await Task.WhenAll(renewals).AnyContext()).Contains(true);
+        }
+        catch (Exception e) when (e is QuorumException { IsTemporary: false } or InvalidDataException)
+        {
+            // A user of the journal may lack permission for the projection's keys.
+            return false;
+        }
+    }
 
     public void Start() => _resolvedAt = Scheduler.Time.GetTimestamp();
 
@@ -97,6 +121,22 @@ internal sealed class RollbackGuard(ProjectionPlan plan)
         // the projection. That is unnecessary if the read model is in the same cluster and was rolled back with the events.
         ProjectionRegistration MarkLoss(ProjectionRegistration stored) =>
             plan.ContinuesAfterRestore && stored.RaftId == folder.RaftId ? stored : stored with { Origin = default };
+    }
+
+    /// <summary>Waits until a lease is renewed or expires.</summary>
+    private static async Task<bool> IsRenewedAsync(QuorumStore store, long lease, CancellationToken stop)
+    {
+        var startedAt = Scheduler.Time.GetTimestamp();
+        var lowest = TimeSpan.MaxValue;
+        while (await store.Leases.GetAsync(lease, stop).AnyContext() is { } status)
+        {
+            // The remaining time has whole seconds, which can hide the renewals of a short lease.
+            if (status.Remaining > lowest || Scheduler.Time.GetElapsedTime(startedAt) > 2 * status.TimeToLive) return true;
+            lowest = status.Remaining;
+            await Task.Delay(s_leasePollInterval, Scheduler.Time, stop).AnyContext();
+        }
+
+        return false;
     }
 
     private static List<(int Cluster, long Offset)> ReadOffsets(ProjectionFolder folder)

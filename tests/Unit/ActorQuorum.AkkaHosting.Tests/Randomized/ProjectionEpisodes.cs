@@ -84,9 +84,10 @@ internal sealed class ProjectionEpisodes(SimulatedCluster cluster, Application s
             var items = await Operator.ListAsync(new JournalExport(journal.Router, journal).ReadIdAsync(id, default));
             await EraseAsync(program, id);
 
-            // With the same writer, these would be the erased events under a new ID, for which a projection must stop.
-            var file = items.OfType<ExportedEvent>().Select(next =>
-                new ExportedEvent(next.Found with { PersistenceId = "imported", Event = next.Event with { WriterGuid = "unrelated" } }));
+            // With the same writer or timestamps, these would be the erased events under a new ID, for which a projection must stop.
+            var file = items.OfType<ExportedEvent>()
+                .Select(next => next.Event with { WriterGuid = "unrelated", Timestamp = next.Event.Timestamp + 1 })
+                .Select(next => new ExportedEvent(new(FoundEvent.NoOffset, "imported", next)));
             await new JournalImport(journal.Router, journal, () => file).RunAsync(default);
         });
         RequireHandled("imported");

@@ -136,22 +136,50 @@ public sealed class ProjectionImportTests : ProjectionFixture
     });
 
     [Theory]
-    [InlineData("first", false, true)]
-    [InlineData("last", false, true)]
-    [InlineData("last", true, true)]
-    [InlineData("other", false, false)]
-    public void An_import_recognizes_erased_events_under_another_id(string writer, bool areDeleted, bool stops) => Run(() =>
+    [InlineData("first", 1, false, true)]
+    [InlineData("middle", 1, false, true)]
+    [InlineData("last", 1, false, true)]
+    [InlineData("last", 1, true, true)]
+    [InlineData("other", 101, false, true)]
+    [InlineData("other", 103, false, true)]
+    [InlineData("other", 1, false, false)]
+    [InlineData("other", 100, false, false)]
+    public void An_import_recognizes_erased_events_under_another_id(string writer, long ticks, bool areDeleted, bool stops) => Run(() =>
     {
-        Write(Record("a", 1, count: 1, writer: "first"));
-        Write(Record("a", 2, count: 1, writer: "last"));
+        Write(Record("a", 1, count: 1, ticks: 101, writer: "first"));
+        Write(Record("a", 2, count: 1, ticks: 102, writer: "middle"));
+        Write(Record("a", 3, count: 1, ticks: 103, writer: "last"));
         Start(AppendAsync);
-        if (areDeleted) Cluster.Run(program => new IdDeleter(Route(program), "a", actor: null).DeleteAsync(2, mayExceed: null, default));
+        if (areDeleted) Delete(to: 3);
         Erase("a");
-        ExportItem[] file = [new ExportedEvent(new(0, "renamed", new(1, 1, writer, "", [], new(4, "", [1]))))];
 
-        Cluster.Run(program => new JournalImport(Route(program), new(Route(program), 1024, _ => null!), () => file).RunAsync(default));
+        IsStoppedByImport(writer, ticks).ShouldBe(stops);
+    });
 
-        Cluster.Run(program => ReadAsync(Admin(program))).Halt.ShouldBe(stops ? Halt.AfterImport : Halt.None);
+    [Fact]
+    public void An_import_that_shares_only_a_rounded_timestamp_with_erased_events_passes() => Run(() =>
+    {
+        Write(Record("a", 1, count: 1, ticks: TimeSpan.TicksPerSecond));
+        Start(AppendAsync);
+        Erase("a");
+
+        IsStoppedByImport("other", TimeSpan.TicksPerSecond).ShouldBeFalse();
+    });
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void An_import_right_after_a_start_from_copied_files_trusts_only_a_replica_that_renews_its_lease(bool isRunning) => Run(() =>
+    {
+        Write(Record("a", 1, count: 1));
+        Start(AppendAsync);
+        if (!isRunning) Cluster.Crash(Host);
+        Cluster.Crash(Cluster.Nodes[0]);
+        Cluster.Nodes[0].HasCopiedFiles = true;
+        Cluster.Restart(Cluster.Nodes[0]);
+        Cluster.RunFor(TimeSpan.FromSeconds(1));
+
+        IsStoppedByImport("other", ticks: 1).ShouldBe(!isRunning);
     });
 
     [Theory]
@@ -186,6 +214,13 @@ public sealed class ProjectionImportTests : ProjectionFixture
 
         Cluster.Run(program => Admin(program).StopForImportAsync([new("lost", null)], default)).Count.ShouldBe(rebuilds ? 0 : 1);
     });
+
+    private bool IsStoppedByImport(string writer, long ticks)
+    {
+        ExportItem[] file = [new ExportedEvent(new(0, "renamed", new(1, ticks, writer, "", [], new(4, "", [1]))))];
+        Cluster.Run(program => new JournalImport(Route(program), new(Route(program), 1024, _ => null!), () => file).RunAsync(default));
+        return Cluster.Run(program => ReadAsync(Admin(program))).Halt == Halt.AfterImport;
+    }
 
     private void RestartWithoutHost(bool areCopies)
     {
