@@ -1,3 +1,5 @@
+using System.IO.Compression;
+using System.Xml.Linq;
 using ActorQuorum.EndToEnd.Tests.Harness;
 
 namespace ActorQuorum.EndToEnd.Tests.Packages;
@@ -65,6 +67,25 @@ public sealed class PackageTests : IDisposable
 
         output.ShouldMatch("Failed: +0, Passed: +6,");
         Directory.Exists(In($"packages/actorquorum.testkit/{_version}")).ShouldBeTrue();
+    }
+
+    [Fact]
+    [Trait("Length", "medium")]
+    public async Task Each_package_keeps_the_dependencies_of_the_last_release()
+    {
+        await PackAsync(In("feed"));
+        var list = In(Repository.Root, "tests/EndToEnd/ActorQuorum.EndToEnd.Tests/Packages/released-dependencies.txt");
+        var released = (await File.ReadAllLinesAsync(list)).Where(line => !line.StartsWith('#'));
+
+        released.Except(Directory.EnumerateFiles(In("feed"), "*.nupkg").SelectMany(ReadDependencies)).ShouldBeEmpty();
+    }
+
+    private static IEnumerable<string> ReadDependencies(string package)
+    {
+        using var archive = ZipFile.OpenRead(package);
+        using var manifest = archive.Entries.Single(entry => entry.Name.EndsWith(".nuspec", StringComparison.Ordinal)).Open();
+        var elements = XDocument.Load(manifest).Descendants().ToLookup(element => element.Name.LocalName);
+        return elements["dependency"].Select(dependency => $"{elements["id"].Single().Value} {dependency.Attribute("id")!.Value}");
     }
 
     private async Task PackAsync(string feed, string? version = null)
