@@ -39,15 +39,16 @@ public sealed class ProjectionExampleTests
         noted = (await admin.ReadAsync("view", default)).Single();
         (noted.Defects, noted.Skipped.Count, noted.ErasedInBatches.Single()).ShouldBe((Defects.MissedErasedEvents, 0, marker));
 
-        // The key of an erased ID: generation 0, the hash of "b", the last writer "z", and a hash of the value. The value has the hashes of
-        // the writer "w" and of the timestamp 7.
+        // The key of an erased ID: generation 0, the hash of "b", the writers "z" and "y", and a hash of the value. The value has the
+        // hashes of the writer "w" and of the timestamp 7.
         await noted.TryReplaceAsync(noted with { Origin = (noted.RaftId, 0) }, default);
         var prefix = noted.Part.Keys.Key('f', noted.Keys.Name.Span);
-        byte[] erased = [.. prefix.Span, .. Convert.FromHexString("00000000DD6B3699FF0C53AD00000006")];
+        byte[] erased = [.. prefix.Span, .. Convert.FromHexString("00000000DD6B3699FF0C53ADFC0C4EF400000006")];
         await node.Store.PutAsync(erased, Convert.FromHexString("50E721E49C013F00" + "05BB9B62E2999AFA"));
         var filter = await ErasedIdFilter.ReadAsync((await admin.ReadAsync("view", default)).Single(), default);
         (filter.MayContain("b"), filter.MayContain("c")).ShouldBe((true, false));
-        (Recognizes("z", 1), Recognizes("w", 1), Recognizes("v", 7), Recognizes("v", 1)).ShouldBe((true, true, true, false));
+        "vwxyz".Where(writer => Recognizes($"{writer}", 1)).ShouldBe(['w', 'y', 'z']);
+        Recognizes("v", 7).ShouldBeTrue();
 
         await node.Store.PutAsync("akka-projections/view/source", "actorquorum 7 3 -5");
         var folder = await ProjectionFolder.ReadAsync(node.Store, "akka-projections/view/", default);

@@ -37,10 +37,13 @@ internal static class JournalRepairCommands
             var persistenceId = parsed.GetRequiredValue(id);
             await ProjectionOutput.WarnOfRetainedEventsAsync(journal.Router, persistenceId);
             confirmation.Require(parsed, $"This permanently removes all events and snapshots of '{TerminalText.Escape(persistenceId)}'.");
-            if (parsed.GetValue(exported) is { } path) await RequireExportedAsync(journal, persistenceId, path);
+            var path = parsed.GetValue(exported);
+
+            // The eraser compares again. This first comparison rejects a wrong file before any projection is waited for or changed.
+            if (path is not null) await RequireExportedAsync(journal, persistenceId, path);
             var eraser = new IdEraser(journal.Router, persistenceId)
             {
-                IsRepair = parsed.GetValue(exported) is not null,
+                RequireExportedAsync = path is null ? null : () => RequireExportedAsync(journal, persistenceId, path),
                 Snapshots = journal.SnapshotConnection?.Router,
                 OnWaiting = (cluster, members) => ErrorLine.Write(
                     $"Waiting for {string.Join(", ", members)} of cluster '{cluster}'. If one is down, start it or remove it."),

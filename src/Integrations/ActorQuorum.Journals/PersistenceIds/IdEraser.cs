@@ -39,8 +39,11 @@ internal sealed class IdEraser(JournalRouter router, string persistenceId)
     /// <summary>The snapshot store, if it has its own key prefix.</summary>
     public JournalRouter? Snapshots { get; init; }
 
-    /// <summary>Whether the events were exported, and will be imported again after an edit.</summary>
-    public bool IsRepair { get; init; }
+    /// <summary>
+    /// Set for a repair, which imports the exported events again after an edit. It throws if the export lacks any data of the ID, and is
+    /// called after the wait for projections, because the ID's actor can write until then.
+    /// </summary>
+    public Func<Task>? RequireExportedAsync { get; init; }
 
     /// <summary>Deletes the snapshots in a third-party snapshot store. It is called while the persistence ID cannot recover.</summary>
     public Func<Task>? EraseExternalSnapshotsAsync { get; init; }
@@ -110,7 +113,9 @@ internal sealed class IdEraser(JournalRouter router, string persistenceId)
         var chain = view.GetChain(_id);
         foreach (var part in chain) await ConfirmAsync(view, part, cancellationToken).AnyContext();
         await new RecordMover(router).SettleSliceAsync(_id, cancellationToken).AnyContext();
-        foreach (var part in chain) await _projections.WaitAsync(part, IsRepair, cancellationToken).AnyContext();
+        var isRepair = RequireExportedAsync is not null;
+        foreach (var part in chain) await _projections.WaitAsync(part, isRepair, cancellationToken).AnyContext();
+        if (RequireExportedAsync is { } requireExported) await requireExported().AnyContext();
         HashSet<JournalPart> marked = [];
         foreach (var part in chain)
         {

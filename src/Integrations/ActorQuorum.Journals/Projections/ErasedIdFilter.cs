@@ -33,10 +33,10 @@ internal sealed class ErasedIdFilter(HashSet<int> idHashes, HashSet<int> lastWri
     private const int MaxHashes = 4096;
 
     /// <summary>
-    /// A key ends with four numbers: the generation, the hash of the ID, the ID's last writer, and a hash of the key's value, so that
-    /// erasing other events of the same ID does not overwrite that value.
+    /// A key ends with five numbers: the generation, the hash of the ID, the writers of its last event and its last deleted event, and a
+    /// hash of the key's value, so that erasing other events of the same ID does not overwrite that value.
     /// </summary>
-    private const int SuffixNumbers = 4;
+    private const int SuffixNumbers = 5;
 
     /// <summary>Records an erasure that has just begun. <paramref name="record"/> is the ID's record from before it began.</summary>
     public static async Task AddAsync(JournalPart part, KeyName id, KeyValue record, CancellationToken cancellationToken)
@@ -52,7 +52,7 @@ internal sealed class ErasedIdFilter(HashSet<int> idHashes, HashSet<int> lastWri
         List<RequestOp> puts = [];
         foreach (var registration in await ProjectionRegistration.ListAsync(part, cancellationToken).AnyContext())
         {
-            int[] numbers = [GetGeneration(registration), Hash(id.Span), FindLastWriter(record), Hash(value)];
+            int[] numbers = [GetGeneration(registration), Hash(id.Span), .. FindLastWriters(record), Hash(value)];
             var suffix = new byte[SuffixNumbers * sizeof(int)];
             foreach (var (i, number) in numbers.Index()) BinaryPrimitives.WriteInt32BigEndian(suffix.AsSpan(i * sizeof(int)), number);
             puts.Add(Txn.Put(ByteString.CopyFrom([.. GetRange(registration).Start.Span, .. suffix]), ByteString.CopyFrom(value)));
@@ -91,7 +91,7 @@ internal sealed class ErasedIdFilter(HashSet<int> idHashes, HashSet<int> lastWri
             {
                 if (ReadNumber(entry, 0) != GetGeneration(registration)) continue;
                 idHashes.Add(ReadNumber(entry, 1));
-                lastWriters.Add(ReadNumber(entry, 2));
+                lastWriters.UnionWith([ReadNumber(entry, 2), ReadNumber(entry, 3)]);
                 for (var rest = entry.Value.Span; rest.Length >= sizeof(long); rest = rest[sizeof(long)..])
                     eventHashes.Add(BinaryPrimitives.ReadInt64BigEndian(rest));
                 erasures += entry.Version;
@@ -115,16 +115,17 @@ internal sealed class ErasedIdFilter(HashSet<int> idHashes, HashSet<int> lastWri
     private static int ReadNumber(KeyValue entry, int index) =>
         BinaryPrimitives.ReadInt32BigEndian(entry.Key.Span[^((SuffixNumbers - index) * sizeof(int))..]);
 
-    /// <summary>Returns the writer of the ID's last event, even if that event is deleted, or zero for a corrupt record.</summary>
-    private static int FindLastWriter(KeyValue record)
+    /// <summary>Returns the writers of the ID's last event and of its last deleted event, or zeros for a corrupt record.</summary>
+    private static int[] FindLastWriters(KeyValue record)
     {
         try
         {
-            return IdRecord.Decode(record).Writer;
+            var decoded = IdRecord.Decode(record);
+            return [decoded.Writer, decoded.DeletedWriter];
         }
         catch (InvalidDataException)
         {
-            return 0;
+            return [0, 0];
         }
     }
 

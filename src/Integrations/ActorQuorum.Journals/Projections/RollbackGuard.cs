@@ -29,6 +29,8 @@ internal sealed class RollbackGuard(ProjectionPlan plan)
         "Its cluster has started from copied data directories since the offsets were last stored. If those files came from a backup, "
         + "rebuild the read model, because it may contain lost events. After a plain move, nothing is wrong.";
 
+    private const int ConvincingResets = 3;
+
     private static readonly TimeSpan s_leasePollInterval = TimeSpan.FromMilliseconds(250);
 
     /// <summary>The highest offset of each cluster that this process has passed to the handler or has found stored.</summary>
@@ -48,7 +50,7 @@ internal sealed class RollbackGuard(ProjectionPlan plan)
 
     /// <summary>
     /// Whether the cluster has started from copied files, and no replica is running that could notice lost events. After such a start, the
-    /// call can take a lease's TTL, because the copies can contain the leased keys of replicas that have stopped since.
+    /// call can take up to three TTLs, because the copies can contain the leased keys of replicas that have stopped since.
     /// </summary>
     public static async Task<bool> MayBeUnnoticedAsync(JournalRouter router, ProjectionRegistration stored, CancellationToken stop)
     {
@@ -123,16 +125,19 @@ internal sealed class RollbackGuard(ProjectionPlan plan)
             plan.ContinuesAfterRestore && stored.RaftId == folder.RaftId ? stored : stored with { Origin = default };
     }
 
-    /// <summary>Waits until a lease is renewed or expires.</summary>
+    /// <summary>Waits until a lease expires or is renewed several times, because a new leader also resets its remaining time.</summary>
     private static async Task<bool> IsRenewedAsync(QuorumStore store, long lease, CancellationToken stop)
     {
         var startedAt = Scheduler.Time.GetTimestamp();
-        var lowest = TimeSpan.MaxValue;
+        var previous = TimeSpan.MaxValue;
+        var resets = 0;
         while (await store.Leases.GetAsync(lease, stop).AnyContext() is { } status)
         {
+            if (status.Remaining > previous) resets++;
+            previous = status.Remaining;
+
             // The remaining time has whole seconds, which can hide the renewals of a short lease.
-            if (status.Remaining > lowest || Scheduler.Time.GetElapsedTime(startedAt) > 2 * status.TimeToLive) return true;
-            lowest = status.Remaining;
+            if (resets == ConvincingResets || Scheduler.Time.GetElapsedTime(startedAt) > ConvincingResets * status.TimeToLive) return true;
             await Task.Delay(s_leasePollInterval, Scheduler.Time, stop).AnyContext();
         }
 

@@ -1,3 +1,4 @@
+using ActorQuorum.Journals.PersistenceIds;
 using ActorQuorum.Journals.ScaleOut;
 using Akka.Actor;
 using Microsoft.Extensions.DependencyInjection;
@@ -68,6 +69,29 @@ public sealed class ProjectionErasureTests : ProjectionFixture
 
             (Count('e'), Count('f')).ShouldBe((0, 0));
         });
+
+    [Fact]
+    public void A_repair_compares_its_export_after_it_has_waited_for_a_stuck_projection() => Run(() =>
+    {
+        Write(Record("a", 1, count: 1));
+        Start(_ => throw new InvalidOperationException("stuck"));
+
+        Cluster.Run(async program =>
+        {
+            var hasWritten = false;
+            var eraser = new IdEraser(Route(program), "a")
+            {
+                RequireExportedAsync = () => hasWritten ? throw new InvalidDataException("lacks event 2") : Task.CompletedTask,
+            };
+            var erasing = eraser.EraseAsync(waitsForFiles: false, default);
+            await Task.Delay(TimeSpan.FromSeconds(5), program.Time);
+            await new SlicedWriter(Route(program)).WriteAsync(Record("a", 2, count: 1));
+            hasWritten = true;
+            await Should.ThrowAsync<InvalidDataException>(erasing);
+        });
+
+        Count('e').ShouldBe(2);
+    });
 
     [Fact]
     public void An_erasure_ignores_a_projection_of_other_events() => Run(() =>

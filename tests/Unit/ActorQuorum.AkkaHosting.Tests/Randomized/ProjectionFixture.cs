@@ -101,8 +101,9 @@ public abstract class ProjectionFixture
     private protected static async Task<ProjectionRegistration> ReadAsync(ProjectionAdmin admin) =>
         (await admin.ReadAsync(Name, default))[0];
 
-    private protected ErasedId Erase(string id, bool isRepair = false) =>
-        Cluster.Run(program => new IdEraser(Route(program), id) { IsRepair = isRepair }.EraseAsync(waitsForFiles: false, default));
+    private protected ErasedId Erase(string id, bool isRepair = false) => Cluster.Run(program =>
+        new IdEraser(Route(program), id) { RequireExportedAsync = isRepair ? () => Task.CompletedTask : null }
+            .EraseAsync(waitsForFiles: false, default));
 
     private protected void Operate(Func<ProjectionAdmin, Task> command)
     {

@@ -136,21 +136,22 @@ public sealed class ProjectionImportTests : ProjectionFixture
     });
 
     [Theory]
-    [InlineData("first", 1, false, true)]
-    [InlineData("middle", 1, false, true)]
-    [InlineData("last", 1, false, true)]
-    [InlineData("last", 1, true, true)]
-    [InlineData("other", 101, false, true)]
-    [InlineData("other", 103, false, true)]
-    [InlineData("other", 1, false, false)]
-    [InlineData("other", 100, false, false)]
-    public void An_import_recognizes_erased_events_under_another_id(string writer, long ticks, bool areDeleted, bool stops) => Run(() =>
+    [InlineData("first", 1, 0, true)]
+    [InlineData("middle", 1, 0, true)]
+    [InlineData("middle", 1, 2, true)]
+    [InlineData("last", 1, 0, true)]
+    [InlineData("last", 1, 3, true)]
+    [InlineData("other", 101, 0, true)]
+    [InlineData("other", 103, 0, true)]
+    [InlineData("other", 1, 2, false)]
+    [InlineData("other", 100, 0, false)]
+    public void An_import_recognizes_erased_events_under_another_id(string writer, long ticks, int deletedTo, bool stops) => Run(() =>
     {
         Write(Record("a", 1, count: 1, ticks: 101, writer: "first"));
         Write(Record("a", 2, count: 1, ticks: 102, writer: "middle"));
         Write(Record("a", 3, count: 1, ticks: 103, writer: "last"));
         Start(AppendAsync);
-        if (areDeleted) Delete(to: 3);
+        if (deletedTo > 0) Delete(deletedTo);
         Erase("a");
 
         IsStoppedByImport(writer, ticks).ShouldBe(stops);
@@ -180,6 +181,28 @@ public sealed class ProjectionImportTests : ProjectionFixture
         Cluster.RunFor(TimeSpan.FromSeconds(1));
 
         IsStoppedByImport("other", ticks: 1).ShouldBe(!isRunning);
+    });
+
+    [Fact]
+    public void An_import_does_not_mistake_a_new_leader_for_the_renewal_of_a_lease() => Run(() =>
+    {
+        Write(Record("a", 1, count: 1));
+        Start(AppendAsync);
+        Cluster.Crash(Host);
+        var lease = Cluster.Run(program => program.Store.Leases.ListAsync()).Single();
+        Cluster.Crash(Cluster.Nodes[0]);
+        Cluster.Nodes[0].HasCopiedFiles = true;
+        Cluster.Restart(Cluster.Nodes[0]);
+
+        Cluster.Run(async program =>
+        {
+            var stopping = Admin(program).StopForImportAsync([new("lost", null)], default);
+            await Task.Delay(TimeSpan.FromSeconds(4), program.Time);
+
+            // Reset the TTL once, as a new leader does.
+            (await program.Store.Leases.KeepAliveAsync(lease)).ShouldNotBeNull();
+            return await stopping;
+        }).ShouldBe([Name]);
     });
 
     [Theory]
