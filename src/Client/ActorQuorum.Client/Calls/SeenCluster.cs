@@ -29,6 +29,9 @@ internal sealed record SeenCluster(ClusterFingerprint Fingerprint, string[] Addr
     /// </summary>
     public bool? IsServing { get; init; }
 
+    /// <summary>The peer and client URLs of its members.</summary>
+    public string[] MemberUrls { get; init; } = [];
+
     /// <summary>
     /// Whether the read in <see cref="IsServing"/> failed and at most half of the members responded. With a majority responding, a failed
     /// read may only mean an election.
@@ -50,7 +53,10 @@ internal sealed record SeenCluster(ClusterFingerprint Fingerprint, string[] Addr
 
     public static SeenCluster From(string address, MemberListResponse list) => new(
         new(list.Header?.ClusterId ?? 0, list.Founding), [address], [.. list.Members.Select(member => member.ID)],
-        list.Header?.RaftTerm ?? 0, list.FeatureLevel);
+        list.Header?.RaftTerm ?? 0, list.FeatureLevel)
+    {
+        MemberUrls = [.. list.Members.SelectMany(member => member.PeerURLs.Concat(member.ClientURLs))],
+    };
 
     /// <summary>Merges the responses of single nodes into one entry per cluster. The cluster with the most addresses comes first.</summary>
     /// <remarks>Blank nodes count only if no other node has responded.</remarks>
@@ -88,14 +94,16 @@ internal sealed record SeenCluster(ClusterFingerprint Fingerprint, string[] Addr
     public bool RespondsAtMajorityOf(int addresses) => 2 * Addresses.Length > addresses;
 
     /// <summary>
-    /// Returns the most recent cluster that was recovered or restored after this one, or null. While this cluster still responds, a single
-    /// node that <c>aq solo</c> has split off from it does not count as its replacement.
+    /// Returns the most recent cluster that was recovered or restored after this one, or null. While this cluster still responds, its
+    /// replacement must have taken over the address of a current member, unlike a restore drill or a removed member, and must not be a node
+    /// that <c>aq solo</c> has split off.
     /// </summary>
     public SeenCluster? FindRecovery(List<SeenCluster> seen)
     {
-        var others = seen.FindAll(other => !other.Fingerprint.Matches(Fingerprint));
-        var responds = others.Count < seen.Count;
-        return others.Where(other => other.IsRestored && other.Term > Term && !(responds && SoloClusterId.Matches(other.Fingerprint.Id)))
+        var own = seen.Find(cluster => cluster.Fingerprint.Matches(Fingerprint));
+        return seen.Where(other => !other.Fingerprint.Matches(Fingerprint) && other.IsRestored && other.Term > Term)
+            .Where(other => own is null
+                || (own.MemberUrls.Intersect(other.MemberUrls).Any() && !SoloClusterId.Matches(other.Fingerprint.Id)))
             .MaxBy(other => other.Term);
     }
 

@@ -30,7 +30,7 @@ internal sealed class RecoveryScenarios(Random random, ulong seed, SessionFixtur
         var scenarios = new RecoveryScenarios(random, seed, client);
         await random.Pick<Func<Task>>(
             scenarios.StartAfterRecoveryAsync, scenarios.RunThroughRecoveryAsync, scenarios.RunThroughSplitOffAsync,
-            scenarios.RunBesideSoloAsync, scenarios.NameOtherClusterAsync)();
+            scenarios.StartBesideDrillAsync, scenarios.RunBesideSoloAsync, scenarios.NameOtherClusterAsync)();
     }
 
     private async Task StartAfterRecoveryAsync()
@@ -38,6 +38,7 @@ internal sealed class RecoveryScenarios(Random random, ulong seed, SessionFixtur
         LoseQuorum();
         StartSecond();
         _second.Members = random.Pick<ulong[]>([1], [9], _old.Members);
+        if (_second.Members is [9]) _second.GetPeerUrl = _ => _old.GetPeerUrl(1);
         if (random.OneIn(3)) _old.Founding = _second.Founding = 0;
         if (_nodes[^1].Condition != NodeCondition.Leaderless && random.OneIn(2))
         {
@@ -92,6 +93,18 @@ internal sealed class RecoveryScenarios(Random random, ulong seed, SessionFixtur
         _nodes[0].Condition = NodeCondition.Healthy;
         await KeepWritingAsync(seconds: 35);
         await RequireAsync("a running client follows a solo that is all it can reach", splitOff);
+    }
+
+    /// <summary>The client still lists the address of a removed member, which a restore drill or that member's own solo now uses.</summary>
+    private async Task StartBesideDrillAsync()
+    {
+        _second.Members = random.Pick<ulong[]>([1], [9]);
+        _second.GetPeerUrl = _ => _old.GetPeerUrl(9);
+        LoseQuorum();
+        StartSecond();
+        await KeepWritingAsync(seconds: 30);
+        client.SetAll(NodeCondition.Healthy);
+        await RequireAsync("a drill attracts nobody during an outage", _old);
     }
 
     private async Task RunBesideSoloAsync()

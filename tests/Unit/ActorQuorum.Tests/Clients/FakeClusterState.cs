@@ -22,6 +22,8 @@ internal sealed class FakeClusterState(ulong id)
 
     public ulong[] Members { get; set; } = [1, 2, 3];
 
+    public Func<ulong, string> GetPeerUrl { get; set; } = member => $"http://n{member}:2380";
+
     public ulong Leader { get; set; } = 1;
 
     /// <summary>Sessions that began earlier have expired. Zero if there are no sessions, and null if the method is missing.</summary>

@@ -79,7 +79,7 @@ internal sealed class FakeServer(FakeClusterState cluster, ulong id)
     private MemberListResponse ListMembers(ResponseHeader header)
     {
         var list = new MemberListResponse { Header = header, Founding = Cluster.Founding, FeatureLevel = Cluster.Level };
-        foreach (var member in Cluster.Members) list.Members.Add(item: new() { ID = member });
+        foreach (var member in Cluster.Members) list.Members.Add(item: new() { ID = member, PeerURLs = { Cluster.GetPeerUrl(member) } });
         return list;
     }
 
