@@ -74,8 +74,14 @@ internal sealed class ReplicaHandler(Lazy<HttpMessageInvoker> resolver, ReplicaH
         if (!target.IsSuspect && !target.IsFailing) return false;
         var peers = others.ToList();
         if (target.IsUnreachable) return peers.Exists(peer => !peer.IsUnreachable);
-        if (target.IsSuspect && peers.Exists(CanTakeOver)) return true;
-        return target.IsFailing && peers.Exists(peer => !peer.IsFailing && !peer.IsUnreachable) && !target.TryTakeTurn(peers);
+        var responding = peers.Append(target).Count(replica => !replica.IsSuspect);
+        if (IsHung(target) || (target.IsSuspect && peers.Exists(CanTakeOver))) return true;
+        return target.IsFailing && peers.Exists(peer => !peer.IsFailing && !peer.IsUnreachable && !IsHung(peer))
+            && !target.TryTakeTurn(peers);
+
+        // A slow route would silence most replicas, and their responses would still arrive. Any response is better than a hung replica.
+        bool IsHung(ReplicaHealth replica) =>
+            replica.IsSuspect && (2 * responding > peers.Count + 1 || (replica.HasTimedOut && responding > 0));
 
         // If the target is silent only because one route is slow, do not prefer a peer with recent errors. That peer may seem faster only
         // because it fails immediately on the same route.
@@ -137,6 +143,7 @@ internal sealed class ReplicaHandler(Lazy<HttpMessageInvoker> resolver, ReplicaH
 
         // A request with content keeps the caller's token, because its upload can continue after the response has begun.
         using var abandon = canRetry ? CancellationTokenSource.CreateLinkedTokenSource(caller) : null;
+        var responseCount = target.ResponseCount;
         try
         {
             target.OnCalled();
@@ -145,6 +152,11 @@ internal sealed class ReplicaHandler(Lazy<HttpMessageInvoker> resolver, ReplicaH
             var response = await sending.ConfigureAwait(false);
             target.OnResponse(response);
             return response;
+        }
+        catch (OperationCanceledException) when (caller.IsCancellationRequested)
+        {
+            if (target.IsSuspect) target.OnTimedOut(responseCount);
+            throw;
         }
         catch (Exception error) when (error is HttpRequestException or OperationCanceledException && !caller.IsCancellationRequested)
         {

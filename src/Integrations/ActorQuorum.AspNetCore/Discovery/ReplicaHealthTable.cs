@@ -61,6 +61,7 @@ internal sealed class ReplicaHealth(DnsEndPoint endpoint)
     private long _failedAt;
     private long _seenAt;
     private long _slowResponseAt;
+    private long _timedOutAtResponseCount = -1;
 
     /// <summary>Whether the replica was marked as suspect since its last response. This is unrelated to <see cref="IsFailing"/>.</summary>
     private volatile bool _hasFailed;
@@ -89,6 +90,9 @@ internal sealed class ReplicaHealth(DnsEndPoint endpoint)
     /// Whether the replica is suspect because connecting has failed. A replica that is merely silent may be serving a slow route.
     /// </summary>
     public bool IsUnreachable => _hasNoConnection && IsSuspect;
+
+    /// <summary>Whether a caller has cancelled a request, and the replica has not responded since that request was sent.</summary>
+    public bool HasTimedOut => Volatile.Read(ref _timedOutAtResponseCount) == ResponseCount;
 
     public bool HasRecentError => _recentErrors != 0;
 
@@ -150,6 +154,12 @@ internal sealed class ReplicaHealth(DnsEndPoint endpoint)
         Volatile.Write(ref _seenAt, Scheduler.Time.GetTimestamp());
         Interlocked.Increment(ref _responseCount);
         _hasFailed = false;
+    }
+
+    /// <summary>Records the cancellation of a request that was sent when the replica had returned this many responses.</summary>
+    public void OnTimedOut(long responseCount)
+    {
+        if (responseCount == ResponseCount) Volatile.Write(ref _timedOutAtResponseCount, responseCount);
     }
 
     public void MarkSuspect(bool isUnreachable)

@@ -255,8 +255,24 @@ public sealed class DiscoveryTests
         (await CountCallsAsync(silentReplicas: 2, call => new(call % 4 == 1 ? HttpStatusCode.NotFound : HttpStatusCode.OK), areSlow: true))
             .First().ShouldBeInRange(20, 21);
 
-    /// <summary>Makes 60 calls to three fake replicas. The first responds as given, and the next ones count as silent.</summary>
-    private static async Task<int[]> CountCallsAsync(int silentReplicas, Func<int, HttpResponseMessage> respond, bool areSlow = false)
+    [Theory]
+    [InlineData(HttpStatusCode.InternalServerError, 5, false)]
+    [InlineData(HttpStatusCode.NotFound, 1, false)]
+    [InlineData(HttpStatusCode.NotFound, 5, true)]
+    public async Task One_silent_replica_is_avoided_although_all_others_return_errors(HttpStatusCode error, int every, bool areSlow) =>
+        (await CountCallsAsync(silentReplicas: 1, call => new(call % every == 0 ? error : HttpStatusCode.OK), areSlow, failsLast: true))
+            .ShouldBe([30, 0, 30]);
+
+    [Fact]
+    public async Task Replicas_whose_callers_have_timed_out_are_avoided_although_the_other_one_returns_errors() =>
+        (await CountCallsAsync(silentReplicas: 2, _ => new(HttpStatusCode.NotFound), timesOut: true)).ShouldBe([60, 0, 0]);
+
+    /// <summary>
+    /// Makes 60 calls to three fake replicas. The first responds as given, and the next ones count as silent. With
+    /// <paramref name="failsLast"/>, the last responds like the first. With <paramref name="timesOut"/>, a call to each is cancelled first.
+    /// </summary>
+    private static async Task<int[]> CountCallsAsync(
+        int silentReplicas, Func<int, HttpResponseMessage> respond, bool areSlow = false, bool failsLast = false, bool timesOut = false)
     {
         string[] urls = [.. Enumerable.Range(0, 3).Select(_ => $"http://{Loopback.FreeAddress()}")];
         await using var served = await ServedNode.StartAsync();
@@ -265,16 +281,31 @@ public sealed class DiscoveryTests
         await WaitForAsync(app, "http://shop", urls);
         var calls = new int[3];
         var reachability = new ReplicaHealthTable();
+        CancellationTokenSource? timeout = null;
         using var resolver = ReplicaHandler.CreateResolver(app.Get<IServiceDiscoveryHttpMessageHandlerFactory>());
         using var http = new HttpClient(new ReplicaHandler(new(resolver), reachability, app.Services)
         {
             InnerHandler = new FakeReplicas(url =>
             {
                 var index = Array.IndexOf(urls, url.GetLeftPart(UriPartial.Authority));
+                if (timeout is not null)
+                {
+                    if (index > 0) reachability.Of(url).MarkSuspect(isUnreachable: false);
+                    timeout.Cancel();
+                    throw new OperationCanceledException();
+                }
+
                 calls[index]++;
-                return index == 0 ? respond(calls[0]) : new();
+                return index == 0 || (index == 2 && failsLast) ? respond(calls[index]) : new();
             }),
         });
+        foreach (var _ in timesOut ? urls : [])
+        {
+            using (timeout = new())
+                await Should.ThrowAsync<OperationCanceledException>(() => http.GetAsync(new Uri("http://shop"), timeout.Token));
+        }
+
+        timeout = null;
         foreach (var url in areSlow ? urls.Skip(1) : [])
         {
             using var lateResponse = new HttpResponseMessage();
