@@ -101,8 +101,8 @@ internal sealed class SettingNames(JsonSettings json)
                 ? MalformedJson.IsMalformed(text, isOverwritten: entry.Version > 1)
                 : MalformedJson.IsFailedEdit(text, previous.IsArray));
 
-            // Warn if the text resembles JSON anyway, in case the guess is wrong.
-            if (isPlainValue && (previous is null ? MalformedJson.IsUnquotedObject(text) : text is ['{' or '[', ..]))
+            // Warn in case the guess is wrong: the text resembles JSON, or removes a document's settings and is not a feature flag.
+            if (isPlainValue && (previous is null ? MalformedJson.IsUnquotedObject(text) : !bool.TryParse(text, out _)))
                 warnings.Add($"'{entry.Key}' is read as plain text, because {problem}");
             if (isPlainValue) problem = null;
             if (problem is not null && previous is not null)

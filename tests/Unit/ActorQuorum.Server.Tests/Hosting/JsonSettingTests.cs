@@ -78,6 +78,23 @@ public sealed class JsonSettingTests
         names.HasRejectedDocument.ShouldBeTrue();
     }
 
+    [Theory]
+    [InlineData("", 1)]
+    [InlineData("@shop.json", 1)]
+    [InlineData("null", 1)]
+    [InlineData("false", 0)]
+    [InlineData("True\n", 0)]
+    public void Text_that_replaces_a_document_warns_unless_it_is_a_flag(string text, int count)
+    {
+        var names = new SettingNames(JsonSettings.AsSections);
+        HashSet<string> warnings = [];
+        names.Read([new StoreEntry("s", "{\"On\": true}", 1, 1, 1)], prefixBytes: 0, warnings);
+
+        names.Read([new StoreEntry("s", text, 1, 2, 2)], prefixBytes: 0, warnings).ShouldBe([new("s", text)]);
+
+        warnings.Count.ShouldBe(count);
+    }
+
     [Fact]
     public void A_valid_value_replaces_one_of_any_type_as_in_a_new_replica()
     {
