@@ -18,6 +18,12 @@ internal static class HostedHttpClients
     /// </summary>
     private static readonly TimeSpan s_defaultTimeout = TimeSpan.FromSeconds(100) + TimeSpan.FromTicks(1);
 
+    /// <summary>
+    /// The timeout of a client whose real timeout is simulated. Timers truncate it to infinite, but it differs from that value, so that it
+    /// shows whether the application has disabled the timeout afterwards, as a typed client's constructor can.
+    /// </summary>
+    private static readonly TimeSpan s_simulatedTimeout = Timeout.InfiniteTimeSpan - TimeSpan.FromTicks(1);
+
     public static void Simulate(IServiceCollection services, TimeProvider time)
     {
         if (Type.GetType("Microsoft.Extensions.Http.HttpClientFactoryOptions, Microsoft.Extensions.Http") is not { } type) return;
@@ -29,27 +35,33 @@ internal static class HostedHttpClients
     private static void Configure(object options, TimeProvider time)
     {
         options.GetType().GetProperty("HandlerLifetime")!.SetValue(options, Timeout.InfiniteTimeSpan);
-        var timeout = new StrongBox<TimeSpan>(Timeout.InfiniteTimeSpan);
         GetList(options, "HttpClientActions").Insert(0, (HttpClient client) => { client.Timeout = s_defaultTimeout; });
         GetList(options, "HttpClientActions").Add((HttpClient client) =>
         {
-            // Simulate only a timeout that the application has set explicitly. A typed client's constructor runs after this code and may
-            // disable the default timeout, so simulating the default could fail a request that has no timeout in production.
-            timeout.Value = client.Timeout == s_defaultTimeout ? Timeout.InfiniteTimeSpan : client.Timeout;
+            // Simulate only a timeout that the application has set explicitly.
+            var timeout = client.Timeout == s_defaultTimeout ? Timeout.InfiniteTimeSpan : client.Timeout;
             client.Timeout = Timeout.InfiniteTimeSpan;
+            if (timeout == Timeout.InfiniteTimeSpan) return;
+            GetTimeout(client) = s_simulatedTimeout;
+            GetHandler(client) = new VirtualTimeout(client, timeout, time) { InnerHandler = GetHandler(client) };
         });
-        GetList(options, "HttpMessageHandlerBuilderActions")
-            .Add((object builder) => GetList(builder, "AdditionalHandlers").Insert(0, new VirtualTimeout(timeout, time)));
     }
 
     private static IList GetList(object owner, string property) => (IList)owner.GetType().GetProperty(property)!.GetValue(owner)!;
 
+    [UnsafeAccessor(UnsafeAccessorKind.Field, Name = "_timeout")]
+    private static extern ref TimeSpan GetTimeout(HttpClient client);
+
+    [UnsafeAccessor(UnsafeAccessorKind.Field, Name = "_handler")]
+    private static extern ref HttpMessageHandler GetHandler(HttpMessageInvoker client);
+
     /// <summary>Fails a request with the exception that <see cref="HttpClient.Timeout"/> causes.</summary>
-    private sealed class VirtualTimeout(StrongBox<TimeSpan> timeout, TimeProvider time) : DelegatingHandler
+    private sealed class VirtualTimeout(HttpClient client, TimeSpan timeout, TimeProvider time) : DelegatingHandler
     {
         protected override async Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
         {
-            using var expiry = new CancellationTokenSource(timeout.Value, time);
+            if (client.Timeout != s_simulatedTimeout) return await base.SendAsync(request, cancellationToken).ConfigureAwait(false);
+            using var expiry = new CancellationTokenSource(timeout, time);
             using var either = CancellationTokenSource.CreateLinkedTokenSource(expiry.Token, cancellationToken);
             try
             {
@@ -57,7 +69,7 @@ internal static class HostedHttpClients
             }
             catch (OperationCanceledException error) when (expiry.IsCancellationRequested && !cancellationToken.IsCancellationRequested)
             {
-                var message = FormattableString.Invariant($"The HttpClient.Timeout of {timeout.Value.TotalSeconds} seconds has elapsed.");
+                var message = FormattableString.Invariant($"The HttpClient.Timeout of {timeout.TotalSeconds} seconds has elapsed.");
                 throw new TaskCanceledException(message, new TimeoutException(error.Message, error), error.CancellationToken);
             }
         }

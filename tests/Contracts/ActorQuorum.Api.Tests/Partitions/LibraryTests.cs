@@ -47,6 +47,18 @@ public sealed class LibraryTests
     }), Quick);
 
     [Fact]
+    public void A_configured_timeout_that_is_switched_off_later_applies_only_to_other_clients() => FaultSearch.Run(Alone(async program =>
+    {
+        var http = await StartClientAsync(
+            program, new(program.Time) { Latency = TimeSpan.FromSeconds(8) },
+            client => client.ConfigureHttpClient(http => http.Timeout = TimeSpan.FromSeconds(5)));
+        using var other = program.Services.GetRequiredService<IHttpClientFactory>().CreateClient("rates");
+        http.Timeout = Timeout.InfiniteTimeSpan;
+        (await http.GetAsync(s_address)).StatusCode.ShouldBe(HttpStatusCode.OK);
+        await Assert.ThrowsAsync<TaskCanceledException>(() => other.GetAsync(s_address));
+    }), Quick);
+
+    [Fact]
     public void Any_other_HttpClient_is_told_to_change_its_timeout() => Fail(Alone(async program =>
     {
         using var http = new HttpClient(new FakeServer(program.Time));
