@@ -18,6 +18,7 @@ internal static class CertificateFile
     /// <summary>Whether an exception means that a file is missing or has no usable content.</summary>
     public static bool IsUnreadable(Exception e) =>
         e is IOException or UnauthorizedAccessException or CryptographicException
+            or NotSupportedException // The private key cannot sign.
             or ArgumentException; // The private key belongs to another certificate.
 
     /// <summary>Reads a certificate with its private key. The file may also contain intermediate CA certificates.</summary>
@@ -158,10 +159,11 @@ internal static class CertificateFile
         return SslStreamCertificateContext.Create(leaf, chain, offline: true);
     }
 
-    /// <summary>.NET's message names the algorithm only by its OID (RFC 8410 §3).</summary>
+    /// <summary>.NET's message names the algorithm only by its OID (RFC 8410 §3, RFC 4055 §3.1).</summary>
     private static string? FindUnsupportedKey(CryptographicException failure) =>
         failure.Message.Contains("1.3.101.112", StringComparison.Ordinal) ? "Ed25519"
         : failure.Message.Contains("1.3.101.113", StringComparison.Ordinal) ? "Ed448"
+        : failure.Message.Contains("1.2.840.113549.1.1.10", StringComparison.Ordinal) ? "RSA-PSS"
         : null;
 
     private static bool IsPem(string text) => text.Contains("-----BEGIN ", StringComparison.Ordinal);

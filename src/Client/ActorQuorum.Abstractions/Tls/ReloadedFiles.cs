@@ -115,7 +115,7 @@ internal sealed class ReloadedFiles<T>
             _value = _read();
             return null;
         }
-        catch (Exception e) when (CertificateFile.IsUnreadable(e) || e is NotSupportedException)
+        catch (Exception e) when (CertificateFile.IsUnreadable(e))
         {
             return e;
         }

@@ -249,6 +249,7 @@ public sealed class OpenSslFileTests : IDisposable
     [SkippableTheory]
     [InlineData("Ed25519", "own.crt", "own.key")]
     [InlineData("Ed448", "own.crt", "own.key")]
+    [InlineData("RSA-PSS", "own.crt", "own.key")]
     [InlineData("Ed25519", "own.pfx", null)]
     public async Task An_unsupported_key_is_named(string algorithm, string certificate, string? key)
     {
@@ -258,6 +259,17 @@ public sealed class OpenSslFileTests : IDisposable
         Should.Throw<CryptographicException>(
                 () => CertificateFile.ReadWithPrivateKey(_files.GetPath(certificate), key is null ? null : _files.GetPath(key), ""))
             .Message.ShouldContain($"an {algorithm} key");
+    }
+
+    [SkippableFact]
+    public async Task A_key_that_must_not_sign_makes_its_file_unusable()
+    {
+        await _files.RunAsync("req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=n1 -addext keyUsage=keyAgreement "
+            + "-keyout own.key -out own.crt");
+
+        var error = Record.Exception(() => CertificateFile.ReadWithPrivateKey(_files.GetPath("own.crt"), _files.GetPath("own.key"), ""));
+
+        CertificateFile.IsUnreadable(error.ShouldNotBeNull()).ShouldBeTrue(error.ToString());
     }
 
     private async Task CreateMemberAsync()
