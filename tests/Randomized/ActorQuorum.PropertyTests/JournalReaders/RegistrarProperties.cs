@@ -242,7 +242,8 @@ internal sealed class RegistrarProperties(Random random)
         // An older tool does not store the hash of the erased ID.
         var lacksHash = erases && random.OneIn(3);
         foreach (var stored in lacksHash ? await Admin.ReadAsync(Name, default) : []) await ErasedIdFilter.ClearAsync(stored, default);
-        if (!isRelated) file = [new ExportedEvent(new(0, $"new-{random.Next()}", ListActor.ToEvent(1, 0, "unrelated")))];
+        var unrelated = ListActor.ToEvent(1, 0, "unrelated") with { Timestamp = long.MaxValue };
+        if (!isRelated) file = [new ExportedEvent(new(0, $"new-{random.Next()}", unrelated))];
         var stops = isRelated || lacksHash;
         (await _site.Connect().ImportAsync(file)).StoppedProjections.Count
             .ShouldBe(stops ? 1 : 0, $"stopped projections after an import with {new { erases, isRelated, lacksHash }}");
