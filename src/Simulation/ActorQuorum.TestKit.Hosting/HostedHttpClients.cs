@@ -1,5 +1,7 @@
 using System.Collections;
 using System.Runtime.CompilerServices;
+using ActorQuorum.TestKit.Cluster.UserCode;
+using ActorQuorum.TestKit.Runtime;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Options;
 
@@ -18,12 +20,6 @@ internal static class HostedHttpClients
     /// </summary>
     private static readonly TimeSpan s_defaultTimeout = TimeSpan.FromSeconds(100) + TimeSpan.FromTicks(1);
 
-    /// <summary>
-    /// The timeout of a client whose real timeout is simulated. Timers truncate it to infinite, but it differs from that value, so that it
-    /// shows whether the application has disabled the timeout afterwards, as a typed client's constructor can.
-    /// </summary>
-    private static readonly TimeSpan s_simulatedTimeout = Timeout.InfiniteTimeSpan - TimeSpan.FromTicks(1);
-
     public static void Simulate(IServiceCollection services, TimeProvider time)
     {
         if (Type.GetType("Microsoft.Extensions.Http.HttpClientFactoryOptions, Microsoft.Extensions.Http") is not { } type) return;
@@ -35,43 +31,47 @@ internal static class HostedHttpClients
     private static void Configure(object options, TimeProvider time)
     {
         options.GetType().GetProperty("HandlerLifetime")!.SetValue(options, Timeout.InfiniteTimeSpan);
-        GetList(options, "HttpClientActions").Insert(0, (HttpClient client) => { client.Timeout = s_defaultTimeout; });
-        GetList(options, "HttpClientActions").Add((HttpClient client) =>
+        var actions = (IList)options.GetType().GetProperty("HttpClientActions")!.GetValue(options)!;
+        actions.Insert(0, (HttpClient client) =>
         {
-            // Simulate only a timeout that the application has set explicitly.
-            var timeout = client.Timeout == s_defaultTimeout ? Timeout.InfiniteTimeSpan : client.Timeout;
-            client.Timeout = Timeout.InfiniteTimeSpan;
-            if (timeout == Timeout.InfiniteTimeSpan) return;
-            GetTimeout(client) = s_simulatedTimeout;
-            GetHandler(client) = new VirtualTimeout(client, timeout, time) { InnerHandler = GetHandler(client) };
+            client.Timeout = s_defaultTimeout;
+            GetHandler(client) = new VirtualTimeout(client, time) { InnerHandler = GetHandler(client) };
         });
     }
-
-    private static IList GetList(object owner, string property) => (IList)owner.GetType().GetProperty(property)!.GetValue(owner)!;
-
-    [UnsafeAccessor(UnsafeAccessorKind.Field, Name = "_timeout")]
-    private static extern ref TimeSpan GetTimeout(HttpClient client);
 
     [UnsafeAccessor(UnsafeAccessorKind.Field, Name = "_handler")]
     private static extern ref HttpMessageHandler GetHandler(HttpMessageInvoker client);
 
-    /// <summary>Fails a request with the exception that <see cref="HttpClient.Timeout"/> causes.</summary>
-    private sealed class VirtualTimeout(HttpClient client, TimeSpan timeout, TimeProvider time) : DelegatingHandler
+    [UnsafeAccessor(UnsafeAccessorKind.Field, Name = "_source")]
+    private static extern ref CancellationTokenSource GetSource(ref CancellationToken token);
+
+    /// <summary>
+    /// The first handler of one client. The client has just started a real timer on the source of the request's token, so the handler stops
+    /// that timer and starts a virtual one. The application can therefore read and change <see cref="HttpClient.Timeout"/> as usual.
+    /// </summary>
+    private sealed class VirtualTimeout(HttpClient client, TimeProvider time) : DelegatingHandler
     {
         protected override async Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
         {
-            if (client.Timeout != s_simulatedTimeout) return await base.SendAsync(request, cancellationToken).ConfigureAwait(false);
-            using var expiry = new CancellationTokenSource(timeout, time);
-            using var either = CancellationTokenSource.CreateLinkedTokenSource(expiry.Token, cancellationToken);
-            try
-            {
-                return await base.SendAsync(request, either.Token).ConfigureAwait(false);
-            }
-            catch (OperationCanceledException error) when (expiry.IsCancellationRequested && !cancellationToken.IsCancellationRequested)
-            {
-                var message = FormattableString.Invariant($"The HttpClient.Timeout of {timeout.TotalSeconds} seconds has elapsed.");
-                throw new TaskCanceledException(message, new TimeoutException(error.Message, error), error.CancellationToken);
-            }
+            using var timer = ReplaceTimer(cancellationToken);
+            return await base.SendAsync(request, cancellationToken).ConfigureAwait(false);
+        }
+
+        protected override HttpResponseMessage Send(HttpRequestMessage request, CancellationToken cancellationToken)
+        {
+            using var timer = ReplaceTimer(cancellationToken);
+            return base.Send(request, cancellationToken);
+        }
+
+        private ITimer? ReplaceTimer(CancellationToken token)
+        {
+            if (client.Timeout == Timeout.InfiniteTimeSpan) return null;
+            var source = GetSource(ref token);
+            source.CancelAfter(Timeout.InfiniteTimeSpan);
+            (RuntimeEvents.Observer as UserThreads)?.OnHttpTimerStopped();
+            return client.Timeout == s_defaultTimeout
+                ? null
+                : time.CreateTimer(_ => source.Cancel(), null, client.Timeout, Timeout.InfiniteTimeSpan);
         }
     }
 }

@@ -53,6 +53,7 @@ public sealed class LibraryTests
             program, new(program.Time) { Latency = TimeSpan.FromSeconds(8) },
             client => client.ConfigureHttpClient(http => http.Timeout = TimeSpan.FromSeconds(5)));
         using var other = program.Services.GetRequiredService<IHttpClientFactory>().CreateClient("rates");
+        http.Timeout.ShouldBe(TimeSpan.FromSeconds(5));
         http.Timeout = Timeout.InfiniteTimeSpan;
         (await http.GetAsync(s_address)).StatusCode.ShouldBe(HttpStatusCode.OK);
         await Assert.ThrowsAsync<TaskCanceledException>(() => other.GetAsync(s_address));

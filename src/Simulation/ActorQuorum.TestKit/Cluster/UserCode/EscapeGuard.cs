@@ -30,6 +30,8 @@ internal static class EscapeGuard
         IsStartOfStream(site) || site.GoesThrough("Microsoft.Extensions.Http.DefaultHttpClientFactory")
         || s_watchdogs.Any(library => site.Caller.StartsWith(library, StringComparison.Ordinal));
 
+    public static bool IsHttpClient(UserSite site) => site.Caller.StartsWith("System.Net.Http.HttpClient", StringComparison.Ordinal);
+
     public static string Explain(EscapeKind kind, UserSite site) => kind switch
     {
         _ when site.GoesThrough("Kestrel") =>
@@ -38,7 +40,7 @@ internal static class EscapeGuard
             $"starts a real node {site}. Let your classes take a QuorumStore, and pass program.Store instead of node.Store.",
         _ when site.GoesThrough("HashedWheelTimerScheduler") || site.GoesThrough("Akka.Event.LoggingBus") =>
             $"starts an actor system with real threads {site}. Use program.CreateActorSystem, or StartHost for Akka.Hosting.",
-        EscapeKind.Timer when site.Caller.StartsWith("System.Net.Http.HttpClient", StringComparison.Ordinal) =>
+        EscapeKind.Timer when IsHttpClient(site) =>
             $"sends a request {site} with HttpClient.Timeout, which is a real timer. Set that property to Timeout.InfiniteTimeSpan, or "
             + "configure the timeout with AddHttpClient in a host of StartHost, where it uses virtual time.",
         EscapeKind.Timer when site.GoesThrough("Polly.Utils") || site.GoesThrough("Polly.Timeout.TimeoutResilienceStrategy") =>

@@ -33,6 +33,9 @@ internal sealed class UserThreads(UserProcess owner) : IThreadObserver
     private readonly PoolCapture _pool = new();
     private int _inspections;
 
+    /// <summary>Where an HttpClient has started its timer. It is reported after the step, unless a host has stopped it.</summary>
+    private UserSite? _httpTimer;
+
     /// <summary>
     /// Whether the process has crashed. It is boxed, so that recorded exceptions can refer to it without referring to the process.
     /// </summary>
@@ -96,6 +99,13 @@ internal sealed class UserThreads(UserProcess owner) : IThreadObserver
         if (kind == EscapeKind.Timer && EscapeGuard.IsWatchdog(UserSite.Here(withLines: false))) return;
         var site = UserSite.Here();
 
+        if (kind == EscapeKind.Timer && EscapeGuard.IsHttpClient(site))
+        {
+            ReportHttpTimer();
+            _httpTimer = site;
+            return;
+        }
+
         // Akka.Streams blocks until its own actor replies, so run the ready actors instead of reporting the wait.
         if (isWait && EscapeGuard.IsStartOfStream(site))
         {
@@ -110,6 +120,15 @@ internal sealed class UserThreads(UserProcess owner) : IThreadObserver
 
         // The test has failed, so interrupt the wait, which could otherwise block the simulation forever.
         if (isWait && Host.IsStrict) Host.Blocked.Interrupt();
+    }
+
+    /// <summary>Called when a simulated host has stopped the real timer that an HttpClient has just started.</summary>
+    public void OnHttpTimerStopped() => _httpTimer = null;
+
+    private void ReportHttpTimer()
+    {
+        if (_httpTimer is { } site) Host.ReportSuspicious($"{owner.Name} {EscapeGuard.Explain(EscapeKind.Timer, site)}");
+        _httpTimer = null;
     }
 
     private void Run(Action work)
@@ -214,6 +233,7 @@ internal sealed class UserThreads(UserProcess owner) : IThreadObserver
         public void Dispose()
         {
             RuntimeEvents.Observer = null;
+            _threads.ReportHttpTimer();
             _threads.Host.Blocked.EndStep();
             InternalCurrentActorCellKeeper.Current = _actor;
             SeededRandoms.Detach(_randoms);
