@@ -16,12 +16,15 @@ internal sealed class ReplicaHealthTable
 
     private readonly ConcurrentDictionary<DnsEndPoint, ReplicaHealth> _addresses = [];
 
+    /// <summary>Replaces the clock in tests.</summary>
+    public TimeProvider? Time { get; init; }
+
     public ReplicaHealth Of(Uri url)
     {
         var endpoint = new DnsEndPoint(url.IdnHost, url.Port);
         if (_addresses.TryGetValue(endpoint, out var known)) return known;
         if (_addresses.Count >= MaxAddresses) _addresses.Clear();
-        return _addresses.GetOrAdd(endpoint, new ReplicaHealth(endpoint));
+        return _addresses.GetOrAdd(endpoint, new ReplicaHealth(endpoint, Time));
     }
 }
 
@@ -30,7 +33,7 @@ internal sealed class ReplicaHealthTable
 /// There are three kinds of bad health. A suspect replica has recently failed a request or stayed silent. An unreachable replica is a
 /// suspect one to which connecting has failed. A failing replica responds, but with errors.
 /// </remarks>
-internal sealed class ReplicaHealth(DnsEndPoint endpoint)
+internal sealed class ReplicaHealth(DnsEndPoint endpoint, TimeProvider? time)
 {
     /// <summary>
     /// The number of recent responses that are evaluated. One success does not clear a failure, because a replica can fail on some routes
@@ -43,6 +46,9 @@ internal sealed class ReplicaHealth(DnsEndPoint endpoint)
 
     /// <summary>How long a replica stays suspect. This equals the default TTL, for which a crashed replica remains registered.</summary>
     private static readonly TimeSpan s_suspectDuration = TimeSpan.FromSeconds(10);
+
+    /// <summary>A replica that returns no response for this long is presumed hung rather than slow.</summary>
+    private static readonly TimeSpan s_maxSlowResponse = TimeSpan.FromSeconds(10);
 
     private static readonly TimeSpan s_slowRouteMemory = TimeSpan.FromMinutes(1);
 
@@ -58,6 +64,7 @@ internal sealed class ReplicaHealth(DnsEndPoint endpoint)
 
     /// <summary>One bit for each recent response, which is set for an error.</summary>
     private volatile byte _recentErrors;
+    private long _firstFailedAt;
     private long _failedAt;
     private long _seenAt;
     private long _slowResponseAt;
@@ -91,19 +98,25 @@ internal sealed class ReplicaHealth(DnsEndPoint endpoint)
     /// </summary>
     public bool IsUnreachable => _hasNoConnection && IsSuspect;
 
-    /// <summary>Whether a caller has cancelled a request, and the replica has not responded since that request was sent.</summary>
-    public bool HasTimedOut => Volatile.Read(ref _timedOutAtResponseCount) == ResponseCount;
+    /// <summary>
+    /// Whether the replica has not responded since a request that its caller has cancelled, or for longer than a slow route would take.
+    /// </summary>
+    public bool HasTimedOut =>
+        Volatile.Read(ref _timedOutAtResponseCount) == ResponseCount
+            || (_hasFailed && Time.GetElapsedTime(Volatile.Read(ref _firstFailedAt)) >= s_maxSlowResponse);
 
     public bool HasRecentError => _recentErrors != 0;
 
     /// <summary>Whether the replica recently responded after a silence, which shows that it was slow rather than hung.</summary>
     public bool ServesSlowRoute =>
-        Volatile.Read(ref _slowResponseAt) is not 0 and var respondedAt && Scheduler.Time.GetElapsedTime(respondedAt) < s_slowRouteMemory;
+        Volatile.Read(ref _slowResponseAt) is not 0 and var respondedAt && Time.GetElapsedTime(respondedAt) < s_slowRouteMemory;
 
     /// <summary>Whether the replica has responded so recently that its host need not be probed.</summary>
-    public bool WasJustSeen => Scheduler.Time.GetElapsedTime(Volatile.Read(ref _seenAt)) < s_justSeenWindow;
+    public bool WasJustSeen => Time.GetElapsedTime(Volatile.Read(ref _seenAt)) < s_justSeenWindow;
 
-    public bool IsSuspect => _hasFailed && Scheduler.Time.GetElapsedTime(Volatile.Read(ref _failedAt)) < s_suspectDuration;
+    public bool IsSuspect => _hasFailed && Time.GetElapsedTime(Volatile.Read(ref _failedAt)) < s_suspectDuration;
+
+    private TimeProvider Time => time ?? Scheduler.Time;
 
     public static async ValueTask<Stream> OpenAsync(DnsEndPoint target, CancellationToken cancellationToken)
     {
@@ -150,8 +163,8 @@ internal sealed class ReplicaHealth(DnsEndPoint endpoint)
             Volatile.Write(ref _recoversAtResponseCount, ResponseCount + 1 + RecentResponses);
 
         // The replica was suspect although it was reachable, and has now responded, so it was probably just slow.
-        if (_hasFailed && !_hasNoConnection) Volatile.Write(ref _slowResponseAt, Scheduler.Time.GetTimestamp());
-        Volatile.Write(ref _seenAt, Scheduler.Time.GetTimestamp());
+        if (_hasFailed && !_hasNoConnection) Volatile.Write(ref _slowResponseAt, Time.GetTimestamp());
+        Volatile.Write(ref _seenAt, Time.GetTimestamp());
         Interlocked.Increment(ref _responseCount);
         _hasFailed = false;
     }
@@ -165,7 +178,9 @@ internal sealed class ReplicaHealth(DnsEndPoint endpoint)
     public void MarkSuspect(bool isUnreachable)
     {
         _hasNoConnection = isUnreachable || IsUnreachable;
-        Volatile.Write(ref _failedAt, Scheduler.Time.GetTimestamp());
+        var now = Time.GetTimestamp();
+        if (!_hasFailed) Volatile.Write(ref _firstFailedAt, now);
+        Volatile.Write(ref _failedAt, now);
         _hasFailed = true;
     }
 

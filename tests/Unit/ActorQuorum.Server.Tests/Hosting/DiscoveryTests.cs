@@ -267,12 +267,20 @@ public sealed class DiscoveryTests
     public async Task Replicas_whose_callers_have_timed_out_are_avoided_although_the_other_one_returns_errors() =>
         (await CountCallsAsync(silentReplicas: 2, _ => new(HttpStatusCode.NotFound), timesOut: true)).ShouldBe([60, 0, 0]);
 
+    [Theory]
+    [InlineData(9, 20)]
+    [InlineData(10, 60)]
+    public async Task Replicas_that_stay_silent_for_ten_seconds_are_avoided_although_the_other_one_returns_errors(int seconds, int calls) =>
+        (await CountCallsAsync(silentReplicas: 2, _ => new(HttpStatusCode.NotFound), silence: TimeSpan.FromSeconds(seconds)))
+            .First().ShouldBeInRange(calls, calls + 1);
+
     /// <summary>
     /// Makes 60 calls to three fake replicas. The first responds as given, and the next ones count as silent. With
     /// <paramref name="failsLast"/>, the last responds like the first. With <paramref name="timesOut"/>, a call to each is cancelled first.
     /// </summary>
     private static async Task<int[]> CountCallsAsync(
-        int silentReplicas, Func<int, HttpResponseMessage> respond, bool areSlow = false, bool failsLast = false, bool timesOut = false)
+        int silentReplicas, Func<int, HttpResponseMessage> respond, bool areSlow = false, bool failsLast = false, bool timesOut = false,
+        TimeSpan silence = default)
     {
         string[] urls = [.. Enumerable.Range(0, 3).Select(_ => $"http://{Loopback.FreeAddress()}")];
         await using var served = await ServedNode.StartAsync();
@@ -280,7 +288,9 @@ public sealed class DiscoveryTests
         await using var app = await Replica.StartAsync(served.Connection, builder => builder.Services.AddQuorumDiscovery());
         await WaitForAsync(app, "http://shop", urls);
         var calls = new int[3];
-        var reachability = new ReplicaHealthTable();
+        var time = new ManualTime();
+        time.Advance(TimeSpan.FromHours(1));
+        var reachability = new ReplicaHealthTable { Time = time };
         CancellationTokenSource? timeout = null;
         using var resolver = ReplicaHandler.CreateResolver(app.Get<IServiceDiscoveryHttpMessageHandlerFactory>());
         using var http = new HttpClient(new ReplicaHandler(new(resolver), reachability, app.Services)
@@ -313,13 +323,20 @@ public sealed class DiscoveryTests
             reachability.Of(new(url)).OnResponse(lateResponse);
         }
 
+        MarkSilent();
+        time.Advance(silence);
         for (var i = 0; i < 60; i++)
         {
-            foreach (var url in urls.Skip(1).Take(silentReplicas)) reachability.Of(new(url)).MarkSuspect(isUnreachable: false);
+            MarkSilent();
             (await http.GetAsync(new Uri("http://shop")).InTime()).Dispose();
         }
 
         return calls;
+
+        void MarkSilent()
+        {
+            foreach (var url in urls.Skip(1).Take(silentReplicas)) reachability.Of(new(url)).MarkSuspect(isUnreachable: false);
+        }
     }
 
     private static Task<WebApplication> StartShopAsync(string connection, QuorumRegistrationOptions options, string name = "shop") =>
