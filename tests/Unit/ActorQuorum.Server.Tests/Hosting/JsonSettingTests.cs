@@ -95,6 +95,20 @@ public sealed class JsonSettingTests
         warnings.Count.ShouldBe(count);
     }
 
+    [Theory]
+    [InlineData("{\"On\": true}", 1)]
+    [InlineData("[1, 2]", 0)]
+    public void An_array_warns_only_if_it_replaces_an_object(string before, int count)
+    {
+        var names = new SettingNames(JsonSettings.AsSections);
+        HashSet<string> warnings = [];
+        names.Read([new StoreEntry("s", before, 1, 1, 1)], prefixBytes: 0, warnings);
+
+        names.Read([new StoreEntry("s", "[3]", 1, 2, 2)], prefixBytes: 0, warnings).ShouldBe([new("s:0", "3")]);
+
+        warnings.Count.ShouldBe(count);
+    }
+
     [Fact]
     public void A_valid_value_replaces_one_of_any_type_as_in_a_new_replica()
     {
