@@ -22,6 +22,8 @@ internal sealed class RuntimeCheck : IThreadObserver
 
     public void OnEscape(EscapeKind kind) => _seen.Add(kind);
 
+    public void OnTimer(StartedTimer timer) => _seen.Add(EscapeKind.Timer);
+
     public void OnPoolWork(long id) => _hasSeenPoolWork = true;
 
     public void OnThrown(Exception error)

@@ -23,6 +23,8 @@ internal interface IThreadObserver
 {
     void OnEscape(EscapeKind kind);
 
+    void OnTimer(StartedTimer timer);
+
     void OnPoolWork(long id);
 
     void OnThrown(Exception error);
@@ -94,13 +96,15 @@ internal sealed class RuntimeEvents : EventListener
         }
 
         if (eventData is { EventName: "ThreadPoolEnqueueWork", Payload: [long queued] }) observer.OnPoolWork(queued);
+
+        // .NET raises this event when a timer is started.
+        else if (eventData is { EventName: "ThreadTransferSend", Payload: [long id, ..] })
+            observer.OnTimer(new(id, DueTimeMs: GetNumber(eventData, "intInfo1")));
         else if (Classify(eventData) is { } escape) observer.OnEscape(escape);
     }
 
     private static EscapeKind? Classify(EventWrittenEventArgs written) => written.EventName switch
     {
-        // .NET raises this event when a timer is started.
-        "ThreadTransferSend" => EscapeKind.Timer,
         "TaskWaitBegin" when GetNumber(written, "Behavior") == SynchronousWait => EscapeKind.BlockingWait,
         "TaskScheduled" when (GetNumber(written, "TaskCreationOptions") & (int)TaskCreationOptions.LongRunning) != 0 =>
             EscapeKind.NewThread,

@@ -1,8 +1,12 @@
+using System.IO.Pipelines;
 using System.Net;
+using System.Net.Http.Json;
 using ActorQuorum.TestKit.Cluster;
 using ActorQuorum.TestKit.Hosting;
 using ActorQuorum.TestKit.Searches;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Http;
+using Microsoft.Extensions.Options;
 using Polly;
 using static ActorQuorum.Api.Tests.Partitions.SearchTests;
 
@@ -25,26 +29,56 @@ public sealed class LibraryTests
     [Theory]
     [InlineData(2)]
     [InlineData(100)]
-    public void The_configured_timeout_of_a_hosts_HttpClient_expires_in_virtual_time(int seconds) => FaultSearch.Run(Alone(async program =>
+    public void The_timeout_of_a_hosts_HttpClient_expires_in_virtual_time(int seconds) => FaultSearch.Run(Alone(async program =>
     {
-        var http = await StartClientAsync(
-            program, new(program.Time) { Latency = TimeSpan.FromHours(1) },
-            client => client.ConfigureHttpClient(http => http.Timeout = TimeSpan.FromSeconds(seconds)));
+        var http = await StartClientAsync(program, new(program.Time) { Latency = TimeSpan.FromHours(1) }, _ => { });
+        http.Timeout.ShouldBe(TimeSpan.FromSeconds(100));
+        if (seconds != 100) http.Timeout = TimeSpan.FromSeconds(seconds);
         var start = program.Time.GetTimestamp();
         var request = http.GetAsync(s_address);
         (await Assert.ThrowsAsync<TaskCanceledException>(() => request)).InnerException.ShouldBeOfType<TimeoutException>();
         program.Time.GetElapsedTime(start).TotalSeconds.ShouldBe(seconds, tolerance: 0.1);
     }), Quick);
 
+    [Fact]
+    public void A_hosts_HttpClient_reads_JSON() => FaultSearch.Run(Alone(async program =>
+    {
+        var http = await StartClientAsync(program, new(program.Time) { Latency = TimeSpan.FromSeconds(1) }, _ => { });
+        (await http.GetFromJsonAsync<int>(s_address)).ShouldBe(7);
+    }), Quick);
+
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public void A_hosts_HttpClient_without_a_configured_timeout_waits(bool isSwitchedOffLater) => FaultSearch.Run(Alone(async program =>
+    public void The_timeout_also_covers_the_body_of_a_response(bool isJson) => FaultSearch.Run(Alone(async program =>
     {
-        var http = await StartClientAsync(program, new(program.Time) { Latency = TimeSpan.FromSeconds(120) }, _ => { });
-        if (isSwitchedOffLater) http.Timeout = Timeout.InfiniteTimeSpan;
-        (await http.GetAsync(s_address)).StatusCode.ShouldBe(HttpStatusCode.OK);
+        var http = await StartClientAsync(program, new(program.Time) { NeverSendsBody = true }, _ => { });
+        var start = program.Time.GetTimestamp();
+        Task request = isJson ? http.GetFromJsonAsync<int>(s_address) : http.GetStringAsync(s_address);
+        (await Assert.ThrowsAsync<TaskCanceledException>(() => request)).InnerException.ShouldBeOfType<TimeoutException>();
+        program.Time.GetElapsedTime(start).TotalSeconds.ShouldBe(100, tolerance: 0.1);
     }), Quick);
+
+    /// <summary>Grpc.Net.ClientFactory rejects such actions, or warns of them.</summary>
+    [Fact]
+    public void A_host_adds_no_action_to_an_HttpClient() => FaultSearch.Run(Alone(async program =>
+    {
+        await StartClientAsync(program, new(program.Time), _ => { });
+        program.Services.GetRequiredService<IOptionsMonitor<HttpClientFactoryOptions>>().Get("rates").HttpClientActions.ShouldBeEmpty();
+    }), Quick);
+
+    [Fact]
+    public void Many_requests_do_not_hide_a_real_timer_in_a_scripted_test()
+    {
+        var cluster = new SimulatedCluster(nodes: 1, seed: 1);
+        cluster.Run(async program =>
+        {
+            var http = await StartClientAsync(program, new(program.Time), _ => { });
+            for (var i = 0; i < 250; i++) await http.GetStringAsync(s_address);
+            new CancellationTokenSource(TimeSpan.FromDays(1)).Dispose();
+        });
+        cluster.Warnings.ShouldHaveSingleItem().ShouldContain("starts a real timer");
+    }
 
     [Fact]
     public void A_configured_timeout_that_is_switched_off_later_applies_only_to_other_clients() => FaultSearch.Run(Alone(async program =>
@@ -59,11 +93,13 @@ public sealed class LibraryTests
         await Assert.ThrowsAsync<TaskCanceledException>(() => other.GetAsync(s_address));
     }), Quick);
 
-    [Fact]
-    public void Any_other_HttpClient_is_told_to_change_its_timeout() => Fail(Alone(async program =>
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void Any_other_HttpClient_is_told_to_change_its_timeout(bool isJson) => Fail(Alone(async program =>
     {
         using var http = new HttpClient(new FakeServer(program.Time));
-        await http.GetAsync(s_address);
+        await (isJson ? http.GetFromJsonAsync<int>(s_address) : (Task)http.GetAsync(s_address));
     })).Message.Split('\n')[0].ShouldMatch(@"LibraryTests.cs:line \d+ with HttpClient.Timeout.*Timeout.InfiniteTimeSpan");
 
     [Fact]
@@ -107,12 +143,17 @@ public sealed class LibraryTests
 
         public TimeSpan Latency { get; init; }
 
+        public bool NeverSendsBody { get; init; }
+
         public int Requests { get; private set; }
 
         protected override async Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
         {
             await Task.Delay(Latency, time, cancellationToken);
-            return new(Requests++ < Failures ? HttpStatusCode.ServiceUnavailable : HttpStatusCode.OK);
+            return new(Requests++ < Failures ? HttpStatusCode.ServiceUnavailable : HttpStatusCode.OK)
+            {
+                Content = NeverSendsBody ? new StreamContent(new Pipe().Reader.AsStream()) : new StringContent("7"),
+            };
         }
     }
 }

@@ -30,7 +30,9 @@ internal static class EscapeGuard
         IsStartOfStream(site) || site.GoesThrough("Microsoft.Extensions.Http.DefaultHttpClientFactory")
         || s_watchdogs.Any(library => site.Caller.StartsWith(library, StringComparison.Ordinal));
 
-    public static bool IsHttpClient(UserSite site) => site.Caller.StartsWith("System.Net.Http.HttpClient", StringComparison.Ordinal);
+    /// <summary>Whether a timer enforces <see cref="HttpClient.Timeout"/>. Methods like <c>GetFromJsonAsync</c> add their own.</summary>
+    public static bool IsHttpClient(UserSite site) => site.Caller.StartsWith("System.Net.Http.HttpClient", StringComparison.Ordinal)
+        || site.Caller.StartsWith("System.Net.Http.Json.HttpClientJsonExtensions", StringComparison.Ordinal);
 
     public static string Explain(EscapeKind kind, UserSite site) => kind switch
     {

@@ -24,17 +24,17 @@ internal sealed class UserThreads(UserProcess owner) : IThreadObserver
     private const int MaxTasksInStep = 1_000_000;
 
     /// <summary>
-    /// Capturing a stack trace is slow, so a run in which escapes are only warnings stops inspecting them after this many.
+    /// Finding an escape's source line is slow, so a run in which escapes are only warnings stops inspecting them after this many.
     /// </summary>
     private const int MaxInspections = 200;
 
     private static readonly TimeSpan s_maxBlock = TimeSpan.FromMinutes(10);
 
     private readonly PoolCapture _pool = new();
-    private int _inspections;
 
-    /// <summary>Where an HttpClient has started its timer. It is reported after the step, unless a host has stopped it.</summary>
-    private UserSite? _httpTimer;
+    /// <summary>The timers that HttpClients have started in this step. Those that no host has made virtual are reported after it.</summary>
+    private readonly List<(StartedTimer Timer, UserSite Site)> _httpTimers = [];
+    private int _inspections;
 
     /// <summary>
     /// Whether the process has crashed. It is boxed, so that recorded exceptions can refer to it without referring to the process.
@@ -89,6 +89,15 @@ internal sealed class UserThreads(UserProcess owner) : IThreadObserver
         else Host.Exceptions.Add(new(error, owner.Name, Simulation.Now, HasCrashed));
     }
 
+    public void OnTimer(StartedTimer timer)
+    {
+        if (!Host.Thread.IsInProgram) return;
+        var site = UserSite.Here(withLines: false);
+        if (EscapeGuard.IsWatchdog(site)) return;
+        if (EscapeGuard.IsHttpClient(site)) _httpTimers.Add((timer, UserSite.Here()));
+        else OnEscape(EscapeKind.Timer);
+    }
+
     public void OnEscape(EscapeKind kind)
     {
         var isWait = kind == EscapeKind.BlockingWait;
@@ -96,15 +105,7 @@ internal sealed class UserThreads(UserProcess owner) : IThreadObserver
         // Ignore code that is not part of a program. Blocking waits are always inspected, and so is every escape in a fault search (a
         // randomized test, which sets IsStrict). Other escapes count towards the limit.
         if (!Host.Thread.IsInProgram || (!isWait && !Host.IsStrict && ++_inspections > MaxInspections)) return;
-        if (kind == EscapeKind.Timer && EscapeGuard.IsWatchdog(UserSite.Here(withLines: false))) return;
         var site = UserSite.Here();
-
-        if (kind == EscapeKind.Timer && EscapeGuard.IsHttpClient(site))
-        {
-            ReportHttpTimer();
-            _httpTimer = site;
-            return;
-        }
 
         // Akka.Streams blocks until its own actor replies, so run the ready actors instead of reporting the wait.
         if (isWait && EscapeGuard.IsStartOfStream(site))
@@ -122,13 +123,17 @@ internal sealed class UserThreads(UserProcess owner) : IThreadObserver
         if (isWait && Host.IsStrict) Host.Blocked.Interrupt();
     }
 
-    /// <summary>Called when a simulated host has stopped the real timer that an HttpClient has just started.</summary>
-    public void OnHttpTimerStopped() => _httpTimer = null;
-
-    private void ReportHttpTimer()
+    /// <summary>Moves the timeouts of the HTTP request that is being sent to the virtual clock.</summary>
+    public void MoveHttpTimersTo(TimeProvider time)
     {
-        if (_httpTimer is { } site) Host.ReportSuspicious($"{owner.Name} {EscapeGuard.Explain(EscapeKind.Timer, site)}");
-        _httpTimer = null;
+        foreach (var (timer, _) in _httpTimers) RealTimers.MoveTo(time, timer);
+        _httpTimers.Clear();
+    }
+
+    private void ReportHttpTimers()
+    {
+        if (_httpTimers is [var (_, site), ..]) Host.ReportSuspicious($"{owner.Name} {EscapeGuard.Explain(EscapeKind.Timer, site)}");
+        _httpTimers.Clear();
     }
 
     private void Run(Action work)
@@ -233,7 +238,7 @@ internal sealed class UserThreads(UserProcess owner) : IThreadObserver
         public void Dispose()
         {
             RuntimeEvents.Observer = null;
-            _threads.ReportHttpTimer();
+            _threads.ReportHttpTimers();
             _threads.Host.Blocked.EndStep();
             InternalCurrentActorCellKeeper.Current = _actor;
             SeededRandoms.Detach(_randoms);
