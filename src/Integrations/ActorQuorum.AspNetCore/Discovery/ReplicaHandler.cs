@@ -74,14 +74,14 @@ internal sealed class ReplicaHandler(Lazy<HttpMessageInvoker> resolver, ReplicaH
         if (!target.IsSuspect && !target.IsFailing) return false;
         var peers = others.ToList();
         if (target.IsUnreachable) return peers.Exists(peer => !peer.IsUnreachable);
-        var responding = peers.Append(target).Count(replica => !replica.IsSuspect);
+        var responding = peers.Append(target).Where(replica => !replica.IsSuspect).ToList();
         if (IsHung(target) || (target.IsSuspect && peers.Exists(CanTakeOver))) return true;
         return target.IsFailing && peers.Exists(peer => !peer.IsFailing && !peer.IsUnreachable && !IsHung(peer))
             && !target.TryTakeTurn(peers);
 
-        // A slow route would silence most replicas, and their responses would still arrive. Any response is better than a hung replica.
-        bool IsHung(ReplicaHealth replica) =>
-            replica.IsSuspect && (2 * responding > peers.Count + 1 || (replica.HasTimedOut && responding > 0));
+        // A slow route would silence most replicas, and their responses would still arrive. A server error is no better than silence.
+        bool IsHung(ReplicaHealth replica) => replica.IsSuspect && (2 * responding.Count > peers.Count + 1 || replica.HasTimedOut)
+            && responding.Exists(other => !other.IsLastResponseServerError);
 
         // If the target is silent only because one route is slow, do not prefer a peer with recent errors. That peer may seem faster only
         // because it fails immediately on the same route.

@@ -107,6 +107,9 @@ internal sealed class ReplicaHealth(DnsEndPoint endpoint, TimeProvider? time)
 
     public bool HasRecentError => _recentErrors != 0;
 
+    /// <summary>Whether the last response had the status 5xx or 429.</summary>
+    public bool IsLastResponseServerError { get; private set; }
+
     /// <summary>Whether the replica recently responded after a silence, which shows that it was slow rather than hung.</summary>
     public bool ServesSlowRoute =>
         Volatile.Read(ref _slowResponseAt) is not 0 and var respondedAt && Time.GetElapsedTime(respondedAt) < s_slowRouteMemory;
@@ -159,8 +162,9 @@ internal sealed class ReplicaHealth(DnsEndPoint endpoint, TimeProvider? time)
         var isError = response.StatusCode >= HttpStatusCode.BadRequest
             || (response.Headers.NonValidated.TryGetValues("grpc-status", out var status) && status.ToString() != "0");
         lock (_gate) _recentErrors = unchecked((byte)((_recentErrors << 1) | (isError ? 1 : 0)));
-        if (response.StatusCode is >= HttpStatusCode.InternalServerError or HttpStatusCode.TooManyRequests)
-            Volatile.Write(ref _recoversAtResponseCount, ResponseCount + 1 + RecentResponses);
+        var isServerError = response.StatusCode is >= HttpStatusCode.InternalServerError or HttpStatusCode.TooManyRequests;
+        if (isServerError) Volatile.Write(ref _recoversAtResponseCount, ResponseCount + 1 + RecentResponses);
+        IsLastResponseServerError = isServerError;
 
         // The replica was suspect although it was reachable, and has now responded, so it was probably just slow.
         if (_hasFailed && !_hasNoConnection) Volatile.Write(ref _slowResponseAt, Time.GetTimestamp());

@@ -264,6 +264,19 @@ public sealed class DiscoveryTests
             .ShouldBe([30, 0, 30]);
 
     [Fact]
+    public async Task A_silent_replica_keeps_its_share_if_all_others_return_only_server_errors() =>
+        (await CountCallsAsync(silentReplicas: 1, _ => new(HttpStatusCode.InternalServerError), failsLast: true))[1]
+            .ShouldBeInRange(19, 21);
+
+    [Theory]
+    [InlineData(true, 0)]
+    [InlineData(false, 10)]
+    public async Task A_timeout_does_not_send_all_calls_to_a_replica_that_returns_only_server_errors(bool timesOut, int seconds) =>
+        (await CountCallsAsync(
+            silentReplicas: 2, _ => new(HttpStatusCode.ServiceUnavailable), timesOut: timesOut, silence: TimeSpan.FromSeconds(seconds)))
+            .First().ShouldBeInRange(20, 21);
+
+    [Fact]
     public async Task Replicas_whose_callers_have_timed_out_are_avoided_although_the_other_one_returns_errors() =>
         (await CountCallsAsync(silentReplicas: 2, _ => new(HttpStatusCode.NotFound), timesOut: true)).ShouldBe([60, 0, 0]);
 
@@ -276,7 +289,8 @@ public sealed class DiscoveryTests
 
     /// <summary>
     /// Makes 60 calls to three fake replicas. The first responds as given, and the next ones count as silent. With
-    /// <paramref name="failsLast"/>, the last responds like the first. With <paramref name="timesOut"/>, a call to each is cancelled first.
+    /// <paramref name="failsLast"/>, the last responds as the first does two calls later. With <paramref name="timesOut"/>, a call to each
+    /// is cancelled first.
     /// </summary>
     private static async Task<int[]> CountCallsAsync(
         int silentReplicas, Func<int, HttpResponseMessage> respond, bool areSlow = false, bool failsLast = false, bool timesOut = false,
@@ -306,7 +320,7 @@ public sealed class DiscoveryTests
                 }
 
                 calls[index]++;
-                return index == 0 || (index == 2 && failsLast) ? respond(calls[index]) : new();
+                return index == 0 || (index == 2 && failsLast) ? respond(calls[index] + index) : new();
             }),
         });
         foreach (var _ in timesOut ? urls : [])
