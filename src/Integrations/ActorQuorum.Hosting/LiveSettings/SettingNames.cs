@@ -105,8 +105,8 @@ internal sealed class SettingNames(JsonSettings json)
             if (isPlainValue && (previous is null ? MalformedJson.IsUnquotedObject(text) : !bool.TryParse(text, out _)))
                 warnings.Add($"'{entry.Key}' is read as plain text, because {problem}");
             if (isPlainValue) problem = null;
-            if (problem is null && isArray && previous is { IsArray: false })
-                warnings.Add($"'{entry.Key}' has lost its named settings, because an array has replaced its object");
+            if (problem is null && values is not null && previous is not null && isArray != previous.IsArray)
+                warnings.Add($"'{entry.Key}' has changed to {(isArray ? "an array" : "an object")}, so its settings have other names now");
             if (problem is not null && previous is not null)
             {
                 warnings.Add($"'{entry.Key}' keeps its previous values, because {problem}. Correct it, or delete it");

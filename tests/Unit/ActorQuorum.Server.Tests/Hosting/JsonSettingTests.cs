@@ -96,15 +96,17 @@ public sealed class JsonSettingTests
     }
 
     [Theory]
-    [InlineData("{\"On\": true}", 1)]
-    [InlineData("[1, 2]", 0)]
-    public void An_array_warns_only_if_it_replaces_an_object(string before, int count)
+    [InlineData("{\"On\": true}", "[3]", 1)]
+    [InlineData("[1, 2]", "{\"0\": 3}", 1)]
+    [InlineData("[1, 2]", "[3]", 0)]
+    [InlineData("{\"On\": true}", "{\"0\": 3}", 0)]
+    public void A_document_warns_only_if_it_changes_between_object_and_array(string before, string after, int count)
     {
         var names = new SettingNames(JsonSettings.AsSections);
         HashSet<string> warnings = [];
         names.Read([new StoreEntry("s", before, 1, 1, 1)], prefixBytes: 0, warnings);
 
-        names.Read([new StoreEntry("s", "[3]", 1, 2, 2)], prefixBytes: 0, warnings).ShouldBe([new("s:0", "3")]);
+        names.Read([new StoreEntry("s", after, 1, 2, 2)], prefixBytes: 0, warnings).ShouldBe([new("s:0", "3")]);
 
         warnings.Count.ShouldBe(count);
     }
