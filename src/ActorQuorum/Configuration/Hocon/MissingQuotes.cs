@@ -17,7 +17,10 @@ internal static partial class MissingQuotes
     {
         if (Value().Match(text[..Math.Min(text.Length, MaxLength)].ToString()) is not { Success: true } match) return null;
         var value = key is not null && Secrets.IsSecret(key.Elements[^1]) ? "…" : match.Value.Replace('\\', '/');
-        return $"a value that contains ':' needs quotes: write {(key is null ? "" : $"{key} = ")}\"{value}\".";
+
+        // A substitution such as ${name} must stay outside the quotes.
+        var quoted = value.EndsWith('$') && text[match.Length..].StartsWith('{') ? $"\"{value[..^1]}\"${{…}}" : $"\"{value}\"";
+        return $"a value that contains ':' needs quotes: write {(key is null ? "" : $"{key} = ")}{quoted}.";
     }
 
     /// <summary>

@@ -22,6 +22,7 @@ public sealed class HoconSyntaxTests
     [InlineData("a..b = 1", 1, "empty element")]
     [InlineData("a. = 1", 1, "empty element")]
     [InlineData("a = 127.0.0.1:7101", 1, "needs quotes")]
+    [InlineData("a = akka.tcp://${name}", 1, "write a = \"akka.tcp://\"${…}.")]
     [InlineData("a = x@y", 1, "'@' is not allowed here")]
     [InlineData("a = \"x\ny\"", 1, "not closed before the end of the line")]
     [InlineData("\na = \"\"\"x\n\n", 2, "is not closed")]
