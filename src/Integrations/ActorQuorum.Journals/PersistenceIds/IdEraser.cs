@@ -113,20 +113,45 @@ internal sealed class IdEraser(JournalRouter router, string persistenceId)
         var chain = view.GetChain(_id);
         foreach (var part in chain) await ConfirmAsync(view, part, cancellationToken).AnyContext();
         await new RecordMover(router).SettleSliceAsync(_id, cancellationToken).AnyContext();
-        var isRepair = RequireExportedAsync is not null;
-        foreach (var part in chain) await _projections.WaitAsync(part, isRepair, cancellationToken).AnyContext();
-        if (RequireExportedAsync is { } requireExported) await requireExported().AnyContext();
+        foreach (var part in chain) await _projections.WaitAsync(part, cancellationToken).AnyContext();
+        if (RequireExportedAsync is { } compare) await MarkIfExportedAsync(chain[0], compare, cancellationToken).AnyContext();
         HashSet<JournalPart> marked = [];
         foreach (var part in chain)
         {
             var step = new BeginErasureStep(_id, RequiresOwnership: part == chain[0]);
             if (await part.TryChangeAsync(step, cancellationToken).AnyContext() is null) continue;
             marked.Add(part);
-            await _projections.RecordErasedIdAsync(part, cancellationToken).AnyContext();
+            await _projections.RecordErasedIdAsync(part, isRepair: RequireExportedAsync is not null, cancellationToken).AnyContext();
         }
 
         foreach (var part in chain) await _projections.RecordOvertakenAsync(part, cancellationToken).AnyContext();
         return marked;
+    }
+
+    /// <summary>
+    /// Compares the ID with its export, and marks the owner's record by compare-and-swap. <see cref="BeginErasureStep"/> has no condition,
+    /// so it alone would also erase an event that the actor stores after the comparison.
+    /// </summary>
+    private async Task MarkIfExportedAsync(JournalPart owner, Func<Task> compareAsync, CancellationToken cancellationToken)
+    {
+        var (head, _) = await new StoreReader(owner.NonUrgent).GetAsync(_keys.Head(_id), cancellationToken).AnyContext();
+        await compareAsync().AnyContext();
+        if (head is null) return;
+        var mark = new TxnRequest
+        {
+            Compare = { Txn.ModifiedAt(head.Key, head.ModRevision) },
+            Success = { Txn.Put(head.Key, Txn.Wrap((IdRecord.None with { IsErasing = true }).Encode())) },
+        };
+        try
+        {
+            if (!(await owner.NonUrgent.CommitAsync(mark, cancellationToken).AnyContext()).Response.Succeeded)
+                throw CreateConcurrentChangeError("stored more events");
+        }
+        catch (QuorumException e) when (e.Error == QuorumError.NoSpace)
+        {
+            // A full journal must not prevent an erasure, and it rejects the actor's events too.
+            await compareAsync().AnyContext();
+        }
     }
 
     /// <summary>Erases the oldest cluster first, so that the owner's marked record blocks the ID until the last step.</summary>

@@ -47,7 +47,7 @@ internal sealed class ErasureBarrier(JournalRouter router, string persistenceId)
     /// <summary>The names of the projections that had not handled all events when they were erased.</summary>
     public SortedSet<string> Overtaken { get; } = new(StringComparer.Ordinal);
 
-    public async Task WaitAsync(JournalPart part, bool isRepair, CancellationToken stop)
+    public async Task WaitAsync(JournalPart part, CancellationToken stop)
     {
         // Skip the projections that select none of the ID's events (Last is zero), and the one whose handler has called this erasure.
         var projections = await FindLastOffsetsAsync(part, stop).AnyContext();
@@ -68,20 +68,25 @@ internal sealed class ErasureBarrier(JournalRouter router, string persistenceId)
             }
         }
 
-        // A repair can bring the events back in any form. Without an origin, every matching import stops the projection.
-        foreach (var (stored, _) in isRepair ? projections : [])
-            await ProjectionRegistration.ChangeAsync(part, stored.Name, current => current with { Origin = default }, stop).AnyContext();
-        if (projections.Count > 0 && !isRepair)
+        if (projections.Count > 0)
             (_records[part.Name], _) = await new StoreReader(part.NonUrgent).GetAsync(part.Keys.Head(_id), stop).AnyContext();
     }
 
     /// <summary>
     /// Records an erasure that has just begun, so that importing its events again stops the projections that have seen them.
     /// </summary>
-    public async Task RecordErasedIdAsync(JournalPart part, CancellationToken stop)
+    public async Task RecordErasedIdAsync(JournalPart part, bool isRepair, CancellationToken stop)
     {
         if (!_records.Remove(part.Name, out var record) || record is null) return;
-        await ErasedIdFilter.AddAsync(part, _id, record, stop).AnyContext();
+        if (!isRepair)
+        {
+            await ErasedIdFilter.AddAsync(part, _id, record, stop).AnyContext();
+            return;
+        }
+
+        // A repair can bring the events back in any form. Without an origin, every matching import stops the projection.
+        foreach (var stored in await ProjectionRegistration.ListAsync(part, stop).AnyContext())
+            await ProjectionRegistration.ChangeAsync(part, stored.Name, current => current with { Origin = default }, stop).AnyContext();
     }
 
     /// <summary>

@@ -67,9 +67,6 @@ internal sealed class ProjectionFolder
     private const int MaxProblemLength = 2000;
     private const string QueryMarker = " query=";
 
-    /// <summary>A cluster that starts from copied data directories skips more revisions than this. Ordinary writes add far fewer.</summary>
-    private const long MinSkippedRevisions = 500_000_000;
-
     private const string NewAfterRestoreWarning =
         "It is new to a journal that was once restored. If it ran before that restore, rebuild its read model, which may contain lost "
         + "events.";
@@ -122,7 +119,8 @@ internal sealed class ProjectionFolder
     /// revisions, but does not count, because it changes the Raft cluster ID.
     /// </summary>
     public bool HasStartedFromCopies => Source?.RaftId == RaftId
-        && _revision - GetEntries(OffsetPrefix).Select(entry => entry.ModRevision).DefaultIfEmpty(_revision).Max() > MinSkippedRevisions;
+        && _revision - GetEntries(OffsetPrefix).Select(entry => entry.ModRevision).DefaultIfEmpty(_revision).Max()
+            > ProjectionRegistration.MinSkippedRevisions;
 
     private string ClaimPrefix => $"{Path}running/";
 

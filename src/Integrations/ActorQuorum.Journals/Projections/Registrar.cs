@@ -26,6 +26,9 @@ internal sealed class Registrar(ProjectionPlan plan, int cluster)
     private long _readAt;
     private long? _rejectedAt;
 
+    /// <summary>The cluster's revision at this process's first read.</summary>
+    private long? _firstRevision;
+
     public ProjectionRegistration? Latest { get; private set; }
 
     public ProjectionProblem? Problem { get; private set; }
@@ -72,6 +75,7 @@ internal sealed class Registrar(ProjectionPlan plan, int cluster)
         await plan.Journal.VerifyAsync(part, stop).AnyContext();
         var stored = await ProjectionRegistration.ReadAsync(part, plan.Name, stop).AnyContext();
         Volatile.Write(ref _readAt, startedAt);
+        _firstRevision ??= stored.ReadAt;
         return Latest = stored;
     }
 
@@ -109,7 +113,12 @@ internal sealed class Registrar(ProjectionPlan plan, int cluster)
         // with its events. It then contains no lost event that an import could deliver again, so move its origin to the new cluster ID.
         if (plan.ContinuesAfterRestore && folder.RaftId == stored.RaftId && stored.Origin.RaftId != 0)
             next = next with { Origin = (stored.RaftId, stored.Origin.Erasures) };
-        await stored.TryReplaceAsync(next, stop).AnyContext();
+
+        // Only a process that was running before the cluster started from copies can tell a plain move from a rollback.
+        var mayBeRolledBack = stored.HasStartedFromCopies && stored.ReadAt - _firstRevision < ProjectionRegistration.MinSkippedRevisions;
+        if (mayBeRolledBack) next = next with { Origin = default };
+        if (await stored.TryReplaceAsync(next, stop).AnyContext() && mayBeRolledBack)
+            plan.Failed?.Invoke(new(RollbackGuard.StartedFromCopiesWarning));
         if (!stored.Exists || stored.Counters.KeptBytes > 0)
             await RetainedEvents.ReleaseAsync(await ReadAsync(stop).AnyContext(), stop).AnyContext();
     }

@@ -25,7 +25,7 @@ namespace ActorQuorum.Journals.Projections;
 /// </remarks>
 internal sealed class RollbackGuard(ProjectionPlan plan)
 {
-    private const string StartedFromCopiesWarning =
+    public const string StartedFromCopiesWarning =
         "Its cluster has started from copied data directories since the offsets were last stored. If those files came from a backup, "
         + "rebuild the read model, because it may contain lost events. After a plain move, nothing is wrong.";
 
@@ -54,6 +54,7 @@ internal sealed class RollbackGuard(ProjectionPlan plan)
     /// </summary>
     public static async Task<bool> MayBeUnnoticedAsync(JournalRouter router, ProjectionRegistration stored, CancellationToken stop)
     {
+        if (stored is { HasStartedFromCopies: true, AwaitsRebuild: false }) return true;
         var store = router.Connections.Get(router.Current!.Parts[0].Cluster).Store;
         try
         {

@@ -78,6 +78,9 @@ internal readonly record struct ErasedInFlightEvent(long Code)
 /// </param>
 internal sealed record ProjectionRegistration(JournalPart Part, string Name, ProjectionSlot Slot)
 {
+    /// <summary>A cluster that starts from copied data directories skips more revisions than this. Ordinary writes add far fewer.</summary>
+    public const long MinSkippedRevisions = 500_000_000;
+
     private const int MaxAttempts = 100;
 
     public Halt Halt { get; init; }
@@ -155,6 +158,9 @@ internal sealed record ProjectionRegistration(JournalPart Part, string Name, Pro
     /// <summary>The ID of the Raft cluster that this registration was read from.</summary>
     public long RaftId { get; private init; }
 
+    /// <summary>The cluster's revision when this registration was read.</summary>
+    public long ReadAt { get; private init; }
+
     public SlotKeys Keys => new(Part.Keys, KeyName.Of(Name));
 
     public bool Exists => ModifiedAt != 0;
@@ -186,6 +192,13 @@ internal sealed record ProjectionRegistration(JournalPart Part, string Name, Pro
     /// </summary>
     public bool MayContainLostEvents => Origin != (RaftId, Counters.Erasures);
 
+    /// <summary>
+    /// Whether this cluster has started from copied data directories since the registration was stored, and the offsets cannot show that
+    /// because they are in another cluster.
+    /// </summary>
+    public bool HasStartedFromCopies =>
+        Origin.RaftId == RaftId && OffsetsIn != 0 && OffsetsIn != RaftId && ReadAt - ModifiedAt > MinSkippedRevisions;
+
     public static Task<ProjectionRegistration> ReadAsync(JournalPart part, string name, CancellationToken cancellationToken) =>
         ReadAsync(part, new(part.Unqueued), name, cancellationToken);
 
@@ -196,12 +209,15 @@ internal sealed record ProjectionRegistration(JournalPart Part, string Name, Pro
 
         // The registration is stored in the slot key, and the key of the counters has that key as its prefix.
         var slotAndCounters = StoreReader.Request(PersistenceKeys.WithPrefix(keys.Slot), limit: 2);
-        var (found, _) = await reader.RangeAsync(slotAndCounters, cancellationToken).AnyContext();
+        var (found, revision) = await reader.RangeAsync(slotAndCounters, cancellationToken).AnyContext();
         var counters = found.Kvs.FirstOrDefault(entry => entry.Key == keys.Counters) ?? new();
         var registration = found.Kvs.FirstOrDefault(entry => entry.Key == keys.Slot) is { } stored
             ? Decode(part, name, stored)
             : new(part, name, new(Tag: null, MaxKeptBytes: 0, ProjectionSlot.At(0)));
-        return registration with { Counters = SlotCounters.Decode(counters.Key.Span, counters.Value.Span), RaftId = part.GetRaftId(found) };
+        return registration with
+        {
+            Counters = SlotCounters.Decode(counters.Key.Span, counters.Value.Span), RaftId = part.GetRaftId(found), ReadAt = revision,
+        };
     }
 
     public static async Task<List<string>> ListNamesAsync(JournalPart part, CancellationToken cancellationToken)
@@ -278,12 +294,12 @@ internal sealed record ProjectionRegistration(JournalPart Part, string Name, Pro
 
     /// <summary>
     /// Stores <paramref name="next"/> with compare-and-swap, unless it is unchanged. Returns false if the registration was modified since
-    /// it was read.
+    /// it was read. After a start from copies it is stored in any case, which ends <see cref="HasStartedFromCopies"/>.
     /// </summary>
     public async Task<bool> TryReplaceAsync(ProjectionRegistration next, CancellationToken cancellationToken)
     {
         var value = next.Encode();
-        if (value.AsSpan().SequenceEqual(Encode())) return true;
+        if (value.AsSpan().SequenceEqual(Encode()) && !HasStartedFromCopies) return true;
 
         // A null result means that the cluster runs a release that lacks this command.
         return await Part.TryChangeAsync(new UpdateSlotStep(Keys.Name, ModifiedAt, value), cancellationToken).AnyContext() switch

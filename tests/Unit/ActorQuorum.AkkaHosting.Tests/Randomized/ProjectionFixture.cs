@@ -1,3 +1,5 @@
+using ActorQuorum.Commands;
+using ActorQuorum.Etcd;
 using ActorQuorum.Journals;
 using ActorQuorum.Journals.PersistenceIds;
 using ActorQuorum.Journals.Projections;
@@ -11,6 +13,7 @@ using ActorQuorum.Stores;
 using ActorQuorum.TestKit.Cluster;
 using ActorQuorum.TestKit.Hosting;
 using Akka.Hosting;
+using Google.Protobuf;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 
@@ -127,5 +130,24 @@ public abstract class ProjectionFixture
         var report = Host.Run(program => Application.CheckAsync(program.Services, isProjection: true));
         report.Status.ShouldBe(status, report.Description);
         report.Description!.ShouldMatch(pattern);
+    }
+
+    /// <summary>Responds to reads with the ID of another cluster.</summary>
+    private protected sealed class OtherCluster(IStoreGateway inner) : IStoreGateway
+    {
+        public Task<CommandResult> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken) =>
+            inner.ProposeAsync(command, cancellationToken);
+
+        public async Task<CommandResult> QueryAsync(
+            ReadOnlyMemory<byte> query, Consistency consistency, CancellationToken cancellationToken)
+        {
+            var result = await inner.QueryAsync(query, consistency, cancellationToken);
+            if (!Command.TryDecode(query, out var kind, out _) || kind != CommandKind.Range) return result;
+            byte[] merged = [.. result.Payload.Span, .. new RangeResponse { Header = new() { ClusterId = 7 } }.ToByteArray()];
+            return result with { Payload = merged };
+        }
+
+        public IAsyncEnumerable<StoreChanges> WatchAsync(KeyInterval keys, long fromRevision, CancellationToken cancellationToken) =>
+            inner.WatchAsync(keys, fromRevision, cancellationToken);
     }
 }

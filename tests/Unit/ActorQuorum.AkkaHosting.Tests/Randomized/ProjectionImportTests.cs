@@ -3,6 +3,7 @@ using ActorQuorum.Journals.Exports;
 using ActorQuorum.Journals.PersistenceIds;
 using ActorQuorum.Journals.Projections;
 using ActorQuorum.Journals.ScaleOut;
+using ActorQuorum.Stores;
 using ActorQuorum.StateMachine.Journal;
 using ActorQuorum.TestKit.Cluster.Calls;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
@@ -157,6 +158,63 @@ public sealed class ProjectionImportTests : ProjectionFixture
         IsStoppedByImport(writer, ticks).ShouldBe(stops);
     });
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_repair_that_erases_nothing_does_not_make_imports_stop_a_projection(bool isCancelled) => Run(() =>
+    {
+        Write(Record("a", 1, count: 1));
+        Start(AppendAsync);
+        if (isCancelled)
+        {
+            Cluster.Run(program => Should.ThrowAsync<InvalidDataException>(
+                new IdEraser(Route(program), "a") { RequireExportedAsync = () => throw new InvalidDataException() }
+                    .EraseAsync(waitsForFiles: false, default)));
+        }
+        else
+        {
+            Erase("mistyped", isRepair: true);
+        }
+
+        IsStoppedByImport("other", ticks: 1).ShouldBeFalse();
+    });
+
+    [Theory]
+    [InlineData(true, true)]
+    [InlineData(true, false)]
+    [InlineData(false, true)]
+    [InlineData(false, false)]
+    public void An_import_notices_a_start_from_copied_files_if_the_offsets_are_in_another_cluster(bool areCopies, bool startsFirst) =>
+        Run(() =>
+        {
+            Write(Record("a", 1, count: 1));
+            StartWithOtherStore();
+            RestartWithoutHost(areCopies);
+
+            // The other cluster has not skipped revisions, so its offsets look recent.
+            Cluster.Run(async program =>
+            {
+                var offsets = await program.Store.RangeAsync(StoreRange.StartingWith($"akka-projections/{Name}/offsets/"));
+                foreach (var offset in offsets.Entries) await program.Store.PutAsync(offset.Key, offset.Value);
+            });
+            if (startsFirst) StartWithOtherStore();
+
+            IsStoppedByImport("other", ticks: 1).ShouldBe(areCopies);
+        });
+
+    [Fact]
+    public void An_import_passes_after_a_move_during_which_a_replica_with_offsets_in_another_cluster_kept_running() => Run(() =>
+    {
+        Write(Record("a", 1, count: 1));
+        StartWithOtherStore();
+        Cluster.Crash(Cluster.Nodes[0]);
+        Cluster.Nodes[0].HasCopiedFiles = true;
+        Cluster.Restart(Cluster.Nodes[0]);
+        Cluster.RunFor(TimeSpan.FromSeconds(10));
+
+        IsStoppedByImport("other", ticks: 1).ShouldBeFalse();
+    });
+
     [Fact]
     public void An_import_that_shares_only_a_rounded_timestamp_with_erased_events_passes() => Run(() =>
     {
@@ -244,6 +302,9 @@ public sealed class ProjectionImportTests : ProjectionFixture
         Cluster.Run(program => new JournalImport(Route(program), new(Route(program), 1024, _ => null!), () => file).RunAsync(default));
         return Cluster.Run(program => ReadAsync(Admin(program))).Halt == Halt.AfterImport;
     }
+
+    private void StartWithOtherStore() =>
+        Start(AppendAsync, set: (options, store) => options.Store = store.WithGatewayDecorator(inner => new OtherCluster(inner)));
 
     private void RestartWithoutHost(bool areCopies)
     {

@@ -1,6 +1,4 @@
 using System.Text;
-using ActorQuorum.Commands;
-using ActorQuorum.Etcd;
 using ActorQuorum.Journals;
 using ActorQuorum.Journals.Exports;
 using ActorQuorum.Journals.PersistenceIds;
@@ -8,7 +6,6 @@ using ActorQuorum.Journals.Projections;
 using ActorQuorum.Journals.Snapshots;
 using ActorQuorum.Stores;
 using ActorQuorum.TestKit.Cluster.Calls;
-using Google.Protobuf;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 
@@ -230,24 +227,5 @@ public sealed class ProjectionSlipTests : ProjectionFixture
     {
         Cluster.Stop(Host);
         Cluster.RunUntil(() => !Host.IsRunning, "the host has stopped");
-    }
-
-    /// <summary>Answers reads with the id of another cluster.</summary>
-    private sealed class OtherCluster(IStoreGateway inner) : IStoreGateway
-    {
-        public Task<CommandResult> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken) =>
-            inner.ProposeAsync(command, cancellationToken);
-
-        public async Task<CommandResult> QueryAsync(
-            ReadOnlyMemory<byte> query, Consistency consistency, CancellationToken cancellationToken)
-        {
-            var result = await inner.QueryAsync(query, consistency, cancellationToken);
-            if (!Command.TryDecode(query, out var kind, out _) || kind != CommandKind.Range) return result;
-            byte[] merged = [.. result.Payload.Span, .. new RangeResponse { Header = new() { ClusterId = 7 } }.ToByteArray()];
-            return result with { Payload = merged };
-        }
-
-        public IAsyncEnumerable<StoreChanges> WatchAsync(KeyInterval keys, long fromRevision, CancellationToken cancellationToken) =>
-            inner.WatchAsync(keys, fromRevision, cancellationToken);
     }
 }
