@@ -246,7 +246,7 @@ internal sealed class IdEraser(JournalRouter router, string persistenceId)
         var (events, _) = await new JournalBrowser(reader, _keys).MeasureAsync('e', _id).AnyContext();
         try
         {
-            var to = isMarked && head is not null ? long.MaxValue : Head.Decode(head);
+            var to = head is { Value.Span: [IdRecord.ErasingFormat, ..] } ? long.MaxValue : Head.Decode(head);
             await deleter.DeleteAsync(_id, to, cancellationToken).AnyContext();
         }
         catch (InvalidDataException)
