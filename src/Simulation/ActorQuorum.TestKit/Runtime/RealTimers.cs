@@ -21,13 +21,14 @@ internal static class RealTimers
     private static readonly FieldInfo[] s_lists =
         [PrivateMembers.GetField(s_queue, "_shortTimers"), PrivateMembers.GetField(s_queue, "_longTimers")];
 
-    /// <summary>Does nothing if the timer has already fired or was disposed.</summary>
-    public static void MoveTo(TimeProvider time, StartedTimer started)
+    /// <summary>Returns false if the timer has already fired or was disposed.</summary>
+    public static bool TryMoveTo(TimeProvider time, StartedTimer started)
     {
-        if (Find(started) is not { } timer || s_state.GetValue(timer) is not CancellationTokenSource source) return;
+        if (Find(started) is not { } timer || s_state.GetValue(timer) is not CancellationTokenSource source) return false;
         timer.Dispose();
         var dueTime = TimeSpan.FromMilliseconds(started.DueTimeMs);
         s_timerOfSource.SetValue(source, time.CreateTimer(_ => source.Cancel(), null, dueTime, Timeout.InfiniteTimeSpan));
+        return true;
     }
 
     private static ITimer? Find(StartedTimer started)

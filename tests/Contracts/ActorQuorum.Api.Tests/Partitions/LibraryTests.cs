@@ -103,6 +103,15 @@ public sealed class LibraryTests
     })).Message.Split('\n')[0].ShouldMatch(@"LibraryTests.cs:line \d+ with HttpClient.Timeout.*Timeout.InfiniteTimeSpan");
 
     [Fact]
+    public void A_real_timer_that_has_ended_before_it_could_become_virtual_is_reported() => Fail(Alone(async program =>
+    {
+        var hosted = await StartClientAsync(program, new(program.Time), _ => { });
+        using var other = new HttpClient(new FakeServer(program.Time));
+        await other.GetAsync(s_address);
+        await hosted.GetAsync(s_address);
+    })).Message.ShouldContain("with HttpClient.Timeout");
+
+    [Fact]
     public void A_Polly_pipeline_runs_on_the_programs_clock() =>
         FaultSearch.Run(Alone(program => RetryAsync(program, program.Time)), Quick);
 

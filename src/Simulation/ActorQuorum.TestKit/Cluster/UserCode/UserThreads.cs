@@ -124,11 +124,7 @@ internal sealed class UserThreads(UserProcess owner) : IThreadObserver
     }
 
     /// <summary>Moves the timeouts of the HTTP request that is being sent to the virtual clock.</summary>
-    public void MoveHttpTimersTo(TimeProvider time)
-    {
-        foreach (var (timer, _) in _httpTimers) RealTimers.MoveTo(time, timer);
-        _httpTimers.Clear();
-    }
+    public void MoveHttpTimersTo(TimeProvider time) => _httpTimers.RemoveAll(started => RealTimers.TryMoveTo(time, started.Timer));
 
     private void ReportHttpTimers()
     {
