@@ -257,7 +257,10 @@ internal sealed record ProjectionRegistration(JournalPart Part, string Name, Pro
         for (var attempt = 0; attempt < MaxAttempts; attempt++)
         {
             var stored = await ReadAsync(part, name, cancellationToken).AnyContext();
-            if (await stored.TryReplaceAsync(change(stored), cancellationToken).AnyContext()) return;
+
+            // The write ends HasStartedFromCopies, so clear the origin to remember that events may be lost.
+            var next = stored.HasStartedFromCopies ? change(stored) with { Origin = default } : change(stored);
+            if (await stored.TryReplaceAsync(next, cancellationToken).AnyContext()) return;
         }
 
         throw new QuorumException(QuorumError.Overloaded, $"concurrent changes keep conflicting on the projection '{name}'. Try again");

@@ -203,6 +203,17 @@ public sealed class ProjectionImportTests : ProjectionFixture
         });
 
     [Fact]
+    public void An_operators_stop_does_not_hide_a_start_from_copied_files() => Run(() =>
+    {
+        Write(Record("a", 1, count: 1));
+        StartWithOtherStore();
+        RestartWithoutHost(areCopies: true);
+        Operate(admin => admin.StopAsync(Name, default));
+
+        IsStoppedByImport("other", ticks: 1).ShouldBeTrue();
+    });
+
+    [Fact]
     public void An_import_passes_after_a_move_during_which_a_replica_with_offsets_in_another_cluster_kept_running() => Run(() =>
     {
         Write(Record("a", 1, count: 1));
