@@ -1,5 +1,6 @@
 using ActorQuorum.Core.Raft.Messages;
 using ActorQuorum.TestKit;
+using ActorQuorum.TestKit.Cluster.Invariants.Elections;
 using Akka.Actor;
 
 namespace ActorQuorum.Tests.Cluster;
@@ -207,6 +208,7 @@ public sealed class PriorityTests
     [InlineData(3)]
     [InlineData(4)]
     [InlineData(5)]
+    [InlineData(2474068)] // The best member's last write was slow, so it needs another write to notice that its disk has recovered.
     [Trait("Length", "long")]
     public void After_random_faults_the_leadership_settles_at_the_highest_priority(ulong seed)
     {
@@ -221,7 +223,8 @@ public sealed class PriorityTests
         var cluster = run.Cluster;
         var term = cluster.RunUntilLeader().Term;
         var highest = cluster.Members.Select(node => node.Name).Intersect(cluster.Voters).Max(PriorityOf);
-        cluster.RunUntil(() => cluster.Leader is { } leader && PriorityOf(leader.Name) == highest, "the best member leads", 300);
+        new BestMemberLeads(cluster, PriorityOf).Require();
+        PriorityOf(cluster.RunUntilLeader().Name).ShouldBe(highest);
         var settled = cluster.RunUntilLeader().Term;
         settled.ShouldBeLessThanOrEqualTo(term + 2);
         cluster.RunFor(TimeSpan.FromSeconds(10));
