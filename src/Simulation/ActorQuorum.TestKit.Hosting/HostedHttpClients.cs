@@ -30,7 +30,8 @@ internal static class HostedHttpClients
     }
 
     /// <summary>
-    /// The outermost handler. The client has just started a real timer for the request, which the handler replaces with a virtual one.
+    /// Replaces the real timers that the client has just started for a request with virtual ones. It runs before the application's
+    /// handlers, except those that an <c>IHttpMessageHandlerBuilderFilter</c> adds.
     /// </summary>
     private sealed class VirtualTimeout(TimeProvider time) : DelegatingHandler
     {

@@ -79,7 +79,8 @@ internal sealed class ReplicaHandler(Lazy<HttpMessageInvoker> resolver, ReplicaH
         return target.IsFailing && peers.Exists(peer => !peer.IsFailing && !peer.IsUnreachable && !IsHung(peer))
             && !target.TryTakeTurn(peers);
 
-        // A slow route would silence most replicas, and their responses would still arrive. A server error is no better than silence.
+        // A slow route would silence most replicas and end before a timeout, so any other silence suggests a hung replica. Avoiding that
+        // replica helps only if a responding one has not just returned a server error.
         bool IsHung(ReplicaHealth replica) => replica.IsSuspect && (2 * responding.Count > peers.Count + 1 || replica.HasTimedOut)
             && responding.Exists(other => !other.IsLastResponseServerError);
 

@@ -3,8 +3,8 @@ using ActorQuorum.Journals.Exports;
 using ActorQuorum.Journals.PersistenceIds;
 using ActorQuorum.Journals.Projections;
 using ActorQuorum.Journals.ScaleOut;
-using ActorQuorum.Stores;
 using ActorQuorum.StateMachine.Journal;
+using ActorQuorum.Stores;
 using ActorQuorum.TestKit.Cluster.Calls;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 
