@@ -104,6 +104,8 @@ internal sealed partial class HoconParser(string text, HoconFile file, HoconFile
             if (part is null) break;
             if (parts.Count > 0 && token.Leading.Length > 0) parts.Add(new WhitespaceNode(at, token.Leading));
             parts.Add(part);
+            if (part is SubstitutionNode or LiteralNode && _token.Kind == TokenKind.Assign && text[_lexer.TokenStart] == ':')
+                throw Here.Error("a ':' in a value needs quotes, as in ${HOST}\":2379\". If it starts another field, add a comma.");
         }
 
         return parts.Count switch
