@@ -159,12 +159,14 @@ internal sealed class ReplicaHealth(DnsEndPoint endpoint, TimeProvider? time)
     public void OnResponse(HttpResponseMessage response)
     {
         // A gRPC call that fails immediately has HTTP status 200, and reports its error in the grpc-status header.
-        var isError = response.StatusCode >= HttpStatusCode.BadRequest
-            || (response.Headers.NonValidated.TryGetValues("grpc-status", out var status) && status.ToString() != "0");
+        var grpcStatus = response.Headers.NonValidated.TryGetValues("grpc-status", out var status) ? status.ToString() : "0";
+        var isError = response.StatusCode >= HttpStatusCode.BadRequest || grpcStatus != "0";
         lock (_gate) _recentErrors = unchecked((byte)((_recentErrors << 1) | (isError ? 1 : 0)));
         var isServerError = response.StatusCode is >= HttpStatusCode.InternalServerError or HttpStatusCode.TooManyRequests;
         if (isServerError) Volatile.Write(ref _recoversAtResponseCount, ResponseCount + 1 + RecentResponses);
-        IsLastResponseServerError = isServerError;
+
+        // These are the gRPC codes that map to 5xx and 429 (google/rpc/code.proto).
+        IsLastResponseServerError = isServerError || grpcStatus is "2" or "4" or "8" or "12" or "13" or "14" or "15";
 
         // The replica was suspect although it was reachable, and has now responded, so it was probably just slow.
         if (_hasFailed && !_hasNoConnection) Volatile.Write(ref _slowResponseAt, Time.GetTimestamp());

@@ -276,6 +276,14 @@ public sealed class DiscoveryTests
             silentReplicas: 2, _ => new(HttpStatusCode.ServiceUnavailable), timesOut: timesOut, silence: TimeSpan.FromSeconds(seconds)))
             .First().ShouldBeInRange(20, 21);
 
+    [Theory]
+    [InlineData("14", 20)] // UNAVAILABLE
+    [InlineData("2", 20)] // UNKNOWN, for an exception in the service
+    [InlineData("5", 60)] // NOT_FOUND
+    public async Task A_timeout_sends_all_calls_to_a_gRPC_replica_only_if_its_errors_are_the_callers(string status, int calls) =>
+        (await CountCallsAsync(silentReplicas: 2, _ => new() { Headers = { { "grpc-status", status } } }, timesOut: true))
+            .First().ShouldBeInRange(calls, calls + 1);
+
     [Fact]
     public async Task Replicas_whose_callers_have_timed_out_are_avoided_although_the_other_one_returns_errors() =>
         (await CountCallsAsync(silentReplicas: 2, _ => new(HttpStatusCode.NotFound), timesOut: true)).ShouldBe([60, 0, 0]);
