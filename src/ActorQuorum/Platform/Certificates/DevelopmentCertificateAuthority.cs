@@ -5,7 +5,7 @@ using ActorQuorum.Tls;
 
 namespace ActorQuorum.Platform.Certificates;
 
-/// <summary>A certificate authority for development and tests. Issued certificates expire no later than the CA certificate.</summary>
+/// <summary>A certificate authority for development and tests. Issued certificates are valid only while the CA is.</summary>
 internal sealed class DevelopmentCertificateAuthority(X509Certificate2 certificate) : IDisposable
 {
     private const int SerialBytes = 16;
@@ -66,7 +66,15 @@ internal sealed class DevelopmentCertificateAuthority(X509Certificate2 certifica
             certificate, includeKeyIdentifier: true, includeIssuerAndSerial: false));
         if (hosts is not null) request.CertificateExtensions.Add(hosts);
         var end = until < certificate.NotAfter ? until : certificate.NotAfter;
-        using var signed = request.Create(certificate, from, end, RandomNumberGenerator.GetBytes(SerialBytes));
+        var start = from > certificate.NotBefore ? from : certificate.NotBefore;
+        var serial = RandomNumberGenerator.GetBytes(SerialBytes);
+
+        // An existing CA can have an RSA key. The simpler overload requires the same algorithm as that of the new key.
+        using var rsa = certificate.GetRSAPrivateKey();
+        using var signed = rsa is null
+            ? request.Create(certificate, start, end, serial)
+            : request.Create(
+                certificate.SubjectName, X509SignatureGenerator.CreateForRSA(rsa, RSASignaturePadding.Pkcs1), start, end, serial);
         return signed.CopyWithPrivateKey(key);
     }
 }

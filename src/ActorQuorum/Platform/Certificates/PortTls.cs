@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Net.Security;
+using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using ActorQuorum.Platform.Threads;
 using ActorQuorum.Tls;
@@ -15,6 +16,9 @@ internal sealed class PortTls : IDisposable
 {
     public static readonly TimeSpan CheckPeriod = TimeSpan.FromSeconds(5);
 
+    private const string HandshakeRemedy =
+        "Use a certificate with an ECDSA P-256 key or an RSA key of at least 2048 bits, and with SHA-256 signatures in its chain.";
+
     private readonly Lock _gate = new();
     private readonly ReaderThreads _threads = new(maxThreads: 3);
     private readonly ConcurrentDictionary<WatchedConnection, bool> _connections = new();
@@ -28,6 +32,9 @@ internal sealed class PortTls : IDisposable
     private volatile SavedRevocations? _saved;
     private ITimer? _timer;
 
+    /// <summary>Why no handshake works with the loaded certificate, or null.</summary>
+    private volatile string? _handshakeFailure;
+
     /// <param name="settings">The settings.</param>
     /// <param name="onReload">Called after each reload, with the exception if the reload failed.</param>
     /// <param name="time">The clock.</param>
@@ -37,8 +44,7 @@ internal sealed class PortTls : IDisposable
         _settings = settings;
         _onReload = onReload;
         _time = time;
-        _certificate = Open(
-            settings.Certificate, path => CertificateFile.ReadWithPrivateKey(path, settings.KeyPath, settings.Password), settings.KeyPath);
+        _certificate = Open(settings.Certificate, ReadCertificate, settings.KeyPath);
         if (settings.Authority is { } authority) _authorities = Open(authority, CertificateFile.ReadCaCertificates);
         if (settings.RevocationList is { } list) _revocationLists = Open(list, path => new RevokedCertificates(path));
         _loaded = Combine(previous: null);
@@ -51,9 +57,10 @@ internal sealed class PortTls : IDisposable
 
     public IEnumerable<TlsFault> Faults => new[] { _certificate.Failure, _authorities?.Failure, _revocationLists?.Failure }.OfType<string>()
         .Select(failure => new TlsFault(
-            $"{failure.TrimEnd('.')}. The previously loaded files stay in use, but the next start would fail.",
-            "Put a complete and readable file there. The node loads it without a restart."))
+            $"{failure.TrimEnd('.')}. The previously loaded files stay in use, but only until the next start.",
+            "Put a complete and usable file there. The node loads it without a restart."))
         .Concat(_loaded.Faults)
+        .Concat(FindHandshakeFault())
         .Concat(FindNotYetValidFault());
 
     /// <summary>Starts the periodic checks.</summary>
@@ -102,6 +109,27 @@ internal sealed class PortTls : IDisposable
         // The revocation list may have changed during the handshake.
         connection.CloseIfRevoked();
         return connection;
+    }
+
+    /// <summary>
+    /// Reads the certificate, and rejects it if it fails a handshake and would replace a working one. At a start, such a certificate is
+    /// only reported, because the node can still serve its other port and any clients without TLS.
+    /// </summary>
+    private SslStreamCertificateContext ReadCertificate(string path)
+    {
+        var certificate = CertificateFile.ReadWithPrivateKey(path, _settings.KeyPath, _settings.Password);
+        var failure = TrialHandshake.FindFailure(certificate, _settings.Handshake);
+        var hasWorkingCertificate = _certificate is not null && _handshakeFailure is null;
+        if (failure is not null && hasWorkingCertificate)
+            throw new CryptographicException($"It fails a TLS handshake ({failure}). {HandshakeRemedy}");
+        _handshakeFailure = failure;
+        return certificate;
+    }
+
+    private IEnumerable<TlsFault> FindHandshakeFault()
+    {
+        if (_handshakeFailure is not { } failure) yield break;
+        yield return new($"{_settings.Certificate.Name} fails a TLS handshake ({failure}).", HandshakeRemedy);
     }
 
     private IEnumerable<TlsFault> FindNotYetValidFault()

@@ -133,10 +133,7 @@ internal static class CertificateFile
         X509Certificate2 leaf;
         if (ToText(content) is var text && IsPem(text))
         {
-            var key = string.IsNullOrEmpty(keyPath) ? text : ToText(Read(keyPath));
-            leaf = string.IsNullOrEmpty(password)
-                ? X509Certificate2.CreateFromPem(text, key)
-                : X509Certificate2.CreateFromEncryptedPem(text, key, password);
+            leaf = PemKeyPair.Load(text, string.IsNullOrEmpty(keyPath) ? text : ToText(Read(keyPath)), keyPath, password);
             if (!OperatingSystem.IsLinux())
             {
                 // Only OpenSSL supports ephemeral keys for TLS, so round-trip the key through PKCS#12, whose key derivation is slow.

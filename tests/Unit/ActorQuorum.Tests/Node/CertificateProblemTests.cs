@@ -50,7 +50,7 @@ public sealed class CertificateProblemTests : IDisposable
         WriteCertificate(_authority, days: 50);
         await CheckAsync();
 
-        _problems.All.ShouldHaveSingleItem().Description.ShouldContain("the next start would fail");
+        _problems.All.ShouldHaveSingleItem().Description.ShouldContain("only until the next start");
     }
 
     [Theory]
