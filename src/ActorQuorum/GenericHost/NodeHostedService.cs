@@ -6,7 +6,7 @@ namespace ActorQuorum.GenericHost;
 /// <summary>
 /// The hosted service that ties a <see cref="QuorumNode"/> to the lifetime of a .NET generic host. The node is already running when this
 /// service is created (see <see cref="LazyNodeStarter"/>). When the host stops, the node transfers its leadership, finishes its requests
-/// and stops. If the node fails, the service sets the exit code and, unless configured otherwise, stops the host.
+/// and stops. If the node fails, the service sets the exit code, and stops the host if the application has asked for that.
 /// </summary>
 internal sealed class NodeHostedService(QuorumNode node, QuorumBuilder builder, IServiceProvider services)
     : IHostedLifecycleService, INodeService

@@ -36,7 +36,7 @@ internal sealed class HealthProbes(IQuorumNode node, CallDrain drain)
     /// <summary>
     /// etcd's health check, which passes if no alarm is active, the node is healthy and has a leader, and a linearizable read succeeds.
     /// With <paramref name="isSerializable"/>, only the node itself is checked. Supervisors use that form as a liveness probe, so it
-    /// ignores the <see cref="Problems"/>, which a restart would not solve.
+    /// ignores the <see cref="Problems"/>, which a restart would not solve. A hung disk or an outdated data directory fails every form.
     /// </summary>
     public async Task<string?> CheckHealthAsync(bool isSerializable, StringValues excludedAlarms, CancellationToken cancellationToken)
     {
