@@ -53,8 +53,20 @@ internal sealed class DevelopmentCertificateAuthority(X509Certificate2 certifica
         return name.Build();
     }
 
+    /// <summary>Rejects an existing certificate that must not sign others (RFC 5280 §4.2.1.3 and §4.2.1.9), or that has expired.</summary>
+    private void RequireValidIssuer(DateTimeOffset from)
+    {
+        var extensions = certificate.Extensions;
+        var canSign = extensions.OfType<X509BasicConstraintsExtension>().Any(constraints => constraints.CertificateAuthority)
+            && extensions.OfType<X509KeyUsageExtension>().All(usage => usage.KeyUsages.HasFlag(X509KeyUsageFlags.KeyCertSign));
+        if (canSign && from < certificate.NotAfter) return;
+        var problem = canSign ? "has expired" : "lacks CA:true or the key usage keyCertSign";
+        throw new CryptographicException($"The CA \"{certificate.Subject}\" {problem}. Use another folder to create a new CA.");
+    }
+
     private X509Certificate2 Issue(string name, OidCollection purposes, X509Extension? hosts, DateTimeOffset from, DateTimeOffset until)
     {
+        RequireValidIssuer(from);
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
         var request = new CertificateRequest(CreateSubject(name), key, HashAlgorithmName.SHA256);
         request.CertificateExtensions.Add(
@@ -62,8 +74,8 @@ internal sealed class DevelopmentCertificateAuthority(X509Certificate2 certifica
         request.CertificateExtensions.Add(new X509KeyUsageExtension(X509KeyUsageFlags.DigitalSignature, critical: true));
         request.CertificateExtensions.Add(new X509EnhancedKeyUsageExtension(purposes, critical: false));
         request.CertificateExtensions.Add(new X509SubjectKeyIdentifierExtension(request.PublicKey, critical: false));
-        request.CertificateExtensions.Add(X509AuthorityKeyIdentifierExtension.CreateFromCertificate(
-            certificate, includeKeyIdentifier: true, includeIssuerAndSerial: false));
+        if (certificate.Extensions.OfType<X509SubjectKeyIdentifierExtension>().FirstOrDefault() is { } issuerKey)
+            request.CertificateExtensions.Add(X509AuthorityKeyIdentifierExtension.CreateFromSubjectKeyIdentifier(issuerKey));
         if (hosts is not null) request.CertificateExtensions.Add(hosts);
         var end = until < certificate.NotAfter ? until : certificate.NotAfter;
         var start = from > certificate.NotBefore ? from : certificate.NotBefore;

@@ -16,8 +16,9 @@ internal sealed class PortTls : IDisposable
 {
     public static readonly TimeSpan CheckPeriod = TimeSpan.FromSeconds(5);
 
+    private const string AnyPurpose = "2.5.29.37.0";
     private const string HandshakeRemedy =
-        "Use a certificate with an ECDSA P-256 key or an RSA key of at least 2048 bits, and with SHA-256 signatures in its chain.";
+        "Use a server certificate with an ECDSA P-256 key or an RSA key of at least 2048 bits, and with SHA-256 signatures in its chain.";
 
     private readonly Lock _gate = new();
     private readonly ReaderThreads _threads = new(maxThreads: 3);
@@ -111,6 +112,10 @@ internal sealed class PortTls : IDisposable
         return connection;
     }
 
+    private static bool IsForServers(X509Certificate2 certificate) => certificate.Extensions.OfType<X509EnhancedKeyUsageExtension>()
+        .All(usage => usage.EnhancedKeyUsages[CertificateFile.ServerPurpose.Value!] is not null
+            || usage.EnhancedKeyUsages[AnyPurpose] is not null);
+
     /// <summary>
     /// Reads the certificate, and rejects it if it fails a handshake and would replace a working one. At a start, such a certificate is
     /// only reported, because the node can still serve its other port and any clients without TLS.
@@ -118,7 +123,11 @@ internal sealed class PortTls : IDisposable
     private SslStreamCertificateContext ReadCertificate(string path)
     {
         var certificate = CertificateFile.ReadWithPrivateKey(path, _settings.KeyPath, _settings.Password);
-        var failure = TrialHandshake.FindFailure(certificate, _settings.Handshake);
+
+        // On the peer port, LoadedTls validates the whole chain, including its purpose.
+        var failure = _settings.PeerHost is null && !IsForServers(certificate.TargetCertificate)
+            ? "its extended key usage lacks serverAuth"
+            : TrialHandshake.FindFailure(certificate, _settings.Handshake);
         var hasWorkingCertificate = _certificate is not null && _handshakeFailure is null;
         if (failure is not null && hasWorkingCertificate)
             throw new CryptographicException($"It fails a TLS handshake ({failure}). {HandshakeRemedy}");

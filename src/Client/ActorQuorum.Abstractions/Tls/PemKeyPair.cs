@@ -36,7 +36,7 @@ internal static class PemKeyPair
             return "has a key with OpenSSL's legacy encryption. Convert the key with `openssl pkcs8 -topk8`.";
         var isEncrypted = key.Contains("-----BEGIN ENCRYPTED PRIVATE KEY-----", StringComparison.Ordinal);
         return isEncrypted == hasPassword ? null
-            : isEncrypted ? "has an encrypted key, but no password is set. Set the password, or decrypt the key with `openssl pkey`."
+            : isEncrypted ? "has an encrypted key, but no password is set. Decrypt it with `openssl pkey`, or set a password if you can."
             : "has a key that is not encrypted, but a password is set. Remove the password.";
     }
 }

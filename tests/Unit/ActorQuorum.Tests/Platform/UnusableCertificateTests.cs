@@ -24,6 +24,7 @@ public sealed class UnusableCertificateTests : IDisposable
     [SkippableTheory]
     [InlineData(Secp256K1)]
     [InlineData(Rsa512)]
+    [InlineData(P256 + " -addext extendedKeyUsage=clientAuth")]
     public async Task A_certificate_that_fails_a_handshake_does_not_replace_a_working_one(string key)
     {
         await CreateAsync(P256, "working");
@@ -53,7 +54,8 @@ public sealed class UnusableCertificateTests : IDisposable
     [SkippableTheory]
     [InlineData("ec -pkeyopt ec_paramgen_curve:P-521", "1.3", null)]
     [InlineData("rsa:2048", null, "TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256")]
-    [InlineData(P256 + " -addext extendedKeyUsage=clientAuth", "1.2", "TLS_AES_128_CCM_SHA256")]
+    [InlineData(P256 + " -addext extendedKeyUsage=clientAuth,serverAuth", "1.2", "TLS_AES_128_CCM_SHA256")]
+    [InlineData(P256 + " -addext extendedKeyUsage=anyExtendedKeyUsage", null, null)]
     public async Task A_usable_certificate_passes_the_trial(string key, string? minVersion, string? suite)
     {
         await CreateAsync(key, "usable");
@@ -84,16 +86,33 @@ public sealed class UnusableCertificateTests : IDisposable
     [SkippableTheory]
     [InlineData(P256)]
     [InlineData("rsa:2048")]
+    [InlineData(P256 + " -addext subjectKeyIdentifier=none -addext authorityKeyIdentifier=none")]
     public async Task A_CA_that_openssl_has_just_made_can_issue_a_backdated_certificate(string key)
     {
-        await CreateAsync(key, "ca");
-        using var authority = new DevelopmentCertificateAuthority(
-            X509Certificate2.CreateFromPemFile(_files.GetPath("own.crt"), _files.GetPath("own.key")));
+        using var authority = await CreateAuthorityAsync(key);
 
         using var issued = authority.IssueForNode("n1", ["localhost"], _time.GetUtcNow().AddDays(-2), _time.GetUtcNow());
 
         using var chain = CertificateFile.CreateServerChain([authority.Certificate], intermediates: null);
         chain.Build(issued).ShouldBeTrue();
+    }
+
+    [SkippableTheory]
+    [InlineData("rsa:1024 -addext basicConstraints=CA:false", "lacks CA:true")]
+    [InlineData("rsa:1024 -addext keyUsage=digitalSignature", "keyCertSign")]
+    [InlineData(P256 + " -days 1", "has expired")]
+    public async Task A_CA_that_cannot_sign_issues_nothing(string key, string cause)
+    {
+        using var authority = await CreateAuthorityAsync(key);
+        var from = _time.GetUtcNow().AddDays(1);
+
+        Should.Throw<CryptographicException>(() => authority.IssueForUser("user", from, from.AddDays(1))).Message.ShouldContain(cause);
+    }
+
+    private async Task<DevelopmentCertificateAuthority> CreateAuthorityAsync(string key)
+    {
+        await CreateAsync(key, "ca");
+        return new(X509Certificate2.CreateFromPemFile(_files.GetPath("own.crt"), _files.GetPath("own.key")));
     }
 
     private Task CreateAsync(string key, string name) =>
