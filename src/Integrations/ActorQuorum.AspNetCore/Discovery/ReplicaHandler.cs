@@ -80,9 +80,9 @@ internal sealed class ReplicaHandler(Lazy<HttpMessageInvoker> resolver, ReplicaH
             && !target.TryTakeTurn(peers);
 
         // A slow route would silence most replicas and end before a timeout, so any other silence suggests a hung replica. Avoiding that
-        // replica helps only if a responding one has not just returned a server error.
+        // replica helps only if a responding one can serve at least some calls.
         bool IsHung(ReplicaHealth replica) => replica.IsSuspect && (2 * responding.Count > peers.Count + 1 || replica.HasTimedOut)
-            && responding.Exists(other => !other.IsLastResponseServerError);
+            && responding.Exists(other => !other.HasOnlyServerErrors);
 
         // If the target is silent only because one route is slow, do not prefer a peer with recent errors. That peer may seem faster only
         // because it fails immediately on the same route.

@@ -64,6 +64,7 @@ internal sealed class ReplicaHealth(DnsEndPoint endpoint, TimeProvider? time)
 
     /// <summary>One bit for each recent response, which is set for an error.</summary>
     private volatile byte _recentErrors;
+    private volatile byte _recentServerErrors;
     private long _firstFailedAt;
     private long _failedAt;
     private long _seenAt;
@@ -107,8 +108,8 @@ internal sealed class ReplicaHealth(DnsEndPoint endpoint, TimeProvider? time)
 
     public bool HasRecentError => _recentErrors != 0;
 
-    /// <summary>Whether the last response had the status 5xx or 429.</summary>
-    public bool IsLastResponseServerError { get; private set; }
+    /// <summary>Whether each recent response had the status 5xx or 429, or a gRPC status of that kind.</summary>
+    public bool HasOnlyServerErrors => byte.PopCount(_recentServerErrors) >= Math.Clamp(ResponseCount, 1, RecentResponses);
 
     /// <summary>Whether the replica recently responded after a silence, which shows that it was slow rather than hung.</summary>
     public bool ServesSlowRoute =>
@@ -161,18 +162,24 @@ internal sealed class ReplicaHealth(DnsEndPoint endpoint, TimeProvider? time)
         // A gRPC call that fails immediately has HTTP status 200, and reports its error in the grpc-status header.
         var grpcStatus = response.Headers.NonValidated.TryGetValues("grpc-status", out var status) ? status.ToString() : "0";
         var isError = response.StatusCode >= HttpStatusCode.BadRequest || grpcStatus != "0";
-        lock (_gate) _recentErrors = unchecked((byte)((_recentErrors << 1) | (isError ? 1 : 0)));
         var isServerError = response.StatusCode is >= HttpStatusCode.InternalServerError or HttpStatusCode.TooManyRequests;
         if (isServerError) Volatile.Write(ref _recoversAtResponseCount, ResponseCount + 1 + RecentResponses);
 
         // These are the gRPC codes that map to 5xx and 429 (google/rpc/code.proto).
-        IsLastResponseServerError = isServerError || grpcStatus is "2" or "4" or "8" or "12" or "13" or "14" or "15";
+        var isGrpcServerError = grpcStatus is "2" or "4" or "8" or "12" or "13" or "14" or "15";
+        lock (_gate)
+        {
+            _recentErrors = ShiftIn(_recentErrors, isError);
+            _recentServerErrors = ShiftIn(_recentServerErrors, isServerError || isGrpcServerError);
+        }
 
         // The replica was suspect although it was reachable, and has now responded, so it was probably just slow.
         if (_hasFailed && !_hasNoConnection) Volatile.Write(ref _slowResponseAt, Time.GetTimestamp());
         Volatile.Write(ref _seenAt, Time.GetTimestamp());
         Interlocked.Increment(ref _responseCount);
         _hasFailed = false;
+
+        static byte ShiftIn(byte bits, bool isSet) => unchecked((byte)((bits << 1) | (isSet ? 1 : 0)));
     }
 
     /// <summary>Records the cancellation of a request that was sent when the replica had returned this many responses.</summary>

@@ -284,6 +284,15 @@ public sealed class DiscoveryTests
         (await CountCallsAsync(silentReplicas: 2, _ => new() { Headers = { { "grpc-status", status } } }, timesOut: true))
             .First().ShouldBeInRange(calls, calls + 1);
 
+    [Theory]
+    [InlineData(true, 2)]
+    [InlineData(false, 2)]
+    [InlineData(false, 8)]
+    public async Task Hung_replicas_are_avoided_while_an_overloaded_one_still_serves_some_calls(bool isGrpc, int servesEvery) =>
+        (await CountCallsAsync(silentReplicas: 2, timesOut: true, respond: call => call % servesEvery == 1 ? new()
+            : isGrpc ? new() { Headers = { { "grpc-status", "14" } } }
+            : new(HttpStatusCode.ServiceUnavailable))).ShouldBe([60, 0, 0]);
+
     [Fact]
     public async Task Replicas_whose_callers_have_timed_out_are_avoided_although_the_other_one_returns_errors() =>
         (await CountCallsAsync(silentReplicas: 2, _ => new(HttpStatusCode.NotFound), timesOut: true)).ShouldBe([60, 0, 0]);
