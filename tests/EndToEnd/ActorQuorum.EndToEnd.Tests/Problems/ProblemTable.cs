@@ -42,7 +42,7 @@ internal static class ProblemTable
         new(BackupsEnded, Backups.RemoveTheirMemberAsync, "Set backup.directory on a member, and restart that member"),
         new(BackupsOfOtherData, Backups.LoseAllDataAsync, "restore that file with `aq snapshot restore`"),
         new(CertificateExpiring, TlsFiles.InstallShortCertificateAsync, "with a renewed certificate"),
-        new(TlsFilesUnusable, TlsFiles.TruncateKeyAsync, "Put a complete and readable file there"),
+        new(TlsFilesUnusable, TlsFiles.TruncateKeyAsync, "Put a complete and usable file there"),
 
         new(LostValues, Damage.FlipBitInValueFileAsync, "discard them"),
         new(DamagedIndex, Damage.FlipBitInIndexFileAsync, "save the readable keys with `aq recover`"),
