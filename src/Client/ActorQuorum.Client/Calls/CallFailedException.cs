@@ -60,6 +60,9 @@ internal sealed class CallFailedException(CallFailure failure, string message, E
 
     public bool MayHaveEffect => Failure is CallFailure.Unavailable or CallFailure.ResponseLost;
 
+    /// <summary>Whether the server itself has reported that the request timed out.</summary>
+    public bool HasTimedOutOnServer => Status?.Detail.StartsWith("etcdserver: request timed out", StringComparison.Ordinal) == true;
+
     public ErrorCode Code => EtcdErrors.Read(Status?.Detail ?? Message);
 
     /// <summary>

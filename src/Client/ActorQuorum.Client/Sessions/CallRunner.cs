@@ -200,6 +200,7 @@ internal sealed class CallRunner(Session session)
         Endpoint endpoint, Func<Endpoint, CallOptions, AsyncUnaryCall<T>> start, CallRules rules, CancellationToken cancellationToken)
     {
         session.Current = endpoint;
+        var generation = endpoint.Link.Generation;
         try
         {
             // Check that the endpoint belongs to the client's cluster, unless it is the preselected First endpoint. The fast path may
@@ -221,6 +222,10 @@ internal sealed class CallRunner(Session session)
             // slow call checks the endpoint by itself, but one that fails quickly or has a short deadline ends before that.
             var wasSent = e is not CallFailedException { Failure: CallFailure.NotSent };
             if (wasSent && (!session.HasRecentResponse || e is CallFailedException)) _ = endpoint.Health.CheckAsync();
+
+            // A member that lags far behind has a leader, so it passes that check although its requests time out. With a single address,
+            // only a new connection can reach another member.
+            if (session.Endpoints.Count == 1 && e is CallFailedException { HasTimedOutOnServer: true }) endpoint.Link.Replace(generation);
             throw;
         }
     }
