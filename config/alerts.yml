@@ -72,7 +72,7 @@ groups:
           description: The next failure of a voter stops the cluster. Run aq doctor to see which one is missing.
 
       - alert: ActorQuorumMemberOutOfService
-        expr: actorquorum_problem{kind=~"withdrawn|disk-hung|removed"} == 1
+        expr: actorquorum_problem{kind=~"withdrawn|disk-hung|removed|remote-clients-rejected"} == 1
         for: 1m
         labels: { severity: warning }
         annotations:

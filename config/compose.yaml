@@ -2,7 +2,7 @@
 #
 #   docker compose -f config/compose.yaml up --build --wait
 #
-# Clients need no password yet, so the ports are published only on 127.0.0.1.
+# Clients need no password (SERVER__INSECURE), so the ports are published only on 127.0.0.1.
 name: actorquorum
 
 x-container: &container
@@ -34,6 +34,8 @@ x-settings: &settings
   # ACTORQUORUM__CLUSTER__JOIN: n1:2391,n2:2391,n3:2391
   ACTORQUORUM__PEERS__LISTEN: 0.0.0.0:7101
   ACTORQUORUM__SERVER__LISTEN: 0.0.0.0:2391
+  # Serves the host and the other containers without a login. Remove this before you publish a port on another address.
+  ACTORQUORUM__SERVER__INSECURE: "true"
   ACTORQUORUM__AKKA__REMOTE__SOCKET__TLS__ENABLED: "true"
   ACTORQUORUM__AKKA__REMOTE__SOCKET__TLS__CERTIFICATE__PATH: /etc/actorquorum/certs/members.crt
   ACTORQUORUM__AKKA__REMOTE__SOCKET__TLS__CERTIFICATE__KEY: /etc/actorquorum/certs/members.key
@@ -54,6 +56,7 @@ services:
     environment:
       <<: *settings
       ACTORQUORUM__NODE__NAME: n1
+      ACTORQUORUM__NODE__DATA_DIR: /var/lib/actorquorum/data/n1
     ports: ["127.0.0.1:2391:2391"]
     volumes: ["n1:/var/lib/actorquorum", "certs:/etc/actorquorum/certs:ro"]
 
@@ -62,6 +65,7 @@ services:
     environment:
       <<: *settings
       ACTORQUORUM__NODE__NAME: n2
+      ACTORQUORUM__NODE__DATA_DIR: /var/lib/actorquorum/data/n2
     ports: ["127.0.0.1:2392:2391"]
     volumes: ["n2:/var/lib/actorquorum", "certs:/etc/actorquorum/certs:ro"]
 
@@ -70,6 +74,7 @@ services:
     environment:
       <<: *settings
       ACTORQUORUM__NODE__NAME: n3
+      ACTORQUORUM__NODE__DATA_DIR: /var/lib/actorquorum/data/n3
     ports: ["127.0.0.1:2393:2391"]
     volumes: ["n3:/var/lib/actorquorum", "certs:/etc/actorquorum/certs:ro"]
 

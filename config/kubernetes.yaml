@@ -1,4 +1,4 @@
-# Three members in Kubernetes. docs/operate/kubernetes.md shows how to set the image and create the secret actorquorum-peers.
+# Three members in Kubernetes. docs/operate/kubernetes.md shows how to set the image and create the two secrets.
 
 # The address for clients. It routes only to members that are ready.
 apiVersion: v1
@@ -32,7 +32,7 @@ spec:
   selector:
     matchLabels: { app.kubernetes.io/name: actorquorum }
 ---
-# Clients need no password until you add users, so only pods and namespaces with the label actorquorum-client=true get access.
+# Only pods and namespaces with the label actorquorum-client=true can connect. They also need a client certificate.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
@@ -119,10 +119,10 @@ spec:
             - { name: ACTORQUORUM__PEERS__LISTEN, value: "0.0.0.0:7101" }
             - { name: ACTORQUORUM__SERVER__LISTEN, value: "0.0.0.0:2391" }
             - { name: ACTORQUORUM__SERVER__MONITORING_LISTEN, value: "0.0.0.0:2381" }
-            # The names of the service, for the JSON gateway and the web page.
-            - { name: ACTORQUORUM__SERVER__ALLOWED_HOSTS__0, value: actorquorum }
-            - { name: ACTORQUORUM__SERVER__ALLOWED_HOSTS__1, value: actorquorum.$(NAMESPACE).svc }
-            - { name: ACTORQUORUM__SERVER__ALLOWED_HOSTS__2, value: actorquorum.$(NAMESPACE).svc.cluster.local }
+            - { name: ACTORQUORUM__SERVER__TLS__CERTIFICATE, value: /etc/actorquorum/server/tls.crt }
+            - { name: ACTORQUORUM__SERVER__TLS__KEY, value: /etc/actorquorum/server/tls.key }
+            - { name: ACTORQUORUM__SERVER__TLS__AUTHORITY, value: /etc/actorquorum/server/ca.crt }
+            - { name: ACTORQUORUM__SERVER__TLS__CLIENT_CERTIFICATES, value: required }
             - { name: ACTORQUORUM__AKKA__REMOTE__SOCKET__TLS__ENABLED, value: "true" }
             - { name: ACTORQUORUM__AKKA__REMOTE__SOCKET__TLS__CERTIFICATE__PATH, value: /etc/actorquorum/certs/tls.crt }
             - { name: ACTORQUORUM__AKKA__REMOTE__SOCKET__TLS__CERTIFICATE__KEY, value: /etc/actorquorum/certs/tls.key }
@@ -150,10 +150,13 @@ spec:
           volumeMounts:
             - { name: data, mountPath: /var/lib/actorquorum }
             - { name: certs, mountPath: /etc/actorquorum/certs, readOnly: true }
+            - { name: server, mountPath: /etc/actorquorum/server, readOnly: true }
       volumes:
         - name: certs
           # 288 is the mode 0440.
           secret: { secretName: actorquorum-peers, defaultMode: 288 }
+        - name: server
+          secret: { secretName: actorquorum-server, defaultMode: 288 }
   volumeClaimTemplates:
     - metadata:
         name: data

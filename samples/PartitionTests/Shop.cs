@@ -16,7 +16,7 @@ internal static class Shop
         .AddSingleton(inbox)
         .AddSingleton(TimeProvider.System)
         .AddAkka("shop", (akka, services) => akka.WithQuorum(services.GetRequiredService<QuorumStore>()).WithQuorumPersistence())
-        .AddLeaderHostedService<Bookkeeper>();
+        .AddLeaderHostedService<Bookkeeper>("bookkeeper");
 }
 
 /// <summary>A fake message broker with at-least-once delivery: it keeps each order until the order is confirmed.</summary>

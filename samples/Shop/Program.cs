@@ -13,7 +13,7 @@ var leaveDelay = TimeSpan.FromSeconds(builder.Configuration.GetValue("Shop:Leave
 builder.AddQuorumClient(builder.Configuration.GetConnectionString("quorum") ?? "127.0.0.1:2391,127.0.0.1:2392,127.0.0.1:2393");
 builder.AddQuorumConfiguration("settings/", JsonSettings.AsSections);
 builder.Services.AddQuorumLocks();
-builder.Services.AddLeaderHostedService<Reports>();
+builder.Services.AddLeaderHostedService<Reports>("reports");
 builder.Services.AddQuorumRegistration("shop", new() { LeaveDelay = leaveDelay }).AddQuorumDiscovery();
 builder.Services.AddDataProtection().PersistKeysToQuorum();
 builder.Services.AddHealthChecks().AddActorQuorum();

@@ -1,5 +1,6 @@
 using System.Net;
 using System.Runtime.CompilerServices;
+using ActorQuorum.Configuration.Loading;
 using ActorQuorum.Core.Voting;
 using ActorQuorum.Hosting;
 using ActorQuorum.Node.Instances;
@@ -142,7 +143,8 @@ public sealed partial class VotingNode : IAsyncDisposable
 
         // The port is part of the node's address, so it must be known before the actor system starts.
         var listener = started.Add(await VotingStartup.ListenAsync(options, logger, cancellationToken).ConfigureAwait(false));
-        var self = VotingStartup.CreateSelf(options, (IPEndPoint)listener.LocalEndPoint!, time);
+        var listeningOn = (IPEndPoint)listener.LocalEndPoint!;
+        var self = VotingStartup.CreateSelf(options, listeningOn, time);
         var system = await Task.Run(() => VotingStartup.CreateSystem(options, self, listener, loggers), cancellationToken)
             .ConfigureAwait(false);
         var environment = started.Add(new ProductionEnvironment(system, VotingPeers.CreateOptions(clusterId, self, time), time, loggers));
@@ -150,7 +152,11 @@ public sealed partial class VotingNode : IAsyncDisposable
             RoleScripts.Create(options.Roles, self.Name, options.ClusterName, time, loggers.CreateLogger("ActorQuorum.Roles")));
         var throttle = new LogThrottle(time, VotingPeers.WarningPeriod);
         var broadcast = new UdpBroadcast(VotingStartup.GetBroadcastEndPoint(options), time, peerLogger, throttle);
-        var discovery = started.Add(new PeerDiscovery(broadcast, clusterId, self, peerLogger, throttle));
+        var discovery = started.Add(new PeerDiscovery(broadcast, clusterId, self, peerLogger, throttle)
+        {
+            IgnoresOtherMachines = IPAddress.IsLoopback(listeningOn.Address) && !options.HasInsecurePeers
+                && (options.Akka is not { } akka || !AkkaSection.HasTls(akka)),
+        });
         var actors = VotingActors.Start(environment.Actors, new()
         {
             Options = VotingStartup.ToCoreOptions(options, self),

@@ -49,6 +49,7 @@ public sealed partial record VotingNodeOptions
 
     /// <summary>
     /// The directory that stores the epoch, the master's fencing token; null to keep the epoch only in memory (<c>node.data-dir</c>).
+    /// Epochs start from the clock, so they need the directory only to keep rising when all nodes restart with their clocks set back.
     /// </summary>
     public string? DataDirectory { get; init; }
 

@@ -31,6 +31,9 @@ internal static class VotingStartup
     /// <summary>How many more ports are tried if the configured one is in use.</summary>
     private const int MaxExtraPorts = 100;
 
+    /// <summary>The start of 2025 in Unix milliseconds. A later origin would make the epochs of running elections fall.</summary>
+    private const long EpochOriginMs = 1_735_689_600_000;
+
     /// <summary>
     /// Derives the cluster ID from the cluster's name. The hash includes a prefix, so that the ID differs from that of a Raft cluster with
     /// the same name.
@@ -92,6 +95,7 @@ internal static class VotingStartup
     {
         Self = self,
         Seed = NextRandom(),
+        FirstCounter = GetFirstCounter(self.BirthMs),
         Metric = options.Election.Metric == VotingMetric.Port
             ? Core.Voting.VotingMetric.LowestPort
             : Core.Voting.VotingMetric.EarliestBirth,
@@ -103,6 +107,12 @@ internal static class VotingStartup
         LostAfter = options.Election.Lost,
         Tick = GetTickInterval(options.Election),
     };
+
+    /// <summary>
+    /// Converts a node's start time to the lowest epoch that it claims: the tenths of a second since 2025. That count rises faster than
+    /// elections can follow each other. Until 2038, it also stays below 2^32, the largest step that nodes of release 0.13 accept.
+    /// </summary>
+    public static long GetFirstCounter(long birthMs) => Math.Clamp((birthMs - EpochOriginMs) / 100, 0, VotingOptions.MaxFirstCounter);
 
     public static IPEndPoint GetBroadcastEndPoint(VotingNodeOptions options) =>
         IPAddress.TryParse(options.BroadcastAddress, out var address) && address.AddressFamily == AddressFamily.InterNetwork

@@ -23,7 +23,7 @@ internal sealed record CertificatePaths(string Folder)
                 actorquorum.server.tls {
                   certificate = {{certificate}}
                   key = {{key}}
-                  client-certificates = optional
+                  client-certificates = required
                   authority = {{Quote(Authority)}}
                 }
                 akka.remote.socket.tls {

@@ -107,10 +107,15 @@ internal sealed partial class EtcdClient(
     public Endpoint Open(string address) => new(address, login, tls, TlsFiles.Names);
 
     /// <summary>Opens another cluster with the same credentials.</summary>
-    public EtcdClient ForOtherCluster(IReadOnlyList<string> endpoints, bool logsIn = true) =>
-        new(endpoints, timeout, logsIn ? login?.Copy() : null, tls);
+    public EtcdClient ForOtherCluster(IReadOnlyList<string> endpoints) => new(endpoints, timeout, login?.Copy(), tls);
 
-    public bool HasLogin => login is not null;
+    /// <summary>Opens another cluster without the login and the client certificate.</summary>
+    /// <param name="endpoints">The cluster's endpoints.</param>
+    /// <param name="advice">The advice for the error if the cluster requires the certificate.</param>
+    public EtcdClient ForUntrustedCluster(IReadOnlyList<string> endpoints, string advice) =>
+        new(endpoints, timeout, login: null, tls?.WithholdCertificate(advice));
+
+    public bool HasCredentials => login is not null || tls is { HasCertificate: true };
 
     public void Dispose() => _session.Dispose();
 

@@ -71,7 +71,8 @@ internal sealed class JournalChecks(
         foreach (var cluster in clusters)
         {
             var isReachable = cluster.Endpoints.Count > 0 || connection.Router.Connections.IsConfigured(cluster.Name);
-            var lacksLogin = EtcdErrors.Mentions(cluster.Problem?.Message, ErrorCode.NoUser);
+            var lacksLogin = EtcdErrors.Mentions(cluster.Problem?.Message, ErrorCode.NoUser)
+                || cluster.Problem?.Message.Contains(JournalConnection.NoCertificateAdvice, StringComparison.Ordinal) == true;
             if (cluster.Problem is { } problem && isReachable && !lacksLogin)
                 check.Fail($"{problem.Message.TrimEnd('.')}.", $"Until then, only this cluster's slices of '{prefix}' are unavailable.");
 
@@ -79,7 +80,8 @@ internal sealed class JournalChecks(
             if (cluster.PlannedSlices > 0)
                 check.Fail($"Adding cluster '{cluster.Name}' has not finished.", "Run the same `aq journal grow` again.");
             if (!isReachable) check.Unchecked.Add($"{cluster.Name} (no endpoints are recorded)");
-            else if (lacksLogin) check.Unchecked.Add($"{cluster.Name} (it needs a login: pass --user, and --cluster or --trust-map)");
+            else if (lacksLogin)
+                check.Unchecked.Add($"{cluster.Name} (it needs a login or a certificate: pass them, and --cluster or --trust-map)");
             else if (_examinedEndpoints.Add($"{cluster.Name} {string.Join(',', cluster.Endpoints)}"))
                 others.Add(ExamineAsync(connection, cluster));
         }

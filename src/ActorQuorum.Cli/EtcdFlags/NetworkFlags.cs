@@ -54,10 +54,17 @@ internal sealed class NetworkFlags(FlagTranslation translation)
         var advertised = Urls("advertise-client-urls", EtcdDefaults.ClientUrl);
         translation.Set("server.listen", string.Join(',', listen.Select(url => url.ListenAddress)), listen[0].From);
         if (EtcdUrl.RequireOneScheme([.. listen, .. advertised], "clients"))
+        {
             TranslateClientTls(listen[0].From);
+        }
         else
+        {
             IgnoreAll("the client URLs are http",
                 ["cert-file", "key-file", "trusted-ca-file", "client-cert-auth", .. ListTlsRestrictionFlags("client")]);
+
+            // etcd's default is loopback, so an operator who names an http URL on the network has chosen an open port.
+            if (Array.Find(listen, url => !url.IsLoopback) is { } open) translation.Set("server.insecure", true, open.From);
+        }
 
         if (EtcdUrl.ReadAll(_flags["listen-metrics-urls"]) is [var first, ..] metrics)
         {

@@ -18,7 +18,8 @@ internal sealed class ClusterOptions
 {
     private readonly Option<bool> _trustsMap = new("--trust-map")
     {
-        Description = "Also send the login to the endpoints recorded in the journal. Any user who can write the journal can change them.",
+        Description = "Also send the login and the client certificate to the endpoints recorded in the journal. Any user who can write "
+            + "the journal can change them.",
     };
 
     public Option<string[]> Clusters { get; } = new("--cluster")

@@ -19,6 +19,10 @@ internal sealed class JournalConnection : IDisposable
     public const string NoLoginAdvice =
         "It requires a login, but its endpoints come only from the journal's map. If you trust them, pass --cluster or --trust-map.";
 
+    public const string NoCertificateAdvice =
+        "The client certificate was not sent, because the endpoints come only from the journal's map. "
+        + "If you trust them, pass --cluster or --trust-map";
+
     private readonly EtcdClient _entry;
     private readonly List<EtcdClient> _others = [];
     private readonly NamedClusters _given;
@@ -76,14 +80,14 @@ internal sealed class JournalConnection : IDisposable
     }
 
     /// <summary>
-    /// Connects with the login to the trusted endpoints, which are those from the command line, or all with <c>--trust-map</c>. If none is
-    /// trusted, connects to all of them without the login.
+    /// Connects with the login and the client certificate to the trusted endpoints, which are those from the command line, or all with
+    /// <c>--trust-map</c>. If none is trusted, connects to all of them without credentials.
     /// </summary>
     private EtcdClient Connect(IReadOnlyList<string> endpoints)
     {
         var allowed = _entry.Endpoints.Select(endpoint => endpoint.Address).Concat(_given.Endpoints.Values.SelectMany(list => list));
-        List<string> trusted = [.. _given.TrustsMap || !_entry.HasLogin ? endpoints : endpoints.Intersect(allowed)];
-        var client = trusted.Count > 0 ? _entry.ForOtherCluster(trusted) : _entry.ForOtherCluster(endpoints, logsIn: false);
+        List<string> trusted = [.. _given.TrustsMap || !_entry.HasCredentials ? endpoints : endpoints.Intersect(allowed)];
+        var client = trusted.Count > 0 ? _entry.ForOtherCluster(trusted) : _entry.ForUntrustedCluster(endpoints, NoCertificateAdvice);
         lock (_others) _others.Add(client);
         return client;
     }

@@ -10,7 +10,7 @@ namespace ActorQuorum.Cli.Mirrors;
 /// copied without their leases, so that none expires in the target while the mirror is stopped. The leases are recorded in
 /// <see cref="LeaseRecordFile"/> and attached when the mirror finishes.
 /// </summary>
-internal sealed class KeyCopier(MirrorSide source, MirrorSide target, MirrorState state, LeaseRecordFile leaseRecords)
+internal sealed class KeyCopier(MirrorSide source, MirrorSide target, TargetWriter writer, MirrorState state, LeaseRecordFile leaseRecords)
 {
     private const int MaxKnownLeases = 100_000;
 
@@ -27,15 +27,14 @@ internal sealed class KeyCopier(MirrorSide source, MirrorSide target, MirrorStat
     /// </summary>
     public static bool IsCopy(KeyValue expected, KeyValue actual) => expected.Value == actual.Value && actual.Lease == 0;
 
-    /// <summary>Makes all keys of the target equal to those of the source, and returns the number of changes.</summary>
+    /// <summary>Brings all keys of the target up to date with the source, and returns the number of changes.</summary>
     /// <param name="revision">The source revision to copy, or zero to read each page at the latest revision.</param>
     public async Task<long> SynchronizeAsync(long revision)
     {
         leaseRecords.BeginFullScan();
-        await target.ResetBaselineAsync();
         var expected = source.ReadPagesAsync(revision)
             .SelectMany((IReadOnlyCollection<KeyValue> page, CancellationToken _) => RecordLeasesAsync(page, mayClearCache: revision == 0));
-        var changed = await target.WriteAsync(CompareAsync(expected, target.ReadAsync(), IsCopy), leaseRecords.Flush);
+        var changed = await writer.WriteAsync(CompareAsync(expected, target.ReadAsync(), IsCopy), leaseRecords.Flush);
         leaseRecords.EndFullScan();
         Console.WriteLine($"Compared {Keys} keys, and changed {changed} in the target.");
         return changed;
@@ -49,7 +48,7 @@ internal sealed class KeyCopier(MirrorSide source, MirrorSide target, MirrorStat
     {
         await RecordLeasesAsync([.. changes.Where(pair => pair.Version > 0)], mayClearCache: true);
         var operations = changes.Select(pair => pair.Version > 0 ? Copy(pair) : MirrorSide.Delete(pair.Key));
-        await target.WriteAsync(operations.ToAsyncEnumerable(), leaseRecords.Flush);
+        await writer.WriteAsync(operations.ToAsyncEnumerable(), leaseRecords.Flush);
         foreach (var pair in changes.Where(pair => pair.Version == 0)) leaseRecords.Set(pair.Key, default);
     }
 
@@ -60,24 +59,22 @@ internal sealed class KeyCopier(MirrorSide source, MirrorSide target, MirrorStat
     public async IAsyncEnumerable<RequestOp> CompareAsync(
         IAsyncEnumerable<KeyValue> expected, IAsyncEnumerable<KeyValue> actual, Func<KeyValue, KeyValue, bool> isSame)
     {
-        await using var other = actual.GetAsyncEnumerator();
-        var hasOther = await other.MoveNextAsync();
         var sinceReport = Stopwatch.StartNew();
         Keys = 0;
-        await foreach (var pair in expected)
+        await foreach (var (wanted, found) in SortedKeys.JoinAsync(expected, actual))
         {
-            for (; hasOther && other.Current.Key.Span.SequenceCompareTo(pair.Key.Span) < 0; hasOther = await other.MoveNextAsync())
-                yield return MirrorSide.Delete(other.Current.Key);
-            var same = hasOther && other.Current.Key == pair.Key ? other.Current : null;
-            if (same is not null) hasOther = await other.MoveNextAsync();
-            if (same is null || !isSame(pair, same)) yield return Copy(pair);
+            if (wanted is null)
+            {
+                yield return MirrorSide.Delete(found!.Key);
+                continue;
+            }
+
+            if (found is null || !isSame(wanted, found)) yield return Copy(wanted);
             Keys++;
             if (sinceReport.Elapsed < s_reportPeriod) continue;
             Console.WriteLine($"Compared {Keys} keys so far.");
             sinceReport.Restart();
         }
-
-        for (; hasOther; hasOther = await other.MoveNextAsync()) yield return MirrorSide.Delete(other.Current.Key);
     }
 
     private static RequestOp Copy(KeyValue pair) => !CompactionWatermark.IsJournal(pair.Key.Span)

@@ -11,13 +11,15 @@ namespace ActorQuorum.Cli.Mirrors;
 /// <remarks>
 /// <list type="number">
 /// <item>Check that the source still has the history that was copied.</item>
-/// <item>Compare all keys, and correct the target.</item>
+/// <item>Compare all keys, and copy the differences.</item>
 /// <item>Watch the source, and apply its changes in batches.</item>
-/// <item>Start over when the watch breaks or the clusters may have diverged. A watch is never resumed, because either cluster could have
-/// been restored or changed during the disconnection.</item>
+/// <item>Start over when the watch breaks or the clusters may have diverged. A watch is never resumed, because the source could have
+/// been restored during the disconnection.</item>
 /// </list>
+/// The loop ends with an error when <see cref="SourceHistoryCheck"/> or <see cref="TargetWriter"/> finds that it could destroy data.
 /// </remarks>
-internal sealed class MirrorFollower(MirrorSide source, MirrorSide target, MirrorState state, KeyCopier copier, SourceHistoryCheck history)
+internal sealed class MirrorFollower(
+    MirrorSide source, MirrorSide target, TargetWriter writer, MirrorState state, KeyCopier copier, SourceHistoryCheck history)
 {
     private const int MaxQueuedResponses = 1024;
     private const int BytesPerQueueSlot = 16 << 10;
@@ -143,7 +145,7 @@ internal sealed class MirrorFollower(MirrorSide source, MirrorSide target, Mirro
     /// </summary>
     private async Task<string?> ReportAsync()
     {
-        if (await target.HasOtherWritesAsync()) return "Another client has changed the target.";
+        await writer.CheckAsync();
         var behind = (await source.ReadHeaderAsync()).Revision - state.Revision;
         if (behind < 0) return "The revision of the source has decreased.";
         if (behind > 0 && _sinceProgress.Elapsed > s_maxSilence) return $"The source sends no changes after revision {state.Revision}.";

@@ -13,8 +13,8 @@ using Grpc.Core;
 namespace ActorQuorum.Cli.Mirrors;
 
 /// <summary>
-/// The client for the source or the target of <c>aq mirror</c>, which can be etcd or ActorQuorum. All its calls are idempotent, and are
-/// retried until the timeout.
+/// The client for the source or the target of <c>aq mirror</c>, which can be etcd or ActorQuorum. All its calls are safe to repeat, and
+/// are retried until the timeout.
 /// </summary>
 /// <param name="option"><c>--from</c> or <c>--to</c>, for error messages.</param>
 /// <param name="endpoints">The connections to the cluster.</param>
@@ -28,8 +28,6 @@ internal sealed class MirrorSide(string option, Session endpoints, Session pages
 {
     public const int MaxPageBytes = 16 << 20;
 
-    private const int MaxBatchKeys = 128;
-    private const int MaxBatchBytes = 512 << 10;
     private const int ShownKeyLength = 200;
 
     /// <summary>The page size grows slowly, because the server does the work even for a page that is then rejected as too large.</summary>
@@ -37,11 +35,6 @@ internal sealed class MirrorSide(string option, Session endpoints, Session pages
 
     /// <summary>A zero byte. As both the key and the range end, it selects all keys.</summary>
     private static readonly ByteString s_zero = ByteString.CopyFrom(0);
-
-    /// <summary>
-    /// The cluster ID and revision that the target must have if only the mirror has written to it since <see cref="ResetBaselineAsync"/>.
-    /// </summary>
-    private (ulong ClusterId, long Revision) _expected;
 
     /// <summary>
     /// A callback that validates the header of each page, because a cluster can be replaced while a read is being retried.
@@ -52,8 +45,9 @@ internal sealed class MirrorSide(string option, Session endpoints, Session pages
 
     public static RequestOp Delete(ByteString key) => new() { RequestDeleteRange = new() { Key = key } };
 
-    public static string NameKey(RequestOp change) =>
-        PairTable.Text(change.RequestPut?.Key ?? change.RequestDeleteRange.Key, ShownKeyLength);
+    public static ByteString GetKey(RequestOp change) => change.RequestPut?.Key ?? change.RequestDeleteRange.Key;
+
+    public static string NameKey(ByteString key) => PairTable.Text(key, ShownKeyLength);
 
     public async Task<ResponseHeader> ReadHeaderAsync() => (await RangeAsync(new() { Key = s_zero, CountOnly = true })).Header;
 
@@ -103,45 +97,36 @@ internal sealed class MirrorSide(string option, Session endpoints, Session pages
         new WatchMultiplexer(endpoints, new())
             .ReadResponsesAsync(new(s_zero.Memory, s_zero.Memory), from, WatchKind.FailFast, WatchDetails.Fragments, cancellationToken);
 
-    /// <summary>
-    /// Records the current revision as the baseline for <see cref="HasOtherWritesAsync"/>. Fails if the cluster ID has changed.
-    /// </summary>
-    public async Task ResetBaselineAsync()
+    public Task<TxnResponse> TxnAsync(TxnRequest request) => CallAsync((node, options) => node.KV.TxnAsync(request, options));
+
+    /// <summary>Sends a transaction that writes. If it is rejected, the error names its first key.</summary>
+    public async Task<TxnResponse> SendAsync(TxnRequest batch)
     {
-        var header = await ReadHeaderAsync();
-        if (_expected.ClusterId != 0 && header.ClusterId != _expected.ClusterId)
-            throw new CommandFailedException(
-                ExitCode.Failed, $"{option} is now a different cluster. Use an empty target and a new --state.");
-        _expected = (header.ClusterId, header.Revision);
+        try
+        {
+            return await TxnAsync(batch);
+        }
+        catch (CommandFailedException e) when (e.InnerException is CallFailedException { Failure: CallFailure.Rejected })
+        {
+            var (key, more) = (NameKey(GetKey(batch.Success[0])), batch.Success.Count > 1 ? $" and {batch.Success.Count - 1} more" : "");
+            throw new CommandFailedException(ExitCode.Failed, $"cannot write the key '{key}'{more}: {e.Message}", e);
+        }
     }
 
-    /// <summary>
-    /// Whether another client has written since <see cref="ResetBaselineAsync"/>. A retried write of the mirror can cause a false positive.
-    /// </summary>
-    public async Task<bool> HasOtherWritesAsync() =>
-        await ReadHeaderAsync() is var header && (header.ClusterId, header.Revision) != _expected;
-
-    /// <summary>Applies changes in batched transactions, and returns their number.</summary>
-    /// <param name="changes">The changes, at most one per key.</param>
-    /// <param name="beforeBatch">Runs before each transaction.</param>
-    public async Task<long> WriteAsync(IAsyncEnumerable<RequestOp> changes, Action? beforeBatch = null)
+    /// <summary>Whether authentication is enabled.</summary>
+    public async Task<bool> HasAuthenticationAsync()
     {
-        var (batch, sizeBytes, count) = (new TxnRequest(), 0, 0L);
-        await foreach (var change in changes)
+        try
         {
-            if (batch.Success.Count == MaxBatchKeys || sizeBytes + change.CalculateSize() > MaxBatchBytes) await SendBatchAsync();
-            batch.Success.Add(change);
-            (sizeBytes, count) = (sizeBytes + change.CalculateSize(), count + 1);
+            return (await CallAsync((node, options) => node.Auth.AuthStatusAsync(new(), options))).Enabled;
         }
-
-        await SendBatchAsync();
-        return count;
-
-        async Task SendBatchAsync()
+        catch (CommandFailedException e) when (e.InnerException is CallFailedException { Code: ErrorCode.Denied or ErrorCode.NoUser })
         {
-            beforeBatch?.Invoke();
-            if (batch.Success.Count > 0) await SendAsync(batch);
-            (batch, sizeBytes) = (new(), 0);
+            return true;
+        }
+        catch (CommandFailedException e) when (e.InnerException is CallFailedException { LacksMethod: true })
+        {
+            return await ChecksLoginsAsync();
         }
     }
 
@@ -197,19 +182,17 @@ internal sealed class MirrorSide(string option, Session endpoints, Session pages
 
     private Task<RangeResponse> RangeAsync(RangeRequest request) => CallAsync((node, options) => node.KV.RangeAsync(request, options));
 
-    private async Task SendAsync(TxnRequest batch)
+    /// <summary>etcd 3.4 has no <c>AuthStatus</c>, but its error for a login without a name says whether authentication is on.</summary>
+    private async Task<bool> ChecksLoginsAsync()
     {
         try
         {
-            var response = await CallAsync((node, options) => node.KV.TxnAsync(batch, options));
-
-            // A transaction creates a revision unless it only deletes keys that do not exist.
-            if (response.Responses.Any(next => next.ResponseDeleteRange is not { Deleted: 0 })) _expected.Revision++;
+            await CallAsync((node, options) => node.Auth.AuthenticateAsync(new(), options));
+            return true;
         }
-        catch (CommandFailedException e) when (e.InnerException is CallFailedException { Failure: CallFailure.Rejected })
+        catch (CommandFailedException e) when (e.InnerException is CallFailedException { Failure: CallFailure.Rejected } rejection)
         {
-            var more = batch.Success.Count > 1 ? $" and {batch.Success.Count - 1} more" : "";
-            throw new CommandFailedException(ExitCode.Failed, $"cannot write the key '{NameKey(batch.Success[0])}'{more}: {e.Message}", e);
+            return rejection.Status?.StatusCode != StatusCode.FailedPrecondition;
         }
     }
 

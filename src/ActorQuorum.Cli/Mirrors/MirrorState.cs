@@ -29,19 +29,32 @@ internal sealed record VersionFingerprint(ByteString Key, long Revision, ulong D
 /// </summary>
 internal sealed record KeyCount(long Revision, long Keys);
 
+/// <summary>The mirror's own writes to its target, so that <see cref="TargetWriter"/> can detect the writes of other clients.</summary>
+/// <param name="Revision">A revision at which the target had only the mirror's writes.</param>
+/// <param name="Digest">The sum of the hashes of each key and its modification revision. Keys with a lease are left out.</param>
+internal sealed record TargetRecord(long Revision, ulong Digest)
+{
+    /// <summary>The revision of a batch that may have been written since, or zero.</summary>
+    public long NextRevision { get; init; }
+
+    /// <summary>The digest after that batch, plus the hashes of the batch's values.</summary>
+    public ulong NextDigest { get; init; } = Digest;
+}
+
 /// <summary>
 /// The state file of <c>aq mirror</c>. It records the progress, proves that the target's keys were written by this mirror, and is locked
 /// while the mirror runs.
 /// </summary>
 /// <remarks>
-/// Its single line has both cluster IDs, the source revision that the target has reached, <see cref="EndedAt"/>, an optional
-/// <see cref="VersionFingerprint"/> and <see cref="KeyCount"/>, and the word "replaced" if <see cref="IsSourceReplaced"/>. The line fits
-/// into one disk sector, so a write is never torn.
+/// Its first line has both cluster IDs, the source revision that the target has reached, <see cref="EndedAt"/>, an optional
+/// <see cref="VersionFingerprint"/> and <see cref="KeyCount"/>, and the word "replaced" if <see cref="IsSourceReplaced"/>. The second line
+/// has the <see cref="TargetRecord"/>. Each line fills one disk sector and is valid by itself, so a torn write does no harm.
 /// </remarks>
 internal sealed class MirrorState : IDisposable
 {
     private const int LineBytes = 512;
     private const string ReplacedWord = "replaced";
+    private const string TargetWord = "target";
 
     private readonly FileStream _file;
     private readonly ulong _targetAddressHash;
@@ -90,6 +103,9 @@ internal sealed class MirrorState : IDisposable
 
     public KeyCount? KeyCount { get; set; }
 
+    /// <summary>Null until the target has been checked for the first time.</summary>
+    public TargetRecord? TargetRecord { get; set; }
+
     /// <summary>Whether the source was found to be restored or replaced.</summary>
     public bool IsSourceReplaced { get; private set; }
 
@@ -106,15 +122,17 @@ internal sealed class MirrorState : IDisposable
         Flush();
     }
 
+    /// <summary>Flushes the record, because a restarted mirror would take a write that the file lacks for another client's.</summary>
+    public void SaveTarget(TargetRecord record)
+    {
+        TargetRecord = record;
+        Write(Revision, IsComplete, EndedAt);
+        PlatformCalls.FlushData(_file.SafeFileHandle, Path);
+    }
+
     public void Save(long revision, bool isComplete = true, long endedAt = 0)
     {
-        var line = $"mirror {Source:x16} {StoredTarget:x16} {(isComplete ? '+' : '-')}{revision:d19} {endedAt:d19}";
-        if (VersionFingerprint is { } fingerprint) line += $" {fingerprint.Key.ToBase64()} {fingerprint.Revision:x} {fingerprint.Digest:x}";
-        if (KeyCount is { } keyCount) line += $" {keyCount.Revision:x} {keyCount.Keys:x}";
-        if (IsSourceReplaced) line += $" {ReplacedWord}";
-        _file.Position = 0;
-        _file.Write(Encoding.ASCII.GetBytes($"{line,-(LineBytes - 1)}\n"));
-        _file.SetLength(LineBytes);
+        Write(revision, isComplete, endedAt);
 
         // Flush only when a comparison of all keys begins or ends, or the mirror finishes. Ordinary progress needs no flush, because
         // resuming from an older revision only copies some changes again.
@@ -133,6 +151,20 @@ internal sealed class MirrorState : IDisposable
 
     private static ulong ReadHex(string word) => ulong.Parse(word, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture);
 
+    private void Write(long revision, bool isComplete, long endedAt)
+    {
+        var line = $"mirror {Source:x16} {StoredTarget:x16} {(isComplete ? '+' : '-')}{revision:d19} {endedAt:d19}";
+        if (VersionFingerprint is { } fingerprint) line += $" {fingerprint.Key.ToBase64()} {fingerprint.Revision:x} {fingerprint.Digest:x}";
+        if (KeyCount is { } keyCount) line += $" {keyCount.Revision:x} {keyCount.Keys:x}";
+        if (IsSourceReplaced) line += $" {ReplacedWord}";
+        var target = TargetRecord is { } record
+            ? $"{TargetWord} {record.Revision:x} {record.Digest:x} {record.NextRevision:x} {record.NextDigest:x}"
+            : "";
+        _file.Position = 0;
+        _file.Write(Encoding.ASCII.GetBytes($"{line,-(LineBytes - 1)}\n{target,-(LineBytes - 1)}\n"));
+        _file.SetLength(2 * LineBytes);
+    }
+
     /// <summary>The file is also the mirror's lock, so it is changed in place, not replaced.</summary>
     private void Flush()
     {
@@ -142,6 +174,8 @@ internal sealed class MirrorState : IDisposable
 
     private bool TryRead(string[] words)
     {
+        var record = words is [.., TargetWord, _, _, _, _] ? words[^4..] : null;
+        if (record is not null) words = words[..^5];
         IsSourceReplaced = words is [.., ReplacedWord];
         if (IsSourceReplaced) words = words[..^1];
 
@@ -156,6 +190,8 @@ internal sealed class MirrorState : IDisposable
             if (rest is [var key, var revision, var digest, ..])
                 VersionFingerprint = new(ByteString.FromBase64(key), (long)ReadHex(revision), ReadHex(digest));
             if (rest.Length is 2 or 5) KeyCount = new((long)ReadHex(rest[^2]), (long)ReadHex(rest[^1]));
+            if (record?.Select(ReadHex).ToArray() is [var at, var sum, var nextAt, var nextSum])
+                TargetRecord = new((long)at, sum) { NextRevision = (long)nextAt, NextDigest = nextSum };
             return ReadHex(target) == StoredTarget;
         }
         catch (Exception e) when (e is FormatException or OverflowException)

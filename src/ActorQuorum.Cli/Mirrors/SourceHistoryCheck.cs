@@ -6,12 +6,13 @@ using ActorQuorum.Etcd;
 namespace ActorQuorum.Cli.Mirrors;
 
 /// <summary>
-/// Stops <c>aq mirror</c> if its source has been restored or replaced, because the target may then be the only good copy of the data.
+/// Stops <c>aq mirror</c> if its source may have been restored or replaced, because the target may then be the only good copy of the data.
 /// </summary>
 /// <remarks>
 /// The cluster ID is not enough to detect this, because an etcd cluster can keep its ID when it is emptied or restored. The check therefore
 /// also verifies that the revision has not decreased, and that a sample key version (<see cref="VersionFingerprint"/>) and a key count
-/// (<see cref="KeyCount"/>) in the state file still match the source's history.
+/// (<see cref="KeyCount"/>) in the state file still match the source's history. A compaction can remove that evidence. The mirror then
+/// continues only if it would neither replace a value in the target nor bring back a deleted key, or if the operator confirms the source.
 /// </remarks>
 internal sealed class SourceHistoryCheck
 {
@@ -21,28 +22,50 @@ internal sealed class SourceHistoryCheck
     private const int MaxCandidates = 8;
 
     private readonly MirrorSide _source;
+    private readonly MirrorSide _target;
     private readonly MirrorState _state;
     private long _highestRevision;
+    private bool _isConfirmed;
 
-    public SourceHistoryCheck(MirrorSide source, MirrorState state)
+    /// <param name="source">The source.</param>
+    /// <param name="target">The target, which must have only the mirror's writes.</param>
+    /// <param name="state">The evidence of the history that was copied.</param>
+    /// <param name="isConfirmed">Whether the operator has passed <c>--continue-from</c>, which applies to the first check only.</param>
+    public SourceHistoryCheck(MirrorSide source, MirrorSide target, MirrorState state, bool isConfirmed)
     {
         _source = source;
+        _target = target;
+        _isConfirmed = isConfirmed;
         _state = state;
         _highestRevision = state.Revision;
-        source.CheckPageAsync = CheckAsync;
+        source.CheckPageAsync = CheckPageAsync;
     }
 
     /// <summary>Checks the source's history, and returns its current revision.</summary>
     public async Task<long> CheckAsync()
     {
         if (_state.IsSourceReplaced)
-            throw Stop($"was restored or replaced. If only --from was wrong, delete the last word in {_state.Path}");
+            throw Stop($"was restored or replaced. If only --from was wrong, delete the word 'replaced' in {_state.Path}");
         var header = await _source.ReadHeaderAsync();
         await CheckAsync(header);
-        if (_state.VersionFingerprint is { } fingerprint && await ContradictsAsync(fingerprint)) throw OtherHistoryAt(fingerprint.Revision);
-        if (_state.KeyCount is { } keyCount && (await _source.TryRangeAsync(MirrorSide.CountAt(keyCount.Revision)))?.Count is { } keys
-            && keys != keyCount.Keys)
-            throw OtherHistoryAt(keyCount.Revision);
+        var hasCopiedPuts = await HasFingerprintAsync();
+        var counted = _state.KeyCount is { } keyCount ? (await _source.TryRangeAsync(MirrorSide.CountAt(keyCount.Revision)))?.Count : null;
+        if (counted is not null && counted != _state.KeyCount!.Keys) throw OtherHistoryAt(_state.KeyCount.Revision);
+
+        // All changes after the fingerprint are deletions.
+        var hasCopiedDeletions = _state.Revision <= (_state.VersionFingerprint?.Revision ?? long.MaxValue)
+            || (counted is not null && _state.KeyCount!.Revision == _state.Revision);
+        if (_isConfirmed)
+        {
+            // The next comparison of all keys collects new evidence.
+            if (!hasCopiedPuts) _state.VersionFingerprint = null;
+            _isConfirmed = false;
+        }
+        else if ((!hasCopiedPuts && await WouldReplaceValuesAsync()) || (!hasCopiedDeletions && await WouldUndoDeletionsAsync()))
+        {
+            throw CannotProve();
+        }
+
         return header.Revision;
     }
 
@@ -54,23 +77,64 @@ internal sealed class SourceHistoryCheck
     private CommandFailedException OtherHistoryAt(long revision) =>
         StopPermanently($"has a different history at revision {revision}, so it was restored or replaced");
 
-    /// <summary>Whether the source provably lacks the sample key version. Returns false if that cannot be determined.</summary>
-    private async Task<bool> ContradictsAsync(VersionFingerprint fingerprint)
+    private CommandFailedException CannotProve() => new(
+        ExitCode.Failed,
+        $"the source cannot show that it still has the changes up to revision {_state.Revision}, because it was compacted or restored. "
+        + $"The target keeps its keys. If the source was not restored, add --continue-from {_state.Revision}. "
+        + "If it was, add --finish --without-source.");
+
+    /// <summary>Whether the source provably has the sample key version, or no key was copied yet. Fails if it provably lacks it.</summary>
+    private async Task<bool> HasFingerprintAsync()
     {
-        var request = new RangeRequest { Key = fingerprint.Key, Revision = fingerprint.Revision, Limit = MaxCandidates };
+        if (_state.VersionFingerprint is not { } fingerprint) return true;
+        var request = new RangeRequest { Key = fingerprint.Key, Limit = MaxCandidates };
         var isKeyTruncated = fingerprint.Key.Length == VersionFingerprint.MaxKeyBytes;
         if (isKeyTruncated)
         {
             request.RangeEnd = KeyRange.EndOfPrefix(fingerprint.Key);
-            request.MinModRevision = fingerprint.Revision;
+            request.MinModRevision = request.MaxModRevision = fingerprint.Revision;
         }
 
-        if (await _source.TryRangeAsync(request) is { } then)
-            return !then.More && !then.Kvs.Any(pair => VersionFingerprint.Of(pair) == fingerprint);
+        // If the sample's revision is compacted, a later revision still has the sample unless the key has changed since.
+        foreach (var revision in (long[])[fingerprint.Revision, Math.Max(fingerprint.Revision, _state.Revision), 0])
+        {
+            request.Revision = revision;
+            if (await _source.TryRangeAsync(request) is not { } found) continue;
+            if (found.Kvs.Any(pair => VersionFingerprint.Of(pair) == fingerprint)) return true;
+            var isContradicted = revision == fingerprint.Revision
+                ? !found.More
+                : !isKeyTruncated && found.Kvs is [var later] && later.ModRevision <= fingerprint.Revision;
+            return isContradicted ? throw OtherHistoryAt(fingerprint.Revision) : false;
+        }
 
-        // That revision is compacted, so the sample can be compared only if the key has not changed since.
-        return !isKeyTruncated && (await _source.TryRangeAsync(new() { Key = fingerprint.Key }))?.Kvs is [var now]
-            && now.ModRevision <= fingerprint.Revision && VersionFingerprint.Of(now) != fingerprint;
+        return false;
+    }
+
+    /// <summary>Whether the target has a value that the source lacks at the copied revision, or now if that is compacted.</summary>
+    private async Task<bool> WouldReplaceValuesAsync()
+    {
+        var revision = await _source.TryRangeAsync(MirrorSide.CountAt(_state.Revision)) is null ? 0 : _state.Revision;
+        return await SortedKeys.JoinAsync(_source.ReadAsync(revision), _target.ReadAsync())
+            .AnyAsync(pair => pair.Right is not null && pair.Right.Value != pair.Left?.Value);
+    }
+
+    /// <summary>
+    /// Whether the source has a key that the target lacks, although the key is older than the copied revision. That is normal only while
+    /// a comparison of all keys is incomplete.
+    /// </summary>
+    private async Task<bool> WouldUndoDeletionsAsync() => _state.IsComplete
+        && await SortedKeys.JoinAsync(_source.ReadAsync(keysOnly: true), _target.ReadAsync(keysOnly: true))
+            .AnyAsync(pair => pair.Right is null && pair.Left!.CreateRevision <= _state.Revision);
+
+    /// <summary>
+    /// Checks the source after each page of keys, because it can be restored while a read is being retried. etcd's recommended restore
+    /// skips revisions and compacts, so a sample that has vanished after such a jump is enough to stop.
+    /// </summary>
+    private async Task CheckPageAsync(ResponseHeader header)
+    {
+        var hasJumped = header.Revision - _highestRevision >= RollbackDetector.MinSkippedRevisions;
+        await CheckAsync(header);
+        if (!await HasFingerprintAsync() && hasJumped) throw CannotProve();
     }
 
     private async Task CheckAsync(ResponseHeader header)

@@ -8,25 +8,24 @@ using Grpc.Core;
 namespace ActorQuorum.Cli.Offline;
 
 /// <summary>
-/// Chooses the node from which a backup is downloaded, and fails over to the next one. A stale node is the last resort, because it may be
-/// all that is left of a cluster.
+/// Chooses the node from which a backup is downloaded, and fails over to the next one.
 /// </summary>
 /// <remarks>
 /// <list type="number">
 /// <item>Try the nodes that a linearizable read proves to be up to date.</item>
-/// <item>Otherwise try the possibly stale nodes with the highest revision, and print a warning.</item>
+/// <item>Otherwise fail, unless <paramref name="allowsStale"/> is set. In that case, try the nodes with the highest revision.</item>
 /// <item>If those fail, try the rest.</item>
 /// </list>
 /// </remarks>
-internal sealed class BackupSources(Session session, TimeSpan timeout, CancellationToken cancellationToken)
+internal sealed class BackupSources(Session session, TimeSpan timeout, bool allowsStale, CancellationToken cancellationToken)
 {
     private readonly Dictionary<Endpoint, CallFailedException> _failedDownloads = [];
     private readonly Dictionary<Endpoint, long> _revisions = [];
     private bool _hasSkippedStaleNode;
 
     /// <exception cref="CommandFailedException">No node sent a snapshot.</exception>
-    public Task<T> DownloadFromBestAsync<T>(Func<Endpoint, Task<T>> download) =>
-        DownloadFromBestAsync(download, acceptsStale: session.Endpoints.Count == 1);
+    public Task<T> DownloadFromBestAsync<T>(Func<Endpoint, SnapshotRequest, Task<T>> download) => DownloadFromBestAsync(
+        endpoint => download(endpoint, new() { Stale = allowsStale }), acceptsStale: allowsStale && session.Endpoints.Count == 1);
 
     /// <summary>Creates a failure that makes the session move on to the next endpoint.</summary>
     private static CallFailedException TryAnother(Endpoint endpoint, string reason, Exception? cause = null) =>
@@ -42,18 +41,21 @@ internal sealed class BackupSources(Session session, TimeSpan timeout, Cancellat
             return await session.Runner.StreamAsync(
                 attempt => TryEndpointAsync(attempt.Endpoint, download, acceptsStale), rules, TimeProvider.System, cancellationToken);
         }
-        catch (CallFailedException) when (_hasSkippedStaleNode && !acceptsStale)
+        catch (CallFailedException) when (allowsStale && _hasSkippedStaleNode && !acceptsStale)
         {
             return await DownloadFromBestAsync(download, acceptsStale: true);
         }
-        catch (CallFailedException) when (_revisions.Values.Distinct().Count() > 1)
+        catch (CallFailedException) when (allowsStale && _revisions.Values.Distinct().Count() > 1)
         {
             _revisions.Clear();
             return await DownloadFromBestAsync(download, acceptsStale: true);
         }
         catch (CallFailedException failure)
         {
-            throw new CommandFailedException(ExitCode.NoQuorum, $"no node sent a snapshot: {failure.Message.TrimEnd('.')}.");
+            var advice = _hasSkippedStaleNode && !allowsStale
+                ? " If the cluster has lost its quorum, see the options --stale and --offline of `aq snapshot save`."
+                : "";
+            throw new CommandFailedException(ExitCode.NoQuorum, $"no node sent a snapshot: {failure.Message.TrimEnd('.')}.{advice}");
         }
     }
 
@@ -68,8 +70,8 @@ internal sealed class BackupSources(Session session, TimeSpan timeout, Cancellat
         if (!isCurrent && !acceptsStale)
         {
             _hasSkippedStaleNode = true;
-            await RecordRevisionAsync(endpoint);
-            throw TryAnother(endpoint, "its data may be stale");
+            if (allowsStale) await RecordRevisionAsync(endpoint);
+            throw TryAnother(endpoint, "no quorum has confirmed that its data is up to date");
         }
 
         try
@@ -131,9 +133,9 @@ internal sealed class BackupSources(Session session, TimeSpan timeout, Cancellat
                 (node, options) => node.Maintenance.AlarmAsync(new(), options), timeout / session.Endpoints.Count, cancellationToken);
             return true;
         }
-        catch (CallFailedException e) when (endpoint.Login is not null && EtcdErrors.NeedsLogin(e.Message))
+        catch (CallFailedException e) when (e.Failure is CallFailure.Rejected or CallFailure.WrongEndpoint || e.Code == ErrorCode.TryAgain)
         {
-            // Rethrow, so that the session logs in again.
+            // The node has said why it rejects this caller, who may have to log in again.
             throw;
         }
         catch (CallFailedException e) when (e.Failure != CallFailure.NotSent || e.Status?.StatusCode == StatusCode.DeadlineExceeded)

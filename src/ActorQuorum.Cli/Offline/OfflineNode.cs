@@ -4,6 +4,7 @@ using ActorQuorum.Configuration;
 using ActorQuorum.DataDirectories;
 using ActorQuorum.DataDirectories.Offline;
 using ActorQuorum.Platform.Files;
+using ActorQuorum.Platform.LocalFiles;
 
 namespace ActorQuorum.Cli.Offline;
 
@@ -17,6 +18,27 @@ internal sealed class OfflineNode
 
     /// <summary>Returns a number that identifies a new or reset data directory, and is greater than all earlier such numbers.</summary>
     public static ulong NewIncarnation() => new Incarnations(TimeProvider.System).Next();
+
+    /// <summary>Opens the data directory of a stopped node, unless that would leave files that the node's user cannot open.</summary>
+    /// <exception cref="DataDirectoryException">The directory cannot be opened, for example because its node is running.</exception>
+    public static OfflineNodeStore OpenStore(NodeOptions options)
+    {
+        var (files, root) = (new LocalFileSystem(), options.DataDirectory);
+        var lockPath = Path.Combine(root, DirectoryLock.LockName);
+        if (Environment.IsPrivilegedProcess && FileIdentity.FindOwner(lockPath) is > 0 and var owner)
+        {
+            // A running node keeps its lock, so nothing is written, and some commands then call the node instead.
+            using var directoryLock = files.TryLock(lockPath);
+            if (directoryLock is not null)
+            {
+                throw new DataDirectoryException(
+                    $"{root} belongs to the user {owner}, whose node could not open the files that root writes there. "
+                    + $"Run this command as that user, for example with sudo -u '#{owner}'. Nothing was changed.");
+            }
+        }
+
+        return OfflineNodeStore.Open(files, options);
+    }
 
     /// <summary>Warns if the wall clock, from which a recovered cluster's new term and revision are derived, looks wrong.</summary>
     public static void WarnAboutClock(FreshNumbers numbers)

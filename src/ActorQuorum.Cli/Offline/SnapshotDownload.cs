@@ -1,7 +1,7 @@
 using ActorQuorum.Cli.Client;
 using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Client.Calls;
-using ActorQuorum.Client.Sessions;
+using ActorQuorum.Etcd;
 using ActorQuorum.Platform.LocalFiles;
 
 namespace ActorQuorum.Cli.Offline;
@@ -14,26 +14,25 @@ internal static class SnapshotDownload
     private const string Incomplete = "the snapshot download was incomplete";
 
     /// <exception cref="CommandFailedException">No node sent a snapshot.</exception>
-    public static Task<SnapshotSummary> SaveAsync(Session session, string path, TimeSpan timeout, CancellationToken cancellationToken) =>
-        new BackupSources(session, timeout, cancellationToken)
-            .DownloadFromBestAsync(endpoint => SaveAsync(endpoint, path, cancellationToken));
+    public static Task<SnapshotSummary> SaveAsync(BackupSources sources, string path, CancellationToken cancellationToken) =>
+        sources.DownloadFromBestAsync((endpoint, request) => SaveAsync(endpoint, request, path, cancellationToken));
 
     /// <summary>Writes a snapshot to standard output. Once it has begun, no other node can take over.</summary>
     /// <exception cref="CommandFailedException">The output is incomplete.</exception>
-    public static async Task PrintAsync(Session session, TimeSpan timeout, CancellationToken cancellationToken)
+    public static async Task PrintAsync(BackupSources sources, CancellationToken cancellationToken)
     {
         if (!Console.IsOutputRedirected)
             throw new CommandFailedException(ExitCode.Usage, "a snapshot is binary, so redirect the output to a file or a program.");
         using var output = new SnapshotOutput();
-        await new BackupSources(session, timeout, cancellationToken).DownloadFromBestAsync(PrintFromAsync);
+        await sources.DownloadFromBestAsync(PrintFromAsync);
         await Console.Error.WriteLineAsync($"Wrote {output.SizeBytes} bytes, and verified their hash.");
 
-        async Task<bool> PrintFromAsync(Endpoint endpoint)
+        async Task<bool> PrintFromAsync(Endpoint endpoint, SnapshotRequest request)
         {
             try
             {
                 await endpoint.StreamAsync(
-                    (node, options) => node.Maintenance.Snapshot(new(), options), piece => output.WriteAsync(piece.Blob.Memory),
+                    (node, options) => node.Maintenance.Snapshot(request, options), piece => output.WriteAsync(piece.Blob.Memory),
                     cancellationToken);
             }
             catch (CallFailedException failure) when (output.SizeBytes > 0)
@@ -46,11 +45,12 @@ internal static class SnapshotDownload
         }
     }
 
-    private static async Task<SnapshotSummary> SaveAsync(Endpoint endpoint, string path, CancellationToken cancellationToken)
+    private static async Task<SnapshotSummary> SaveAsync(
+        Endpoint endpoint, SnapshotRequest request, string path, CancellationToken cancellationToken)
     {
         using var file = new AtomicFile(path);
         var left = ulong.MaxValue;
-        await endpoint.StreamAsync((node, options) => node.Maintenance.Snapshot(new(), options), async piece =>
+        await endpoint.StreamAsync((node, options) => node.Maintenance.Snapshot(request, options), async piece =>
         {
             left = piece.RemainingBytes;
             await file.Stream.WriteAsync(piece.Blob.Memory, cancellationToken);

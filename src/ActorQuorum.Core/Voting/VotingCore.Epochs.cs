@@ -62,11 +62,14 @@ internal sealed partial class VotingCore
 
     private bool HasFormation => !_epoch.IsNone;
 
-    private long NextCounter => Math.Max(_counter, _seenCounter) + 1;
+    private long NextCounter => Math.Max(Math.Max(_counter, _seenCounter) + 1, _options.FirstCounter);
 
-    /// <summary>Whether a counter from a message is in range. A corrupt, huge value would use up all epoch numbers.</summary>
+    /// <summary>
+    /// Whether a counter from a message is in range. A corrupt, huge value would use up all epoch numbers. Every counter that a clock can
+    /// give is in range, so that a wrong clock cannot cut a node off.
+    /// </summary>
     private bool IsPlausible(long counter) =>
-        counter >= 0 && counter < MaxCounter && counter <= Math.Max(_counter, _seenCounter) + MaxCounterLeap;
+        counter >= 0 && counter < MaxCounter && counter <= Math.Max(_seenCounter, VotingOptions.MaxFirstCounter) + MaxCounterLeap;
 
     /// <summary>Accepts a higher epoch, which binds this node to its owner, and requests that the epoch be stored.</summary>
     private void Accept(VotingEpoch epoch, MemberId epochOwner, ClaimState claimState)

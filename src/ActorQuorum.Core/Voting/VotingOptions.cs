@@ -33,10 +33,19 @@ internal sealed record VotingOptions
 {
     public const int MaxNameLength = 300;
 
+    /// <summary>The highest <see cref="FirstCounter"/>. It leaves room below 10^14, the largest number that Lua prints exactly.</summary>
+    public const long MaxFirstCounter = 10_000_000_000_000;
+
     public required VotingMember Self { get; init; }
 
     /// <summary>The seed for random formation ids.</summary>
     public ulong Seed { get; init; }
+
+    /// <summary>
+    /// The lowest epoch counter that this node claims, at most <see cref="MaxFirstCounter"/>. The caller derives it from its clock, so that
+    /// epochs keep rising after all nodes have lost theirs.
+    /// </summary>
+    public long FirstCounter { get; init; }
 
     public VotingMetric Metric { get; init; }
 

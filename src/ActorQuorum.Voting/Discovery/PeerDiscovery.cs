@@ -21,6 +21,12 @@ internal sealed class PeerDiscovery(IBroadcast broadcast, ulong clusterId, Votin
 
     public DiscoveryCounters Counters { get; } = new();
 
+    /// <summary>
+    /// Whether announcements from other machines are ignored. A node that relies on its loopback address for protection would otherwise
+    /// connect to any stranger that announces itself.
+    /// </summary>
+    public bool IgnoresOtherMachines { get; init; }
+
     /// <summary>Starts receiving announcements.</summary>
     /// <param name="onFound">Called for each announcement from another node. Call <see cref="MarkHandled"/> after processing it.</param>
     /// <exception cref="IOException">The port cannot be opened.</exception>
@@ -42,6 +48,7 @@ internal sealed class PeerDiscovery(IBroadcast broadcast, ulong clusterId, Votin
 
     private void OnDatagram(ReadOnlySpan<byte> datagram, IPAddress source)
     {
+        if (IgnoresOtherMachines && !IPAddress.IsLoopback(source)) return;
         var verdict = AnnouncementCodec.Decode(datagram, source, clusterId, self.Id, out var member);
         Counters.CountReceived(verdict);
         if (member is null)

@@ -3,7 +3,8 @@ using ActorQuorum.Core.Voting.Members;
 namespace ActorQuorum.Voting.Epochs;
 
 /// <summary>
-/// Keeps the broadcast election's epoch only in memory, for a node without a data directory. The epoch is lost when the node restarts.
+/// Keeps the broadcast election's epoch only in memory, for a node without a data directory. After a restart, such a node continues
+/// from its clock (<see cref="VotingStartup.GetFirstCounter"/>) or from the epochs of other nodes.
 /// </summary>
 internal sealed class MemoryEpochStore : IEpochStore
 {

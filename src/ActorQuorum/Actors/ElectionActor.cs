@@ -165,7 +165,12 @@ internal sealed class ElectionActor(ActorHost host, Replica replica, RaftCore co
 
     private void OnReceived(Received input)
     {
-        if (input.Message is AppendEntries append && !_diskSpaceGuard.Accepts(append, core.Log.LastIndex, _host.Now)) return;
+        if (input.Message is AppendEntries append)
+        {
+            if (append.Term >= core.Term) replica.View.CatchUp.OnAppendEntries(append.CommitIndex);
+            if (!_diskSpaceGuard.Accepts(append, core.Log.LastIndex, _host.Now)) return;
+        }
+
         _messageLogger.Received(input.Message);
         _foreignClusters.OnAccepted(input.Message);
         if (input.Message is HeartbeatReply reply)

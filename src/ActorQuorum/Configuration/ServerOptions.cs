@@ -26,6 +26,12 @@ public sealed record ServerOptions
     public string? AdminAddress { get; init; }
 
     /// <summary>
+    /// Whether the node serves other machines without authentication or required client certificates (<c>server.insecure</c>). Anyone who
+    /// can reach the client port can then read, change and delete all keys.
+    /// </summary>
+    public bool IsInsecure { get; init; }
+
+    /// <summary>
     /// Whether other machines may make administrative calls while the cluster has no users (<c>server.remote-administration</c>).
     /// </summary>
     public bool AllowsRemoteAdministration { get; init; }

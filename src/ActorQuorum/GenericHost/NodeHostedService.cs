@@ -8,8 +8,7 @@ namespace ActorQuorum.GenericHost;
 /// service is created (see <see cref="LazyNodeStarter"/>). When the host stops, the node transfers its leadership, finishes its requests
 /// and stops. If the node fails, the service sets the exit code, and stops the host if the application has asked for that.
 /// </summary>
-internal sealed class NodeHostedService(QuorumNode node, QuorumBuilder builder, IServiceProvider services)
-    : IHostedLifecycleService, INodeService
+internal sealed class NodeHostedService(QuorumNode node, QuorumBuilder builder, IServiceProvider services) : IHostedLifecycleService
 {
     private const int FailureExitCode = 1;
 
@@ -34,10 +33,16 @@ internal sealed class NodeHostedService(QuorumNode node, QuorumBuilder builder, 
 
     public async Task StopAsync(CancellationToken cancellationToken)
     {
-        await node.DrainAsync(cancellationToken).ConfigureAwait(false);
+        // Leader services must not outlast the leadership, whichever order the host uses. The host gets their errors from its own calls.
+        var leaderServices = services.GetServices<IHostedService>().OfType<ILeaderService>();
+        await Task.WhenAll(leaderServices.Select(service => service.StopAsync(cancellationToken)))
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+
+        // The drain has its own time limits, and is also needed when other services have used up the host's shutdown timeout.
+        await node.DrainAsync(CancellationToken.None).ConfigureAwait(false);
 
         // A hung disk prevents the node from stopping, but must not block the host's shutdown.
-        await node.StopAsync().WaitAsync(cancellationToken).ConfigureAwait(false);
+        await new ShutdownStep(node.StopAsync()).WaitAsync(cancellationToken).ConfigureAwait(false);
         SetExitCode();
     }
 

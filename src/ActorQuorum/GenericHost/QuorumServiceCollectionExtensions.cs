@@ -72,8 +72,9 @@ public static class QuorumServiceCollectionExtensions
     /// </para>
     /// <para>
     /// A service that ignores its token, or whose process was paused, may still be running when the next leader starts its instance.
-    /// Use the term as a fencing token to protect external systems (docs/dotnet/fencing.md). A host with only a client uses a lock.
+    /// Use the term as a fencing token to protect external systems (docs/dotnet/fencing.md).
     /// </para>
+    /// <para>If any replica has a client instead of a node, use the overload that takes the name of a lock, on all replicas.</para>
     /// </remarks>
     /// <typeparam name="T">The service, usually a <see cref="BackgroundService"/>.</typeparam>
     /// <param name="services">The service collection.</param>

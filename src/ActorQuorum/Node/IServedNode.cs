@@ -27,16 +27,16 @@ internal interface IServedNode : IWatchSource
     CertificateMonitor? Certificates => null;
 
     /// <summary>
-    /// The users and roles as of the node's last applied entry. While a restarted node replays its log, access that a later entry revokes
-    /// is already left out, so that it is not granted again in the meantime.
+    /// The users and roles as of the node's last applied entry, or <see cref="AuthState.Locked"/> while a restarted node knows that they
+    /// are outdated.
     /// </summary>
     AuthState Auth { get; }
 
     /// <summary>Whether the node has restarted, and has not yet reapplied all changes to users and roles in its log.</summary>
     bool IsReplayingAuth { get; }
 
-    /// <summary>Whether the cluster may have enabled authentication, although it is disabled in <see cref="Auth"/>.</summary>
-    bool MayHaveMissedAuth => false;
+    /// <summary>Whether the node has caught up with a leader since its start (<see cref="FirstCatchUp"/>).</summary>
+    bool HasCaughtUp => true;
 
     /// <inheritdoc cref="ReplicaView.Starting"/>
     string? Starting { get; }

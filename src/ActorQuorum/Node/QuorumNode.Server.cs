@@ -29,7 +29,7 @@ public sealed partial class QuorumNode : IServedNode
 
     bool IServedNode.IsReplayingAuth => _instance.IsReplayingAuth;
 
-    bool IServedNode.MayHaveMissedAuth => _instance.MayHaveMissedAuth;
+    bool IServedNode.HasCaughtUp => View.CatchUp.IsComplete;
 
     string? IServedNode.Starting => _instance.Actors.View.Starting;
 

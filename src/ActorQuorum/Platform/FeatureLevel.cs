@@ -80,8 +80,13 @@ internal static class FeatureLevel
     /// </summary>
     public const int Projections = 11;
 
+    /// <summary>
+    /// The first level at which backups lack the key that signs login tokens. Reaching it discards the former key, which backups contain.
+    /// </summary>
+    public const int PrivateTokenKey = 12;
+
     /// <summary>The highest level that this release supports.</summary>
-    public const int Current = 11;
+    public const int Current = 12;
 
     /// <summary>The level of anything that this release does not know. No cluster reaches it.</summary>
     public const int Unknown = int.MaxValue;

@@ -53,10 +53,10 @@ internal sealed record PeerOptions
     public Func<LogPosition> GetLastAuthPosition { get; init; } = static () => default;
 
     /// <summary>
-    /// Called for each accepted message, before the actors receive it, with the log position of the sender's latest change to users and
-    /// roles, and with whether the sender is a leader.
+    /// Called for each accepted message of a leader, before the actors receive it, with the log position of the leader's latest change to
+    /// users and roles.
     /// </summary>
-    public Action<LogPosition, bool>? OnHeaderAccepted { get; init; }
+    public Action<LogPosition>? OnLeaderAuthPosition { get; init; }
 
     /// <summary>
     /// Returns the feature level that this node has applied. The broadcast election has no log, so its level never rises.

@@ -35,7 +35,7 @@ internal sealed partial class RemotePeers
         if (peer!.Process != header.Process) OnProcessChanged(peer, header.Process);
         peer.HeardAt = _options.Time.GetTimestamp();
         peer.TakesBackups = header.SupportedLevel >= FeatureLevel.BackupNotices ? header.TakesBackups : null;
-        _options.OnHeaderAccepted?.Invoke(header.LastAuthPosition, isFromLeader);
+        if (isFromLeader) _options.OnLeaderAuthPosition?.Invoke(header.LastAuthPosition);
         if (!peer.IsConnected && peer.LoggedAsConnected == false && header.Contact is { } contact) CompareAddresses(peer, contact);
         return true;
     }

@@ -140,6 +140,9 @@ internal enum ProblemKind
 
     /// <summary>The TLS files cannot be reloaded, or would make the next start fail.</summary>
     TlsFilesUnusable = 71,
+
+    /// <summary>The node listens on the network without any access control, so it serves only its own machine.</summary>
+    RemoteClientsRejected = 72,
 }
 
 /// <summary>Which health probes of a node fail while it has a problem.</summary>
@@ -172,7 +175,8 @@ internal static class ProblemKinds
     {
         ProblemKind.Starting or ProblemKind.CannotCatchUp or ProblemKind.DamagedIndex or ProblemKind.StateDiffers or ProblemKind.DiskHung
             or ProblemKind.OutdatedDirectory or ProblemKind.CannotVote or ProblemKind.Withdrawn or ProblemKind.Removed
-            or ProblemKind.NoQuorum or ProblemKind.NoLeader or ProblemKind.Corrupt => Severity.NotReady,
+            or ProblemKind.NoQuorum or ProblemKind.NoLeader or ProblemKind.Corrupt
+            or ProblemKind.RemoteClientsRejected => Severity.NotReady,
         ProblemKind.LostValues or ProblemKind.UpkeepBlocked => Severity.Unhealthy,
         _ => Severity.Warning,
     };

@@ -40,6 +40,7 @@ internal sealed class Replica(
             getLogger("ActorQuorum.Node"))
         {
             StoredMembers = storage.Durable.LatestMembership(),
+            CatchUp = new(storage.RecoveredIndex),
             Values = store.Values,
             IsReportedRemoved = FindRemovalMarker(options, storage) is { Exists: true },
         };

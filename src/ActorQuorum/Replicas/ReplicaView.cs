@@ -26,7 +26,6 @@ internal sealed class ReplicaView(
 
     /// <summary>Whether the latest configuration in the log, committed or not, omits this node.</summary>
     private volatile bool _isUnlisted;
-    private volatile bool _hasHadLeader;
     private volatile bool _isStopping;
     private volatile int _maxMemberCount;
     private bool _wasMember;
@@ -73,15 +72,28 @@ internal sealed class ReplicaView(
     public CoreStatus Core
     {
         get => _core;
-        set => (_core, _hasHadLeader) = (value, _hasHadLeader || !value.Leader.IsNone);
+        set
+        {
+            _core = value;
+            OnPublished();
+        }
     }
 
     /// <summary>The state machine. The StorageActor publishes it before it reports a result or wakes a watch.</summary>
     public PublishedState State
     {
         get => _state;
-        set => _state = value;
+        set
+        {
+            _state = value;
+            OnPublished();
+        }
     }
+
+    public FirstCatchUp CatchUp { get; init; } = new(recoveredIndex: 0);
+
+    /// <summary>Null in the simulator, whose servers have no addresses.</summary>
+    public RemoteAccessMonitor? RemoteAccess { get; set; }
 
     public DiskSpace DiskSpace
     {
@@ -110,17 +122,6 @@ internal sealed class ReplicaView(
 
     /// <summary>Tracks whether recent writes to the log were slow.</summary>
     public SlowWriteDetector RecentWrites { get; } = new();
-
-    /// <summary>Whether the node has not caught up since it started. Its state can then lack writes that are in its own log.</summary>
-    public bool IsCatchingUp { get; set; }
-
-    /// <summary>
-    /// Whether the others may have committed entries while this node was down, and it has no leader from which to learn them. That is
-    /// possible only if the node is not a member, is a learner, or is one of more than two voters, because with one or two voters every
-    /// quorum includes it.
-    /// </summary>
-    public bool MayHaveMissedEntries => (IsCatchingUp || !_hasHadLeader) && Core.Leader.IsNone
-        && (_isUnlisted || GetSelf(Members).IsLearner || Members.Count(member => !member.IsLearner) > 2);
 
     /// <summary>Whether the state contains the whole log, and there is no leader that could send more.</summary>
     public bool HasNothingToApply => Core is { Leader.IsNone: true, LastIndex: > 0 } core && State.AppliedIndex >= core.LastIndex;
@@ -272,6 +273,12 @@ internal sealed class ReplicaView(
 
     /// <inheritdoc cref="AdvertisedAddresses.Of(ClusterMember)"/>
     public MemberInfo ToMemberInfo(ClusterMember member) => _addresses.Of(member);
+
+    private void OnPublished()
+    {
+        CatchUp.Update(_core, _state);
+        RemoteAccess?.Update(this);
+    }
 
     private bool OmitsSelf(Membership membership) => !membership.Members.IsEmpty && membership.Find(self.Id) is null;
 

@@ -93,7 +93,6 @@ internal sealed class StartProgress(Replica replica, bool isLongReplay)
         var isBlocked = now - _unblockedAt > _gracePeriod;
         var isReplaying = applied < replayEnd;
         HasStarted = hasLeader && !isReplaying && applied >= LeaderIndex;
-        view.IsCatchingUp = !HasStarted;
 
         // Wait for a long replay unless the node has been blocked or without a leader for the grace period, or the replay has stalled.
         IsWorthWaiting = isLongReplay && isReplaying && !isBlocked && now - _leaderSeenAt <= _gracePeriod

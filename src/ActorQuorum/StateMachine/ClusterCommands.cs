@@ -1,3 +1,5 @@
+using System.Security.Cryptography;
+using ActorQuorum.Platform;
 using ActorQuorum.StateMachine.Auth.Stored;
 using ActorQuorum.StateMachine.Mvcc;
 using ActorQuorum.StateMachine.Operations;
@@ -22,6 +24,9 @@ internal sealed class ClusterCommands(StoreState state, Compactions compactions,
             return state.Reject(Rejection.MalformedMessage);
         }
 
+        // The key for tokens has a fixed size in snapshots, so hash the secret, which can have any size.
+        if (state.Level >= FeatureLevel.PrivateTokenKey && change.Kind is AuthChange.Types.Kind.Enable or AuthChange.Types.Kind.SetTokenKey)
+            change.Secret = ByteString.CopyFrom(SHA256.HashData(change.Secret.Span));
         var next = state.Auth.Apply(change, out var rejection);
         if (rejection is not null) return state.Reject(rejection);
         state.SetAuth(next);

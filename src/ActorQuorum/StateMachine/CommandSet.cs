@@ -57,9 +57,7 @@ internal sealed record CommandSet(int SupportedLevel, FrozenDictionary<CommandKi
 
     /// <inheritdoc cref="GetLevel(ReadOnlyMemory{byte})"/>
     public int GetLevel(CommandKind kind, ReadOnlyMemory<byte> request) =>
-        Levels.TryGetValue(kind, out var level) && !(kind == CommandKind.Auth && IsUnknownAuthChange(request))
-            ? GetLevelOfForm(kind, request.Span) ?? level
-            : FeatureLevel.Unknown;
+        Levels.TryGetValue(kind, out var level) ? GetLevelOfForm(kind, request.Span) ?? level : FeatureLevel.Unknown;
 
     /// <summary>
     /// Returns an error for a command that must not be proposed, or null. <paramref name="processor"/> receives the name of the processor
@@ -92,20 +90,22 @@ internal sealed record CommandSet(int SupportedLevel, FrozenDictionary<CommandKi
     {
         CommandKind.Txn when request.StartsWith(TxnFields.WidePrefix) => FeatureLevel.WideTxns,
         CommandKind.Append when AppendBatch.GetLevel(request) is var level && level <= SupportedLevel => level,
+        CommandKind.Auth => GetLevelOfAuthChange(request),
         _ => null,
     };
 
-    private static bool IsUnknownAuthChange(ReadOnlyMemory<byte> request)
+    private static int? GetLevelOfAuthChange(ReadOnlySpan<byte> request)
     {
         try
         {
-            return AuthChange.Parser.ParseFrom(request.Span).Kind is var kind
-                && (kind == AuthChange.Types.Kind.Unknown || !Enum.IsDefined(kind));
+            var kind = AuthChange.Parser.ParseFrom(request).Kind;
+            if (kind == AuthChange.Types.Kind.Unknown || !Enum.IsDefined(kind)) return FeatureLevel.Unknown;
+            return kind == AuthChange.Types.Kind.SetTokenKey ? FeatureLevel.PrivateTokenKey : null;
         }
         catch (InvalidProtocolBufferException)
         {
             // Every release rejects a malformed message in the same way, so it needs no newer level.
-            return false;
+            return null;
         }
     }
 }

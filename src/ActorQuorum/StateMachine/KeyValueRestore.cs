@@ -14,8 +14,8 @@ namespace ActorQuorum.StateMachine;
 /// </summary>
 /// <remarks>
 /// A snapshot contains, in order: a header, the keys with their versions (or a list of SSTables that hold them), leases, users and roles,
-/// alarms, and the results remembered for deduplicating retries. Reading leaves the store untouched, and <see cref="Install"/> then
-/// replaces its state in one step.
+/// alarms, the results remembered for deduplicating retries, and the key for tokens. Reading leaves the store untouched, and
+/// <see cref="Install"/> then replaces its state in one step.
 /// </remarks>
 internal sealed class KeyValueRestore(KeyValueStore store, ValueImport values) : IStateRestore
 {
@@ -66,6 +66,7 @@ internal sealed class KeyValueRestore(KeyValueStore store, ValueImport values) :
             ? header.Format == StateHeader.FormatWithWrites
             : source.ReadNumber() != 0;
         if (hasDeduplicationTables) _writes = DeduplicationTables.ReadFrom(source);
+        if (TokenKeyTrailer.IsPresent(header.Level)) _auth = _auth.WithTokenKey(TokenKeyTrailer.Read(source));
         values.Complete();
 
         // Large values that did not fit on the disk stay in memory, and are queued to be written later.

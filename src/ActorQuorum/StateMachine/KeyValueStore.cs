@@ -204,7 +204,18 @@ internal sealed class KeyValueStore
     {
         if (level > Commands.SupportedLevel)
             throw new ReleaseTooOldException(index, $"raises the cluster's feature level to {level}", Commands.SupportedLevel);
+        if (Level < FeatureLevel.PrivateTokenKey && level >= FeatureLevel.PrivateTokenKey) DiscardTokenKey();
         _state.SetLevel(Math.Max(Level, level));
+    }
+
+    /// <summary>
+    /// Prepares a state that is about to become a backup or a new cluster, so that the two never share the key that signs login tokens.
+    /// Setting another key needs a feature level, so this raises the level if authentication is enabled.
+    /// </summary>
+    public void DetachTokenKey(long index)
+    {
+        if (_state.Auth.IsEnabled) RaiseLevel(index, FeatureLevel.PrivateTokenKey);
+        DiscardTokenKey();
     }
 
     /// <summary>Returns the immutable state that readers should see once the log is applied up to the given entry.</summary>
@@ -241,6 +252,11 @@ internal sealed class KeyValueStore
         _state.Replace(restored);
         Compactions.OnStateReplaced();
         Leases.OnStateReplaced();
+    }
+
+    private void DiscardTokenKey()
+    {
+        if (!_state.Auth.TokenKey.IsEmpty) _state.SetAuth(_state.Auth.WithTokenKey(default));
     }
 
     private CommandResult? Execute(long index, CommandKind kind, ReadOnlyMemory<byte> request, in Caller caller)

@@ -23,7 +23,7 @@ public enum QuorumError
     /// </summary>
     Overloaded,
 
-    /// <summary>The request exceeds a size limit. Nothing was changed.</summary>
+    /// <summary>The request or its result exceeds a size limit. Nothing was changed.</summary>
     TooLarge,
 
     /// <summary>

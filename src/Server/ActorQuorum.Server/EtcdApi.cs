@@ -2,6 +2,7 @@ using ActorQuorum.Configuration;
 using ActorQuorum.Node;
 using ActorQuorum.Platform;
 using ActorQuorum.Server.Audit;
+using ActorQuorum.Server.Auth;
 using ActorQuorum.Server.Dashboard;
 using ActorQuorum.Server.Gateway;
 using ActorQuorum.Server.Grpc;
@@ -44,12 +45,12 @@ internal sealed class EtcdApi : IServiceProvidersFeature, IDisposable
     /// </summary>
     private readonly MonitorPages _monitoringPages;
     private readonly BrowserCheck _browsers;
-    private readonly OpenApiWarning _openWarning;
+    private readonly RemoteAccess? _remote;
 
     /// <summary>If <paramref name="isTls"/> is null, client URLs are reported with the scheme of the current request.</summary>
     public EtcdApi(
-        IQuorumNode node, LimitOptions limits, MetricsOptions metrics, ServerOptions server, AdminAddress? admin, bool? isTls,
-        TimeProvider time, ILogger log, ILoggerFactory loggers)
+        IQuorumNode node, LimitOptions limits, MetricsOptions metrics, ServerOptions server, AdminAddress? admin, RemoteAccess? remote,
+        bool? isTls, TimeProvider time, ILogger log, ILoggerFactory loggers)
     {
         var messageLimitBytes = limits.RequestSizeBytes + MessageOverheadBytes;
         Budget = IServedNode.Of(node)?.Memory ?? MemoryBudget.Create(limits.ClientMemoryBytes);
@@ -57,6 +58,7 @@ internal sealed class EtcdApi : IServiceProvidersFeature, IDisposable
         var host = new ServiceHost(Budget, Instruments, time, log)
         {
             IsAdminAddress = admin is null ? null : admin.Matches,
+            RemoteAccess = remote,
             Loggers = loggers,
             IsTls = isTls,
             Stopping = Calls.BegunToken,
@@ -73,7 +75,7 @@ internal sealed class EtcdApi : IServiceProvidersFeature, IDisposable
         _pages = new(new(node, Calls), _metrics.Reader, admin);
         _monitoringPages = new(new(node, Calls), _metrics.Reader, admin: null);
         _browsers = new(node, server);
-        _openWarning = new(node, time, log);
+        _remote = remote;
     }
 
     public MemoryBudget Budget { get; }
@@ -118,15 +120,12 @@ internal sealed class EtcdApi : IServiceProvidersFeature, IDisposable
         }
     }
 
-    /// <inheritdoc cref="OpenApiWarning.Start"/>
-    public void WarnWhileOpen(IReadOnlyList<string> addresses, string advice) => _openWarning.Start(addresses, advice);
-
     public void Dispose()
     {
         _metrics.Dispose();
         _node.Dispose();
         _services.Dispose();
-        _openWarning.Dispose();
+        _remote?.Dispose();
         Calls.Dispose();
     }
 

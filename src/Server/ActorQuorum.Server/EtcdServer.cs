@@ -1,8 +1,8 @@
-using System.Net;
 using ActorQuorum.Configuration;
 using ActorQuorum.Node;
 using ActorQuorum.Platform;
 using ActorQuorum.Platform.Files;
+using ActorQuorum.Server.Auth;
 using ActorQuorum.Server.Http;
 using ActorQuorum.Server.Listening;
 using Microsoft.AspNetCore.Http;
@@ -12,6 +12,10 @@ using Microsoft.Extensions.Logging.Abstractions;
 namespace ActorQuorum.Server;
 
 /// <summary>Serves a node to clients on one port: etcd's v3 API over gRPC and JSON, and the health, version and metrics pages.</summary>
+/// <remarks>
+/// Clients on other machines are served only if authentication is enabled, client certificates are required, or
+/// <see cref="ServerOptions.IsInsecure"/> is set. A node whose server listens on the network with none of these is not ready.
+/// </remarks>
 public sealed partial class EtcdServer : IAsyncDisposable
 {
     // Probes and scrapers need few connections.
@@ -138,12 +142,14 @@ public sealed partial class EtcdServer : IAsyncDisposable
         var tls = server.Tls is null ? null : new ClientTls(server.Tls, rejectionLogger, log, time) { Node = IServedNode.Of(node) };
         if (tls?.Node?.Certificates?.DataDirectory is { } directory) tls.Files.PersistRevocationListsIn(directory);
         var maxConnections = ConnectionLimit.Find(limits.PendingRequests, FileDescriptorBudget.Process, log);
-        var failover = new GrpcFailover(IServedNode.Of(node), rejectionLogger, time);
+        var remote = new RemoteAccess(node, server, resolved.Select(address => address.EndPoint));
+        var failover = new GrpcFailover(IServedNode.Of(node), remote, rejectionLogger, time);
         var clients = new PortListener(limits, maxConnections, tls, rejectionLogger, loggers) { Failover = failover };
         var monitoring = new PortListener(limits, MaxMonitoringConnections, tls: null, rejectionLogger, loggers) { Memory = null };
         var (listeners, monitors) = (resolved.ConvertAll(clients.Add), monitoringAddresses.ConvertAll(monitoring.Add));
         var admin = adminAddresses is [var adminAddress] ? new AdminAddress(clients.Add(adminAddress)) : null;
-        var api = new EtcdApi(node, limits, metrics, server, admin, isTls: tls is { AllowsPlain: false }, time, log, loggers);
+        remote.IsAdminAddress = admin is null ? null : admin.Matches;
+        var api = new EtcdApi(node, limits, metrics, server, admin, remote, isTls: tls is { AllowsPlain: false }, time, log, loggers);
         try
         {
             await monitoring.StartAsync(new HttpApplication(api, api.HandleMonitoringAsync), cancellationToken);
@@ -162,19 +168,9 @@ public sealed partial class EtcdServer : IAsyncDisposable
 
         tls?.Node?.Certificates?.Clients = tls.Files;
         api.Instruments.ObserveConnections(() => clients.Port.Connections);
-        var endPoints = listeners.ConvertAll(listener => listener.IPEndPoint!);
-
-        // Unless every client needs a certificate, warn while addresses other than loopback accept unauthenticated clients.
-        if (server.Tls is not { ClientCertificates: ClientCertificates.Required, AllowsPlain: false })
-        {
-            api.WarnWhileOpen(
-                [.. endPoints.Where(endPoint => !IPAddress.IsLoopback(endPoint.Address)).Select(endPoint => endPoint.ToString())],
-                "Run `aq auth enable`, set server.tls.client-certificates = required, or listen only on loopback");
-        }
-
         return new EtcdServer(clients.Port, api, new(node, clients, monitoring, api))
         {
-            Addresses = endPoints.ConvertAll(endPoint => endPoint.ToString()), AdminAddress = admin?.EndPoint.ToString(),
+            Addresses = listeners.ConvertAll(listener => listener.IPEndPoint!.ToString()), AdminAddress = admin?.EndPoint.ToString(),
             MonitoringAddresses = monitors.ConvertAll(listener => listener.IPEndPoint!.ToString()),
         };
     }

@@ -90,7 +90,7 @@ internal sealed class StartupPlaceholderServer(Func<string> describeProgress) : 
             "/health" =>
                 MonitorPages.ToHealthReply(context.Request.Query["serializable"] == "true" ? null : $"STARTING {describeProgress()}", []),
             "/" or "/metrics" => HttpReply.Text(Unavailable, $"{describeProgress()}\n"),
-            _ => HttpReply.Failure(ErrorTable.Starting(describeProgress())),
+            _ => HttpReply.Failure(ErrorTable.TryAgain(describeProgress())),
         };
         return reply.SendAsync(context);
     }
@@ -125,7 +125,7 @@ internal sealed class StartupPlaceholderServer(Func<string> describeProgress) : 
         }
 
         response.Headers["grpc-status"] = $"{(int)StatusCode.Unavailable}";
-        var error = IsGoWrite(context.Request) ? NoConnection : ErrorTable.Starting(describeProgress()).Detail;
+        var error = IsGoWrite(context.Request) ? NoConnection : ErrorTable.TryAgain(describeProgress()).Detail;
         response.Headers["grpc-message"] = Uri.EscapeDataString(error);
     }
 }

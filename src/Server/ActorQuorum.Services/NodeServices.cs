@@ -41,6 +41,9 @@ internal sealed record ServiceHost(MemoryBudget Budget, ServerInstruments Instru
     /// <summary>Tests whether a local endpoint is the admin address. Null if the server has no separate admin address.</summary>
     public Func<IPEndPoint?, bool>? IsAdminAddress { get; init; }
 
+    /// <summary>Null if the host decides who may connect, as an application does with its own authorization.</summary>
+    public RemoteAccess? RemoteAccess { get; init; }
+
     /// <summary>Whether the member list reports client URLs with https. If this is null, they get the scheme of the current call.</summary>
     public bool? IsTls { get; init; }
 
@@ -70,7 +73,7 @@ internal sealed class NodeServices : IDisposable
         _node = node;
         _host = host;
         _memory = new(host.Budget, host.Time);
-        Startup = new(node, limits.RequestTimeout, host.Time);
+        Startup = new(node, host.Time);
         Leader = new(node, host.Time);
         _audit = new(host.Loggers.CreateLogger(LogCategory.Audit), host.Time);
         SlowRequests = new(host.Loggers.CreateLogger(LogCategory.SlowRequests), server, host.Time);
@@ -82,7 +85,7 @@ internal sealed class NodeServices : IDisposable
         Clients = new(host.Time, host.Log);
         Errors = new(Clients, host.Log);
         Streams = new(host.Budget, Access);
-        DrainGate = new(node, host.Time);
+        DrainGate = new(node, host.RemoteAccess, host.Time);
         Handler = new(Access, Startup, Leader, DrainGate, Errors, _audit);
         Keys = new(node, Access, limits.RequestSizeBytes, _memory, _audit) { MaxTxnOperations = server.MaxTxnOperations };
 

@@ -49,6 +49,17 @@ public sealed class ReleasedDependencyTests
             .ShouldBeEmpty("NuGet takes the lowest version, so an update would remove API and fixes from a program.");
     }
 
+    [Fact]
+    public void No_version_range_admits_the_prereleases_of_the_version_that_it_excludes()
+    {
+        var file = XDocument.Load(Path.Combine(Repository.Root, "Directory.Packages.props"));
+        var ranges = file.Descendants("PackageVersion").Select(item => item.Attribute("Version")!.Value)
+            .Append(file.Descendants("AkkaVersion").First().Value).Where(version => version.Contains(',')).ToList();
+
+        ranges.ShouldNotBeEmpty();
+        ranges.ShouldAllBe(range => range.EndsWith(']'), "1.6.0-beta1 is lower than 1.6, so a range that ends with '1.6)' admits it.");
+    }
+
     private static Dictionary<string, Version> ReadLowestVersions(XDocument file)
     {
         var akka = file.Descendants("AkkaVersion").First().Value;

@@ -32,9 +32,7 @@ public sealed class StoredExampleTests
     {
         using var example = new Example(name);
         await using var nodes = new ExampleNodes(example);
-
-        // The files stand for a directory that is upgraded in place, so the node must not notice that they are a copy.
-        Array.ForEach(Directory.GetFiles(example.Root, "origin", SearchOption.AllDirectories), File.Delete);
+        example.HideThatItIsACopy();
         await nodes.StartAsync(example.Nodes);
 
         await nodes.ShouldAnswerAsync(example.Answers);
@@ -60,6 +58,7 @@ public sealed class StoredExampleTests
     {
         using var example = new Example(name);
         await using var nodes = new ExampleNodes(example);
+        example.HideThatItIsACopy();
         await nodes.StartAsync("n1");
         await nodes.ShouldAnswerAsync(example.Answers);
         var oldest = Gateway.Number(example["history"][1].Split(' ')[^1]);

@@ -23,16 +23,22 @@ public sealed class ValueFileTests
         FindValueFiles(example).Sum(path => new FileInfo(path).Length).ShouldBeGreaterThanOrEqualTo(30_000);
     }
 
-    [Fact]
-    public async Task Founders_get_the_cluster_id_that_version_0_5_computed()
+    /// <summary>
+    /// Members that different releases restore must get the same ID exactly if they get the same state. The second backup has
+    /// authentication enabled, so releases below feature level 12 keep its key for tokens, and compute c53611bcd403791e.
+    /// </summary>
+    [Theory]
+    [InlineData("7681660/backup", "20b14aebe7551484")]
+    [InlineData("0.2.0/backup", "0cc5e4f263df4a2a")]
+    public async Task The_ID_of_a_restored_cluster_depends_only_on_its_members_and_its_state(string name, string id)
     {
-        using var example = new Example("0.2.0/backup");
+        using var example = new Example(name);
 
         var output = await Aq.ShouldSucceedAsync(
             "snapshot", "restore", example.Backup, "--name", "a", "--data-dir", Path.Combine(example.Root, "a"),
             "--initial-cluster", "a=http://h:1,b=http://h:2");
 
-        output.ShouldContain("has the ID c53611bcd403791e");
+        output.ShouldContain($"has the ID {id}");
     }
 
     [Theory]

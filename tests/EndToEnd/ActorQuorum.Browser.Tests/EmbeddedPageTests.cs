@@ -36,7 +36,7 @@ public sealed class EmbeddedPageTests(Browser browser)
             ],
         });
         await using var app = builder.Build();
-        app.MapActorQuorumDashboard(path);
+        app.MapActorQuorumDashboard(path).AllowAnonymous();
         await app.StartAsync();
 
         var page = await browser.OpenAsync($"http://{web}{path}");

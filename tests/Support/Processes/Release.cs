@@ -15,7 +15,7 @@ internal sealed record Release(string Commit, string Command, int Level)
     [
         new("7681660", "actorquorum", 1), new("88709988", "aq", 1), new("b7d8b595", "aq", 4), new("b5a50f0b", "aq", 5),
         new("6db67c99", "aq", 6), new("eb1324d5", "aq", 7), new("4e250e24", "aq", 8), new("035d1b92", "aq", 9),
-        new("4b4404f9", "aq", 10), new("ec59cde1", "aq", 11),
+        new("4b4404f9", "aq", 10), new("ec59cde1", "aq", 11), new("ed832f23", "aq", 11),
     ];
 
     private static readonly TimeSpan s_buildTimeout = TimeSpan.FromMinutes(15);

@@ -83,6 +83,8 @@ internal class FakeNode : IQuorumNode, IMembershipNode, IServedNode
 
     public bool HasMissedUsers { get; set; }
 
+    public bool HasCaughtUp => !HasMissedUsers && Starting is null;
+
     public ReplicaView? View { get; set; }
 
     public AuthState Auth => IsLocked ? AuthState.Locked : HasMissedUsers ? AuthState.Initial : _store.View.Auth;

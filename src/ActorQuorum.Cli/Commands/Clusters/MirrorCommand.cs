@@ -32,11 +32,17 @@ internal static class MirrorCommand
         };
         var withoutSource = new Option<bool>("--without-source")
         {
-            Description = "Use with --finish when the source is lost: end the mirror with the keys that the target already has.",
+            Description = "Use with --finish: end the mirror with the keys that the target already has, as when the source is lost.",
+        };
+        var continueFrom = new Option<long?>("--continue-from")
+        {
+            Description = "Confirm that the source was not restored, when the mirror has stopped at this revision for lack of proof.",
+            HelpName = "REVISION",
         };
         var timeout = new DurationOption("--timeout", "How long to retry requests to a cluster", TimeSpan.FromMinutes(1));
         command.Add(finish);
         command.Add(withoutSource);
+        command.Add(continueFrom);
         command.Add(timeout);
         command.SetAction(async (parsed, stop) =>
         {
@@ -48,9 +54,12 @@ internal static class MirrorCommand
             {
                 var path = parsed.GetValue(file) is [_, ..] given ? given : "mirror.state";
                 using var state = new MirrorState(path, (await target.ReadHeaderAsync()).ClusterId, to.ListAddresses(parsed));
+
+                // The confirmation names a revision, so that it has no later effect if it stays in the command line of a service.
+                var isConfirmed = !state.IsNew && parsed.GetValue(continueFrom) == state.Revision;
                 if (state.EndedAt != 0) ReportEnded(state, parsed.GetValue(finish));
                 else if (parsed.GetValue(withoutSource)) await FinishWithoutSourceAsync(target, state);
-                else await RunAsync(source, target, state, parsed.GetValue(finish), stop);
+                else await RunAsync(source, target, state, parsed.GetValue(finish), isConfirmed, stop);
             }
             catch (OperationCanceledException) when (stop.IsCancellationRequested)
             {
@@ -83,26 +92,23 @@ internal static class MirrorCommand
     {
         if (state.IsNew) throw new CommandFailedException(ExitCode.Usage, $"{state.Path} is missing. Pass the --state of the mirror.");
         using var leaseRecords = new LeaseRecordFile($"{state.Path}.leases");
-        await new MirrorFinish(target, state, leaseRecords).FinishWithoutSourceAsync();
+        await new MirrorFinish(target, new(target, state), state, leaseRecords).FinishWithoutSourceAsync();
     }
 
-    private static async Task RunAsync(MirrorSide source, MirrorSide target, MirrorState state, bool shouldFinish, CancellationToken stop)
+    private static async Task RunAsync(
+        MirrorSide source, MirrorSide target, MirrorState state, bool shouldFinish, bool isConfirmed, CancellationToken stop)
     {
         if (state.IsNew) state.Source = (await source.ReadHeaderAsync()).ClusterId;
         if (state.Source == state.Target && await target.IsSameClusterAsync(source))
             throw new CommandFailedException(ExitCode.Usage, "--from and --to are the same cluster.");
-        if (state.IsNew && await target.ReadAsync(keysOnly: true).AnyAsync(stop))
-        {
-            throw new CommandFailedException(
-                ExitCode.Failed, "the target has keys, which a mirror would delete. Use an empty cluster, or pass the --state file of the "
-                    + "mirror that wrote these keys.");
-        }
+        var writer = new TargetWriter(target, state);
+        await writer.StartAsync(isConfirmed);
 
         using var leaseRecords = new LeaseRecordFile($"{state.Path}.leases");
-        var copier = new KeyCopier(source, target, state, leaseRecords);
-        var history = new SourceHistoryCheck(source, state);
-        if (shouldFinish) await new MirrorFinish(target, state, leaseRecords).FinishAsync(source, copier, history);
-        else await new MirrorFollower(source, target, state, copier, history).FollowAsync(stop);
+        var copier = new KeyCopier(source, target, writer, state, leaseRecords);
+        var history = new SourceHistoryCheck(source, target, state, isConfirmed);
+        if (shouldFinish) await new MirrorFinish(target, writer, state, leaseRecords).FinishAsync(source, copier, history);
+        else await new MirrorFollower(source, target, writer, state, copier, history).FollowAsync(stop);
     }
 
     private static Option<string?> Add(Command command, string name, string value, string description, bool isRequired = false)

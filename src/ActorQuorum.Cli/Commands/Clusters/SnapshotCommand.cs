@@ -3,6 +3,9 @@ using ActorQuorum.Cli.Commands.Options;
 using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Cli.Offline;
 using ActorQuorum.Cli.Output;
+using ActorQuorum.Configuration;
+using ActorQuorum.DataDirectories.Offline;
+using ActorQuorum.Platform.LocalFiles;
 
 namespace ActorQuorum.Cli.Commands.Clusters;
 
@@ -29,30 +32,42 @@ internal static class SnapshotCommand
     {
         var file = new Argument<string>("FILE") { Description = "The file to create, or - for standard output. It must not exist." };
         var client = new ClientOptions(OutputFormat.Simple);
+        var stale = new Option<bool>("--stale")
+        {
+            Description = "If no quorum confirms that a member is up to date, save the newest data that a member has. The backup may "
+                + "then lack acknowledged writes.",
+        };
+        var offline = new Option<bool>("--offline")
+        {
+            Description = "Read the data directory of the configured node, which must be stopped. The backup has that node's whole log, "
+                + "and lacks the writes that the node has missed.",
+        };
         var command = new DocumentedCommand(
             "save",
-            "Saves a backup of a running node to a file, and verifies the file.",
+            "Saves a backup of a cluster to a file, and verifies the file. The command fails if the cluster has no quorum.",
             "aq snapshot save backup.snap --endpoints 127.0.0.1:2392",
-            "aq snapshot save - > backup.snap")
+            "aq snapshot save - > backup.snap",
+            "aq snapshot save backup.snap --offline -c config/n1.conf")
         {
-            file,
+            file, stale, offline,
         };
         client.AddTo(command);
         command.SetAction(async (parsed, stop) =>
         {
-            using var etcd = client.Connect(parsed);
             var path = parsed.GetRequiredValue(file);
             if (path != "-") NewFile.Check(path);
             try
             {
-                if (path == "-")
+                if (parsed.GetValue(offline))
                 {
-                    await SnapshotDownload.PrintAsync(etcd.Session, client.Timeout(parsed), stop);
+                    SaveOffline(client.LoadNode(parsed), path).Print(client.Format(parsed), path);
                     return ExitCode.Ok;
                 }
 
-                var summary = await SnapshotDownload.SaveAsync(etcd.Session, path, client.Timeout(parsed), stop);
-                summary.Print(client.Format(parsed), path);
+                using var etcd = client.Connect(parsed);
+                var sources = new BackupSources(etcd.Session, client.Timeout(parsed), parsed.GetValue(stale), stop);
+                if (path == "-") await SnapshotDownload.PrintAsync(sources, stop);
+                else (await SnapshotDownload.SaveAsync(sources, path, stop)).Print(client.Format(parsed), path);
                 return ExitCode.Ok;
             }
             catch (Exception e) when (e is IOException or UnauthorizedAccessException)
@@ -61,6 +76,18 @@ internal static class SnapshotCommand
             }
         });
         return command;
+    }
+
+    private static SnapshotSummary SaveOffline(NodeOptions options, string path)
+    {
+        if (path == "-") throw new CommandFailedException(ExitCode.Usage, "--offline cannot write to standard output. Name a file.");
+        using var node = OfflineNode.OpenStore(options);
+        using var file = new AtomicFile(path);
+        file.Close();
+        OfflineBackup.Write(node, new LocalFile(file.PartPath, create: false), DateTimeOffset.UtcNow);
+        var summary = SnapshotSummary.ReadAndVerify(file.PartPath);
+        file.Commit(replaces: false);
+        return summary;
     }
 
     private static DocumentedCommand BuildStatus()

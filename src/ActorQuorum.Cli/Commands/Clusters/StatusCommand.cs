@@ -7,6 +7,7 @@ using ActorQuorum.Cli.Output;
 using ActorQuorum.Client.Calls;
 using ActorQuorum.Etcd;
 using ActorQuorum.Platform;
+using ActorQuorum.Replicas;
 using Spectre.Console;
 
 namespace ActorQuorum.Cli.Commands.Clusters;
@@ -226,8 +227,16 @@ internal static class StatusCommand
         _ => role,
     };
 
-    /// <summary>Returns an error code if no node knows a leader, so that a script can poll until one is elected.</summary>
-    private static int GetExitCode(Row[] rows) => rows.Any(row => row.Status is { Leader: not 0 }) ? ExitCode.Ok : ExitCode.NoQuorum;
+    /// <summary>
+    /// Returns an error code if no node knows a leader, so that a script can poll until one is elected. It also does so if a member rejects
+    /// remote clients, so that a rolling upgrade which waits for this command stops before the last member has locked them out.
+    /// </summary>
+    private static int GetExitCode(Row[] rows)
+    {
+        if (!rows.Any(row => row.Status is { Leader: not 0 })) return ExitCode.NoQuorum;
+        var problems = rows.SelectMany(row => row.Status?.Problems ?? []);
+        return problems.Any(problem => problem.Kind == ProblemKind.RemoteClientsRejected.ToName()) ? ExitCode.Failed : ExitCode.Ok;
+    }
 
     private sealed record Row(string Address, StatusResponse? Status, string? Reason)
     {

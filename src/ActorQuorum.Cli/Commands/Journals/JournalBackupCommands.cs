@@ -89,7 +89,8 @@ internal static class JournalBackupCommands
             foreach (var (_, name, recorded) in views[0].Parts.Select(part => part.Cluster))
             {
                 var client = journal.Connection.Connect(name, recorded.Split(','));
-                await SnapshotDownload.SaveAsync(client.Session, BackupIndex.GetPath(folder, name), journal.Timeout, default);
+                var sources = new BackupSources(client.Session, journal.Timeout, allowsStale: false, default);
+                await SnapshotDownload.SaveAsync(sources, BackupIndex.GetPath(folder, name), default);
 
                 // A journal on a single cluster has no map and no recorded endpoints, so use those of this command.
                 index.Endpoints[name] = recorded.Length > 0 || views[0].Map is not null ? recorded : string.Join(',', journal.Endpoints);

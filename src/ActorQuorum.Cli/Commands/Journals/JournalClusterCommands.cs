@@ -148,7 +148,7 @@ internal static class JournalClusterCommands
         }
         catch (QuorumException)
         {
-            var warning = $"Cluster '{name}' needs a login or certificates. Without ConfigureClient, an application's actors will fail.";
+            var warning = $"Cluster '{name}' needs a login or certificates. Unless an application names it, its actors will fail.";
             ErrorLine.Write($"{warning} Press Ctrl-C within {s_warningTime.TotalSeconds} s to stop.");
             await Task.Delay(s_warningTime);
         }

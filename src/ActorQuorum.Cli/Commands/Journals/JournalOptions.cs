@@ -95,7 +95,7 @@ internal sealed class JournalOptions(OutputFormat defaultFormat)
             }
             catch (Exception e) when (e is QuorumException or UnknownOffsetException or InvalidDataException or StaleRouteException)
             {
-                var advice = etcd.HasLogin ? JournalConnection.NoLoginAdvice : EtcdClient.NoUserAdvice;
+                var advice = etcd.HasCredentials ? JournalConnection.NoLoginAdvice : EtcdClient.NoUserAdvice;
 
                 // Replace etcd's "user name is empty" error with advice, and keep the cluster's name that precedes it.
                 var message = e.Message.Split(EtcdErrors.NoUser) is [var cluster, _] ? cluster + advice : e.Message;

@@ -3,6 +3,7 @@ using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Cli.Nodes;
 using ActorQuorum.Cli.Output;
 using ActorQuorum.Configuration.Loading;
+using ActorQuorum.Configuration.Sources;
 
 namespace ActorQuorum.Cli.Commands.Nodes;
 
@@ -15,7 +16,7 @@ internal static class ConfigCommand
         var changed = new Option<bool>("--changed") { Description = "Print only the settings that differ from their defaults." };
         var strict = new Option<bool>("--strict")
         {
-            Description = "Treat missing files, mismatched TLS files and peer connections without TLS as errors instead of warnings.",
+            Description = "Treat missing files and includes, mismatched TLS files and peers without TLS as errors instead of warnings.",
         };
         var output = new OutputOption(OutputFormat.Simple);
         var check = new DocumentedCommand(
@@ -41,7 +42,8 @@ internal static class ConfigCommand
             // Faults in the TLS files are errors with --strict, and warnings otherwise.
             var faults = parsed.GetValue(strict) ? problems : warnings;
             if (problems.Count == 0) faults.AddRange(StartCheck.FindTlsFaults(options));
-            foreach (var line in warnings.Concat(problems)) ErrorLine.Write(line);
+            if (parsed.GetValue(strict)) problems.AddRange(new MergedSettings(configuration.GetSources(parsed)).MissingIncludes);
+            foreach (var line in warnings.Except(problems).Concat(problems)) ErrorLine.Write(line);
             return problems.Count == 0 ? ExitCode.Ok : ExitCode.Usage;
         });
         return new DocumentedCommand("config", "Validates a node's configuration.", "aq config check -c config/n1.conf") { check };

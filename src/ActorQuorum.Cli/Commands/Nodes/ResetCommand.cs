@@ -2,8 +2,6 @@ using System.CommandLine;
 using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Cli.Offline;
 using ActorQuorum.Configuration;
-using ActorQuorum.DataDirectories.Offline;
-using ActorQuorum.Platform.LocalFiles;
 
 namespace ActorQuorum.Cli.Commands.Nodes;
 
@@ -35,7 +33,7 @@ internal static class ResetCommand
 
     private static int Reset(OfflineNode node, ParseResult parsed, NodeOptions options)
     {
-        using var store = OfflineNodeStore.Open(new LocalFileSystem(), options);
+        using var store = OfflineNode.OpenStore(options);
         node.Confirm(parsed, Warning(options));
         store.Reset(OfflineNode.NewIncarnation);
         Console.WriteLine(

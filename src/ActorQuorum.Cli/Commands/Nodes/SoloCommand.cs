@@ -7,7 +7,6 @@ using ActorQuorum.DataDirectories;
 using ActorQuorum.DataDirectories.Offline;
 using ActorQuorum.Etcd;
 using ActorQuorum.Joining;
-using ActorQuorum.Platform.LocalFiles;
 
 namespace ActorQuorum.Cli.Commands.Nodes;
 
@@ -77,7 +76,7 @@ internal static class SoloCommand
         Func<OfflineNodeStore.StoredState, string> warning,
         bool isRecovery = false)
     {
-        using var store = OfflineNodeStore.Open(new LocalFileSystem(), options);
+        using var store = OfflineNode.OpenStore(options);
         var state = store.Read().CheckIndex();
         PrintLogState(state.LastIndex, state.LastTerm, state.CommittedIndex, state.CommittedIndex == 0
             ? "nothing: the node has no snapshot yet"

@@ -6,6 +6,7 @@ using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Cli.Nodes;
 using ActorQuorum.Configuration;
 using ActorQuorum.Configuration.Sources;
+using ActorQuorum.Remoting.Sockets;
 using ActorQuorum.RoleScripting;
 using ActorQuorum.Voting;
 using Akka.Configuration;
@@ -117,6 +118,11 @@ internal static class VoteCommand
 
     private static readonly Option<string?> Key = new("--key") { Description = "The private key of the certificate.", HelpName = "FILE" };
 
+    private static readonly Option<bool> Insecure = new("--insecure")
+    {
+        Description = "Accept nodes of other machines without certificates. Anyone who can reach the port can then join the election.",
+    };
+
     // Hidden aliases, for compatibility with similar systems.
     private static readonly Option<string?> MasterScriptAlias = new("--masterScript", "--master_script") { Hidden = true };
     private static readonly Option<string?> SlaveScriptAlias = new("--slaveScript", "--slave_script") { Hidden = true };
@@ -128,23 +134,34 @@ internal static class VoteCommand
         var command = new DocumentedCommand(
             "vote",
             "Elects one master among the machines of a network (broadcast election). The nodes find each other by UDP broadcast, and need "
-            + "no configuration. Press q to leave gracefully. Ctrl-C or SIGTERM stops the node immediately, and the other nodes then "
+            + "no member list. Press q to leave gracefully. Ctrl-C or SIGTERM stops the node immediately, and the other nodes then "
             + "consider it lost.",
-            "aq vote",
-            "aq vote 0.0.0.0 8080 255.255.255.255 5595 -n db1 -m ./take-address.sh -s ./drop-address.sh",
+            "aq vote --cacert certs/ca.crt --cert certs/db1.crt --key certs/db1.key -n db1",
+            "aq vote 0.0.0.0 8080 255.255.255.255 5595 --insecure -m ./take-address.sh -s ./drop-address.sh",
             "aq vote 127.0.0.1 8080 127.255.255.255      # several nodes on one machine, for a test",
-            "aq vote --on-minority wait --cluster lab",
-            "aq vote --cacert certs/ca.crt --cert certs/db1.crt --key certs/db1.key -n db1")
+            "aq vote --insecure --on-minority wait --cluster lab")
         {
             Address, Port, BroadcastAddress, BroadcastPort, Name, Cluster, Debug, MasterScript, SlaveScript, ScriptTimeout,
-            ByPort, Minority, DiscoveryWindow, LostTimeout, Advertise, DataDirectory, CaCertificate, Certificate, Key,
+            ByPort, Minority, DiscoveryWindow, LostTimeout, Advertise, DataDirectory, CaCertificate, Certificate, Key, Insecure,
             MasterScriptAlias, SlaveScriptAlias, ByPortAlias,
         };
-        command.SetAction((parsed, _) =>
+        command.SetAction(async (parsed, _) =>
         {
             foreach (var setting in EnvironmentSettings.Read(EnvironmentSettings.GetVariables()))
                 ErrorLine.Write($"vote ignores {setting.Origin}. To use settings, start `aq run --set election.protocol=constant`.");
-            return VotingProcess.RunAsync(CreateOptions(parsed), new LoggingOptions(), parsed.GetValue(Debug));
+            try
+            {
+                return await VotingProcess.RunAsync(CreateOptions(parsed), new LoggingOptions(), parsed.GetValue(Debug));
+            }
+            catch (CommandFailedException e) when (e.InnerException is InsecurePeersException)
+            {
+                // The transport's own message names settings, which this command ignores.
+                throw new CommandFailedException(
+                    ExitCode.Usage,
+                    $"anyone who can reach {parsed.GetValue(Address)} could join the election. Pass --cacert, --cert and --key "
+                    + "(`aq certs` creates the files), or --insecure if only your nodes can reach this port.",
+                    e);
+            }
         });
         return command;
     }
@@ -160,11 +177,8 @@ internal static class VoteCommand
         BroadcastPort = parsed.GetValue(BroadcastPort),
         DataDirectory = parsed.GetValue(DataDirectory),
         Roles = CreateRoleOptions(parsed),
-
         Akka = CreateTlsConfig(parsed),
-
-        // Allow unencrypted peer connections if no certificate is specified. The node logs a warning in that case.
-        HasInsecurePeers = parsed.GetValue(Certificate) is null,
+        HasInsecurePeers = parsed.GetValue(Insecure),
         Election = Defaults.Election with
         {
             Metric = parsed.GetValue(ByPort) || parsed.GetValue(ByPortAlias) ? VotingMetric.Port : VotingMetric.BirthTime,

@@ -2,6 +2,7 @@ using System.CommandLine;
 using ActorQuorum.Cli.Client;
 using ActorQuorum.Cli.Output;
 using ActorQuorum.Client.Calls;
+using ActorQuorum.Configuration;
 
 namespace ActorQuorum.Cli.Commands.Options;
 
@@ -63,6 +64,9 @@ internal sealed class ClientOptions(OutputFormat defaultFormat)
         };
 
     public string[] Endpoints(ParseResult parsed) => _endpoints.GetEndpoints(parsed);
+
+    /// <inheritdoc cref="EndpointOptions.LoadNode"/>
+    public NodeOptions LoadNode(ParseResult parsed) => _endpoints.LoadNode(parsed);
 
     public TimeSpan Timeout(ParseResult parsed) => _timeout.GetValue(parsed);
 

@@ -35,6 +35,9 @@ internal sealed class EndpointOptions(string description)
 
     public string[] GetEndpoints(ParseResult parsed) => Find(parsed).Endpoints;
 
+    /// <summary>Loads the settings of the one node that the configuration names.</summary>
+    public NodeOptions LoadNode(ParseResult parsed) => _configuration.Load(parsed);
+
     public TlsClient? LoadTls(ParseResult parsed) => _tls.Load(parsed) ?? Find(parsed).Node?.LoadTls();
 
     /// <summary>

@@ -2,6 +2,7 @@ using ActorQuorum.Actors.Shared;
 using ActorQuorum.BackgroundTasks;
 using ActorQuorum.BackgroundTasks.Leases;
 using ActorQuorum.Core.Raft.Members;
+using ActorQuorum.Commands;
 using ActorQuorum.Core.Raft.Messages;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Replicas;
@@ -216,6 +217,10 @@ internal sealed class RequestRouter(
         _outbox.DropWaiting();
     }
 
+    /// <summary>Alarms and hashes describe the member itself, and operators need them while it has no leader.</summary>
+    private static bool ReadsKeys(Request query) =>
+        Command.TryDecode(query.Payload, out var kind, out _) && kind is not (CommandKind.Alarm or CommandKind.HashKV);
+
     private void AcceptCommand(Request request)
     {
         var rejection = replica.Store.Commands.Validate(request.Payload, out var processor, isFromMember: request.IsForwarded);
@@ -261,7 +266,8 @@ internal sealed class RequestRouter(
     {
         if (request is { Kind: RequestKind.Query, Consistency: Consistency.Serializable })
         {
-            _responder.Await(0, request);
+            if (replica.View.CatchUp.IsComplete || !ReadsKeys(request)) _responder.Await(0, request);
+            else pending.Defer(request);
         }
         else if (Admit(request) is { } hold)
         {

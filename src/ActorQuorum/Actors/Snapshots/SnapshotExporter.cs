@@ -3,6 +3,7 @@ using ActorQuorum.Durability.Snapshots;
 using ActorQuorum.Platform.Files;
 using ActorQuorum.Replicas;
 using ActorQuorum.Requests;
+using ActorQuorum.StateMachine.Snapshots;
 using Akka.Actor;
 using Microsoft.Extensions.Logging;
 
@@ -128,7 +129,7 @@ internal sealed class SnapshotExporter(ActorHost host, Replica replica, Maintena
         }
         else if (_awaitingSize.Remove(request) && corruption is null)
         {
-            _exports.Add(new(snapshot, file, ended => host.Maintenance.Tell(new ExportEnded(ended))));
+            _exports.Add(new(snapshot, new RedactedSnapshot(file, snapshot.Path), ended => host.Maintenance.Tell(new ExportEnded(ended))));
             request.Ready(_exports[^1]);
         }
         else

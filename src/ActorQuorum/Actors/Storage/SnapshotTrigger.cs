@@ -84,12 +84,14 @@ internal sealed class SnapshotTrigger(ActorHost host, Replica replica)
             || !Covers(_neededIndex) || (!_isCapturing && (state.View.Index.Older.MemoryBytes > 0 || HasFailedOnFullDisk)));
 
     /// <summary>
-    /// Whether users or roles have changed since the last snapshot, while authentication is or was enabled. They need a prompt snapshot,
-    /// because a restarted node cannot apply its log until it finds a leader, and authenticates with the snapshot's users until then.
+    /// Whether users, roles or the key for tokens have changed since the last snapshot, while authentication is or was enabled. They need a
+    /// prompt snapshot, because a restarted node cannot apply its log until it finds a leader, and authenticates with the snapshot's users
+    /// until then.
     /// </summary>
     public bool HasUnsavedUsers =>
         replica.Snapshots is not null && !replica.SnapshotOptions.IgnoresUsers && replica.View.State.View.Auth is var users
-        && users.Version != _savedUsers.Version && (users.IsEnabled || _savedUsers.IsEnabled);
+        && (users.IsEnabled || _savedUsers.IsEnabled)
+        && (users.Version != _savedUsers.Version || !users.TokenKey.Span.SequenceEqual(_savedUsers.TokenKey.Span));
 
     public bool IsCapturing => _isCapturing;
 

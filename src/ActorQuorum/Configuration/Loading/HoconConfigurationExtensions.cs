@@ -10,7 +10,11 @@ public static class HoconConfigurationExtensions
     /// Adds a HOCON file. Keys of nested objects are joined with <c>:</c>, and array elements are numbered from 0. Substitutions can refer
     /// only to this file and its includes.
     /// </summary>
-    /// <param name="builder">The builder. Later sources override earlier ones.</param>
+    /// <remarks>
+    /// The file overrides earlier sources such as <c>appsettings.json</c>, except for environment variables and command-line arguments,
+    /// which override the file even if they were added first, as they are in a host.
+    /// </remarks>
+    /// <param name="builder">The builder.</param>
     /// <param name="path">The path of the file, relative to the current directory.</param>
     /// <returns>The same builder.</returns>
     /// <exception cref="ConfigurationException">

@@ -188,6 +188,7 @@ internal static class SettingsReader
             MonitoringAddresses = AddressReader.Plain.ReadListenList(section, "monitoring-listen"),
             AllowedHosts = section.Texts("allowed-hosts"),
             AdminAddress = addresses.ReadListen(section, "admin-address"),
+            IsInsecure = section.Flag("insecure"),
             AllowsRemoteAdministration = section.Flag("remote-administration"),
             MaxTxnOperations = section.Count("max-txn-ops", 1, 1_000_000),
             ProgressInterval = section.Duration("progress-interval", TimeSpan.FromMilliseconds(100), TimeSpan.FromDays(1)),

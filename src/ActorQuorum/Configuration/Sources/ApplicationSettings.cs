@@ -17,7 +17,7 @@ internal static class ApplicationSettings
     public static SettingSources Read(IConfiguration configuration)
     {
         Setting[][] layers = configuration is IConfigurationRoot root
-            ? [.. root.Providers.Select(provider => Read(provider, []).Select(setting => WithMergedMemberName(root, setting)).ToArray())]
+            ? [.. ListLayers(root).Select(provider => Read(provider, []).Select(setting => WithMergedMemberName(root, setting)).ToArray())]
             : ReadSection(configuration);
         if (!layers.SelectMany(layer => layer).Any(one => IsKey(one.Path[0], Root) && (one.Path.Count > 1 || one.Value is not null)))
         {
@@ -29,6 +29,9 @@ internal static class ApplicationSettings
         var section = IsRoot(configuration) ? (IConfigurationSection)configuration : configuration.GetSection(Root);
         return new() { Layers = layers, Name = $"configuration {section.Path}" };
     }
+
+    private static IEnumerable<IConfigurationProvider> ListLayers(IConfigurationRoot root) =>
+        root.Providers.SelectMany(provider => ((provider as HoconConfigurationProvider)?.Overrides ?? []).Prepend(provider));
 
     private static IEnumerable<Setting> Read(IConfigurationProvider provider, string[] path)
     {

@@ -109,11 +109,8 @@ internal sealed class EtcdSnapshotReader
         if (_file.Has("alarm"))
             _file.Read("alarm", (key, _) => _hasCorruptAlarm |= AlarmMember.Parser.ParseFrom(key).Alarm == AlarmType.Corrupt);
         _file.Read("lease", ReadLease);
-
-        // Derive the token signing key from the file's hash, because all members need the same key. A token's signature also covers the
-        // user's salted password hash, so this key alone cannot forge a token.
         var users = new EtcdUsers(_file, _options.QuotaBytes);
-        var auth = users.Read(HMACSHA256.HashData(hash, "token key"u8));
+        var auth = users.Read();
         var keys = new EtcdKeys(_file, values, _compacted, _options);
         _file.Read("key", keys.Add);
         _file.CheckRemaining();

@@ -27,14 +27,13 @@ internal sealed class EtcdUsers(BoltFile file, long quotaBytes)
     /// <summary>The number of permissions that were left out, because they have an empty range or an unknown kind.</summary>
     public int EmptyPermissionCount { get; private set; }
 
-    public AuthState Read(byte[] tokenKey)
+    public AuthState Read()
     {
         file.Read("auth", ReadSetting);
         file.Read("authUsers", ReadUser);
         file.Read("authRoles", ReadRole);
         if (_auth.Enabled && !_auth.Users.Any(user => user.Name == AuthUser.Root))
             throw file.CorruptionError("authentication is enabled, but the user root does not exist");
-        if (_auth.Enabled) _auth.TokenKey = ByteString.CopyFrom(tokenKey);
         return AuthState.From(_auth);
     }
 

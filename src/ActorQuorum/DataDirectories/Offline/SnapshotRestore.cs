@@ -48,6 +48,7 @@ internal sealed class SnapshotRestore(IFileSystem files, NodeOptions options, Fu
         using var directory = new TargetDirectory(files, options);
         using var backup = directory.Read(snapshot, path);
         var (header, store) = (backup.Header, backup.Store);
+        store.DetachTokenKey(header.Index);
         directory.Lock();
         var identity = CreateIdentity(DataDirectory.NextNonZero(newClusterId));
         var stored = new OfflineNodeStore.StoredState(
@@ -117,6 +118,7 @@ internal sealed class SnapshotRestore(IFileSystem files, NodeOptions options, Fu
         // offsets that readers saw before the restore. The leader would enable it only after all initial members have started.
         if (store.View.Keys.Count(PersistenceKeys.WithPrefix(ByteString.CopyFrom(CompactionWatermark.JournalRoot))) > 0)
             store.RaiseLevel(index, FeatureLevel.Appends);
+        store.DetachTokenKey(index);
 
         // Ignore the results, because the only possible rejection is that the store is already compacted at its revision.
         foreach (var command in Change.ToCommands(store.Revision, skip)) store.Apply(index, command);

@@ -29,6 +29,8 @@ internal sealed record NodeLifetimeServices(NodeOptions Options, ILoggerFactory 
 
     public NodeMetrics Metrics { get; } = new();
 
+    public RemoteAccessMonitor RemoteAccess { get; } = new();
+
     public MemoryBudget Memory { get; } = MemoryBudget.Create(Options.Limits.ClientMemoryBytes);
 
     public IFileSystem Files { get; init; } = new LocalFileSystem();

@@ -79,8 +79,7 @@ internal sealed class ProductionEnvironment : IAsyncDisposable
     /// <exception cref="IOException">The peer port is in use.</exception>
     public static async Task<ProductionEnvironment> StartAsync(
         NodeLifetimeServices services, ClusterIdentity identity, LiveStorage storage, Func<int> getClusterLevel,
-        Func<LogPosition> getLastAuthPosition,
-        Action<LogPosition, bool> onHeaderAccepted, CancellationToken cancellationToken)
+        Func<LogPosition> getLastAuthPosition, Action<LogPosition> onLeaderAuthPosition, CancellationToken cancellationToken)
     {
         var options = services.Options;
         var (addresses, stored) = (new AdvertisedAddresses(identity.Self, identity.Members), storage.Durable.LatestMembership());
@@ -106,7 +105,7 @@ internal sealed class ProductionEnvironment : IAsyncDisposable
             DialAddresses = options.PeerDialAddresses,
             GetClusterLevel = getClusterLevel,
             GetLastAuthPosition = getLastAuthPosition,
-            OnHeaderAccepted = onHeaderAccepted,
+            OnLeaderAuthPosition = onLeaderAuthPosition,
             TakesBackups = options.Backup.Directory is not null,
             UnknownPeerLimit = Membership.MaxMembers,
             FrameSizeBytes = options.Limits.FrameSizeBytes,

@@ -40,10 +40,12 @@ internal sealed partial class RaftInstance
 
     /// <summary>
     /// Returns the published state for a serializable read. Returns null if the read must go through the actors, because the state is older
-    /// than a revision that a watch may have delivered, the node is stopping, or its state has diverged from the other members'.
+    /// than a revision that a watch may have delivered, the node has not caught up yet or is stopping, or its state has diverged from the
+    /// other members'.
     /// </summary>
     public KeyValueView? TryRead()
     {
+        if (!Actors.View.CatchUp.IsComplete) return null;
         var watched = _store.Watches.Source.History.Revision;
         var view = Actors.View.State.View;
         return view.Revision >= watched && _reason is null && !HasEnded && !Actors.Replica.IsDivergent ? view : null;

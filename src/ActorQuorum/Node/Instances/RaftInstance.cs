@@ -64,8 +64,6 @@ internal sealed partial class RaftInstance
 
     public bool IsReplayingAuth => _auth.IsReplaying(Actors.View.State);
 
-    public bool MayHaveMissedAuth => _auth.MayHaveMissedEnable(Actors.View.State, Actors.View.MayHaveMissedEntries);
-
     public bool HasEnded => _environment.Lifetime.HasEnded;
 
     /// <summary>The node's status. During shutdown, the node reports itself as a follower without a leader.</summary>
@@ -120,7 +118,7 @@ internal sealed partial class RaftInstance
             ReplicaView? view = null;
             environment = await ProductionEnvironment.StartAsync(
                 services, identity, storage, () => stateMachine.Level, () => view is null ? default : auth.GetLastAuthPosition(view.State),
-                auth.OnMemberReport, cancellationToken).ConfigureAwait(false);
+                auth.OnLeaderReport, cancellationToken).ConfigureAwait(false);
             environment.DiskThreadFactory = services.Builder.Machine?.StartDisk;
             environment.DecorateThread = services.Builder.DecorateThread;
             if (environment.Frames is { } frames) await frames.StartAsync(cancellationToken).ConfigureAwait(false);
@@ -149,6 +147,7 @@ internal sealed partial class RaftInstance
             };
             view = replica.View;
             view.Origin = services.Origin;
+            view.RemoteAccess = services.RemoteAccess;
             view.RoleChanged += _ => onRoleChanged();
             view.RoleChanged += change =>
                 services.Roles.ReportRole(view.RoleAt(change).InCluster(view.MaxMemberCount, options.Election.Timeout));

@@ -21,6 +21,7 @@ internal sealed partial class FileIdentity(SafeFileHandle handle, string path)
     private const uint InodeAndSize = 0x300;
 
     private const uint BirthTime = 0x800;
+    private const uint Owner = 0x8;
 
     private static bool s_hasStatx = OperatingSystem.IsLinux();
 
@@ -36,6 +37,19 @@ internal sealed partial class FileIdentity(SafeFileHandle handle, string path)
             return GetStatus(CurrentDirectory, path, 0, BirthTime, out var status) == 0 && (status.Mask & BirthTime) != 0
                 ? unchecked(status.BirthSeconds * 1_000_000_000 + status.BirthNanoseconds)
                 : null;
+        }
+        catch (EntryPointNotFoundException)
+        {
+            return null;
+        }
+    }
+
+    /// <summary>Returns the ID of the user who owns a file, or null if the file is missing or the system is not Linux.</summary>
+    public static uint? FindOwner(string path)
+    {
+        try
+        {
+            return OperatingSystem.IsLinux() && GetStatus(CurrentDirectory, path, 0, Owner, out var status) == 0 ? status.UserId : null;
         }
         catch (EntryPointNotFoundException)
         {
@@ -102,6 +116,9 @@ internal sealed partial class FileIdentity(SafeFileHandle handle, string path)
     {
         [FieldOffset(0)]
         public uint Mask;
+
+        [FieldOffset(20)]
+        public uint UserId;
 
         [FieldOffset(32)]
         public ulong Inode;

@@ -27,7 +27,7 @@ internal static class PeerProtocol
         1 => 2,
 
         // Adds level entries, and snapshots that contain a level.
-        2 or 3 or 4 or 5 or 6 or 7 or 8 or 9 or 10 or 11 => 3,
+        >= 2 and <= 12 => 3,
         _ => throw new ArgumentOutOfRangeException(nameof(level), level, "This feature level has no protocol version."),
     };
 }

@@ -24,6 +24,7 @@ internal sealed partial class AuthState
             AuthChange.Types.Kind.DeleteRole => DeleteRole(change.Role),
             AuthChange.Types.Kind.GrantPermission => GrantPermission(change.Role, change.Permission),
             AuthChange.Types.Kind.RevokePermission => RevokePermission(change.Role, change.Permission),
+            AuthChange.Types.Kind.SetTokenKey => (TokenKey.IsEmpty ? WithTokenKey(change.Secret.Memory) : this, null),
             _ => Rejected(Rejection.UnknownCommand),
         };
         rejection = reason;

@@ -41,7 +41,10 @@ internal sealed partial class AuthState
     /// <summary>A number for detecting changes. Unlike <see cref="Revision"/>, it also increases when authentication is enabled.</summary>
     public long Version => (Revision * 2) + (IsEnabled ? 1 : 0);
 
-    /// <summary>The key that signs user tokens. Enabling authentication always sets a new key.</summary>
+    /// <summary>
+    /// The key that signs user tokens. Enabling authentication always sets a new key. After a restore, and when the cluster reaches
+    /// <see cref="Platform.FeatureLevel.PrivateTokenKey"/>, the key is empty until the next login sets one.
+    /// </summary>
     public ReadOnlyMemory<byte> TokenKey { get; }
 
     public ImmutableSortedDictionary<string, AuthUser> Users { get; }
@@ -60,6 +63,8 @@ internal sealed partial class AuthState
             return _sizeBytes;
         }
     }
+
+    public AuthState WithTokenKey(ReadOnlyMemory<byte> key) => new(IsEnabled, Revision, key, Users, Roles);
 
     /// <summary>Finds the user that a caller logged in as.</summary>
     /// <returns>Null on success; otherwise, the reason why the credentials are invalid.</returns>

@@ -32,6 +32,11 @@ internal sealed class AuthTokens(TimeProvider time)
     private const int MaxCachedTokens = 100_000;
 
     private readonly ConcurrentDictionary<string, CachedToken> _cache = new(StringComparer.Ordinal);
+
+    /// <summary>
+    /// Signs tokens while the cluster has no key and this node cannot set one, so that an administrator can log in without a quorum.
+    /// </summary>
+    private readonly byte[] _ownKey = RandomNumberGenerator.GetBytes(SignatureBytes);
     private long _prunedAt = time.GetTimestamp();
 
     public TimeSpan IdleTime { get; init; } = DefaultIdleTime;
@@ -77,18 +82,6 @@ internal sealed class AuthTokens(TimeProvider time)
     public static string? ReadUser(string token) =>
         Decode(token) is { } bytes ? Encoding.UTF8.GetString(bytes.AsSpan()[NameOffset..^SignatureBytes]) : null;
 
-    /// <summary>
-    /// Signs a token. The signature also covers the password hash, so that a signing key taken from an old backup cannot be used to forge
-    /// tokens once the password has changed.
-    /// </summary>
-    private static void Sign(AuthState auth, AuthUser user, ReadOnlySpan<byte> content, Span<byte> signature)
-    {
-        using var hash = IncrementalHash.CreateHMAC(HashAlgorithmName.SHA256, auth.TokenKey.Span);
-        hash.AppendData(content);
-        hash.AppendData(user.PasswordHash.Span);
-        hash.GetHashAndReset(signature);
-    }
-
     private static byte[]? Decode(string token)
     {
         var bytes = new byte[Base64Url.GetMaxDecodedLength(token.Length)];
@@ -98,6 +91,15 @@ internal sealed class AuthTokens(TimeProvider time)
         // The decoder ignores whitespace and padding. Reject tokens that contain either, so that variants of one token cannot fill the
         // cache.
         return token.Length == Base64Url.GetEncodedLength(length) ? bytes[..length] : null;
+    }
+
+    /// <summary>Signs a token. The signature also covers the password hash, so that a new password invalidates the user's tokens.</summary>
+    private void Sign(AuthState auth, AuthUser user, ReadOnlySpan<byte> content, Span<byte> signature)
+    {
+        using var hash = IncrementalHash.CreateHMAC(HashAlgorithmName.SHA256, auth.TokenKey.IsEmpty ? _ownKey : auth.TokenKey.Span);
+        hash.AppendData(content);
+        hash.AppendData(user.PasswordHash.Span);
+        hash.GetHashAndReset(signature);
     }
 
     private (Caller Caller, DateTimeOffset IssuedAt)? Verify(AuthState auth, string token)

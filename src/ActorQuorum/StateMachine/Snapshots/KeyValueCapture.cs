@@ -8,8 +8,8 @@ namespace ActorQuorum.StateMachine.Snapshots;
 
 /// <summary>
 /// Serializes the <see cref="KeyValueStore"/> into a snapshot in bounded steps, while the store continues to apply commands. It writes the
-/// header and keys, the leases, users and roles, alarms, and the deduplication tables, in that order. <see cref="KeyValueRestore"/> reads
-/// the result.
+/// header and keys, the leases, users and roles, alarms, the deduplication tables and the <see cref="TokenKeyTrailer"/>, in that order.
+/// <see cref="KeyValueRestore"/> reads the result.
 /// </summary>
 /// <param name="view">The state to write. The store frees no versions until this object is disposed.</param>
 /// <param name="deduplicationSteps">
@@ -53,16 +53,16 @@ internal sealed class KeyValueCapture(
             {
                 // Zero ends the list of leases.
                 sink.WriteId(0);
-                view.Auth.WriteTo(sink);
+                (TokenKeyTrailer.IsPresent(view.Level) ? view.Auth.WithTokenKey(default) : view.Auth).WriteTo(sink);
                 view.Alarms.WriteTo(sink);
 
                 // The format for bcrypt hashes has a flag for the deduplication tables. In the other formats, the format number implies it.
                 if (HasBcrypt(view)) sink.WriteNumber(deduplicationSteps is null ? 0 : 1);
-                if ((_deduplicationSteps = deduplicationSteps?.GetEnumerator()) is null) return false;
+                if ((_deduplicationSteps = deduplicationSteps?.GetEnumerator()) is null) return Finish(sink);
             }
             else
             {
-                if (!_deduplicationSteps.MoveNext()) return false;
+                if (!_deduplicationSteps.MoveNext()) return Finish(sink);
                 _deduplicationSteps.Current(sink);
             }
         }
@@ -78,6 +78,13 @@ internal sealed class KeyValueCapture(
         _keys.Dispose();
         _leases.Dispose();
         _deduplicationSteps?.Dispose();
+    }
+
+    /// <summary>Writes the end of the state. Returns false, because nothing is left to write.</summary>
+    private bool Finish(ISnapshotSink sink)
+    {
+        if (TokenKeyTrailer.IsPresent(view.Level)) TokenKeyTrailer.Write(sink, view.Auth.TokenKey.Span);
+        return false;
     }
 
     private static bool HasBcrypt(KeyValueView view) => view.Level >= FeatureLevel.WriteSessions && view.Auth.HasBcryptHashes;

@@ -8,32 +8,25 @@ using Google.Protobuf;
 
 namespace ActorQuorum.StateMachine.Views;
 
-/// <summary>Keeps a restarted node from authorizing clients with outdated users and roles.</summary>
+/// <summary>Keeps a restarted node from accepting logins and administrative calls with users that it knows to be outdated.</summary>
 /// <remarks>
-/// A node restarts from its snapshot, and applies the rest of its log only once a leader confirms that it is committed. Until then:
+/// A node restarts from its snapshot, and applies the rest of its log only once a leader confirms that it is committed. It serves no keys
+/// before that, but an administrator must be able to log in while the cluster has no quorum. The node therefore uses the users of its
+/// snapshot, except that it rejects everybody in these cases:
 /// <list type="number">
-/// <item>It grants only the permissions that the applied state has and that no pending auth change in its log revokes.</item>
-/// <item>It rejects all clients while a command that enables or disables authentication is pending.</item>
-/// <item>It also rejects all clients until it has applied the last auth change that its first leader has reported.</item>
+/// <item>Its log has a pending auth change, and authentication is enabled or about to be.</item>
+/// <item>It has not applied the last auth change that its first leader has reported.</item>
 /// </list>
 /// </remarks>
 internal sealed class StartupAuthGuard
 {
-    private readonly LogPosition _lastEnableOrDisable;
+    private readonly LogPosition _lastEnable;
     private readonly LogPosition _lastAuthChange;
-    private readonly List<(LogPosition Entry, AuthChange Change)> _changes = [];
-    private readonly bool _logAddsUser;
 
     /// <summary>
     /// The auth position (a log position at or after the last auth change) that the first leader reported. Null until then.
     /// </summary>
     private volatile StrongBox<LogPosition>? _leaderEntry;
-
-    /// <summary>The latest auth position that any member has reported.</summary>
-    private volatile StrongBox<LogPosition> _memberEntry = new();
-
-    /// <summary>The cached result of <see cref="GetState"/>, with the applied position for which it holds.</summary>
-    private volatile AppliedUsers? _restricted;
 
     /// <summary>The applied auth state, with the position at which <see cref="GetLastAuthPosition"/> first saw it.</summary>
     private volatile AppliedUsers? _applied;
@@ -44,11 +37,9 @@ internal sealed class StartupAuthGuard
     {
         foreach (var entry in entries)
         {
-            if (ReadChange(entry) is not { } change) continue;
+            if (ReadChange(entry) is not { Kind: not AuthChange.Types.Kind.SetTokenKey } change) continue;
             _lastAuthChange = new(entry.Index, entry.Term);
-            _changes.Add((_lastAuthChange, change));
-            _logAddsUser |= change.Kind == AuthChange.Types.Kind.AddUser;
-            if (change.Kind is AuthChange.Types.Kind.Enable or AuthChange.Types.Kind.Disable) _lastEnableOrDisable = _lastAuthChange;
+            if (change.Kind == AuthChange.Types.Kind.Enable) _lastEnable = _lastAuthChange;
         }
     }
 
@@ -57,31 +48,7 @@ internal sealed class StartupAuthGuard
     /// <summary>
     /// Returns the auth state to enforce, which is <see cref="AuthState.Locked"/> while the node must reject all clients.
     /// </summary>
-    public AuthState GetState(PublishedState state)
-    {
-        if (IsLocked(state)) return AuthState.Locked;
-        var users = state.View.Auth;
-        if (!users.IsEnabled || !IsPending(_lastAuthChange, state)) return users;
-
-        var position = new LogPosition(state.AppliedIndex, state.AppliedTerm);
-        if (_restricted is { } cached && cached.Entry == position) return cached.Users;
-        foreach (var (entry, change) in _changes)
-            if (IsPending(entry, state)) users = users.Restrict(change);
-        _restricted = new(users, position);
-        return users;
-    }
-
-    /// <summary>
-    /// Whether authentication is disabled in the applied state, but may be enabled in the cluster. Either another member has reported an
-    /// auth position that this node has not applied, or the node may have missed entries while it was down and users exist (in its state or
-    /// in its pending log), which enabling requires. This is never true in a cluster that has never had a user.
-    /// </summary>
-    public bool MayHaveMissedEnable(PublishedState state, bool mayHaveMissedEntries)
-    {
-        if (state.View.Auth.IsEnabled) return false;
-        if (IsPending(_memberEntry.Value, state)) return true;
-        return mayHaveMissedEntries && (!state.View.Auth.Users.IsEmpty || (_logAddsUser && IsPending(_lastAuthChange, state)));
-    }
+    public AuthState GetState(PublishedState state) => IsLocked(state) ? AuthState.Locked : state.View.Auth;
 
     /// <summary>Whether an auth change from the node's own log, or one that its first leader reported, has yet to be applied.</summary>
     public bool IsReplaying(PublishedState state) => IsPending(_lastAuthChange, state) || IsPending(LeaderEntry, state);
@@ -107,18 +74,8 @@ internal sealed class StartupAuthGuard
     /// </summary>
     public void OnLeaderReport(LogPosition authPosition) => _leaderEntry ??= new(authPosition);
 
-    /// <summary>
-    /// Records the <see cref="GetLastAuthPosition"/> of any member. Every message carries it, so an update that is lost in a race is
-    /// harmless.
-    /// </summary>
-    public void OnMemberReport(LogPosition authPosition, bool isLeader)
-    {
-        if (isLeader) OnLeaderReport(authPosition);
-        var known = _memberEntry.Value;
-        if ((authPosition.Term, authPosition.Index).CompareTo((known.Term, known.Index)) > 0) _memberEntry = new(authPosition);
-    }
-
-    private bool IsLocked(PublishedState state) => IsPending(_lastEnableOrDisable, state) || IsPending(LeaderEntry, state);
+    private bool IsLocked(PublishedState state) =>
+        IsPending(state.View.Auth.IsEnabled ? _lastAuthChange : _lastEnable, state) || IsPending(LeaderEntry, state);
 
     /// <summary>
     /// Whether a log entry has yet to be applied. An entry whose term is below the last applied term never will be, because terms never

@@ -1,6 +1,5 @@
 using System.Diagnostics;
 using ActorQuorum.Commands;
-using ActorQuorum.Etcd;
 using ActorQuorum.Scheduling;
 using ActorQuorum.Stores;
 using Google.Protobuf;
@@ -110,7 +109,7 @@ internal sealed class HeldKeyMonitor
     /// <returns>True if the key is lost, or false if the watch ended first.</returns>
     private async Task<bool> WaitForLossAsync(ByteString key, CancellationToken stop)
     {
-        var (found, revision) = await _store.RangeAsync(new RangeRequest { Key = key, KeysOnly = true }, stop).AnyContext();
+        var (found, revision) = await _store.ReadKeysWithLeasesAsync(new() { Key = key }, stop).AnyContext();
         if (found.Kvs is not [var current] || current.Lease != _lease.Id) return true;
         var interval = new KeyInterval(key.Memory, default);
         await foreach (var changes in _store.WatchAsync(interval, revision + 1, WatchKind.Lock, stop).AnyContext())

@@ -16,11 +16,10 @@ internal sealed record JoinedWaiter(LockWaiter Waiter, bool HasOtherValue, long 
     {
         if (response.Succeeded)
         {
-            // Without their leases, the keys of other waiters would look like data, and would not block this waiter.
+            // etcd 3.7 omits the leases from this keys-only read, even that of the waiter's own key. The keys of other waiters would then
+            // look like data and not block this waiter, so the position needs a read of its own.
             var queue = response.Responses[1].ResponseRange;
-            if (queue.Kvs[0].Lease == 0)
-                throw new NotSupportedException("the server omits leases from keys-only reads, as etcd 3.7 does, so locks cannot use it");
-            var position = QueuePosition.Read(name, sharing, queue, revision);
+            var position = queue.Kvs is [_] or [{ Lease: not 0 }, ..] ? QueuePosition.Read(name, sharing, queue, revision) : null;
             return new(new(name, key, revision) { Sharing = sharing }, false, revision, position);
         }
 

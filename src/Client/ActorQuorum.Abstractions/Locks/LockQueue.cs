@@ -59,7 +59,7 @@ internal sealed class LockQueue(QuorumStore store) : IDisposable
     /// <summary>Reads a waiter's current position. Returns null if its key was deleted.</summary>
     public async Task<QueuePosition?> ReadPositionAsync(LockWaiter waiter, CancellationToken cancellationToken)
     {
-        var (response, revision) = await store.RangeAsync(waiter.QueryPosition(), cancellationToken).AnyContext();
+        var (response, revision) = await store.ReadKeysWithLeasesAsync(waiter.QueryPosition(), cancellationToken).AnyContext();
         if (!waiter.IsFirstKeyOf(response)) return null;
         return QueuePosition.Read(waiter.Name, waiter.Sharing, response, revision)
             ?? await _scanner.ScanPositionAsync(waiter, cancellationToken).AnyContext();

@@ -52,7 +52,7 @@ internal sealed class LockQueueScanner(QuorumStore store)
             return QueuePosition.Behind(predecessor, revision);
 
         // The pages were read at different revisions, so a blocker may be missing because it was deleted after the waiter's own key.
-        var (own, _) = await store.RangeAsync(new RangeRequest { Key = waiter.Key, KeysOnly = true }, cancellationToken).AnyContext();
+        var (own, _) = await store.ReadKeysWithLeasesAsync(new() { Key = waiter.Key }, cancellationToken).AnyContext();
         return waiter.IsFirstKeyOf(own) ? new(revision, [.. blockers.Select(key => key.Key)], IsComplete: true) : null;
 
         void AddIfBlocking(KeyValue key)
@@ -70,8 +70,7 @@ internal sealed class LockQueueScanner(QuorumStore store)
         var keys = GetKeys(name);
         var request = new RangeRequest
         {
-            Key = ByteString.CopyFrom(keys.Start.Span), RangeEnd = ByteString.CopyFrom(keys.RangeEnd.Span),
-            KeysOnly = true, Limit = PageKeys,
+            Key = ByteString.CopyFrom(keys.Start.Span), RangeEnd = ByteString.CopyFrom(keys.RangeEnd.Span), Limit = PageKeys,
         };
         long? firstRevision = null;
         await foreach (var page in s_pager.ReadAsync(request, ReadAsync).AnyContext())
@@ -80,7 +79,7 @@ internal sealed class LockQueueScanner(QuorumStore store)
 
         async Task<RangeResponse?> ReadAsync(RangeRequest next)
         {
-            var (page, readAt) = await store.RangeAsync(next, cancellationToken).AnyContext();
+            var (page, readAt) = await store.ReadKeysWithLeasesAsync(next, cancellationToken).AnyContext();
             firstRevision ??= readAt;
             return page;
         }

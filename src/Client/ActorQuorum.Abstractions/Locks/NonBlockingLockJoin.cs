@@ -47,9 +47,7 @@ internal sealed class NonBlockingLockJoin(QuorumStore store, LockQueue queue)
     {
         if (sharing == LockSharing.Exclusive)
         {
-            var request = LockWaiter.First(name);
-            request.KeysOnly = true;
-            var (oldest, readAt) = await store.RangeAsync(request, token).AnyContext();
+            var (oldest, readAt) = await store.ReadKeysWithLeasesAsync(LockWaiter.First(name), token).AnyContext();
             if (oldest.Kvs.Count == 0) return (1, readAt);
             if (LockWaiterKey.Matches(name, oldest.Kvs[0])) return (0, readAt);
         }

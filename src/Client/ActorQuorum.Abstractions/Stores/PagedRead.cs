@@ -7,25 +7,28 @@ using Google.Protobuf;
 namespace ActorQuorum.Stores;
 
 /// <summary>
-/// Implements <see cref="QuorumStore.ReadPagesAsync"/>. The first page fixes the revision and all later pages are read at that revision, so
-/// that together they form a consistent snapshot of the range.
+/// Reads a range in pages, for <see cref="QuorumStore.ReadPagesAsync"/> and <see cref="WholeRangeRead"/>. The first page fixes the revision
+/// and all later pages are read at that revision, so that together they form a consistent snapshot of the range.
 /// </summary>
 internal static class PagedRead
 {
-    private const int FirstPageKeys = 64;
+    public const int SmallPageKeys = 64;
+    public const int MaxPageKeys = 1000;
 
-    private static readonly Pager s_pager = new(MaxKeys: 1000, PageBytes: 1 << 20);
+    private static readonly Pager s_pager = new(MaxPageKeys, PageBytes: 1 << 20);
 
     public static async IAsyncEnumerable<StorePage> ReadAsync(
-        QuorumStore store, KeyInterval keys, [EnumeratorCancellation] CancellationToken cancellationToken)
+        QuorumStore store, KeyInterval keys, int firstPageKeys, Consistency consistency,
+        [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         var request = new RangeRequest
         {
             Key = UnsafeByteOperations.UnsafeWrap(keys.Start), RangeEnd = UnsafeByteOperations.UnsafeWrap(keys.RangeEnd),
-            Limit = FirstPageKeys,
+            Limit = firstPageKeys,
         };
         ClusterEpoch? epoch = null;
-        await foreach (var page in s_pager.ReadAsync(request, next => TryReadAsync(store, next, cancellationToken)).AnyContext())
+        var pages = s_pager.ReadAsync(request, next => TryReadAsync(store, next, consistency, cancellationToken));
+        await foreach (var page in pages.AnyContext())
         {
             epoch ??= store.Gateway.Epoch;
             if (epoch is { HasEnded: true }) throw ClusterEpoch.CreateError(request.Revision);
@@ -33,11 +36,12 @@ internal static class PagedRead
         }
     }
 
-    private static async Task<RangeResponse?> TryReadAsync(QuorumStore store, RangeRequest request, CancellationToken cancellationToken)
+    private static async Task<RangeResponse?> TryReadAsync(
+        QuorumStore store, RangeRequest request, Consistency consistency, CancellationToken cancellationToken)
     {
         try
         {
-            var (page, revision) = await store.RangeAsync(request, cancellationToken).AnyContext();
+            var (page, revision) = await store.ReadAsync(request, consistency, cancellationToken).AnyContext();
             if (request.Revision == 0) request.Revision = revision;
             return page;
         }

@@ -86,15 +86,42 @@ public sealed class QuorumStore
         return response.Kvs.Count == 0 ? null : response.Kvs[0].ToEntry();
     }
 
+    /// <inheritdoc cref="RangeAsync(StoreRange, Consistency, CancellationToken)"/>
+    public Task<StorePage> RangeAsync(StoreRange range) => RangeAsync(range, Consistency.Linearizable, CancellationToken.None);
+
+    /// <inheritdoc cref="RangeAsync(StoreRange, Consistency, CancellationToken)"/>
+    public Task<StorePage> RangeAsync(StoreRange range, CancellationToken cancellationToken) =>
+        RangeAsync(range, Consistency.Linearizable, cancellationToken);
+
+    /// <inheritdoc cref="RangeAsync(StoreRange, Consistency, CancellationToken)"/>
+    public Task<StorePage> RangeAsync(StoreRange range, Consistency consistency) => RangeAsync(range, consistency, CancellationToken.None);
+
+    /// <summary>Reads all keys of a range at one revision, in ascending order.</summary>
+    /// <remarks>
+    /// The result can have up to 256 MiB, where each entry counts with its key, its value and 128 more bytes. To read a larger range, use
+    /// <see cref="ReadAllAsync"/>, and to count keys, use <see cref="CountAsync"/>. A large range is fetched in pages, and the read starts
+    /// again if its revision is compacted before the last page.
+    /// </remarks>
+    /// <param name="range">The range of keys.</param>
+    /// <param name="consistency">The consistency level of the read. Without this argument, the read is linearizable.</param>
+    /// <param name="cancellationToken">Cancels the wait.</param>
+    /// <returns>Every entry of the range.</returns>
+    /// <exception cref="QuorumException">
+    /// The range exceeds the size limit (<see cref="QuorumError.TooLarge"/>), its revision was compacted in three attempts
+    /// (<see cref="QuorumError.TimedOut"/>), or a read failed.
+    /// </exception>
+    public async Task<StorePage> RangeAsync(StoreRange range, Consistency consistency, CancellationToken cancellationToken)
+    {
+        ArgumentNullException.ThrowIfNull(range);
+        return await WholeRangeRead.ReadAsync(this, range.Interval, consistency, cancellationToken).AnyContext();
+    }
+
     /// <summary>Reads the first keys of a range, in ascending order.</summary>
     /// <param name="range">The range of keys.</param>
-    /// <param name="limit">The maximum number of keys to return.</param>
+    /// <param name="limit">The maximum number of keys to return. A call without this argument uses an overload that returns all.</param>
     /// <param name="consistency">The consistency level of the read.</param>
     /// <param name="cancellationToken">Cancels the wait.</param>
-    /// <returns>
-    /// Up to <paramref name="limit"/> entries, and the number of keys in the whole range. To read every entry, use
-    /// <see cref="ReadAllAsync"/>.
-    /// </returns>
+    /// <returns>Up to <paramref name="limit"/> entries, and the number of keys in the whole range.</returns>
     /// <exception cref="QuorumException">The read failed. <see cref="QuorumException.Error"/> gives the reason.</exception>
     public async Task<StorePage> RangeAsync(
         StoreRange range,
@@ -107,6 +134,20 @@ public sealed class QuorumStore
         var request = new RangeRequest { Key = Start(range), RangeEnd = End(range), Limit = limit };
         var (response, revision) = await ReadAsync(request, consistency, cancellationToken).AnyContext();
         return response.ToPage(revision);
+    }
+
+    /// <summary>Counts the keys of a range, without transferring them.</summary>
+    /// <param name="range">The range of keys.</param>
+    /// <param name="consistency">The consistency level of the read.</param>
+    /// <param name="cancellationToken">Cancels the wait.</param>
+    /// <returns>The number of keys.</returns>
+    /// <exception cref="QuorumException">The read failed. <see cref="QuorumException.Error"/> gives the reason.</exception>
+    public async Task<long> CountAsync(
+        StoreRange range, Consistency consistency = Consistency.Linearizable, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(range);
+        var request = new RangeRequest { Key = Start(range), RangeEnd = End(range), CountOnly = true };
+        return (await ReadAsync(request, consistency, cancellationToken).AnyContext()).Response.Count;
     }
 
     /// <summary>Reads all keys of a range at one revision, in ascending order, and holds only one page in memory at a time.</summary>
@@ -130,7 +171,7 @@ public sealed class QuorumStore
     public IAsyncEnumerable<StorePage> ReadPagesAsync(StoreRange range, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(range);
-        return PagedRead.ReadAsync(this, range.Interval, cancellationToken);
+        return PagedRead.ReadAsync(this, range.Interval, PagedRead.SmallPageKeys, Consistency.Linearizable, cancellationToken);
     }
 
     /// <summary>Writes a key.</summary>
@@ -182,7 +223,7 @@ public sealed class QuorumStore
         return DeleteRangeResponse.Parser.ParseFrom(result.Payload.Span).Deleted;
     }
 
-    /// <summary>Writes a key only if it has not changed since it was read (compare-and-swap).</summary>
+    /// <summary>Writes a key only if it has not changed since it was read (compare-and-swap). The key keeps its lease.</summary>
     /// <param name="key">The key.</param>
     /// <param name="modRevision">The <see cref="StoreEntry.ModRevision"/> that was read, or 0 if the key did not exist.</param>
     /// <param name="value">The new value.</param>
@@ -194,8 +235,14 @@ public sealed class QuorumStore
     /// <exception cref="QuorumException">
     /// The write was not acknowledged. <see cref="QuorumException.Error"/> indicates whether it may have taken effect.
     /// </exception>
-    public Task<StoreOutcome> CompareAndSetAsync(Bytes key, long modRevision, Bytes value, CancellationToken cancellationToken = default) =>
-        CommitAsync(new StoreTransaction().WhenUnchanged(key, modRevision).Put(key, value), cancellationToken);
+    public Task<StoreOutcome> CompareAndSetAsync(Bytes key, long modRevision, Bytes value, CancellationToken cancellationToken = default)
+    {
+        var transaction = new StoreTransaction().WhenUnchanged(key, modRevision).Put(key, value);
+
+        // The store rejects ignore_lease for a missing key. With any revision but 0, the put runs only if the key exists.
+        transaction.Request.Success[0].RequestPut.IgnoreLease = modRevision != 0;
+        return CommitAsync(transaction, cancellationToken);
+    }
 
     /// <summary>Commits the writes of a transaction if all its conditions are true.</summary>
     /// <param name="transaction">The transaction.</param>
@@ -250,6 +297,15 @@ public sealed class QuorumStore
     internal Task<(RangeResponse Response, long Revision)> RangeAsync(RangeRequest request, CancellationToken cancellationToken) =>
         ReadAsync(request, Consistency.Linearizable, cancellationToken);
 
+    /// <summary>Reads keys for a caller that needs their leases but not their values.</summary>
+    internal Task<(RangeResponse Response, long Revision)> ReadKeysWithLeasesAsync(
+        RangeRequest request, CancellationToken cancellationToken)
+    {
+        // etcd 3.7 omits the leases from a keys-only read. Only ActorQuorum reauthorizes watches, so every etcd is asked for the values.
+        request.KeysOnly = _gateway.ReauthorizesWatches;
+        return RangeAsync(request, cancellationToken);
+    }
+
     /// <summary>Watches a range and returns each change exactly once, in revision order.</summary>
     /// <remarks>
     /// All changes of one revision are returned together. The watch survives leader changes, and a client's watch resumes on another node
@@ -303,7 +359,7 @@ public sealed class QuorumStore
         _ => throw new QuorumException(QuorumError.Refused, result.Error ?? "the store rejected the request without a reason"),
     };
 
-    private async Task<(RangeResponse Response, long Revision)> ReadAsync(
+    internal async Task<(RangeResponse Response, long Revision)> ReadAsync(
         RangeRequest request, Consistency consistency, CancellationToken cancellationToken)
     {
         var result = await QueryAsync(request, consistency, cancellationToken).AnyContext();

@@ -13,7 +13,7 @@ public sealed record StoreEntry(Bytes Key, Bytes Value, long CreateRevision, lon
 }
 
 /// <summary>The result of reading a range.</summary>
-/// <param name="Entries">The first keys of the range, in ascending order.</param>
+/// <param name="Entries">The keys of the range in ascending order, or only the first ones if the read had a limit.</param>
 /// <param name="Count">The number of keys in the whole range.</param>
 /// <param name="Revision">The store's revision at the time of the read.</param>
 public sealed record StorePage(IReadOnlyList<StoreEntry> Entries, long Count, long Revision)

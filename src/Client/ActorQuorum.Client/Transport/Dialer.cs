@@ -26,6 +26,7 @@ internal sealed class Dialer(Uri url, TlsClient? tls, TlsSettingNames names)
     {
         null => $"it does not accept plaintext connections. If it needs TLS, use https:// or specify {names.Authority}",
         { HasCertificate: true } => $"it closed the connection. It may have rejected {names.Certificate}: see the node's log",
+        { WithholdingReason: { } reason } => $"it closed the connection. {reason}",
         _ => $"it closed the connection. If it requires a client certificate, specify {names.Certificate} and {names.Key}",
     };
 

@@ -36,6 +36,9 @@ internal sealed class TlsClient
 
     public bool HasCertificate => _certificate is not null;
 
+    /// <summary>Why the caller's client certificate is not presented, for error messages. Null unless it was withheld.</summary>
+    public string? WithholdingReason { get; private init; }
+
     public ExpirySchedule? CertificateExpiry => _certificate is null ? null : ExpirySchedule.Of(_certificate.Current);
 
     /// <summary>Uses the system trust store and no client certificate.</summary>
@@ -58,6 +61,9 @@ internal sealed class TlsClient
                 : Read(names.Certificate, certificate, path => CertificateFile.ReadWithPrivateKey(path, key, password), key),
             names);
     }
+
+    /// <summary>Returns a client that trusts the same CAs but presents no client certificate.</summary>
+    public TlsClient WithholdCertificate(string reason) => HasCertificate ? new(_trust, null, _names) { WithholdingReason = reason } : this;
 
     /// <summary>Performs the TLS handshake on a new connection.</summary>
     /// <exception cref="IOException">The server has no valid certificate, or does not support TLS.</exception>

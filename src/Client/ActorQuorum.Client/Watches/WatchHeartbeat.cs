@@ -25,6 +25,7 @@ internal sealed class WatchHeartbeat(WatchKind kind = WatchKind.Ordinary)
     private int _quietTicks;
     private int _ticksSincePing;
     private bool _awaitsPong;
+    private bool _isNodeBehind;
     private bool _hasReceivedResponse;
 
     public static TimeSpan Period { get; } = TimeSpan.FromSeconds(1);
@@ -63,7 +64,7 @@ internal sealed class WatchHeartbeat(WatchKind kind = WatchKind.Ordinary)
     public void OnTick(long bytes, long responses)
     {
         var isReceiving = bytes - _bytes >= MinProgressBytes && responses == _responses;
-        _quietTicks = isReceiving ? 0 : _quietTicks + 1;
+        _quietTicks = isReceiving && !_isNodeBehind ? 0 : _quietTicks + 1;
         _bytes = bytes;
         _responses = responses;
         _ticksSincePing++;
@@ -94,15 +95,20 @@ internal sealed class WatchHeartbeat(WatchKind kind = WatchKind.Ordinary)
 
     /// <summary>
     /// Handles a ping reply from a node without a leader. It does not count as a sign of life, because that node receives no changes.
+    /// A fail-fast stream does not count the node's events and progress notifications either, until the next successful ping.
     /// </summary>
-    public void OnPongWithoutLeader() => _awaitsPong = false;
+    public void OnPongWithoutLeader()
+    {
+        _awaitsPong = false;
+        _isNodeBehind = kind == WatchKind.FailFast;
+    }
 
     public void OnResponse(bool isPong)
     {
-        _quietTicks = 0;
+        if (isPong || !_isNodeBehind) _quietTicks = 0;
         _hasReceivedResponse = true;
         if (!isPong) return;
-        _awaitsPong = false;
+        _awaitsPong = _isNodeBehind = false;
         _timeoutDoublings = 0;
     }
 
@@ -115,6 +121,6 @@ internal sealed class WatchHeartbeat(WatchKind kind = WatchKind.Ordinary)
         if (kind != WatchKind.FailFast && IsSilent && _hasReceivedResponse)
             _timeoutDoublings = Math.Min(_timeoutDoublings + 1, MaxDoublings);
         _quietTicks = _ticksSincePing = 0;
-        _awaitsPong = _hasReceivedResponse = false;
+        _awaitsPong = _isNodeBehind = _hasReceivedResponse = false;
     }
 }

@@ -17,7 +17,6 @@ internal sealed record Contact(Bytes Key, Address Address);
 /// <remarks>A method that fails throws a <see cref="QuorumException"/>.</remarks>
 internal sealed class MemberKeys(QuorumStore store, Address self)
 {
-    private const int MaxKeysPerRead = 1000;
     private const string Joining = "joining";
     private const string Member = "member";
 
@@ -30,7 +29,7 @@ internal sealed class MemberKeys(QuorumStore store, Address self)
     /// <summary>Returns the number of keys, and the members that this process can join, oldest first.</summary>
     public async Task<(long Count, Contact[] Contacts)> ReadAsync(CancellationToken cancellationToken)
     {
-        var page = await store.RangeAsync(All, MaxKeysPerRead, cancellationToken: cancellationToken).ConfigureAwait(false);
+        var page = await store.RangeAsync(All, cancellationToken).ConfigureAwait(false);
         return (page.Count, [.. page.Entries.OrderBy(entry => entry.CreateRevision).Select(FindContact).OfType<Contact>()]);
     }
 

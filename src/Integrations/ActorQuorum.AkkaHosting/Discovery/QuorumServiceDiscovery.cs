@@ -14,7 +14,6 @@ namespace ActorQuorum.AkkaHosting;
 /// </summary>
 internal sealed class QuorumServiceDiscovery : ServiceDiscovery
 {
-    private const int MaxEntries = 10_000;
     private const string SectionDescription = "the ActorQuorum section of akka.discovery";
 
     private readonly QuorumStore _store;
@@ -49,7 +48,7 @@ internal sealed class QuorumServiceDiscovery : ServiceDiscovery
         try
         {
             var range = StoreRange.StartingWith(ServiceEndpoint.GetPrefix(service));
-            return await _store.RangeAsync(range, MaxEntries, cancellationToken: deadline.Token).ConfigureAwait(false);
+            return await _store.RangeAsync(range, deadline.Token).ConfigureAwait(false);
         }
         catch (OperationCanceledException error)
         {

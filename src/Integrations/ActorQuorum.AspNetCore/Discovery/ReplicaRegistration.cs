@@ -49,7 +49,9 @@ internal sealed class ReplicaRegistration(
     {
         if (Interlocked.Exchange(ref _running, null) is not { } running) return;
         await _stop.CancelAsync().ConfigureAwait(false);
-        await running.WaitAsync(store.Leases.LeaveTimeout, Scheduler.Time, cancellationToken)
+
+        // This short wait ignores the host's shutdown timeout, because callers would otherwise try this replica until its lease expires.
+        await running.WaitAsync(store.Leases.LeaveTimeout, Scheduler.Time, CancellationToken.None)
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         await Task.Delay(options.LeaveDelay, Scheduler.Time, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }

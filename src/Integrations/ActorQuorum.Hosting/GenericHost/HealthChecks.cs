@@ -76,7 +76,7 @@ internal sealed class HostLeaderCheck(HostedQuorum quorum, IServiceProvider serv
     {
         if (quorum.Node is { } node) return node.LeaderCheck.CheckHealthAsync(context, cancellationToken);
         var held = services.GetService<HeldLeaderships>() ?? throw new InvalidOperationException(
-            "Without a node, AddActorQuorumLeader needs a leader service. Add one with services.AddLeaderHostedService<T>().");
+            "Without a node, AddActorQuorumLeader needs a leader service. Add one with services.AddLeaderHostedService<T>(name).");
         return Task.FromResult(held.HasAny
             ? HealthCheckResult.Healthy("This replica is the leader.")
             : new(context.Registration.FailureStatus, $"{FollowerPrefix}another replica, or there is none."));

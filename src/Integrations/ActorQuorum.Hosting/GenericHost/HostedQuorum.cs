@@ -4,6 +4,7 @@ using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
+using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 
 namespace ActorQuorum.GenericHost;
@@ -21,8 +22,8 @@ internal interface IEmbeddedNode : IQuorumNode
     Task WhileLeadingAsync(Func<LeaderTerm, CancellationToken, Task> work, TimeSpan maxStall, CancellationToken cancellationToken);
 }
 
-/// <summary>Marks the hosted service that stops the embedded node, so that leader services can stop before it.</summary>
-internal interface INodeService;
+/// <summary>Marks the hosted service that runs a leader service, so that an embedded node can stop that service first.</summary>
+internal interface ILeaderService : IHostedService;
 
 /// <summary>
 /// Resolves the host's connection to the cluster, which is an embedded node or a <see cref="QuorumClient"/>, for health checks, locks,

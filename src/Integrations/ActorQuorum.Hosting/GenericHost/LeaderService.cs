@@ -14,7 +14,7 @@ namespace ActorQuorum.GenericHost;
 /// Each run gets a new scope and a new instance. A failed service is restarted with exponential backoff. From the third consecutive failure
 /// on, a replica that leads through a lock steps aside: it releases the lock so that another replica can try.
 /// </remarks>
-internal sealed class LeaderService<T> : BackgroundService, IHostedLifecycleService
+internal sealed class LeaderService<T> : BackgroundService, ILeaderService
     where T : class, IHostedService
 {
     private static readonly TimeSpan s_initialBackoff = TimeSpan.FromSeconds(1);
@@ -26,6 +26,7 @@ internal sealed class LeaderService<T> : BackgroundService, IHostedLifecycleServ
     /// </summary>
     private static readonly TimeSpan s_stepAsideThreshold = TimeSpan.FromSeconds(4);
 
+    private readonly Lock _gate = new();
     private readonly IServiceProvider _services;
     private readonly ILogger _log;
     private readonly TimeProvider _time;
@@ -38,40 +39,38 @@ internal sealed class LeaderService<T> : BackgroundService, IHostedLifecycleServ
     /// </summary>
     private TimeSpan _nextTermBackoff = s_initialBackoff;
 
+    private ShutdownStep? _shutdown;
+
     public LeaderService(IServiceProvider services, string? lockName, QuorumLockOptions? options)
     {
         _services = services;
         _log = services.GetRequiredService<ILogger<LeaderService<T>>>();
         _time = services.GetService<TimeProvider>() ?? Scheduler.Time;
         var quorum = services.GetRequiredService<HostedQuorum>();
-        if (lockName is null && quorum.Node is { } node)
+        var store = quorum.GetStore("AddLeaderHostedService");
+        if (lockName is null)
         {
-            _whileLeading = (work, stop) => node.WhileLeadingAsync(work, QuorumLockOptions.DefaultMaxStall, stop);
+            var derivedName = $"leaders/{services.GetService<IHostEnvironment>()?.ApplicationName}/{typeof(T)}";
+            var node = quorum.Node ?? throw new InvalidOperationException(
+                $"The leader service {typeof(T).Name} needs a name, because this host has a client instead of a node. Call "
+                + $"AddLeaderHostedService<{typeof(T).Name}>(\"{derivedName}\"), which keeps the lock that the service has used so far. "
+                + "Pass the same name on every replica, including those that embed a node.");
+            _whileLeading = new RaftLeadership(node, derivedName, _log).RunAsync;
             _hostKind = "node";
             return;
         }
 
-        lockName ??= $"leaders/{services.GetService<IHostEnvironment>()?.ApplicationName}/{typeof(T)}";
-        var held = services.GetRequiredService<HeldLeaderships>();
-        _whileLeading = new LockLeadership(quorum.GetStore("AddLeaderHostedService"), lockName, options, held, _time, _log).RunAsync;
+        _whileLeading = new LockLeadership(store, lockName, options, services.GetRequiredService<HeldLeaderships>(), _time, _log).RunAsync;
         _hostKind = "replica";
         _canStepAside = true;
     }
 
-    public Task StartingAsync(CancellationToken cancellationToken) => Task.CompletedTask;
-
-    public Task StartedAsync(CancellationToken cancellationToken) => Task.CompletedTask;
-
-    /// <summary>
-    /// Stops the service early if the node was registered after it. The host stops services in reverse order, so the node would otherwise
-    /// transfer its leadership while the service is still running.
-    /// </summary>
-    public Task StoppingAsync(CancellationToken cancellationToken) =>
-        _services.GetServices<IHostedService>().SkipWhile(service => service != this).OfType<INodeService>().Any()
-            ? StopAsync(cancellationToken)
-            : Task.CompletedTask;
-
-    public Task StoppedAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+    /// <summary>Stops the service and releases its lock. Both the host and an embedded node call this method.</summary>
+    public override Task StopAsync(CancellationToken cancellationToken)
+    {
+        lock (_gate) _shutdown ??= new(base.StopAsync(CancellationToken.None));
+        return _shutdown.WaitAsync(cancellationToken);
+    }
 
     protected override Task ExecuteAsync(CancellationToken stoppingToken) => _whileLeading(RunUntilDoneAsync, stoppingToken);
 
@@ -117,16 +116,7 @@ internal sealed class LeaderService<T> : BackgroundService, IHostedLifecycleServ
             await using var scope = _services.CreateAsyncScope();
             scope.ServiceProvider.GetRequiredService<LeaderScope>().Term = term;
             var service = scope.ServiceProvider.GetRequiredService<T>();
-            try
-            {
-                await service.StartAsync(leadershipToken).ConfigureAwait(false);
-            }
-            catch when (service is BackgroundService { ExecuteTask: { } started })
-            {
-                // The StartAsync override threw after base.StartAsync had already started the work.
-                await StopAndWaitAsync(service, started).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-                throw;
-            }
+            await StartAsync(service, leadershipToken).ConfigureAwait(false);
 
             // Only a BackgroundService exposes its completion. Other services run until they are stopped.
             var work = (service as BackgroundService)?.ExecuteTask ?? Task.Delay(Timeout.InfiniteTimeSpan, leadershipToken);
@@ -140,6 +130,27 @@ internal sealed class LeaderService<T> : BackgroundService, IHostedLifecycleServ
 #pragma warning restore CA1031
         {
             return error;
+        }
+    }
+
+    /// <summary>Makes the calls with which a host starts a service. If one fails after the service has started, stops it.</summary>
+    private async Task StartAsync(T service, CancellationToken leadershipToken)
+    {
+        var lifecycle = service as IHostedLifecycleService;
+        var hasStarted = false;
+        try
+        {
+            if (lifecycle is not null) await lifecycle.StartingAsync(leadershipToken).ConfigureAwait(false);
+            await service.StartAsync(leadershipToken).ConfigureAwait(false);
+            hasStarted = true;
+            if (lifecycle is not null) await lifecycle.StartedAsync(leadershipToken).ConfigureAwait(false);
+        }
+        catch when (hasStarted || service is BackgroundService { ExecuteTask: not null })
+        {
+            // An override of StartAsync can also throw after base.StartAsync has started the work.
+            var work = (service as BackgroundService)?.ExecuteTask ?? Task.CompletedTask;
+            await StopAndWaitAsync(service, work).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            throw;
         }
     }
 
@@ -160,7 +171,7 @@ internal sealed class LeaderService<T> : BackgroundService, IHostedLifecycleServ
     /// <summary>Stops the service. After the timeout, logs a warning but keeps waiting, because two instances must not overlap.</summary>
     private async Task StopAsync(T service)
     {
-        var stop = service.StopAsync(CancellationToken.None);
+        var stop = service is IHostedLifecycleService lifecycle ? StopInPhasesAsync(lifecycle) : service.StopAsync(CancellationToken.None);
         await stop.WaitAsync(s_stopTimeout, _time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         if (!stop.IsCompleted)
         {
@@ -171,5 +182,25 @@ internal sealed class LeaderService<T> : BackgroundService, IHostedLifecycleServ
         }
 
         await stop.ConfigureAwait(false);
+    }
+
+    /// <summary>Makes the calls with which a host stops a service. As in a host, an exception does not skip the later calls.</summary>
+    private static async Task StopInPhasesAsync(IHostedLifecycleService service)
+    {
+        try
+        {
+            await service.StoppingAsync(CancellationToken.None).ConfigureAwait(false);
+        }
+        finally
+        {
+            try
+            {
+                await service.StopAsync(CancellationToken.None).ConfigureAwait(false);
+            }
+            finally
+            {
+                await service.StoppedAsync(CancellationToken.None).ConfigureAwait(false);
+            }
+        }
     }
 }

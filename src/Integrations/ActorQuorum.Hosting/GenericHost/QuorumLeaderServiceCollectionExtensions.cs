@@ -14,7 +14,8 @@ public static class QuorumLeaderServiceCollectionExtensions
     /// <remarks>
     /// <para>
     /// The replica that gets the service's lock creates <typeparamref name="T"/> in a new scope, and starts it. The service can inject a
-    /// <see cref="LeaderTerm"/>. Its cancellation token is cancelled when the lock is lost or the host stops.
+    /// <see cref="LeaderTerm"/>. Its cancellation token is cancelled when the lock is lost or the host stops. An
+    /// <see cref="IHostedLifecycleService"/> gets its additional calls around each start and each stop.
     /// </para>
     /// <para>
     /// After an exception, the service restarts in a second. The delay doubles with each failure, up to one minute. A service can overlap
@@ -25,8 +26,8 @@ public static class QuorumLeaderServiceCollectionExtensions
     /// <typeparam name="T">The service, usually a <see cref="BackgroundService"/>.</typeparam>
     /// <param name="services">The service collection.</param>
     /// <param name="name">
-    /// The name of the lock. If it is null, a host with a client uses the lock <c>leaders/APPLICATION/CLASS</c>, and a host with an
-    /// embedded node uses no lock and runs the service while that node is the Raft leader.
+    /// The name of the lock, which must be the same on all replicas. If it is null, a host with an embedded node uses no lock and runs the
+    /// service while that node is the Raft leader, and a host with only a client fails to start.
     /// </param>
     /// <param name="options">The settings of the lock, or null for the defaults.</param>
     /// <returns>The same service collection.</returns>

@@ -36,6 +36,23 @@ internal sealed class OptionsShapeValidator(IDictionary<string, string?> setting
     public (string Name, string Expected)? FindMismatch(string section, Type options) =>
         ListSelfAndAncestors(section).FirstOrDefault(names.IsText) is { } text ? (text, ExpectedObject) : FindAt(section, options);
 
+    /// <summary>Describes the value that a property needs if the empty string cannot be converted to its type, or returns null.</summary>
+    /// <param name="options">The options type.</param>
+    /// <param name="path">The path from that type to the property, such as <c>Limits:Size</c>.</param>
+    public static string? CheckEmptyValue(Type options, string path)
+    {
+        var type = options;
+        foreach (var key in path.Split(':', StringSplitOptions.RemoveEmptyEntries))
+        {
+            var property = ListProperties(type).FirstOrDefault(each => GetKey(each).Equals(key, StringComparison.OrdinalIgnoreCase));
+            if (property is null || (property.PropertyType.IsValueType && !property.CanWrite)) return null;
+            type = property.PropertyType;
+        }
+
+        var converter = TypeDescriptor.GetConverter(type);
+        return converter.CanConvertFrom(typeof(string)) && !CanConvert(converter, "") ? $"a value of the type {type.Name}" : null;
+    }
+
     public bool HasStoredChildren(string name) => _children.Contains(name);
 
     /// <summary>

@@ -130,7 +130,8 @@ public static class QuorumConfigurationExtensions
     /// <param name="builder">The builder from <c>AddOptions</c>.</param>
     /// <returns>The same builder.</returns>
     public static OptionsBuilder<TOptions> KeepLastValid<
-        [DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicParameterlessConstructor)] TOptions>(
+        [DynamicallyAccessedMembers(
+            DynamicallyAccessedMemberTypes.PublicParameterlessConstructor | DynamicallyAccessedMemberTypes.PublicProperties)] TOptions>(
         this OptionsBuilder<TOptions> builder)
         where TOptions : class
     {

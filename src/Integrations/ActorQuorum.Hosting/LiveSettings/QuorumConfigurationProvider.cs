@@ -82,19 +82,21 @@ internal sealed class QuorumConfigurationProvider(string prefix, JsonSettings js
         else if (!_publishLock.IsHeldByCurrentThread && Scheduler.TryWait(Scheduler.Run(copy.ReadAgainAsync), s_maxReload)) Publish(copy);
     }
 
-    /// <summary>
-    /// Lists the child keys, which is the binder's first step. Throws if the section that is being bound holds plain text, or an array in
-    /// place of an object, because the binder would otherwise reset all options to their defaults.
-    /// </summary>
     public override IEnumerable<string> GetChildKeys(IEnumerable<string> earlierKeys, string? parentPath)
     {
-        if (OptionsBindingContext.IsBoundSection(parentPath)
-            && (_names.IsText(parentPath) || (_names.IsArrayInPlaceOfObject(parentPath) && !OptionsBindingContext.IsCollection)))
-        {
-            throw CreateMismatchError(parentPath, OptionsShapeValidator.ExpectedObject);
-        }
-
+        if (OptionsBindingContext.Observe(parentPath ?? "", isListing: true) is { } section) RequireBindable(section);
         return base.GetChildKeys(earlierKeys, parentPath);
+    }
+
+    public override bool TryGet(string key, out string? value)
+    {
+        var isStored = base.TryGet(key, out value);
+        if (OptionsBindingContext.Observe(key, isListing: false) is not { } section) return isStored;
+        RequireBindable(section);
+
+        // The generated binder skips an empty value that it cannot convert, which leaves the property at its default.
+        var expected = value is "" ? OptionsShapeValidator.CheckEmptyValue(OptionsBindingContext.Options!, key[section.Length..]) : null;
+        return expected is null ? isStored : throw CreateMismatchError(key, expected);
     }
 
     /// <summary>
@@ -189,6 +191,16 @@ internal sealed class QuorumConfigurationProvider(string prefix, JsonSettings js
     }
 
     public override string ToString() => $"ActorQuorum '{prefix}'";
+
+    /// <summary>
+    /// Throws if the section that is being bound holds plain text, or an array in place of an object, because the binder would otherwise
+    /// reset all options to their defaults.
+    /// </summary>
+    private void RequireBindable(string section)
+    {
+        if (_names.IsText(section) || (_names.IsArrayInPlaceOfObject(section) && !OptionsBindingContext.IsCollection))
+            throw CreateMismatchError(section, OptionsShapeValidator.ExpectedObject);
+    }
 
     private InvalidOperationException CreateMismatchError(string name, string expected) =>
         new($"The key '{prefix}{name.Replace(':', '/')}' is not {expected}. Correct it, or delete it.");

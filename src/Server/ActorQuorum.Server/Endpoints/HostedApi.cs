@@ -175,7 +175,7 @@ internal sealed class HostedApi : IDisposable
 
     private EtcdApi Create() => new(
         _services.GetRequiredService<IQuorumNode>(), _options.Limits, _options.Metrics, _options.Server,
-        admin: null, isTls: null, TimeProvider.System, _log, _loggers);
+        admin: null, remote: null, isTls: null, TimeProvider.System, _log, _loggers);
 
     /// <summary>
     /// At shutdown, cancels watches and lock waits, gives the other calls a short time to finish, and then aborts any that remain. Kestrel
@@ -199,12 +199,9 @@ internal sealed class HostedApi : IDisposable
     private void OnStarted(bool hasOwnServer)
     {
         // Create the API now, so that metrics are exported even if no request ever arrives.
-        var api = _api.Value;
+        _ = _api.Value;
         var client = _options.Members.FirstOrDefault(member => member.Name == _options.Name)?.ClientAddress ?? "";
         var addresses = _services.GetService<IServer>()?.Features.Get<IServerAddressesFeature>()?.Addresses ?? [];
-        api.WarnWhileOpen(
-            OpenEndpoints.FindAddresses(_services, addresses),
-            "Use AddActorQuorumServer to serve it on its own port, or add RequireAuthorization (docs/dotnet/embed-aspnetcore.md)");
 
         // Log a hint if the member advertises a client port on which this application does not listen.
         var port = client[(client.LastIndexOf(':') + 1)..];

@@ -15,9 +15,9 @@ public static class QuorumEndpointRouteBuilderExtensions
     /// its endpoint takes precedence.
     /// </summary>
     /// <remarks>
-    /// The API is served on all of the application's ports, and can change and delete keys. Add <c>RequireAuthorization</c>, or use
-    /// <c>AddActorQuorumServer</c> instead. Without TLS, gRPC requires an HTTP/2-only Kestrel endpoint
-    /// (docs/dotnet/embed-aspnetcore.md).
+    /// The API is served on all of the application's ports, and can change and delete keys. It therefore rejects every call until you add
+    /// <c>RequireAuthorization</c> or <c>AllowAnonymous</c>. The five monitoring paths need neither. Without TLS,
+    /// gRPC requires an HTTP/2-only Kestrel endpoint (docs/dotnet/embed-aspnetcore.md).
     /// </remarks>
     /// <param name="endpoints">The route builder, usually a <see cref="WebApplication"/>.</param>
     /// <returns>A builder for adding conventions, such as <c>RequireAuthorization</c>, to all these endpoints.</returns>
@@ -29,7 +29,7 @@ public static class QuorumEndpointRouteBuilderExtensions
         ArgumentNullException.ThrowIfNull(endpoints);
         var api = HostedApi.GetOrCreate(endpoints.ServiceProvider);
         var group = endpoints.MapGroup("");
-        foreach (var path in HostedApi.ApiPaths) group.Map(path, api.HandleAsync).WithMetadata(OpenEndpoints.Marker);
+        foreach (var path in HostedApi.ApiPaths) group.Map(path, api.HandleAsync).RejectUnlessAuthorized();
         foreach (var path in HostedApi.PagePaths) group.Map(path, api.HandleAsync).WithOrder(PageOrder);
         return group;
     }
@@ -37,7 +37,8 @@ public static class QuorumEndpointRouteBuilderExtensions
     /// <summary>Serves the cluster's web page from the node that <c>AddActorQuorum</c> registered.</summary>
     /// <remarks>
     /// The JSON API that the page needs is served under the same path, so <see cref="MapActorQuorum"/> is not required. That API can
-    /// change and delete keys, so add <c>RequireAuthorization</c> (docs/dotnet/embed-aspnetcore.md).
+    /// change and delete keys, so the page rejects every request until you add <c>RequireAuthorization</c> or <c>AllowAnonymous</c>
+    /// (docs/dotnet/embed-aspnetcore.md).
     /// </remarks>
     /// <param name="endpoints">The route builder, usually a <see cref="WebApplication"/>.</param>
     /// <param name="path">The path of the page, for example <c>/quorum</c>.</param>
@@ -51,6 +52,6 @@ public static class QuorumEndpointRouteBuilderExtensions
         ArgumentNullException.ThrowIfNull(path);
         var api = HostedApi.GetOrCreate(endpoints.ServiceProvider);
         return endpoints.Map(path.TrimEnd('/') + "/{**path}", context => api.HandleAsync(context, context.GetRouteValue("path") as string))
-            .WithMetadata(OpenEndpoints.Marker);
+            .RejectUnlessAuthorized();
     }
 }

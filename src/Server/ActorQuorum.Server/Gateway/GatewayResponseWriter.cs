@@ -14,8 +14,8 @@ using Microsoft.AspNetCore.WebUtilities;
 namespace ActorQuorum.Server.Gateway;
 
 /// <summary>
-/// Writes the responses of a streaming JSON gateway call as etcd 3.5 does: one <c>{"result":…}</c> line per message, and <c>{"error":…}</c>
-/// for an error.
+/// Writes the responses of a streaming JSON gateway call as etcd does: one <c>{"result":…}</c> line per message, and <c>{"error":…}</c>
+/// for an error. An error has both the <c>code</c> of etcd 3.6 and the fields of etcd 3.5, because some clients read only those.
 /// </summary>
 internal sealed class GatewayResponseWriter(HttpResponse response, SlowClientGuard clients, MemoryBudget budget, MethodMetrics metrics)
     : IServerStreamWriter<IMessage>
@@ -57,6 +57,7 @@ internal sealed class GatewayResponseWriter(HttpResponse response, SlowClientGua
         {
             writer.WriteStartObject();
             writer.WriteStartObject("error");
+            writer.WriteNumber("code", (int)error.StatusCode);
             writer.WriteNumber("grpc_code", (int)error.StatusCode);
             writer.WriteNumber("http_code", httpStatus);
             writer.WriteString("message", error.Detail);

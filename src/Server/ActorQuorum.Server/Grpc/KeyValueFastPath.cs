@@ -148,7 +148,7 @@ internal sealed class KeyValueFastPath(
         var headers = call.Http.Request.Headers;
         return headers.ContentType == GrpcMiddleware.ContentType && Activity.Current is null
             && (headers.GrpcTimeout.Count == 0 || (GrpcTimeout.TryParse(headers.GrpcTimeout!, out timeout) && timeout > TimeSpan.Zero))
-            && !node.Startup.IsStarting && node.Startup.Progress is null && !node.Leader.ShouldReject(call) && !node.DrainGate.IsClosed
+            && !node.Startup.IsStarting && !node.Leader.ShouldReject(call) && !node.DrainGate.IsClosedTo(call)
             && !node.Access.Cluster.ShouldReject(call) && admin?.IsUsedBy(call.Http.Connection) != true;
     }
 

@@ -54,13 +54,16 @@ internal sealed class HealthProbes(IQuorumNode node, CallDrain drain)
             : !isSerializable && FindFailure(excludedAlarms) is { } failure ? failure
             : await ReadAsync(isSerializable ? Consistency.Serializable : Consistency.Linearizable, cancellationToken) is { } error
                 ? $"RANGE ERROR:{error}"
-            : null;
+
+            // A node learns of some problems only when it catches up, which the read may have waited for.
+            : isSerializable ? null : FindFailure(excludedAlarms);
     }
 
     /// <summary>Runs checks until one fails.</summary>
-    public async Task<string?> CheckAsync(IEnumerable<string> checks, CancellationToken cancellationToken)
+    public async Task<string?> CheckAsync(IReadOnlyList<string> checks, CancellationToken cancellationToken)
     {
-        foreach (var check in checks)
+        // Check the member again at the end, because a node learns of some problems only when the linearizable read makes it catch up.
+        foreach (var check in checks.Concat(checks.Where(check => check == "member")))
             if (await RunAsync(check, cancellationToken) is { } error)
                 return $"{check} failed: {error}";
         return null;
@@ -94,7 +97,7 @@ internal sealed class HealthProbes(IQuorumNode node, CallDrain drain)
         if (!alarms.Any(alarm => alarm.Alarm == AlarmType.Corrupt)) return alarms;
         try
         {
-            var read = await node.QueryAsync(ReadProbe.Query, Consistency.Serializable, cancellationToken);
+            var read = await node.QueryAsync(GetProbe(Consistency.Serializable), Consistency.Serializable, cancellationToken);
             return read.IsSuccess
                 ? alarms.Where(alarm => alarm.Alarm != AlarmType.Corrupt || alarm.MemberID == node.Status.Self.Id.Value)
                 : alarms;
@@ -104,6 +107,10 @@ internal sealed class HealthProbes(IQuorumNode node, CallDrain drain)
             return alarms;
         }
     }
+
+    /// <summary>A node reads no key before it has caught up, so it then shows that it is alive by listing its alarms.</summary>
+    private ReadOnlyMemory<byte> GetProbe(Consistency consistency) =>
+        consistency == Consistency.Serializable && IServedNode.Of(node) is { HasCaughtUp: false } ? ReadProbe.Barrier : ReadProbe.Query;
 
     /// <summary>Reads a key as a test. Returns the error, or null.</summary>
     private async Task<string?> ReadAsync(Consistency consistency, CancellationToken cancellationToken)
@@ -120,7 +127,7 @@ internal sealed class HealthProbes(IQuorumNode node, CallDrain drain)
         timeout.CancelAfter(s_readTimeout);
         try
         {
-            await node.QueryAsync(ReadProbe.Query, consistency, timeout.Token);
+            await node.QueryAsync(GetProbe(consistency), consistency, timeout.Token);
             return null;
         }
         catch (QuorumException error)

@@ -92,5 +92,5 @@ internal sealed class MonitorPages(HealthProbes probes, MetricReader metrics, Ad
 
     private Task<HttpReply> VersionAsync(HttpContext context) => Task.FromResult(HttpReply.JsonText(
         StatusCodes.Status200OK,
-        $$"""{"etcdserver":"{{EtcdVersion.Api}}","etcdcluster":"{{EtcdVersion.Cluster}}"}"""));
+        $$"""{"etcdserver":"{{EtcdVersion.Api}}","etcdcluster":"{{EtcdVersion.Cluster}}","storage":"{{EtcdVersion.Cluster}}"}"""));
 }

@@ -2,6 +2,7 @@ using System.Net;
 using ActorQuorum.Node;
 using ActorQuorum.Replicas;
 using ActorQuorum.Server.Auth;
+using ActorQuorum.Server.Http;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
@@ -10,8 +11,9 @@ using Microsoft.AspNetCore.Server.Kestrel.Core.Features;
 namespace ActorQuorum.Server.Listening;
 
 /// <summary>
-/// Makes gRPC clients fail over from a member that is drained (unhealthy) or removed. gRPC's load balancers abandon an address only when
-/// they cannot connect, but the port must stay open for probes and operators, so this takes two steps:
+/// Makes gRPC clients fail over from a member that is drained (unhealthy) or removed, or does not serve their machine. gRPC's load
+/// balancers abandon an address only when they cannot connect, but the port must stay open for probes and operators, so this takes two
+/// steps:
 /// <list type="number">
 /// <item>A data call is rejected with GOAWAY and REFUSED_STREAM, after which gRPC retries it transparently (gRFC A6).</item>
 /// <item>For a minute, that client's new connections are closed before the HTTP/2 handshake, so the retry goes to another member.</item>
@@ -23,7 +25,7 @@ namespace ActorQuorum.Server.Listening;
 /// Go and .NET clients get an error from <c>DrainGate</c> instead, because they share their libraries with etcdctl, the
 /// kubelet's probes and aq. An empty SETTINGS frame is not used as a fingerprint, because Go sends one too.
 /// </remarks>
-internal sealed class GrpcFailover(IServedNode? node, RejectedConnectionLogger rejectionLogger, TimeProvider time)
+internal sealed class GrpcFailover(IServedNode? node, RemoteAccess access, RejectedConnectionLogger rejectionLogger, TimeProvider time)
 {
     private const int MaxClients = 10_000;
     private const int RefusedStream = 7;
@@ -38,6 +40,9 @@ internal sealed class GrpcFailover(IServedNode? node, RejectedConnectionLogger r
     /// <summary>Why this member is drained or removed, or null if it serves normally.</summary>
     private NodeProblem? DrainReason => node?.View?.DrainReason;
 
+    /// <summary>If no other member serves remote clients either, they get an error that says why, instead of a closed connection.</summary>
+    private bool IsClosedWhileOthersServe => access.IsClosed && access.MayOthersServe;
+
     /// <summary>Passes an HTTP/2 connection on to Kestrel, unless its client must use another member.</summary>
     public async Task ServeAsync(ConnectionContext connection, ConnectionDelegate next)
     {
@@ -49,10 +54,10 @@ internal sealed class GrpcFailover(IServedNode? node, RejectedConnectionLogger r
             // proxy sends its first request without waiting for the server's handshake, whereas gRPC waits, so close the connection only if
             // no request arrives.
             var client = new Client(remote.Address, connection.LocalEndPoint, settings);
-            if (DrainReason is not null && IsBlocked(client)
+            if ((DrainReason is not null || IsClosedWhileOthersServe) && IsBlocked(client)
                 && !(await ClientPreface.PeekAsync(input, static seen => seen.HasRequest, s_requestTimeout)).HasRequest)
             {
-                rejectionLogger.Add(connection, "drained", "this member is drained or removed, so the gRPC client must use another member");
+                rejectionLogger.Add(connection, "drained", "this member does not serve the gRPC client, which must use another member");
                 return;
             }
 
@@ -71,7 +76,8 @@ internal sealed class GrpcFailover(IServedNode? node, RejectedConnectionLogger r
     public Task FilterAsync(HttpContext context, RequestDelegate next)
     {
         if (context.Features[typeof(KnownConnection)] is not KnownConnection connection) return next(context);
-        if (DrainReason is not null && MustFailOver(context.Request))
+        var isRejected = IsClosedWhileOthersServe && access.FindRejection(HttpCall.Of(context)) is not null;
+        if ((isRejected || DrainReason is not null) && MustFailOver(context.Request, isRejected))
         {
             Block(connection.Client);
             connection.Output.GoAway();
@@ -83,7 +89,7 @@ internal sealed class GrpcFailover(IServedNode? node, RejectedConnectionLogger r
         return Task.CompletedTask;
     }
 
-    private bool MustFailOver(HttpRequest request)
+    private bool MustFailOver(HttpRequest request, bool isRejected)
     {
         var (agent, method) = (request.Headers.UserAgent.ToString(), request.Path.Value ?? "");
 
@@ -93,7 +99,7 @@ internal sealed class GrpcFailover(IServedNode? node, RejectedConnectionLogger r
 
         // A stale member (one that no longer applies new log entries) may not know the current users. Fail over its Auth calls too, because
         // a client whose login fails here would never make the data call that triggers the failover.
-        var needsUsers = node!.View!.IsStale && method.StartsWith("/etcdserverpb.Auth/", StringComparison.Ordinal);
+        var needsUsers = (isRejected || node!.View!.IsStale) && method.StartsWith("/etcdserverpb.Auth/", StringComparison.Ordinal);
         return isOtherGrpc && (needsUsers || CallAccess.IsDataCall(method));
     }
 

@@ -36,11 +36,8 @@ internal sealed class AuthService(IQuorumNode node, CallAccess access, PasswordQ
         }
     }
 
-    public override async Task<AuthEnableResponse> AuthEnable(AuthEnableRequest request, ServerCallContext context)
-    {
-        var key = ByteString.CopyFrom(RandomNumberGenerator.GetBytes(TokenKeyBytes));
-        return new() { Header = await ChangeAsync(new() { Kind = Kind.Enable, Secret = key }, context) };
-    }
+    public override async Task<AuthEnableResponse> AuthEnable(AuthEnableRequest request, ServerCallContext context) =>
+        new() { Header = await ChangeAsync(new() { Kind = Kind.Enable, Secret = CreateSecret() }, context) };
 
     public override async Task<AuthDisableResponse> AuthDisable(AuthDisableRequest request, ServerCallContext context) =>
         new() { Header = await ChangeAsync(new() { Kind = Kind.Disable }, context) };
@@ -164,6 +161,8 @@ internal sealed class AuthService(IQuorumNode node, CallAccess access, PasswordQ
         if (password.Length == 0 && hashedPassword.Length > 0) throw ErrorTable.HashedPassword.ToException();
     }
 
+    private static ByteString CreateSecret() => ByteString.CopyFrom(RandomNumberGenerator.GetBytes(TokenKeyBytes));
+
     private static StoredPermission ToStored(ByteString key, ByteString rangeEnd, int access) =>
         new() { Key = key, RangeEnd = rangeEnd, Access = access };
 
@@ -190,9 +189,18 @@ internal sealed class AuthService(IQuorumNode node, CallAccess access, PasswordQ
 
         // A drained member may have missed a password change, so let the client retry on another member.
         if (isDrained && !isCorrect) throw ErrorTable.TryAgain(ErrorTable.NoLeader).ToException();
-        return isCorrect && user is not null
-            ? new AuthenticateResponse { Header = header, Token = access.Tokens.Issue(auth, user) }
-            : throw AuthRejection.LoginFailed.ToException();
+        if (!isCorrect || user is null) throw AuthRejection.LoginFailed.ToException();
+
+        // Use the latest key, because it may have been set or discarded while the password was checked.
+        if (access.State.TokenKey.IsEmpty && !isLocal) await SetTokenKeyAsync(context);
+        return new() { Header = header, Token = access.Tokens.Issue(access.State, user) };
+    }
+
+    /// <summary>Sets the key for tokens, which a cluster lacks after a restore or an upgrade. The first of several logins wins.</summary>
+    private async Task SetTokenKeyAsync(ServerCallContext context)
+    {
+        var change = new AuthChange { Kind = Kind.SetTokenKey, Secret = CreateSecret() };
+        (await node.ProposeAsync(Command.Encode(CommandKind.Auth, change, Caller.Process), context.CancellationToken)).OrThrow();
     }
 
     private async Task<ByteString> HashAsync(string password, ServerCallContext context, ReadOnlyMemory<byte> current = default) =>

@@ -28,10 +28,9 @@ internal sealed class CallAccess(
     private static readonly Status s_needsNewLogin =
         new(StatusCode.Unavailable, "actorquorum: this stream needs a new login, so open it again");
 
-    private static readonly Status s_removed = ErrorTable.TryAgain(new(
-        StatusCode.Unavailable,
-        "actorquorum: this node was removed from its cluster, so it cannot verify users. "
-        + "Use another member. To run `aq solo` or `aq reset`, stop this node first"));
+    private static readonly Status s_removed = ErrorTable.TryAgain(
+        "this node was removed from its cluster, so it cannot verify users. "
+        + "Use another member. To run `aq solo` or `aq reset`, stop this node first");
 
     private static readonly FrozenDictionary<string, Rule>.AlternateLookup<ReadOnlySpan<char>> s_services = new Dictionary<string, Rule>
     {
@@ -94,17 +93,6 @@ internal sealed class CallAccess(
     /// value before checking a call, because the node may finish starting between the check and the response.
     /// </summary>
     public StartupRejections StartupRejections => new(IsStarting ? State : null);
-
-    /// <summary>
-    /// Whether authentication may be enabled although the local state says otherwise, because the node has not yet caught up with a leader.
-    /// </summary>
-    public bool MayLackUsers => IsStarting && !State.IsEnabled;
-
-    /// <summary>
-    /// Whether the node must not serve serializable reads, because the cluster may have enabled authentication in log entries that this
-    /// node has missed.
-    /// </summary>
-    public bool MayHaveMissedAuth => _node is { MayHaveMissedAuth: true };
 
     private bool IsStarting => startup is { IsStarting: true };
 
@@ -170,27 +158,9 @@ internal sealed class CallAccess(
         CheckAdministration(State, context);
     }
 
-    /// <summary>
-    /// Checks that the caller is authenticated, if authentication is enabled. Local reads need this check too: after a restart, the
-    /// state machine may not yet have reapplied the command that enabled authentication.
-    /// </summary>
+    /// <summary>Checks that the caller is authenticated, if authentication is enabled.</summary>
     /// <exception cref="RpcException">The caller is not a user.</exception>
     public void CheckUser(in Caller caller) => ThrowIf(AccessRules.CheckUser(State, caller));
-
-    /// <summary>
-    /// Authorizes a serializable read. The state machine checks such a read only against the users that it has applied so far, which may be
-    /// outdated after a restart.
-    /// </summary>
-    /// <exception cref="RpcException">The read is not permitted, or the node cannot tell.</exception>
-    public void CheckLocalRead(in Caller caller, ReadOnlyMemory<byte> query)
-    {
-        if (MayHaveMissedAuth) throw ErrorTable.NoLeader.ToException();
-        CheckUser(caller);
-
-        // While the state machine is still replaying changes to users and roles, check the key permissions here as well.
-        if (_node is { IsReplayingAuth: true, View: { } view } && Command.TryDecode(query, out var kind, out var request))
-            ThrowIf(AccessRules.Check(State, caller, kind, request, view.State.View.Keys));
-    }
 
     /// <summary>Checks whether the user of a call may read all keys of an interval, for example to watch them.</summary>
     /// <returns>The reason for a rejection, or null if the read is permitted.</returns>
@@ -261,13 +231,6 @@ internal sealed class CallAccess(
     private static RpcException PermissionDenied(string reason) =>
         new Status(StatusCode.PermissionDenied, $"actorquorum: {reason}").ToException();
 
-    /// <summary>Detects a reverse proxy, which can make a remote client look local.</summary>
-    private static bool IsForwarded(ClientCall call) =>
-        call.GetHeader("X-Forwarded-For").Count > 0 || call.GetHeader("Forwarded").Count > 0
-
-        // ASP.NET Core's middleware for forwarded headers renames X-Forwarded-For when it replaces the client's address.
-        || call.GetHeader("X-Original-For").Count > 0;
-
     /// <summary>
     /// etcd's Go client sends <c>token</c>, and other clients send <c>authorization</c>. etcd's JSON gateway also accepts
     /// <c>grpc-metadata-token</c>.
@@ -285,7 +248,7 @@ internal sealed class CallAccess(
     private void CheckAdministration(AuthState auth, ServerCallContext context)
     {
         if (auth.IsEnabled) ThrowIf(AccessRules.CheckRoot(auth, GetCaller(auth, context)));
-        else if (!AllowsRemoteAdministration && (!ClientCall.Of(context).IsLocal || IsForwarded(ClientCall.Of(context))))
+        else if (!AllowsRemoteAdministration && ClientCall.Of(context).IsRemote)
             throw PermissionDenied(
                 "while there are no users, administrative calls work only on the node's own machine. "
                 + "Run the command there, with only this node in --endpoints, or enable authentication");

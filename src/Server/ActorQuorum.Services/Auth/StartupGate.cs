@@ -1,35 +1,35 @@
 using ActorQuorum.Node;
 using ActorQuorum.Scheduling;
-using ActorQuorum.Server.Calls;
 using ActorQuorum.Server.Errors;
-using ActorQuorum.StateMachine.Operations;
+using ActorQuorum.Stores;
 using Grpc.Core;
 
 namespace ActorQuorum.Server.Auth;
 
 /// <summary>
-/// Tracks whether a node is still starting, and delays client calls until it is ready. A node is starting until it has seen a leader and
-/// has reapplied the user and role changes in its log. etcd serves no clients during that time, so its clients do not expect final errors
-/// from such a node.
+/// Tracks whether a node is still starting, and delays client calls until it is ready. A node is starting until it has caught up with a
+/// leader, and has reapplied the user and role changes in its log. etcd serves no clients during that time, so its clients do not expect
+/// final errors from such a node.
 /// </summary>
 internal sealed class StartupGate : IDisposable
 {
-    /// <summary>How long a call waits for the start. It is short, because another node may be able to serve the client.</summary>
+    /// <summary>
+    /// How long a call that requires a leader waits for the first one. It is short, because another node may be able to serve the client.
+    /// </summary>
     public static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(2);
 
     private static readonly TimeSpan s_checkPeriod = TimeSpan.FromMilliseconds(50);
 
     private readonly IQuorumNode _node;
     private readonly IServedNode? _served;
-    private readonly TimeSpan _requestTimeout;
     private readonly TimeProvider _time;
-    private readonly TaskCompletionSource _started = new(Scheduler.ContinueLater);
+    private readonly TaskCompletionSource _hadLeader = new(Scheduler.ContinueLater);
     private readonly ITimer? _timer;
 
-    public StartupGate(IQuorumNode node, TimeSpan requestTimeout, TimeProvider time)
+    public StartupGate(IQuorumNode node, TimeProvider time)
     {
-        (_node, _served, _requestTimeout, _time) = (node, IServedNode.Of(node), requestTimeout, time);
-        if (HasStarted()) return;
+        (_node, _served, _time) = (node, IServedNode.Of(node), time);
+        if (HasHadLeader()) return;
         _timer = time.CreateTimer(_ => CheckLater(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
         CheckLater();
     }
@@ -38,56 +38,64 @@ internal sealed class StartupGate : IDisposable
     /// Whether the node is starting. This can become true again, because a node can restart and replay its log while its server keeps
     /// running.
     /// </summary>
-    public bool IsStarting => !HasStarted() || IsReplaying;
+    public bool IsStarting => !HasHadLeader() || IsBehind;
 
-    /// <summary>Whether the log has changes to users or roles that the node has not reapplied yet.</summary>
-    public bool IsReplaying => _served is { IsReplayingAuth: true };
+    /// <summary>Whether the node's keys or users may be older than those that it served before its start.</summary>
+    public bool IsBehind => _served is { HasCaughtUp: false } or { IsReplayingAuth: true };
 
-    /// <inheritdoc cref="IServedNode.Starting"/>
     /// <summary>A description of the startup work that is still in progress, such as replaying the log, or null if there is none.</summary>
     public string? Progress => _served?.Starting;
 
     /// <summary>
-    /// Delays a data call (on keys, leases or locks), other than a serializable read, while the node reports startup
-    /// <see cref="Progress"/>. The wait ends before the client's deadline, so that the client receives an error that gives the reason and
-    /// says that a write had no effect.
+    /// Makes a linearizable read, after which the node has the cluster's current keys and users. The wait ends before the client's
+    /// deadline, so that the client receives an error that gives the reason and says that a write had no effect.
     /// </summary>
-    /// <exception cref="RpcException">The node is still starting.</exception>
-    public async Task WaitForReplayAsync(object request, ServerCallContext call)
+    /// <exception cref="RpcException">The node has not caught up in time.</exception>
+    public async Task CatchUpAsync(ServerCallContext call, bool isStream)
     {
         const double ShareOfDeadline = 0.75;
-        if (!CallAccess.IsDataCall(call.Method) || IsSerializableRead(request, call.Method)) return;
-        var startedAt = _time.GetTimestamp();
-        var timeLeft = (call.Deadline - Scheduler.UtcNow) * ShareOfDeadline;
-        while (Progress is { } progress)
+
+        // The node limits the read to its request timeout. The upper bound here only keeps a distant deadline within a timer's range.
+        var seconds = Math.Clamp((call.Deadline - Scheduler.UtcNow).TotalSeconds * ShareOfDeadline, 0, TimeSpan.SecondsPerDay);
+        using var timeout = new CancellationTokenSource(TimeSpan.FromSeconds(seconds), _time);
+        using var ended = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, call.CancellationToken);
+        try
         {
-            var waited = _time.GetElapsedTime(startedAt) + s_checkPeriod;
-            if (waited >= timeLeft || waited >= _requestTimeout) throw ErrorTable.Starting(progress).ToException();
-            await Task.Delay(s_checkPeriod, _time, call.CancellationToken);
+            await _node.QueryAsync(ReadProbe.Barrier, Consistency.Linearizable, ended.Token);
+        }
+        catch (OperationCanceledException) when (!call.CancellationToken.IsCancellationRequested)
+        {
+            throw CreateRejection(isStream, "this member has not caught up with a leader since its start");
+        }
+        catch (QuorumException error) when (error.Error is QuorumError.NoLeader or QuorumError.LeaderUnreachable or QuorumError.TimedOut)
+        {
+            throw CreateRejection(isStream, error.Message);
         }
     }
 
-    /// <summary>Waits until the node has started, but at most for <see cref="MaxWait"/>.</summary>
-    public async Task WaitAsync(CancellationToken cancellationToken)
+    /// <summary>Waits until the node has had a leader, but at most for <see cref="MaxWait"/>.</summary>
+    public async Task WaitForLeaderAsync(CancellationToken cancellationToken)
     {
-        await _started.Task.WaitAsync(MaxWait, _time, cancellationToken).AnyContext(ConfigureAwaitOptions.SuppressThrowing);
+        await _hadLeader.Task.WaitAsync(MaxWait, _time, cancellationToken).AnyContext(ConfigureAwaitOptions.SuppressThrowing);
         cancellationToken.ThrowIfCancellationRequested();
     }
 
     public void Dispose() => _timer?.Dispose();
 
-    private static bool IsSerializableRead(object request, string method) =>
-        method == "/etcdserverpb.KV/Range" && request is byte[] message
-        && RangeFields.Read(RequestBuffer.GetMessage(message), out var range) is null && range.IsSerializable;
-
-    private bool HasStarted()
+    private RpcException CreateRejection(bool isStream, string reason)
     {
-        if (!_started.Task.IsCompleted && !_node.Status.Leader.IsNone && !IsReplaying) _started.TrySetResult();
-        return _started.Task.IsCompleted;
+        if (Progress is { } progress) return ErrorTable.TryAgain(progress).ToException();
+        return (isStream ? StartupRejections.Starting : ErrorTable.NoLeader).WithReason(reason);
+    }
+
+    private bool HasHadLeader()
+    {
+        if (!_hadLeader.Task.IsCompleted && !_node.Status.Leader.IsNone) _hadLeader.TrySetResult();
+        return _hadLeader.Task.IsCompleted;
     }
 
     private void CheckLater()
     {
-        if (!HasStarted()) _timer!.Change(s_checkPeriod, Timeout.InfiniteTimeSpan);
+        if (!HasHadLeader()) _timer!.Change(s_checkPeriod, Timeout.InfiniteTimeSpan);
     }
 }

@@ -14,8 +14,7 @@ namespace ActorQuorum.Server.Auth;
 internal readonly record struct StartupRejections(AuthState? Users)
 {
     /// <summary>The retryable error for logins and streams.</summary>
-    public static Status Starting =>
-        ErrorTable.TryAgain(new(StatusCode.Unavailable, "actorquorum: this node is starting, and has not caught up with a leader yet"));
+    public static Status Starting => ErrorTable.TryAgain("this node is starting, and has not caught up with a leader yet");
 
     /// <summary>
     /// Returns the retryable error for a unary call. It is usually "no leader", from which clients know that a write had no effect.

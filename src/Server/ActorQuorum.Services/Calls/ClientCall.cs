@@ -31,6 +31,13 @@ internal abstract class ClientCall : ServerCallContext
     /// <summary>Whether the connection comes from the node's own machine.</summary>
     public abstract bool IsLocal { get; }
 
+    /// <summary>
+    /// Whether the client is on another machine, directly or behind a reverse proxy that says so. ASP.NET Core's middleware for forwarded
+    /// headers renames X-Forwarded-For to X-Original-For.
+    /// </summary>
+    public bool IsRemote =>
+        !IsLocal || GetHeader("X-Forwarded-For").Count > 0 || GetHeader("Forwarded").Count > 0 || GetHeader("X-Original-For").Count > 0;
+
     /// <summary>The local endpoint at which the call arrived, or null if the connection does not use IP.</summary>
     public abstract IPEndPoint? Server { get; }
 

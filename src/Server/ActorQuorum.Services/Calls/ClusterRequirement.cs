@@ -39,7 +39,7 @@ internal sealed class ClusterRequirement(IQuorumNode node)
         if (!ShouldReject(call)) return;
         var status = _served!.View!.Core.CanVote
             ? new Status(StatusCode.Unavailable, EtcdErrors.OtherCluster)
-            : ErrorTable.Starting("this node has not bootstrapped or joined a cluster yet");
+            : ErrorTable.TryAgain("this node has not bootstrapped or joined a cluster yet");
         throw status.ToException();
     }
 }

@@ -19,12 +19,16 @@ internal static class ErrorReason
         var isStarting = EtcdErrors.IsStarting(cause.Message) && status.StatusCode == StatusCode.Unavailable;
 
         // The "starting" error promises that the call had no effect, so it cannot replace an unknown outcome.
-        if (isStarting && error != QuorumError.OutcomeUnknown) return ErrorTable.Starting(cause.Message).ToException();
+        if (isStarting && error != QuorumError.OutcomeUnknown) return ErrorTable.TryAgain(cause.Message).ToException();
 
         // Only three errors get the trailer: a starting node, no space and a timeout.
-        if (!isStarting && error is not (QuorumError.NoSpace or QuorumError.TimedOut)) return status.ToException();
-        var reason = Encoding.UTF8.GetBytes(cause.Message, 0, Math.Min(cause.Message.Length, MaxLength));
-        return new(status, new Metadata { { EtcdErrors.ReasonTrailer, reason } }, status.Detail);
+        return isStarting || error is QuorumError.NoSpace or QuorumError.TimedOut ? status.WithReason(cause.Message) : status.ToException();
+    }
+
+    public static RpcException WithReason(this Status status, string reason)
+    {
+        var bytes = Encoding.UTF8.GetBytes(reason, 0, Math.Min(reason.Length, MaxLength));
+        return new(status, new Metadata { { EtcdErrors.ReasonTrailer, bytes } }, status.Detail);
     }
 
     public static string? GetReason(this RpcException error) =>

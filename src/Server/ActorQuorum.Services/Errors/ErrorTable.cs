@@ -76,11 +76,10 @@ internal static class ErrorTable
     /// client retries. With the original error, that client would cancel its watches in three cases: the code is RESOURCE_EXHAUSTED, a
     /// stream fails with "no leader", or a login fails with any of etcd's own messages.
     /// </summary>
-    public static Status TryAgain(Status cause) =>
-        new(StatusCode.Unavailable, $"actorquorum: try again: {cause.Detail[(cause.Detail.IndexOf(' ', StringComparison.Ordinal) + 1)..]}");
+    public static Status TryAgain(Status cause) => TryAgain(cause.Detail[(cause.Detail.IndexOf(' ', StringComparison.Ordinal) + 1)..]);
 
-    /// <summary>The node is starting, and the call had no effect.</summary>
-    public static Status Starting(string progress) => TryAgain(new(StatusCode.Unavailable, $"actorquorum: {progress}"));
+    /// <summary>The call had no effect, and can succeed later or on another member.</summary>
+    public static Status TryAgain(string reason) => new(StatusCode.Unavailable, $"actorquorum: try again: {reason}");
 
     public static RpcException ToException(this Status status) => new(status, status.Detail);
 

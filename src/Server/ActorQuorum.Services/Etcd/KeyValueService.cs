@@ -49,7 +49,7 @@ internal sealed class KeyValueService(IQuorumNode node, CallAccess access, int r
         var caller = access.GetCaller(call);
         var bytes = Command.Prepend(message, kind, caller);
         LogText.SaveInTrace(bytes, call.Trace);
-        Check(bytes, read, caller);
+        CheckSize(bytes, read);
         return new(read is null ? WriteMetadata.Wrap(bytes, call) : bytes, read, call.IsJson)
         {
             Requester = call.Trace,
@@ -63,7 +63,7 @@ internal sealed class KeyValueService(IQuorumNode node, CallAccess access, int r
         var message = RequestBuffer.GetMessage(request);
         var read = Validate(kind, ref message, out var removal);
         var bytes = Command.Prepend(message, kind, caller);
-        Check(bytes, read, caller);
+        CheckSize(bytes, read);
         return new(bytes, read, IsJson: false) { Removal = removal is null ? null : new(removal, caller.User) };
     }
 
@@ -127,10 +127,8 @@ internal sealed class KeyValueService(IQuorumNode node, CallAccess access, int r
         }
     }
 
-    private void Check(ReadOnlyMemory<byte> bytes, Consistency? read, in Caller caller)
+    private void CheckSize(ReadOnlyMemory<byte> bytes, Consistency? read)
     {
-        if (read == Consistency.Serializable) access.CheckLocalRead(caller, bytes);
-
         // Include the command prefix in the size, as the nodes do, so that no node rejects the command later.
         if (read is null && bytes.Length > requestLimitBytes) throw ErrorTable.TooLarge.ToException();
     }

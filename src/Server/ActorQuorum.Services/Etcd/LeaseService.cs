@@ -54,9 +54,6 @@ internal sealed class LeaseService(IQuorumNode node, CallAccess access, Response
         access.CheckUser(caller);
         var time = await QueryAsync(LeaseRequests.TimeToLive(request.ID, caller), context.CancellationToken);
 
-        // Check again, because the node may have learned that authentication is enabled while it waited for a leader.
-        access.CheckUser(caller);
-
         // If the keys are not wanted, the first result stands in for the second. As in etcd, a missing lease is reported as TTL -1.
         var keys = time is not null && request.Keys
             ? await QueryAsync(LeaseRequests.Keys(request.ID, caller), context.CancellationToken)
@@ -82,10 +79,6 @@ internal sealed class LeaseService(IQuorumNode node, CallAccess access, Response
     /// <summary>Renews a lease. As in etcd, the response has a TTL of zero if the lease does not exist.</summary>
     private async Task<LeaseKeepAliveResponse> KeepAliveAsync(long id, Caller caller, CancellationToken cancellationToken)
     {
-        // A starting node may not know yet that authentication is enabled. Send a TTL query first and ignore its result, only to wait until
-        // the node is in contact with the leader.
-        if (access.MayLackUsers) await QueryAsync(LeaseRequests.TimeToLive(id, caller), cancellationToken);
-
         // The leader renews a lease without checking permissions, so this node checks them first.
         access.CheckUser(caller);
         if (access.State.IsEnabled)

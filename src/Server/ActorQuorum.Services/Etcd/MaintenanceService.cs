@@ -101,13 +101,10 @@ internal sealed class MaintenanceService(IQuorumNode node, CallAccess access, Ti
 
         var users = access.State;
 
-        // A node that has not caught up since it started must do so first, unless it has applied its whole log and cannot have missed the
-        // enabling of authentication. Any other node also tries to catch up, but exports its state even if that fails, because it may hold
-        // the only copy left.
-        if (source.View is { IsCatchingUp: true } view && (!view.HasNothingToApply || access.MayHaveMissedAuth))
-            await WaitForStartAsync(context.CancellationToken);
-        else
-            await ReadProbe.IsUpToDateAsync(node, s_catchUpTimeout, time, context.CancellationToken);
+        // A node replays its log only once it has a leader, so its state may lack even writes that are on its own disk.
+        var hasOwnWrites = source.HasCaughtUp || source.View is { HasNothingToApply: true };
+        if (request.Stale && hasOwnWrites) await ReadProbe.IsUpToDateAsync(node, s_catchUpTimeout, time, context.CancellationToken);
+        else await RequireQuorumAsync(hasOwnWrites, context.CancellationToken);
         using var export = await source.ExportAsync(context.CancellationToken);
 
         // Authorize again only if the users have changed during the export. An unconditional check would fail whenever the caller's token
@@ -177,22 +174,23 @@ internal sealed class MaintenanceService(IQuorumNode node, CallAccess access, Ti
         return response;
     }
 
-    /// <summary>
-    /// Waits until a starting node has caught up. A node replays its log only once it has a leader, so an earlier backup would lack even
-    /// writes that are on its own disk.
-    /// </summary>
-    private async Task WaitForStartAsync(CancellationToken cancellationToken)
+    /// <summary>Makes a linearizable read, after which the node has all acknowledged writes.</summary>
+    private async Task RequireQuorumAsync(bool hasOwnWrites, CancellationToken cancellationToken)
     {
         try
         {
             await node.QueryAsync(ReadProbe.Barrier, Consistency.Linearizable, cancellationToken);
         }
-        catch (QuorumException error) when (error.Error != QuorumError.Stopped)
+        catch (QuorumException error) when (error.Error is not (QuorumError.Stopped or QuorumError.Overloaded or QuorumError.NoSpace))
         {
-            throw new Status(
-                StatusCode.Unavailable,
-                "actorquorum: this member has not caught up since it started, so a backup would miss recent writes. "
-                + "Wait, or use another member. If the majority is permanently lost, run `aq recover` first").ToException();
+            var reason = hasOwnWrites
+                ? "no quorum has confirmed that this member has all acknowledged writes. Use another member. "
+                    + "If the cluster has lost its quorum, run `aq snapshot save --stale`"
+                : "this member has not caught up since it started, so a backup would miss recent writes. Wait, or use another member. "
+                    + "If the cluster has lost its quorum, stop this member, and run `aq snapshot save --offline` with its configuration";
+
+            // After UNAVAILABLE, etcdctl would retry for many minutes instead of failing.
+            throw new Status(StatusCode.FailedPrecondition, $"actorquorum: {reason}").ToException();
         }
     }
 }

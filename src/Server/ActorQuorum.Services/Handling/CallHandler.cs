@@ -15,13 +15,12 @@ internal sealed class CallHandler(
     CallAccess access, StartupGate startup, LeaderRequirement leader, DrainGate drainGate, CallErrors errors, AuditLog audit)
 {
     /// <summary>
-    /// Waits briefly for a starting node if the call requires a leader that the node lacks, or is a data call while the node is still
-    /// replaying changes to users. Returns an error if the call requires a leader and there is still none, and OK otherwise.
+    /// Waits briefly for a starting node's first leader if the call requires a leader. Returns an error if there is still none, and OK
+    /// otherwise.
     /// </summary>
     public async Task<Status> WaitForStartAsync(ClientCall call, IMethod method)
     {
-        if (leader.ShouldReject(call) || (startup.IsReplaying && CallAccess.IsDataCall(method.FullName)))
-            await startup.WaitAsync(call.Aborted);
+        if (leader.ShouldReject(call)) await startup.WaitForLeaderAsync(call.Aborted);
         if (!leader.ShouldReject(call)) return Status.DefaultSuccess;
 
         // Streams and logins get a different error, because etcd's Go client does not retry them after "no leader".
@@ -39,8 +38,8 @@ internal sealed class CallHandler(
             call.Trace.OnReceived();
             drainGate.Check(call, isStream: false);
             using var supervision = SlowRequestLogger.IsBlockingCall(call.Method) ? drainGate.Supervise(call) : null;
+            if (MustCatchUp(call)) await CatchUpAsync(call, isStream: false);
             access.Check(request, call);
-            if (startup.Progress is not null) await startup.WaitForReplayAsync(request, call);
             var response = await service(request, call);
             if (AuditEvent.Of(request, call.Method) is { } action) audit.OnSuccess(action, call, AuditEvent.DescribeOutcome(response));
             return response;
@@ -49,7 +48,7 @@ internal sealed class CallHandler(
             startupRejections.IsProvisional(rejection.Status) || StartupRejections.HasIgnoredCertificate(rejection.Status.Detail, call))
         {
             // The call was rejected on the basis of users that may be stale, so replace the error with one that the client retries.
-            throw (startup.Progress is { } progress ? ErrorTable.Starting(progress) : StartupRejections.GetReplacement(request))
+            throw (startup.Progress is { } progress ? ErrorTable.TryAgain(progress) : StartupRejections.GetReplacement(request))
                 .ToException();
         }
         catch (Exception error)
@@ -82,6 +81,16 @@ internal sealed class CallHandler(
         return rejection;
     }
 
+    private bool MustCatchUp(ClientCall call) => startup.IsBehind && CallAccess.IsDataCall(call.Method);
+
+    private async Task CatchUpAsync(ClientCall call, bool isStream)
+    {
+        await startup.CatchUpAsync(call, isStream);
+
+        // The node may have learned that authentication is disabled, in which case it no longer serves other machines.
+        drainGate.Check(call, isStream);
+    }
+
     private async Task HandleStreamAsync(object? request, ClientCall call, Func<Task> serve)
     {
         var startupRejections = access.StartupRejections;
@@ -89,6 +98,7 @@ internal sealed class CallHandler(
         {
             drainGate.Check(call, isStream: true);
             using var supervision = drainGate.Supervise(call);
+            if (MustCatchUp(call)) await CatchUpAsync(call, isStream: true);
             access.Check(request, call);
             var action = AuditEvent.Of(request, call.Method);
             if (action is not null) audit.OnSuccess(action, call, "begun");

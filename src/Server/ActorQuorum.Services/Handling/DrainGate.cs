@@ -1,5 +1,3 @@
-using System.Text;
-using ActorQuorum.Etcd;
 using ActorQuorum.Node;
 using ActorQuorum.Replicas;
 using ActorQuorum.Server.Auth;
@@ -10,11 +8,11 @@ using Grpc.Core;
 namespace ActorQuorum.Server.Handling;
 
 /// <summary>
-/// Moves clients to other members while this member is drained (it is unhealthy and has stopped serving data) or removed. It rejects new
-/// data calls with a retryable error, cancels streams and lock waits, and closes their connections. The port stays open, because operators
-/// and probes need it.
+/// Moves clients to other members while this member is drained (it is unhealthy and has stopped serving data) or removed, or does not
+/// serve the client's machine. It rejects new data calls with a retryable error, cancels streams and lock waits, and closes their
+/// connections. The port stays open, because operators and probes need it.
 /// </summary>
-internal sealed class DrainGate(IQuorumNode node, TimeProvider time) : IDisposable
+internal sealed class DrainGate(IQuorumNode node, RemoteAccess? remote, TimeProvider time) : IDisposable
 {
     private static readonly TimeSpan s_period = TimeSpan.FromSeconds(1);
 
@@ -29,14 +27,16 @@ internal sealed class DrainGate(IQuorumNode node, TimeProvider time) : IDisposab
     private readonly HashSet<LongCall> _longCalls = [];
     private ITimer? _timer;
 
-    /// <summary>Whether the member is drained or removed, so that data calls are rejected.</summary>
-    public bool IsClosed => DrainReason is not null;
-
     private NodeProblem? DrainReason => _served?.View?.DrainReason;
+
+    /// <summary>Whether the data calls of a call's client are rejected.</summary>
+    public bool IsClosedTo(ClientCall call) => DrainReason is not null || remote?.FindRejection(call) is not null;
 
     /// <exception cref="RpcException">The call must go to another member. It has had no effect.</exception>
     public void Check(ClientCall call, bool isStream)
     {
+        if (remote?.FindRejection(call) is { } rejection && call.Method != "/etcdserverpb.Cluster/MemberList")
+            throw RejectRemoteClient(call, rejection, remote.MayOthersServe);
         if (DrainReason is not { } cause) return;
         var isGo = IsGoClient(call);
         if (call.Method == "/etcdserverpb.Maintenance/Snapshot")
@@ -49,13 +49,11 @@ internal sealed class DrainGate(IQuorumNode node, TimeProvider time) : IDisposab
         // stale.
         if (!CallAccess.IsDataCall(call.Method) && !(isGo && NeedsOtherMember(call))) return;
 
-        // Close a Go client's connection only after a delay. That client reconnects immediately and keeps this endpoint in its rotation, so
-        // it would otherwise handshake again for each call that it sends here.
-        call.CloseConnection(after: isGo ? s_period : TimeSpan.Zero);
+        CloseConnection(call);
         if (isGo) throw s_notSent.ToException();
         var status = ErrorTable.ToStatus(cause.Kind == ProblemKind.Removed ? QuorumError.NotAMember : QuorumError.NoLeader);
         if (isStream) status = ErrorTable.TryAgain(status);
-        throw new RpcException(status, new() { { EtcdErrors.ReasonTrailer, Encoding.UTF8.GetBytes(cause.Description) } }, status.Detail);
+        throw status.WithReason(cause.Description);
     }
 
     /// <summary>Cancels a stream or a lock wait within a second after the node drains. Dispose the result when the call ends.</summary>
@@ -90,11 +88,35 @@ internal sealed class DrainGate(IQuorumNode node, TimeProvider time) : IDisposab
         call.GetHeader("user-agent").ToString().Contains("grpc-go/", StringComparison.Ordinal);
 
     /// <summary>
+    /// Closes a Go client's connection only after a delay. That client reconnects immediately and keeps this endpoint in its rotation, so
+    /// it would otherwise handshake again for each call that it sends here.
+    /// </summary>
+    private static void CloseConnection(ClientCall call) => call.CloseConnection(after: IsGoClient(call) ? s_period : TimeSpan.Zero);
+
+    private static bool IsAboutThisNode(ClientCall call) => call.Method.StartsWith("/etcdserverpb.Maintenance/", StringComparison.Ordinal);
+
+    /// <summary>
+    /// Returns a retryable error that says what to do. A Go client gets it only if no other member would serve the call, because that
+    /// client fails over only after a fixed text.
+    /// </summary>
+    private RpcException RejectRemoteClient(ClientCall call, NodeProblem reason, bool mayOthersServe)
+    {
+        if (mayOthersServe && !IsAboutThisNode(call))
+        {
+            CloseConnection(call);
+            if (IsGoClient(call)) return s_notSent.ToException();
+        }
+
+        // A node that has not caught up may only have missed that authentication is enabled.
+        if (_served is { HasCaughtUp: false }) return StartupRejections.Starting.ToException();
+        return ErrorTable.TryAgain($"{reason.Description} {reason.Remedy}").ToException();
+    }
+
+    /// <summary>
     /// Whether a call that is not a data call, such as a login or a membership call, must go to another member because this node no longer
     /// applies new log entries. Maintenance calls are exempt, because they are about this particular node.
     /// </summary>
-    private bool NeedsOtherMember(ClientCall call) =>
-        !call.Method.StartsWith("/etcdserverpb.Maintenance/", StringComparison.Ordinal) && _served!.View!.IsStale;
+    private bool NeedsOtherMember(ClientCall call) => !IsAboutThisNode(call) && _served!.View!.IsStale;
 
     private void StartTimer()
     {
@@ -106,7 +128,7 @@ internal sealed class DrainGate(IQuorumNode node, TimeProvider time) : IDisposab
         LongCall[] ended;
         lock (_gate)
         {
-            ended = IsClosed ? [.. _longCalls] : [];
+            ended = DrainReason is not null || remote is { IsClosed: true } ? [.. _longCalls.Where(call => call.MustEnd)] : [];
             foreach (var call in ended) call.MarkCanceledByDrain();
             _timer!.Dispose();
             _timer = null;
@@ -129,6 +151,8 @@ internal sealed class DrainGate(IQuorumNode node, TimeProvider time) : IDisposab
             _call = call;
             _link = call.CancellationToken.UnsafeRegister(static self => ((LongCall)self!).Cancel(), this);
         }
+
+        public bool MustEnd => _owner.IsClosedTo(_call);
 
         public void MarkCanceledByDrain() => _call.IsCanceledByDrain = true;
 

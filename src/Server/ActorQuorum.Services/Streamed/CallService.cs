@@ -116,8 +116,8 @@ internal sealed class CallService(
 
     /// <summary>Returns the caller's identity, or null if the stream must close so that the client falls back to unary calls.</summary>
     private Caller? FindCaller(ClientCall call) =>
-        stopping.IsCancellationRequested || startup.IsStarting || startup.Progress is not null || access.NeedsLogin(call)
-        || access.Cluster.ShouldReject(call) || drainGate.IsClosed
+        stopping.IsCancellationRequested || startup.IsStarting || access.NeedsLogin(call) || access.Cluster.ShouldReject(call)
+        || drainGate.IsClosedTo(call)
             ? null
             : access.GetCaller(call);
 }

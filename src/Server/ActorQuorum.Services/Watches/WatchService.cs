@@ -58,8 +58,6 @@ internal sealed class WatchService(
     /// </summary>
     private string? GetAccessError(ServerCallContext context, KeyInterval keys, ref AuthUser? user)
     {
-        // The cluster may have enabled authentication in log entries that this node has missed, so make the client retry.
-        if (access.MayHaveMissedAuth) throw ErrorTable.TryAgain(ErrorTable.NoLeader).ToException();
         var startupRejections = access.StartupRejections;
         try
         {

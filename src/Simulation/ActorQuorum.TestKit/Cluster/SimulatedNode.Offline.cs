@@ -83,7 +83,7 @@ public sealed partial class SimulatedNode
         var disk = SimulatedDisk.Restore(_simulation.Random.Next(), new Dictionary<string, byte[]> { [path] = backup });
         var (head, _) = new SnapshotRestore(disk, _options, Machine.NewIncarnation).RestoreAlone(
             disk.OpenRead(path), path, _simulation.Random.Next, Machine.Clock.GetUtcNow());
-        return MoveToSoloCluster(disk, era: 1, [.. committed.Take((int)head.Index)]);
+        return MoveToSoloCluster(disk, era: 1, [.. committed.Take((int)head.Index)], isRestored: true);
     }
 
     /// <summary>Returns a solo node's disk, which has been reset, to its counterpart in the original cluster.</summary>
@@ -113,10 +113,11 @@ public sealed partial class SimulatedNode
     /// Creates the node of a new single-node cluster on <paramref name="disk"/>, with <paramref name="history"/> as its committed entries,
     /// and takes this node out of service.
     /// </summary>
-    private SimulatedNode MoveToSoloCluster(SimulatedDisk disk, int era, IReadOnlyList<(Entry Entry, long InTerm)> history)
+    private SimulatedNode MoveToSoloCluster(
+        SimulatedDisk disk, int era, IReadOnlyList<(Entry Entry, long InTerm)> history, bool isRestored = false)
     {
         List<SimulatedNode> soloCluster = [];
-        var invariants = new InvariantSet(_simulation, soloCluster, history);
+        var invariants = new InvariantSet(_simulation, soloCluster, history) { Snapshots = { IsRestored = isRestored } };
         var soloNode = new SimulatedNode(Number, _simulation, _network, _options, invariants, _logger)
         {
             OriginalNode = this,

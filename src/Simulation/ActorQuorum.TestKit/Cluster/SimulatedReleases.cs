@@ -10,7 +10,8 @@ namespace ActorQuorum.TestKit.Cluster;
 
 /// <summary>
 /// The two software versions of a simulated rolling upgrade, each described by the commands that it supports. The simulator pretends that
-/// deletes were introduced by the newer version, so that clients keep sending a command that the older version cannot apply.
+/// deletes were introduced by the newer version, so that clients keep sending a command that the older version cannot apply. The older
+/// version is the last one whose members all ran processors, so that the upgrade also changes how those are logged.
 /// </summary>
 internal static class SimulatedReleases
 {
@@ -23,7 +24,7 @@ internal static class SimulatedReleases
     };
 
     public static CommandSet Older { get; } =
-        new(FeatureLevel.Current - 1, Newer.Levels.Where(pair => pair.Value < FeatureLevel.Current).ToFrozenDictionary());
+        new(FeatureLevel.Outcomes - 1, Newer.Levels.Where(pair => pair.Value < FeatureLevel.Outcomes).ToFrozenDictionary());
 
     /// <summary>
     /// Rejects a log or a snapshot that is too new for <paramref name="release"/>, as the recovery code of that version would.

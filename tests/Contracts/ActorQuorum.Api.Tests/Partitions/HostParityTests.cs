@@ -79,7 +79,7 @@ public sealed class HostParityTests
     private static IServiceCollection Register(HostApplicationBuilder builder)
     {
         builder.AddQuorumClient("127.0.0.1:1;RequestTimeout=7s;PrefersLeader=false");
-        builder.Services.AddQuorumDiscovery().AddLeaderHostedService<Idle>().AddHealthChecks().AddActorQuorum();
+        builder.Services.AddQuorumDiscovery().AddLeaderHostedService<Idle>("idle").AddHealthChecks().AddActorQuorum();
         builder.Services.Configure<HostOptions>(options => options.StartupTimeout = TimeSpan.FromMinutes(1));
         builder.Services.AddHttpClient(Options.DefaultName).AddStandardResilienceHandler();
         return builder.Services.AddAkka("shop", (akka, services) => akka

@@ -85,13 +85,13 @@ public sealed class HostTests
     [InlineData(false)]
     public void A_failed_service_fails_the_search(bool isLeader) => Fail(Alone(program => program.StartHostAsync(builder =>
     {
-        if (isLeader) builder.Services.AddLeaderHostedService<Failing>();
+        if (isLeader) builder.Services.AddLeaderHostedService<Failing>("job");
         else builder.Services.AddHostedService<Failing>();
     }))).InnerException.ShouldBeOfType<FormatException>();
 
     [Fact]
     public void A_leader_service_that_cannot_be_constructed_fails_the_search() =>
-        Fail(Alone(program => program.StartHostAsync(builder => builder.Services.AddLeaderHostedService<Feeder>())))
+        Fail(Alone(program => program.StartHostAsync(builder => builder.Services.AddLeaderHostedService<Feeder>("feeder"))))
             .Message.ShouldContain("Unable to resolve");
 
     [Fact]
@@ -129,7 +129,7 @@ public sealed class HostTests
             .WithQuorumPersistence()
             .WithQuorumProjection("view", ProjectionQuery.AllEvents, async batch =>
                 batch.Transaction.Put("view", $"{(await batch.Store.GetAsync("view"))?.Value}{new string('x', batch.Events.Count)}")));
-        builder.Services.AddLeaderHostedService<Feeder>();
+        builder.Services.AddLeaderHostedService<Feeder>("feeder");
     }
 
     public sealed class Failing : BackgroundService

@@ -63,6 +63,9 @@ internal sealed class Example : IDisposable
     public string FindSnapshot(string node) =>
         Directory.GetFiles(GetOptions(node).DataDirectory, "*.snap", SearchOption.AllDirectories).ShouldHaveSingleItem();
 
+    /// <summary>Lets the files stand for directories that are upgraded in place. A node that detects a copy skips revisions.</summary>
+    public void HideThatItIsACopy() => Array.ForEach(Directory.GetFiles(Root, "origin", SearchOption.AllDirectories), File.Delete);
+
     public void Dispose() => Directory.Delete(Root, recursive: true);
 }
 

@@ -80,6 +80,7 @@ internal sealed class Network(IReadOnlyList<int> members) : IDisposable
         return ClusterSettings.Format(cluster, nodes) + """
             actorquorum {
               peers.insecure = true
+              server.insecure = true
               election { heartbeat = 300ms, timeout = 1s }
               storage.segment-size = 1MiB
             }

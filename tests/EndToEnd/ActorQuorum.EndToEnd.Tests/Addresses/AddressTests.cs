@@ -14,19 +14,15 @@ public sealed class AddressTests
     [InlineData("listen_addresses")]
     [InlineData("wildcards")]
     [Trait("Length", "long")]
-    public async Task Nodes_work_in_a_network_with(string scenario)
-    {
-        foreach (var tool in (string[])["unshare", "ip", "mount"]) Skip.If(CliProcess.Find(tool) is null, $"{tool} is not installed.");
-        var probe = await CliProcess.RunAsync(CliProcess.StartProgram("unshare", [.. s_isolation, "true"]));
-        Skip.If(probe.ExitCode != 0, $"The test needs Linux namespaces: {probe.Errors}");
-        using var folder = new ScratchFolder();
-        var script = Path.Combine(Repository.Root, "tests", "EndToEnd", "ActorQuorum.EndToEnd.Tests", "Addresses", "networks.sh");
+    public Task Nodes_work_in_a_network_with(string scenario) => RunAsync(scenario);
 
-        var run = await CliProcess.RunAsync(
-            CliProcess.StartProgram("unshare", [.. s_isolation, "bash", script, scenario, folder.Path, AppContext.BaseDirectory]));
+    [SkippableFact]
+    public Task Another_machine_gets_in_only_with_a_login_or_a_certificate() => RunAsync("remote_clients");
 
-        run.ExitCode.ShouldBe(0, run.ToString());
-    }
+    [SkippableFact]
+    [Trait("Length", "medium")]
+    public async Task The_last_release_is_upgraded_without_a_failed_request_of_another_machine() =>
+        await RunAsync("upgrade_of_open_cluster", await Release.Last.BuildAsync());
 
     [Fact]
     public async Task Members_behind_port_mappings_form_a_cluster_and_move_the_leader()
@@ -48,6 +44,20 @@ public sealed class AddressTests
         var members = await CliProcess.RunAsync("members", "-o", "json", "--endpoints", cluster.Endpoints);
         members.Output.ShouldContain(one.PeerAddress);
         members.Output.ShouldContain(two.PeerAddress);
+    }
+
+    private static async Task RunAsync(string scenario, string oldLibrary = "")
+    {
+        foreach (var tool in (string[])["unshare", "ip", "mount"]) Skip.If(CliProcess.Find(tool) is null, $"{tool} is not installed.");
+        var probe = await CliProcess.RunAsync(CliProcess.StartProgram("unshare", [.. s_isolation, "true"]));
+        Skip.If(probe.ExitCode != 0, $"The test needs Linux namespaces: {probe.Errors}");
+        using var folder = new ScratchFolder();
+        var script = Path.Combine(Repository.Root, "tests", "EndToEnd", "ActorQuorum.EndToEnd.Tests", "Addresses", "networks.sh");
+
+        var run = await CliProcess.RunAsync(CliProcess.StartProgram(
+            "unshare", [.. s_isolation, "bash", script, scenario, folder.Path, AppContext.BaseDirectory, oldLibrary]));
+
+        run.ExitCode.ShouldBe(0, run.ToString());
     }
 
     /// <summary>Forwards connections, as a NAT router does, until the listener is disposed.</summary>

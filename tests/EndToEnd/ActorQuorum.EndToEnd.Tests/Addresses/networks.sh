@@ -1,10 +1,11 @@
 # shellcheck shell=bash
 # Runs nodes in one network scenario. AddressTests starts this script in private network, mount and process namespaces.
-# Usage: networks.sh SCENARIO FOLDER BINARIES
+# Usage: networks.sh SCENARIO FOLDER BINARIES [LIBRARY OF AN OLDER AQ]
 set -eu
 [ $$ -eq 1 ] || { echo "This script changes the network. Run it only through AddressTests."; exit 1; }
 cd "$2"
 declare -A pids
+old_library=${4:-}
 exec </dev/null
 trap '[ $? -eq 0 ] || tail -n 30 -- *.log' EXIT
 unset "${!AQ_@}"
@@ -30,6 +31,7 @@ when_ready() { until aq "$@" &>answer.log; do (($? == 3 && SECONDS < 100)) || fa
 lists() { when_ready members -o simple --endpoints "$1"; grep -F "$2" answer.log && ! grep -F //0.0.0.0 answer.log; }
 put() { when_ready get "$1"; aq put "$@" --timeout 60s; }
 change_members() { until aq member "$@" --timeout 60s &>step.log; do expect 'change is in progress'; done; }
+has_written() { [ "$(wc -l <"$1.count")" -ge "$2" ]; }
 
 # As in a StatefulSet: all members have the same port, names appear late, and a name can still lead to another member.
 late_and_stale_names() {
@@ -107,6 +109,85 @@ wildcards() {
   start n1
   await n1 'peers.dial lists n9, but the members are n1, n2, n3'
   put greeting again
+}
+
+# From now on, a connection to 10.0.0.1 comes from 10.0.0.2, so a node takes it for one from another machine.
+connect_remotely() { ip route replace table local local 10.0.0.1 dev eth0 src 10.0.0.2; }
+
+remote_clients() {
+  local remote=(--endpoints 10.0.0.1:2391) root=(--cert certs/user-root.crt --key certs/user-root.key)
+  connect_remotely
+  configure n1 "$(member n1 127.0.0.1:7101 10.0.0.1:2391)" 'actorquorum.server.listen = "0.0.0.0:2391"'
+  start n1
+  put secret hidden
+  await n1 '(remote-clients-rejected)'
+  fails 'set server.insecure = true' aq del '' --prefix "${remote[@]}" --timeout 3s
+  fails 'set server.insecure = true' etcdctl "${remote[@]}" del '' --prefix
+  fails 'set server.insecure = true' aq health "${remote[@]}"
+  aq health --live "${remote[@]}"
+  aq members "${remote[@]}"
+
+  # The settings of aq certs admit only clients with a certificate.
+  stop n1
+  cp n1.conf plain.conf
+  aq certs n1=10.0.0.1,127.0.0.1 | sed -n '/^actorquorum.server.tls/,/^}/p' >>n1.conf
+  start n1
+  eventually aq health "${remote[@]}" --cacert certs/ca.crt "${root[@]}"
+  fails certificate aq del '' --prefix "${remote[@]}" --cacert certs/ca.crt --timeout 3s
+
+  stop n1
+  cp plain.conf n1.conf
+  start n1
+  when_ready get secret
+  aq user add root:secret --timeout 60s
+  aq user grant-role root root --timeout 60s
+  aq auth enable --timeout 60s
+  eventually aq health "${remote[@]}"
+  aq get secret "${remote[@]}" --user root:secret --timeout 60s >step.log
+  expect hidden
+}
+
+# Follows docs/operate/upgrade.md, first without the step for open clusters, and then with it.
+upgrade_of_open_cluster() {
+  local members i all=10.0.0.1:2391,10.0.0.1:2392,10.0.0.1:2393
+  connect_remotely
+  members=$(for i in 1 2 3; do member n$i 127.0.0.1:710$i 10.0.0.1:239$i; done)
+  for i in 1 2 3; do
+    configure n$i "$members" 'actorquorum.election.timeout = 3s'
+    dotnet "$old_library" run -c n$i.conf -n n$i &>n$i.log &
+    pids[n$i]=$!
+  done
+  eventually aq health --endpoints $all
+
+  write() { while [ ! -e finished ]; do if "${@:2}" &>>"$1.log"; then echo >>"$1.count"; else touch failed; fi; done; }
+  await_writes() { for name in go net; do eventually has_written $name $(($(wc -l <$name.count) + 3)); done; }
+  upgrade() {
+    kill "${pids[$1]}"
+    wait "${pids[$1]}"
+    start "$1"
+    await "$1" 'serving clients at'
+    await "$1" 'has started and is serving reads'
+  }
+  touch go.count net.count
+  write go etcdctl put go value --endpoints $all --dial-timeout 60s --command-timeout 60s &
+  pids[go]=$!
+  write net dotnet "$old_library" put net value --endpoints $all --timeout 60s &
+  pids[net]=$!
+
+  upgrade n1
+  fails 'set server.insecure = true' aq health --endpoints 10.0.0.1:2391
+  await_writes
+  fails 'set server.insecure = true' aq status --endpoints $all
+
+  for i in 1 2 3; do
+    echo 'actorquorum.server.insecure = true' >>n$i.conf
+    upgrade n$i
+    eventually aq health --endpoints $all
+    await_writes
+  done
+  touch finished
+  wait "${pids[go]}" "${pids[net]}"
+  [ ! -e failed ] || fail 'a write has failed'
 }
 
 "$1"

@@ -66,12 +66,14 @@ public sealed class BrokenEndpointTests(ThreeNodes three)
     [Fact]
     public async Task A_read_is_retried_at_the_next_endpoint()
     {
-        await using var one = BrokenServer.CuttingAfter(RangePath, _cluster.Nodes[0].ClientAddress);
-        await using var other = BrokenServer.CuttingAfter(RangePath, _cluster.Nodes[1].ClientAddress);
+        // The client prefers the endpoint that responds first, so whichever proxy gets the first read is the broken one.
+        BrokenServer? broken = null;
+        bool IsBroken(BrokenServer proxy) => (Interlocked.CompareExchange(ref broken, proxy, null) ?? proxy) == proxy;
+        await using var one = BrokenServer.CuttingAfter(RangePath, _cluster.Nodes[0].ClientAddress, IsBroken);
+        await using var other = BrokenServer.CuttingAfter(RangePath, _cluster.Nodes[1].ClientAddress, IsBroken);
         await _cluster.Nodes[1].PutAsync("cut-read", "1");
 
-        (await CliAsync($"{one.Address},{other.Address},{_cluster.Nodes[1].ClientAddress}", "get", "cut-read"))
-            .ShouldBe((0, "cut-read\n1", ""));
+        (await CliAsync($"{one.Address},{other.Address}", "get", "cut-read")).ShouldBe((0, "cut-read\n1", ""));
         (one.Cuts + other.Cuts).ShouldBePositive();
     }
 

@@ -75,7 +75,7 @@ public sealed partial class KubernetesTests
     public async Task The_pods_form_a_cluster_and_pass_their_probes()
     {
         await using var network = await ContainerNetwork.CreateAsync();
-        await CreateSecretAsync(network);
+        await CreateSecretsAsync(network);
 
         // A lone pod is alive but not ready, so an unready pod must get its name and must not hold back the other pods.
         var first = await StartPodAsync(network, 0);
@@ -99,12 +99,18 @@ public sealed partial class KubernetesTests
         PublishName(network, replaced);
         await replaced.WaitForAsync("it is ready again", () => Probe(network, replaced, "readinessProbe"));
 
-        var service = s_objects[0].Text("metadata/name");
+        var (service, certs) = (s_objects[0].Text("metadata/name"), Path.Combine(network.GetFolder("operator"), "certs"));
+        var port = GetPort(s_objects[0].Text("spec/ports/0/targetPort"));
         foreach (var host in new[] { service, $"{service}.{Namespace}.svc", $"{service}.{Namespace}.svc.cluster.local" })
         {
-            var url = $"{replaced.Address}:{GetPort(s_objects[0].Text("spec/ports/0/targetPort"))}/v3/kv/range";
-            string[] request = ["-H", $"Host: {host}", url, "-d", """{"key":"Z3JlZXRpbmc="}"""];
+            string[] anonymous =
+            [
+                "--cacert", $"{certs}/ca.crt", "--resolve", $"{host}:{port}:{replaced.Address}", $"https://{host}:{port}/v3/kv/range",
+                "-d", """{"key":"Z3JlZXRpbmc="}""",
+            ];
+            string[] request = [.. anonymous, "--cert", $"{certs}/user-shop.crt", "--key", $"{certs}/user-shop.key"];
             (await replaced.WaitForAsync($"a read from {host} succeeds", () => network.Curl(request))).ShouldContain("aGVsbG8=");
+            (await CliProcess.RunAsync(network.Curl(anonymous))).ExitCode.ShouldNotBe(0);
         }
 
         var metrics = await network.Curl($"{replaced.Address}:{GetPort("monitoring")}/metrics").ShouldSucceedAsync();
@@ -112,19 +118,23 @@ public sealed partial class KubernetesTests
         replaced.Process!.HasPrinted("Other users can access").ShouldBeFalse(replaced.Process.ToString());
     }
 
-    /// <summary>Follows the guide: runs its <c>aq certs</c> command, and puts the files that it names into the secret.</summary>
-    private static async Task CreateSecretAsync(ContainerNetwork network)
+    /// <summary>Follows the guide: runs its <c>aq certs</c> commands, and puts the files that it names into the secrets.</summary>
+    private static async Task CreateSecretsAsync(ContainerNetwork network)
     {
         var commands = new Page("docs/operate/kubernetes.md").Blocks.SelectMany(block => block.Commands).ToList();
-        var create = commands.Single(command => command.Contains($"secret generic {s_pod.Text("volumes/0/secret/secretName")} "));
-        var copies = SecretFile().Matches(create).Select(file =>
-            $"install -m 440 -g {s_pod.Text("securityContext/fsGroup")} {file.Groups["path"]} ../secret/{file.Groups["key"]}");
-        string[] lines =
+        List<string> lines =
         [
             $"cd '{network.GetFolder("operator")}'", $"PATH='{AppContext.BaseDirectory}':$PATH",
-            commands.Single(command => command.StartsWith("aq certs members=", StringComparison.Ordinal)), .. copies,
+            .. commands.Where(command => command.StartsWith("aq certs ", StringComparison.Ordinal)),
         ];
-        network.GetFolder("secret");
+        foreach (var volume in s_pod.Items("volumes"))
+        {
+            var (secret, group) = (volume.Text("secret/secretName"), s_pod.Text("securityContext/fsGroup"));
+            var create = commands.Single(command => command.Contains($"secret generic {secret} "));
+            lines.AddRange(SecretFile().Matches(create).Select(file =>
+                $"install -m 440 -g {group} {file.Groups["path"]} '{network.GetFolder(secret)}/{file.Groups["key"]}'"));
+        }
+
         await CliProcess.StartProgram("bash", "-ec", string.Join('\n', lines)).ShouldSucceedAsync();
     }
 
@@ -136,10 +146,9 @@ public sealed partial class KubernetesTests
         // The kubelet prepares a volume for fsGroup in this way.
         await CliProcess.StartProgram("install", "-d", "-m", "2775", "-g", s_pod.Text("securityContext/fsGroup"), claim)
             .ShouldSucceedAsync();
-        var sources = new Dictionary<string, string>
-        {
-            [s_set.Text("spec/volumeClaimTemplates/0/metadata/name")] = claim, [s_pod.Text("volumes/0/name")] = network.GetFolder("secret"),
-        };
+        var sources = s_pod.Items("volumes")
+            .ToDictionary(volume => volume.Text("name"), volume => network.GetFolder(volume.Text("secret/secretName")));
+        sources[s_set.Text("spec/volumeClaimTemplates/0/metadata/name")] = claim;
         var pod = await network.AddAsync(Dockerfile.Describe(name, s_container.Texts("args")) with
         {
             User = $"{s_pod.Text("securityContext/runAsUser")}:{s_pod.Text("securityContext/runAsGroup")}",

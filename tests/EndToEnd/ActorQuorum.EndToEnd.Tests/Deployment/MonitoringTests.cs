@@ -111,8 +111,12 @@ public sealed partial class MonitoringTests(ThreeNodes nodes) : IClassFixture<Th
     {
         await using var cluster = new RealCluster(3, "actorquorum.limits.request-timeout = 100ms");
         var node = cluster.Nodes[0];
-        node.Start();
-        await node.WaitForStartupAsync();
+        await cluster.StartAsync();
+
+        // A node proposes nothing before it has caught up with a leader.
+        await node.Process!.WaitForOutputAsync("has started and is serving reads");
+        foreach (var peer in cluster.Nodes.Skip(1)) await peer.KillAsync();
+        await Poll.UntilAsync("it has no leader", async () => await node.StatusAsync() is { Leader: 0 });
         using var caller = new WireCaller(node.ClientAddress);
         var key = ByteString.CopyFromUtf8("k");
 

@@ -17,7 +17,7 @@ unset "${!AQ_@}" "${!ETCDCTL_@}"
 export PATH=$PWD:$3:$PATH CURL_HOME=$PWD no_proxy='*' TERM=dumb
 echo fail-with-body >.curlrc
 ln -s "$3"/*.dll .
-cp -r "$here/../../../config" .
+cp -r "$here/../../../../config" .
 cp config/* .
 ip link set lo up
 ip link add eth0 up type veth
@@ -43,7 +43,7 @@ when_ready() {
 }
 has_printed() { grep -qE -- "$2" "$1.log"; }
 binaries() { echo "$binaries"; }
-repository() { (cd "$here/../../.." && pwd); }
+repository() { (cd "$here/../../../.." && pwd); }
 current_step() { echo "$step"; }
 stub() { for file; do ln -s /bin/true "$file"; done; }
 

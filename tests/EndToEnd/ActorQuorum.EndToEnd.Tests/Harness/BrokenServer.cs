@@ -29,9 +29,9 @@ internal sealed class BrokenServer : IAsyncDisposable
 
     /// <summary>
     /// Creates a proxy to a node. When a request for <paramref name="path"/> arrives, the proxy closes the client's connection and then
-    /// forwards the request.
+    /// forwards the request. If <paramref name="shouldCut"/> returns false, it only forwards the request.
     /// </summary>
-    public static BrokenServer CuttingAfter(string path, string nodeAddress)
+    public static BrokenServer CuttingAfter(string path, string nodeAddress, Func<BrokenServer, bool>? shouldCut = null)
     {
         BrokenServer? self = null;
         self = new BrokenServer(async (client, stop) =>
@@ -46,7 +46,7 @@ internal sealed class BrokenServer : IAsyncDisposable
             // Close the connection before the request is forwarded, because the node might answer quickly.
             bool CutAfter(ReadOnlySpan<byte> sent)
             {
-                if (sent.IndexOf(text) < 0) return false;
+                if (sent.IndexOf(text) < 0 || shouldCut?.Invoke(self!) == false) return false;
                 Interlocked.Increment(ref self!._cuts);
                 client.Close(0);
                 return true;

@@ -43,6 +43,7 @@ internal static class ProblemTable
         new(BackupsOfOtherData, Backups.LoseAllDataAsync, "restore that file with `aq snapshot restore`"),
         new(CertificateExpiring, TlsFiles.InstallShortCertificateAsync, "with a renewed certificate"),
         new(TlsFilesUnusable, TlsFiles.TruncateKeyAsync, "Put a complete and usable file there"),
+        new(RemoteClientsRejected, Members.ListenWithoutProtectionAsync, "set server.insecure = true"),
 
         new(LostValues, Damage.FlipBitInValueFileAsync, "discard them"),
         new(DamagedIndex, Damage.FlipBitInIndexFileAsync, "save the readable keys with `aq recover`"),

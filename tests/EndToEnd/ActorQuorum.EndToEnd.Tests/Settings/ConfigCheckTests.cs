@@ -63,6 +63,7 @@ public sealed class ConfigCheckTests
 
     [Theory]
     [InlineData("actorquorum.server.tls.certificate = \"PFX\"", "needs a password")]
+    [InlineData("include \"secrets.conf\"", "nothing is included")]
     [InlineData("actorquorum.backup { directory = backups, command = missing.sh }", "backup.command")]
     [InlineData(
         "akka.remote.socket.tls { enabled = on, certificate.path = missing.crt, authority.path = missing.crt, min-version = 1.3, "

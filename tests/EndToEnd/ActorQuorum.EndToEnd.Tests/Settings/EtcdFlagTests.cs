@@ -70,6 +70,13 @@ public sealed class EtcdFlagTests : IDisposable
     public void Other_machines_may_administer_only_with_certificates_or_consent(bool isAllowed, string flags, params string[] variables) =>
         Load(flags, variables).Server.AllowsRemoteAdministration.ShouldBe(isAllowed);
 
+    [Theory]
+    [InlineData(true, "--listen-client-urls http://0.0.0.0:2379 --advertise-client-urls http://10.0.0.1:2379")]
+    [InlineData(false, "--listen-client-urls https://0.0.0.0:2379 --advertise-client-urls https://a:2379 --cert-file c --key-file k")]
+    [InlineData(false, "")]
+    public void Only_an_http_URL_on_the_network_opens_the_client_port(bool isInsecure, string flags) =>
+        Load(flags).Server.IsInsecure.ShouldBe(isInsecure);
+
     [Fact]
     public void A_start_script_that_would_delete_the_data_is_refused() =>
         Should.Throw<ConfigurationException>(() => Load("", "ETCD_DAEMON_USER=etcd", "ETCD_DISASTER_RECOVERY=yes"));

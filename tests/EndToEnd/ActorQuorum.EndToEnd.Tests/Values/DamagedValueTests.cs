@@ -20,20 +20,28 @@ public sealed class DamagedValueTests
         // A backup makes the member take a snapshot. Without one, its next start would write the values again from the log.
         (await SaveAsync(cluster, n3, "before")).ExitCode.ShouldBe(0);
         await n3.WriteAsync("only-in-the-log", "1");
-        foreach (var node in cluster.Nodes) await node.KillAsync();
+        await n1.KillAsync();
+        await n2.KillAsync();
         var files = n3.ValueFiles;
         var bytes = await File.ReadAllBytesAsync(files[0].FullName);
         for (var at = 0; at < bytes.Length; at += 20_000) bytes[at] ^= 1;
-        await File.WriteAllBytesAsync(files[0].FullName, bytes);
-        files[1].Delete();
+        using (var file = File.OpenHandle(files[0].FullName, access: FileAccess.Write, share: FileShare.ReadWrite | FileShare.Delete))
+            await RandomAccess.WriteAsync(file, bytes, 0);
 
         // Alone, it can only say what is wrong.
+        var get = await CliProcess.RunAsync(
+            "get", NumberedValues.Prefix, "--prefix", "--serializable", "--endpoints", n3.ClientAddress, "--timeout", "20s");
+        get.Errors.ShouldContain("values on this member's disk are corrupt", customMessage: get.ToString());
+        await n3.KillAsync();
+        files[1].Delete();
+        var offline = await CliProcess.RunAsync(
+            "snapshot", "save", Path.Combine(cluster.Folder, "offline.snap"), "--offline", "-c", n3.ConfigFile);
+        offline.Errors.ShouldContain("Save the backup from another member", customMessage: offline.ToString());
+        Directory.GetFiles(cluster.Folder, "offline*").ShouldBeEmpty();
         n3.Start("--set", "limits.request-timeout=3s");
         await n3.WaitForStartupAsync();
-        var get = await CliProcess.RunAsync("get", NumberedValues.Prefix, "--prefix", "--serializable", "--endpoints", n3.ClientAddress);
-        get.Errors.ShouldContain("values on this member's disk are corrupt", customMessage: get.ToString());
         var save = await SaveAsync(cluster, n3, "damaged");
-        save.Errors.ShouldContain("has not caught up since it started", customMessage: save.ToString());
+        save.ExitCode.ShouldBe(3, save.ToString());
 
         await cluster.StartAsync();
         await values.VerifyAsync(n3);

@@ -1,3 +1,4 @@
+using System.Globalization;
 using ActorQuorum.EndToEnd.Tests.Harness;
 
 namespace ActorQuorum.EndToEnd.Tests.Voting;
@@ -33,12 +34,12 @@ public sealed class ConfiguredVoteTests
         await a.WaitForMasterAsync("A");
         var b = network.Start("B", network.Port(2));
         await b.WaitForMasterAsync("A");
-        await scripts.WaitForLineAsync("up A 1");
+        await Poll.UntilAsync("on-leader has run", () => scripts.ReadLog().Length > 0, process.ToString);
 
         await a.LeaveAsync();
 
         // On a very slow machine, there can be another election in between.
-        scripts.ReadLog()[0].ShouldBe("up A 1");
+        scripts.ReadLog()[0].ShouldMatch(@"^up A \d+$");
         scripts.ReadLog()[^1].ShouldBe("down A");
         process.Output.ShouldContain("on-follower exited with code 0", customMessage: "the process waits for its script");
         await b.WaitForMasterAsync("B");
@@ -67,21 +68,29 @@ public sealed class ConfiguredVoteTests
         a.Process.Output.ShouldNotContain("added C");
     }
 
-    [SkippableFact]
+    [SkippableTheory]
     [Trait("Row", "QC-14")]
-    public async Task Epochs_increase_across_restarts()
+    [InlineData(true, true)]
+    [InlineData(false, false)]
+    [InlineData(false, true)]
+    public async Task Epochs_increase_across_restarts(bool hasDirectoryBefore, bool hasDirectoryAfter)
     {
-        using var scripts = new Scripts();
         using var folder = new ScratchFolder();
-        await using var network = new VotingNetwork();
-        string[] options = ["--data-dir", Path.Combine(folder.Path, "a"), "-m", scripts.Write("up", "$ACTORQUORUM_EPOCH")];
-        var first = network.Start("A", network.Port(1), options);
-        await scripts.WaitForLineAsync("up 1");
-        await first.KillAsync();
 
-        await using var later = new VotingNetwork();
-        later.Start("A", network.Port(1), options);
+        var before = await RunMasterAsync(hasDirectoryBefore);
+        var after = await RunMasterAsync(hasDirectoryAfter);
 
-        await scripts.WaitForLineAsync("up 2");
+        after.ShouldBeGreaterThan(before);
+
+        async Task<long> RunMasterAsync(bool hasDirectory)
+        {
+            using var scripts = new Scripts();
+            await using var network = new VotingNetwork();
+            string[] directory = hasDirectory ? ["--data-dir", Path.Combine(folder.Path, "a")] : [];
+            var node = network.Start("A", network.Port(1), [.. directory, "-m", scripts.Write("up", "$ACTORQUORUM_EPOCH")]);
+            await node.Process.WaitForOutputAsync("on-leader exited with code 0");
+            await node.KillAsync();
+            return long.Parse(scripts.ReadLog()[0].Split(' ')[1], CultureInfo.InvariantCulture);
+        }
     }
 }

@@ -27,11 +27,25 @@ public sealed class VoteBadInputTests
     }
 
     [Fact]
-    public async Task A_node_without_TLS_warns_once()
+    public async Task A_node_without_TLS_does_not_listen_on_the_network_by_default()
     {
         await using var network = new VotingNetwork();
         await using var node = CliProcess.Start(
             "vote", "0.0.0.0", $"{network.Port(1)}", VotingNetwork.Broadcast, $"{network.BroadcastPort}");
+
+        await Poll.UntilAsync("the node starts or exits", () => node.HasExited || node.HasPrinted("is listening on"), node.ToString);
+
+        node.Output.ShouldNotContain("is listening on");
+        (await node.WaitForExitAsync()).ShouldBe(2, node.ToString());
+        node.Errors.ShouldMatch("--cert .* or --insecure");
+    }
+
+    [Fact]
+    public async Task An_insecure_node_warns_once()
+    {
+        await using var network = new VotingNetwork();
+        await using var node = CliProcess.Start(
+            "vote", "0.0.0.0", $"{network.Port(1)}", VotingNetwork.Broadcast, $"{network.BroadcastPort}", "--insecure");
         await node.WaitForOutputAsync("as new master");
         node.Output.Split('\n').Count(line => line.Contains("WRN", StringComparison.Ordinal)).ShouldBe(1, node.Output);
         node.Output.ShouldContain("Peers do not use TLS: anyone who can reach 0.0.0.0:");

@@ -64,7 +64,7 @@ internal sealed class CommandGuards(Random random)
         else Should.Throw<ReleaseTooOldException>(() => store.Apply(2, command));
     }
 
-    /// <summary>A restarted member admits nobody until it has refake each switch of authentication, or lost it to a new leader.</summary>
+    /// <summary>A restarted member admits nobody until it has replayed "enable", or lost that entry to a new leader.</summary>
     private void CheckReplay()
     {
         var lines = random.Few(6, () => random.Pick("enable", "disable", "user add ann", "put", "grant", "noop"));
@@ -79,7 +79,7 @@ internal sealed class CommandGuards(Random random)
         var isReplaced = random.OneIn(4);
         var state = new KeyValueStore().Publish(applied, isReplaced ? 10 : (applied + 1) / 2);
         var rest = isReplaced ? [] : lines[applied..];
-        guard.GetState(state).IsEnabled.ShouldBe(rest.Any(line => line is "enable" or "disable"));
+        guard.GetState(state).IsEnabled.ShouldBe(rest.Contains("enable"));
         guard.IsReplaying(state).ShouldBe(rest.Any(line => line is not ("put" or "grant" or "noop")));
     }
 

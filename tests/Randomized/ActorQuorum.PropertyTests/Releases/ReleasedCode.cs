@@ -13,12 +13,6 @@ internal sealed class ReleasedCode(string folder) : AssemblyLoadContext
     /// <summary>The release shows its internal types to an assembly with this name.</summary>
     private const string Friend = "ActorQuorum.Tests";
 
-    /// <summary>The names that internal members have in the release.</summary>
-    private static readonly Dictionary<string, string> s_releasedNames = new()
-    {
-        ["CorruptionError"] = "Damaged", ["NewerFormatError"] = "Newer",
-    };
-
     private static readonly string[] s_libraries = ["ActorQuorum", "ActorQuorum.Abstractions", "ActorQuorum.Core"];
     private static readonly Lazy<Type> s_store =
         new(() => new ReleasedCode(Path.GetDirectoryName(Release.Last.BuildAsync().GetAwaiter().GetResult())!).Compile());
@@ -37,8 +31,7 @@ internal sealed class ReleasedCode(string folder) : AssemblyLoadContext
         var usings = libraries.SelectMany(library => library.GetTypes()).Where(type => !type.IsDefined(typeof(ObsoleteAttribute)))
             .Select(type => type.Namespace).OfType<string>()
             .Concat(["System", "System.Collections.Generic"]).Distinct().Select(name => $"using {name};");
-        var body = File.ReadLines(Path.Combine(Repository.Root, Source)).SkipWhile(line => line.Length > 0)
-            .Select(line => s_releasedNames.Aggregate(line, (text, name) => text.Replace(name.Key, name.Value, StringComparison.Ordinal)));
+        var body = File.ReadLines(Path.Combine(Repository.Root, Source)).SkipWhile(line => line.Length > 0);
         var runtime = ((string)AppContext.GetData("TRUSTED_PLATFORM_ASSEMBLIES")!).Split(Path.PathSeparator)
             .Where(path => Path.GetFileName(path).StartsWith("System.", StringComparison.Ordinal) && File.Exists(path));
         var references = runtime.Concat(libraries.Select(library => library.Location));

@@ -31,7 +31,7 @@ internal sealed class RandomState(Random random)
         if (Breaks("an impossible revision")) _revision = random.Pick(0, long.MaxValue);
         var keys = new StateStream();
         foreach (var key in "bdf".Where(_ => _revision > 0 && random.OneIn(2))) WriteKey(keys, key);
-        WriteHead();
+        var level = WriteHead();
         if (_format >= 4) WriteGaps();
         _stream.Write([.. keys.Bytes, 0]);
         if (_format == 1) return _stream.Bytes;
@@ -40,12 +40,24 @@ internal sealed class RandomState(Random random)
         WriteBytes(Breaks("unreadable alarms") ? [255] : []);
         var hasWrites = _format == 6 || (_format == 7 && random.OneIn(2));
         if (_format == 7) _stream.WriteNumber(hasWrites ? 1 : 0);
-        if (!hasWrites) return _stream.Bytes;
+        if (hasWrites) WriteDeduplicationTables();
+        if (level >= 12) WriteTokenKey();
+        return _stream.Bytes;
+    }
+
+    private void WriteDeduplicationTables()
+    {
         WriteSessions();
         WriteIdempotencyKeys();
         _stream.WriteNumber(random.Next(9));
         _stream.WriteId(random.Next(9));
-        return _stream.Bytes;
+    }
+
+    private void WriteTokenKey()
+    {
+        var key = new byte[Breaks("a short token key") ? 31 : 32];
+        if (random.OneIn(2)) random.NextBytes(key);
+        _stream.Write(key);
     }
 
     private bool Breaks(string flaw, int oneIn = 50)
@@ -59,7 +71,8 @@ internal sealed class RandomState(Random random)
         ? [255]
         : new StoredAuth { Users = { new StoredUser(), new StoredUser { CredentialRevision = 1 } } }.ToByteArray();
 
-    private void WriteHead()
+    /// <returns>The feature level.</returns>
+    private int WriteHead()
     {
         var level = _format < 3 ? 1 : _format < 5 ? 2 : random.Next(_format == 5 ? 3 : 4, FeatureLevel.Current + 1);
         if (_format >= 3 && Breaks("a level before its format", oneIn: 20)) level = Math.Min(_format - 3, 3);
@@ -73,6 +86,7 @@ internal sealed class RandomState(Random random)
         _stream.WriteNumber(_revision);
         _stream.WriteNumber(_format != 4 && Breaks("a future compaction") ? _revision + 2 : random.Next(2));
         _stream.WriteNumber(Content.Count + (Breaks("a wrong count") ? 1 : 0));
+        return level;
     }
 
     private int PickFormat() => _format switch

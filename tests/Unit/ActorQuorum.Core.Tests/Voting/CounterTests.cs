@@ -37,6 +37,17 @@ public sealed class CounterTests
         node.Persists.Last().Epoch.Counter.ShouldBe(1_000_000_001);
     }
 
+    [Theory]
+    [InlineData(5, 900, 901)]
+    [InlineData(900, 5, 900)]
+    [InlineData(0, VotingOptions.MaxFirstCounter, VotingOptions.MaxFirstCounter + 1)]
+    public void A_claim_starts_at_the_first_counter_unless_a_peer_has_reached_it(long first, long seen, long claimed)
+    {
+        var node = new VotingCoreFixture(new() { Self = VotingCoreFixture.Member("A", 1), FirstCounter = first });
+        node.Run(4, () => node.Receive(VotingCoreFixture.Member("B", 2), beat => beat with { Counter = seen, Vote = new MemberId(1) }));
+        node.Persists[0].Epoch.Counter.ShouldBe(claimed);
+    }
+
     private void ElectAfter(Func<MemberId, VotingMessage> poison)
     {
         _cluster.StartMany(3);

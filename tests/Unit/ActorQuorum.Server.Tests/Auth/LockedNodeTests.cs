@@ -39,8 +39,16 @@ public sealed class LockedNodeTests
     {
         await using var fixture = await ServerFixture.OpenAsync();
         fixture.Node.IsLocked = true;
-        var reply = await fixture.Client.CallAsync(path, request);
-        (reply.Code, fixture.Node.Requests).ShouldBe((14, 0));
+        fixture.Node.BlocksLinearizableQueries = true;
+        var call = fixture.Client.CallAsync(path, request);
+        await Eventually.ShouldBeAsync(() => fixture.Node.Waiting > 0, "the call waits until the node has caught up");
+        fixture.Node.Requests.ShouldBe(0);
+
+        await fixture.Node.EnableAuthAsync();
+        fixture.Node.IsLocked = false;
+        fixture.Node.Release();
+
+        (await call.InTime()).Code.ShouldBe(14);
     }
 
     [Theory]

@@ -62,7 +62,7 @@ public sealed class MapActorQuorumTests
     [Fact]
     public async Task A_program_serves_the_web_page_and_its_data_below_a_path()
     {
-        await using var program = await WebProgram.StartAsync(app => app.MapActorQuorumDashboard("/admin/quorum"));
+        await using var program = await WebProgram.StartAsync(app => app.MapActorQuorumDashboard("/admin/quorum").AllowAnonymous());
         (await program.Json.GetAsync("/admin/quorum/")).Body.ShouldContain("<title>ActorQuorum</title>");
 
         // This redirects, because the page's relative URLs need the trailing slash.

@@ -55,7 +55,7 @@ internal sealed class WebProgram : IAsyncDisposable
         services?.Invoke(builder.Services);
         var app = builder.Build();
         configure?.Invoke(app);
-        app.MapActorQuorum();
+        app.MapActorQuorum().AllowAnonymous();
         await app.StartAsync().InTime();
         return new(app);
     }

@@ -11,7 +11,7 @@ public sealed class CurrentEtcdTests
     [Theory]
     [InlineData("maintenance/downgrade", """{"action":"ENABLE","version":"3.4"}""", "invalid downgrade target")]
     [InlineData("maintenance/downgrade", """{"version":"x"}""", "wrong downgrade target version format")]
-    [InlineData("maintenance/downgrade", """{"action":"CANCEL"}""", "\"3.5\"")]
+    [InlineData("maintenance/downgrade", """{"action":"CANCEL"}""", "\"3.6\"")]
     public async Task A_downgrade_has_no_valid_target(string path, string request, string pattern)
     {
         await using var fixture = await ServerFixture.OpenAsync();

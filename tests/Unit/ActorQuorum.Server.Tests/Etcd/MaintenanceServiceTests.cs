@@ -93,8 +93,8 @@ public sealed class MaintenanceServiceTests
         status.Header = null;
         status.ShouldBe(new StatusResponse
         {
-            Version = "3.5.13",
-            StorageVersion = "3.5.0",
+            Version = "3.6.0",
+            StorageVersion = "3.6.0",
             DbSizeQuota = 4242,
             DowngradeInfo = new(), DbSize = 12_345, DbSizeInUse = 12_345, Leader = 0xA1, RaftIndex = 1, RaftTerm = 7, RaftAppliedIndex = 0,
             ProductVersion = ProductVersion.Text, SupportedFeatureLevel = FeatureLevel.Current, MemorySize = 12_345,

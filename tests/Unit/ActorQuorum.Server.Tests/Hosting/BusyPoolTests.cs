@@ -53,6 +53,7 @@ public sealed class BusyPoolTests
         while (Volatile.Read(ref renewalsLeft) > 0 && !lost.WaitHandle.WaitOne(100)) continue;
         if (lost.IsCancellationRequested) SpinWait.SpinUntil(() => Describe() == Lost, Eventually.Deadline);
         Console.WriteLine(Describe());
+        if (Describe() is not (Kept or Lost)) Console.WriteLine(string.Join('\n', log.Warnings));
         Environment.Exit(0);
 
         string Describe() => $"lock lost: {lost.IsCancellationRequested}, service stopped: {stopping.IsCancellationRequested}, "

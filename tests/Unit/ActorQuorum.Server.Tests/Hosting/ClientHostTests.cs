@@ -35,7 +35,7 @@ public sealed class ClientHostTests
         await second.StopAsync().InTime();
 
         void Add(WebApplicationBuilder builder) => builder.Services.AddSingleton(runs.Writer)
-            .AddLeaderHostedService<Worker>(options: new() { TimeToLive = TimeSpan.FromHours(1) }).AddHealthChecks().AddActorQuorumLeader();
+            .AddLeaderHostedService<Worker>("job", new() { TimeToLive = TimeSpan.FromHours(1) }).AddHealthChecks().AddActorQuorumLeader();
     }
 
     [Fact]
@@ -131,7 +131,7 @@ public sealed class ClientHostTests
         var hour = TimeSpan.FromHours(1);
         await using var app = await Replica.StartAsync($"{served.Address};RequestTimeout=01:00:00", builder => builder.Services
             .Configure<HostOptions>(host => host.ShutdownTimeout = hour).AddSingleton(runs.Writer)
-            .AddLeaderHostedService<Worker>(options: new() { TimeToLive = hour })
+            .AddLeaderHostedService<Worker>("job", new() { TimeToLive = hour })
             .AddQuorumRegistration("shop", new() { TimeToLive = hour, LeaveDelay = TimeSpan.Zero }));
         var client = app.Get<QuorumClient>();
         await runs.Reader.ReadAsync().AsTask().InTime();

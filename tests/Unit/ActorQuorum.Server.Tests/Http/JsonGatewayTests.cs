@@ -190,7 +190,7 @@ public sealed class JsonGatewayTests
         using var client = new JsonClient(fixture.Server.Address);
         fixture.Node.Failure = new QuorumException(QuorumError.Overloaded, "on purpose");
         (await client.PostAsync("/v3/maintenance/snapshot", "{}")).ShouldBe(new JsonReply(429, "application/json", """
-            {"error":{"grpc_code":8,"http_code":429,"message":"etcdserver: too many requests","http_status":"Too Many Requests"}}
+            {"error":{"code":8,"grpc_code":8,"http_code":429,"message":"etcdserver: too many requests","http_status":"Too Many Requests"}}
 
             """.ReplaceLineEndings("\n")));
     }

@@ -85,7 +85,7 @@ public sealed class MonitorPagesTests
     {
         await using var fixture = await ServerFixture.OpenAsync();
         (await fixture.Json.GetAsync("/version"))
-            .ShouldBe(new JsonReply(200, "application/json", """{"etcdserver":"3.5.13","etcdcluster":"3.5.0"}"""));
+            .ShouldBe(new JsonReply(200, "application/json", """{"etcdserver":"3.6.0","etcdcluster":"3.6.0","storage":"3.6.0"}"""));
     }
 
     [Theory]

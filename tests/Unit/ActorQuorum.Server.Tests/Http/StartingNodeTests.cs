@@ -83,18 +83,20 @@ public sealed class StartingNodeTests : IDisposable
     }
 
     [Fact]
-    public async Task A_starting_node_answers_serializable_reads_at_once_and_other_requests_when_it_has_started()
+    public async Task A_starting_node_answers_no_request_for_keys_before_it_has_caught_up()
     {
         await using var fixture = await ServerFixture.OpenAsync(new() { RequestTimeout = Eventually.Deadline });
         var key = ByteString.CopyFrom(1);
-        fixture.Node.Starting = Progress;
+        (fixture.Node.Starting, fixture.Node.BlocksLinearizableQueries) = (Progress, true);
 
         var put = fixture.Client.CallAsync(ServerFixture.Put, new PutRequest { Key = key });
-        (await fixture.Client.CallAsync(ServerFixture.Range, new RangeRequest { Key = key, Serializable = true }))
-            .Read(RangeResponse.Parser).Count.ShouldBe(0);
-        put.IsCompleted.ShouldBeFalse();
+        var read = fixture.Client.CallAsync(ServerFixture.Range, new RangeRequest { Key = key, Serializable = true });
+        await Eventually.ShouldBeAsync(() => fixture.Node.Waiting == 2, "both calls wait");
+        fixture.Node.Requests.ShouldBe(0);
 
         fixture.Node.Starting = null;
+        fixture.Node.Release();
+        (await read).Code.ShouldBe(0);
         (await put).Code.ShouldBe(0);
     }
 

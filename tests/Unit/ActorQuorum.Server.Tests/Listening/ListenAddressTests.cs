@@ -86,31 +86,6 @@ public sealed class ListenAddressTests
         (await grpc.CallAsync(ServerFixture.Put, s_put)).Http.ShouldBe(HttpStatusCode.NotFound);
     }
 
-    [Fact]
-    public async Task A_wildcard_client_address_is_served_with_a_warning_while_there_is_no_login()
-    {
-        const string Warning = "Warning: etcd's API is open without authentication at 0.0.0.0:";
-        var (node, log) = (new FakeNode(), new RecordingLoggers());
-        await using var local = await ServerFixture.StartAsync(node, "127.0.0.1:0", log: log);
-        using var client = new JsonClient(local.Address);
-        await CallAsync("user/add", """{"name":"root","options":{"no_password":true}}""");
-        await using (await ServerFixture.StartAsync(node, "127.0.0.1:0", log: log)) log.Has("is open").ShouldBeFalse();
-
-        await using (var open = await ServerFixture.StartAsync(node, "0.0.0.0:0", log: log))
-        {
-            using var other = new JsonClient(open.Address.Replace("0.0.0.0", "127.0.0.1", StringComparison.Ordinal));
-            (await other.GetAsync("/version")).Status.ShouldBe(200);
-            log.Has(Warning + open.Address.Split(':')[1]).ShouldBeTrue();
-        }
-
-        await CallAsync("user/grant", """{"user":"root","role":"root"}""");
-        await CallAsync("enable", "{}");
-        var later = new RecordingLoggers();
-        await using (await ServerFixture.StartAsync(node, "0.0.0.0:0", log: later)) later.Has(Warning).ShouldBeFalse();
-
-        async Task CallAsync(string path, string body) => (await client.PostAsync("/v3/auth/" + path, body)).Status.ShouldBe(200);
-    }
-
     private static bool HasIPv6()
     {
         try

@@ -141,7 +141,7 @@ public sealed class RestoredClusterTests
     public void A_restored_journal_can_append_before_all_members_have_answered()
     {
         var (disk, options, store, value) = (new SimulatedDisk(1), CreateOptions(s_names), new KeyValueStore(), new string('v', 9000));
-        Restore(disk, options, EtcdDatabase.CreateSample().Put(8, "akka-persistence/p/x", value));
+        Restore(disk, options, EtcdDatabase.CreateSample().Set("auth", "authEnabled", [0]).Put(8, "akka-persistence/p/x", value));
 
         using var storage = LiveStorage.Open(disk, options, ClusterIdentity.Create(options), () => 2, store);
 

@@ -233,15 +233,18 @@ public sealed class LockHandoverTests : SimulatedLockTests
     });
 
     [Fact]
-    public void A_server_that_omits_leases_from_keys_only_reads_grants_no_lock() => Run(async () =>
+    public void A_server_that_omits_leases_from_keys_only_reads_grants_the_lock_only_after_its_release() => Run(async () =>
     {
-        await AddRivalAsync();
+        var rival = await AddRivalAsync();
         Gateway.BeforeAsync = async (command, _) => Gateway.ChangeResult = command == CommandKind.Txn ? OmitLeases : null;
 
-        await Should.ThrowAsync<NotSupportedException>(Locks.AcquireAsync(Name));
+        var request = Locks.AcquireAsync(Name);
+        await PassAsync(1);
 
-        await PassAsync(0.1);
-        (await CountKeysAsync()).ShouldBe(1);
+        request.IsCompleted.ShouldBeFalse();
+        Gateway.BeforeAsync = async (_, _) => Gateway.ChangeResult = null;
+        await Store.DeleteAsync(rival);
+        await using var held = await request;
 
         static CommandResult OmitLeases(CommandResult result)
         {

@@ -1,6 +1,5 @@
 using ActorQuorum.Commands;
 using ActorQuorum.Core.Raft.Log;
-using ActorQuorum.StateMachine;
 using ActorQuorum.StateMachine.Auth;
 using ActorQuorum.StateMachine.Views;
 using ActorQuorum.Tests.StateMachine.Auth;
@@ -24,11 +23,7 @@ public sealed class LoggedRevocationTests
     public void A_replaying_node_allows_only_what_every_later_state_allows(int seed)
     {
         var random = new Random(seed);
-        for (var trial = 0; trial < 300; trial++)
-        {
-            CheckReplay(random, seed);
-            CheckReports(random, seed);
-        }
+        for (var trial = 0; trial < 300; trial++) CheckReplay(random, seed);
     }
 
     private static void CheckReplay(Random random, int seed)
@@ -53,19 +48,9 @@ public sealed class LoggedRevocationTests
         {
             var allowed = ListRights(guard.GetState(states[applied])).ToList();
             var situation = $"seed {seed}, after {applied} of [{string.Join(", ", lines)}]";
-            allowed.ShouldContain("root has role root", situation);
+            if (applied == log.Count) allowed.ShouldContain("root has role root", situation);
             foreach (var later in states.Skip(applied)) allowed.ShouldBeSubsetOf(ListRights(later.View.Auth), situation);
         }
-    }
-
-    private static void CheckReports(Random random, int seed)
-    {
-        var guard = new StartupAuthGuard([]);
-        var reported = random.Few(3, () => random.Next(4));
-        foreach (var index in reported) guard.OnMemberReport(index == 0 ? default : new(index, 1), isLeader: random.OneIn(2));
-        var applied = random.Next(4);
-        guard.MayHaveMissedEnable(new KeyValueStore().Publish(applied, 1), mayHaveMissedEntries: random.OneIn(2)).ShouldBe(
-            reported.Any(index => index > applied), $"seed {seed}: at {applied}, members report users at [{string.Join(", ", reported)}]");
     }
 
     private static IEnumerable<string> ListRights(AuthState auth)

@@ -24,6 +24,7 @@ public sealed class OutdatedUsersTests
 
     private SimulatedCluster _cluster = null!;
     private SimulatedNode _member = null!;
+    private bool _ignoresUsers;
 
     public static TheoryData<int> Seeds => [.. Enumerable.Range(0, 12)];
 
@@ -33,7 +34,8 @@ public sealed class OutdatedUsersTests
     [MemberData(nameof(Seeds))]
     public void A_member_without_a_leader_revives_no_access(int seed)
     {
-        Start(3, seed, ignoresUsers: seed % 12 != 2);
+        _ignoresUsers = seed % 12 != 2;
+        Start(3, seed);
         Action[] scenarios = [RestartAfterRevocations, Remove, RestartAfterRevocations, RemoveWhileDown, MissEnable, HaveNoUsers];
         scenarios[seed % scenarios.Length]();
     }
@@ -66,14 +68,47 @@ public sealed class OutdatedUsersTests
 
     [Theory]
     [InlineData(3, 0)]
+    [InlineData(3, 1)]
     [InlineData(2, 1)]
-    public void Unused_users_block_no_reads_on_a_member_that_kept_running_or_is_in_every_quorum(int members, int restarts)
+    public void A_member_without_a_leader_serves_keys_only_if_it_has_had_one_since_its_start(int members, int restarts)
     {
         Start(members, seed: 1);
         AddAdministrators();
         Heal();
         CutOff(restarts);
-        ExpectData(token: null, true, "anybody while authentication is disabled");
+        ExpectData(token: null, restarts == 0, "anybody while authentication is disabled");
+        Heal();
+        ExpectData(token: null, true, "anybody after the member has caught up");
+    }
+
+    [Fact]
+    public void A_member_that_was_down_while_the_first_users_were_added_serves_nobody()
+    {
+        Start(3, seed: 1);
+        TakeSnapshot();
+        _cluster.Crash(_member);
+        _cluster.RunFor(TimeSpan.FromSeconds(5));
+        AddAdministrators();
+        Change("enable");
+        _cluster.Isolate(_member);
+        _cluster.Restart(_member);
+        _cluster.RunFor(TimeSpan.FromSeconds(5));
+        ExpectData(token: null, false, "anybody on a member that has missed all users");
+    }
+
+    [Fact]
+    public void An_application_on_a_restarted_member_reads_no_older_value_than_before()
+    {
+        Start(3, seed: 1);
+        Commit(Command.Encode(CommandKind.Put, new PutRequest { Key = s_key }, Caller.Process));
+        Heal();
+        CutOff(restarts: 1);
+        var query = Command.Encode(CommandKind.Range, new RangeRequest { Key = s_key }, Caller.Process);
+
+        var read = _cluster.Send(_member, RequestKind.Query, Consistency.Serializable, query);
+        _cluster.RunUntilEnded(read);
+
+        read.Error.ShouldBe(QuorumError.NoLeader);
     }
 
     [Fact]
@@ -98,9 +133,9 @@ public sealed class OutdatedUsersTests
         _member.Actors!.View.HasNothingToApply.ShouldBeFalse("a backup would lack the last write");
     }
 
-    private void Start(int members, int seed, bool ignoresUsers = false)
+    private void Start(int members, int seed)
     {
-        _cluster = new(members, (ulong)seed, node => node with { Snapshot = new() { Entries = 50, IgnoresUsers = ignoresUsers } });
+        _cluster = new(members, (ulong)seed, node => node with { Snapshot = new() { Entries = 50, IgnoresUsers = _ignoresUsers } });
         _cluster.Servers.HasUsers = true;
         _member = Random.Pick(_cluster.Nodes);
     }
@@ -122,23 +157,25 @@ public sealed class OutdatedUsersTests
         }
 
         Change(Random.Pick("user delete bob", "user revoke bob root", "user password bob"));
-        _cluster.RunUntilConverged();
-        CutOff(restarts: 1 + Random.Next(2));
-        Check();
         Heal();
-        Check();
+        CutOff(restarts: 1 + Random.Next(2));
+        Check(hasLeader: false);
+        Heal();
+        Check(hasLeader: true);
 
-        void Check()
+        void Check(bool hasLeader)
         {
+            // Without a leader, a member admits nobody unless its snapshot has the last change to the users.
+            var knowsUsers = hasLeader || !_ignoresUsers;
             for (var at = 0; at < names.Count; at++)
             {
                 var who = $"{names[at]} {(isRevoked[at] ? "after" : "without")} \"{s_revocations[at]}\"";
-                ExpectData(tokens[names[at]], !isRevoked[at], who);
-                Expect(LogIn(names[at]) is not null, !isRevoked[at] || at >= 2, $"a login of {who}");
+                ExpectData(tokens[names[at]], hasLeader && !isRevoked[at], who);
+                Expect(LogIn(names[at]) is not null, knowsUsers && (!isRevoked[at] || at >= 2), $"a login of {who}");
             }
 
             Expect(IsAdministrator(tokens["bob"]), false, "a former administrator");
-            Expect(IsAdministrator(LogIn("root")), true, "a current administrator");
+            Expect(IsAdministrator(LogIn("root")), knowsUsers, "a current administrator");
         }
     }
 
@@ -194,8 +231,10 @@ public sealed class OutdatedUsersTests
     {
         Change("role add unused");
         if (Random.OneIn(2)) TakeSnapshot();
-        CutOff(Random.Next(2));
-        ExpectData(token: null, true, "anybody in a cluster without users");
+        Heal();
+        var restarts = Random.Next(2);
+        CutOff(restarts);
+        ExpectData(token: null, restarts == 0, "anybody in a cluster without users");
         Expect(IsAdministrator(token: null), true, "an operator of a cluster without users");
     }
 

@@ -315,7 +315,7 @@ public sealed class SoloTests
 
         (node.Status.LastIndex, node.Status.Term, node.Status.CanVote).ShouldBe((0, 0, false));
         (await Should.ThrowAsync<QuorumException>(() => node.Store.PutAsync("after", "1").InTime())).Error.ShouldBe(QuorumError.NoLeader);
-        (await node.Store.RangeAsync(ActorQuorum.Stores.StoreRange.All, consistency: Consistency.Serializable).InTime()).Count.ShouldBe(0);
+        node.View.State.View.Keys.Live.ShouldBe(0);
         node.Status.LastIndex.ShouldBe(0);
     }
 

@@ -70,18 +70,6 @@ public sealed class StartProgressTests : IDisposable
         (_progress.IsWorthWaiting, _progress.HasStarted).ShouldBe((false, false));
     }
 
-    [Fact]
-    public void A_blocked_node_has_an_old_state_until_it_has_started()
-    {
-        _node.View.Problems.Set(new(ProblemKind.CannotCatchUp, "Stuck.", "Help."));
-        Update(seconds: 60, applied: 0);
-        _node.View.IsCatchingUp.ShouldBeTrue();
-
-        FindLeader(commitIndex: 1000);
-        Update(seconds: 1, applied: 1000);
-        _node.View.IsCatchingUp.ShouldBeFalse();
-    }
-
     private void FindLeader(long commitIndex)
     {
         _node.View.Core = _node.View.Core with { Leader = new(2) };

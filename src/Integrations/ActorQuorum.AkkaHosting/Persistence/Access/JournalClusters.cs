@@ -18,10 +18,14 @@ public sealed class JournalClusters : Setup
     private readonly Dictionary<string, QuorumStore> _stores = [];
 
     /// <summary>
-    /// Configures the client of each cluster that is not named here, for example with a login or certificates. The callback receives the
-    /// cluster's name, and options with the endpoints that the journal has recorded. Any user who can write the journal can change those
-    /// endpoints, so check them, or use TLS, before you add a login that is also valid elsewhere.
+    /// Configures the client of each cluster that is not named here. The callback receives the cluster's name, and options with the
+    /// endpoints that the journal has recorded.
     /// </summary>
+    /// <remarks>
+    /// Any user who can write the journal can change the recorded endpoints. A callback that adds a login or a client certificate must
+    /// therefore set <see cref="QuorumClientOptions.Endpoints"/> itself, or add them only for endpoints that it knows. To verify this, such
+    /// a callback is also called with the host <c>unnamed.invalid</c>, and the cluster's requests fail if that host gets the credentials.
+    /// </remarks>
     public Func<string, QuorumClientOptions, QuorumClientOptions>? ConfigureClient { get; init; }
 
     /// <summary>Names a cluster, and supplies the store through which the application reaches it.</summary>

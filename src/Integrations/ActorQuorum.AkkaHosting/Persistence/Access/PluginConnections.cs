@@ -68,8 +68,7 @@ internal sealed class PluginConnections
     {
         try
         {
-            var options = new QuorumClientOptions { Endpoints = [cluster.Endpoints] };
-            var client = new QuorumClient(_setup.ConfigureClient?.Invoke(cluster.Name, options) ?? options);
+            var client = new QuorumClient(RecordedEndpoints.Configure(cluster, _setup.ConfigureClient));
             _ = _system.WhenTerminated.ContinueWith(_ => client.Dispose(), TaskScheduler.Default);
             return client.Store;
         }

@@ -37,7 +37,7 @@ internal sealed class SimulatedNodeAdapter(SimulatedCluster cluster, SimulatedNo
 
     public bool IsReplayingAuth => _auth.IsReplaying(_view.State);
 
-    public bool MayHaveMissedAuth => _auth.MayHaveMissedEnable(_view.State, _view.MayHaveMissedEntries);
+    public bool HasCaughtUp => _view.CatchUp.IsComplete;
 
     public string? Starting => _view.Starting;
 

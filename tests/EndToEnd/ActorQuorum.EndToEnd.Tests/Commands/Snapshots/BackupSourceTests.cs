@@ -8,7 +8,7 @@ namespace ActorQuorum.EndToEnd.Tests.Commands.Snapshots;
 public sealed class BackupSourceTests
 {
     [Fact]
-    public async Task A_member_that_is_cut_off_gives_a_backup_only_as_the_last_choice()
+    public async Task A_member_that_is_cut_off_gives_a_backup_only_on_request_and_as_the_last_choice()
     {
         await using var cluster = new RealCluster(3);
         var current = cluster.Nodes[0];
@@ -31,11 +31,26 @@ public sealed class BackupSourceTests
         await Poll.UntilAsync("it has no leader", async () => await old.StatusAsync() is { Leader: 0 });
         await current.WriteAsync("late", "1");
 
+        var cutOff = $"{old.ClientAddress},{old.ClientAddress.Replace("127.0.0.1", "localhost")}";
+        foreach (var endpoints in (string[])[old.ClientAddress, cutOff])
+        {
+            var failed = await CliProcess.RunAsync("snapshot", "save", Path.Combine(cluster.Folder, "failed"), "--endpoints", endpoints);
+            failed.ExitCode.ShouldBe(3, failed.ToString());
+            failed.Errors.ShouldContain("--stale");
+            Directory.GetFiles(cluster.Folder, "failed*").ShouldBeEmpty();
+        }
+
+        // The member itself rejects etcd's clients, which do not check it first, with a code that they do not retry.
+        using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false });
+        using var request = new StringContent("{}");
+        using var response = await http.PostAsync(new Uri($"http://{old.ClientAddress}/v3/maintenance/snapshot"), request);
+        (await response.Content.ReadAsStringAsync()).ShouldMatch("\"grpc_code\":9,.*no quorum has confirmed");
+
         var preferred = await SaveAsync("preferred", $"{old.ClientAddress},{current.ClientAddress}");
         preferred.Output.ShouldContain("keys      2");
         preferred.Errors.ShouldBeEmpty();
 
-        var last = await SaveAsync("last", $"{old.ClientAddress},{old.ClientAddress.Replace("127.0.0.1", "localhost")}");
+        var last = await SaveAsync("last", cutOff);
         last.Output.ShouldContain("keys      1");
         last.Errors.ShouldContain("may lack acknowledged writes");
 
@@ -54,8 +69,40 @@ public sealed class BackupSourceTests
         rescued.Output.ShouldContain("keys      2");
         rescued.Errors.ShouldContain("may lack acknowledged writes");
 
-        Task<CliProcess> SaveAsync(string name, string endpoints) =>
-            CliProcess.SucceedAsync("snapshot", "save", Path.Combine(cluster.Folder, name), "--endpoints", endpoints, "--timeout", "60s");
+        Task<CliProcess> SaveAsync(string name, string endpoints) => CliProcess.SucceedAsync(
+            "snapshot", "save", Path.Combine(cluster.Folder, name), "--stale", "--endpoints", endpoints, "--timeout", "60s");
+    }
+
+    [Fact]
+    public async Task The_data_of_a_survivor_that_cannot_replay_its_log_is_saved_from_its_directory()
+    {
+        await using var cluster = new RealCluster(2, "actorquorum { snapshot.entries = 10, limits.request-timeout = 2s }");
+        var survivor = cluster.Nodes[0];
+        await cluster.StartAsync();
+
+        // The large values are in the snapshot's files and in the log after it.
+        var values = Enumerable.Range(0, 15).ToDictionary(number => $"k{number}", number => new string((char)('a' + number), 20_000));
+        foreach (var (key, value) in values) await survivor.WriteAsync(key, value);
+        foreach (var node in cluster.Nodes) await node.KillAsync();
+        survivor.Start();
+        await survivor.WaitForStartupAsync();
+        var backup = Path.Combine(cluster.Folder, "backup.snap");
+        var online = await CliProcess.RunAsync("snapshot", "save", backup, "--stale", "--endpoints", survivor.ClientAddress);
+        online.Errors.ShouldContain("stop this member, and run `aq snapshot save --offline`");
+        (await CliProcess.RunAsync("snapshot", "save", backup, "--offline", "-c", survivor.ConfigFile)).ExitCode.ShouldBe(1);
+        await survivor.KillAsync();
+
+        await CliProcess.SucceedAsync("snapshot", "save", backup, "--offline", "-c", survivor.ConfigFile);
+
+        await using var restored = new RealCluster(1);
+        await CliProcess.SucceedAsync("snapshot", "restore", backup, "-c", restored.Nodes[0].ConfigFile, "--yes");
+        await restored.StartAsync();
+        await restored.Nodes[0].ReadAsync("k0");
+        (await restored.Nodes[0].GetAllAsync("k", serializable: false)).ShouldBe(values, ignoreOrder: true);
+
+        // The directory is unchanged, so the old cluster can still return.
+        await cluster.StartAsync();
+        (await survivor.ReadAsync("k14")).ShouldBe(values["k14"]);
     }
 
     [Fact]
@@ -73,7 +120,8 @@ public sealed class BackupSourceTests
         hung.Start();
 
         var save = await CliProcess.SucceedAsync(
-            "snapshot", "save", Path.Combine(cluster.Folder, "last"), "--endpoints", $"{hung.LocalEndpoint},{survivor.ClientAddress}");
+            "snapshot", "save", Path.Combine(cluster.Folder, "last"), "--stale",
+            "--endpoints", $"{hung.LocalEndpoint},{survivor.ClientAddress}");
 
         save.Output.ShouldContain("keys      1");
         save.Errors.ShouldContain("may lack acknowledged writes");

@@ -58,7 +58,6 @@ public sealed class MirrorTests
         (await CliProcess.RunAsync([.. mirror, "--finish"])).Errors.ShouldContain("gone back from revision 999 to 304");
         File.WriteAllText(mirror[^1], state);
 
-        await RunAsync(to, "put stray 1");
         (await CliProcess.SucceedAsync([.. mirror, "--finish"])).Output.ShouldContain("Verified");
         (await RunAsync(to, "get a z")).ShouldBe(await RunAsync(from, "get a z"));
         (await RunAsync(to, $"lease timetolive {lease} --keys")).ShouldMatch("TTL.3600s.*leased");
@@ -71,7 +70,7 @@ public sealed class MirrorTests
     }
 
     [SkippableFact]
-    public async Task A_mirror_repairs_other_writes_refuses_a_replaced_source_and_finishes_without_it()
+    public async Task A_mirror_refuses_a_replaced_source_and_finishes_without_it()
     {
         Skip.IfNot(RealEtcd.IsInstalled, RealEtcd.SkipReason);
         await using var etcd = new RealEtcd();
@@ -85,8 +84,6 @@ public sealed class MirrorTests
         await using (var following = CliProcess.Start(mirror))
         {
             await following.WaitForOutputAsync("At revision 2 of the source, 0 behind");
-            await RunAsync(to, "put freed other");
-            await following.WaitForOutputAsync("Another client has changed the target");
             await RunAsync(from, $"put leased 1 --lease={lease}", "put freed 2");
             await following.WaitForOutputAsync("At revision 4 of the source, 0 behind");
         }
@@ -146,7 +143,7 @@ public sealed class MirrorTests
         (await finish.ShouldSucceedAsync()).Output.ShouldContain("Keys: 320.");
     }
 
-    private static async Task<string> RunAsync(string address, params string[] commands)
+    internal static async Task<string> RunAsync(string address, params string[] commands)
     {
         var output = "";
         foreach (var words in commands)

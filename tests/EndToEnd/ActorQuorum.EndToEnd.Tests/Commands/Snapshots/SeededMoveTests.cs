@@ -26,8 +26,16 @@ public sealed class SeededMoveTests
 
         await source.LoadAsync();
         await Task.WhenAll(KillSoonAsync(mirror, random), source.LoadAsync());
-        if (random.Next(2) == 0) await source.CompactAsync();
-        await using (var following = CliProcess.Start(HeapBytes, mirror))
+        string[] confirmation = [];
+        if (random.Next(2) == 0)
+        {
+            // The compaction can remove the proof that the source was not restored. The fourth word of the state is the copied revision.
+            await source.CompactAsync();
+            if (File.Exists(mirror[^1]) && File.ReadAllText(mirror[^1]).Split(' ') is [_, _, _, var revision, ..])
+                confirmation = ["--continue-from", revision[1..]];
+        }
+
+        await using (var following = CliProcess.Start(HeapBytes, [.. mirror, .. confirmation]))
         {
             await following.WaitForOutputAsync(", 0 behind");
             await source.LoadAsync();

@@ -25,6 +25,16 @@ internal static class Members
         await trial.N2.StartAsync();
     }
 
+    public static async Task ListenWithoutProtectionAsync(Trial trial)
+    {
+        await trial.StartAsync(1);
+        trial.N1.Configure($"server.listen = \"0.0.0.0:{trial.N1.Member.ClientAddress.Split(':')[1]}\"");
+        await trial.N1.RestartAsync();
+        await trial.SeeAsync(trial.N1);
+        trial.N1.Configure("server.insecure = true");
+        await trial.N1.RestartAsync();
+    }
+
     public static async Task RemoveAsync(Trial trial)
     {
         await trial.StartAsync(3);

@@ -49,6 +49,8 @@ public sealed class RequestRouterTests
     [Theory, AllCombinations]
     public void A_removed_node_fails_its_waiting_requests_and_still_serves_serializable_reads(bool isRemoved, bool isRead)
     {
+        _node.Elect(s_peer);
+        _node.Publish(1);
         _node.Elect(MemberId.None);
         var call = Submit(isRead);
         SetOnlyMember(isRemoved ? s_peer : Self);

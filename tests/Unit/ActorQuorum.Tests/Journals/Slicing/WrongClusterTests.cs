@@ -50,7 +50,8 @@ public sealed class WrongClusterTests : IAsyncLifetime
             store.GetAsync(keys.Head(id).Memory),
             store.GetAsync(keys.LastWrite.Memory),
             store.RangeAsync(new RangeRequest { Key = keys.Eras, RangeEnd = PersistenceKeys.After(keys.LastWrite) }, default),
-            store.RangeAsync(new() { Key = keys.Snapshot(id, 9), RangeEnd = PersistenceKeys.After(keys.Snapshot(id, 0)) }, default),
+            store.RangeAsync(
+                new RangeRequest { Key = keys.Snapshot(id, 9), RangeEnd = PersistenceKeys.After(keys.Snapshot(id, 0)) }, default),
         ];
 
         foreach (var request in requests) (await Should.ThrowAsync<QuorumException>(request)).Message.ShouldContain("several clusters");

@@ -142,7 +142,7 @@ public sealed class AuthStateTests
 
     [Theory]
     [InlineData("user add a", false)]
-    [InlineData("disable", true)]
+    [InlineData("enable", true)]
     public void A_restarted_node_knows_that_its_users_are_outdated(string change, bool isLocked)
     {
         var entry = new Entry(2, 1, EntryKind.Command, Command.Encode(CommandKind.Auth, AuthFixture.Parse(change), Caller.Process));

@@ -39,6 +39,9 @@ internal sealed class SnapshotEqualsLog(CommittedIsDurable committed, CoverageCo
     /// </summary>
     public long SampleBytes { get; set; } = long.MaxValue;
 
+    /// <summary>Whether the cluster was restored from a backup, which passes on the whole state except for the key for tokens.</summary>
+    public bool IsRestored { get; set; }
+
     public void CheckNewSnapshot(SimulatedNode node)
     {
         if (node.Snapshot is not { } snapshot) return;
@@ -178,6 +181,7 @@ internal sealed class SnapshotEqualsLog(CommittedIsDurable committed, CoverageCo
             var (entry, _) = committed.Entries[(int)_metadata.Index];
             if (entry.Kind == EntryKind.Command) _model.Apply(entry.Index, entry.Payload);
             if (entry.Kind == EntryKind.FeatureLevel) _model.RaiseLevel(entry.Index, FeatureLevel.Decode(entry.Payload.Span));
+            if (IsRestored && entry.Index == _inheritedIndex) _model.DetachTokenKey(entry.Index);
             _metadata = _metadata.After([entry]);
         }
 

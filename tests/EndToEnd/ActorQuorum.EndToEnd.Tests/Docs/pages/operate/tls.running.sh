@@ -17,7 +17,7 @@ done
 eventually aq health
 run 'aq get'
 
-sed -i /allow-plain/d cluster.conf
+sed -i '/allow-plain/d; s/= optional/= required/' cluster.conf
 for name in n1 n2 n3; do
   stop $name
   nodes $name

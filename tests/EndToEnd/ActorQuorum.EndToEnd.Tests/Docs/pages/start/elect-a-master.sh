@@ -8,9 +8,9 @@ await C 'counts 3 members'
 
 # These nodes use another address, so another broadcast port keeps them apart from A, B and C.
 replace 'aq vote -' 'aq vote 0.0.0.0 8090 255.255.255.255 5596 -'
-start 'take-address.sh' first 'is running'
-stop first
 start '-n db1' db1 'is running'
 stop db1
+start '--insecure' insecure 'is running'
+stop insecure
 start csharp-1 D 'role: Slave, master: A'
 cat D.log

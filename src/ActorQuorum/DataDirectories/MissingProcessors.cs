@@ -2,11 +2,11 @@ using ActorQuorum.Core.Raft.Log;
 using ActorQuorum.StateMachine;
 using ActorQuorum.StateMachine.Processors;
 
-namespace ActorQuorum.DataDirectories.Live;
+namespace ActorQuorum.DataDirectories;
 
 /// <summary>
-/// Finds the processors (users' command handlers) that the log needs but this build has not registered, so that <see cref="LiveStorage"/>
-/// can fail at startup. It checks every entry after the newest snapshot, because a starting node does not know which entries are committed.
+/// Finds the processors (users' command handlers) that the log needs but this build has not registered, so that a start or an offline
+/// backup can fail. It checks every entry after the newest snapshot, because a starting node does not know which entries are committed.
 /// </summary>
 internal static class MissingProcessors
 {
