@@ -211,7 +211,7 @@ groups:
         for: 1m
         labels: { severity: warning }
         annotations:
-          summary: "A processor handler on {{ $labels.instance }} seems to have changed during the upgrade from 0.11."
+          summary: "A processor handler on {{ $labels.instance }} seems to have changed since its commands were logged."
           description: Run aq doctor for the remedy.
 
       - alert: ActorQuorumCannotCatchUp

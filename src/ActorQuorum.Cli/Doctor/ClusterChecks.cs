@@ -25,9 +25,7 @@ internal sealed class ClusterChecks(IReadOnlyList<ExaminedMember> members, DateT
     {
         if (_responding.Length == 0) return [CheckMembers()];
         var reported = _unclaimedProblems.Select(problem => problem.Kind).ToHashSet();
-
-        // Members of older releases do not diagnose themselves, so derive their problems here.
-        foreach (var (kind, description, remedy) in LegacyMemberDiagnostics.FindProblems(_responding, now))
+        foreach (var (kind, description, remedy) in EtcdMemberDiagnostics.FindProblems(_responding))
             if (!reported.Contains(kind.ToName()))
                 _unclaimedProblems.Add(new() { Kind = kind.ToName(), Description = description, Remedy = remedy });
         return
@@ -110,8 +108,13 @@ internal sealed class ClusterChecks(IReadOnlyList<ExaminedMember> members, DateT
         var check = CheckEach("certificates", MemberFacts.AddCertificates, ProblemKind.CertificateExpiring, ProblemKind.TlsFilesUnusable);
         if (clientCertificateExpiry is not { } expiry) return check;
         check.Facts.Add($"this client until {MemberFacts.ToDay(expiry.Time)}");
-        if (LegacyMemberDiagnostics.CheckExpiry("The certificate of this client", expiry, now) is { } own)
-            check.Fail(own.Description, own.Remedy);
+        if (expiry.IsNear(now))
+        {
+            check.Fail(
+                $"The certificate of this client {(expiry.Time < now ? "expired" : "expires")} on {MemberFacts.ToDay(expiry.Time)}.",
+                "Replace the file (docs/operate/certificates.md).");
+        }
+
         return check;
     }
 

@@ -28,9 +28,7 @@ internal sealed record ExaminedMember(string Name, string? Address)
     /// <summary>How many entries the member's applied index is behind <see cref="EarlierCommitIndex"/>.</summary>
     public ulong Lag => EarlierCommitIndex - Math.Min(EarlierCommitIndex, Status!.RaftAppliedIndex);
 
-    /// <summary>
-    /// The detailed measurements of the member's disk, memory, clock and certificates. Null for etcd and for releases before 0.7.0.
-    /// </summary>
+    /// <summary>The detailed measurements of the member's disk, memory, clock and certificates. Null for etcd.</summary>
     public Examination? Examination => Status?.Examination;
 
     public string Version => Status is { ProductVersion.Length: > 0 } ? Status.ProductVersion : $"etcd {Status?.Version}";

@@ -31,7 +31,6 @@ internal static class ClusterRestore
             OfflineNode.WarnAboutClock(new(now, header.Created));
             return ExitCode.Ok;
         });
-        if (restore.FindSpaceWarning() is { } warning) ErrorLine.Write(warning);
         if (index.Endpoints.Count == 1) return;
 
         // Start the node only to rewrite the map. It serves no clients, and the user's scripts for role changes (Roles) are turned off.
@@ -48,10 +47,7 @@ internal static class ClusterRestore
         }
     }
 
-    /// <summary>
-    /// Rewrites the cluster map of one journal (key prefix). It retries, because the node must first elect itself and, for a backup from an
-    /// older release, enable the newer storage features (raise its feature level).
-    /// </summary>
+    /// <summary>Rewrites the cluster map of one journal (key prefix). It retries, because the node must first elect itself.</summary>
     private static async Task SeparateAsync(
         QuorumStore store, PersistenceKeys keys, BackupIndex index, IReadOnlyDictionary<string, string> endpoints,
         CancellationToken cancellationToken)
@@ -60,7 +56,8 @@ internal static class ClusterRestore
         {
             try
             {
-                if (await JournalSeparation.TrySeparateAsync(store, keys, endpoints, index.Id, cancellationToken)) return;
+                await JournalSeparation.SeparateAsync(store, keys, endpoints, index.Id, cancellationToken);
+                return;
             }
             catch (QuorumException e) when (e.IsTemporary)
             {

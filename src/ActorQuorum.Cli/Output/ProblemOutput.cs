@@ -6,7 +6,7 @@ namespace ActorQuorum.Cli.Output;
 
 /// <summary>
 /// Merges and formats the problems in members' status responses, for <c>aq status</c> and <c>aq doctor</c>. A problem is a named condition
-/// with a remedy, such as a slow disk. etcd and releases before 0.7.0 report none.
+/// with a remedy, such as a slow disk. etcd reports none.
 /// </summary>
 internal static class ProblemOutput
 {
@@ -27,8 +27,7 @@ internal static class ProblemOutput
     }
 
     /// <summary>
-    /// Describes how many more voters can fail without losing the quorum, preferring the leader's count. Returns null for etcd and for
-    /// releases before 0.12.0.
+    /// Describes how many more voters can fail without losing the quorum, preferring the leader's count. Returns null for etcd.
     /// </summary>
     public static string? DescribeSpareVoters(IEnumerable<StatusResponse> statuses) =>
         statuses.Where(status => status.HasSpareVoters).MaxBy(status => status.Leader == status.Header.MemberId) is { } best

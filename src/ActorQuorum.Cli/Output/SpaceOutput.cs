@@ -5,9 +5,7 @@ using Spectre.Console;
 
 namespace ActorQuorum.Cli.Output;
 
-/// <summary>
-/// Prints each node's memory use, disk use and quotas for <c>aq status</c>. etcd and releases before 0.6.0 do not report them.
-/// </summary>
+/// <summary>Prints each node's memory use, disk use and quotas for <c>aq status</c>. etcd does not report them.</summary>
 internal static class SpaceOutput
 {
     public static void PrintTable(IEnumerable<(string Name, StatusResponse? Status)> nodes)

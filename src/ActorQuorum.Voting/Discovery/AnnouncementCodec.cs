@@ -41,7 +41,7 @@ internal static class AnnouncementCodec
 
     public static byte[] Encode(ulong clusterId, VotingMember self) => new Announcement
     {
-        ProtocolVersion = PeerProtocol.Oldest,
+        ProtocolVersion = PeerProtocol.Newest,
         ClusterId = clusterId,
         Id = self.Id.Value,
         Name = self.Name,

@@ -68,7 +68,6 @@ internal sealed class NodeActor : TurnActor
             new FileDescriptorMonitor(taskContext, replica.Descriptors),
             new MemoryMonitor(taskContext, host.Lifetime, pending.Memory),
             new JournalCommandStamper(taskContext, space.Journals),
-            new OlderLeaderDivergenceCheck(taskContext),
         ];
         _router = new(host, replica, pending, _backgroundTasks, leases, _electionOutbox);
     }
@@ -85,10 +84,10 @@ internal sealed class NodeActor : TurnActor
             case StateApplied applied: OnStateApplied(applied); break;
             case ElectionTurn turn: OnElectionTurn(turn); break;
             case FromPeer(var from, Forward forward): _router.Accept(from, forward); break;
-            case FromPeer(var from, ForwardReply reply): OnReply(from, reply); break;
+            case FromPeer(var from, ForwardReply reply): _router.OnReply(from, reply); break;
             case FromPeer(var from, RequestBatch(var forwards, var replies)):
                 foreach (var forward in forwards) _router.Accept(from, forward);
-                foreach (var reply in replies) OnReply(from, reply);
+                foreach (var reply in replies) _router.OnReply(from, reply);
                 break;
             case FromPeer:
                 NotifyBackgroundTasks(message);
@@ -143,13 +142,6 @@ internal sealed class NodeActor : TurnActor
 
         // If requests remain, schedule another batch.
         if (inbox.EndTaking()) TellAfterPass(Self, inbox);
-    }
-
-    private void OnReply(MemberId from, ForwardReply reply)
-    {
-        // The first request ID is reserved for requests that background tasks send directly to a peer.
-        if (reply.RequestId == _taskContext.Replica.FirstRequestId) NotifyBackgroundTasks(new FromPeer(from, reply));
-        else _router.OnReply(from, reply);
     }
 
     /// <summary>Passes a message from a background task to the actor that handles it.</summary>

@@ -1,3 +1,5 @@
+using ActorQuorum.Platform;
+
 namespace ActorQuorum.BackgroundTasks;
 
 /// <summary>
@@ -9,7 +11,8 @@ internal sealed class SingleFlightProposer(BackgroundTaskContext context)
     /// <summary>The term in which the in-flight command was proposed, or zero if none is in flight.</summary>
     private long _sentInTerm;
 
-    public bool IsReady => context.IsCaughtUp && _sentInTerm != context.Core.Term;
+    /// <summary>Whether this node leads a serving cluster, has applied its log, and has no such command in flight.</summary>
+    public bool IsReady => context.IsCaughtUp && context.State.View.Level >= FeatureLevel.Previous && _sentInTerm != context.Core.Term;
 
     public void Send(ReadOnlyMemory<byte> command, Action? onRejected = null)
     {

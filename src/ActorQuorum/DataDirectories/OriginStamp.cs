@@ -71,7 +71,7 @@ internal sealed class OriginStamp
     {
         lock (_gate)
         {
-            // The process ID has no final newline. Earlier releases then ignore the file, instead of mistaking the directory for a copy.
+            // In the stored format, the process ID has no final newline.
             if (!IsCopy) Renew(process.ToString(CultureInfo.InvariantCulture));
             _isClosed = true;
         }

@@ -49,11 +49,7 @@ internal sealed record ServingCluster(string Address, MemberListResponse Respons
         {
             if (list.Header.ClusterId != clusterId || list.Founding == 0 || list.Members.Any(IsSelf)) continue;
 
-            // Older releases do not describe their log in the list, but a commit index beyond the node's log proves the same.
-            var isNewer = list.LastLogIndex == 0
-                ? await ReadCommitIndexAsync(options, address).ConfigureAwait(false) > lastEntry.Index
-                : (list.LastLogTerm, list.LastLogIndex).CompareTo(lastEntry) > 0;
-            if (isNewer) return true;
+            if ((list.LastLogTerm, list.LastLogIndex).CompareTo(lastEntry) > 0) return true;
         }
 
         return false;
@@ -69,21 +65,6 @@ internal sealed record ServingCluster(string Address, MemberListResponse Respons
     /// <summary>Compares normalized addresses, because an IPv6 address has several spellings.</summary>
     private static bool HasPeerAddress(Member member, string address) =>
         HostAndPort.Matches(EndpointAddress.Parse(address) ?? address, ClusterJoiner.GetAddress(member.PeerURLs));
-
-    /// <summary>Returns zero if the member does not respond.</summary>
-    private static async Task<long> ReadCommitIndexAsync(NodeOptions options, string address)
-    {
-        try
-        {
-            var status = ClusterJoiner.CallAsync(
-                options with { JoinAddresses = [address] }, tls: null, EtcdMethods.Status, new(), triesOnce: true, CancellationToken.None);
-            return (long)(await status.ConfigureAwait(false)).RaftIndex;
-        }
-        catch (Exception e) when (IsUnreachable(e))
-        {
-            return 0;
-        }
-    }
 
     private static bool IsUnreachable(Exception error) =>
         error is CallFailedException or IOException or UnauthorizedAccessException or ArgumentException;

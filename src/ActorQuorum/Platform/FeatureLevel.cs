@@ -7,9 +7,13 @@ namespace ActorQuorum.Platform;
 /// all members support a higher one, and determines which commands, formats and messages they may use. Each constant names the first level
 /// that has a feature. See docs/internals/state-machine.md.
 /// </summary>
+/// <remarks>
+/// A cluster serves only at <see cref="Previous"/> or above. The lower levels remain because a stored log must replay with the rules under
+/// which it was written.
+/// </remarks>
 internal static class FeatureLevel
 {
-    /// <summary>The level of a log without a level entry, and of a member that reports no level.</summary>
+    /// <summary>The level of a log without a level entry.</summary>
     public const int Initial = 1;
 
     /// <summary>The first level at which leaders checkpoint the remaining TTL of leases.</summary>
@@ -17,9 +21,6 @@ internal static class FeatureLevel
 
     /// <summary>The first level that deduplicates retried writes, with client sessions and idempotency keys.</summary>
     public const int WriteSessions = 4;
-
-    /// <summary>The first level at which a node's own snapshot may refer to value files instead of containing large values.</summary>
-    public const int ValueFiles = 5;
 
     /// <summary>The first level at which an operator can discard lost values, which are corrupt on all members.</summary>
     public const int LostValues = 6;
@@ -29,11 +30,6 @@ internal static class FeatureLevel
     /// within the session gets the same result.
     /// </summary>
     public const int KeyedRepeats = 6;
-
-    /// <summary>
-    /// The first level at which keys move to SSTables, and a snapshot transfer can omit the files that the follower already has.
-    /// </summary>
-    public const int IndexFiles = 7;
 
     /// <summary>
     /// The first level at which the state machine appends Akka.Persistence events, and compacts journals separately from other keys.
@@ -49,11 +45,8 @@ internal static class FeatureLevel
     /// <summary>The first level at which a transaction can have more than 128 operations.</summary>
     public const int WideTxns = Appends;
 
-    /// <summary>
-    /// The first level at which the index is merged in small steps. For that, a snapshot can list parts of SSTables and range tombstones,
-    /// and members can repair single key ranges.
-    /// </summary>
-    public const int BoundedSteps = 9;
+    /// <summary>The first level at which the leader can compact past a large delete, whose tombstones do not fit on a disk.</summary>
+    public const int CompactionPastDeletes = 9;
 
     /// <summary>The first level at which one entry can hold several puts.</summary>
     public const int PutBatches = 9;
@@ -72,9 +65,6 @@ internal static class FeatureLevel
     /// </summary>
     public const int Outcomes = 11;
 
-    /// <summary>A member that supports this level says in its messages whether it takes automatic backups.</summary>
-    public const int BackupNotices = 11;
-
     /// <summary>
     /// The first level at which a journal registers projections (event readers), and keeps deleted events until they have read them.
     /// </summary>
@@ -84,6 +74,9 @@ internal static class FeatureLevel
     /// The first level at which backups lack the key that signs login tokens. Reaching it discards the former key, which backups contain.
     /// </summary>
     public const int PrivateTokenKey = 12;
+
+    /// <summary>The highest level of the previous release, which is the only one that may run beside this release.</summary>
+    public const int Previous = 11;
 
     /// <summary>The highest level that this release supports.</summary>
     public const int Current = 12;

@@ -14,7 +14,7 @@ internal enum PeerRejectionKind
     /// <summary>The sender uses a version of the protocol that this node does not read.</summary>
     ProtocolVersion,
 
-    /// <summary>The sender does not support the cluster's feature level.</summary>
+    /// <summary>The sender does not support the cluster's feature level, or is older than the previous release.</summary>
     FeatureLevel,
 
     /// <summary>The sender belongs to another cluster.</summary>
@@ -90,13 +90,20 @@ internal static class PeerMessageValidator
     /// <summary>Checks that the releases of the two nodes can work together at the cluster's current feature level.</summary>
     public static PeerRejection? ValidateRelease(PeerOptions self, in MessageHeader header)
     {
-        var newest = PeerProtocol.ForLevel(self.SupportedLevel);
-        if (header.ProtocolVersion < PeerProtocol.Oldest || header.ProtocolVersion > newest)
+        if (header.ProtocolVersion is < PeerProtocol.Oldest or > PeerProtocol.Newest)
         {
             return new(PeerRejectionKind.ProtocolVersion,
-                $"{NameOf(self)} reads versions {PeerProtocol.Oldest} to {newest} of the peer protocol, "
+                $"{NameOf(self)} reads versions {PeerProtocol.Oldest} to {PeerProtocol.Newest} of the peer protocol, "
                 + $"but {NameOf(header)} uses version {header.ProtocolVersion}. "
-                + $"Upgrade {(header.ProtocolVersion > newest ? NameOf(self) : "that node")}.");
+                + $"Upgrade {(header.ProtocolVersion > PeerProtocol.Newest ? NameOf(self) : "that node")}.");
+        }
+
+        if (header.SupportedLevel < FeatureLevel.Previous)
+        {
+            return new(PeerRejectionKind.FeatureLevel,
+                $"{NameOf(header)} runs a release that is too old to run beside {NameOf(self)}: it supports only feature level "
+                + $"{header.SupportedLevel}, and needs {FeatureLevel.Previous}. Stop all members, and start them all with the newer "
+                + "release (docs/operate/upgrade.md).");
         }
 
         return self.GetClusterLevel() is var level && header.SupportedLevel < level

@@ -76,12 +76,8 @@ internal sealed record PeerOptions
     /// <summary>Whether this node takes part in the broadcast election (<c>aq vote</c>) instead of Raft.</summary>
     public bool IsBroadcastElection => Contact.BirthMs > 0;
 
-    /// <summary>The version of the protocol that this node sends now.</summary>
-    public uint ProtocolVersion => PeerProtocol.ForLevel(GetClusterLevel());
-
     public MessageHeader CreateHeader(MemberId to) => new(ClusterId, Self, to, Incarnation, Process)
     {
-        ProtocolVersion = ProtocolVersion, SupportedLevel = SupportedLevel, Contact = Contact, TakesBackups = TakesBackups,
-        LastAuthPosition = GetLastAuthPosition(),
+        SupportedLevel = SupportedLevel, Contact = Contact, TakesBackups = TakesBackups, LastAuthPosition = GetLastAuthPosition(),
     };
 }

@@ -114,8 +114,7 @@ internal sealed class RemotePeer
             _ => _node,
         };
         var headers = _headers;
-        if (headers.ProtocolVersion != _self.ProtocolVersion || headers.LastAuthPosition != _self.GetLastAuthPosition())
-            _headers = headers = new(_self.CreateHeader(Id));
+        if (headers.LastAuthPosition != _self.GetLastAuthPosition()) _headers = headers = new(_self.CreateHeader(Id));
         var header = PeerRouting.IncludesContact(message) ? headers.Full : headers.Short;
         Lane.Send(receiver, header, message);
     }
@@ -123,8 +122,6 @@ internal sealed class RemotePeer
     /// <summary>A header, encoded with and without the sender's name and address.</summary>
     private sealed class Headers(MessageHeader header)
     {
-        public uint ProtocolVersion { get; } = header.ProtocolVersion;
-
         public LogPosition LastAuthPosition { get; } = header.LastAuthPosition;
 
         public byte[] Full { get; } = MessageEncoding.EncodeHeader(header);

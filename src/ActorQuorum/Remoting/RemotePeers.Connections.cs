@@ -34,7 +34,7 @@ internal sealed partial class RemotePeers
 
         if (peer!.Process != header.Process) OnProcessChanged(peer, header.Process);
         peer.HeardAt = _options.Time.GetTimestamp();
-        peer.TakesBackups = header.SupportedLevel >= FeatureLevel.BackupNotices ? header.TakesBackups : null;
+        peer.TakesBackups = header.TakesBackups;
         if (isFromLeader) _options.OnLeaderAuthPosition?.Invoke(header.LastAuthPosition);
         if (!peer.IsConnected && peer.LoggedAsConnected == false && header.Contact is { } contact) CompareAddresses(peer, contact);
         return true;

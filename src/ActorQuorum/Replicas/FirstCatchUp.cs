@@ -1,3 +1,4 @@
+using ActorQuorum.Platform;
 using ActorQuorum.StateMachine.Views;
 
 namespace ActorQuorum.Replicas;
@@ -12,6 +13,7 @@ namespace ActorQuorum.Replicas;
 /// <item>The log that it found on its disk, which contains everything that it served before.</item>
 /// <item>An entry of its first leader's term, because a new leader's commit index is outdated until then (Raft §8).</item>
 /// <item>The commit index in the first AppendEntries, which covers what the node has missed while it was down.</item>
+/// <item>The entry that raises a new or an old cluster to a feature level at which this release serves.</item>
 /// </list>
 /// </remarks>
 /// <param name="recoveredIndex">The last index of the log at the start.</param>
@@ -37,7 +39,7 @@ internal sealed class FirstCatchUp(long recoveredIndex)
         // The leader may have truncated entries that were never committed.
         var ownLogEnd = Math.Min(recoveredIndex, core.LastIndex);
         if (leaderTerm > 0 && state.AppliedTerm >= leaderTerm && state.AppliedIndex >= ownLogEnd
-            && state.AppliedIndex >= Volatile.Read(ref _firstCommitIndex))
+            && state.AppliedIndex >= Volatile.Read(ref _firstCommitIndex) && state.View.Level >= FeatureLevel.Previous)
             _isComplete = true;
     }
 }

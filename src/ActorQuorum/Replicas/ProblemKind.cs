@@ -130,8 +130,8 @@ internal enum ProblemKind
     ProcessorCrashed = 62,
 
     /// <summary>
-    /// The code of a processor seems to differ between members. That can make their states diverge below feature level 11, where every
-    /// member executes the processor itself.
+    /// A processor's handler seems to have changed, which affects the replay of a log from below feature level 11, because such a log
+    /// holds the processor's commands instead of their outcomes.
     /// </summary>
     ProcessorChanged = 63,
 

@@ -54,13 +54,6 @@ internal sealed class Replica(
     public bool IsDivergent => Revisions.IsInDoubt || View.HasDivergedState;
 
     /// <summary>
-    /// Whether this node's release compares revisions with other members (<see cref="RevisionCheck"/>), but its leader's release does not.
-    /// That check came with the feature level <c>Outcomes</c>.
-    /// </summary>
-    public bool HasOlderLeader =>
-        store.Commands.SupportedLevel >= FeatureLevel.Outcomes && GetSupportedLevel(View.Core.Leader) < FeatureLevel.Outcomes;
-
-    /// <summary>
     /// Whether the state is corrupt or diverged, so that the node needs a snapshot even if that contains no newer entries.
     /// </summary>
     public bool IsStateUnusable => IsIndexCorrupt || View.NeedsReplacementState;

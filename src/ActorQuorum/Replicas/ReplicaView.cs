@@ -170,12 +170,6 @@ internal sealed class ReplicaView(
     /// <summary>Whether the StorageActor is waiting for the snapshot that replaces a diverged state.</summary>
     public bool NeedsReplacementState { get; set; }
 
-    /// <summary>
-    /// The index of the last applied entry whose result can differ between members. Below feature level 11, every member runs the
-    /// processors (user-defined command handlers) itself, so this is a processor command, or a conditional write after one.
-    /// </summary>
-    public long LastConditionIndex { get; set; }
-
     /// <summary>How far the background maintenance of the key index is behind. Each unit halves the allowed write rate.</summary>
     public double IndexBacklog { get; set; }
 

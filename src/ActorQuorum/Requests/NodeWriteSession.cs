@@ -14,12 +14,6 @@ namespace ActorQuorum.Requests;
 /// </summary>
 internal sealed class NodeWriteSession(Replica replica, PendingRequests pending)
 {
-    private static readonly TimeSpan s_maxReplayWait = TimeSpan.FromSeconds(1);
-
-    /// <summary>The index of the entry in the recovered log that raises the feature level to one with write sessions, or zero.</summary>
-    private readonly long _levelIndex = replica.Storage.Durable.Entries.FirstOrDefault(entry =>
-        entry.Kind == EntryKind.FeatureLevel && FeatureLevel.Decode(entry.Payload.Span) >= FeatureLevel.WriteSessions)?.Index ?? 0;
-
     /// <summary>The request ID for each sequence number from the floor upwards.</summary>
     private readonly Dictionary<long, long> _requestIds = [];
     private long _floor;
@@ -28,14 +22,10 @@ internal sealed class NodeWriteSession(Replica replica, PendingRequests pending)
     /// <summary>Returns the pending request with a sequence number, or null.</summary>
     public Request? Find(long number) => _requestIds.TryGetValue(number, out var id) ? pending.Find(id) : null;
 
-    /// <summary>
-    /// Assigns a sequence number to a command, unless its client has done so or the cluster's feature level has no sessions. Returns false
-    /// if the command should wait, because this node has restarted and is about to replay the entry that enables sessions.
-    /// </summary>
-    public bool TryAssignSequenceNumber(Request request, TimeSpan now)
+    /// <summary>Assigns a sequence number to a command, unless it has one.</summary>
+    public void AssignSequenceNumber(Request request)
     {
-        if (request is not { Kind: RequestKind.Command, IsForwarded: false, SequencedPayload.IsEmpty: true }) return true;
-        var state = replica.View.State;
+        if (request is not { Kind: RequestKind.Command, IsForwarded: false, SequencedPayload.IsEmpty: true }) return;
 
         // Send the command unchanged if its client has already numbered it, or if it discards corrupt values, which is idempotent and so
         // can be retried without a number.
@@ -43,10 +33,10 @@ internal sealed class NodeWriteSession(Replica replica, PendingRequests pending)
         {
             request.SequencedPayload = request.Payload;
         }
-        else if (state.View.Level >= FeatureLevel.WriteSessions)
+        else
         {
             while (_floor < _nextNumber && Find(_floor) is null) _requestIds.Remove(_floor++);
-            var number = new WriteNumber((long)replica.Seed, _nextNumber, _floor, state.AppliedIndex) { IsFromNode = true };
+            var number = new WriteNumber((long)replica.Seed, _nextNumber, _floor, replica.View.State.AppliedIndex) { IsFromNode = true };
 
             // If the payload has spare bytes in front (headroom), write the number there instead of copying the payload.
             request.SequencedPayload = request.OwnsHeadroom
@@ -55,9 +45,5 @@ internal sealed class NodeWriteSession(Replica replica, PendingRequests pending)
             request.OwnsHeadroom = false;
             _requestIds.Add(_nextNumber++, request.Id);
         }
-
-        // Proceed if the command has a number, if the replay will not enable sessions, or if the command has waited long enough.
-        return !request.SequencedPayload.IsEmpty || state.AppliedIndex >= _levelIndex
-            || now >= request.Deadline - request.Timeout + s_maxReplayWait;
     }
 }

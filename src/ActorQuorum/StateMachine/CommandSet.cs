@@ -38,7 +38,7 @@ internal sealed record CommandSet(int SupportedLevel, FrozenDictionary<CommandKi
         [CommandKind.DeleteEvents] = FeatureLevel.Appends,
         [CommandKind.CompactJournals] = FeatureLevel.Appends,
         [CommandKind.TrimEvents] = FeatureLevel.TrimmedRecords,
-        [CommandKind.CompactPast] = FeatureLevel.BoundedSteps,
+        [CommandKind.CompactPast] = FeatureLevel.CompactionPastDeletes,
         [CommandKind.PutBatch] = FeatureLevel.PutBatches,
         [CommandKind.MapJournal] = FeatureLevel.JournalClusters,
         [CommandKind.PurgeJournal] = FeatureLevel.JournalClusters,
@@ -89,7 +89,7 @@ internal sealed record CommandSet(int SupportedLevel, FrozenDictionary<CommandKi
     private int? GetLevelOfForm(CommandKind kind, ReadOnlySpan<byte> request) => kind switch
     {
         CommandKind.Txn when request.StartsWith(TxnFields.WidePrefix) => FeatureLevel.WideTxns,
-        CommandKind.Append when AppendBatch.GetLevel(request) is var level && level <= SupportedLevel => level,
+        CommandKind.Append => AppendBatch.GetLevel(request),
         CommandKind.Auth => GetLevelOfAuthChange(request),
         _ => null,
     };

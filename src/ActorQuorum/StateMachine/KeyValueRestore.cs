@@ -19,9 +19,6 @@ namespace ActorQuorum.StateMachine;
 /// </remarks>
 internal sealed class KeyValueRestore(KeyValueStore store, ValueImport values) : IStateRestore
 {
-    /// <summary>The first format with leases, users and alarms.</summary>
-    private const byte FormatWithLeases = 2;
-
     private KeyIndex? _index;
     private AuthState _auth = AuthState.Initial;
     private AlarmSet _alarms = AlarmSet.None;
@@ -33,8 +30,6 @@ internal sealed class KeyValueRestore(KeyValueStore store, ValueImport values) :
     /// (<see cref="SSTableManifest.AgreedIndex"/>). Only a snapshot that lists SSTables contains it.
     /// </summary>
     private long _agreedIndex;
-
-    private bool HasLeases => _header.Format >= FormatWithLeases;
 
     public void Read(ISnapshotSource source) => Read(source, StateHeader.Read(source, store.Commands.SupportedLevel), import: null);
 
@@ -55,7 +50,7 @@ internal sealed class KeyValueRestore(KeyValueStore store, ValueImport values) :
         var index = header.HasManifest ? ToIndex(source, SSTableManifest.Read(source, header))
             : import is null ? ReadIntoMemory(source)
             : ToIndex(source, ReadIntoFiles(source, import));
-        if (HasLeases)
+        if (_header.HasLeases)
         {
             _auth = AuthState.ReadFrom(source);
             _alarms = AlarmSet.ReadFrom(source);
@@ -140,7 +135,7 @@ internal sealed class KeyValueRestore(KeyValueStore store, ValueImport values) :
     {
         List<Lease> leases = [];
         long? previous = null;
-        while (HasLeases && source.ReadId() is not 0 and var id)
+        while (_header.HasLeases && source.ReadId() is not 0 and var id)
         {
             if (id <= previous) throw source.CorruptionError("its leases are not in ascending order");
             previous = id;
@@ -187,7 +182,7 @@ internal sealed class KeyValueRestore(KeyValueStore store, ValueImport values) :
 
     private KeyVersion ReadVersion(ISnapshotSource source, byte[] key, long revision)
     {
-        var (createRevision, version, lease) = (source.ReadNumber(), source.ReadNumber(), HasLeases ? source.ReadId() : 0);
+        var (createRevision, version, lease) = (source.ReadNumber(), source.ReadNumber(), _header.HasLeases ? source.ReadId() : 0);
         var length = source.ReadNumber();
         var restored = source.ReadReference(length) is { } reference
             ? KeyVersion.Restored(key, revision, createRevision, version, reference, lease)

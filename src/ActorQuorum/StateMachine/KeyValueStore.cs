@@ -322,8 +322,8 @@ internal sealed class KeyValueStore
 
     /// <summary>
     /// Handles an unknown command by throwing, which stops the node: a member with a newer release may have applied the command, so
-    /// skipping it could make the members diverge. At the initial feature level it returns an error instead, because those releases let
-    /// applications append arbitrary bytes, and their logs must still replay.
+    /// skipping it could make the members diverge. At the initial feature level it returns an error instead, because a log of that level
+    /// can hold arbitrary bytes from applications, and must still replay.
     /// </summary>
     private CommandResult RejectUnknown(long index, ReadOnlySpan<byte> command) => Level == FeatureLevel.Initial
         ? _state.Reject(Rejection.UnknownCommand)

@@ -25,7 +25,7 @@ internal sealed class StoreFiles(StoreState state, CurrentCommand current, Compa
     /// The size is the larger of two figures: the memtable's memory, and half of the size that it would have in an SSTable. The second
     /// matters with long keys, because the versions of a key share its bytes in memory but not in a file.
     /// </remarks>
-    public double MemtableFullness => state.Values is not { } values || state.Level < FeatureLevel.IndexFiles
+    public double MemtableFullness => state.Values is not { } values
         ? 0
         : (double)Math.Max(Index.TreeBytes.Keys, Index.History.WrittenBytes / 2) / values.Options.IndexMemoryBytes;
 

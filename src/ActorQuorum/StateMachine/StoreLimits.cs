@@ -25,12 +25,6 @@ internal sealed class StoreLimits(long maxResponseBytes, MemoryBudget memory)
     /// <summary>The limit for the state together with its values on the disk.</summary>
     public long DiskQuotaBytes { get; set; } = long.MaxValue;
 
-    /// <summary>
-    /// The quota of members whose older release keeps all values in memory. Until they are upgraded, the leader must compact to stay within
-    /// it.
-    /// </summary>
-    public long LegacyQuotaBytes { get; set; } = long.MaxValue;
-
     /// <summary>How much the values can grow before the disk is full. Null if it is not known.</summary>
     public long? FreeDiskBytes { get; set; }
 }

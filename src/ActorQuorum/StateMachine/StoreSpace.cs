@@ -73,7 +73,6 @@ internal sealed class StoreSpace(StoreState state, StoreLimits limits)
             // Use the configured quota, or the current size plus the free disk space if that is lower. A null freeBytes makes the
             // comparison false.
             var limit = freeBytes < limits.DiskQuotaBytes - sizeBytes ? sizeBytes + freeBytes.Value : limits.DiskQuotaBytes;
-            if (state.Level < FeatureLevel.ValueFiles) limit = Math.Min(limit, limits.LegacyQuotaBytes);
             return new(limit, sizeBytes, sizes.TotalBytes + sizes.DiskBytes, sizes.LatestBytes + sizes.LatestDiskBytes);
         }
     }

@@ -330,8 +330,8 @@ internal sealed class JournalQueries(QuorumStore store, PersistenceKeys keys, bo
         var eras = found.Kvs.FirstOrDefault(entry => entry.Key == keys.Eras) ?? new();
         var last = found.Kvs.FirstOrDefault(entry => entry.Key == keys.LastWrite) ?? new();
 
-        // The append command stores its last offset in the last-write key. A plain transaction of an older release leaves that key empty,
-        // and its last offset must be computed from the current epoch, which has its own key.
+        // The append command stores its last offset in the last-write key. If a plain transaction stored the last events, it has left that
+        // key empty, and the last offset must be computed from the current epoch, which has its own key.
         var epoch = last.Value == PackedWriter.Empty
             ? Epoch.Read((await _reader.RangeAsync(new() { Key = keys.Epoch }, cancellationToken).AnyContext()).Response)
             : Epoch.First;

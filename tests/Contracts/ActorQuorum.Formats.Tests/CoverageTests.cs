@@ -78,8 +78,8 @@ public sealed class CoverageTests
         var head = StateHeader.Read(reader.Header.HasReferences ? new ReferenceReader(reader, values: null) : reader);
         var format = head.Journals != default ? StateHeader.FormatWithJournals
             : head.Since is not null ? StateHeader.FormatOfTransfer
-            : head.HasLayers ? StateHeader.FormatWithLayers
-            : head.HasManifest ? StateHeader.FormatWithManifest : head.Format;
+            : head.HasFlatManifest ? StateHeader.FormatWithManifest
+            : head.HasManifest ? StateHeader.FormatWithLayers : head.Format;
         return [$"snapshot {ReadVersion(File.ReadAllBytes(path))}", $"state {format}"];
     }
 

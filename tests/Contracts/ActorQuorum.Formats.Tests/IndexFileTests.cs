@@ -12,8 +12,8 @@ namespace ActorQuorum.Formats.Tests;
 public sealed class IndexFileTests
 {
     [Theory]
-    [InlineData("0.8.0/index", FeatureLevel.IndexFiles)]
-    [InlineData("0.9.1-index/index", FeatureLevel.Appends)]
+    [InlineData("0.8.0/index", 7)]
+    [InlineData("0.9.1-index/index", 8)]
     public async Task Index_files_of_the_first_format_are_converted(string name, int level)
     {
         using var example = new Example(name);
@@ -24,7 +24,7 @@ public sealed class IndexFileTests
 
         await RunUntilReplacedAsync(example, nodes, stored.Runs.Files);
 
-        ReadList(example).Header.HasLayers.ShouldBeTrue();
+        ReadList(example).Header.HasFlatManifest.ShouldBeFalse();
         ReadFormats(example).ShouldBe([SSTableMetadata.CurrentFormat]);
         await nodes.StartAsync("n1");
         await nodes.ShouldAnswerAsync(example.Answers);

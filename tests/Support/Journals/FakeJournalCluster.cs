@@ -12,8 +12,8 @@ using Google.Protobuf;
 namespace ActorQuorum.Tests.Support;
 
 /// <summary>
-/// A real state machine without Raft, for tests of the journal. Like a leader, it rejects commands above its feature level and stamps
-/// appends with its cluster ID and clock. The store is in memory unless a subclass replaces it, and watches end immediately.
+/// A real state machine without Raft, for tests of the journal. Like a leader, it stamps appends with its cluster ID and clock.
+/// The store is in memory unless a subclass replaces it, and watches end immediately.
 /// </summary>
 internal class FakeJournalCluster(ulong clusterId) : IStoreGateway
 {
@@ -21,14 +21,12 @@ internal class FakeJournalCluster(ulong clusterId) : IStoreGateway
 
     public ulong ClusterId { get; set; } = clusterId;
 
-    public virtual KeyValueStore State => field ??= new();
+    public virtual KeyValueStore State => field ??= CreateStore();
 
     public long Revision => State.Revision;
 
-    public int Level => State.Level;
-
-    /// <summary>Rejects commands above this level, as an older server does. Unlike <see cref="Level"/>, it can be lowered.</summary>
-    public int MaxLevel { get; set; } = FeatureLevel.Current;
+    /// <summary>The feature level of the release that writes. Below level 10, see <see cref="OldJournalPlugin"/>.</summary>
+    public int Level { get; set; } = FeatureLevel.Current;
 
     /// <summary>If false, only appends can change the records of persistence IDs.</summary>
     public bool TakesChanges { get; set; } = true;
@@ -54,14 +52,6 @@ internal class FakeJournalCluster(ulong clusterId) : IStoreGateway
     public async Task<List<FoundEvent>> ReadAsync(long offset = 0) =>
         await Queries.ByTagAsync("t", offset).SelectMany(page => page).ToListAsync();
 
-    public FakeJournalCluster Raise(int level)
-    {
-        if (level <= Level) return this;
-        _history.Add(copy => copy.Raise(level));
-        State.RaiseLevel(_history.Count, level);
-        return this;
-    }
-
     /// <summary>Returns a function that restores the current state under another cluster ID, with a gap in the revisions.</summary>
     public Func<ulong, FakeJournalCluster> SaveBackup()
     {
@@ -70,7 +60,8 @@ internal class FakeJournalCluster(ulong clusterId) : IStoreGateway
         {
             var copy = createCopy(id);
             copy.Apply(SkipRevisionsCommand.Encode(new(Target: (long)id << 20, Fallback: 2)));
-            return copy.Raise(Level);
+            copy.Level = Level;
+            return copy;
         };
     }
 
@@ -96,11 +87,6 @@ internal class FakeJournalCluster(ulong clusterId) : IStoreGateway
         Command.TryDecode(command, out var kind, out var request).ShouldBeTrue();
         LargestCommandBytes = Math.Max(LargestCommandBytes, command.Length);
         if (!TakesChanges && kind == CommandKind.ChangeJournal) throw new QuorumException(QuorumError.Refused, "no room");
-
-        // An older leader accepts an append with newer flags, and finds it malformed only when it applies the append.
-        var needed = CommandSet.Current.GetLevel(command);
-        if ((kind == CommandKind.Append ? FeatureLevel.Appends : needed) > Math.Min(Level, MaxLevel)) return Rejection.UnknownCommand.At(0);
-        if (needed > MaxLevel) return Rejection.MalformedMessage.At(0);
         if (kind == CommandKind.PurgeJournal && JournalPurge.Read(request) is { Revision: > 0 })
             command = JournalPurge.AddReport(command, PurgeReports-- > 0 ? ["slow"] : []);
         var now = Now ?? Scheduler.Time.GetUtcNow();
@@ -120,7 +106,7 @@ internal class FakeJournalCluster(ulong clusterId) : IStoreGateway
         RangeResponse.Parser.ParseFrom(Query(Command.Encode(CommandKind.Range, StoreReader.Request(keys, limit: 0))).Payload.Span).Kvs;
 
     public Task<CommandResult> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken) =>
-        Task.FromResult(Propose(command));
+        Task.FromResult(Level < FeatureLevel.IdRecords ? OldJournalPlugin.Send(this, command, Level) : Propose(command));
 
     public async Task<CommandResult> QueryAsync(ReadOnlyMemory<byte> query, Consistency consistency, CancellationToken cancellationToken)
     {
@@ -141,5 +127,12 @@ internal class FakeJournalCluster(ulong clusterId) : IStoreGateway
             foreach (var step in _history[..length]) step(copy);
             return copy;
         };
+    }
+
+    private static KeyValueStore CreateStore()
+    {
+        var store = new KeyValueStore();
+        store.RaiseLevel(1, FeatureLevel.Current);
+        return store;
     }
 }

@@ -5,6 +5,7 @@ using ActorQuorum.Journals.Slicing;
 using ActorQuorum.Platform;
 using ActorQuorum.Scheduling;
 using ActorQuorum.StateMachine.Journal;
+using ActorQuorum.StateMachine.Journal.Changes;
 using ActorQuorum.Stores;
 
 namespace ActorQuorum.Tests.Support;
@@ -13,7 +14,7 @@ namespace ActorQuorum.Tests.Support;
 /// The fake clusters of one journal, each created on first use at an endpoint that is its name. Tests can count, pause or fail requests.
 /// </summary>
 /// <param name="create">Creates an empty cluster with a given ID, and so chooses its store.</param>
-/// <param name="level">The initial feature level.</param>
+/// <param name="level">The initial <see cref="Level"/>.</param>
 internal class FakeJournalClusters(Func<ulong, FakeJournalCluster> create, int level)
 {
     private readonly Lock _gate = new();
@@ -24,7 +25,7 @@ internal class FakeJournalClusters(Func<ulong, FakeJournalCluster> create, int l
 
     public Dictionary<string, FakeJournalCluster> Clusters { get; } = [];
 
-    /// <summary>The feature level of new clusters.</summary>
+    /// <summary>The <see cref="FakeJournalCluster.Level"/> of new clusters.</summary>
     public int Level { get; private set; } = level;
 
     public Dictionary<string, int> Requests { get; } = [];
@@ -48,7 +49,7 @@ internal class FakeJournalClusters(Func<ulong, FakeJournalCluster> create, int l
 
     public FakeJournalCluster this[string name]
     {
-        get => Clusters.TryGetValue(name, out var found) ? found : Clusters[name] = create(++_lastClusterId).Raise(Level);
+        get => Clusters.TryGetValue(name, out var found) ? found : Clusters[name] = Create();
         set => Clusters[name] = value;
     }
 
@@ -59,7 +60,7 @@ internal class FakeJournalClusters(Func<ulong, FakeJournalCluster> create, int l
     public void Upgrade(int next)
     {
         Level = Math.Min(next, FeatureLevel.Current);
-        foreach (var cluster in Clusters.Values) cluster.Raise(Level);
+        foreach (var cluster in Clusters.Values) cluster.Level = Level;
     }
 
     public void Restore(string name, Func<ulong, FakeJournalCluster> backup) => Clusters[name] = backup(++_lastClusterId);
@@ -78,16 +79,35 @@ internal class FakeJournalClusters(Func<ulong, FakeJournalCluster> create, int l
     public Task<JournalMap> AcceptAsync(string name, params string[] named) =>
         new JournalGrowth(new(Link(["first", .. named]), TestEvents.Keys) { AcceptsAnyMap = true }).AcceptAsync(name, null, default);
 
+    private FakeJournalCluster Create()
+    {
+        var cluster = create(++_lastClusterId);
+        cluster.Level = Level;
+        return cluster;
+    }
+
+    /// <summary>Below level 10, a delete of events in a former owner writes the markers first.</summary>
+    private async Task WriteMarkersAsync(string name, ReadOnlyMemory<byte> command)
+    {
+        if (this[name].Level >= FeatureLevel.IdRecords || command.Span[1] != (byte)CommandKind.ChangeJournal) return;
+        Command.TryDecode(command, out _, out var request);
+        if (JournalChange.Read(request) is not { Step: DeleteEventsStep { RequiresOwnership: false } step } change) return;
+        if (step.To == DeleteEventsStep.Erasing || step is { Batch: null, Trim: null }) return;
+        var view = await new JournalRouter(Link(Clusters.Keys), change.Keys).GetViewAsync(default);
+        await DeleteMarkers.WriteAsync(view, view.Parts.Single(part => part.Name == name), step.Id, default);
+    }
+
     private sealed class Gateway(FakeJournalClusters clusters, string name, Func<Task>? beforeRequest) : IStoreGateway
     {
         public ulong ClusterId => clusters[name].ClusterId;
 
-        public Task<CommandResult> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken) => SendAsync(() =>
+        public Task<CommandResult> ProposeAsync(ReadOnlyMemory<byte> command, CancellationToken cancellationToken) => SendAsync(async () =>
         {
             if (!clusters.TakesChanges && command.Span[1] == (byte)CommandKind.ChangeJournal)
                 throw new QuorumException(QuorumError.Refused, "the cluster has no room");
             clusters.OnCommand?.Invoke(clusters[name], command);
-            return clusters[name].ProposeAsync(command, cancellationToken);
+            await clusters.WriteMarkersAsync(name, command);
+            return await clusters[name].ProposeAsync(command, cancellationToken);
         }, command.Length, cancellationToken);
 
         public Task<CommandResult> QueryAsync(ReadOnlyMemory<byte> query, Consistency consistency, CancellationToken cancellationToken) =>

@@ -1,6 +1,8 @@
 using System.Text;
 using ActorQuorum.Commands;
 using ActorQuorum.Journals;
+using ActorQuorum.Journals.PersistenceIds;
+using ActorQuorum.Journals.Slicing;
 using ActorQuorum.Journals.Writing;
 using ActorQuorum.StateMachine.Journal;
 using ActorQuorum.Stores;
@@ -29,10 +31,18 @@ internal static class TestEvents
         await Task.WhenAll(writes.Select(write => write.Task));
     }
 
+    public static Task DeleteAsync(QuorumStore store, string id, long to) =>
+        new IdDeleter(JournalRouter.ForOneCluster(store, Keys), id, actor: null).DeleteAsync(to, mayExceed: null, default);
+
     public static ReadOnlyMemory<byte> Encode(params RecordWrite[] writes)
     {
         var request = AppendBatch.Begin(Keys, writes.Length, 100);
-        foreach (var write in writes) write.AddTo(request, new());
+        foreach (var write in writes)
+        {
+            write.AddTo(request, new());
+            AppendBatch.WriteFingerprints(request, write.Writer, write.KnownWriter);
+        }
+
         return Command.Encode(CommandKind.Append, request.Written, Caller.Process);
     }
 }

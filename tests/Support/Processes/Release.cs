@@ -6,24 +6,14 @@ namespace ActorQuorum.Tests.Support;
 
 /// <summary>A released commit, taken from the repository's history.</summary>
 /// <param name="Commit">The abbreviated id of the commit.</param>
-/// <param name="Command">The name of its command-line program.</param>
 /// <param name="Level">The highest feature level that it supports.</param>
-internal sealed record Release(string Commit, string Command, int Level)
+internal sealed record Release(string Commit, int Level)
 {
-    /// <summary>The releases that are tested, oldest first. Each adds a build and a rolling upgrade to the long tests.</summary>
-    public static readonly IReadOnlyList<Release> All =
-    [
-        new("7681660", "actorquorum", 1), new("88709988", "aq", 1), new("b7d8b595", "aq", 4), new("b5a50f0b", "aq", 5),
-        new("6db67c99", "aq", 6), new("eb1324d5", "aq", 7), new("4e250e24", "aq", 8), new("035d1b92", "aq", 9),
-        new("4b4404f9", "aq", 10), new("ec59cde1", "aq", 11), new("ed832f23", "aq", 11),
-    ];
-
     private static readonly TimeSpan s_buildTimeout = TimeSpan.FromMinutes(15);
     private static readonly ConcurrentDictionary<string, Lazy<Task<string>>> s_builds = new();
 
-    public static Release First => All[0];
-
-    public static Release Last => All[^1];
+    /// <summary>The only release that may run beside this one. tests/FormatExamples has the data of the others.</summary>
+    public static Release Last { get; } = new("ed832f23", Level: 11);
 
     /// <summary>Writes the given files and directories of this release, or all of them, into <paramref name="folder"/>.</summary>
     public async Task ExtractAsync(string folder, params IEnumerable<string> paths)
@@ -37,10 +27,7 @@ internal sealed record Release(string Commit, string Command, int Level)
     }
 
     /// <summary>Builds the command-line program of this release, and returns its library. The build is kept in <c>artifacts</c>.</summary>
-    public Task<string> BuildAsync() => BuildOnceAsync("src/ActorQuorum.Cli", Command, Commit);
-
-    /// <summary>Builds a sample with the libraries of this release, and returns its library.</summary>
-    public Task<string> BuildSampleAsync(string name) => BuildOnceAsync($"samples/{name}", name, $"{Commit}-{name}");
+    public Task<string> BuildAsync() => BuildOnceAsync("src/ActorQuorum.Cli", "aq", Commit);
 
     private static async Task RunAsync(string problem, string program, params string[] arguments)
     {

@@ -137,7 +137,6 @@ internal sealed class SnapshotRestoreCommand
         }
 
         OfflineNode.AdviseJoin(options);
-        if (restore.FindSpaceWarning() is { } warning) Warn(warning);
         if (Path.GetFullPath(options.DataDirectory) != Path.GetFullPath(configured.DataDirectory)) PrintStartCommand(parsed, options);
         return ExitCode.Ok;
     }

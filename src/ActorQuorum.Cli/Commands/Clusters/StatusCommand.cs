@@ -198,12 +198,10 @@ internal static class StatusCommand
 
     /// <summary>
     /// Returns the cluster's feature level (the set of commands and formats that all members understand) and the highest level that the
-    /// node supports, or null if the server is not an ActorQuorum node. A release that predates feature levels reports zeros, which stand
-    /// for the initial level.
+    /// node supports, or null if the server is not an ActorQuorum node.
     /// </summary>
-    private static (uint Level, uint Supported)? GetLevels(StatusResponse status) => status.ProductVersion.Length > 0
-        ? (Math.Max(status.FeatureLevel, FeatureLevel.Initial), Math.Max(status.SupportedFeatureLevel, FeatureLevel.Initial))
-        : null;
+    private static (uint Level, uint Supported)? GetLevels(StatusResponse status) =>
+        status.ProductVersion.Length > 0 ? (status.FeatureLevel, status.SupportedFeatureLevel) : null;
 
     private static string Level(StatusResponse status) => GetLevels(status) switch
     {

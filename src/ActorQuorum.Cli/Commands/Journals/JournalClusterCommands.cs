@@ -58,8 +58,7 @@ internal static class JournalClusterCommands
         {
             Details =
             [
-                "No stored event is moved. Afterwards, queries return offsets as text, with one position for each cluster, and every "
-                + "application needs version 0.10 or later.",
+                "No stored event is moved. Afterwards, queries return offsets as text, with one position for each cluster.",
             ],
         };
         command.Add(name);

@@ -68,7 +68,7 @@ internal sealed class JournalProjectionCommand
                 throw new CommandFailedException(
                     ExitCode.OutcomeUnknown,
                     "the stop request is stored, but no replica has confirmed it. If no replica is running, you can continue. "
-                    + "Otherwise a handler hangs, or a replica is older than version 0.12: stop that replica.");
+                    + "Otherwise a handler hangs: stop its replica.");
             }
 
             await Task.Delay(s_pollInterval);

@@ -13,8 +13,7 @@ internal enum EntryKind
     Configuration = 2,
 
     /// <summary>
-    /// Raises the cluster's feature level. It is a separate kind because version 0.1.0 would silently skip an unknown command, whereas it
-    /// rejects an entry of an unknown kind.
+    /// Raises the cluster's feature level. It is not a command, because the initial level skips unknown commands instead of stopping.
     /// </summary>
     FeatureLevel = 3,
 }

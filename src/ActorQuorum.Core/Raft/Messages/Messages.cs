@@ -44,10 +44,7 @@ internal sealed record RequestVoteReply(
     /// </summary>
     public bool IsCopy { get; init; }
 
-    /// <summary>
-    /// Whether the sender runs on a copied data directory whose vote an operator has allowed to complete a majority. Earlier releases
-    /// ignore this field, and count the vote normally.
-    /// </summary>
+    /// <summary>Whether the sender runs on a copied data directory whose vote an operator has allowed to complete a majority.</summary>
     public bool IsConfirmedCopy { get; init; }
 }
 

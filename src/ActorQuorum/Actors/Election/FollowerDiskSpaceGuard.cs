@@ -96,7 +96,7 @@ internal sealed class FollowerDiskSpaceGuard(ActorHost host, Replica replica)
     private void RequestSnapshot(long index, TimeSpan now)
     {
         var leader = replica.View.Core.Leader;
-        if (leader.IsNone || replica.GetSupportedLevel(leader) < FeatureLevel.ValueFiles) return;
+        if (leader.IsNone) return;
         _requestSnapshotAt = now + s_snapshotRequestDelay;
         replica.Peers.Send(leader, new SnapshotWanted(index));
     }

@@ -62,16 +62,13 @@ internal sealed class FullDiskResync(Replica replica)
         return true;
     }
 
-    /// <summary>
-    /// Starts an attempt if the cluster's feature level (the features that all members support) allows it, and if the obsolete data in the
-    /// key index and the value files is at least as large as the disk reserve.
-    /// </summary>
+    /// <summary>Starts an attempt if the obsolete data in the key index and the value files is at least the disk reserve.</summary>
     private void BeginIfWorthIt(long lastIndex, TimeSpan now)
     {
         var view = replica.View.State.View;
         var garbageBytes = IndexDiskUsage.Of(view.Index)
             .GarbageBytes + Math.Max(0, replica.View.ValueFilesBytes - view.Index.Sizes.DiskBytes);
-        if (view.Level >= FeatureLevel.BoundedSteps && garbageBytes >= replica.Options.Log.ReserveBytes)
+        if (garbageBytes >= replica.Options.Log.ReserveBytes)
             _attempt = new(lastIndex) { CommitIndex = lastIndex, EndsAt = now + FirstCommitTimeout };
         else
             _nextAttempt = now + s_initialBackoff;

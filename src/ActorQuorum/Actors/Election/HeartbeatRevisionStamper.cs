@@ -20,9 +20,6 @@ internal sealed class HeartbeatRevisionStamper(Replica replica, RaftCore core)
         // own state has diverged.
         if (heartbeat.Round == Heartbeat.CommitNotice || now < _dueAt.GetValueOrDefault(heartbeat.To) || replica.IsDivergent)
             return heartbeat;
-
-        // The comparison of revisions belongs to the feature level named Outcomes, so a node that supports only lower levels sends none.
-        if (replica.Store.Commands.SupportedLevel < FeatureLevel.Outcomes) return heartbeat;
         _dueAt[heartbeat.To] = now + (replica.Options.Election.Heartbeat / 2);
         var applied = replica.Revisions.Newest;
 

@@ -164,7 +164,7 @@ internal sealed class SuccessorMonitor(Replica replica, RaftCore core, TimeSpan 
 
     /// <summary>
     /// Whether the follower reaches every voter that this leader reaches, so that a voter that is down does not prevent a transfer. A
-    /// follower of an older release does not report its connections, and is trusted.
+    /// follower that has not reported its connections is trusted.
     /// </summary>
     private bool IsFullyConnected(Progress follower, TimeSpan now) =>
         follower.LastReply?.Candidacy is not { Reaches: var reached }

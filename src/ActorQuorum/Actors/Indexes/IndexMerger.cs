@@ -110,9 +110,6 @@ internal sealed class IndexMerger(
     /// </summary>
     private KeyIndexRoot Index => replica.View.State.View.Index;
 
-    /// <summary>Whether the cluster's feature level allows merge steps that need only a bounded amount of disk space.</summary>
-    private bool IsBounded => replica.View.State.View.Level >= FeatureLevel.BoundedSteps;
-
     /// <summary>
     /// The space to keep free for the next snapshot, because a step's input files can be deleted only after that snapshot.
     /// </summary>
@@ -151,7 +148,7 @@ internal sealed class IndexMerger(
 
     public MergePlanner CreatePlanner(KeyIndexRoot index) => new(index, values)
     {
-        TemporaryBytes = AvailableBytes, SpareBytes = replica.Disk?.WritableBytes ?? long.MaxValue, IsBounded = IsBounded,
+        TemporaryBytes = AvailableBytes, SpareBytes = replica.Disk?.WritableBytes ?? long.MaxValue,
     };
 
     private bool IsUrgent() => Index.Older.All.Length >= UrgentFactor * MergePlanner.GetLayerLimit(Index.Older, values.Options);
@@ -186,7 +183,7 @@ internal sealed class IndexMerger(
         var smallestBytes = values.Options.GetIndexFileBytes(replica.Disk?.CapacityBytes / SmallFileDivisor ?? 0);
         _step = new(values, index.Older, choice, index.Watermark)
         {
-            IsBounded = IsBounded,
+            IsBounded = true,
             FileBytes = Math.Min(values.IndexFileBytes, Math.Max(AvailableBytes / 2, Math.Min(smallestBytes, values.IndexFileBytes))),
             KeptFreeBytes = SnapshotBytes,
             Values = _mover,

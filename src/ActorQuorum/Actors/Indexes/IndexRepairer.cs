@@ -130,11 +130,10 @@ internal sealed class IndexRepairer(ActorHost host, Replica replica, Maintenance
         {
             Complete(_repair);
         }
-        else if (replica.View.State.View.Level < FeatureLevel.BoundedSteps || replica.View.Members.Count == 1)
+        else if (replica.View.Members.Count == 1)
         {
-            // No member can help, because there is none or the cluster's feature level predates range repair. The operator will need aq
-            // recover, which must replay the entries after the newest snapshot without the lost keys. Request a snapshot now (ValuesMoved
-            // does that), so that few such entries remain.
+            // No other member can help. The operator will need aq recover, which must replay the entries after the newest snapshot without
+            // the lost keys. Request a snapshot now (ValuesMoved does that), so that few such entries remain.
             host.Storage.Tell(ValuesMoved.Instance);
             GiveUp();
         }
@@ -157,7 +156,7 @@ internal sealed class IndexRepairer(ActorHost host, Replica replica, Maintenance
 
         foreach (var member in replica.View.Members.Where(member => member.Id != replica.Self && !_rejectedBy.Contains(member.Id)))
         {
-            if (!(replica.GetSupportedLevel(member.Id) >= FeatureLevel.BoundedSteps) || !replica.Peers.Send(member.Id, request)) continue;
+            if (replica.GetSupportedLevel(member.Id) is null || !replica.Peers.Send(member.Id, request)) continue;
             _request = (member.Id, host.Now);
             return;
         }

@@ -125,10 +125,7 @@ internal sealed class IndexSpaceManager(ActorHost host, Replica replica, Mainten
         if (replica.Disk is not { } diskBudget) return;
         _values.IndexFileBytes = _values.Options.GetIndexFileBytes(diskBudget.CapacityBytes);
         var layers = index.Older;
-
-        // Below the BoundedSteps feature level, a merge cannot be split into small steps, and may need a copy of all layers.
-        var neededBytes = replica.View.State.View.Level >= FeatureLevel.BoundedSteps ? layers.StepBytes : layers.UsedBytes;
-        var stepBytes = Math.Max(0, neededBytes - Math.Max(0, fileBytes - layers.UsedBytes));
+        var stepBytes = Math.Max(0, layers.StepBytes - Math.Max(0, fileBytes - layers.UsedBytes));
         var planner = merger.CreatePlanner(index);
         diskBudget.MergeBytes = layers.IsEmpty ? 0 : stepBytes + index.UnwrittenBytes + planner.PendingTombstoneBytes;
 

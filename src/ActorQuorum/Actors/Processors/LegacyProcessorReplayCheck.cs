@@ -14,8 +14,8 @@ namespace ActorQuorum.Actors.Processors;
 /// <remarks>
 /// Before feature level 11, the log held only a processor's command and not its result, so a replay runs the handler again. A changed
 /// handler can make different writes and shift all later revisions, so that compare-and-swap transactions that once succeeded fail in the
-/// replay. Those releases recorded no revisions, but each such transaction contains the revision that its client read. This class checks
-/// that the key really had that revision. It reports the first mismatch, and stops the node at the second (docs/internals/state-machine.md,
+/// replay. Such a log records no revisions, but each such transaction contains the revision that its client read. This class checks that
+/// the key really had that revision. It reports the first mismatch, and stops the node at the second (docs/internals/state-machine.md,
 /// "Commands without outcomes").
 /// </remarks>
 /// <param name="replica">The node.</param>

@@ -31,13 +31,6 @@ internal sealed class ProcessorEvaluation(
 
     private const int MinPartBytes = 256;
 
-    /// <summary>
-    /// A follower of an older release reruns the handlers before it responds to its client, which takes as long again. If the client would
-    /// then wait for more than this fraction of the request timeout, the batch is flagged as slow, which tells such followers to respond
-    /// without waiting for the rerun.
-    /// </summary>
-    private const double MaxWaitFraction = 0.8;
-
     /// <summary>No further handler starts after this time.</summary>
     private static readonly TimeSpan s_maxDuration = TimeSpan.FromMilliseconds(10);
 
@@ -56,9 +49,6 @@ internal sealed class ProcessorEvaluation(
     /// <summary>How many of the commands have an outcome. Zero if the first one needs data that cannot be read now.</summary>
     public int Count => _batch.Outcomes.Count;
 
-    /// <summary>When the oldest command arrived at the <see cref="ProcessorGate"/>.</summary>
-    public TimeSpan WaitingSince { get; init; }
-
     /// <summary>The encoded outcomes, split into parts that each fit in a log entry.</summary>
     public List<ReadOnlyMemory<byte>> Parts { get; private set; } = [];
 
@@ -74,10 +64,7 @@ internal sealed class ProcessorEvaluation(
             if (Evaluate(draft, command) is not { } outcome) return;
             Add(outcome);
             sizeBytes += outcome.CalculateSize();
-            var duration = host.Now - startedAt;
-            if (sizeBytes < MaxBytes && duration < s_maxDuration) continue;
-            _batch.IsSlow = host.Now + duration - WaitingSince > replica.Options.Limits.RequestTimeout * MaxWaitFraction;
-            return;
+            if (sizeBytes >= MaxBytes || host.Now - startedAt >= s_maxDuration) return;
         }
     }
 

@@ -147,18 +147,10 @@ internal sealed class ProcessorGate(ActorHost host, Replica replica, RaftCore co
     private void Evaluate()
     {
         var state = replica.View.State;
-        if (state.View.Level < FeatureLevel.Outcomes)
-        {
-            // Until all members support the feature level that introduced outcomes, append the commands themselves. Each member then runs
-            // the handlers when it applies them.
-            while (_commands.Count > 0) append(DequeueCommand());
-            return;
-        }
-
         _isEvaluating = true;
         _isCurrent = true;
         var commands = _commands.Take(ProcessorEvaluation.MaxCommands).Select(command => command.Proposal.Payload);
-        thread.Add(new ProcessorEvaluation(host, replica, thread, state, [.. commands]) { WaitingSince = _commands.Peek().AddedAt });
+        thread.Add(new ProcessorEvaluation(host, replica, thread, state, [.. commands]));
     }
 
     private void AppendOutcomes(ProcessorEvaluation evaluation)

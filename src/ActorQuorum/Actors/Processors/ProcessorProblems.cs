@@ -26,7 +26,7 @@ internal sealed class ProcessorProblems(ActorHost host, Replica replica)
         ProblemKind.ProcessorChanged,
         $"The condition of entry {index} failed while {replica.Name} replayed its log, "
         + "and that condition depends on processor commands from before the upgrade.",
-        "If a handler changed during the upgrade from 0.11, conditional writes may be lost. "
+        "If a handler changed during the upgrade, conditional writes may be lost. "
         + "Compare the keys with a backup from before the upgrade."));
 
     public void OnCrashed(string processor) => ReportCrash($"the processor '{processor}'");

@@ -108,7 +108,7 @@ internal sealed class CommandBatcher(ActorHost host, Replica replica, PendingReq
     {
         // Do not combine puts while the node is at its limit of pending requests. A combined request stays pending until all its callers
         // have cancelled, so combining could take the node over that limit.
-        var formsBatches = _commands.Count > 1 && !pending.IsFull && replica.View.State.View.Level >= FeatureLevel.PutBatches;
+        var formsBatches = _commands.Count > 1 && !pending.IsFull;
         foreach (var command in _commands)
         {
             if (command.IsCancelled) continue;

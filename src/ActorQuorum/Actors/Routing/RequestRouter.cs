@@ -281,11 +281,16 @@ internal sealed class RequestRouter(
             else if (hold.CanWait) pending.Defer(request, hold);
             else pending.Reject(request, hold.Error, hold.Reason!);
         }
-        else if (!_leader.IsNone && !_session.TryAssignSequenceNumber(request, host.Now))
+        else
         {
-            pending.Defer(request);
+            RouteToLeader(request);
         }
-        else if (_leader == replica.Self)
+    }
+
+    private void RouteToLeader(Request request)
+    {
+        if (!_leader.IsNone) _session.AssignSequenceNumber(request);
+        if (_leader == replica.Self)
         {
             RouteToCore(request);
         }

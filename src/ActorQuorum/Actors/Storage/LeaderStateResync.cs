@@ -28,11 +28,10 @@ internal sealed class LeaderStateResync(ActorHost host, Replica replica, Snapsho
     private bool _isWaiting;
 
     /// <summary>
-    /// Whether a snapshot can come: this node is not the leader, the leader is not known to be too old to serve snapshot requests, and this
-    /// node has no problem that keeps it from catching up.
+    /// Whether a snapshot can come: this node is not the leader, and has no problem that keeps it from catching up.
     /// </summary>
-    private bool CanGetLeaderSnapshot => replica.View.Core.Leader is var leader && leader != replica.Self
-        && !(replica.GetSupportedLevel(leader) < FeatureLevel.ValueFiles) && replica.View.Problems.Find(ProblemKind.CannotCatchUp) is null;
+    private bool CanGetLeaderSnapshot =>
+        replica.View.Core.Leader != replica.Self && replica.View.Problems.Find(ProblemKind.CannotCatchUp) is null;
 
     /// <summary>Whether applying must pause, so that the member does not advance beyond the snapshot that it has requested.</summary>
     public bool IsWaiting => _isWaiting;
@@ -64,16 +63,11 @@ internal sealed class LeaderStateResync(ActorHost host, Replica replica, Snapsho
         return true;
     }
 
-    /// <summary>
-    /// Below feature level 11, records the last legacy command, and the last entry whose result can depend on a handler: a legacy command,
-    /// or a conditional write after one.
-    /// </summary>
+    /// <summary>Records the last legacy command, which a member that was behind receives from the leader's log.</summary>
     public void OnCommandApplied(Entry command)
     {
-        if (replica.Store.Level >= FeatureLevel.Outcomes) return;
-        var isLegacy = ProcessFields.Is(command.Payload.Span);
-        if (isLegacy) _lastLegacyIndex = Math.Max(_lastLegacyIndex, command.Index);
-        if (isLegacy || (_lastLegacyIndex > 0 && IsConditionalWrite(command))) replica.View.LastConditionIndex = command.Index;
+        if (replica.Store.Level < FeatureLevel.Outcomes && ProcessFields.Is(command.Payload.Span))
+            _lastLegacyIndex = Math.Max(_lastLegacyIndex, command.Index);
     }
 
     /// <summary>
@@ -98,10 +92,6 @@ internal sealed class LeaderStateResync(ActorHost host, Replica replica, Snapsho
         replica.View.NeedsReplacementState = false;
         host.Node.Tell(new StateRepaired());
     }
-
-    private static bool IsConditionalWrite(Entry command) =>
-        Command.TryDecode(command.Payload, out var kind, out var request) && kind == CommandKind.Txn
-        && TxnFields.Parse(request, out var txn) is null && !txn.IsReadOnly;
 
     /// <summary>
     /// Has the MaintenanceActor request a snapshot that covers <paramref name="index"/>, by storing the index where its value repair looks

@@ -80,7 +80,7 @@ internal sealed class SnapshotTrigger(ActorHost host, Replica replica)
     /// below the active memtable), or the last snapshot failed on a full disk.
     /// </summary>
     public bool IsWanted => replica.Snapshots is not null && replica.View.State is var state
-        && ((_haveValuesMoved && state.View.Level >= FeatureLevel.ValueFiles) || 2 * (state.StoreBytes + MinGainBytes) < _capturedBytes
+        && (_haveValuesMoved || 2 * (state.StoreBytes + MinGainBytes) < _capturedBytes
             || !Covers(_neededIndex) || (!_isCapturing && (state.View.Index.Older.MemoryBytes > 0 || HasFailedOnFullDisk)));
 
     /// <summary>

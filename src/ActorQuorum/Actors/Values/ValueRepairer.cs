@@ -89,15 +89,8 @@ internal sealed class ValueRepairer(ActorHost host, Replica replica, Maintenance
     private void RequestValues(List<Attempt> attempts)
     {
         List<MemberId> others = [.. replica.View.Members.Select(member => member.Id).Where(id => id != replica.Self)];
-        var suppliers = others.FindAll(id => replica.GetSupportedLevel(id) >= FeatureLevel.ValueFiles);
-        if (suppliers.Count == 0 && others.Count > 0)
-        {
-            // Members of an older release cannot supply values, but one of them can take over as leader.
-            if (values.Blocking is not null && replica.View.Core.Leader == replica.Self && MayTryUnblocking())
-                host.Election.Tell(HandOver.Instance);
-            return;
-        }
-
+        var suppliers = others.FindAll(id => replica.GetSupportedLevel(id) is not null);
+        if (suppliers.Count == 0 && others.Count > 0) return;
         foreach (var attempt in attempts.Where(attempt => suppliers.TrueForAll(attempt.RejectedBy.Contains))) GiveUp(attempt);
         for (var i = 0; i < suppliers.Count; i++)
         {
@@ -185,7 +178,7 @@ internal sealed class ValueRepairer(ActorHost host, Replica replica, Maintenance
     {
         var leader = replica.View.Core.Leader;
         if (leader == replica.Self) host.Election.Tell(new HandOver(successor));
-        else if (replica.GetSupportedLevel(leader) >= FeatureLevel.ValueFiles) replica.Peers.Send(leader, new SnapshotWanted(index));
+        else if (!leader.IsNone) replica.Peers.Send(leader, new SnapshotWanted(index));
     }
 
     /// <summary>

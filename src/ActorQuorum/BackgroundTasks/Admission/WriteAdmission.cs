@@ -173,10 +173,9 @@ internal sealed class WriteAdmission : IBackgroundTask
     {
         var isLarge = !cost.IsOneKey && cost.Bytes >= RangeTombstoneThresholdBytes;
 
-        // A delete rate of zero means that there is no space for tombstones. A range tombstone needs almost none and is still admitted, but
-        // it exists only from this feature level (the cluster version) on.
-        var isRangeTombstone = isLarge && _context.State.View.Level >= FeatureLevel.BoundedSteps;
-        if (bytesPerSecond == 0 && !isRangeTombstone) return s_noSpaceForDeletes;
+        // A delete rate of zero means that there is no space for tombstones. A large delete becomes a range tombstone, which needs
+        // almost none, and is still admitted.
+        if (bytesPerSecond == 0 && !isLarge) return s_noSpaceForDeletes;
         return Throttle(_deletes, request, isLarge ? RangeTombstoneThresholdBytes : cost.Bytes, Math.Max(1, bytesPerSecond));
     }
 
@@ -213,8 +212,7 @@ internal sealed class WriteAdmission : IBackgroundTask
         var leader = _context.Core.Leader;
         var needsReport = limits != WriteRateLimits.Unlimited || _lastReportedLimits != WriteRateLimits.Unlimited;
         if (!needsReport || leader.IsNone || leader == _replica.Self) return;
-        if (_replica.GetSupportedLevel(leader) >= FeatureLevel.BoundedSteps && _replica.Peers.Send(leader, limits))
-            _lastReportedLimits = limits;
+        if (_replica.GetSupportedLevel(leader) is not null && _replica.Peers.Send(leader, limits)) _lastReportedLimits = limits;
     }
 
     /// <summary>

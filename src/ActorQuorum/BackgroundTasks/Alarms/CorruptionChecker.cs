@@ -65,12 +65,10 @@ internal sealed class CorruptionChecker(BackgroundTaskContext context, StateRepa
     /// <summary>
     /// Whether the one extra check after an upgrade to <see cref="FeatureLevel.Outcomes"/> is due. Before that level, every member ran
     /// processors (user-defined command handlers) itself, so members with different handlers may have stored different values. The check is
-    /// needed only if this node's log has held such commands, either at startup (<c>LastProcessIndex</c>) or since
-    /// (<c>LastConditionIndex</c>).
+    /// needed only if this node's log held such commands at startup (<c>LastProcessIndex</c>).
     /// </summary>
     private bool IsUpgradeUnchecked => !_hasCheckedUpgrade && !_replica.Store.Processors.IsEmpty && context.IsCaughtUp
-        && context.State.View.Level >= FeatureLevel.Outcomes
-        && (_replica.Storage.LastProcessIndex > 0 || _replica.View.LastConditionIndex > 0);
+        && context.State.View.Level >= FeatureLevel.Outcomes && _replica.Storage.LastProcessIndex > 0;
 
     public void Tick()
     {
@@ -231,8 +229,8 @@ internal sealed class CorruptionChecker(BackgroundTaskContext context, StateRepa
             return;
         }
 
-        // Repair one member at a time, and only when every voter has reported a hash. A member without a disk, or of an older release,
-        // loses its log in a repair, which is safe only while all the others are up.
+        // Repair one member at a time, and only when every voter has reported a hash. A member without a disk loses its log in a repair,
+        // which is safe only while all the others are up.
         if (result is { IsComplete: true, Corrupt: [var corrupt, ..] }) context.Tell(new RepairMember(corrupt, check.Number));
     }
 

@@ -159,7 +159,7 @@ internal sealed class DiskLimits(BackgroundTaskContext context)
         foreach (var member in context.MemberIds)
         {
             var isDue = member != _replica.Self && context.Now >= _nextReports.GetValueOrDefault(member);
-            if (isDue && _replica.GetSupportedLevel(member) >= FeatureLevel.LostValues && _replica.Peers.Send(member, report))
+            if (isDue && _replica.GetSupportedLevel(member) is not null && _replica.Peers.Send(member, report))
                 _nextReports[member] = context.Now + s_reportPeriod;
         }
     }

@@ -28,7 +28,7 @@ internal sealed class FullDiskFollowerRecovery(BackgroundTaskContext context, Cl
     /// <param name="lowSpaceMembers">The members whose disks are nearly full.</param>
     public void TriggerIfDue(IReadOnlyCollection<MemberId> lowSpaceMembers)
     {
-        if (context.Now < _nextAttemptAt || context.State.View.Level < FeatureLevel.BoundedSteps) return;
+        if (context.Now < _nextAttemptAt) return;
         if (_hasRejectedWrite && alarm.IsReady && !lowSpaceMembers.Contains(_replica.Self)) ReactivateAlarm(lowSpaceMembers);
     }
 

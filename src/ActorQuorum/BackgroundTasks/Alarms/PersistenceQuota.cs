@@ -73,7 +73,7 @@ internal sealed class PersistenceQuota(BackgroundTaskContext context, DiskLimits
     public Hold? Admit(ReadOnlyMemory<byte> command, bool isFreeing)
     {
         var cause = FindCause();
-        if (cause == Cause.None || !GrowsJournal(command, context.State.View.Keys)) return null;
+        if (cause == Cause.None || !GrowsJournal(command)) return null;
         var reason = Describe(cause);
         var canWait = cause == Cause.DiskWithHistory && isFreeing;
         if (!canWait)
@@ -152,39 +152,30 @@ internal sealed class PersistenceQuota(BackgroundTaskContext context, DiskLimits
             + $"and {setting} of {context.Replica.NameOf(quota.Member)} above {GetPercentOf(quota)} {IsReserved}";
     }
 
-    private static bool GrowsJournal(ReadOnlyMemory<byte> command, IKeyReader index) =>
+    private static bool GrowsJournal(ReadOnlyMemory<byte> command) =>
         Command.TryDecode(command, out var kind, out var request) && kind switch
         {
             CommandKind.Append => true,
             // Skip parsing if the request does not contain the prefix of journal keys anywhere.
             _ when request.Span.IndexOf(CompactionWatermark.JournalRoot) < 0 => false,
-            CommandKind.Put => PutGrowsJournal(request, index),
-            CommandKind.Txn => TxnFields.Parse(request, out var txn) is null && GrowsJournal(txn.Body, index),
+            CommandKind.Put => PutGrowsJournal(request),
+            CommandKind.Txn => TxnFields.Parse(request, out var txn) is null && GrowsJournal(txn.Body),
             _ => false,
         };
 
-    private static bool GrowsJournal(TxnBody txn, IKeyReader index) => GrowsJournal(txn.Success, index) || GrowsJournal(txn.Failure, index);
+    private static bool GrowsJournal(TxnBody txn) => GrowsJournal(txn.Success) || GrowsJournal(txn.Failure);
 
-    private static bool GrowsJournal(RepeatedMessages<TxnOperation> operations, IKeyReader index)
+    private static bool GrowsJournal(RepeatedMessages<TxnOperation> operations)
     {
         foreach (var operation in operations)
         {
-            if (operation.Kind == TxnOperationKind.Put && PutGrowsJournal(operation.Request, index)) return true;
-            if (operation.Kind == TxnOperationKind.Txn && GrowsJournal(operation.Nested, index)) return true;
+            if (operation.Kind == TxnOperationKind.Put && PutGrowsJournal(operation.Request)) return true;
+            if (operation.Kind == TxnOperationKind.Txn && GrowsJournal(operation.Nested)) return true;
         }
 
         return false;
     }
 
-    /// <summary>
-    /// Whether a put adds data to a journal. A put that shortens a value does not count, because clients of earlier releases delete some of
-    /// the events in a record by rewriting the record without them.
-    /// </summary>
-    private static bool PutGrowsJournal(ReadOnlyMemory<byte> request, IKeyReader index) =>
-        PutFields.Read(request, out var put) is null && put.Key.Span.StartsWith(CompactionWatermark.JournalRoot)
-        && !(put.Value.Length < DiskReads.TryReadFromCache((index, put.Key), Find)?.ValueLength);
-
-    /// <summary>Returns the newest version of a key, or null if the key does not exist.</summary>
-    private static KeyVersion Find((IKeyReader Index, ReadOnlyMemory<byte> Key) search) =>
-        search.Index.TryFind(search.Key.Span, out var found) ? found.Newest : null!;
+    private static bool PutGrowsJournal(ReadOnlyMemory<byte> request) =>
+        PutFields.Read(request, out var put) is null && put.Key.Span.StartsWith(CompactionWatermark.JournalRoot);
 }

@@ -124,8 +124,7 @@ internal sealed class SpaceAlarms(BackgroundTaskContext context) : IBackgroundTa
 
         // Space is short from here on. Admit a command that needs no space in the store, such as a delete, as long as its log entry fits on
         // the disk.
-        if (disk != DiskSpace.VeryLow && FitsReserve(request.Payload.Length) && !RequestCost.NeedsSpace(request.Payload))
-            return state.View is { Index.HasFiles: true, Level: < FeatureLevel.BoundedSteps } ? AdmitDelete(request.Payload) : null;
+        if (disk != DiskSpace.VeryLow && FitsReserve(request.Payload.Length) && !RequestCost.NeedsSpace(request.Payload)) return null;
 
         if (disk != DiskSpace.Enough && WouldSuccessorAccept(request.Payload)) return s_awaitsSuccessor;
         FollowerRecovery.OnWriteRejected();
@@ -163,33 +162,13 @@ internal sealed class SpaceAlarms(BackgroundTaskContext context) : IBackgroundTa
 
     /// <summary>
     /// Whether a command's log entry fits into the disk reserve (<c>storage.reserve</c>). Even a delete can be large, because it contains
-    /// its key. A large command may use half of the reserve, but only from <see cref="FeatureLevel.BoundedSteps"/> on, where deletes are
-    /// throttled.
+    /// its key. A large command may use half of the reserve, because deletes are throttled.
     /// </summary>
     private bool FitsReserve(int commandBytes)
     {
         if (commandBytes <= SmallCommandBytes) return true;
-        if (context.State.View.Level < FeatureLevel.BoundedSteps) return false;
         var halfBytes = _replica.Options.Log.ReserveBytes / 2;
         return commandBytes <= halfBytes && (_replica.Disk?.EstimatedFreeBytes ?? long.MaxValue) - commandBytes >= halfBytes;
-    }
-
-    /// <summary>
-    /// Returns a rejection for a huge range delete whose tombstones would not fit on the disk, and otherwise null. It is needed only before
-    /// <see cref="FeatureLevel.BoundedSteps"/>, where each member writes a tombstone for every deleted key to an SSTable.
-    /// </summary>
-    private Hold? AdmitDelete(ReadOnlyMemory<byte> command)
-    {
-        if (!Command.TryDecode(command, out var kind, out var request) || kind != CommandKind.DeleteRange) return null;
-        if (DeleteRangeFields.Read(request, out var delete) is not null) return null;
-        var index = context.State.View.Keys;
-        var log = _replica.Options.Log;
-        var count = DiskReads.TryReadFromCache(delete.Interval, keys => new StrongBox<long>(index.Count(keys)))?.Value;
-        var sizeBytes = count * (index.Sizes.LatestBytes / Math.Max(1, index.Live));
-        return sizeBytes > log.GetIndexMemoryBytes() && sizeBytes / 2 > _replica.Disk?.FreeBytes - (log.ReserveBytes / 2)
-            ? new(QuorumError.NoSpace,
-                $"the disk has no free space to record {count} deletes; delete fewer keys, and compact", CanWait: false)
-            : null;
     }
 
     private void ReportShortage(bool isOverQuota)

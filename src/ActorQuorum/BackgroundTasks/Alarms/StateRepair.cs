@@ -134,10 +134,6 @@ internal sealed class StateRepair(BackgroundTaskContext context) : IBackgroundTa
         var leader = context.Core.Leader;
         if (members.Members.IsEmpty) return;
 
-        // A leader of an older release cannot be polled, so no majority can be established. Trust that leader, because clients have already
-        // seen its responses.
-        if (_revisions.IsInDoubt && _replica.HasOlderLeader) Repair();
-
         // AgreesWith returns null for a member whose revision is not known.
         if (members.IsQuorum(member => _revisions.AgreesWith(member) == false)) _outvotedAt ??= context.Now;
         var mayBeRight = _outvotedAt is null && members.IsQuorum(member => _revisions.AgreesWith(member) != false);

@@ -50,8 +50,8 @@ internal sealed class AutoCompaction(BackgroundTaskContext context) : IBackgroun
         _nextCheckAt = context.Now + s_period;
         var view = context.State.View;
         Compact(Math.Max(_schedule.FindDueRevision(context.Now, view.Revision, view.Compacted) ?? 0, RevisionToFreeSpace));
-        if (view.Level >= FeatureLevel.BoundedSteps) CompactPastLargeDelete(view);
-        if (view.Level >= FeatureLevel.Appends) CompactJournals(view.Index.Journals, view.Keys.Live);
+        CompactPastLargeDelete(view);
+        CompactJournals(view.Index.Journals, view.Keys.Live);
     }
 
     public void Handle(object message)

@@ -58,7 +58,7 @@ internal sealed class LeaseManager(BackgroundTaskContext context, Func<bool> has
             Expire(expired);
         }
 
-        if (context.State.View.Level >= FeatureLevel.LeaseTimes && _checkpointProposer.IsReady
+        if (_checkpointProposer.IsReady
             && _checkpointer.TakeCommand(_leases, context.Now, mayCheckpoint: _leases.Count > 0 && hasSpace()) is { } command)
         {
             _checkpointProposer.Send(command, onRejected: () => _checkpointer.OnRejected(_leases));

@@ -68,8 +68,8 @@ internal sealed class AvailabilityMonitor(BackgroundTaskContext context) : IBack
         $"{(member.Name.Length > 0 ? member.Name : member.Id)} ({_replica.Peers.GetDialledAddress(member.Id) ?? member.PeerAddress})";
 
     /// <summary>
-    /// Returns whether this node was, or may have been, removed from the cluster, and reports that. Peers of older releases do not announce
-    /// a removal and just ignore the node, so being ignored by a majority is reported as a possible removal.
+    /// Returns whether this node was, or may have been, removed from the cluster, and reports that. Members ignore a removed node, and
+    /// their announcement of the removal may not reach it, so being ignored by a majority is reported as a possible removal.
     /// </summary>
     private bool CheckRemoval(bool isLeaderless)
     {

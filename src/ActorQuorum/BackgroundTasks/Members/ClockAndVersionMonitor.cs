@@ -70,8 +70,8 @@ internal sealed class ClockAndVersionMonitor(BackgroundTaskContext context) : IB
                 return $"{member.Name} runs a release that is too old for this cluster, which is at feature level {level}.";
             var version = _reports.TryGetValue(member.Id, out var report) ? report.Version : ProductVersion.Text;
 
-            // An older release may not report its version, but is recognized by the lower feature level that it supports.
-            if (memberLevel < supported || version.Length == 0) version = "an earlier release";
+            // The member may not have reported its version yet, but a lower feature level already shows that the release differs.
+            if (memberLevel < supported) version = "an earlier release";
             if (version != ProductVersion.Text)
                 return $"The versions differ: {ProductVersion.Text} on {_replica.Name}, "
                     + $"and {PeerMessageValidator.Sanitize(version)} on {member.Name}.";

@@ -101,9 +101,7 @@ internal sealed class MemberStatusPoller(BackgroundTaskContext context) : IBackg
         if (_polls.Count > 0) _polls.RemoveAll(poll => poll.TryComplete(context.Now));
     }
 
-    /// <summary>
-    /// Pushes this node's summary to all connected members while it has problems, and once more after they end. Older releases ignore it.
-    /// </summary>
+    /// <summary>Pushes this node's summary to all connected members while it has problems, and once more after they end.</summary>
     private void ReportProblems()
     {
         var hadProblems = _hadProblems;

@@ -48,9 +48,8 @@ internal static class ApplicationSettings
     /// <summary>Unifies the letter case of a member's name in a path such as <c>actorquorum:cluster:members:N1:peer</c>.</summary>
     /// <remarks>
     /// If one provider has <c>N1</c> and another <c>n1</c>, this uses the spelling that the merged <see cref="IConfiguration"/> shows.
-    /// Earlier releases read that spelling, and the cluster ID is a hash of the names, so another spelling would change the ID of an
-    /// existing cluster. Only a member whose keys are exactly <c>peer</c> and <c>client</c> can come from such a release, so other members
-    /// are left unchanged.
+    /// The cluster ID is a hash of the names, and existing data directories store the ID for that spelling. That applies only to a member
+    /// whose keys are exactly <c>peer</c> and <c>client</c>, so other members are left unchanged.
     /// </remarks>
     private static Setting WithMergedMemberName(IConfiguration root, Setting setting) =>
         setting.Path is [_, _, var members, var name, _] && KeyNames.AreSame(members, "members")

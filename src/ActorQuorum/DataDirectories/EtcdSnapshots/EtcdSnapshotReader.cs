@@ -117,7 +117,7 @@ internal sealed class EtcdSnapshotReader
 
         var store = new KeyValueStore();
         var index = keys.Build(_leases);
-        store.ReplaceState(new(index, keys.Revision, index.History.Oldest, auth, AlarmSet.None, FeatureLevel.WriteSessions));
+        store.ReplaceState(new(index, keys.Revision, index.History.Oldest, auth, AlarmSet.None, FeatureLevel.Current));
         CheckQuotas(store.Space.SizeBytes, index.Sizes.DiskBytes);
         if (_hasCorruptAlarm) _warnings.Add("etcd had raised the alarm CORRUPT. Check that this snapshot comes from a healthy member.");
         Warn(keys.OrphanCount, "Keys whose lease does not exist are kept without a lease");

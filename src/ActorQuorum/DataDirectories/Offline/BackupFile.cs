@@ -33,8 +33,8 @@ internal sealed class BackupFile : IDisposable
     /// Verifies and loads a file, and takes ownership of it. Its hash is checked too, because the file was copied from elsewhere.
     /// </summary>
     /// <remarks>
-    /// If the file is larger than <paramref name="maxLoadedBytes"/> and its feature level allows it, its keys are not loaded into memory.
-    /// After verification, they are written as SSTables to the temporary store that <paramref name="openScratch"/> returns.
+    /// If the file is larger than <paramref name="maxLoadedBytes"/>, its keys are not loaded into memory. After verification,
+    /// they are written as SSTables to the temporary store that <paramref name="openScratch"/> returns.
     /// </remarks>
     /// <exception cref="SnapshotDamagedException">The file is corrupt.</exception>
     /// <exception cref="SnapshotRefusedException">The file refers to value files that are missing or corrupt.</exception>
@@ -46,7 +46,7 @@ internal sealed class BackupFile : IDisposable
         try
         {
             if (backup.Header.HasReferences) backup.ReadWithValueFiles(files, path);
-            else if (file.Length > maxLoadedBytes && HasIndexFiles(file, path)) backup.ReadIntoFiles(file, path, openScratch!);
+            else if (file.Length > maxLoadedBytes) backup.ReadIntoFiles(file, path, openScratch!);
             else backup.ReadInPlace(file, path, inlineBytes);
             file.Read(file.Length - backup.Hash.Length, backup.Hash);
             return backup;
@@ -63,10 +63,6 @@ internal sealed class BackupFile : IDisposable
         _values?.Dispose();
         _reader.Dispose();
     }
-
-    /// <summary>Whether the snapshot's feature level allows its key index to be stored in SSTables.</summary>
-    private static bool HasIndexFiles(IFile file, string path) =>
-        StateHeader.Read(new SnapshotReader(file, path, withHash: false)).Level >= FeatureLevel.IndexFiles;
 
     /// <summary>
     /// Loads a large backup in two passes. The first only verifies the file, and the second writes its content to the temporary store.

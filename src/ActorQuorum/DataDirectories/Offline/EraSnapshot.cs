@@ -28,7 +28,7 @@ internal sealed class EraSnapshot(IFileSystem files, string root, IdentityFile i
         // If the state's key index has SSTables on disk (Index.Older), inherit the files of the store that holds them. SSTables are
         // immutable, so they must keep the value files that they refer to.
         inherited ??= store.View.Index.Older.Files.FirstOrDefault()?.Store.Files;
-        header = header with { HasReferences = inherited is not null || (store.Level >= FeatureLevel.ValueFiles && HasLargeValues(store)) };
+        header = header with { HasReferences = inherited is not null || HasLargeValues(store) };
         var snapshots = new SnapshotFiles(files, DataDirectory.GetSnapshotDirectory(root, identity.Era), identity.ClusterId);
         using var values = new ValueStore(files, _valueDirectory, new() { FileBytes = fileBytes });
         var copier = new ValueCopier(values, requireFreeSpace: _ => { });

@@ -167,9 +167,7 @@ internal sealed class OfflineNodeStore : IDisposable
         // Skipping revisions must be a command, because the revision is known only after the log is applied, which may need the
         // application's processors. The only member runs this release, so the feature level can be raised without a leader.
         (long index, long term) = (soloState.LastIndex, soloState.State.Term);
-        commands = [.. commands];
-        int level = commands.Select(CommandSet.Current.GetLevel).Append(CommandSet.Current.Levels[CommandKind.SkipRevisions]).Max();
-        Entry levelEntry = new(index + 1, term, EntryKind.FeatureLevel, FeatureLevel.Encode(level));
+        Entry levelEntry = new(index + 1, term, EntryKind.FeatureLevel, FeatureLevel.Encode(FeatureLevel.Current));
         IEnumerable<Entry> commandEntries = commands.Select((command, i) => new Entry(index + 2 + i, term, EntryKind.Command, command));
         soloState = soloState with { Entries = [.. soloState.Entries, levelEntry, .. commandEntries] };
         DataDirectoryReset.Begin(files, root, identity, segmentSizeBytes, stored.Snapshot, soloState, now, stored.Source, stored.Salvage);

@@ -23,8 +23,7 @@ namespace ActorQuorum.DataDirectories.Offline;
 /// cluster or as one initial member of a new cluster.
 /// </summary>
 /// <remarks>
-/// The whole snapshot is verified before anything is written. Large values are then copied from the file into value files. Below feature
-/// level 5, they go into the new snapshot instead, and the node moves them at its first start.
+/// The whole snapshot is verified before anything is written. Large values are then copied from the file into value files.
 /// </remarks>
 /// <param name="files">The file system.</param>
 /// <param name="options">The node. Its directory must not have the data of a node or of etcd.</param>
@@ -48,7 +47,7 @@ internal sealed class SnapshotRestore(IFileSystem files, NodeOptions options, Fu
         using var directory = new TargetDirectory(files, options);
         using var backup = directory.Read(snapshot, path);
         var (header, store) = (backup.Header, backup.Store);
-        store.DetachTokenKey(header.Index);
+        BeginNewCluster(store, header.Index);
         directory.Lock();
         var identity = CreateIdentity(DataDirectory.NextNonZero(newClusterId));
         var stored = new OfflineNodeStore.StoredState(
@@ -68,7 +67,6 @@ internal sealed class SnapshotRestore(IFileSystem files, NodeOptions options, Fu
         using var directory = new TargetDirectory(files, options);
         using var backup = directory.Read(snapshot, path);
         var (header, store, hash) = (backup.Header, backup.Store, backup.Hash);
-        store.RaiseLevel(header.Index, CommandSet.Current.Levels[CommandKind.SkipRevisions]);
         var numbers = FreshNumbers.WithoutClock;
 
         // Add the fixed amount only to a number that is below all clock-based values. A higher number comes from an earlier restore, and
@@ -87,20 +85,11 @@ internal sealed class SnapshotRestore(IFileSystem files, NodeOptions options, Fu
         return WriteSeed(directory, snapshot.Store, snapshot.Index, snapshot.Term, skip: null, snapshot.Hash, DateTimeOffset.UnixEpoch);
     }
 
-    /// <summary>Returns a warning if the restored node lacks the disk space for its first start, or null.</summary>
-    public string? FindSpaceWarning()
+    /// <summary>Gives the state the current feature level, and makes it choose its own key for signing login tokens.</summary>
+    public static void BeginNewCluster(KeyValueStore store, long index)
     {
-        // Space is needed only if the snapshot contains its large values, instead of references to value files.
-        var directory = DataDirectory.GetSnapshotDirectory(options.DataDirectory, Era);
-        using var snapshot = files.OpenRead(Path.Combine(directory, files.List(directory).Last(IsSnapshot)));
-        if (SnapshotHeader.Read(snapshot, directory, out _).HasReferences) return null;
-        var (needed, free) = (snapshot.Length + options.Log.ReserveBytes, files.GetFreeBytes(options.DataDirectory));
-        return free >= needed
-            ? null
-            : $"The node copies its data at its first start, and needs about {needed} bytes of free disk space for that. "
-                + $"Only {free} bytes are free. Free some space first, or the node keeps its values in memory.";
-
-        static bool IsSnapshot(string name) => SnapshotFiles.ParseIndex(name) is not null;
+        store.RaiseLevel(index, FeatureLevel.Current);
+        store.DetachTokenKey(index);
     }
 
     private static DurableState CreateEmptyLogAfter(SnapshotMetadata snapshot, HardState state) =>
@@ -114,11 +103,7 @@ internal sealed class SnapshotRestore(IFileSystem files, NodeOptions options, Fu
     private IdentityFile WriteSeed(
         TargetDirectory directory, KeyValueStore store, long index, long term, NumberSkip? skip, byte[] hash, DateTimeOffset created)
     {
-        // If the store has Akka.Persistence journals, enable the append command now. Events that are written without it could reuse query
-        // offsets that readers saw before the restore. The leader would enable it only after all initial members have started.
-        if (store.View.Keys.Count(PersistenceKeys.WithPrefix(ByteString.CopyFrom(CompactionWatermark.JournalRoot))) > 0)
-            store.RaiseLevel(index, FeatureLevel.Appends);
-        store.DetachTokenKey(index);
+        BeginNewCluster(store, index);
 
         // Ignore the results, because the only possible rejection is that the store is already compacted at its revision.
         foreach (var command in Change.ToCommands(store.Revision, skip)) store.Apply(index, command);

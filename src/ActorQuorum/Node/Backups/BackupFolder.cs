@@ -39,7 +39,7 @@ internal sealed class BackupFolder(string directory, string cluster, string memb
     /// <summary>Returns the path of the marker file that exists until <c>backup.command</c> has succeeded for the newest backup.</summary>
     public string GetPendingPath(ulong incarnation) => Path.Combine(Directory, $"{_prefix}{incarnation:x}_upload.pending");
 
-    /// <summary>Whether the marker file exists. A marker from release 0.11, whose name has no incarnation, is adopted first.</summary>
+    /// <summary>Whether the marker file exists. A stored marker whose name has no incarnation is adopted first.</summary>
     public bool IsPending(ulong incarnation)
     {
         var oldPath = Path.Combine(Directory, $"{_prefix}upload.pending");

@@ -95,7 +95,6 @@ internal sealed partial class RaftInstance
             {
                 QuotaBytes = options.Log.GetQuotaBytes(options.Storage),
                 IsQuotaFixed = options.Log.QuotaBytes is not null,
-                LegacyQuotaBytes = options.Log.GetQuotaBytes(StorageKind.Memory),
                 DiskQuotaBytes = options.Log.DiskQuotaBytes ?? long.MaxValue,
             },
         };

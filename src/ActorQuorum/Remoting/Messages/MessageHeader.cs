@@ -11,7 +11,7 @@ namespace ActorQuorum.Remoting.Messages;
 /// <param name="Process">A random number that the sender chooses each time it starts.</param>
 internal readonly record struct MessageHeader(ulong ClusterId, MemberId From, MemberId To, ulong Incarnation, ulong Process)
 {
-    public uint ProtocolVersion { get; init; } = PeerProtocol.Oldest;
+    public uint ProtocolVersion { get; init; } = PeerProtocol.Newest;
 
     /// <summary>The highest feature level that the sender supports.</summary>
     public int SupportedLevel { get; init; } = FeatureLevel.Current;

@@ -112,15 +112,13 @@ internal sealed record DiskLimit(long Bytes) : PeerMessage
     /// <summary>The sender's <c>storage.disk-quota</c>, or zero.</summary>
     public long StoreQuotaBytes { get; init; }
 
-    /// <summary>
-    /// The <see cref="Bytes"/> that the disk would hold without other applications' files. Zero from releases before 0.12.0.
-    /// </summary>
+    /// <summary>The <see cref="Bytes"/> that the disk would hold without other applications' files.</summary>
     public long WholeBytes { get; init; }
 
-    /// <summary>The sender's release. Empty from releases before 0.12.0.</summary>
+    /// <summary>The sender's release.</summary>
     public string Version { get; init; } = "";
 
-    /// <summary>The sender's wall clock, in Unix milliseconds. Zero from releases before 0.12.0.</summary>
+    /// <summary>The sender's wall clock, in Unix milliseconds.</summary>
     public long ClockMs { get; init; }
 }
 

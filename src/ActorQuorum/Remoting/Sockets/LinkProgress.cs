@@ -23,7 +23,7 @@ internal sealed class LinkProgress(TimeProvider time, TimeSpan stallTimeout)
     /// <summary>Akka.Remote's heartbeat: an <c>AkkaProtocolMessage</c> whose instruction has the command type 3.</summary>
     public static ReadOnlyMemory<byte> Heartbeat { get; } = new byte[] { 0x12, 0x02, 0x08, 0x03 };
 
-    /// <summary>A heartbeat with the additional field 15, which Akka.Remote ignores. Older releases see only the heartbeat.</summary>
+    /// <summary>A heartbeat with the additional field 15, which Akka.Remote ignores.</summary>
     public static ReadOnlyMemory<byte> Receipt { get; } = new byte[] { 0x12, 0x02, 0x08, 0x03, 0x78, 0x01 };
 
     /// <summary>The time since the peer's last receipt. Null if it has sent none within the stall timeout.</summary>

@@ -7,7 +7,7 @@ namespace ActorQuorum.Remoting.Sockets;
 /// <summary>
 /// The committed membership, which a node announces on its incoming connections. This is the only way for a member that was removed while
 /// it was down to learn of its removal, because the others no longer connect to it. The frame is Akka's heartbeat with the additional field
-/// 14, which older releases ignore. A caller that receives another cluster's announcement replies with its own.
+/// 14, which Akka.Remote ignores. A caller that receives another cluster's announcement replies with its own.
 /// </summary>
 /// <param name="ClusterId">The sender's cluster.</param>
 /// <param name="Term">The term of the entry at <paramref name="Index"/>.</param>

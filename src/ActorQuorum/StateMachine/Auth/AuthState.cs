@@ -51,7 +51,7 @@ internal sealed partial class AuthState
 
     public ImmutableSortedDictionary<string, AuthRole> Roles { get; }
 
-    /// <summary>Whether a user still has a password hash from etcd. Releases before 0.5.0 cannot verify it.</summary>
+    /// <summary>Whether a user still has a password hash from etcd.</summary>
     public bool HasBcryptHashes => Users.Values.Any(user => BcryptHash.ReadCost(user.PasswordHash.Span) is not null);
 
     /// <summary>The approximate memory usage. Only the thread that applies commands may read this property.</summary>

@@ -21,10 +21,10 @@ namespace ActorQuorum.StateMachine.Journal;
 /// <para>An offset has three parts: epoch number (31 bits), middle field (11 bits) and position (21 bits). An epoch is a group of
 /// consecutive writes (see <see cref="Epoch"/>). An era is the period in which one Raft cluster issues the offsets, so a restore begins a
 /// new era (see <see cref="IssuedOffsets"/>). Normally an offset is "marked": its middle field is the era's random marker, and its epoch
-/// and position are the leader's clock in microseconds. If an older release has recently written events with plain transactions, offsets
-/// are "unmarked" like that release's: the middle field is the revision relative to the epoch's start.</para>
-/// <para>Unless index entries are packed into a <see cref="SharedIndexEntry"/>, the keys equal those that an older release's transaction
-/// writes, so all releases can use one journal.</para>
+/// and position are the leader's clock in microseconds. A stored log can also contain events that were written with plain transactions. For
+/// a while after those, offsets are "unmarked" like theirs: the middle field is the revision relative to the epoch's start.</para>
+/// <para>Unless index entries are packed into a <see cref="SharedIndexEntry"/>, the keys equal those that such a transaction writes, so all
+/// releases can use one journal.</para>
 /// </remarks>
 /// <param name="index">The index.</param>
 /// <param name="batch">The records.</param>
@@ -176,8 +176,8 @@ internal sealed class AppendApplier(IKeyIndex index, AppendBatch batch, long rev
         var isNewEra = issued.ClusterId != batch.ClusterId || issued.Eras is not [.., { Marker: > Epoch.MaxRevisions }];
         var lastMixedTime = issued.MixedAt ?? batch.Time;
 
-        // "Mixed" means that an older release has recently written events with plain transactions. MixedAt is the time of the first append
-        // after such a transaction: null if this append is the first, and zero if there was none recently.
+        // "Mixed" means that events were recently written with plain transactions. MixedAt is the time of the first append after such a
+        // transaction: null if this append is the first, and zero if there was none recently.
         var isMixed = !isNewEra && lastMixedTime > 0 && Math.Abs(batch.Time - lastMixedTime) < MixedMicroseconds;
         var firstOffset = isMixed ? ChooseUnmarkedOffset(epoch) : ChooseMarkedOffset(issued, isNewEra, count);
         var packsEntries = batch.IndexPacking == IndexPacking.On

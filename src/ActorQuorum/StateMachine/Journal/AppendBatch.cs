@@ -73,9 +73,7 @@ internal enum AppendResult : byte
 /// </summary>
 internal enum IndexPacking
 {
-    /// <summary>
-    /// Pack entries only if no transaction has ever written to the journal, because otherwise an older release may be reading it.
-    /// </summary>
+    /// <summary>Pack entries only if no transaction has ever written to the journal, so that the journal keeps one layout.</summary>
     Auto = 0,
     On = 1,
     Off = 2,
@@ -91,10 +89,7 @@ internal enum IndexPacking
 /// <param name="Records">The records, in the order of their offsets.</param>
 internal sealed record AppendBatch(long ClusterId, long Time, PersistenceKeys Keys, AppendRecord[] Records)
 {
-    /// <summary>
-    /// Limited because queries, including those of older releases, need all index entries of one revision to fit into a page of 1,024
-    /// entries.
-    /// </summary>
+    /// <summary>Limited because queries need all index entries of one revision to fit into a page of 1,024 entries.</summary>
     public const int MaxRecords = 512;
 
     public const int MaxKeys = 4096;
@@ -141,13 +136,9 @@ internal sealed record AppendBatch(long ClusterId, long Time, PersistenceKeys Ke
         command is [_, (byte)CommandKind.Append or (byte)CommandKind.MapJournal or (byte)CommandKind.ChangeJournal, ..];
 
     /// <summary>Begins a request. <see cref="Write"/> adds each record.</summary>
-    public static PackedWriter Begin(
-        PersistenceKeys keys, int records, int capacity, IndexPacking packing = default, int level = FeatureLevel.Appends,
-        long? shareId = null)
+    public static PackedWriter Begin(PersistenceKeys keys, int records, int capacity, IndexPacking packing = default, long? shareId = null)
     {
-        var flags = (int)packing + (shareId is null ? 0 : ShareFlag);
-        if (level >= FeatureLevel.StrictAppends) flags += StrictFlag;
-        if (level >= FeatureLevel.IdRecords) flags += WritersFlag;
+        var flags = (int)packing + StrictFlag + WritersFlag + (shareId is null ? 0 : ShareFlag);
 
         // The two zeros reserve space for the cluster ID and the time, which Stamp fills in.
         var request = new PackedWriter(capacity).FixedNumber(0).FixedNumber(0).Text(keys.Prefix).Number(flags);
@@ -177,8 +168,8 @@ internal sealed record AppendBatch(long ClusterId, long Time, PersistenceKeys Ke
     }
 
     /// <summary>
-    /// Returns the request, or an empty (malformed) one if it uses flags above the cluster's feature level. An older leader appends such a
-    /// request and rejects it as malformed when applying it, and newer followers must do exactly the same.
+    /// Returns the request, or an empty (malformed) one if it uses flags above the cluster's feature level. A stored log can contain
+    /// such a request, which was rejected as malformed when it was first applied, and so must be rejected in every replay.
     /// </summary>
     public static ReadOnlyMemory<byte> AtLevel(int level, CommandKind kind, ReadOnlyMemory<byte> request) =>
         kind == CommandKind.Append && GetLevel(request.Span) > Math.Max(level, FeatureLevel.Appends) ? default : request;

@@ -33,7 +33,7 @@ internal sealed record EarlierEvents(int Cluster, long Head, int Writer = 0, lon
 /// The metadata that the Akka.Persistence journal stores for each persistence ID: its highest sequence number, how far it is deleted, and
 /// which other clusters hold its data. A recovery uses it to detect missing or replaced events.
 /// </summary>
-/// <remarks>It is the value of the ID's head key. Older releases write and read only the first field.</remarks>
+/// <remarks>It is the value of the ID's head key. A value from below feature level 10 has only the first field.</remarks>
 /// <param name="Head">The highest sequence number, or zero.</param>
 /// <param name="Writer">
 /// The fingerprint (a short hash) of the actor incarnation that wrote the last event, or zero if it is unknown.
@@ -47,10 +47,7 @@ internal sealed record IdRecord(long Head, int Writer)
     public const int WriterEnd = HeadEnd + sizeof(int);
     public const int MaxBytes = 128;
 
-    /// <summary>
-    /// The format byte while the ID is being erased. Older releases reject it, so they too fail instead of recovering only some of the
-    /// events.
-    /// </summary>
+    /// <summary>The format byte while the ID is being erased. A reader then fails instead of recovering only some of the events.</summary>
     public const byte ErasingFormat = 2;
 
     /// <summary>

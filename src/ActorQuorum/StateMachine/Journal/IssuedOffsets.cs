@@ -11,8 +11,7 @@ namespace ActorQuorum.StateMachine.Journal;
 /// <param name="First">The first offset.</param>
 /// <param name="Last">The last offset.</param>
 /// <param name="HasUnmarked">
-/// Whether older releases have also written events in this era. They use plain transactions, whose offsets have a number up to 1,024 in
-/// place of the marker.
+/// Whether this era also has events from plain transactions, whose offsets have a number up to 1,024 in place of the marker.
 /// </param>
 internal readonly record struct OffsetEra(int Marker, long First, long Last, bool HasUnmarked)
 {
@@ -44,8 +43,8 @@ internal sealed record IssuedOffsets(long ClusterId, ImmutableArray<OffsetEra> E
     public long Last => Eras is [.., var era] ? era.Last : 0;
 
     /// <summary>
-    /// The leader's time of the first append command after an older release wrote events with a plain transaction. Zero if there was no
-    /// such transaction recently, and null if the last write was itself a transaction.
+    /// The leader's time of the first append command after events were written with a plain transaction. Zero if there was no such
+    /// transaction recently, and null if the last write was itself a transaction.
     /// </summary>
     public long? MixedAt { get; private init; } = 0;
 

@@ -32,7 +32,7 @@ internal static class JournalRoutingGuard
     public static Rejection Misrouted { get; } = new(
         FailedPrecondition,
         "actorquorum: this journal is spread over several clusters, and the request does not fit this cluster's share; "
-        + "upgrade the program or aq to version 0.10, and check `aq journal clusters`");
+        + "check `aq journal clusters`");
 
     /// <summary>Hashes the fields of a share into a number at or below <see cref="HighestToken"/>.</summary>
     public static long ToToken(params ReadOnlySpan<long> fields)
@@ -74,6 +74,9 @@ internal static class JournalRoutingGuard
                 return Misrouted;
         return null;
     }
+
+    /// <summary>Whether a key is a journal's last write (<c>w</c>), which a transaction compares only to store events.</summary>
+    public static bool IsLastWriteKey(ReadOnlySpan<byte> key) => key is [.., (byte)'w'] && FindKindLetter(key) == key.Length - 1;
 
     private static bool HasToken(IKeyReader index, ReadOnlySpan<byte> key, long token)
     {

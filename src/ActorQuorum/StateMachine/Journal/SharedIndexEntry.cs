@@ -16,8 +16,7 @@ internal readonly record struct IndexEntry(KeyName Id, long LastSequenceNr, long
 
 /// <summary>
 /// Packs several journal index entries of one append into a single key, because the overhead of a key far exceeds the size of an entry. The
-/// key contains the revision and the last entry, so one range search finds the key that holds any entry. Releases before 0.9.0 reject this
-/// value format.
+/// key contains the revision and the last entry, so one range search finds the key that holds any entry.
 /// </summary>
 internal static class SharedIndexEntry
 {

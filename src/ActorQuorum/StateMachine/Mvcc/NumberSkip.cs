@@ -19,7 +19,7 @@ internal readonly record struct NumberSkip(long Target, long Fallback)
     /// <summary>
     /// Rounds both numbers up so that their low 16 bits are a fixed pattern, the move marker. A data directory that was moved elsewhere can
     /// look like a restored one, although it has lost no writes, and the marker records that possibility. It is encoded in the numbers
-    /// themselves, because members of older releases would not store an extra field.
+    /// themselves, so that every state that has the numbers also has the marker.
     /// </summary>
     public NumberSkip MarkAsMove() => new(Target == 0 ? 0 : AddMarker(Target), AddMarker(Fallback));
 

@@ -31,9 +31,7 @@ public sealed class ProcessorTransaction
     /// </summary>
     internal const int KeptReadBytes = 4 << 20;
 
-    /// <summary>
-    /// The default range limit of older releases, in which every member ran the handler. It still applies when their commands are replayed.
-    /// </summary>
+    /// <summary>The range limit in the replay of a command from below feature level 11, whose outcome is not in the log.</summary>
     internal const int LegacyRangeLimit = 1000;
 
     private readonly IKeyIndex _index;
@@ -109,15 +107,15 @@ public sealed class ProcessorTransaction
     /// <returns>The keys and values, including this command's own writes. Later writes do not change the list.</returns>
     /// <exception cref="ProcessorException">The keys exceed the command's <see cref="OperationLimit"/>, so the command fails.</exception>
     /// <remarks>
-    /// A value is read from the disk when the list returns it. A command that was logged below feature level 11 must have the same result
-    /// as in older releases, so it gets only the first 1,000 keys, and the node logs a warning if there are more.
+    /// A value is read from the disk when the list returns it. A command that was logged below feature level 11 must have its original
+    /// result in a replay, so it gets only the first 1,000 keys, and the node logs a warning if there are more.
     /// </remarks>
     public IReadOnlyList<KeyValuePair<Bytes, Bytes>> Range(StoreRange range)
     {
         if (IsDraft) return Range(range, int.MaxValue);
         var first = Range(range, LegacyRangeLimit);
 
-        // Do not charge this count as an operation, because that could fail a command that succeeded in an older release.
+        // Do not charge this count as an operation, because that could fail a command that originally succeeded.
         if (first.Count == LegacyRangeLimit)
             HasTruncatedRange |= Guard(range.Interval, static (index, keys) => index.Count(keys)) > LegacyRangeLimit;
         return first;

@@ -33,7 +33,7 @@ internal sealed class KeyValueCapture(
     private IEnumerator<Action<ISnapshotSink>>? _deduplicationSteps;
     private bool _areKeysWritten;
 
-    public bool AllowsReferences => _keys.AllowsReferences || (view.Level >= FeatureLevel.ValueFiles && view.Keys.Sizes.DiskBytes > 0);
+    public bool AllowsReferences => _keys.AllowsReferences || view.Keys.Sizes.DiskBytes > 0;
 
     public long IndexBytes => _keys.IndexBytes;
 
@@ -47,7 +47,7 @@ internal sealed class KeyValueCapture(
             {
                 sink.WriteId(_leases.Current.Id);
                 sink.WriteNumber(_leases.Current.TtlSeconds);
-                if (view.Level >= FeatureLevel.LeaseTimes) sink.WriteNumber(_leases.Current.RemainingMilliseconds);
+                sink.WriteNumber(_leases.Current.RemainingMilliseconds);
             }
             else if (_deduplicationSteps is null)
             {
@@ -57,7 +57,7 @@ internal sealed class KeyValueCapture(
                 view.Alarms.WriteTo(sink);
 
                 // The format for bcrypt hashes has a flag for the deduplication tables. In the other formats, the format number implies it.
-                if (HasBcrypt(view)) sink.WriteNumber(deduplicationSteps is null ? 0 : 1);
+                if (view.Auth.HasBcryptHashes) sink.WriteNumber(deduplicationSteps is null ? 0 : 1);
                 if ((_deduplicationSteps = deduplicationSteps?.GetEnumerator()) is null) return Finish(sink);
             }
             else
@@ -87,16 +87,11 @@ internal sealed class KeyValueCapture(
         return false;
     }
 
-    private static bool HasBcrypt(KeyValueView view) => view.Level >= FeatureLevel.WriteSessions && view.Auth.HasBcryptHashes;
-
-    /// <summary>Returns the oldest format that can hold the state, so that members with an older release can read it.</summary>
+    /// <summary>Returns the format, which tells the reader which optional parts follow.</summary>
     private static byte ChooseFormat(KeyValueView view, bool hasWrites) =>
-        HasBcrypt(view) ? StateHeader.FormatWithBcrypt
+        view.Auth.HasBcryptHashes ? StateHeader.FormatWithBcrypt
         : hasWrites ? StateHeader.FormatWithWrites
-        : view.Level >= FeatureLevel.LeaseTimes ? StateHeader.FormatWithLeaseTimes
-        : !view.Gaps.All.IsEmpty ? StateHeader.FormatWithGaps
-        : view.Level > FeatureLevel.Initial ? StateHeader.FormatWithLevel
-        : StateHeader.FormatWithoutLevel;
+        : StateHeader.FormatWithLeaseTimes;
 }
 
 /// <summary>Writes the snapshot header, and then each key with its versions, newest first. Compacted versions are omitted.</summary>

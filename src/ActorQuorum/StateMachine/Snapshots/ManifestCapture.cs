@@ -89,7 +89,7 @@ internal sealed class ManifestCapture(StateHeader header, KeyIndexRoot index, lo
             return new(store, _layers, new(0, _layers.All.Length), index.Watermark) { KeptFreeBytes = keptBytes };
         }
 
-        var oldest = _layers.All.LastOrDefault(NeedsFlush);
+        var oldest = _layers.All.LastOrDefault(layer => layer is Memtable);
         if (oldest is null) return null;
 
         // Leave space for the manifest, because the new files are useless without it.
@@ -107,12 +107,6 @@ internal sealed class ManifestCapture(StateHeader header, KeyIndexRoot index, lo
         _step = null;
     }
 
-    /// <summary>
-    /// Whether a layer must be written to SSTables. That applies to a memtable, and to a range tombstone at a feature level whose manifest
-    /// cannot list one.
-    /// </summary>
-    private bool NeedsFlush(ILayer layer) => layer is Memtable || (layer is RangeTombstone && header.Level < FeatureLevel.BoundedSteps);
-
     private SSTableManifest CreateManifest(LayerStack layers)
     {
         var keysByLease = index.Leases.All.Where(lease => lease.KeyCount > 0).ToDictionary(lease => lease.Id, lease => lease.KeyCount);
@@ -121,7 +115,7 @@ internal sealed class ManifestCapture(StateHeader header, KeyIndexRoot index, lo
 
     private long MeasureManifestSoFar()
     {
-        var layers = new LayerStack(_layers.All.RemoveAll(NeedsFlush));
+        var layers = new LayerStack(_layers.All.RemoveAll(layer => layer is Memtable));
         if (layers.Files.IsEmpty) return 0;
         var writer = new ReferenceWriter(new CountingSink());
         CreateManifest(layers).WriteTo(writer);

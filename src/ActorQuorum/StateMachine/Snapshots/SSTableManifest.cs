@@ -42,7 +42,7 @@ internal sealed record SSTableManifest(
         {
             DiskBytes = source.ReadNumber(), LatestDiskBytes = source.ReadNumber(), MinDiskBytes = store.Options.InlineBytes + 1,
         };
-        var runs = header.HasLayers ? LayerSerializer.Read(source) : LayerSerializer.ReadWholeFiles(source);
+        var runs = header.HasFlatManifest ? LayerSerializer.ReadWholeFiles(source) : LayerSerializer.Read(source);
 
         // A layer's NetKeys is the number of keys that it creates, minus the number that it deletes.
         if (runs.Files.IsEmpty || runs.All.Sum(layer => (long)layer.NetKeys) != header.LiveKeyCount)
@@ -72,8 +72,7 @@ internal sealed record SSTableManifest(
         sink.WriteNumber(AgreedIndex);
         sink.WriteId(MeasuredAt);
         sink.WriteNumbers(Sizes.TotalBytes, Sizes.LatestBytes, Sizes.DiskBytes, Sizes.LatestDiskBytes);
-        if (Header.HasLayers) LayerSerializer.Write(sink, Runs);
-        else LayerSerializer.WriteWholeFiles(sink, Runs);
+        LayerSerializer.Write(sink, Runs);
         foreach (var (lease, count) in KeysByLease)
         {
             sink.WriteId(lease);

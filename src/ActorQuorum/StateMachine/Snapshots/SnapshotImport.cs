@@ -32,7 +32,7 @@ internal sealed class SnapshotImport(SnapshotReader source, StateHeader header, 
     private readonly ArrayBufferWriter<byte> _value = new();
 
     /// <summary>Whether the result refers to value files.</summary>
-    public bool HasReferences => values is not null && header.Level >= FeatureLevel.ValueFiles;
+    public bool HasReferences => values is not null;
 
     /// <summary>The approximate memory that the new state needs while the current one still exists.</summary>
     public long RestoreBytes { get; private set; }
@@ -87,7 +87,7 @@ internal sealed class SnapshotImport(SnapshotReader source, StateHeader header, 
         // The create revision, the version and the lease.
         CopyNumber(sink);
         CopyNumber(sink);
-        sink.WriteId(source.ReadId());
+        if (header.HasLeases) sink.WriteId(source.ReadId());
         var length = CopyNumber(sink);
         if (length > Math.Min(source.MaxRemainingBytes, Array.MaxLength))
             throw source.CorruptionError($"a value has a length of {length} bytes, but at most {source.MaxRemainingBytes} bytes follow");

@@ -8,31 +8,28 @@ namespace ActorQuorum.StateMachine.Snapshots;
 /// The header of the key-value store's state in a snapshot: its format, the cluster's feature level, the revision, the compaction revision
 /// and the number of live keys.
 /// </summary>
-/// <remarks>Formats 1 to 7 describe the body. The higher formats are optional prefixes that precede one of those.</remarks>
+/// <remarks>
+/// Formats 1 to 7 describe the body. The higher formats are optional prefixes that precede one of those. A new snapshot has format 5, 6 or
+/// 7. <see cref="WriteTo"/> accepts the others too, because a stored snapshot gets a new header in front of its body when it is sent.
+/// </remarks>
 internal readonly record struct StateHeader(byte Format, int Level, long Revision, long Compacted, long LiveKeyCount)
 {
-    /// <summary>The first byte of the state at the initial feature level. Releases without levels can read this format.</summary>
+    /// <summary>The first byte of a state without a feature level. Every higher format is followed by the level.</summary>
     public const byte FormatWithoutLevel = 2;
 
-    /// <summary>The first byte of the state at level 2. The level follows it.</summary>
-    public const byte FormatWithLevel = 3;
-
-    /// <summary>The first byte of a state with skipped revisions. Such a state is never at the initial level.</summary>
+    /// <summary>The first byte of a state with skipped revisions.</summary>
     public const byte FormatWithGaps = 4;
 
-    /// <summary>The first byte of the state from level 3 on. It has the list of gaps, even if empty, and the leases' times.</summary>
+    /// <summary>The first byte of a state that has the list of gaps, even if empty, and the leases' times.</summary>
     public const byte FormatWithLeaseTimes = 5;
 
     /// <summary>The first byte of a state that ends with the deduplication tables (write sessions and idempotency keys).</summary>
     public const byte FormatWithWrites = 6;
 
-    /// <summary>
-    /// The first byte of a state with password hashes from etcd. Older releases then reject the whole snapshot, instead of failing those
-    /// users' logins.
-    /// </summary>
+    /// <summary>The first byte of a state with password hashes from etcd.</summary>
     public const byte FormatWithBcrypt = 7;
 
-    /// <summary>A prefix indicating that a manifest of SSTables replaces the keys.</summary>
+    /// <summary>A prefix indicating that a flat list of whole SSTables replaces the keys. It is only read.</summary>
     public const byte FormatWithManifest = 8;
 
     /// <summary>A prefix for an incremental transfer. A revision follows, and the state contains only the versions after it.</summary>
@@ -41,9 +38,7 @@ internal readonly record struct StateHeader(byte Format, int Level, long Revisio
     /// <summary>A prefix that is followed by the <see cref="JournalHistory"/>, and then by any other format.</summary>
     public const byte FormatWithJournals = 10;
 
-    /// <summary>
-    /// Replaces <see cref="FormatWithManifest"/> from feature level 9. Its manifest lists LSM layers instead of whole files.
-    /// </summary>
+    /// <summary>A prefix indicating that a manifest of LSM layers replaces the keys.</summary>
     public const byte FormatWithLayers = 11;
 
     /// <summary>The highest state format that this release reads. It also reads every lower format, down to 1.</summary>
@@ -52,9 +47,13 @@ internal readonly record struct StateHeader(byte Format, int Level, long Revisio
     /// <summary>A higher revision or version is treated as corruption, because the next writes would make it overflow.</summary>
     public const long MaxCounter = long.MaxValue - int.MaxValue;
 
+    /// <summary>Whether the state has leases, users and alarms, which only format 1 lacks.</summary>
+    public bool HasLeases => Format >= FormatWithoutLevel;
+
     public bool HasManifest { get; init; }
 
-    public bool HasLayers => HasManifest && Level >= FeatureLevel.BoundedSteps;
+    /// <summary>Whether the manifest that follows has <see cref="FormatWithManifest"/>.</summary>
+    public bool HasFlatManifest { get; init; }
 
     public JournalHistory Journals { get; init; }
 
@@ -84,15 +83,6 @@ internal readonly record struct StateHeader(byte Format, int Level, long Revisio
         if (level > supportedLevel)
             throw source.NewerFormatError($"the state has feature level {level}, but this release supports only level {supportedLevel}");
 
-        // Each format is valid only from the feature level that introduced it. The last term checks the manifest prefix, which must be
-        // FormatWithManifest below the BoundedSteps level, and FormatWithLayers from that level on.
-        if ((level == FeatureLevel.Initial && first >= FormatWithGaps)
-            || (level < FeatureLevel.LeaseTimes && first >= FormatWithLeaseTimes)
-            || (level < FeatureLevel.WriteSessions && first >= FormatWithWrites)
-            || (level < FeatureLevel.IndexFiles && first >= FormatWithManifest)
-            || first == (level < FeatureLevel.BoundedSteps ? FormatWithLayers : FormatWithManifest))
-            throw source.CorruptionError($"the state has format {first}, which feature level {level} does not have");
-
         // The compaction revision is stored plus one, because it is -1 before the first compaction.
         var (revision, compacted, live) = (source.ReadNumber(), source.ReadNumber() + CompactedRevision.None, source.ReadNumber());
         if (revision is < 1 or > MaxCounter || compacted > revision || live > int.MaxValue)
@@ -102,6 +92,7 @@ internal readonly record struct StateHeader(byte Format, int Level, long Revisio
         return new(format, (int)level, revision, compacted, live)
         {
             HasManifest = first is FormatWithManifest or FormatWithLayers,
+            HasFlatManifest = first == FormatWithManifest,
             Since = since,
             Journals = journals,
             Gaps = format >= FormatWithGaps ? RevisionGaps.ReadFrom(source, revision, compacted) : RevisionGaps.None,
@@ -118,7 +109,7 @@ internal readonly record struct StateHeader(byte Format, int Level, long Revisio
             sink.WriteNumber(Journals.LastDelete);
         }
 
-        if (HasManifest) sink.Write([HasLayers ? FormatWithLayers : FormatWithManifest]);
+        if (HasManifest) sink.Write([FormatWithLayers]);
         if (Since is { } since)
         {
             sink.Write([FormatOfTransfer]);

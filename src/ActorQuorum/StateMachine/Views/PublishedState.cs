@@ -42,10 +42,9 @@ internal sealed record PublishedState(
     {
         get
         {
-            // Without SSTables, or at a feature level that cannot merge them one file at a time, a snapshot or a merge rewrites all keys
-            // before it deletes the previous files. The keys then count twice.
+            // Without SSTables, a snapshot rewrites all keys before it deletes the previous one. The keys then count twice.
             var index = View.Index;
-            if (!index.HasFiles || View.Level < FeatureLevel.BoundedSteps) return StoreBytes + SizeBytes + UncountedBytes;
+            if (!index.HasFiles) return StoreBytes + SizeBytes + UncountedBytes;
 
             // Leases, users and the like are stored in the snapshot, and two snapshots exist while a new one is written. StepBytes is the
             // temporary space that one step of a merge needs.

@@ -24,8 +24,8 @@ internal enum RecordKind
     Snapshot = 6,
 
     /// <summary>
-    /// An entry that raises the feature level (the cluster-wide format version). Release 0.1.0 would silently accept such an entry in an
-    /// <see cref="Entry"/> record, whereas an unknown record kind makes it reject the log.
+    /// An entry that raises the feature level (the cluster-wide format version). It has its own record kind, so that a reader without
+    /// feature levels rejects the log.
     /// </summary>
     LevelEntry = 7,
 }

@@ -1,6 +1,6 @@
 namespace ActorQuorum.Etcd;
 
-/// <summary>The watch filters that ActorQuorum adds to etcd's API. etcd and older releases ignore an unknown filter.</summary>
+/// <summary>The watch filters that ActorQuorum adds to etcd's API. etcd ignores an unknown filter.</summary>
 internal static class WatchFilters
 {
     /// <summary>Omits the puts that create a key, and keeps those that overwrite one.</summary>

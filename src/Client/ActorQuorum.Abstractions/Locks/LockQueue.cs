@@ -87,7 +87,7 @@ internal sealed class LockQueue(QuorumStore store) : IDisposable
                     continue;
                 }
 
-                // On etcd and on older releases, only the next read shows whether the user has lost its permission during the wait.
+                // On etcd, only the next read shows whether the user has lost its permission during the wait.
                 var admittedAt = await _watches.WaitAsync(waiter, position, cancellationToken).AnyContext();
                 if (store.Gateway.ReauthorizesWatches) return admittedAt;
             }

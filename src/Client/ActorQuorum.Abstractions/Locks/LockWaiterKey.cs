@@ -24,7 +24,7 @@ internal static class LockWaiterKey
     // The length of the longest LEASE-NUMBER.
     private const int MaxSuffixBytes = (2 * MaxIdDigits) + 1;
 
-    // Set in a NUMBER that encodes a holder limit. Earlier releases wrote a plain counter, which never has this bit.
+    // Set in a NUMBER that encodes a holder limit. A stored key can also have a plain counter, which never has this bit.
     private const ulong HasLimit = 1UL << 63;
     private const int LimitShift = 32;
 
@@ -67,8 +67,8 @@ internal static class LockWaiterKey
 
     /// <summary>
     /// Returns the -NUMBER suffix of a key. A reader's number starts with a zero. Any other number has the <see cref="HasLimit"/> flag in
-    /// bit 63, the holder limit in bits 32 to 62, and the counter in the lower 32 bits. These fields are packed together because earlier
-    /// releases recognize only a single number of up to 16 digits.
+    /// bit 63, the holder limit in bits 32 to 62, and the counter in the lower 32 bits. These fields are packed together because a key has
+    /// only one number, of up to 16 digits.
     /// </summary>
     public static string CreateSuffix(long number, LockSharing sharing)
     {
@@ -81,7 +81,7 @@ internal static class LockWaiterKey
     /// Returns how many concurrent holders a waiter allows, including itself. It is 1 for a reader, which excludes all non-readers.
     /// </summary>
     /// <remarks>
-    /// The keys of version 0.11 and earlier do not distinguish locks from semaphores, so they occupy a slot but impose no limit.
+    /// A key with a plain counter does not distinguish locks from semaphores, so it occupies a slot but imposes no limit.
     /// </remarks>
     public static int GetMaxHolders(ReadOnlySpan<byte> key)
     {

@@ -8,7 +8,7 @@ namespace ActorQuorum.Locks;
 /// </summary>
 /// <remarks>
 /// The range contains the keys of all waiters, like <see cref="LockQueueScanner.GetKeys"/>. The lease ID at its end is a hint, with which a
-/// node wakes only the next holder of a lock instead of every waiting process. etcd and older nodes see an ordinary range.
+/// node wakes only the next holder of a lock instead of every waiting process. etcd sees an ordinary range.
 /// </remarks>
 internal static class LockWatchRange
 {

@@ -73,16 +73,13 @@ internal sealed class CallFailedException(CallFailure failure, string message, E
     {
         StatusCode.NotFound or StatusCode.OutOfRange or StatusCode.Aborted => true,
         StatusCode.FailedPrecondition => Code != ErrorCode.NeedsUpgrade,
-
-        // Malformed counts too. Release 0.9 reports a newer kind of journal append as malformed, and does so for every attempt, so none can
-        // have succeeded.
-        _ => Code is ErrorCode.NoSuchKey or ErrorCode.Malformed,
+        _ => Code is ErrorCode.NoSuchKey,
     };
 
     /// <summary>
     /// Whether the server lacks the gRPC method or the feature level (cluster-wide version) that it needs. Most plain HTTP responses below
-    /// 500 also mean that, because an application that embeds an older node passes an unknown gRPC path to its own HTTP routes. A combined
-    /// failure lacks the method if any endpoint does.
+    /// 500 also mean that, because an application that embeds a node passes an unknown gRPC path to its own HTTP routes. A combined failure
+    /// lacks the method if any endpoint does.
     /// </summary>
     public bool LacksMethod => Status?.StatusCode == StatusCode.Unimplemented || Code == ErrorCode.NeedsUpgrade
         // A timeout (408), an oversized request (413) and throttling (429) say nothing about the method.

@@ -99,8 +99,7 @@ internal sealed class HomeCluster
     public SettingsMismatch Mismatch { get; } = new();
 
     /// <summary>
-    /// Whether the cluster ID in a response belongs to another cluster. The client must check, because etcd and older releases ignore
-    /// <see cref="Header"/>.
+    /// Whether the cluster ID in a response belongs to another cluster. The client must check, because etcd ignores <see cref="Header"/>.
     /// </summary>
     public bool IsForeign(ulong? clusterId) =>
         clusterId > 0 && _current is { Fingerprint.Id: > 0 } home && clusterId != home.Fingerprint.Id;

@@ -42,8 +42,8 @@ internal sealed class ClusterProbe(Session session, HomeCluster home)
 
     /// <summary>
     /// Whether a call must first wait for <see cref="AdmitAsync"/>. That is necessary in two cases. Either no cluster is chosen yet, or the
-    /// server is etcd or an older release (bootstrap ID 0) at a single endpoint that has not responded recently. Such a server ignores the
-    /// expected cluster ID in a request, so only a probe would reveal that it was replaced.
+    /// server is etcd (bootstrap ID 0) at a single endpoint that has not responded recently. Such a server ignores the expected cluster ID
+    /// in a request, so only a probe would reveal that it was replaced.
     /// </summary>
     public bool NeedsProbeBeforeCall =>
         (home.Current is not { } cluster

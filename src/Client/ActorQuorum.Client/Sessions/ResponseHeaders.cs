@@ -6,7 +6,7 @@ namespace ActorQuorum.Client.Sessions;
 
 /// <summary>
 /// Reads the cluster ID from the header of a response, so that the client can detect a response from a foreign cluster. Behind a load
-/// balancer, nothing else reveals a foreign node that does not check the cluster ID in requests, such as etcd or an older release.
+/// balancer, nothing else reveals a foreign node that does not check the cluster ID in requests, such as etcd.
 /// </summary>
 internal static class ResponseHeaders
 {

@@ -57,7 +57,7 @@ internal sealed class WriteNumbers(Session session)
         }
         catch (CallFailedException e) when (e.LacksMethod)
         {
-            // The server is etcd, or an older release.
+            // The server is etcd.
         }
 
         Volatile.Write(ref _unsupportedAt, Scheduler.Time.GetTimestamp());

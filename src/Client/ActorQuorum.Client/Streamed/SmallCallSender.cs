@@ -25,8 +25,7 @@ internal sealed class SmallCallSender(CallInvoker calls)
     private const int MaxRangeKeys = 32;
 
     /// <summary>
-    /// How long to wait before opening a stream again after a rejection. The server may be etcd, an older release, or a node that is
-    /// starting.
+    /// How long to wait before opening a stream again after a rejection. The server may be etcd, or a node that is starting.
     /// </summary>
     private static readonly TimeSpan s_reopenDelay = TimeSpan.FromSeconds(10);
 
@@ -58,7 +57,7 @@ internal sealed class SmallCallSender(CallInvoker calls)
     public AsyncUnaryCall<ByteString> Start(in RawCall call, PendingCall? streamedCall, CallOptions options)
     {
         // A read can use the stream. A write can only if it has exactly one header, its sequence number. A second header is an idempotency
-        // key, which the stream cannot carry, and no header means an older server without streams.
+        // key, which the stream cannot carry, and no header means a server without streams, such as etcd.
         var wantsStream = CanStream(call) && (call.Kind == CommandKind.Range || options.Headers is { Count: 1 });
         if (streamedCall is null && !wantsStream) return calls.AsyncUnaryCall(call.Method, null, options, call.Request);
         var unary = new UnaryAttempt();

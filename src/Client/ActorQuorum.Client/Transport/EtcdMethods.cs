@@ -61,8 +61,6 @@ internal static class EtcdMethods
 
     public static Method<ByteString, ByteString> DeleteEvents => field ??= CreateForJournal(nameof(DeleteEvents));
 
-    public static Method<ByteString, ByteString> TrimEvents => field ??= CreateForJournal(nameof(TrimEvents));
-
     public static Method<ByteString, ByteString> MapJournal => field ??= CreateForJournal(nameof(MapJournal));
 
     public static Method<ByteString, ByteString> PurgeJournal => field ??= CreateForJournal(nameof(PurgeJournal));

@@ -321,7 +321,7 @@ internal sealed class WatchStream(Session session, WatchBuffers buffers, WatchKi
         }
         else if (response.Events.Count == 0 || watch.TryAdd(response, buffers))
         {
-            // Never move backwards, because nodes of older releases can report progress for a revision before the last event.
+            // Never move backwards, because etcd can report progress for a revision before the last event.
             watch.NextRevision = Math.Max(watch.NextRevision, WatchProtocol.GetNextRevision(response));
             if (watch.HasUnread && watch.Details.HasFlag(WatchDetails.Fragments)) _blockingWatch = watch;
         }

@@ -40,10 +40,7 @@ internal sealed class ResolverDecision(ClusterMembership membership, TimeSpan ti
         return !membership.IsRemoved && unreachable.All(membership.IsRecorded);
     }
 
-    /// <summary>
-    /// Acquires the lock and records the decision. The lock is still needed to exclude resolvers of earlier releases, which do not read the
-    /// record.
-    /// </summary>
+    /// <summary>Acquires the lock and records the decision.</summary>
     /// <param name="acquireLock">Returns the lock, or null if it is denied. It is called again if the lock is lost too early.</param>
     /// <param name="release">Cancelled when the lease is released.</param>
     /// <returns>Whether this side of the partition survives. If not, the caller must release the lock.</returns>

@@ -32,7 +32,7 @@ internal sealed class ClusterMembership : IExtension
     {
         _system = system;
 
-        // The key must not start with the lock's name and a slash, because earlier releases would mistake it for the lock's holder.
+        // The key must not start with the lock's name and a slash, because it would be mistaken for the lock's holder.
         if (ResolverSettings.FindLeaseName(system) is { } leaseName)
         {
             var key = $"{ResolverSettings.GetLockName(leaseName)}-removed";

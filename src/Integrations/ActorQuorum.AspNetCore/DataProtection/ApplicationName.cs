@@ -12,9 +12,8 @@ namespace ActorQuorum.AspNetCore.DataProtection;
 /// </summary>
 /// <remarks>
 /// An application can also set its name to the folder path explicitly, to keep its existing cookies valid. This class leaves such a name in
-/// place, but version 0.10 replaced it with the host's name, and stored the key ring under that name. To stay compatible, the key ring of
-/// such an application remains stored under the host's name, and a <see cref="FallbackProtector"/> can still unprotect the payloads of
-/// version 0.10.
+/// place. Stored key rings and payloads of such an application can use the host's name instead, so its key ring stays under the host's
+/// name, and a <see cref="FallbackProtector"/> can unprotect those payloads.
 /// </remarks>
 internal static class ApplicationName
 {

@@ -16,9 +16,7 @@ internal sealed class QuorumXmlRepository(QuorumStore store, string prefix) : IX
 {
     private const int HashBytes = 16;
 
-    /// <summary>
-    /// Precedes the hash in a key, and thereby marks the end of the prefix. Keys that earlier releases wrote do not have it.
-    /// </summary>
+    /// <summary>Precedes the hash in a key, and thereby marks the end of the prefix. A stored key can lack it.</summary>
     private const char HashSeparator = '~';
 
     /// <summary>How long a call waits while the client cannot reach the cluster. This is longer than an election takes.</summary>
@@ -84,7 +82,7 @@ internal sealed class QuorumXmlRepository(QuorumStore store, string prefix) : IX
 
     /// <summary>
     /// Whether a key belongs to another key ring with a longer prefix, such as <c>keys/shop-test</c> if this prefix is <c>keys/shop</c>. A
-    /// key without the separator counts for both rings, because an earlier release may have written it for either.
+    /// key without the separator counts for both rings, because it may belong to either.
     /// </summary>
     private bool IsOfLongerPrefix(ReadOnlySpan<byte> key)
     {

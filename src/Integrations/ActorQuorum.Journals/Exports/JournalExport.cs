@@ -235,7 +235,7 @@ internal sealed class JournalExport(JournalRouter router, SlicedSnapshots snapsh
         if (record.NeedsSnapshot && progress.NewestSnapshot < record.DeletedTo)
             Problems[persistenceId] = RecordErrors.MissingSnapshot(record.DeletedTo).Message;
 
-        // Older releases delete events without noting that in the record.
+        // A delete from below feature level 10 is not noted in the record.
         var missingTo = progress.GetMissingTo(record);
         if (missingTo > record.DeletedTo)
             return new ExportedRecord(persistenceId, new(missingTo, 0), progress.NewestSnapshot >= missingTo, progress.Checksum);

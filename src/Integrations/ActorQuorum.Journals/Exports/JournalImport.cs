@@ -168,21 +168,17 @@ internal sealed class JournalImport(JournalRouter router, SlicedSnapshots snapsh
         yield return page;
     }
 
-    /// <summary>
-    /// Creates the record that marks a new persistence ID as being imported. If the cluster runs a release that is too old for such
-    /// records, the result is null, and only the events and snapshots are imported.
-    /// </summary>
+    /// <summary>Creates the record that marks a new persistence ID as being imported.</summary>
     private async Task BeginAsync(string persistenceId, ImportedId id, CancellationToken cancellationToken)
     {
         var name = KeyName.Of(persistenceId);
         var record = new IdRecord(Head: id.DeletedTo, _writer) { ImportedTo = id.Highest }
             .Delete(id.DeletedTo, id.Record?.Deleted.Writer ?? 0, id.Record?.NeedsSnapshot == true);
         var storeRecord = new StoreIdRecordStep(persistenceId, name, record, IsImport: true);
-        var result = await router.RunAsync(view => view.GetOwner(name).TryChangeAsync(storeRecord, cancellationToken), cancellationToken)
+        var result = await router.RunAsync(view => view.GetOwner(name).ChangeAsync(storeRecord, cancellationToken), cancellationToken)
             .AnyContext();
         if (result == ChangeResult.Outdated)
             throw new QuorumException(QuorumError.Refused, $"'{persistenceId}' changed during the import. Stop its actor, and retry.");
-        if (result is null) return;
         id.Head = record.Head;
         id.Writer = _writer;
     }

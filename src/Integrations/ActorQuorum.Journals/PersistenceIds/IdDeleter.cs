@@ -18,8 +18,7 @@ namespace ActorQuorum.Journals.PersistenceIds;
 /// later loses the snapshot that replaced them:</para>
 /// <list type="number">
 /// <item>Record the delete, and whether a snapshot replaces the events, in the owner's <see cref="IdRecord"/> (the ID's metadata).</item>
-/// <item>In each former owner, record the same and delete its events. A cluster that is too old for such records gets a marker key
-/// instead.</item>
+/// <item>In each former owner, record the same and delete its events.</item>
 /// <item>Delete the owner's events.</item>
 /// </list>
 /// If only the owner has events, the record is updated in the same command that deletes them.
@@ -47,8 +46,9 @@ internal sealed class IdDeleter(JournalRouter router, string persistenceId, Inca
             if (to <= 0) return true;
 
             // The ID's record is still in a former owner, so move it to the current owner and start again.
-            if (!location.IsAtOwner && await new RecordMover(router).TryMoveAsync(view, _id, cancellationToken).AnyContext())
+            if (!location.IsAtOwner)
             {
+                await new RecordMover(router).MoveAsync(view, _id, cancellationToken).AnyContext();
                 await router.SyncMapAsync(view, view.GetOwner(_id), cancellationToken).AnyContext();
                 throw new StaleRouteException();
             }
@@ -73,22 +73,17 @@ internal sealed class IdDeleter(JournalRouter router, string persistenceId, Inca
 
         var chain = await EventChain.FindAsync(router, location, from: 1, to, isUrgent: false, cancellationToken).AnyContext();
         var formerOwners = chain.Ranges.FindAll(range => range.Part != location.View.GetOwner(_id));
-        var isRecorded = formerOwners.Count > 0 && location.IsAtOwner && await TrySendAsync(location.Part, step, cancellationToken)
-            .AnyContext();
+        var isRecorded = formerOwners.Count > 0;
+        if (isRecorded) await SendAsync(location.Part, step, cancellationToken).AnyContext();
         foreach (var (part, record, _, last) in formerOwners)
         {
-            // Decide whether the former owner's record must say that a snapshot is required. If the owner has recorded the delete, it
-            // always must, so that a recovery notices when a restore makes the owner forget the delete. Otherwise the owner will copy this
-            // record later, so require a snapshot only if one really exists.
-            var needsSnapshot = isRecorded || step.NeedsSnapshot;
-            var inFormer = new DeleteEventsStep(_id, record.CreatedAt, Math.Min(last, record.Head)) { NeedsSnapshot = needsSnapshot };
+            // The former owner's record requires a snapshot, so that a recovery notices when a restore makes the owner forget the delete.
+            var inFormer = new DeleteEventsStep(_id, record.CreatedAt, Math.Min(last, record.Head)) { NeedsSnapshot = true };
             if (inFormer.To == to) inFormer = inFormer with { Writer = step.Writer };
-            var hasRecord = isRecorded && await TrySendAsync(part, inFormer, cancellationToken).AnyContext();
-            if (!hasRecord && !await TryWriteMarkersAsync(location.View, part, cancellationToken).AnyContext()) continue;
+            await SendAsync(part, inFormer, cancellationToken).AnyContext();
             await DeleteInAsync(part, inFormer, isRecorded: true, cancellationToken).AnyContext();
         }
 
-        if (!location.IsAtOwner) return;
         await DeleteInAsync(location.Part, step, isRecorded || to <= location.Record.DeletedTo, cancellationToken).AnyContext();
 
         // Continue only if the delete covers all events in the former owners, whose last sequence number is Earlier.Head. The negated
@@ -97,7 +92,7 @@ internal sealed class IdDeleter(JournalRouter router, string persistenceId, Inca
 
         // All events in former owners are deleted, so the ID no longer depends on those clusters.
         var release = new ReleaseDependenciesStep(_id, location.Record.CreatedAt) { HasNoEarlierEvents = true };
-        await location.Part.TryChangeAsync(release, cancellationToken).AnyContext();
+        await location.Part.ChangeAsync(release, cancellationToken).AnyContext();
     }
 
     /// <summary>
@@ -119,29 +114,23 @@ internal sealed class IdDeleter(JournalRouter router, string persistenceId, Inca
     /// </summary>
     private async Task DeleteInAsync(JournalPart part, DeleteEventsStep step, bool isRecorded, CancellationToken cancellationToken)
     {
-        var deleter = new EventDeleter(part.NonUrgent, router.Keys)
+        var deleter = new EventDeleter(part.NonUrgent, router.Keys, (batch, trim) =>
         {
-            TrySendWithRecord = (batch, trim) =>
-            {
-                isRecorded = true;
-                return TrySendAsync(part, step with { Batch = batch, Trim = trim }, cancellationToken);
-            },
-        };
+            isRecorded = true;
+            return SendAsync(part, step with { Batch = batch, Trim = trim }, cancellationToken);
+        });
         await deleter.DeleteAsync(_id, step.To, cancellationToken).AnyContext();
-        if (!isRecorded) await TrySendAsync(part, step, cancellationToken).AnyContext();
+        if (!isRecorded) await SendAsync(part, step, cancellationToken).AnyContext();
     }
 
-    /// <summary>
-    /// Sends a delete step. Returns false if the cluster is too old to support ID records (its feature level is too low).
-    /// </summary>
-    private async Task<bool> TrySendAsync(JournalPart part, DeleteEventsStep step, CancellationToken cancellationToken)
+    private async Task SendAsync(JournalPart part, DeleteEventsStep step, CancellationToken cancellationToken)
     {
-        var result = await part.TryChangeAsync(step, cancellationToken).AnyContext();
+        var result = await part.ChangeAsync(step, cancellationToken).AnyContext();
         if (result == ChangeResult.Outdated) throw RecordErrors.Changed();
 
         // NoSnapshot means that the cluster lacks the snapshot that should replace the events. That is a loss if the actor still relies on
         // a snapshot there. Otherwise the actor's snapshot has changed meanwhile, so the delete is retried.
-        if (result != ChangeResult.NoSnapshot) return result is not null;
+        if (result != ChangeResult.NoSnapshot) return;
         if (actor!.Snapshot is { } known && known.IsIn(part)) throw RecordErrors.LostSnapshot(known.SequenceNr);
         throw new StaleRouteException();
     }
@@ -160,16 +149,5 @@ internal sealed class IdDeleter(JournalRouter router, string persistenceId, Inca
         {
             throw new StaleRouteException();
         }
-    }
-
-    /// <summary>
-    /// Writes the delete markers, which record a delete in a former owner when the ID's records cannot. Returns false if that cluster has
-    /// nothing to delete.
-    /// </summary>
-    private async Task<bool> TryWriteMarkersAsync(JournalView view, JournalPart former, CancellationToken cancellationToken)
-    {
-        var oldest = await new StoreReader(former.NonUrgent).FindFirstAsync(router.Keys.Records(_id, 0), cancellationToken).AnyContext();
-        if (oldest is not null) await DeleteMarkers.WriteAsync(view, former, _id, cancellationToken).AnyContext();
-        return oldest is not null;
     }
 }

@@ -95,37 +95,32 @@ internal sealed class IdEraser(JournalRouter router, string persistenceId)
     {
         // Mark the records once, before the snapshots are erased. If they were marked again afterwards, the mark could hit an ID that was
         // reused in between, and erase its new events but not its new snapshots.
-        var marked = await MarkAsErasingAsync(view, cancellationToken).AnyContext();
-        if (Snapshots is not { } store) return await EraseAsync(view, marked, searchesIndexes, cancellationToken).AnyContext();
+        await MarkAsErasingAsync(view, cancellationToken).AnyContext();
+        if (Snapshots is not { } store) return await EraseAsync(view, searchesIndexes, cancellationToken).AnyContext();
         var eraser = new IdEraser(store, persistenceId);
         var parts = await store.RunAsync(snapshotView => eraser.EraseJournalAndSnapshotsAsync(
             snapshotView, searchesIndexes: false, cancellationToken), cancellationToken)
             .AnyContext();
         _snapshots += eraser._snapshots;
-        return [.. await EraseAsync(view, marked, searchesIndexes, cancellationToken).AnyContext(), .. parts];
+        return [.. await EraseAsync(view, searchesIndexes, cancellationToken).AnyContext(), .. parts];
     }
 
-    /// <summary>
-    /// Marks the records as being erased, starting with the owner's. Returns the clusters whose feature level supports the marking.
-    /// </summary>
-    private async Task<HashSet<JournalPart>> MarkAsErasingAsync(JournalView view, CancellationToken cancellationToken)
+    /// <summary>Marks the records as being erased, starting with the owner's.</summary>
+    private async Task MarkAsErasingAsync(JournalView view, CancellationToken cancellationToken)
     {
         var chain = view.GetChain(_id);
         foreach (var part in chain) await ConfirmAsync(view, part, cancellationToken).AnyContext();
         await new RecordMover(router).SettleSliceAsync(_id, cancellationToken).AnyContext();
         foreach (var part in chain) await _projections.WaitAsync(part, cancellationToken).AnyContext();
         if (RequireExportedAsync is { } compare) await MarkIfExportedAsync(chain[0], compare, cancellationToken).AnyContext();
-        HashSet<JournalPart> marked = [];
         foreach (var part in chain)
         {
             var step = new BeginErasureStep(_id, RequiresOwnership: part == chain[0]);
-            if (await part.TryChangeAsync(step, cancellationToken).AnyContext() is null) continue;
-            marked.Add(part);
+            await part.ChangeAsync(step, cancellationToken).AnyContext();
             await _projections.RecordErasedIdAsync(part, isRepair: RequireExportedAsync is not null, cancellationToken).AnyContext();
         }
 
         foreach (var part in chain) await _projections.RecordOvertakenAsync(part, cancellationToken).AnyContext();
-        return marked;
     }
 
     /// <summary>
@@ -155,12 +150,11 @@ internal sealed class IdEraser(JournalRouter router, string persistenceId)
     }
 
     /// <summary>Erases the oldest cluster first, so that the owner's marked record blocks the ID until the last step.</summary>
-    private async Task<List<JournalPart>> EraseAsync(
-        JournalView view, HashSet<JournalPart> marked, bool searchesIndexes, CancellationToken cancellationToken)
+    private async Task<List<JournalPart>> EraseAsync(JournalView view, bool searchesIndexes, CancellationToken cancellationToken)
     {
         if (EraseExternalSnapshotsAsync is { } erase) await erase().AnyContext();
         var chain = view.GetChain(_id).Reverse().ToList();
-        foreach (var part in chain) await EraseAsync(part, marked.Contains(part), searchesIndexes, cancellationToken).AnyContext();
+        foreach (var part in chain) await EraseAsync(part, searchesIndexes, cancellationToken).AnyContext();
         await ConfirmAsync(view, chain[^1], cancellationToken).AnyContext();
         return chain;
     }
@@ -189,10 +183,8 @@ internal sealed class IdEraser(JournalRouter router, string persistenceId)
             await Task.Delay(s_pollInterval, Scheduler.Time, cancellationToken).AnyContext();
         }
 
-        async Task<ReadOnlyMemory<byte>> SendAsync() =>
-            await part.Unqueued.TrySendAsync(CommandKind.PurgeJournal, new JournalPurge(part.Keys, revision).Encode(), cancellationToken)
-                .AnyContext()
-                    ?? throw CommandSender.MultiClusterUnsupported($"the ID is erased, but its data stays on disk: cluster '{part.Name}'");
+        Task<ReadOnlyMemory<byte>> SendAsync() =>
+            part.Unqueued.ExecuteAsync(CommandKind.PurgeJournal, new JournalPurge(part.Keys, revision).Encode(), cancellationToken);
     }
 
     /// <summary>
@@ -204,23 +196,20 @@ internal sealed class IdEraser(JournalRouter router, string persistenceId)
         await router.ConfirmAsync(view, part, found, cancellationToken).AnyContext();
     }
 
-    /// <summary>
-    /// Erases the ID in one cluster. <paramref name="isMarked"/> is false if the cluster is too old to mark the ID's record as being
-    /// erased, and <paramref name="searchesIndexes"/> adds a full scan for orphaned index entries.
-    /// </summary>
-    private async Task EraseAsync(JournalPart part, bool isMarked, bool searchesIndexes, CancellationToken cancellationToken)
+    /// <summary>Erases the ID in one cluster. <paramref name="searchesIndexes"/> adds a full scan for orphaned index entries.</summary>
+    private async Task EraseAsync(JournalPart part, bool searchesIndexes, CancellationToken cancellationToken)
     {
         var record = await ReadAsync().AnyContext();
         try
         {
-            await EraseAsync(part, record, isMarked, searchesIndexes, cancellationToken).AnyContext();
+            await EraseAsync(part, record, searchesIndexes, cancellationToken).AnyContext();
         }
         catch (QuorumException e) when (e.Error == QuorumError.Refused && record.Head is not null)
         {
             // If the record is gone, a concurrent erasure finished first. Erase again, because it may not have searched the indexes.
             record = await ReadAsync().AnyContext();
             if (record.Head is not null) throw;
-            await EraseAsync(part, record, isMarked, searchesIndexes, cancellationToken).AnyContext();
+            await EraseAsync(part, record, searchesIndexes, cancellationToken).AnyContext();
         }
 
         async Task<(KeyValue? Head, long Revision)> ReadAsync() =>
@@ -228,15 +217,14 @@ internal sealed class IdEraser(JournalRouter router, string persistenceId)
     }
 
     private async Task EraseAsync(
-        JournalPart part, (KeyValue? Head, long Revision) record, bool isMarked, bool searchesIndexes, CancellationToken cancellationToken)
+        JournalPart part, (KeyValue? Head, long Revision) record, bool searchesIndexes, CancellationToken cancellationToken)
     {
         var reader = new StoreReader(part.NonUrgent);
-        var deleter = new EventDeleter(part.NonUrgent, _keys) { TrySendWithRecord = isMarked ? SendAsync : null };
+        var deleter = new EventDeleter(part.NonUrgent, _keys, SendAsync);
         var (head, revision) = record;
 
         // The record has lost its erasure mark, so another erasure has finished and the ID is in use again.
-        if (isMarked && head is not null && head.Value.Span is not [IdRecord.ErasingFormat, ..])
-            throw CreateConcurrentChangeError("begun again");
+        if (head is not null && head.Value.Span is not [IdRecord.ErasingFormat, ..]) throw CreateConcurrentChangeError("begun again");
 
         // The condition that the ID's record has not changed since it was read. Revision zero means that it does not exist.
         var unchanged = Txn.ModifiedAt(_keys.Head(_id), head?.ModRevision ?? 0);
@@ -246,8 +234,7 @@ internal sealed class IdEraser(JournalRouter router, string persistenceId)
         var (events, _) = await new JournalBrowser(reader, _keys).MeasureAsync('e', _id).AnyContext();
         try
         {
-            var to = head is { Value.Span: [IdRecord.ErasingFormat, ..] } ? long.MaxValue : Head.Decode(head);
-            await deleter.DeleteAsync(_id, to, cancellationToken).AnyContext();
+            if (head is not null) await deleter.DeleteAsync(_id, long.MaxValue, cancellationToken).AnyContext();
         }
         catch (InvalidDataException)
         {
@@ -270,11 +257,11 @@ internal sealed class IdEraser(JournalRouter router, string persistenceId)
         if (!(await part.NonUrgent.CommitAsync(last, cancellationToken).AnyContext()).Response.Succeeded)
             throw CreateConcurrentChangeError("stored more events");
 
-        async Task<bool> SendAsync(DeleteBatch? batch, RecordTrim? trim)
+        async Task SendAsync(DeleteBatch? batch, RecordTrim? trim)
         {
             var step = new DeleteEventsStep(_id, CreatedAt: 0, DeleteEventsStep.Erasing) { Batch = batch, Trim = trim };
-            var result = await part.TryChangeAsync(step, cancellationToken).AnyContext();
-            return result == ChangeResult.Done ? true : throw CreateConcurrentChangeError("begun again");
+            var result = await part.ChangeAsync(step, cancellationToken).AnyContext();
+            if (result != ChangeResult.Done) throw CreateConcurrentChangeError("begun again");
         }
     }
 

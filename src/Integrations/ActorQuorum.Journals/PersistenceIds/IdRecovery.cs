@@ -144,9 +144,9 @@ internal sealed class IdRecovery
     }
 
     /// <summary>
-    /// Checks for a lost snapshot when the first events are missing although the record does not list them as deleted. An older release
-    /// deletes events in a former owner without updating the record, and leaves a marker key instead, which reveals whether the replacing
-    /// snapshot was lost.
+    /// Checks for a lost snapshot when the first events are missing although the record does not list them as deleted. Below feature level
+    /// 10, a delete in a former owner left a marker key instead of updating the record, which reveals whether the replacing snapshot was
+    /// lost.
     /// </summary>
     private async Task CheckDeleteMarkersAsync(long start, CancellationToken cancellationToken)
     {

@@ -12,9 +12,9 @@ namespace ActorQuorum.Journals.PersistenceIds;
 /// entries, which no event record points to.
 /// </summary>
 /// <remarks>
-/// One index key can hold the entries of several IDs, and its name contains one of those IDs. Older releases (below feature level 9) could
-/// delete that ID's entry but keep the key's name. Such a name may reveal an ID that was erased earlier, so the scan also renames every key
-/// that no longer holds the entry that it is named after.
+/// One index key can hold the entries of several IDs, and its name contains one of those IDs. Below feature level 9, a delete could remove
+/// that ID's entry but keep the key's name. Such a name may reveal an ID that was erased earlier, so the scan also renames every key that
+/// no longer holds the entry that it is named after.
 /// <para>A part (<c>JournalPart</c>) is the client for one cluster of the journal, which can span several.</para>
 /// </remarks>
 internal sealed class OrphanedIndexEntryEraser(JournalPart part, KeyName erased)
@@ -28,7 +28,8 @@ internal sealed class OrphanedIndexEntryEraser(JournalPart part, KeyName erased)
     /// <param name="cancellationToken">Cancels the scan.</param>
     public async Task EraseAsync(long revision, CancellationToken cancellationToken)
     {
-        var deleter = new EventDeleter(part.NonUrgent, _keys);
+        var deleter = new EventDeleter(
+            part.NonUrgent, _keys, (batch, _) => part.NonUrgent.ExecuteAsync(CommandKind.DeleteEvents, batch!.Encode(), cancellationToken));
 
         // The key kind 't' covers the indexes of all tags.
         foreach (var start in new[] { _keys.AllIndex, _keys.Key('t') })
@@ -38,7 +39,7 @@ internal sealed class OrphanedIndexEntryEraser(JournalPart part, KeyName erased)
             {
                 var found = page.Where(stored => stored.CreateRevision <= revision).SelectMany(FindEntries);
                 foreach (var entries in found.GroupBy(next => new Bytes(next.Id.Memory), next => next.Entry))
-                    await deleter.FlushAsync(new(_keys, new(entries.Key.Memory), [.. entries]), cancellationToken).AnyContext();
+                    await deleter.FlushAsync(new(_keys, new(entries.Key.Memory), [.. entries])).AnyContext();
             }
         }
     }

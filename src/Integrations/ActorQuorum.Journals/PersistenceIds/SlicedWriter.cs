@@ -149,7 +149,7 @@ internal sealed class SlicedWriter(JournalRouter router, IndexPacking sharing = 
     {
         try
         {
-            await new RecordMover(router) { IsForWrite = true }.TryMoveAsync(view, write.Id, write.CancellationToken).AnyContext();
+            await new RecordMover(router) { IsForWrite = true }.MoveAsync(view, write.Id, write.CancellationToken).AnyContext();
         }
         catch (QuorumException)
         {

@@ -19,8 +19,7 @@ internal sealed class BatchRunner(ProjectionPlan plan, SliceRange slices)
     private const int BatchesBeforeGrowth = 8;
 
     /// <summary>
-    /// Logged when a batch of one event reads its own uncommitted write. This is not an error, because the batch cannot be split further,
-    /// and version 0.11 allowed such a read.
+    /// Logged when a batch of one event reads its own uncommitted write. This is not an error, because the batch cannot be split further.
     /// </summary>
     private const string ReadAfterWriteWarning =
         "Its handler has read a key after writing it for the same stored event. That read has missed the write.";

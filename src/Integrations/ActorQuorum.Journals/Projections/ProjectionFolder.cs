@@ -15,7 +15,8 @@ namespace ActorQuorum.Journals.Projections;
 internal sealed record ProcessClaim(string Id, List<SliceRange> Slices, string Problem)
 {
     /// <summary>
-    /// The process's <see cref="ProjectionPlan.QueryId"/>. It is empty for an older release, which stops if the registered tag changes.
+    /// The process's <see cref="ProjectionPlan.QueryId"/>. It is empty for a process that does not name its query, which stops if the
+    /// registered tag changes.
     /// </summary>
     public string QueryId { get; init; } = "";
 
@@ -101,14 +102,14 @@ internal sealed class ProjectionFolder
     /// <summary>The ID of the Raft cluster that the keys were read from.</summary>
     public long RaftId { get; private init; }
 
-    /// <summary>Null for a new projection, and for one that was created by version 0.11.</summary>
+    /// <summary>Null for a new projection, and for a stored one that has no source yet.</summary>
     public OffsetSource? Source { get; }
 
     public List<ProcessClaim> Claims { get; }
 
     public List<StoreEntry> Processes => [.. GetEntries(ProcessPrefix)];
 
-    /// <summary>Whether every process has a claim. A process of version 0.11 works without one.</summary>
+    /// <summary>Whether every process has a claim.</summary>
     public bool AllProcessesHaveClaims =>
         Processes.TrueForAll(process => Claims.Exists(claim => ProcessPrefix + claim.Id == $"{process.Key}"));
 
@@ -126,17 +127,15 @@ internal sealed class ProjectionFolder
 
     private string SourceKey => $"{Path}source";
 
-    /// <summary>
-    /// Whether a replica runs the query with this tag. A replica of an older release does not name its query, and is assumed to run it.
-    /// </summary>
+    /// <summary>Whether a replica runs the query with this tag. A replica that does not name its query is assumed to run it.</summary>
     public bool HasReplicaOf(string? tag) => Claims.Exists(claim => claim.QueryId is "" || claim.QueryId == ProjectionPlan.GetQueryId(tag));
 
     /// <summary>Whether a replica runs another query than the one with this tag, or does not name its query.</summary>
     public bool HasReplicaOfOtherThan(string? tag) => Claims.Exists(claim => claim.QueryId != ProjectionPlan.GetQueryId(tag));
 
     /// <summary>
-    /// Reads a projection's keys, creating its source if needed. The first journal that uses a name gets that name's folder, as in version
-    /// 0.11, and each further journal gets a subfolder.
+    /// Reads a projection's keys, creating its source if needed. The first journal that uses a name gets that name's folder, and each
+    /// further journal gets a subfolder.
     /// </summary>
     public static async Task<ProjectionFolder> OpenAsync(ProjectionPlan plan, CancellationToken stop)
     {
@@ -252,7 +251,7 @@ internal sealed class ProjectionFolder
             var (issued, _) = await new JournalQueries(part.Unqueued, part.Keys, isLive: false).ReadOffsetsAsync(stop).AnyContext();
 
             // Each restore starts a new era (a separate range of offsets), so several eras show an earlier restore. An era with marker zero
-            // only holds the writes of old releases, and does not count.
+            // only holds the writes of plain transactions, and does not count.
             var wasRestored = issued.ClusterId == RaftId && issued.Eras.Count(era => era.Marker != 0) > 1;
             if (wasRestored && !plan.ContinuesAfterRestore) plan.Failed?.Invoke(new(NewAfterRestoreWarning));
             if (issued.ClusterId != 0) return issued.ClusterId;

@@ -108,9 +108,7 @@ internal sealed class ProjectionStatus(ProjectionPlan plan, ProjectionWorkerPool
         ? new("A replica with a different query waits until no replica runs the former query. Finish or revert the deploy.")
         : null;
 
-    /// <summary>
-    /// Reports that the name is registered for another offset store. The projection keeps running, because version 0.11 allowed that.
-    /// </summary>
+    /// <summary>Reports that the name is registered for another offset store. The projection keeps running.</summary>
     private ProjectionProblem? OtherStoreProblem =>
         _reading?.Folder is { } folder && !Registrations.All(folder.Owns) ? new(plan.Remedies.OtherStore) : null;
 
@@ -142,7 +140,7 @@ internal sealed class ProjectionStatus(ProjectionPlan plan, ProjectionWorkerPool
             : OlderProcessProblem;
 
     private ProjectionProblem? OlderProcessProblem => _reading?.Folder.AllProcessesHaveClaims == false
-        ? new("Another process is starting, or has version 0.11 and so misses the events that actors delete.")
+        ? new("Another process is starting, or is too old to register and so misses the events that actors delete.")
         : null;
 
     /// <summary>

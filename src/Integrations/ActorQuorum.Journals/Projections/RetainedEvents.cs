@@ -153,7 +153,7 @@ internal sealed class RetainedEvents(JournalPart part, string name)
             foreach (var records in selected.Chunk(ReleaseRetainedEventsStep.MaxRecords))
             {
                 var release = new ReleaseRetainedEventsStep(_keys.Name, modifiedAt, [.. records]);
-                if (await part.TryChangeAsync(release, cancellationToken).AnyContext() != ChangeResult.Done) return;
+                if (await part.ChangeAsync(release, cancellationToken).AnyContext() != ChangeResult.Done) return;
             }
         }
     }

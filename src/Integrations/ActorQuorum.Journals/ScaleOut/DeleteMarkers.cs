@@ -17,8 +17,8 @@ namespace ActorQuorum.Journals.ScaleOut;
 /// current owner and the deleted data was in a former one, so restoring the current owner loses both. To detect that, a
 /// <see cref="DeleteMarker"/> is written to the owner before the delete, and its revision is stored in the former cluster. A recovery fails
 /// if the owner's marker is missing or older than that revision.</para>
-/// <para>From feature level 10, the <see cref="IdRecord"/>s of both clusters serve this purpose. Markers remain for clusters below that
-/// level, and for deletes by older releases.</para>
+/// <para>For a delete of events, the <see cref="IdRecord"/>s of both clusters serve this purpose. Markers are written for deletes of
+/// snapshots that those records cannot cover, and data from below feature level 10 has markers for events too.</para>
 /// <para>The journal's map assigns slices (hash partitions of the persistence IDs) to clusters. A view (<c>JournalView</c>) is one version
 /// of the map, and has a client for each cluster, called a part (<c>JournalPart</c>). An ID's record (<c>IdRecord</c>) holds its highest
 /// sequence number (<c>Head</c>) and its last deleted one (<c>DeletedTo</c>).</para>
@@ -64,8 +64,8 @@ internal static class DeleteMarkers
 
     /// <summary>Returns an error if a snapshot is lost although the ID's record does not say that one is needed.</summary>
     /// <remarks>
-    /// This can happen when an older release deleted the events, and the ID then moved. The move copies the delete into the record, but
-    /// cannot see snapshots in the new owner or under another key prefix, so it may wrongly conclude that there is none.
+    /// This can happen when the events were deleted below feature level 10, and the ID then moved. The move copies the delete into the
+    /// record, but cannot see snapshots in the new owner or under another key prefix, so it may wrongly conclude that there is none.
     /// </remarks>
     /// <param name="location">The ID's record and the cluster that holds it.</param>
     /// <param name="snapshotAt">The sequence number of the loaded snapshot, or zero.</param>
@@ -76,8 +76,8 @@ internal static class DeleteMarkers
     {
         var (view, _, id, record) = location;
 
-        // The record can be trusted if it requires a snapshot, or if a current release made the delete and recorded its writer. Nothing is
-        // lost either if the loaded snapshot covers the deleted events.
+        // The record can be trusted if it requires a snapshot, or if the delete recorded its writer. Nothing is lost either if the loaded
+        // snapshot covers the deleted events.
         if (record.NeedsSnapshot || record.DeletedWriter != 0 || snapshotAt >= record.DeletedTo) return null;
 
         // The owner's record can also be trusted if the snapshots share the journal's prefix, or if the delete goes beyond the events in
@@ -136,7 +136,7 @@ internal static class DeleteMarkers
 
     private static async Task<long> SendAsync(JournalPart part, DeleteMarker marker, CancellationToken cancellationToken)
     {
-        var response = await part.NonUrgent.TrySendAsync(CommandKind.NoteDelete, marker.Encode(), cancellationToken).AnyContext();
-        return RevisionResponse.Read(response ?? throw CommandSender.MultiClusterUnsupported($"cluster '{part.Name}'"));
+        var response = await part.NonUrgent.ExecuteAsync(CommandKind.NoteDelete, marker.Encode(), cancellationToken).AnyContext();
+        return RevisionResponse.Read(response);
     }
 }

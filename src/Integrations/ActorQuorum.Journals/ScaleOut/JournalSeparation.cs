@@ -21,8 +21,7 @@ internal static class JournalSeparation
     /// <param name="endpoints">The new endpoints of each cluster, by its name.</param>
     /// <param name="backup">Text that distinguishes this backup from other backups of the journal.</param>
     /// <param name="cancellationToken">Cancels the operation.</param>
-    /// <returns>False if the cluster's feature level is too low for this command.</returns>
-    public static async Task<bool> TrySeparateAsync(
+    public static async Task SeparateAsync(
         QuorumStore store, PersistenceKeys keys, IReadOnlyDictionary<string, string> endpoints, string backup,
         CancellationToken cancellationToken)
     {
@@ -31,16 +30,12 @@ internal static class JournalSeparation
 
         // A share is the cluster's identity and slices within a multi-cluster journal. Without one, there is nothing to detach.
         var share = part.FindShare((await part.ReadShareAsync(store, cancellationToken).AnyContext()).Found);
-        if (share is null || await part.ReadMapAsync(cancellationToken).AnyContext() is not { } map) return true;
+        if (share is null || await part.ReadMapAsync(cancellationToken).AnyContext() is not { } map) return;
         var origin = $"{backup} {string.Join(' ', map.Clusters.Select(cluster => endpoints[cluster.Name]))}";
         var separate = map.WithClusters(map.Clusters.Select(next => new JournalCluster(NewId(next), next.Name, endpoints[next.Name])));
         var step = new DetachRestoredClusterStep(share.Id, separate.Clusters[map.Find(share.Id)].Id, separate);
-        var result = await part.TryChangeAsync(step, cancellationToken).AnyContext();
-
-        // Outdated means that the cluster's state is not the expected one, and null means that the cluster lacks the command.
-        return result == ChangeResult.Outdated
-            ? throw new QuorumException(QuorumError.Refused, "the cluster is not freshly restored, so it stays in its journal")
-            : result is not null;
+        if (await part.ChangeAsync(step, cancellationToken).AnyContext() == ChangeResult.Outdated)
+            throw new QuorumException(QuorumError.Refused, "the cluster is not freshly restored, so it stays in its journal");
 
         // Setting the lowest bit keeps the ID from being zero.
         long NewId(JournalCluster cluster) =>

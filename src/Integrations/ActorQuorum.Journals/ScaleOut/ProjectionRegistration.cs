@@ -303,12 +303,8 @@ internal sealed record ProjectionRegistration(JournalPart Part, string Name, Pro
     {
         var value = next.Encode();
         if (value.AsSpan().SequenceEqual(Encode()) && !HasStartedFromCopies) return true;
-
-        // A null result means that the cluster runs a release that lacks this command.
-        return await Part.TryChangeAsync(new UpdateSlotStep(Keys.Name, ModifiedAt, value), cancellationToken).AnyContext() switch
+        return await Part.ChangeAsync(new UpdateSlotStep(Keys.Name, ModifiedAt, value), cancellationToken).AnyContext() switch
         {
-            null => throw new QuorumException(
-                QuorumError.UpgradeNeeded, $"cluster '{Part.Name}' cannot register projections. Run version 0.12 on all its members"),
             ChangeResult.TooManySlots => throw new QuorumException(
                 QuorumError.Refused, $"a journal can have at most {ProjectionSlot.MaxPerJournal} projections. Reuse a removed one's name"),
             var result => result == ChangeResult.Done,
@@ -327,7 +323,7 @@ internal sealed record ProjectionRegistration(JournalPart Part, string Name, Pro
         var skipped = new long[reader.Count()];
         for (var i = 0; i < skipped.Length; i++) skipped[i] = reader.Number();
 
-        // A value from an older release lacks the following fields.
+        // A stored value can lack the following fields.
         if (!reader.IsAtEnd) registration = registration with { OffsetsIn = reader.Number(), RetainedErasures = reader.Number() };
         var negated = skipped.Where(offset => offset < 0).Select(offset => -offset).ToList();
         var markers = negated.Where(number => number >= ErasedInFlightEvent.MinCode).Select(code => new ErasedInFlightEvent(code));
@@ -345,8 +341,7 @@ internal sealed record ProjectionRegistration(JournalPart Part, string Name, Pro
         writer.Number(Order).Number(OrderedIn).Text(Target?.ToString() ?? "");
         writer.Number(AcceptedLosses).Number(Origin.RaftId).Number(Origin.Erasures);
 
-        // The markers and the defects are stored as negative skipped offsets, because a replica of version 0.12 preserves that list when it
-        // rewrites the registration, whereas it drops the fields that it does not know.
+        // The markers and the defects are stored as negative skipped offsets.
         List<long> skipped = [.. Skipped, .. ErasedInBatches.Select(erased => -erased.Code)];
         if (Defects != Defects.None) skipped.Add(-(long)Defects);
         writer.Number(skipped.Count);

@@ -42,7 +42,7 @@ internal sealed class RecordMover(JournalRouter router)
     public bool IsForWrite { get; init; }
 
     /// <summary>
-    /// Periodically settles the slices that an interrupted command, an older release or a restore has left unsettled. It sends no requests
+    /// Periodically settles the slices that an interrupted command or a restore has left unsettled. It sends no requests
     /// for a journal on a single cluster.
     /// </summary>
     public async Task KeepSettledAsync(CancellationToken stop)
@@ -58,9 +58,7 @@ internal sealed class RecordMover(JournalRouter router)
         }
     }
 
-    /// <summary>
-    /// Settles the slices of every cluster, except where the owner or a former owner runs a release that is too old to support records.
-    /// </summary>
+    /// <summary>Settles the slices of every cluster.</summary>
     public async Task SettleAsync(CancellationToken cancellationToken)
     {
         var view = await router.GetViewAsync(cancellationToken).AnyContext();
@@ -75,30 +73,29 @@ internal sealed class RecordMover(JournalRouter router)
         if (view.GetChain(id) is [var owner, _, ..]) await SettleAsync(view.Parts.IndexOf(owner), cancellationToken).AnyContext();
     }
 
-    /// <summary>Copies the record of one persistence ID to its owner. Returns false if a cluster is too old to support records.</summary>
-    public async Task<bool> TryMoveAsync(JournalView view, KeyName id, CancellationToken cancellationToken)
+    /// <summary>Copies the record of one persistence ID to its owner.</summary>
+    public async Task MoveAsync(JournalView view, KeyName id, CancellationToken cancellationToken)
     {
         var (location, snapshotClusters, newestSnapshot) = await FindInFormerOwnersAsync(view, id, cancellationToken).AnyContext();
 
         // No former owner has a record or a snapshot of the ID, so there is nothing to copy.
-        if (location is null && snapshotClusters == 0) return true;
+        if (location is null && snapshotClusters == 0) return;
         var (persistenceId, record) = location is { Record: { Head: > 0, IsErasing: false } }
             ? await BuildMovedRecordAsync(location, newestSnapshot, cancellationToken).AnyContext()
             : ("", location?.Record ?? IdRecord.None);
 
-        // Building the record may have revealed events that an older release deleted without recording that. Record the delete in the
+        // Building the record may have revealed a delete from below feature level 10, which was not recorded. Record the delete in the
         // former owner too, so that it survives a restore of the new owner. If a write is waiting, do that only when a new delete was
         // found.
         if (location is { Record.IsErasing: false } && (!IsForWrite || record.DeletedTo != location.Record.DeletedTo))
         {
             var found = new DeleteEventsStep(id, location.Record.CreatedAt, record.DeletedTo) { NeedsSnapshot = record.NeedsSnapshot };
-            var result = await location.Part.TryChangeAsync(found, cancellationToken).AnyContext();
-            if (result is null) return false;
+            var result = await location.Part.ChangeAsync(found, cancellationToken).AnyContext();
             if (result != ChangeResult.Done) throw new StaleRouteException();
         }
 
         var storeRecord = new StoreIdRecordStep(persistenceId, id, record with { SnapshotClusters = snapshotClusters }, IsImport: false);
-        return await view.GetOwner(id).TryChangeAsync(storeRecord, cancellationToken).AnyContext() is not null;
+        await view.GetOwner(id).ChangeAsync(storeRecord, cancellationToken).AnyContext();
     }
 
     /// <summary>
@@ -117,7 +114,8 @@ internal sealed class RecordMover(JournalRouter router)
         var (idEntry, _) = await reads.Reader.GetAsync(part.Keys.Id(id), cancellationToken).AnyContext();
 
         // Zero means that the ID began in this cluster, so no former owner has a record of it.
-        if (Head.DecodeEarlier(idEntry) == 0 || !await TryMoveAsync(view, id, cancellationToken).AnyContext()) return location;
+        if (Head.DecodeEarlier(idEntry) == 0) return location;
+        await MoveAsync(view, id, cancellationToken).AnyContext();
         var current = await IdLocation.FindAsync(router, view, id, isUrgent: false, cancellationToken).AnyContext();
         return current.Record.CreatedAt == record.CreatedAt ? current : throw new StaleRouteException();
     }
@@ -134,48 +132,30 @@ internal sealed class RecordMover(JournalRouter router)
             var slices = view.Map!.GetSlicesOf(cluster).Where(slice => !share.IsSettled(slice)).ToHashSet();
             if (slices.Count == 0 && share.Settled is not null) return true;
             var formerOwners = slices.SelectMany(slice => view.Map.GetChain(slice).Skip(1)).Distinct().Order().ToList();
-
-            // With several former owners, first check that none is too old to let the settlement finish, and send no copies if one is. A
-            // delayed copy could recreate the record of an erased ID, and the owner rejects such copies only once the slices are settled.
-            foreach (var former in formerOwners.Count > 1 ? formerOwners : [])
-                if (await PreventsSettlementAsync(view, view.Parts[former], slices, cancellationToken).AnyContext())
-                    return false;
             foreach (var former in formerOwners)
             {
                 await foreach (var ids in ListIdsAsync(view, view.Parts[former], slices, cancellationToken).AnyContext())
-                {
-                    var results = await Task.WhenAll(ids.Select(id => MoveAsync(view, id, cancellationToken))).AnyContext();
-                    if (results.Contains(false)) return false;
-                }
+                    await Task.WhenAll(ids.Select(id => MoveOrBlockAsync(view, id, cancellationToken))).AnyContext();
             }
 
-            var result = await owner.TryChangeAsync(new SettleSlicesStep(view.Version, share.RaftId), cancellationToken).AnyContext();
-            return result == ChangeResult.Outdated ? throw new StaleRouteException() : result is not null;
+            var result = await owner.ChangeAsync(new SettleSlicesStep(view.Version, share.RaftId), cancellationToken).AnyContext();
+            return result == ChangeResult.Outdated ? throw new StaleRouteException() : true;
         },
         cancellationToken);
 
     /// <summary>
-    /// Whether a cluster has IDs to move, but is too old to support records. The test sends a command with version -1, which matches no map
-    /// and so changes nothing. A null result means that the cluster does not know the command.
-    /// </summary>
-    private async Task<bool> PreventsSettlementAsync(
-        JournalView view, JournalPart former, HashSet<int> slices, CancellationToken cancellationToken) =>
-        await former.TryChangeAsync(new SettleSlicesStep(Version: -1, RaftId: 0), cancellationToken).AnyContext() is null
-        && await ListIdsAsync(view, former, slices, cancellationToken).AnyAsync(ids => ids.Length > 0, cancellationToken).AnyContext();
-
-    /// <summary>
     /// Copies one record. A corrupt persistence ID must not keep all others unsettled, so it gets a record that requires it to be erased.
     /// </summary>
-    private async Task<bool> MoveAsync(JournalView view, KeyName id, CancellationToken cancellationToken)
+    private async Task MoveOrBlockAsync(JournalView view, KeyName id, CancellationToken cancellationToken)
     {
         try
         {
-            return await TryMoveAsync(view, id, cancellationToken).AnyContext();
+            await MoveAsync(view, id, cancellationToken).AnyContext();
         }
         catch (InvalidDataException)
         {
             var erasureRequired = new StoreIdRecordStep("", id, IdRecord.None with { IsErasing = true }, IsImport: false);
-            return await view.GetOwner(id).TryChangeAsync(erasureRequired, cancellationToken).AnyContext() is not null;
+            await view.GetOwner(id).ChangeAsync(erasureRequired, cancellationToken).AnyContext();
         }
     }
 
@@ -233,7 +213,8 @@ internal sealed class RecordMover(JournalRouter router)
     }
 
     /// <summary>
-    /// Builds the record for the new owner. Older releases did not record their deletes, so these are derived from the first stored event.
+    /// Builds the record for the new owner. A delete from below feature level 10 is not in the record, so it is derived from the first
+    /// stored event.
     /// </summary>
     private async Task<(string PersistenceId, IdRecord Record)> BuildMovedRecordAsync(
         IdLocation location, long newestSnapshot, CancellationToken cancellationToken)
@@ -252,8 +233,8 @@ internal sealed class RecordMover(JournalRouter router)
                 with { IsSnapshotColocated = false, NeedsSnapshot = newestSnapshot >= record.DeletedTo || deleteMarker is not null };
         }
 
-        // An older release records a delete only in marker keys. If those show that a restore has lost the snapshot that replaced the
-        // events, require that snapshot, so that a recovery fails instead of producing a wrong state.
+        // Such a delete is recorded only in marker keys. If those show that a restore has lost the snapshot that replaced the events,
+        // require that snapshot, so that a recovery fails instead of producing a wrong state.
         if (record is { DeletedTo: > 0, NeedsSnapshot: false }
             && await DeleteMarkers.FindLossAsync(view, id, cancellationToken).AnyContext() is not null)
             record = record with { NeedsSnapshot = true };

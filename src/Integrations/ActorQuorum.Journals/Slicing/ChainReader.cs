@@ -163,7 +163,7 @@ internal sealed class ChainReader(JournalRouter router, bool isUrgent)
 
     /// <summary>
     /// Like <see cref="HasAsync"/>, but requires positive evidence. It returns false for a deleted event whose writer was not recorded.
-    /// That is the case after a delete by version 0.11, and after a delete up to a sequence number that no event had.
+    /// That is the case for some stored deletes, and after a delete up to a sequence number that no event had.
     /// </summary>
     public async Task<bool> ConfirmsAsync(IdLocation location, EventFingerprint wanted, CancellationToken cancellationToken)
     {
@@ -175,8 +175,8 @@ internal sealed class ChainReader(JournalRouter router, bool isUrgent)
             if (stored.DeletedTo < wanted.SequenceNr) return true;
         }
 
-        // A deleted event can be confirmed only if it is the last deleted one, and its writer matches one in the record. A record without
-        // any writers is from an older release, and is trusted.
+        // A deleted event can be confirmed only if it is the last deleted one, and its writer matches one in the record. A record from
+        // below feature level 10 has no writers, and is trusted.
         return stored.DeletedTo == wanted.SequenceNr
             && (wanted.Writer == stored.DeletedWriter || wanted.Writer == stored.Writer || stored is { DeletedWriter: 0, Writer: 0 });
     }

@@ -103,20 +103,15 @@ internal sealed class JournalPart
     public async Task ChangeAsync(MapStep step, JournalMap map, CancellationToken cancellationToken)
     {
         var request = new MapChange(Keys, step, Cluster.Id, map).Encode();
-        if (await Unqueued.TrySendAsync(Commands.CommandKind.MapJournal, request, cancellationToken).AnyContext() is null)
-            throw CommandSender.MultiClusterUnsupported($"cluster '{Name}'");
+        await Unqueued.ExecuteAsync(Commands.CommandKind.MapJournal, request, cancellationToken).AnyContext();
     }
 
-    /// <summary>
-    /// Sends a change to the state of a persistence ID or projection. Returns null if the cluster's feature level is too low for the
-    /// command.
-    /// </summary>
+    /// <summary>Sends a change to the state of a persistence ID or projection.</summary>
     /// <exception cref="StaleRouteException">The cluster has a newer map.</exception>
-    public async Task<ChangeResult?> TryChangeAsync(IJournalStep step, CancellationToken cancellationToken)
+    public async Task<ChangeResult> ChangeAsync(IJournalStep step, CancellationToken cancellationToken)
     {
         var request = new JournalChange(Keys, IsMapped ? Cluster.Id : 0, step).Encode();
-        if (await NonUrgent.TrySendAsync(Commands.CommandKind.ChangeJournal, request, cancellationToken).AnyContext() is not { } response)
-            return null;
+        var response = await NonUrgent.ExecuteAsync(Commands.CommandKind.ChangeJournal, request, cancellationToken).AnyContext();
         if ((ChangeResult)response.Span[0] != ChangeResult.OtherCluster) return (ChangeResult)response.Span[0];
         await _onMisrouted(this).AnyContext();
         throw new StaleRouteException();

@@ -39,6 +39,9 @@ internal sealed class JournalRouter
         if (connections.Names.SequenceEqual([JournalMap.FirstClusterName])) _view = CreateUnmapped();
     }
 
+    public static JournalRouter ForOneCluster(QuorumStore store, PersistenceKeys keys) =>
+        new(new(new Dictionary<string, QuorumStore> { [JournalMap.FirstClusterName] = store }), keys);
+
     public PersistenceKeys Keys { get; }
 
     public JournalMapMonitor MapMonitor { get; }

@@ -100,7 +100,7 @@ internal sealed class SnapshotDeleter(SlicedSnapshots snapshots, string persiste
 
         // The former owner has no snapshots left, so remove it from the clusters that the record lists.
         var release = new ReleaseDependenciesStep(_id, location.Record.CreatedAt) { EmptiedClusters = 1L << view.Parts.IndexOf(part) };
-        await owner.TryChangeAsync(release, cancellationToken).AnyContext();
+        await owner.ChangeAsync(release, cancellationToken).AnyContext();
     }
 
     /// <summary>
@@ -153,14 +153,9 @@ internal sealed class SnapshotDeleter(SlicedSnapshots snapshots, string persiste
             location = await IdLocation.FindAsync(journal, _id, isUrgent: false, cancellationToken).AnyContext();
         }
 
-        if (!location.IsAtOwner || (unmoved is not null && location.Record.DeletedTo < deletedTo))
-        {
-            throw new QuorumException(
-                QuorumError.UpgradeNeeded,
-                "the actor could not recover without its last snapshot, because a cluster runs version 0.10. Upgrade it, and delete again");
-        }
-
+        // The ID has moved again, or has written to its new owner before its record arrived there, so start again.
+        if (!location.IsAtOwner || (unmoved is not null && location.Record.DeletedTo < deletedTo)) throw new StaleRouteException();
         var release = new ReleaseDependenciesStep(_id, location.Record.CreatedAt) { SnapshotUnneededAt = deletedTo };
-        await location.Part.TryChangeAsync(release, cancellationToken).AnyContext();
+        await location.Part.ChangeAsync(release, cancellationToken).AnyContext();
     }
 }

@@ -8,9 +8,12 @@ namespace ActorQuorum.Journals.Writing;
 
 /// <summary>
 /// Deletes the events of a persistence ID in one cluster, together with their index entries, in batches from the oldest on. An interrupted
-/// delete can safely be retried. It falls back to plain transactions in a cluster that lacks the journal's delete commands.
+/// delete can safely be retried.
 /// </summary>
-internal sealed class EventDeleter(QuorumStore store, PersistenceKeys keys)
+/// <param name="store">The cluster.</param>
+/// <param name="keys">The journal's key layout.</param>
+/// <param name="sendAsync">Sends one delete: either a batch of whole event records, or a trim of the first events of one record.</param>
+internal sealed class EventDeleter(QuorumStore store, PersistenceKeys keys, Func<DeleteBatch?, RecordTrim?, Task> sendAsync)
 {
     private const int FirstPageRecords = 32;
     private const int EntriesPerDelete = 128;
@@ -18,16 +21,7 @@ internal sealed class EventDeleter(QuorumStore store, PersistenceKeys keys)
     /// <summary>Limits the size of one delete, because the cluster may copy the deleted records to retain them for projections.</summary>
     private const int RecordBytesPerDelete = 1 << 20;
 
-    private const int MaxTrimAttempts = 10;
-
     private readonly StoreReader _reader = new(store);
-
-    /// <summary>
-    /// An optional sender that combines each delete with an update of the persistence ID's metadata. It receives either a batch of whole
-    /// event records, or a trim of the first events of one record. It returns false if the cluster is too old for the combined command, and
-    /// the delete is then sent alone.
-    /// </summary>
-    public Func<DeleteBatch?, RecordTrim?, Task<bool>>? TrySendWithRecord { get; init; }
 
     /// <summary>Returns the last sequence number that a delete may remove, so that events appended during the delete survive.</summary>
     /// <param name="to">The last sequence number that the caller wants to delete.</param>
@@ -56,8 +50,8 @@ internal sealed class EventDeleter(QuorumStore store, PersistenceKeys keys)
                 var record = EventRecord.Decode(entry);
                 if (record.LastSequenceNr > to)
                 {
-                    await FlushAsync(deletes, cancellationToken).AnyContext();
-                    await TrimAsync(id, entry, record, to, cancellationToken).AnyContext();
+                    await FlushAsync(deletes).AnyContext();
+                    await TrimAsync(id, entry, record, to).AnyContext();
                     return;
                 }
 
@@ -67,7 +61,7 @@ internal sealed class EventDeleter(QuorumStore store, PersistenceKeys keys)
                 sizeBytes += entry.Value.Length;
                 if (deletes.Entries.Count + recordEntries.Count > EntriesPerDelete || sizeBytes > RecordBytesPerDelete)
                 {
-                    await FlushAsync(deletes, cancellationToken).AnyContext();
+                    await FlushAsync(deletes).AnyContext();
                     sizeBytes = entry.Value.Length;
                 }
 
@@ -75,7 +69,7 @@ internal sealed class EventDeleter(QuorumStore store, PersistenceKeys keys)
             }
         }
 
-        await FlushAsync(deletes, cancellationToken).AnyContext();
+        await FlushAsync(deletes).AnyContext();
     }
 
     private static List<DeletedEntry> GetEntries(KeyValue stored, EventRecord record, IEnumerable<KeyName> tags) =>
@@ -88,54 +82,21 @@ internal sealed class EventDeleter(QuorumStore store, PersistenceKeys keys)
     /// Sends and clears the collected deletes in small commands, because a record can have thousands of tags, and a full store accepts only
     /// small commands.
     /// </summary>
-    public async Task FlushAsync(DeleteBatch deletes, CancellationToken cancellationToken)
+    public async Task FlushAsync(DeleteBatch deletes)
     {
         foreach (var entries in deletes.Entries.Chunk(EntriesPerDelete))
-            await SendAsync(deletes with { Entries = [.. entries] }, cancellationToken).AnyContext();
+            await sendAsync(deletes with { Entries = [.. entries] }, null).AnyContext();
         deletes.Entries.Clear();
     }
 
-    private async Task SendAsync(DeleteBatch deletes, CancellationToken cancellationToken)
-    {
-        if (TrySendWithRecord is { } send && await send(deletes, null).AnyContext()) return;
-        if (await store.TrySendAsync(CommandKind.DeleteEvents, deletes.Encode(), cancellationToken).AnyContext() is not null) return;
-        var records = deletes.Entries.Where(entry => entry.Tag.Span.IsEmpty).Select(entry => keys.Record(deletes.Id, entry.LastSequenceNr));
-        var all = records.Concat(deletes.Entries.Select(entry => Txn.Wrap(deletes.GetKey(entry))));
-        await store.CommitAsync(new TxnRequest { Success = { Txn.NestIfNeeded([.. all.Select(Txn.Delete)]) } }, cancellationToken)
-            .AnyContext();
-    }
-
     /// <summary>Deletes the first events of a record, and the index entries of the tags that only they have.</summary>
-    private async Task TrimAsync(KeyName id, KeyValue entry, EventRecord record, long to, CancellationToken cancellationToken)
+    private async Task TrimAsync(KeyName id, KeyValue entry, EventRecord record, long to)
     {
         if (record.Events[0].SequenceNr > to) return;
-        var trim = new RecordTrim(keys, id, record.LastSequenceNr, to);
-        var isSent = TrySendWithRecord is { } send && await send(null, trim).AnyContext();
-        if (!isSent && await store.TrySendAsync(CommandKind.TrimEvents, trim.Encode(), cancellationToken).AnyContext() is null)
-            await RewriteAsync(entry, to, cancellationToken).AnyContext();
+        await sendAsync(null, new(keys, id, record.LastSequenceNr, to)).AnyContext();
 
         // If this fails, the index entries stay, and queries skip them.
         var unusedTags = record.GetTags().Except(KeepAfter(record, to).GetTags()).Select(KeyName.Of);
-        await FlushAsync(new(keys, id, GetEntries(entry, record, unusedTags)), cancellationToken).AnyContext();
-    }
-
-    /// <summary>Trims a record with a transaction, in a cluster that lacks the command.</summary>
-    private async Task RewriteAsync(KeyValue entry, long to, CancellationToken cancellationToken)
-    {
-        for (var attempt = 0; attempt < MaxTrimAttempts; attempt++)
-        {
-            var record = EventRecord.Decode(entry);
-            if (record.Events[0].SequenceNr > to) return;
-            var txn = new TxnRequest
-            {
-                Compare = { Txn.ModifiedAt(entry.Key, entry.ModRevision) },
-                Success = { Txn.Put(entry.Key, KeepAfter(record, to).Encode()) },
-            };
-            if ((await store.CommitAsync(txn, cancellationToken).AnyContext()).Response.Succeeded) return;
-            if ((await _reader.GetAsync(entry.Key, cancellationToken).AnyContext()).Entry is not { } changed) return;
-            entry = changed;
-        }
-
-        throw new QuorumException(QuorumError.Overloaded, "other deletes keep changing the same events. Retry the delete");
+        await FlushAsync(new(keys, id, GetEntries(entry, record, unusedTags))).AnyContext();
     }
 }

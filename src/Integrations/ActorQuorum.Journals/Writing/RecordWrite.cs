@@ -57,9 +57,6 @@ internal sealed class RecordWrite(string persistenceId, long knownHighest, Cance
 
     public long LastSequenceNr => _events[^1].SequenceNr;
 
-    /// <summary>Whether this is the first write of the persistence ID, so that no head is expected to exist.</summary>
-    private bool IsFirst => knownHighest == 0;
-
     public void Add(ReadOnlySpan<StoredEvent> events, long sizeBytes)
     {
         _events.AddRange(events);
@@ -95,24 +92,6 @@ internal sealed class RecordWrite(string persistenceId, long knownHighest, Cance
     public void AddTo(PackedWriter append, PackedWriter scratch) => AppendBatch.Write(
         append, Id, knownHighest, _events[^1].SequenceNr, (IReadOnlyCollection<string>?)_tags ?? [],
         new EventRecord(0, Id.IsHashed ? persistenceId : "", _events).WriteTo(scratch.Reset()).Written);
-
-    /// <summary>
-    /// Adds this write to a transaction: the comparison that rejects a second writer or a gap, and the puts.
-    /// <paramref name="lastPosition"/> is the index of this write's last event among all events of the transaction.
-    /// </summary>
-    public void AddTo(TxnRequest txn, List<RequestOp> puts, PersistenceKeys keys, Epoch epoch, int lastPosition)
-    {
-        var record = new EventRecord(epoch.Number, Id.IsHashed ? persistenceId : "", _events);
-        var (head, last, indexValue) = (keys.Head(Id), record.LastSequenceNr, epoch.EncodeIndexValue(lastPosition));
-        txn.Compare.Add(
-            IsFirst ? [Txn.ModifiedAt(head, 0)] : [Txn.HasHeadAtLeast(head, knownHighest), Txn.HasHeadAtMost(head, knownHighest)]);
-        puts.Add(Txn.Put(head, Head.Encode(last)));
-        puts.Add(Txn.Put(keys.Record(Id, last), record.Encode()));
-        puts.Add(Txn.Put(keys.IndexKey(null, epoch.Number, Id, last), indexValue));
-        if (IsFirst) puts.Add(Txn.Put(keys.Id(Id), new PackedWriter().Text(persistenceId).ToValue()));
-        if (_tags is null) return;
-        foreach (var tag in _tags) puts.Add(Txn.Put(keys.IndexKey(tag, epoch.Number, Id, last), indexValue));
-    }
 
     private RecordWrite Copy(long highest)
     {

@@ -153,8 +153,7 @@ internal sealed class AuthService(IQuorumNode node, CallAccess access, PasswordQ
     };
 
     /// <summary>
-    /// Rejects a client-supplied bcrypt hash, because members that run an older release cannot verify it. As in etcd, a plain password
-    /// takes precedence.
+    /// Rejects a client-supplied bcrypt hash, because new passwords use another algorithm. As in etcd, a plain password takes precedence.
     /// </summary>
     private static void RejectHashedPassword(string password, string hashedPassword)
     {

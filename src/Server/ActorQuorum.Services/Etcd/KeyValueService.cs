@@ -6,6 +6,7 @@ using ActorQuorum.Server.Audit;
 using ActorQuorum.Server.Auth;
 using ActorQuorum.Server.Calls;
 using ActorQuorum.Server.Errors;
+using ActorQuorum.StateMachine.Journal;
 using ActorQuorum.StateMachine.Operations;
 using Grpc.Core;
 
@@ -147,6 +148,7 @@ internal sealed class KeyValueService(IQuorumNode node, CallAccess access, int r
                 return range.IsSerializable ? Consistency.Serializable : Consistency.Linearizable;
             case CommandKind.Txn:
                 CallAccess.ThrowIf(TxnFields.Parse(message, MaxTxnOperations, out var txn));
+                CallAccess.ThrowIf(OutdatedPluginGuard.CheckTxn(txn));
                 CheckConflicts(txn);
                 removal = BulkRemoval.Find(txn);
                 if (txn.IsWide) message = MarkAsWide(message);

@@ -22,14 +22,10 @@ internal sealed class WriteService(IQuorumNode node, CallAccess access, Response
 {
     public override async Task<OpenSessionResponse> OpenSession(OpenSessionRequest request, ServerCallContext context)
     {
-        // The feature level is the cluster-wide version. A node that has just started may still see an old level, so catch up with a
-        // linearizable read before reporting that sessions are unsupported.
-        if (node.Status.FeatureLevel is >= FeatureLevel.Initial and < FeatureLevel.WriteSessions)
+        // Since is a log index that was committed before any write of the session, so a node that has just started catches up first.
+        if (node.Status.FeatureLevel is >= FeatureLevel.Initial and < FeatureLevel.Previous)
             await node.QueryAsync(ReadProbe.Query, Consistency.Linearizable, context.CancellationToken);
-        var status = node.Status;
-
-        // Since is a log index that was committed before any write of the session. Zero means that sessions are unsupported.
-        return new() { Since = status.FeatureLevel < FeatureLevel.WriteSessions ? 0 : status.AppliedIndex };
+        return new() { Since = node.Status.AppliedIndex };
     }
 
     public override Task<JournalResponse> Append(JournalRequest request, ServerCallContext context) =>
@@ -37,9 +33,6 @@ internal sealed class WriteService(IQuorumNode node, CallAccess access, Response
 
     public override Task<JournalResponse> DeleteEvents(JournalRequest request, ServerCallContext context) =>
         WriteAsync(CommandKind.DeleteEvents, request, context);
-
-    public override Task<JournalResponse> TrimEvents(JournalRequest request, ServerCallContext context) =>
-        WriteAsync(CommandKind.TrimEvents, request, context);
 
     public override Task<JournalResponse> MapJournal(JournalRequest request, ServerCallContext context) =>
         WriteAsync(CommandKind.MapJournal, request, context);
@@ -57,6 +50,7 @@ internal sealed class WriteService(IQuorumNode node, CallAccess access, Response
     {
         // A valid journal command says where the journal's keys are stored. Reject any other before it reaches the Raft log.
         if (JournalCommands.ReadKeyLayout(kind, request.Batch.Memory) is null) throw Rejection.MalformedMessage.ToException();
+        if (kind == CommandKind.Append) CallAccess.ThrowIf(OutdatedPluginGuard.CheckAppend(request.Batch.Span));
         var command = WriteMetadata.Wrap(Command.Encode(kind, request.Batch.Span, access.GetCaller(context)), context);
         LogText.SaveInTrace(command, ClientCall.Of(context).Trace);
         var result = await node.ProposeAsync(command, context.CancellationToken);

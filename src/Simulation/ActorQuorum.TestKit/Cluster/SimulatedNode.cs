@@ -316,12 +316,12 @@ public sealed partial class SimulatedNode
         };
 
         // The process ID is random and, because of the lowest bit, never zero. The contact's numbers are placeholders, because the
-        // simulated network has no ports.
+        // simulated network has no ports. A test can write an old log with a lower level, and its nodes must still accept each other.
         var identity = new PeerOptions
         {
             ClusterId = storage.ClusterId, Self = Id, Incarnation = storage.Incarnation, Process = _simulation.Random.Next() | 1,
-            Contact = new(Name, Name, 1, 0), SupportedLevel = store.Commands.SupportedLevel, GetClusterLevel = () => store.Level,
-            GetAnnouncement = () => replica.View.Announcement,
+            Contact = new(Name, Name, 1, 0), SupportedLevel = Math.Max(store.Commands.SupportedLevel, FeatureLevel.Previous),
+            GetClusterLevel = () => store.Level, GetAnnouncement = () => replica.View.Announcement,
         };
         _network.Connect(new(Number, identity, Actors.Host, peers.IsPeer, process, _invariants));
     }

@@ -10,8 +10,7 @@ namespace ActorQuorum.TestKit.Cluster;
 
 /// <summary>
 /// The two software versions of a simulated rolling upgrade, each described by the commands that it supports. The simulator pretends that
-/// deletes were introduced by the newer version, so that clients keep sending a command that the older version cannot apply. The older
-/// version is the last one whose members all ran processors, so that the upgrade also changes how those are logged.
+/// deletes were introduced by the newer version, so that clients keep sending a command that the older version cannot apply.
 /// </summary>
 internal static class SimulatedReleases
 {
@@ -24,21 +23,16 @@ internal static class SimulatedReleases
     };
 
     public static CommandSet Older { get; } =
-        new(FeatureLevel.Outcomes - 1, Newer.Levels.Where(pair => pair.Value < FeatureLevel.Outcomes).ToFrozenDictionary());
+        new(FeatureLevel.Previous, Newer.Levels.Where(pair => pair.Value <= FeatureLevel.Previous).ToFrozenDictionary());
 
-    /// <summary>
-    /// Rejects a log or a snapshot that is too new for <paramref name="release"/>, as the recovery code of that version would.
-    /// </summary>
-    /// <exception cref="NewerFormatException">The log or the snapshot is too new. The storage has been closed.</exception>
+    /// <summary>Rejects a log that is too new for <paramref name="release"/>, as the recovery code of that version would.</summary>
+    /// <exception cref="NewerFormatException">The log is too new. The storage has been closed.</exception>
     public static void CloseIfNewer(LiveStorage storage, CommandSet release)
     {
         var levels = storage.Durable.Entries.Where(entry => entry.Kind == EntryKind.FeatureLevel);
-        var canReadSnapshot = storage.Snapshots?.Newest?.References is null || release.SupportedLevel >= FeatureLevel.ValueFiles;
-        if (canReadSnapshot && levels.All(entry => FeatureLevel.Decode(entry.Payload.Span) <= release.SupportedLevel)) return;
+        if (levels.All(entry => FeatureLevel.Decode(entry.Payload.Span) <= release.SupportedLevel)) return;
         storage.Log.Dispose();
         storage.Dispose();
-        throw canReadSnapshot
-            ? new NewerFormatException("the log", 0, "an entry raises the feature level")
-            : new NewerFormatException("the snapshot", 0, "it refers to value files");
+        throw new NewerFormatException("the log", 0, "an entry raises the feature level");
     }
 }

@@ -57,9 +57,9 @@ internal sealed class BurstWriter(SimulatedCluster cluster, SplitMix64 random, C
         List<SimulatedRequest> attempts = [];
         _puts.Add(attempts);
 
-        // Send a plain put, which is never retried. Retries are used only in harsh runs, and need a cluster version (feature level) that
-        // has write sessions. Harsh runs also give some plain puts a short timeout, or cancel them.
-        if (!isHarsh || node.Level < FeatureLevel.WriteSessions || random.Below(2) == 0)
+        // Send a plain put, which is never retried. Retries are used only in harsh runs, on a node that has begun to serve. Harsh runs
+        // also give some plain puts a short timeout, or cancel them.
+        if (!isHarsh || node.Level < FeatureLevel.Previous || random.Below(2) == 0)
         {
             attempts.Add(cluster.Put(node, key, value, isHarsh && random.Below(4) == 0 ? RandomDelay().TotalSeconds : 5));
             if (isHarsh && random.Below(4) == 0) cluster.Simulation.After(RandomDelay(), attempts[0].Cancel);

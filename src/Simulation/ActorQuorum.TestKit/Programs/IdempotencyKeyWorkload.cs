@@ -53,10 +53,7 @@ internal sealed class IdempotencyKeyWorkload(SimulatedCluster cluster, SplitMix6
     private void Send(Write write)
     {
         var node = cluster.Nodes[(int)random.Below(cluster.Nodes.Count)];
-
-        // Skip cluster versions (feature levels) before KeyedRepeats. They apply a duplicate again if the network delays it until its
-        // idempotency key has expired.
-        if (_isStopped || !node.IsRunning || node.Level < FeatureLevel.KeyedRepeats) return;
+        if (_isStopped || !node.IsRunning) return;
         var value = random.Below(Attempts) == 0 ? "other" : "usual";
         var command = WriteEnvelope.AddKey(StringCommands.Put(StoreKey, value).Span, Encoding.UTF8.GetBytes(write.Key));
         var knownUntil = write.BeganAt + (node.Actors!.Replica.Options.Limits.IdempotencyKeyTime * GuaranteedLifetimeFraction);

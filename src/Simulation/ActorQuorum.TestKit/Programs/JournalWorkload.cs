@@ -1,5 +1,7 @@
 using ActorQuorum.Commands;
 using ActorQuorum.Journals;
+using ActorQuorum.Journals.PersistenceIds;
+using ActorQuorum.Journals.Slicing;
 using ActorQuorum.Journals.Writing;
 using ActorQuorum.StateMachine.Journal;
 using ActorQuorum.Stores;
@@ -42,10 +44,8 @@ internal sealed class JournalWorkload(ProgramSet programs) : IWorkload
 
     public void Start()
     {
-        // An older version of the journal plugin writes with ordinary transactions instead of the append command.
-        var hasOlderPlugin = programs.Random.Below(3) == 0;
-        Start("journal writer 1", (program, store) => WriteAsync(program, store, usesTransactions: false));
-        Start("journal writer 2", (program, store) => WriteAsync(program, store, hasOlderPlugin));
+        Start("journal writer 1", WriteAsync);
+        Start("journal writer 2", WriteAsync);
         foreach (var projection in _projections) Start($"projection {projection.Tag}", (_, store) => ProjectAsync(store, projection));
         if (!programs.HasOlderRelease) Start("restored journal", (program, _) => CheckRestoredClusterAsync(program));
     }
@@ -125,7 +125,7 @@ internal sealed class JournalWorkload(ProgramSet programs) : IWorkload
         return highest;
     }
 
-    private async Task WriteAsync(ProgramProcess program, QuorumStore store, bool usesTransactions)
+    private async Task WriteAsync(ProgramProcess program, QuorumStore store)
     {
         if (_isStopping) return;
         List<(RecordWrite Write, StoredEvent[] Events)> writes = [];
@@ -137,8 +137,7 @@ internal sealed class JournalWorkload(ProgramSet programs) : IWorkload
 
         // A random IndexPacking (Auto, On or Off) controls whether the committer stores the query index entries of several writes under one
         // key.
-        if (usesTransactions) await new TxnCommitter(store, s_keys).CommitAsync(batch);
-        else await new RecordCommitter(store, s_keys, (IndexPacking)programs.Random.Below(3)).CommitAsync(batch);
+        await new RecordCommitter(store, s_keys, (IndexPacking)programs.Random.Below(3)).CommitAsync(batch);
         foreach (var (write, events) in writes.Where(next => next.Write.Task.Exception is null))
         {
             var id = write.PersistenceId;
@@ -148,7 +147,8 @@ internal sealed class JournalWorkload(ProgramSet programs) : IWorkload
             // After a quarter of the writes, delete all but the last few events, except for the first persistence ID.
             if (id == s_ids[0] || programs.Random.Below(4) > 0) continue;
             _deletedTo[id] = Math.Max(_deletedTo.GetValueOrDefault(id), events[^1].SequenceNr - programs.Random.Below(4));
-            await new EventDeleter(store, s_keys).DeleteAsync(write.Id, _deletedTo[id], default);
+            await new IdDeleter(JournalRouter.ForOneCluster(store, s_keys), id, actor: null)
+                .DeleteAsync(_deletedTo[id], mayExceed: null, default);
         }
     }
 

@@ -18,12 +18,6 @@ internal sealed class NondeterministicHandler
     public const string Key = "processed";
 
     /// <summary>
-    /// A payload with this suffix makes the handler deterministic. Older cluster versions (feature levels) require that, because every
-    /// member then runs the handler itself.
-    /// </summary>
-    public const string DeterministicSuffix = " carefully";
-
-    /// <summary>
     /// Some seeds configure a small message size limit. A value of this length then splits the handler's outcome across several log
     /// entries.
     /// </summary>
@@ -59,7 +53,7 @@ internal sealed class NondeterministicHandler
         var text = payload.ToString();
 
         // A null process switches off all flaws, because each depends on the process that runs the handler.
-        var process = text.EndsWith(DeterministicSuffix, StringComparison.Ordinal) ? null : SimulatedProcess.Running;
+        var process = SimulatedProcess.Running;
         var build = process is null ? new(Version: 0, LacksLibrary: false) : GetBuild(process);
         var number = int.Parse(text.Split(' ')[0], CultureInfo.InvariantCulture);
         var time = _flaws.HasFlag(Flaws.ReadsClock) ? process?.Clock.GetUtcNow().Ticks : 0;

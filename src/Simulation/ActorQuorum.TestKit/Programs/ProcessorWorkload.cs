@@ -74,7 +74,7 @@ internal sealed class ProcessorWorkload(SimulatedCluster cluster, SplitMix64 ran
     {
         for (var remaining = 1 + random.Below(MaxCommands); remaining > 0; remaining--)
         {
-            var command = cluster.Send(node, RequestKind.Command, Consistency.Linearizable, CreateCommand(node));
+            var command = cluster.Send(node, RequestKind.Command, Consistency.Linearizable, CreateCommand());
             command.Completed = () => _lastSeen = ReadResponse(command) ?? _lastSeen;
             _commands.Add(command);
         }
@@ -89,12 +89,9 @@ internal sealed class ProcessorWorkload(SimulatedCluster cluster, SplitMix64 ran
     /// Creates a command. Some have an idempotency key. Others have an invalid write session (the client's numbering of its writes), so
     /// that the store rejects them after the handler has run.
     /// </summary>
-    private ReadOnlyMemory<byte> CreateCommand(SimulatedNode node)
+    private ReadOnlyMemory<byte> CreateCommand()
     {
-        // Before the cluster version (feature level) Outcomes, every member runs the handler itself instead of replicating the leader's
-        // result, so the handler must be deterministic.
-        var suffix = node.Level < FeatureLevel.Outcomes ? NondeterministicHandler.DeterministicSuffix : "";
-        var payload = Encoding.UTF8.GetBytes(_commands.Count.ToString(CultureInfo.InvariantCulture) + suffix);
+        var payload = Encoding.UTF8.GetBytes(_commands.Count.ToString(CultureInfo.InvariantCulture));
         var command = ProcessFields.Encode(NondeterministicHandler.Name, payload);
         return random.Below(8) switch
         {

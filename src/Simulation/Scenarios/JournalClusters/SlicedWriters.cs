@@ -11,8 +11,8 @@ namespace ActorQuorum.Proofs.JournalClusters;
 
 /// <summary>
 /// The write workload of <see cref="JournalClustersRun"/>: three simulated applications that compete to write the same persistence IDs.
-/// Like running actors, they mostly rely on their cached highest sequence number, and recover after a failure. One application emulates an
-/// older plugin, and another sometimes connects to the wrong clusters; these two may get errors, but never wrong results.
+/// Like running actors, they mostly rely on their cached highest sequence number, and recover after a failure. One application never
+/// reads the map, and another sometimes connects to the wrong clusters; these two may get errors, but never wrong results.
 /// </summary>
 internal sealed class SlicedWriters(ClusterSet clusters, EventLedger ledger)
 {
@@ -24,7 +24,7 @@ internal sealed class SlicedWriters(ClusterSet clusters, EventLedger ledger)
     {
         clusters.Start("writer 1", program => CreateWriterStep(program, usesWrongEndpoints: false));
         clusters.Start("writer 2", program => CreateWriterStep(program, usesWrongEndpoints: true));
-        clusters.Start("old writer", CreateLegacyWriterStep);
+        clusters.Start("writer without a map", CreateUnroutedWriterStep);
     }
 
     private Func<Task> CreateWriterStep(JournalProgram program, bool usesWrongEndpoints)
@@ -92,14 +92,11 @@ internal sealed class SlicedWriters(ClusterSet clusters, EventLedger ledger)
             Require(page.Count == 0, "DeletesLeaveNothing", $"'{id}' still has events up to {to}");
     }
 
-    /// <summary>
-    /// Creates a writer that emulates earlier releases, which use the single-cluster classes directly and know nothing of routing.
-    /// </summary>
-    private Func<Task> CreateLegacyWriterStep(JournalProgram program)
+    /// <summary>Creates a writer that sends the requests of a journal on one cluster, as if it had missed the growth.</summary>
+    private Func<Task> CreateUnroutedWriterStep(JournalProgram program)
     {
         var store = program.Open(JournalMap.FirstClusterName);
         var reader = new EventReader(new(store), Keys);
-        var usesTransactions = clusters.Random.Below(2) == 0;
         Dictionary<string, long> highestSequenceNrs = [];
         return async () =>
         {
@@ -114,8 +111,7 @@ internal sealed class SlicedWriters(ClusterSet clusters, EventLedger ledger)
             }
 
             var write = ledger.CreateWrite(id, highest, out var events);
-            if (usesTransactions) await new TxnCommitter(store, Keys).CommitAsync([write]);
-            else await new RecordCommitter(store, Keys).CommitAsync([write]);
+            await new RecordCommitter(store, Keys).CommitAsync([write]);
             await write.Task;
             highestSequenceNrs[id] = Acknowledge(id, events);
         };

@@ -143,7 +143,7 @@ internal sealed class ClusterOperator(OperatorRunContext context)
         foreach (var keys in context.Keys)
         {
             foreach (var address in addresses.Values.Where(_ => isSeparate))
-                await JournalSeparation.TrySeparateAsync(Network.Open(address, isForCopy: true), keys, addresses, "backup", default);
+                await JournalSeparation.SeparateAsync(Network.Open(address, isForCopy: true), keys, addresses, "backup", default);
             var growth = new JournalGrowth(Network.Route(keys, first, acceptsAnyMap: true, isForCopy: true));
             var endpoints = context.Random.Below(2) == 0 ? null : first[JournalMap.FirstClusterName];
             if (!isSeparate)

@@ -1,6 +1,8 @@
 using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
 using ActorQuorum.Journals;
+using ActorQuorum.Journals.PersistenceIds;
+using ActorQuorum.Journals.Slicing;
 using ActorQuorum.Journals.Writing;
 using ActorQuorum.StateMachine.Journal;
 using ActorQuorum.StateMachine.Leases;
@@ -68,7 +70,8 @@ internal sealed class LoadSender(ProgramProcess program, ProgramClient client)
                 break;
             case LoadOperation.DeleteEvents(var id, var keptEvents):
                 var last = await GetHighestAsync(id) - keptEvents;
-                if (last > 0) await new EventDeleter(_store, s_journal).DeleteAsync(KeyName.Of(id), last, default);
+                if (last > 0) await new IdDeleter(JournalRouter.ForOneCluster(_store, s_journal), id, actor: null)
+                    .DeleteAsync(last, mayExceed: null, default);
                 break;
         }
     }

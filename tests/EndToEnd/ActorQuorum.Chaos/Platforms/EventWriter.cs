@@ -1,5 +1,7 @@
 using ActorQuorum.Commands;
 using ActorQuorum.Journals;
+using ActorQuorum.Journals.PersistenceIds;
+using ActorQuorum.Journals.Slicing;
 using ActorQuorum.Journals.Writing;
 using ActorQuorum.StateMachine.Journal;
 using ActorQuorum.Stores;
@@ -22,7 +24,8 @@ internal sealed class EventWriter(string id, Random random) : ICheckedWriter
         if (_highest.Sure - _deleted.Sure > 2 * KeptEvents)
         {
             _deleted.Maybe = _highest.Sure - KeptEvents;
-            await new EventDeleter(store, s_keys).DeleteAsync(KeyName.Of(id), _deleted.Maybe, cancellationToken);
+            await new IdDeleter(JournalRouter.ForOneCluster(store, s_keys), id, actor: null)
+                .DeleteAsync(_deleted.Maybe, mayExceed: null, cancellationToken);
             cancellationToken.ThrowIfCancellationRequested();
             _deleted.Sure = _deleted.Maybe;
             return;

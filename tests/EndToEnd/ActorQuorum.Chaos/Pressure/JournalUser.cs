@@ -1,6 +1,8 @@
 using ActorQuorum.Client;
 using ActorQuorum.Commands;
 using ActorQuorum.Journals;
+using ActorQuorum.Journals.PersistenceIds;
+using ActorQuorum.Journals.Slicing;
 using ActorQuorum.Journals.Writing;
 using ActorQuorum.Proofs.Loads;
 using ActorQuorum.StateMachine.Journal;
@@ -28,7 +30,8 @@ internal sealed class JournalUser(int member) : IDisposable
     public async Task DeleteAsync(LoadOperation.DeleteEvents delete, CancellationToken cancellationToken)
     {
         var last = await GetHighestAsync(delete.PersistenceId, cancellationToken) - delete.KeptEvents;
-        await new EventDeleter(_client.Store, s_keys).DeleteAsync(KeyName.Of(delete.PersistenceId), last, cancellationToken);
+        await new IdDeleter(JournalRouter.ForOneCluster(_client.Store, s_keys), delete.PersistenceId, actor: null)
+            .DeleteAsync(last, mayExceed: null, cancellationToken);
     }
 
     public void Dispose() => _client.Dispose();

@@ -9,7 +9,7 @@ internal static class ProblemTable
 {
     public static IReadOnlyList<ProblemRow> Rows { get; } =
     [
-        new(ProcessorChanged, Handlers.ChangeWithUpgradeAsync, "finish the upgrade") { IsLong = true },
+        new(ProcessorChanged, Handlers.ReplayWithOtherHandlerAsync, "Compare the keys with a backup"),
         new(UpgradeUnfinished, Members.RunOlderReleaseAsync, "Finish the upgrade") { IsLong = true },
         new(FollowersBehind, Disks.HangFollowerAndAskLeaderAsync, "check that member's log, disk"),
         new(ApplyingBehind, Disks.HangFollowerAsync, "check that member's log, disk") { With = DiskHung },

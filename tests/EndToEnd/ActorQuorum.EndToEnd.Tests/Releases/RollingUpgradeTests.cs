@@ -13,7 +13,7 @@ using Xunit.Abstractions;
 
 namespace ActorQuorum.EndToEnd.Tests.Releases;
 
-/// <summary>Follows docs/operate/upgrade.md with the real build of an earlier release.</summary>
+/// <summary>Follows docs/operate/upgrade.md with the real build of the last release.</summary>
 public sealed class RollingUpgradeTests(ITestOutputHelper output) : IAsyncLifetime
 {
     private const int EntriesPerSnapshot = 60;
@@ -30,24 +30,13 @@ public sealed class RollingUpgradeTests(ITestOutputHelper output) : IAsyncLifeti
     public async Task DisposeAsync() => await Cluster.DisposeAsync();
 
     [Fact]
-    public void The_release_before_this_level_is_listed() =>
-        Release.Last.Level.ShouldBeGreaterThanOrEqualTo(FeatureLevel.Current - 1, "Add the newest commit of main to Release.All.");
-
-    /// <summary>The first release does not use Akka.Remote, so its clusters are upgraded all at once.</summary>
-    public static TheoryData<string> OlderCommits => [.. Release.All.Skip(1).SkipLast(1).Select(release => release.Commit)];
+    public void The_last_release_has_the_previous_level() => Release.Last.Level.ShouldBe(FeatureLevel.Previous);
 
     [Fact]
     [Trait("Length", "medium")]
-    public Task The_last_release_is_upgraded_under_writes_events_a_lock_and_a_watch() => UpgradeAsync(Release.Last);
-
-    [Theory]
-    [Trait("Length", "long")]
-    [MemberData(nameof(OlderCommits))]
-    public Task An_older_release_is_upgraded_too(string commit) => UpgradeAsync(Release.All.Single(each => each.Commit == commit));
-
-    private async Task UpgradeAsync(Release release)
+    public async Task The_last_release_is_upgraded_under_writes_events_a_lock_and_a_watch()
     {
-        var old = await release.BuildAsync();
+        var old = await Release.Last.BuildAsync();
         var (n1, n2, n3) = (Cluster.Nodes[0], Cluster.Nodes[1], Cluster.Nodes[2]);
         foreach (var node in Cluster.Nodes) node.Library = old;
         await Cluster.StartAsync();
@@ -70,14 +59,14 @@ public sealed class RollingUpgradeTests(ITestOutputHelper output) : IAsyncLifeti
             await LeadAsync(n1);
             await ReplaceAsync(n2, ThisBuild);
             await ReplaceAsync(n3, old);
-            (await GetLevelsAsync()).ShouldAllBe(level => level == release.Level);
+            (await GetLevelsAsync()).ShouldAllBe(level => level == FeatureLevel.Previous);
 
             // n1 goes back, although this build has led the cluster and written its snapshots and value files.
             n1.ValueFiles.ShouldNotBeEmpty();
             await ReplaceAsync(n1, old);
             await LeadAsync(n1);
             await ReplaceAsync(n3, ThisBuild);
-            (await GetLevelsAsync()).ShouldAllBe(level => level == release.Level);
+            (await GetLevelsAsync()).ShouldAllBe(level => level == FeatureLevel.Previous);
 
             await ReplaceAsync(n1, ThisBuild);
             await WaitForCurrentLevelAsync();
@@ -107,9 +96,9 @@ public sealed class RollingUpgradeTests(ITestOutputHelper output) : IAsyncLifeti
 
     [Fact]
     [Trait("Length", "long")]
-    public async Task A_release_below_the_level_neither_starts_on_its_data_nor_joins()
+    public async Task The_previous_release_neither_starts_on_its_data_nor_joins()
     {
-        var old = await Release.All.Last(release => release.Level == FeatureLevel.Initial).BuildAsync();
+        var old = await Release.Last.BuildAsync();
         var (n1, n3) = (Cluster.Nodes[0], Cluster.Nodes[2]);
         await Cluster.StartAsync();
         await WaitForCurrentLevelAsync();
@@ -126,13 +115,9 @@ public sealed class RollingUpgradeTests(ITestOutputHelper output) : IAsyncLifeti
         await n1.ReadAsync("k");
         await n1.ChangeMembersAsync("add", n4.MemberArgument);
         n4.Library = old;
-        await n4.Start("--join", n1.ClientAddress).WaitForOutputAsync("of the peer protocol");
-        await Poll.UntilAsync(
-            "a member names the cause", () => Cluster.Running.Any(node => node.Process!.HasPrinted("supports only level")),
-            Cluster.Describe);
-        (await n4.StatusAsync()).ShouldNotBeNull().RaftAppliedIndex.ShouldBe(0UL);
+        (await n4.Start("--join", n1.ClientAddress).WaitForExitAsync()).ShouldBe(1);
+        n4.Process!.Errors.ShouldContain($"this release supports only level {FeatureLevel.Previous}");
 
-        await n4.KillAsync();
         n4.Library = ThisBuild;
         n4.Start("--join", n1.ClientAddress);
         await Poll.UntilAsync(

@@ -48,20 +48,7 @@ internal sealed class QuotaCompaction(Random random)
     public static void Compaction_keeps_the_store_within_its_quota_without_discarding_early(ulong seed)
     {
         var random = new Random((int)seed);
-        for (var round = 0; round < 10; round++)
-        {
-            new QuotaCompaction(random).Run();
-            CheckOlderMembers(random);
-        }
-    }
-
-    private static void CheckOlderMembers(Random random)
-    {
-        var store = new KeyValueStore();
-        store.RaiseLevel(1, FeatureLevel.ValueFiles + random.Next(-1, 2));
-        store.Limits.LegacyQuotaBytes = random.Next(5000, 20_000);
-        for (var i = 0; i < 30; i++) store.Apply(1, StringCommands.Put("a", ValueFixture.Text("a")));
-        (store.Compactions.FindRevisionToCompact() > 0).ShouldBe(store.Level < FeatureLevel.ValueFiles);
+        for (var round = 0; round < 10; round++) new QuotaCompaction(random).Run();
     }
 
     private void Run()

@@ -156,7 +156,7 @@ internal sealed class ConcurrentWriteProperties(
     {
         _originals = new(Site.Clusters);
         var name = random.Pick("first", "c1", "c1");
-        Site.Restore(name, random.OneIn(2) ? Site[name].SaveBackup() : id => new FakeJournalCluster(id).Raise(Site.Level));
+        Site.Restore(name, random.OneIn(2) ? Site[name].SaveBackup() : id => new(id) { Level = Site.Level });
         return Task.CompletedTask;
     }
 

@@ -38,7 +38,7 @@ internal sealed class InvalidCommandProperties(Random random)
         SendMaps(place.View.Map!, place.Part.Cluster);
         SendMalformed(place);
         await _history.StartAsync();
-        await place.Part.TryChangeAsync(new BeginErasureStep(place.Id, RequiresOwnership: true), default);
+        await place.Part.ChangeAsync(new BeginErasureStep(place.Id, RequiresOwnership: true), default);
         Send(place.Part.Cluster, new DeleteEventsStep(place.Id, place.Record.CreatedAt, To: 0));
         Send(place.Part.Cluster, new StoreIdRecordStep(_history.Id, place.Id, place.Record, IsImport: true));
     });

@@ -19,7 +19,7 @@ internal sealed class AppendLimitProperties(Random random)
     private const int MaxKeys = 4096;
     private const int KeysPerRecord = 4;
 
-    private readonly FakeJournal _site = new(random, random.Next(FeatureLevel.Appends, FeatureLevel.Current + 1));
+    private readonly FakeJournal _site = new(random);
     private readonly List<int> _stored = [];
     private int _serial;
 
@@ -58,7 +58,7 @@ internal sealed class AppendLimitProperties(Random random)
         var damaged = random.OneIn(3) ? random.Pick(serials) : 0;
         if (damaged != 0) await DamageHeadAsync(KeyName.Of($"{damaged}"));
 
-        var request = AppendBatch.Begin(Keys, count, capacity: 100, random.Pick(Enum.GetValues<IndexPacking>()), form);
+        var request = OldJournalPlugin.BeginAppend(Keys, count, random.Pick(Enum.GetValues<IndexPacking>()), form);
         var tagged = random.Pick(serials);
         var late = random.OneIn(2) ? random.Pick(serials) : 0;
         foreach (var serial in serials)
@@ -72,7 +72,7 @@ internal sealed class AppendLimitProperties(Random random)
         var before = _site.Revisions;
         var result = _site["first"].Propose(Command.Encode(CommandKind.Append, request.Written, Caller.Process));
         var fits = count <= MaxRecords && (KeysPerRecord * count) + tags.Count <= MaxKeys;
-        result.IsSuccess.ShouldBe(fits && form <= _site.Level && known == 0 && tags.Distinct().Count() == tags.Count);
+        result.IsSuccess.ShouldBe(fits && known == 0 && tags.Distinct().Count() == tags.Count);
         if (!result.IsSuccess)
         {
             _site.Revisions.ShouldBe(before);

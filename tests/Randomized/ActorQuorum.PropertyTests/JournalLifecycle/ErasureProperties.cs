@@ -9,14 +9,14 @@ using ActorQuorum.Tests.Models;
 namespace ActorQuorum.PropertyTests.JournalLifecycle;
 
 /// <summary>
-/// An erasure at any feature level meets a running actor, another erasure, slow members and errors. It may report success only when the
+/// An erasure meets a running actor, another erasure, slow members and errors. It may report success only when the
 /// persistence ID is gone, and may give up only after a permanent error.
 /// </summary>
 internal sealed class ErasureProperties(Random random)
 {
     private const string Id = "id";
 
-    private readonly FakeJournal _site = new(random, random.Next(FeatureLevel.Appends, FeatureLevel.Current)) { Keys = [new("j")] };
+    private readonly FakeJournal _site = new(random) { Keys = [new("j")] };
 
     [PropertyTest("journal-erasure", seeds: 1)]
     public static void An_erasure_succeeds_only_when_no_data_is_left(ulong seed) =>
@@ -61,21 +61,18 @@ internal sealed class ErasureProperties(Random random)
         await (random.OneIn(2) ? DisturbAsync(actor) : PurgeAsync());
     }
 
-    /// <summary>Without records, nothing stops the actor. The erasure must then notice what it has stored.</summary>
+    /// <summary>The actor may store more until the erasure has marked its record.</summary>
     private async Task DisturbAsync(ListActor actor)
     {
-        var hasStored = false;
         var saves = random.OneIn(2);
         var hook = _site.Overtake(StoreAsync, within: 16);
-        var isErased = await FakeJournal.SucceedsAsync(_site.Connect(hook).EraseAsync(Id, default));
-        if (!hasStored || _site.Level >= FeatureLevel.IdRecords) isErased.ShouldBeTrue();
-        if (!isErased) await _site.Connect().EraseAsync(Id, default);
+        await _site.Connect(hook).EraseAsync(Id, default);
         _site.List("cehnsu").ShouldBeEmpty();
 
         async Task StoreAsync()
         {
             if (_site.List(saves ? "s" : "h").Count == 0) return;
-            hasStored = await FakeJournal.SucceedsAsync(saves ? actor.SaveAsync(new int[20]) : actor.PersistAsync(3));
+            await FakeJournal.SucceedsAsync(saves ? actor.SaveAsync(new int[20]) : actor.PersistAsync(3));
         }
     }
 
@@ -94,7 +91,7 @@ internal sealed class ErasureProperties(Random random)
         };
         var start = Scheduler.Time.GetTimestamp();
         var erasing = new IdEraser(_site.Connect().Journal, Id) { OnWaiting = (_, _) => reports++ }.EraseAsync(true, default);
-        var works = error != QuorumError.Refused && _site.Level >= FeatureLevel.JournalClusters;
+        var works = error != QuorumError.Refused;
         await erasing.ShouldSucceedIfAsync(works);
         _site.List("acehnstu").ShouldBeEmpty();
         if (!works) return;

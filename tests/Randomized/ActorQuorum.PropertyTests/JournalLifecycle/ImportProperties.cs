@@ -25,7 +25,7 @@ internal sealed class ImportProperties(Random random)
         if (random.OneIn(3)) await _target.GrowAsync();
         var exports = await LiveAsync();
         if (random.OneIn(3)) await ContinueAsync(random.Pick(exports), random.Pick(random.OneIn(3) ? await LiveAsync() : exports));
-        else if (random.OneIn(3)) await random.Pick<Func<Export, Task>>(ExtendAsync, ExtendAsync, MoveAsync, DowngradeAsync)(exports[^1]);
+        else if (random.OneIn(3)) await random.Pick<Func<Export, Task>>(ExtendAsync, ExtendAsync, MoveAsync)(exports[^1]);
         else await random.Pick<Func<Export, Task>>(EditAsync, SpoilAsync, InterruptAsync, ChangeFileAsync, CompeteAsync)(exports[^1]);
     }
 
@@ -113,15 +113,6 @@ internal sealed class ImportProperties(Random random)
         }
 
         (await _target.RecoverAsync(_id)).ShouldBe(export.State);
-    }
-
-    /// <summary>A cluster without records takes the events and the snapshots.</summary>
-    private async Task DowngradeAsync(Export export)
-    {
-        if (export.DeletedTo == export.State.Length) return;
-        var older = new FakeJournal(random, random.Next(FeatureLevel.Appends - 1, FeatureLevel.IdRecords));
-        await older.Connect().ImportAsync(export.File);
-        (await older.RecoverAsync(_id)).ShouldBe(export.State);
     }
 
     /// <summary>No snapshot may hide an edit.</summary>

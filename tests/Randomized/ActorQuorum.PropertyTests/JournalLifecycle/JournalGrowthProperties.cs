@@ -32,7 +32,6 @@ internal sealed class JournalGrowthProperties(Random random)
         var stranger = new PluginProcess(_site.Keys, keys => Route("used", keys));
         await (await stranger.StartAsync("stranger")).PersistAsync(0);
         if (random.OneIn(2)) await new JournalGrowth(stranger.Journal).AddAsync("second", "second", clusterToDrain: null, default);
-        _site.Clusters["old"] = new FakeJournalCluster(clusterId: 1000).Raise(FeatureLevel.Appends);
         for (var steps = random.Next(1, 4); steps > 0; steps--)
         {
             await MistakeAsync();
@@ -61,7 +60,7 @@ internal sealed class JournalGrowthProperties(Random random)
         var tooLong = new string('e', JournalMap.MaxEndpointsLength + 1);
         var (name, endpoints, relieves) = random.Pick<(string, string, string?)>(
             ("no name", "spare", null), ("first", "spare", null), ("new", tooLong, null), ("new", "spare", idle), ("new", "used", null),
-            ("new", "old", null), ("new", random.Pick(_names), null));
+            ("new", random.Pick(_names), null));
         var before = _site.Revisions;
         await Grow().AddAsync(name, endpoints, relieves, default).ShouldFailAsync();
         var accepting = random.OneIn(2) ? Grow().AcceptAsync("unknown", null, default) : Grow().AcceptAsync("first", tooLong, default);
@@ -111,8 +110,7 @@ internal sealed class JournalGrowthProperties(Random random)
         _site[name].Put(_site.Keys[0].LastWrite, []);
         var before = _site.Revisions;
         await Grow().AcceptAsync(name, null, default).ShouldFailAsync();
-        (await JournalSeparation.TrySeparateAsync(_site.Open(name), _site.Keys[0], new Dictionary<string, string>(), "backup", default))
-            .ShouldBeTrue();
+        await JournalSeparation.SeparateAsync(_site.Open(name), _site.Keys[0], new Dictionary<string, string>(), "backup", default);
         _site.Revisions.ShouldBe(before);
         _site.Clusters[name] = original!;
     }
@@ -142,13 +140,13 @@ internal sealed class JournalGrowthProperties(Random random)
         var endpoints = _names.ToDictionary(name => name, name => $"copy-of-{name}");
         foreach (var name in _names) _site.Restore(endpoints[name], _site[name].SaveBackup());
         var before = _site.Revisions;
-        var serving = JournalSeparation.TrySeparateAsync(_site.Open(random.Pick(_names)), keys, endpoints, "backup", default);
+        var serving = JournalSeparation.SeparateAsync(_site.Open(random.Pick(_names)), keys, endpoints, "backup", default);
         await serving.ShouldFailAsync();
         _site.Revisions.ShouldBe(before);
         foreach (var name in _names)
-            (await JournalSeparation.TrySeparateAsync(_site.Open(endpoints[name]), keys, endpoints, "backup", default)).ShouldBeTrue();
+            await JournalSeparation.SeparateAsync(_site.Open(endpoints[name]), keys, endpoints, "backup", default);
         var repeated = _site.Open(endpoints[random.Pick(_names)]);
-        (await JournalSeparation.TrySeparateAsync(repeated, keys, endpoints, "backup", default)).ShouldBeTrue();
+        await JournalSeparation.SeparateAsync(repeated, keys, endpoints, "backup", default);
         var copy = new PluginProcess(_site.Keys, own => Route(endpoints["first"], own));
         var original = _site.Connect();
         foreach (var (serial, id) in _ids.Index())

@@ -11,7 +11,7 @@ using ActorQuorum.Tests.Models;
 namespace ActorQuorum.PropertyTests.JournalLifecycle;
 
 /// <summary>
-/// Actors write, save snapshots, delete and are erased, while the servers are upgraded and the journal grows. Operations are interrupted
+/// Actors write, save snapshots, delete and are erased, while the journal grows. Some begin with old data. Operations are interrupted
 /// and retried, and commands are delivered again much later. All results, reports and keys must equal those of a model.
 /// </summary>
 internal sealed class JournalLifecycleProperties(Random random)
@@ -36,7 +36,6 @@ internal sealed class JournalLifecycleProperties(Random random)
         {
             if (random.OneIn(10)) _site.Upgrade(_site.Level + 1);
             if (random.OneIn(10)) await MoveAsync();
-            if (_site.Level == FeatureLevel.JournalClusters && random.OneIn(6)) await UpgradeOneAsync();
             var act = random.Pick<Func<ModelId, Task>>(
                 WriteAsync, WriteAsync, SaveAsync, SaveAsync, DeleteEventsAsync, DeleteEventsAsync, DeleteSnapshotsAsync, EraseAsync);
             await act(random.Pick(_ids));
@@ -61,11 +60,10 @@ internal sealed class JournalLifecycleProperties(Random random)
         if (isRepeatable) _repeatable.Add((cluster, command));
     }
 
-    /// <summary>A move cannot settle while one of its clusters has no records.</summary>
-    private Task UpgradeOneAsync()
+    /// <summary>Today's deletes need the records to move, which those of an old plugin do not.</summary>
+    private void UpgradeIfMoved()
     {
-        random.Pick(_site.Clusters.Values.ToList()).Raise(FeatureLevel.Current);
-        return _site.Connect().SettleAsync();
+        if (_site.Clusters.Count > 1) _site.Upgrade(FeatureLevel.Current);
     }
 
     private Task MoveAsync() => random.OneIn(3) ? _site.Connect().SettleAsync() : _site.GrowAsync();
@@ -106,6 +104,7 @@ internal sealed class JournalLifecycleProperties(Random random)
 
     private async Task DeleteEventsAsync(ModelId id)
     {
+        UpgradeIfMoved();
         var to = random.Pick(id.Snapshots.Max, id.Events.Length, id.Events.Length + 1, random.Next(id.Events.Length + 1));
         if (random.OneIn(3))
         {
@@ -126,24 +125,15 @@ internal sealed class JournalLifecycleProperties(Random random)
 
     private async Task DeleteSnapshotsAsync(ModelId id)
     {
+        UpgradeIfMoved();
+
         // The plugin lets no delete of events overlap that of the last snapshot.
         _repeatable.Clear();
         var (criteria, from, to) = PickCriteria(id);
         var process = _site.Connect();
         var actor = await process.StartAsync(id.Id);
         var deleter = new SnapshotDeleter(process.Snapshots, id.Id, random.OneIn(2) ? actor.Incarnation : null);
-        try
-        {
-            await deleter.DeleteAsync(criteria, default);
-        }
-        catch (QuorumException e) when (e.Error == QuorumError.UpgradeNeeded && id.DeletedTo > 0 && id.Snapshots.Max <= to)
-        {
-            // The record cannot move, so it goes on asking for the snapshot.
-            _site.Clusters.Values.ShouldContain(cluster => cluster.Level < FeatureLevel.IdRecords);
-            _repeatable.Clear();
-            return;
-        }
-
+        await deleter.DeleteAsync(criteria, default);
         id.Snapshots.RemoveWhere(number => number >= from && number <= to);
         _repeatable.Clear();
         if (random.OneIn(2)) return;
@@ -163,8 +153,9 @@ internal sealed class JournalLifecycleProperties(Random random)
 
     private async Task EraseAsync(ModelId id)
     {
+        UpgradeIfMoved();
         var name = KeyName.Of(id.Id);
-        var purges = _site.Level >= FeatureLevel.JournalClusters && random.OneIn(2);
+        var purges = random.OneIn(2);
         var events = _site.List("e").FindAll(Mentions);
         var isDamaged = _site.Clusters.Count == 1 && events.Count > 0 && random.OneIn(4);
         if (isDamaged) await _site.DamageAsync(random.Pick(events));
@@ -192,7 +183,7 @@ internal sealed class JournalLifecycleProperties(Random random)
             OnWaiting = (cluster, _) => awaited.Add(cluster),
             EraseExternalSnapshotsAsync = async () =>
             {
-                if (_site.Level >= FeatureLevel.IdRecords) await _site.RecoverAsync(id.Id).ShouldFailAsync();
+                await _site.RecoverAsync(id.Id).ShouldFailAsync();
                 isErasedElsewhere = true;
             },
         };

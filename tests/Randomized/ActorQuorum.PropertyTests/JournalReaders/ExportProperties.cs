@@ -47,7 +47,7 @@ internal sealed class ExportProperties(Random random)
 
         (await FindAsync(file, () => --requests == 0 ? WriteAsync() : Task.CompletedTask)).ShouldBe("the newest changes");
         var part = (await _site.Connect().Journal.RequireAllAsync(default)).Parts[0];
-        await part.TryChangeAsync(new BeginErasureStep(KeyName.Of(_id), RequiresOwnership: true), default);
+        await part.ChangeAsync(new BeginErasureStep(KeyName.Of(_id), RequiresOwnership: true), default);
         (await FindAsync([])).ShouldBeNull("an interrupted erasure must be repeatable");
 
         Task<string?> FindAsync(IEnumerable<ExportItem> lines, Func<Task>? beforeRequest = null)

@@ -54,7 +54,7 @@ internal sealed class ProjectionFleet(Random random, QuorumStore store, ModelJou
         Members.Add(new(process, workers, stop, process.RunAsync(stop.Token, default)));
         process.Status.Problem.ShouldNotBeNull();
         await process.Started.WaitAsync(TimeSpan.FromSeconds(10), Scheduler.Time);
-        if (journal.Clusters[0].Node.MaxLevel >= FeatureLevel.IdRecords) (await Admin.ListNamesAsync(default)).ShouldBe([Name]);
+        (await Admin.ListNamesAsync(default)).ShouldBe([Name]);
     }
 
     public async Task LeaveAsync(params List<FleetMember> leaving)

@@ -23,7 +23,7 @@ internal sealed class ProjectionHealthProperties(Random random, QuorumStore stor
     {
         Func<Task>[] episodes = [PoisonAsync, PoisonAsync, HangAsync, CutAsync, CatchUpAsync, MeetOlderAsync, RollOutAsync, CollideAsync];
         random.Shuffle(episodes);
-        await (random.OneIn(2) ? _fleet.JoinAsync() : JoinOlderClusterAsync());
+        await _fleet.JoinAsync();
         foreach (var episode in episodes)
         {
             if (random.OneIn(8)) await journal.GrowAsync();
@@ -38,17 +38,6 @@ internal sealed class ProjectionHealthProperties(Random random, QuorumStore stor
 
         await _fleet.LeaveAllAsync();
         await WithinAsync(1, () => journal.Clusters.TrueForAll(cluster => cluster.Watches == 0), () => "all watches end");
-    }
-
-    private async Task JoinOlderClusterAsync()
-    {
-        await _fleet.WriteAsync();
-        journal.Clusters[0].Node.MaxLevel = FeatureLevel.IdRecords - 1;
-        await _fleet.JoinAsync();
-        await _fleet.CheckProblemAsync("not registered");
-        await _fleet.CheckViewAsync();
-        journal.Clusters[0].Node.MaxLevel = FeatureLevel.Current;
-        await _fleet.CheckHealthyAsync();
     }
 
     private async Task PoisonAsync()

@@ -71,16 +71,17 @@ internal sealed class QueryModelProperties(Random random)
         for (var i = 0; i < events.Length; i++) events[i] = ListActor.ToEvent(head + 1 + i, ++_serial, "w") with { Timestamp = _serial };
         var write = new RecordWrite(id, head, default);
         write.Add(events, sizeBytes: 0);
-        if (isOld) await new TxnCommitter(_site.Open("first"), _site.Keys[0]).CommitAsync([write]);
-        else await _site.Connect().Writer.WriteAsync(write);
-        if (isOld) await write.Task.ShouldSucceedIfAsync(_site.Clusters.Count == 1);
-        if (isOld && _site.Clusters.Count > 1) return;
+        var level = _site["first"].Level;
+        if (isOld && _site.Clusters.Count == 1) _site["first"].Level = FeatureLevel.Appends - 1;
+        await _site.Connect().Writer.WriteAsync(write);
+        _site["first"].Level = level;
         _heads[id] = write.LastSequenceNr;
         _events.AddRange(events.Select(next => (id, next)));
     }
 
     private async Task DeleteAsync()
     {
+        if (_site.Clusters.Count > 1) _site.Upgrade(FeatureLevel.Current);
         var (id, last) = random.Pick(_events);
         await DeleteToAsync(last.SequenceNr, _site.Overtake(() => DeleteToAsync(last.SequenceNr + random.Next(-1, 3), null), within: 24));
         await RequireAsync(Open().ByTagAsync(null, JournalPosition.Start), _events);

@@ -83,9 +83,9 @@ internal sealed class QueryRaceProperties(Random random)
     /// <summary>The first append follows the transactions of an earlier release.</summary>
     private async Task UpgradeAsync()
     {
-        _node.MaxLevel = FeatureLevel.Appends - 1;
+        _node.Level = FeatureLevel.Appends - 1;
         await WriteAsync(_node, "a", head: 0, random.Next(1, 3));
-        _node.MaxLevel = FeatureLevel.Current;
+        _node.Level = FeatureLevel.Current;
         var before = await ReadEndAsync();
         var readsLeft = random.Next(2);
         _node.BeforeRead = _ => readsLeft-- == 0 ? _node.WriteAsync("b", 1, count: 1) : Task.CompletedTask;

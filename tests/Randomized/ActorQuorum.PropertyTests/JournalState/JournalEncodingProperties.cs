@@ -120,7 +120,7 @@ internal sealed class JournalEncodingProperties(Random random)
         var (records, tags, events) = random.Pick((512 + excess, 0, 1), (2, 2044 + excess, 1), (2, 0, (1 << 19) + excess));
         var level = random.OneIn(3) ? random.Pick(FeatureLevel.Appends, FeatureLevel.StrictAppends) : FeatureLevel.IdRecords;
         var known = level == FeatureLevel.IdRecords ? random.Pick<int?>(null, 1, 2) : null;
-        var request = AppendBatch.Begin(BareJournal.Keys, records, 256, IndexPacking.Auto, level);
+        var request = OldJournalPlugin.BeginAppend(BareJournal.Keys, records, IndexPacking.Auto, level);
         var value = new PackedWriter().Number(0).Text("").Number(events).Bytes(new byte[events]);
         for (var id = 0; id < records; id++)
         {

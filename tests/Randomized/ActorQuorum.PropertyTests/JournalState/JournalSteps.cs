@@ -145,7 +145,7 @@ internal sealed class JournalSteps(Random random, BareJournal journal)
 
         // The sharing is added to the flags, so -4 removes the flag of a strict append.
         var sharing = (IndexPacking)(random.OneIn(25) ? random.Pick(-4, 3) : random.Next(3));
-        var request = AppendBatch.Begin(PickKeys(), count, 256, sharing, level, shareId);
+        var request = OldJournalPlugin.BeginAppend(PickKeys(), count, sharing, level, shareId);
         Dictionary<string, IdRecord> heads = [];
         for (var i = 0; i < count; i++)
         {

@@ -92,6 +92,7 @@ internal sealed class ProjectionSlotProperties(Random random)
         {
             var value = BareJournal.EncodeEvents(id, _heads[id] + 1, 3, random.Next(40));
             AppendBatch.Write(request, KeyName.Of(id), _heads[id], _heads[id] + 3, tags, value);
+            AppendBatch.WriteFingerprints(request, writer: 1, knownWriter: null);
             _heads[id] += 3;
         }
 

@@ -21,7 +21,7 @@ internal sealed class FileListProperties(Random random, IndexDisk disk)
     public static void An_invalid_file_list_is_rejected(ulong seed)
     {
         var random = new Random((int)seed);
-        new FileListProperties(random, new(random, random.Pick(FeatureLevel.IndexFiles, FeatureLevel.Current, FeatureLevel.Current))).Run();
+        new FileListProperties(random, new(random, FeatureLevel.Current)).Run();
     }
 
     private static byte[] Encode(SSTableManifest list)
@@ -53,10 +53,10 @@ internal sealed class FileListProperties(Random random, IndexDisk disk)
             var bytes = Encode(list);
             var read = Read(bytes);
             read.References.Files.Order().ShouldBe(references.Files.Order());
-            ((SSTableManifest)read.References.Keys!).Runs.All.Length.ShouldBeLessThanOrEqualTo(CountLayersAfterStart(list));
+            ((SSTableManifest)read.References.Keys!).Runs.All.Length.ShouldBeLessThanOrEqualTo(list.Runs.All.Length);
             CheckFooter(random.Pick<SSTable>(list.Runs.Files));
             Forge(list, bytes);
-            if (list.Header.HasLayers) ForgeLayers(list);
+            ForgeLayers(list);
             for (var left = 10; left > 0; left--)
                 if (Record.Exception(() => Read(random.Garble(bytes))) is { } failure)
                     Check.That(failure is SnapshotDamagedException or NewerFormatException, failure);
@@ -66,11 +66,6 @@ internal sealed class FileListProperties(Random random, IndexDisk disk)
     }
 
     /// <summary>An old list has no runs. Adjacent files whose keys follow each other must become one again.</summary>
-    private static int CountLayersAfterStart(SSTableManifest list) => list.Header.HasLayers
-        ? list.Runs.All.Length
-        : 1 + Enumerable.Zip(list.Runs.Files, list.Runs.Files.Skip(1)).Count(pair =>
-            pair.First.Metadata.HighKey.Length >= 128 || pair.First.Metadata.HighKey.SequenceCompareTo(pair.Second.Metadata.LowKey) >= 0);
-
     private ReferenceReader Read(byte[] bytes)
     {
         var framed = new StateStream();

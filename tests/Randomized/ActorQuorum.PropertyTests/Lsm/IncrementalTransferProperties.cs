@@ -13,7 +13,7 @@ internal static class IncrementalTransferProperties
     public static void An_incremental_transfer_gives_the_state_of_the_leader(ulong seed)
     {
         var random = new Random((int)seed);
-        var level = random.Next(FeatureLevel.IndexFiles, FeatureLevel.Current + 1);
+        var level = random.Next(FeatureLevel.Previous, FeatureLevel.Current + 1);
         var leader = new IndexDisk(random, level);
         var follower = new IndexDisk(random, level);
         var work = new Workload(random, leader.Node, hasHugeKeys: seed % 10 == 0);

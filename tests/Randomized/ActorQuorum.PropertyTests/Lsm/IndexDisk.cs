@@ -44,7 +44,7 @@ internal sealed class IndexDisk
 
     private ValueFiles Files => Node.Values.Files;
 
-    private MergePlanner Planner => new(Index, Node.Values) { IsBounded = Node.Store.Level >= FeatureLevel.BoundedSteps };
+    private MergePlanner Planner => new(Index, Node.Values);
 
     public static void Install(KeyValueStore store, StateStream state)
     {
@@ -62,7 +62,7 @@ internal sealed class IndexDisk
     {
         AddEntry();
         Node.Store.Files.SealIndex();
-        var keepsRemovals = Index.Older.HasRangeTombstones && Planner.IsBounded && Files.GetFreeBytes() > int.MaxValue;
+        var keepsRemovals = Index.Older.HasRangeTombstones && Files.GetFreeBytes() > int.MaxValue;
         var snapshot = Node.TakeSnapshot();
         Node.Publish();
         if (keepsRemovals) Index.Older.HasRangeTombstones.ShouldBeTrue("a snapshot must need no room for the tombstones of a large delete");
@@ -148,7 +148,7 @@ internal sealed class IndexDisk
     private void Begin(MergeChoice choice, Func<ValueFile, bool> isEmptied)
     {
         var mover = new ValueMover(Node.Values) { FilesToEmpty = Files.All.Where(isEmptied).Select(file => file.Number).ToHashSet() };
-        _running = (new(Node.Values, Index.Older, choice, Index.Watermark) { IsBounded = Planner.IsBounded, Values = mover }, mover);
+        _running = (new(Node.Values, Index.Older, choice, Index.Watermark) { IsBounded = true, Values = mover }, mover);
     }
 
     private void AdvanceOnFullDisk()

@@ -23,7 +23,7 @@ internal sealed class IndexMaintenanceProperties(Random random, IndexDisk disk)
     public static void Flushes_and_merges_change_no_read_and_free_all_garbage(ulong seed)
     {
         var random = new Random((int)seed);
-        new IndexMaintenanceProperties(random, new(random, random.Next(FeatureLevel.IndexFiles, FeatureLevel.Current + 1))).Run();
+        new IndexMaintenanceProperties(random, new(random, random.Next(FeatureLevel.Initial, FeatureLevel.Current + 1))).Run();
     }
 
     /// <summary>Checks that a capture has the state of its beginning, whatever happens between its steps.</summary>

@@ -119,7 +119,7 @@ internal static class RevisionHistoryProperties
         var gaps = Enumerable.Range(100, random.Next(80)).Aggregate(RevisionGaps.None, (all, at) => all.Add(new(2 * at, (2 * at) + 2)));
         var head = new StateHeader(StateHeader.FormatWithLeaseTimes, level, revision, random.Pick(-1, 200), random.Pick(0, int.MaxValue))
         {
-            HasManifest = level >= FeatureLevel.IndexFiles && random.OneIn(2),
+            HasManifest = random.OneIn(2),
             Journals = level >= FeatureLevel.Appends ? new(random.Pick(0, revision), random.Pick(0, revision), random.Next(2)) : default,
         };
         Copy(head with { Gaps = gaps }).Gaps.All.ShouldBe(gaps.All.AsEnumerable());
@@ -130,10 +130,7 @@ internal static class RevisionHistoryProperties
         Should.Throw<NewerFormatException>(() => Copy(newer));
         var impossible = random.Pick(
             head with { Format = random.Pick<byte>(0, 8, 9, 10, 11), HasManifest = true, Level = FeatureLevel.Current },
-            head with { Level = random.Next(FeatureLevel.LeaseTimes) },
-            head with { Level = random.Next(2), Format = StateHeader.FormatWithGaps },
-            head with { Level = random.Next(FeatureLevel.WriteSessions), Format = StateHeader.FormatWithWrites },
-            head with { Level = random.Next(FeatureLevel.IndexFiles), HasManifest = true },
+            head with { Level = 0 },
             head with { Revision = random.Pick(0, StateHeader.MaxCounter + 1) },
             head with { Compacted = revision + 1 },
             head with { LiveKeyCount = int.MaxValue + 1L },

@@ -43,7 +43,7 @@ internal sealed class SnapshotInstallProperties(Random random)
 
     private void Diverge()
     {
-        _sender.RaiseLevel(1, random.Pick(FeatureLevel.ValueFiles, FeatureLevel.Current));
+        _sender.RaiseLevel(1, random.Pick(FeatureLevel.Initial, FeatureLevel.Current));
         _sender.Apply(2, LeaseRequests.Grant(7, 60));
         _node.Apply(LeaseRequests.Grant(7, 60));
         var count = random.Next(10, 120);

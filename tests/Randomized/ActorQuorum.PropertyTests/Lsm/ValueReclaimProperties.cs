@@ -19,7 +19,7 @@ internal sealed class ValueReclaimProperties(Random random, IndexDisk disk)
     public static void Garbage_collection_frees_all_garbage_and_nothing_else(ulong seed)
     {
         var random = new Random((int)seed);
-        new ValueReclaimProperties(random, new(random, random.Next(FeatureLevel.ValueFiles, FeatureLevel.Current + 1))).Run();
+        new ValueReclaimProperties(random, new(random, random.Next(FeatureLevel.Initial, FeatureLevel.Current + 1))).Run();
     }
 
     private void Run()
@@ -70,7 +70,7 @@ internal sealed class ValueReclaimProperties(Random random, IndexDisk disk)
         var pass = new ValueFileGcPass(Values, mergesBelowBytes: 1000);
         pass.Advance(() => disk.Index, 1);
         var received = new ValueCopier(Values, _ => { });
-        if (disk.Node.Store.Level >= FeatureLevel.IndexFiles && random.OneIn(2)) disk.Flush();
+        if (random.OneIn(2)) disk.Flush();
         else received.Share(Values.Files.All.First());
         while (!pass.IsFinished) pass.Advance(() => disk.Index, 100);
         pass.RetiredFiles.ShouldBe(0);
@@ -85,7 +85,6 @@ internal sealed class ValueReclaimProperties(Random random, IndexDisk disk)
 
     private void Free()
     {
-        if (disk.Node.Store.Level < FeatureLevel.IndexFiles) disk.Node.Store.Files.WantsIndexFiles.ShouldBeFalse();
         for (var batch = 0; batch < 10; batch++) disk.Node.Store.Compactions.FreeBatch();
         disk.Node.Store.Compactions.IsFreeing.ShouldBeFalse();
         disk.Node.UsedBytes.ShouldBe(_work.SumLargeValues(_work.Model.ListReadable(_work.Horizon)));

@@ -24,7 +24,7 @@ internal sealed class RandomState(Random random)
     public Dictionary<string, string> Content { get; } = [];
 
     /// <summary>Whether a store writes this state with the same bytes.</summary>
-    public bool IsCanonical => _format is > 1 and < 7 && !_isTransfer;
+    public bool IsCanonical => _format is 5 or 6 && !_isTransfer;
 
     public byte[] Write()
     {
@@ -74,12 +74,12 @@ internal sealed class RandomState(Random random)
     /// <returns>The feature level.</returns>
     private int WriteHead()
     {
-        var level = _format < 3 ? 1 : _format < 5 ? 2 : random.Next(_format == 5 ? 3 : 4, FeatureLevel.Current + 1);
-        if (_format >= 3 && Breaks("a level before its format", oneIn: 20)) level = Math.Min(_format - 3, 3);
+        var level = _format < 3 ? 1 : _format < 5 ? 2 : random.Next(1, FeatureLevel.Current + 1);
+        if (_format >= 3 && Breaks("no level", oneIn: 20)) level = 0;
         if (_format >= 3 && Breaks("a newer level")) level = FeatureLevel.Current + 1;
         if (level >= 8 ? Flaw is null && random.OneIn(2) : Breaks("journals before their level"))
             _stream.WriteNumbers(10, PickJournalRevision(), PickJournalRevision(), 0);
-        _isTransfer = level >= 7 ? random.OneIn(3) : Breaks("a transfer before its level");
+        _isTransfer = _format >= 5 && random.OneIn(3);
         if (_isTransfer) _stream.WriteNumbers(9, Breaks("a transfer without its base", oneIn: 10) ? 1 : 0);
         _stream.WriteNumber(PickFormat());
         if (_format >= 3) _stream.WriteNumber(level);

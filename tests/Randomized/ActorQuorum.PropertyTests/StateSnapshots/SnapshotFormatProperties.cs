@@ -57,7 +57,7 @@ internal static class SnapshotFormatProperties
         var head = new StateStream();
         head.WriteNumbers(format, 5, level, 2, 0, keys, 0);
         Should.Throw<SnapshotDamagedException>(() => StoreHelpers.Restore(new(head.Bytes)));
-        if (keys == 1 && (format, level) is (8, 7 or 8) or (11, >= 9)) StateHeader.Read(head).HasLayers.ShouldBe(format == 11);
+        if (keys == 1) StateHeader.Read(head).HasFlatManifest.ShouldBe(format == 8);
         else Should.Throw<SnapshotDamagedException>(() => StateHeader.Read(head));
     }
 }

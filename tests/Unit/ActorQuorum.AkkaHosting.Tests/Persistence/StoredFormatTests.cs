@@ -33,23 +33,11 @@ public sealed class StoredFormatTests(SharedNode shared) : PluginTestBase(shared
     ];
 
     [Fact]
-    public async Task Without_the_append_command_the_plugins_write_the_documented_bytes()
+    public void Unusual_names_have_the_documented_bytes()
     {
-        var (node, writes) = (new InterceptedNode(Shared.Node), 0);
-        node.OnWrite = send => ++writes <= 3 ? throw new QuorumException(QuorumError.UpgradeNeeded, "") : send();
-        await using var older = new PluginSystem(node.Store, Plugins.KeyPrefix);
-        await older.WriteAsync(new AtomicWrite(ImmutableList.Create(Event(1, "hi"), Event(2, "yo"))));
-        await Plugins.SaveAsync("a", 2, "hi"u8.ToArray(), new DateTime(300, DateTimeKind.Utc));
-
-        (await Shared.Store.RangeAsync(StoreRange.StartingWith(Plugins.Root))).Entries
-            .Select(entry => (Convert.ToHexString(entry.Key.Span), Convert.ToHexString(WithFixedTimes(entry).Span)))
-            .ShouldBe(Written.Select(row => (Convert.ToHexString(GetKey(row.Kind, row.Key)), Convert.ToHexString(Parse(row.Value)))));
         KeyName.Of("\ud800").Span.ToArray().ShouldBe(Parse("03 ff d800"));
         KeyName.Of(new('x', 65)).Span.ToArray()
             .ShouldBe(Parse("ff 9537c5fdf120482f7d58d25e9ed583f52c02b4e304ea814db1633ad565aed7e9"));
-
-        static IPersistentRepresentation Event(int number, string text) =>
-            new Persistent(new Tagged(Encoding.UTF8.GetBytes(text), ["t"]), number, "a", "m", writerGuid: "w");
     }
 
     [Fact]

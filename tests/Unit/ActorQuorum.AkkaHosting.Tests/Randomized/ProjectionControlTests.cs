@@ -172,16 +172,6 @@ public sealed class ProjectionControlTests : ProjectionFixture
         ShouldBe(HealthStatus.Degraded, "catching up");
     });
 
-    [Fact]
-    public void On_a_cluster_of_version_0_11_it_works_and_says_what_is_missing() => Run(() =>
-    {
-        Write(Record("a", 1, count: 1));
-        Start(AppendAsync);
-
-        Read("seen").ShouldBe("1");
-        ShouldBe(HealthStatus.Degraded, "not registered.*version 0.12");
-    }, level: FeatureLevel.Projections - 1);
-
     [Theory]
     [Trait("Length", "medium")]
     [InlineData(1)]

@@ -96,26 +96,20 @@ public sealed class ProjectionErasureTests : ProjectionFixture
         Count('e').ShouldBe(2);
     });
 
-    [Theory]
-    [InlineData(FeatureLevel.Current)]
-    [InlineData(FeatureLevel.IdRecords - 1)]
-    public void A_repair_keeps_an_event_that_is_stored_right_after_the_comparison(int level)
+    [Fact]
+    public void A_repair_keeps_an_event_that_is_stored_right_after_the_comparison() => Run(() =>
     {
-        var commands = new CommandSet(level, CommandSet.Current.Levels.Where(kind => kind.Value <= level).ToFrozenDictionary());
-        Run(seed => new(commands, nodes: 1, seed), () =>
+        Write(Record("a", 1, count: 1));
+
+        Cluster.Run(program => Should.ThrowAsync<QuorumException>(new IdEraser(Route(program), "a")
         {
-            Write(Record("a", 1, count: 1));
+            RequireExportedAsync = () => new SlicedWriter(Route(program)).WriteAsync(Record("a", 2, count: 1)),
+        }.EraseAsync(waitsForFiles: false, default))).Message.ShouldContain("stored more events");
 
-            Cluster.Run(program => Should.ThrowAsync<QuorumException>(new IdEraser(Route(program), "a")
-            {
-                RequireExportedAsync = () => new SlicedWriter(Route(program)).WriteAsync(Record("a", 2, count: 1)),
-            }.EraseAsync(waitsForFiles: false, default))).Message.ShouldContain("stored more events");
-
-            Write(Record("a", 3, count: 1));
-            Erase("a", isRepair: true).Events.ShouldBe(3);
-            (Count('e'), Count('h'), Count('a')).ShouldBe((0, 0, 0));
-        });
-    }
+        Write(Record("a", 3, count: 1));
+        Erase("a", isRepair: true).Events.ShouldBe(3);
+        (Count('e'), Count('h'), Count('a')).ShouldBe((0, 0, 0));
+    });
 
     [Fact]
     public void An_erasure_ignores_a_projection_of_other_events() => Run(() =>

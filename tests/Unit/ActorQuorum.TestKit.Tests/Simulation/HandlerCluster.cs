@@ -1,8 +1,15 @@
 using System.Globalization;
+using System.Text;
+using ActorQuorum.Commands;
 using ActorQuorum.Configuration;
+using ActorQuorum.Core.Raft;
+using ActorQuorum.Core.Raft.Messages;
+using ActorQuorum.Platform;
 using ActorQuorum.Processors;
 using ActorQuorum.Replicas;
 using ActorQuorum.StateMachine;
+using ActorQuorum.StateMachine.Operations;
+using ActorQuorum.StateMachine.Processors;
 using ActorQuorum.TestKit.Cluster;
 using ActorQuorum.TestKit.Disk;
 using ActorQuorum.TestKit.Processes;
@@ -19,6 +26,9 @@ internal sealed class HandlerCluster : ILogger
         Cluster.RunUntilLeader();
         Settle();
     }
+
+    /// <summary>A release whose log holds the commands of processors without their outcomes. See <see cref="Log"/>.</summary>
+    public static CommandSet WithoutOutcomes { get; } = SimulatedReleases.Older with { SupportedLevel = FeatureLevel.Outcomes - 1 };
 
     public SimulatedCluster Cluster { get; }
 
@@ -68,6 +78,15 @@ internal sealed class HandlerCluster : ILogger
 
     /// <summary>Returns the handler's result, or the text of the error.</summary>
     public string Call(SimulatedNode node, string payload) => Await(Cluster.Enqueue(node, "add", payload, timeoutSeconds: 7));
+
+    /// <summary>Puts a command into the log as <see cref="WithoutOutcomes"/> did, so that every member runs the handler.</summary>
+    public void Log(string payload)
+    {
+        var index = Leader.Core.Log.LastIndex + 1;
+        var command = ProcessFields.Encode("add", Encoding.UTF8.GetBytes(payload));
+        Leader.Core.Step(Leader.Actors!.Host.Now, new Propose(long.MinValue, command));
+        Cluster.RunUntil(() => Cluster.Nodes.All(node => node.AppliedIndex >= index), "the command is applied");
+    }
 
     public string Await(SimulatedRequest request)
     {

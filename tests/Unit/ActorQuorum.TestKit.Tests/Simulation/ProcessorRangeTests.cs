@@ -33,9 +33,9 @@ public sealed class ProcessorRangeTests
     [InlineData(1001, true)]
     public void A_replayed_command_of_an_older_release_keeps_its_result_and_logs_a_truncation(int keys, bool isTruncated)
     {
-        var fixture = Fill(new(nodes: 1, SimulatedReleases.Older), keys);
+        var fixture = Fill(new(nodes: 1, HandlerCluster.WithoutOutcomes), keys, isOld: true);
         var node = fixture.Leader;
-        fixture.Call(node, "all").ShouldBe("1000");
+        fixture.Log("all");
         fixture.Warnings.Clear();
 
         node.InstalledRelease = SimulatedReleases.Newer;
@@ -46,11 +46,12 @@ public sealed class ProcessorRangeTests
         fixture.Call(node, "all").ShouldBe($"{keys}");
     }
 
-    private static HandlerCluster Fill(HandlerCluster fixture, int keys)
+    private static HandlerCluster Fill(HandlerCluster fixture, int keys, bool isOld = false)
     {
         fixture.Model = Handle;
         fixture.Handler = (_, store, payload) => Handle(store, payload);
-        fixture.Call(fixture.Leader, "fill");
+        if (isOld) fixture.Log("fill");
+        else fixture.Call(fixture.Leader, "fill");
         return fixture;
 
         Bytes Handle(ProcessorTransaction store, Bytes payload)

@@ -12,39 +12,61 @@ using static ActorQuorum.TestKit.Tests.Simulation.HandlerCluster;
 
 namespace ActorQuorum.TestKit.Tests.Simulation;
 
-/// <summary>Upgrades from a release whose log holds the commands of processors without their outcomes.</summary>
+/// <summary>Opens a log that holds the commands of processors without their outcomes.</summary>
 [Trait("Row", "CO-2")]
 public sealed class ProcessorUpgradeTests
 {
-    private HandlerCluster _fixture = new(release: SimulatedReleases.Older);
+    private HandlerCluster _fixture = new(release: WithoutOutcomes);
 
     private SimulatedCluster Cluster => _fixture.Cluster;
 
     [Fact]
-    public void A_rolling_upgrade_executes_no_old_command_again()
+    public void Only_the_leader_executes_old_commands_again()
     {
-        _fixture.Call(_fixture.Leader, "1,000");
-        _fixture.Call(_fixture.Leader, "5");
-        _fixture.Settle();
+        _fixture.Log("5");
         _fixture.Calls.Clear();
 
-        _fixture.Handler = AddLeniently;
-        foreach (var node in Cluster.Nodes)
-        {
-            Cluster.HandOver(node);
-            _fixture.Settle();
-            node.InstalledRelease = SimulatedReleases.Newer;
-            _fixture.Restart(node);
-        }
+        foreach (var node in Cluster.Nodes) node.InstalledRelease = SimulatedReleases.Newer;
+        _fixture.Restart(Cluster.Nodes);
 
-        _fixture.Calls.ShouldBeEmpty();
+        _fixture.Calls.ShouldBe([(_fixture.Leader, "5")]);
         Cluster.Nodes.ShouldAllBe(node => node.Level == FeatureLevel.Current && node.Content["sum"] == "5");
+    }
+
+    [Fact]
+    public void An_old_cluster_that_has_lost_a_member_is_raised_before_it_serves()
+    {
+        _fixture.Log("5");
+        foreach (var node in Cluster.Nodes) Cluster.Crash(node, CrashMode.ProcessOnly);
+        foreach (var node in Cluster.Nodes) node.InstalledRelease = SimulatedReleases.Newer;
+        foreach (var node in Cluster.Nodes.Take(2)) Cluster.Restart(node);
+
+        _fixture.Call(Cluster.Nodes[0], "1").ShouldBe("6");
+
+        Cluster.Nodes[0].Level.ShouldBe(FeatureLevel.Previous);
+        Cluster.Restart(Cluster.Nodes[2]);
+        _fixture.Settle();
+        Cluster.Nodes.ShouldAllBe(node => node.Level == FeatureLevel.Current && node.Content["sum"] == "6");
+    }
+
+    [Fact]
+    public void A_member_serves_nothing_below_the_previous_level_and_names_the_leader_to_upgrade()
+    {
+        var (leader, upgraded) = (_fixture.Leader, _fixture.Follower);
+        upgraded.InstalledRelease = SimulatedReleases.Newer;
+        _fixture.Restart(upgraded);
+
+        var put = Cluster.Put(upgraded, "key", "value");
+        _fixture.Await(put);
+
+        (put.Error, upgraded.Actors!.View.CatchUp.IsComplete).ShouldBe((QuorumError.NoLeader, false));
+        _fixture.Warnings.ShouldContain(line => line.Contains($"below 11. Upgrade the leader {leader.Name}", StringComparison.Ordinal));
     }
 
     [Fact]
     public void A_follower_that_is_elected_while_it_waits_for_the_copy_executes_its_log()
     {
-        _fixture.Call(_fixture.Leader, "5");
+        _fixture.Log("5");
         _fixture.Settle();
         var upgraded = _fixture.Follower;
         Cluster.Drop(message => message.Kind == nameof(SnapshotOffer));
@@ -57,30 +79,13 @@ public sealed class ProcessorUpgradeTests
         _fixture.Leader.Actors!.HandOver(upgraded.Id);
         _fixture.Settle();
 
-        _fixture.Call(upgraded, "1").ShouldBe("6");
-    }
-
-    [Fact]
-    public void A_handler_that_changes_with_the_upgrade_yields_to_the_older_leader()
-    {
-        var upgraded = _fixture.Follower;
-        upgraded.InstalledRelease = SimulatedReleases.Newer;
-        upgraded.CorruptedKeys.Add("sum");
-        _fixture.Handler = (node, store, payload) => node == upgraded ? AddLeniently(node, store, payload) : Add(store, payload);
-        _fixture.Restart(upgraded);
-
-        _fixture.Call(_fixture.Leader, "1,000").ShouldContain("failed");
-        _fixture.Settle();
-
-        Cluster.Coverage.Repairs.ShouldBe(1);
-        upgraded.Content.ShouldBeEmpty();
-        Problems(upgraded).ShouldBe(["processor-changed"]);
+        upgraded.Content["sum"].ShouldBe("5");
     }
 
     [Fact]
     public void The_members_compare_their_hashes_once_after_an_upgrade()
     {
-        _fixture.Call(_fixture.Leader, "5");
+        _fixture.Log("5");
         var replies = 0;
         Cluster.Delay(message =>
         {
@@ -98,7 +103,7 @@ public sealed class ProcessorUpgradeTests
     [Fact]
     public void After_an_upgrade_old_commands_reach_neither_a_restarted_member_nor_an_empty_one()
     {
-        _fixture.Call(_fixture.Leader, "5");
+        _fixture.Log("5");
         foreach (var node in Cluster.Nodes) node.InstalledRelease = SimulatedReleases.Newer;
         _fixture.Restart(Cluster.Nodes);
 
@@ -116,8 +121,8 @@ public sealed class ProcessorUpgradeTests
     [Fact]
     public void A_replay_that_would_change_all_members_stops()
     {
-        _fixture.Call(_fixture.Leader, "1,000");
-        _fixture.Call(_fixture.Leader, "5");
+        _fixture.Log("1,000");
+        _fixture.Log("5");
         _fixture.Settle();
         var former = _fixture.Handler;
 
@@ -129,47 +134,13 @@ public sealed class ProcessorUpgradeTests
         Cluster.Nodes.ShouldAllBe(node => node.Content["sum"] == "5");
     }
 
-    [Fact]
-    public void A_handler_that_writes_other_values_is_refused_until_the_upgrade_is_complete()
-    {
-        var upgraded = _fixture.Follower;
-        _fixture.Handler = (node, store, payload) => Add(store, node.InstalledRelease == SimulatedReleases.Newer ? $"{payload}0" : payload);
-        upgraded.CorruptedKeys.Add("sum");
-        Upgrade(upgraded);
-
-        _fixture.Call(_fixture.Leader, "5").ShouldBe("5");
-        _fixture.Settle();
-
-        upgraded.Content["sum"].ShouldBe("5");
-        Problems(upgraded).ShouldBe(["processor-changed"]);
-        _fixture.Call(_fixture.Leader, "1").ShouldContain(upgraded.Name);
-        _fixture.Call(upgraded, "1").ShouldStartWith("a handler produces different results");
-        foreach (var node in Cluster.Nodes.Where(node => node != upgraded)) Upgrade(node);
-        _fixture.Call(upgraded, "1").ShouldBe("15");
-        Cluster.Nodes.SelectMany(Problems).ShouldBeEmpty();
-    }
-
-    [Fact]
-    public void Upgraded_followers_stop_asking_an_older_leader_when_its_clients_rest()
-    {
-        foreach (var node in Cluster.Nodes.Where(node => node != _fixture.Leader).ToList()) Upgrade(node);
-        _fixture.Call(_fixture.Leader, "5");
-        _fixture.Settle();
-        var entries = Cluster.Committed;
-
-        _fixture.Settle();
-
-        Cluster.Committed.ShouldBe(entries);
-        Cluster.Nodes.SelectMany(Problems).ShouldBeEmpty();
-    }
-
     [Theory]
     [InlineData(1)]
     [InlineData(3)]
-    public void A_first_replay_that_would_lose_conditional_writes_stops_and_the_older_release_can_return(int nodes)
+    public void A_first_replay_that_would_lose_conditional_writes_stops_until_the_former_handler_returns(int nodes)
     {
-        _fixture = new(nodes, SimulatedReleases.Older);
-        _fixture.Call(_fixture.Leader, "1,000").ShouldContain("failed");
+        _fixture = new(nodes, WithoutOutcomes);
+        _fixture.Log("1,000");
         var revisions = Array.ConvertAll(["a", "b"], key => Swap(key, 0, "old"));
         Swap("a", revisions[0], "new");
         Swap("b", revisions[1], "new");
@@ -180,7 +151,6 @@ public sealed class ProcessorUpgradeTests
             .Message.ShouldContain("upgrade with the previous processor handlers");
 
         _fixture.Handler = former;
-        foreach (var node in Cluster.Nodes) node.InstalledRelease = SimulatedReleases.Older;
         _fixture.Restart(Cluster.Nodes);
         Cluster.Nodes.ShouldAllBe(node => node.Content["a"] == "new" && node.Content["b"] == "new");
     }
@@ -188,8 +158,8 @@ public sealed class ProcessorUpgradeTests
     [Fact]
     public void A_first_replay_stops_if_the_new_handler_refuses_an_old_command()
     {
-        _fixture = new(nodes: 1, SimulatedReleases.Older);
-        _fixture.Call(_fixture.Leader, "5");
+        _fixture = new(nodes: 1, WithoutOutcomes);
+        _fixture.Log("5");
         var revision = 0L;
         for (var count = 1; count <= 5; count++) revision = Swap("a", revision, $"{count}");
 
@@ -201,10 +171,10 @@ public sealed class ProcessorUpgradeTests
     [Fact]
     public void A_first_replay_stops_although_each_lost_write_cancels_the_shift()
     {
-        _fixture = new(nodes: 1, SimulatedReleases.Older);
+        _fixture = new(nodes: 1, WithoutOutcomes);
         foreach (var key in (string[])["a", "b"])
         {
-            _fixture.Call(_fixture.Leader, "1,000");
+            _fixture.Log("1,000");
             Swap(key, Swap(key, 0, "old"), "new");
             Swap($"{key}2", Swap($"{key}2", 0, "old"), "new");
         }
@@ -217,8 +187,8 @@ public sealed class ProcessorUpgradeTests
     [Fact]
     public void A_first_replay_stops_if_a_key_loses_a_chain_of_writes_between_others()
     {
-        _fixture = new(nodes: 1, SimulatedReleases.Older);
-        _fixture.Call(_fixture.Leader, "1,000");
+        _fixture = new(nodes: 1, WithoutOutcomes);
+        _fixture.Log("1,000");
         var revision = 0L;
         for (var count = 0; count < 3; count++)
         {
@@ -234,8 +204,8 @@ public sealed class ProcessorUpgradeTests
     [Fact]
     public void Revisions_that_no_handler_can_explain_do_not_disturb_a_first_replay()
     {
-        _fixture = new(nodes: 1, SimulatedReleases.Older);
-        _fixture.Call(_fixture.Leader, "5");
+        _fixture = new(nodes: 1, WithoutOutcomes);
+        _fixture.Log("5");
         var first = Swap("a", 0, "first");
         var second = Swap("a", first, "second");
         foreach (var wrong in (long[])[first, 1, second + 1, second + 2, long.MaxValue]) Swap("a", wrong, "lost");
@@ -249,9 +219,9 @@ public sealed class ProcessorUpgradeTests
     [Fact]
     public void An_operator_can_confirm_the_handlers_if_clients_have_made_revisions_up()
     {
-        _fixture = new(nodes: 1, SimulatedReleases.Older);
+        _fixture = new(nodes: 1, WithoutOutcomes);
         var node = _fixture.Leader;
-        _fixture.Call(node, "5");
+        _fixture.Log("5");
         foreach (var key in (string[])["a", "b"]) Swap(key, Swap(key, 0, "first") - 1, "lost");
         Should.Throw<GuaranteeViolationException>(() => StartWithoutNotes(SimulatedReleases.Newer))
             .Message.ShouldContain("create the empty file");
@@ -267,27 +237,21 @@ public sealed class ProcessorUpgradeTests
     [InlineData("0", new[] { "processor-changed" })]
     public void A_first_replay_reports_a_failed_condition_on_the_value_of_a_handler(string addedDigit, string[] expected)
     {
-        _fixture = new(nodes: 1, SimulatedReleases.Older);
-        _fixture.Call(_fixture.Leader, "5");
+        _fixture = new(nodes: 1, WithoutOutcomes);
+        _fixture.Log("5");
         PutIf(new() { Key = ToBytes("sum"), Target = Compare.Types.CompareTarget.Value, Value = ToBytes("5") }, "a", "written");
 
         _fixture.Handler = (_, store, payload) => Add(store, $"{payload}{addedDigit}");
 
         // The newer release would take a snapshot, in which the simulator's own checks find the change.
-        StartWithoutNotes(SimulatedReleases.Older);
+        StartWithoutNotes(WithoutOutcomes);
 
         Problems(_fixture.Leader).ShouldBe(expected);
     }
 
     private static ByteString ToBytes(string text) => ByteString.CopyFromUtf8(text);
 
-    private void Upgrade(SimulatedNode node)
-    {
-        node.InstalledRelease = SimulatedReleases.Newer;
-        _fixture.Restart(node);
-    }
-
-    /// <summary>The real older release has noted no revisions.</summary>
+    /// <summary>A log of that level comes without noted revisions.</summary>
     private void StartWithoutNotes(CommandSet release)
     {
         foreach (var node in Cluster.Nodes)

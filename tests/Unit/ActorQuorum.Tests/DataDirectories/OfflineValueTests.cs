@@ -67,20 +67,22 @@ public sealed class OfflineValueTests
         _disk.Image().Select(file => (file.Key, file.Value.Length)).ShouldBe(before);
     }
 
-    [Fact]
-    public void A_restore_needs_room_for_one_copy_of_the_values()
+    [Theory]
+    [InlineData(FeatureLevel.Initial)]
+    [InlineData(FeatureLevel.Current)]
+    public void A_restore_needs_room_for_one_copy_of_the_values_and_has_the_current_level(int level)
     {
         const int ValueBytes = 10_000;
         var state = SnapshotFixture.Store(Puts, ValueBytes);
-        state.RaiseLevel(Puts, FeatureLevel.Current);
+        state.RaiseLevel(Puts, level);
         SnapshotFixture.Write(_disk, Backup, SnapshotFixture.Head(Puts), state);
+        state.RaiseLevel(Puts, FeatureLevel.Current);
         _disk.CapacityBytes = _disk.UsedBytes / 10 * 22;
         var options = s_options with { Log = s_options.Log with { ReserveBytes = 0 } };
         var restore = new SnapshotRestore(_disk, options, () => 1);
 
         restore.RestoreAlone(_disk.OpenRead(Backup), Backup, () => 7, DateTimeOffset.UnixEpoch);
 
-        restore.FindSpaceWarning().ShouldBeNull();
         var store = new KeyValueStore();
         using var storage = LiveStorage.Open(_disk, options, ClusterIdentity.Create(options), () => 1, store);
         store.View.Index.All().ShouldAllBe(slot => slot.Newest.Reference != null);
@@ -110,20 +112,6 @@ public sealed class OfflineValueTests
         SnapshotFixture.Digest(backup.Store).ShouldBe(SnapshotFixture.Digest(s_state));
         foreach (var at in Enumerable.Range(0, _disk.Bytes(Backup).Length)) _disk.FlipBit(Backup, at);
         Should.Throw<SnapshotRefusedException>(() => SnapshotFixture.Digest(backup.Store)).Message.ShouldContain("has changed");
-    }
-
-    [Theory]
-    [InlineData(0)]
-    [InlineData(1L << 50)]
-    public void A_restore_warns_if_the_first_start_lacks_disk_space(long reserveBytes)
-    {
-        SnapshotFixture.Write(_disk, Backup, SnapshotFixture.Head(Puts), s_state);
-        _disk.CapacityBytes = 1 << 30;
-        var restore = new SnapshotRestore(_disk, s_options with { Log = new() { ReserveBytes = reserveBytes } }, () => 1);
-
-        restore.RestoreInitialMember(_disk.OpenRead(Backup), Backup);
-
-        (restore.FindSpaceWarning() is not null).ShouldBe(reserveBytes > 0);
     }
 
     private static IEnumerable<Entry> CreateEntries(int commandBytes) => Enumerable.Range(Puts + 1, LastIndex - Puts)

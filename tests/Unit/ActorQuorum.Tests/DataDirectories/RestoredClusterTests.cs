@@ -138,14 +138,14 @@ public sealed class RestoredClusterTests
     }
 
     [Fact]
-    public void A_restored_journal_can_append_before_all_members_have_answered()
+    public void An_imported_cluster_begins_at_the_current_level()
     {
         var (disk, options, store, value) = (new SimulatedDisk(1), CreateOptions(s_names), new KeyValueStore(), new string('v', 9000));
         Restore(disk, options, EtcdDatabase.CreateSample().Set("auth", "authEnabled", [0]).Put(8, "akka-persistence/p/x", value));
 
         using var storage = LiveStorage.Open(disk, options, ClusterIdentity.Create(options), () => 2, store);
 
-        store.Level.ShouldBe(FeatureLevel.Appends);
+        store.Level.ShouldBe(FeatureLevel.Current);
         store.View.Keys.Versions().ShouldContain(version => version.Value.Length == value.Length);
     }
 

@@ -29,13 +29,10 @@ public sealed class AppendTests
     }
 
     [Theory]
-    [InlineData(true, "a")]
-    [InlineData(true, "new")]
-    [InlineData(false, "a")]
-    [InlineData(false, "new")]
-    public async Task A_writer_that_is_ahead_changes_nothing(bool canAppend, string id)
+    [InlineData("a")]
+    [InlineData("new")]
+    public async Task A_writer_that_is_ahead_changes_nothing(string id)
     {
-        _fixture.MaxLevel = canAppend ? FeatureLevel.Current : FeatureLevel.Appends - 1;
         await _fixture.WriteAsync("a", 1, 3);
         var digest = _fixture.Disk.Digest;
 
@@ -47,30 +44,22 @@ public sealed class AppendTests
     [Fact]
     public void An_append_of_version_0_9_keeps_its_level_and_may_leave_a_gap()
     {
-        var command = TestEvents.Encode(TestEvents.Record("a", 5, "t", ""));
+        var request = OldJournalPlugin.BeginAppend(TestEvents.Keys, records: 1, IndexPacking.Auto, FeatureLevel.Appends);
+        TestEvents.Record("a", 5, "t", "").AddTo(request, new());
+        var command = Command.Encode(CommandKind.Append, request.Written, Caller.Process);
 
         CommandSet.Current.GetLevel(command).ShouldBe(FeatureLevel.Appends);
         _fixture.Disk.Apply(command)!.Payload.ToArray().ShouldBe([0]);
     }
 
-    [Fact]
-    public async Task A_server_of_version_0_9_gets_appends_instead_of_transactions()
-    {
-        _fixture.MaxLevel = FeatureLevel.StrictAppends - 1;
-
-        await _fixture.WriteAsync("a", 1, 1);
-
-        Epoch.GetMarker((await _fixture.ReadAsync()).ShouldHaveSingleItem().Offset).ShouldBeGreaterThan(Epoch.MaxRevisions);
-    }
-
     [Theory]
     [InlineData(FeatureLevel.StrictAppends)]
     [InlineData(FeatureLevel.IdRecords)]
-    public void A_follower_refuses_a_newer_append_exactly_as_its_older_leader_does(int level)
+    public void A_replay_rejects_an_append_that_was_too_new_for_its_level(int level)
     {
         var store = new KeyValueStore();
         store.RaiseLevel(1, level - 1);
-        var request = AppendBatch.Begin(TestEvents.Keys, records: 1, capacity: 100, level: level);
+        var request = OldJournalPlugin.BeginAppend(TestEvents.Keys, records: 1, IndexPacking.Auto, level);
         AppendBatch.Write(request, KeyName.Of("a"), knownHighest: 0, last: 1, [], [1, 0, 0, 1, 1]);
         if (level >= FeatureLevel.IdRecords) AppendBatch.WriteFingerprints(request, writer: 7, knownWriter: null);
 
@@ -84,12 +73,12 @@ public sealed class AppendTests
     [InlineData("Auto", false, 40)]
     [InlineData("On", false, 3)]
     [InlineData("Off", true, 40)]
-    public async Task Entries_are_shared_unless_an_earlier_release_may_read_them_and_deleted_singly(string sharing, bool isNew, int keys)
+    public async Task Entries_are_shared_unless_transactions_have_written_and_deleted_singly(string sharing, bool isNew, int keys)
     {
-        _fixture.MaxLevel = isNew ? FeatureLevel.Current : FeatureLevel.Appends - 1;
+        _fixture.Level = isNew ? FeatureLevel.Current : FeatureLevel.Appends - 1;
         await _fixture.WriteAsync("first", 1, 1);
         await DeleteAsync("first");
-        _fixture.MaxLevel = FeatureLevel.Current;
+        _fixture.Level = FeatureLevel.Current;
         await new RecordCommitter(_fixture.Store, TestEvents.Keys, Enum.Parse<IndexPacking>(sharing))
             .CommitAsync([.. Enumerable.Range(0, 40).Select(i => TestEvents.Record($"{i * 7 % 40}", 1, "t", ""))]);
         _fixture.Disk.Flush();
@@ -106,7 +95,7 @@ public sealed class AppendTests
 
         int Count(char kind) => _fixture.Disk.Store.View.Keys.Count(PersistenceKeys.WithPrefix(TestEvents.Keys.Key(kind)));
 
-        Task DeleteAsync(string id) => new EventDeleter(_fixture.Store, TestEvents.Keys).DeleteAsync(KeyName.Of(id), 1, default);
+        Task DeleteAsync(string id) => TestEvents.DeleteAsync(_fixture.Store, id, 1);
     }
 
     [Fact]
@@ -147,6 +136,7 @@ public sealed class AppendTests
     {
         var request = AppendBatch.Begin(TestEvents.Keys, 1, 100);
         AppendBatch.Write(request, KeyName.Of("a"), 0, 1, ["t", second], [PackedWriter.Format, 0, 0, 1, 0]);
+        AppendBatch.WriteFingerprints(request, writer: 1, knownWriter: null);
 
         (AppendBatch.Read(request.Written.ToArray()) is not null).ShouldBe(isValid);
     }
@@ -160,31 +150,5 @@ public sealed class AppendTests
         (await Should.ThrowAsync<QuorumException>(() => _fixture.WriteAsync("a", 1, 1))).Message.ShouldContain("unknown format");
 
         _fixture.Disk.Digest.ShouldBe(digest);
-    }
-
-    [Fact]
-    public void A_new_command_of_a_journal_neither_waits_for_an_absent_member_nor_is_refused_during_a_start()
-    {
-        var cluster = new SimulatedCluster(SimulatedReleases.Older with { SupportedLevel = FeatureLevel.IdRecords - 1 }, 3, 1);
-        cluster.RunUntilConverged();
-        foreach (var node in cluster.Nodes) node.InstalledRelease = SimulatedReleases.Newer;
-        var start = cluster.Now;
-        RestartTwoAndErase().ShouldBe(QuorumError.UpgradeNeeded);
-        (cluster.Now - start).ShouldBeLessThan(TimeSpan.FromSeconds(2));
-
-        cluster.Restart(cluster.Nodes[2]);
-        cluster.RunUntil(() => cluster.Nodes.All(node => node.Level == FeatureLevel.Current), "the level has risen");
-        RestartTwoAndErase().ShouldBeNull();
-
-        QuorumError? RestartTwoAndErase()
-        {
-            foreach (var node in cluster.Nodes) cluster.Crash(node);
-            foreach (var node in cluster.Nodes.Take(2)) cluster.Restart(node);
-            var change = new JournalChange(TestEvents.Keys, ShareId: 0, new BeginErasureStep(KeyName.Of("a"), RequiresOwnership: true));
-            var command = Command.Encode(CommandKind.ChangeJournal, change.Encode().Written, Caller.Process);
-            var request = cluster.Send(cluster.Nodes[0], RequestKind.Command, Consistency.Linearizable, command);
-            cluster.RunUntil(() => request.IsEnded, "the command ends");
-            return request.Error;
-        }
     }
 }

@@ -21,20 +21,17 @@ public sealed class DeleteTests
     [InlineData(2)]
     [InlineData(3)]
     [InlineData(5)]
-    public async Task A_delete_inside_a_record_works_during_the_alarm_and_stores_what_a_transaction_would(int to)
+    public async Task A_delete_inside_a_record_works_during_the_alarm_and_keeps_the_later_events(int to)
     {
-        var earlier = new DiskJournalCluster();
-        await StoreAsync(earlier, CreateTags);
-        earlier.MaxLevel = FeatureLevel.Appends - 1;
-        await DeleteAsync(earlier, to);
         await StoreAsync(_fixture, CreateTags);
         _fixture.Disk.Flush();
         var offsets = (await _fixture.ReadAsync()).ConvertAll(found => found.Offset);
+        var whole = EventRecord.Decode(ReadRecord());
         RaiseAlarm();
 
         await DeleteAsync(_fixture, to);
 
-        (await ReadRecordAsync(_fixture)).ShouldBe(await ReadRecordAsync(earlier));
+        ReadRecord().Value.ShouldBe((whole with { Events = [.. whole.Events.Skip(to)] }).Encode());
         (await _fixture.ReadAsync()).Select(found => found.Offset).ShouldBe(offsets.Skip(to));
         CountKeys('t').ShouldBe(to < 2 ? 2 : 1);
 
@@ -87,10 +84,9 @@ public sealed class DeleteTests
     }
 
     private static Task DeleteAsync(FakeJournalCluster fixture, long to) =>
-        new EventDeleter(fixture.Store, TestEvents.Keys).DeleteAsync(KeyName.Of(s_id), to, default);
+        TestEvents.DeleteAsync(fixture.Store, s_id, to);
 
-    private static async Task<Bytes> ReadRecordAsync(FakeJournalCluster fixture) =>
-        (await fixture.Store.GetAsync(TestEvents.Keys.Record(KeyName.Of(s_id), Events).Memory))!.Value;
+    private KeyValue ReadRecord() => _fixture.Get(TestEvents.Keys.Record(KeyName.Of(s_id), Events))!;
 
     private CommandResult Trim(long lastSequenceNr, long toSequenceNr)
     {

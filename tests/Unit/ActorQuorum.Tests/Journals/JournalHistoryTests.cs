@@ -33,7 +33,7 @@ public sealed class JournalHistoryTests
         Disk.Put("other", "second");
         if (hasFiles) Disk.Flush();
         using var open = Disk.Store.Watches.Open(new(TestEvents.Keys.All), 2, static () => { });
-        await new EventDeleter(_fixture.Store, TestEvents.Keys).DeleteAsync(KeyName.Of("a"), 399, default);
+        await TestEvents.DeleteAsync(_fixture.Store, "a", 399);
         Disk.Put("other", "third");
 
         CompactJournals();
@@ -91,7 +91,7 @@ public sealed class JournalHistoryTests
 
         await _fixture.WriteAsync("a", 2, 1);
         Continues().ShouldBeTrue();
-        await new EventDeleter(_fixture.Store, TestEvents.Keys).DeleteAsync(KeyName.Of("a"), 1, default);
+        await TestEvents.DeleteAsync(_fixture.Store, "a", 1);
         Continues().ShouldBeFalse();
 
         bool Continues()

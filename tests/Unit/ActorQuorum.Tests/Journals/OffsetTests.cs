@@ -20,7 +20,7 @@ public sealed class OffsetTests
     [InlineData(false, 5)]
     public async Task After_a_restore_offsets_are_new_and_a_lost_one_says_where_to_continue(bool wasAppended, int clockSeconds)
     {
-        _fixture.MaxLevel = wasAppended ? FeatureLevel.Current : FeatureLevel.Appends - 1;
+        _fixture.Level = wasAppended ? FeatureLevel.Current : FeatureLevel.Appends - 1;
         await _fixture.WriteAsync("a", 1, 20);
         FakeJournalCluster[] restored = [_fixture.Copy(clusterId: 2), _fixture.Copy(clusterId: 3)];
         _fixture.Now += TimeSpan.FromSeconds(2);
@@ -61,12 +61,12 @@ public sealed class OffsetTests
     [Fact]
     public async Task A_live_query_does_not_take_the_first_append_after_transactions_for_a_restore()
     {
-        _fixture.MaxLevel = FeatureLevel.Appends - 1;
+        _fixture.Level = FeatureLevel.Appends - 1;
         await _fixture.WriteAsync("a", 1, 1);
         _fixture.BeforeRead = async query =>
         {
-            if (_fixture.MaxLevel >= FeatureLevel.Appends || query.Span.IndexOf(TestEvents.Keys.Epoch.Span) < 0) return;
-            _fixture.MaxLevel = FeatureLevel.Current;
+            if (_fixture.Level >= FeatureLevel.Appends || query.Span.IndexOf(TestEvents.Keys.Epoch.Span) < 0) return;
+            _fixture.Level = FeatureLevel.Current;
             await _fixture.WriteAsync("a", 2, 1);
         };
 
@@ -124,7 +124,7 @@ public sealed class OffsetTests
     {
         for (var i = 1; i <= 60; i++)
         {
-            _fixture.MaxLevel = i % 3 != 1 ? FeatureLevel.Current : FeatureLevel.Appends - 1;
+            _fixture.Level = i % 3 != 1 ? FeatureLevel.Current : FeatureLevel.Appends - 1;
             await _fixture.WriteAsync("a", i, 1);
             if (i == 20) _fixture.Now += TimeSpan.FromMinutes(2);
             if (i is 30 or 40) _fixture.Disk.Fill(Epoch.MaxRevisions, valueBytes: 1);
@@ -147,7 +147,7 @@ public sealed class OffsetTests
             for (var i = 0; i < batches; i++)
             {
                 ids.Add($"{99 - ids.Count}");
-                _fixture.MaxLevel = ids.Count > 1 ? FeatureLevel.Current : FeatureLevel.Appends - 1;
+                _fixture.Level = ids.Count > 1 ? FeatureLevel.Current : FeatureLevel.Appends - 1;
                 await _fixture.WriteAsync(ids[^1], 1, 500);
             }
 

@@ -41,7 +41,7 @@ public sealed class IndexSpaceTests
         var sizeBytes = 10_000 + historyBytes + garbageBytes;
         var index = CreateIndex(new() { SizeBytes = sizeBytes, Bytes = new(sizeBytes, 0) }, liveBytes: 10_000, historyBytes, compacted: 0);
         ActiveAlarm alarm = new(hasNoSpaceAlarm ? AlarmType.Nospace : AlarmType.Corrupt, 1);
-        _node.Store.ReplaceState(new(index, 300, 0, AuthState.Initial, new([], [alarm]), FeatureLevel.BoundedSteps));
+        _node.Store.ReplaceState(new(index, 300, 0, AuthState.Initial, new([], [alarm]), FeatureLevel.Current));
         _node.Store.Limits.FreeDiskBytes = freeBytes;
 
         _node.Store.Space.IsNearQuota.ShouldBe(isNearQuota);

@@ -54,13 +54,11 @@ public sealed class MergePlannerTests : IDisposable
     }
 
     [Theory]
-    [InlineData(true, 5, true)]
-    [InlineData(true, 4, false)]
-    [InlineData(false, 20, true)]
-    [InlineData(false, 19, false)]
-    public void A_merge_needs_free_space_for_one_step_or_else_for_all_inputs(bool isBounded, int freeFiles, bool begins)
+    [InlineData(5, true)]
+    [InlineData(4, false)]
+    public void A_merge_needs_free_space_for_one_step(int freeFiles, bool begins)
     {
-        var planner = new MergePlanner(Index(Runs(4, files: 5)), _store) { IsBounded = isBounded, TemporaryBytes = freeFiles * FileBytes };
+        var planner = new MergePlanner(Index(Runs(4, files: 5)), _store) { TemporaryBytes = freeFiles * FileBytes };
 
         planner.ChooseRoutine().HasValue.ShouldBe(begins);
     }
@@ -106,13 +104,12 @@ public sealed class MergePlannerTests : IDisposable
     }
 
     [Fact]
-    public void A_run_of_the_first_format_is_rewritten_once_merges_are_bounded()
+    public void A_run_of_the_first_format_is_rewritten()
     {
         var outdated = Run();
         outdated.Files[0].Metadata.Format = SSTableMetadata.FirstFormat;
 
         Plan(Run(), outdated).ChooseRoutine().ShouldBe(new(1, 1));
-        new MergePlanner(Index(outdated), _store) { IsBounded = false }.ChooseRoutine().ShouldBeNull();
     }
 
     [Theory]

@@ -43,9 +43,9 @@ public sealed class JournalModelTests : ActorsFixture
         for (var step = 0; step < 150; step++)
         {
             // A third of the seeds begin with the servers of earlier releases.
-            first.MaxLevel = seed % 3 > 0 || step > 40 ? FeatureLevel.Current
+            first.Level = seed % 3 > 0 || step > 40 ? FeatureLevel.Current
                 : step > 20 + (15 * (seed % 2)) ? FeatureLevel.IdRecords - 1 : FeatureLevel.Appends - 1;
-            var hasRecords = first.MaxLevel >= FeatureLevel.IdRecords;
+            var hasRecords = first.Level >= FeatureLevel.IdRecords;
             if (_random.OneIn(10) || step == 41) _program = Connect();
             if (_random.OneIn(20)) GetCluster(_random.Pick(_clusters)).Disk.Flush();
             first.Now += TimeSpan.FromSeconds(_random.Pick(0, 1, 100_000));

@@ -1,3 +1,4 @@
+using ActorQuorum.Platform;
 using ActorQuorum.Remoting;
 using ActorQuorum.Remoting.Encodings;
 using ActorQuorum.Remoting.Messages;
@@ -47,13 +48,17 @@ public class PeerMessageValidatorTests
     [Fact]
     public void A_member_is_refused_once_the_cluster_is_above_its_level()
     {
-        var older = Good with { SupportedLevel = 1 };
-        PeerMessageValidator.Validate(Self, older, isKnown: true).ShouldBeNull();
-        PeerMessageValidator.Validate(Self with { GetClusterLevel = () => 2 }, Good with { SupportedLevel = 3 }, isKnown: true)
-            .ShouldBeNull();
-        Validate(Self with { GetClusterLevel = () => 2 }, older, PeerRejectionKind.FeatureLevel, isKnown: true)
-            .ShouldBe("the cluster is at feature level 2, but n2 at 10.0.0.2:7102 supports only level 1. Upgrade that node.");
+        var older = Good with { SupportedLevel = FeatureLevel.Previous };
+        PeerMessageValidator.Validate(Self with { GetClusterLevel = () => FeatureLevel.Previous }, older, isKnown: true).ShouldBeNull();
+        Validate(Self with { GetClusterLevel = () => FeatureLevel.Current }, older, PeerRejectionKind.FeatureLevel, isKnown: true)
+            .ShouldBe("the cluster is at feature level 12, but n2 at 10.0.0.2:7102 supports only level 11. Upgrade that node.");
     }
+
+    [Fact]
+    public void A_release_before_the_previous_one_is_rejected_at_any_level() =>
+        Validate(Self, Good with { SupportedLevel = FeatureLevel.Previous - 1 }, PeerRejectionKind.FeatureLevel, isKnown: true).ShouldBe(
+            "n2 at 10.0.0.2:7102 runs a release that is too old to run beside n1: it supports only feature level 10, and needs 11. "
+            + "Stop all members, and start them all with the newer release (docs/operate/upgrade.md).");
 
     [Fact]
     public void A_header_without_a_level_reports_level_1()

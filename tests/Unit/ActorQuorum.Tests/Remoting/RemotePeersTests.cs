@@ -33,24 +33,23 @@ public sealed class RemotePeersTests : IAsyncLifetime, IAsyncDisposable
     }
 
     [Fact]
-    public async Task The_newer_protocol_is_sent_only_after_the_level_has_risen()
+    public async Task The_previous_release_is_accepted_until_the_level_has_risen()
     {
-        var level = 1;
+        var level = FeatureLevel.Previous;
         var newer = new TestMember(_systems, 1, change: options => options with { GetClusterLevel = () => Volatile.Read(ref level) });
-        var older = new TestMember(_systems, 2, change: options => options with { SupportedLevel = 1 });
+        var older = new TestMember(_systems, 2, change: options => options with { SupportedLevel = FeatureLevel.Previous });
         newer.Peers.GetSupportedLevel(older.Id).ShouldBeNull();
         await newer.ConnectAsync(older);
         newer.Peers.Send(newer.Heartbeat(older));
         older.Peers.Send(older.Heartbeat(newer));
         foreach (var member in new[] { newer, older }) await member.ShouldReceiveAsync(m => m is Received, "the heartbeat arrives");
-        (newer.Peers.GetSupportedLevel(older.Id), older.Peers.GetSupportedLevel(newer.Id)).ShouldBe((1, FeatureLevel.Current));
+        (newer.Peers.GetSupportedLevel(older.Id), older.Peers.GetSupportedLevel(newer.Id))
+            .ShouldBe((FeatureLevel.Previous, FeatureLevel.Current));
 
-        Volatile.Write(ref level, 2);
-        newer.Peers.Send(newer.Heartbeat(older, round: 2));
+        Volatile.Write(ref level, FeatureLevel.Current);
         older.Peers.Send(older.Heartbeat(newer, round: 2));
 
-        await Eventually.ShouldBeAsync(() => older.Warnings.Any(line => line.Contains("uses version 3. Upgrade n2")), "n2 refuses n1");
-        await Eventually.ShouldBeAsync(() => newer.Warnings.Any(line => line.Contains("supports only level 1")), "n1 refuses n2");
+        await Eventually.ShouldBeAsync(() => newer.Warnings.Any(line => line.Contains("supports only level 11")), "n1 refuses n2");
         newer.Messages.Concat(older.Messages).OfType<Received>().Count().ShouldBe(2);
         await older.StopAsync();
         await Eventually.ShouldBeAsync(() => newer.Peers.GetSupportedLevel(older.Id) is null, "the level of a lost member is unknown");

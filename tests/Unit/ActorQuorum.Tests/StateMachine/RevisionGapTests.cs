@@ -111,12 +111,12 @@ public sealed class RevisionGapTests
     public void A_compaction_at_a_skipped_revision_ends_after_the_gap()
     {
         Skip(100);
-        StateStream.Of(_store).Bytes[0].ShouldBe(StateHeader.FormatWithGaps);
+        _store.View.Gaps.All.ShouldNotBeEmpty();
 
         Compact(50);
 
         _store.Compacted.ShouldBe(100);
-        StateStream.Of(_store).Bytes[0].ShouldBe(StateHeader.FormatWithLevel);
+        _store.View.Gaps.All.ShouldBeEmpty();
     }
 
     [Fact]

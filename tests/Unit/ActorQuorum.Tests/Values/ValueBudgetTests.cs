@@ -98,18 +98,4 @@ public sealed class ValueBudgetTests
 
         pass.MovedBytes.ShouldBeInRange(1, (50_000 - snapshotBytes) / 2);
     }
-
-    [Theory]
-    [InlineData(FeatureLevel.WriteSessions, true)]
-    [InlineData(FeatureLevel.ValueFiles, false)]
-    public void Until_all_members_have_value_files_the_leader_compacts_for_their_memory(int level, bool compacts)
-    {
-        var store = new KeyValueStore { Values = new(new SimulatedDisk(1), "data/values", ValueFixture.Options) };
-        store.Limits.LegacyQuotaBytes = 100_000;
-        store.RaiseLevel(1, level);
-
-        for (var i = 0; i < 80; i++) store.Apply(2 + i, StringCommands.Put("key", ValueFixture.Text($"{i}")));
-
-        (store.Compactions.FindRevisionToCompact() > 0).ShouldBe(compacts);
-    }
 }

@@ -97,8 +97,8 @@ internal sealed record DeleteEventsStep(KeyName Id, long CreatedAt, long To) : I
         context.HasChanged = outcome?.HasChanged == true;
         if (copies is not null) ProjectionRetention.Store(context, copies);
 
-        // A step without a Batch or a Trim writes the record even if it is unchanged. Live queries of older releases watch the record's
-        // key, and this write wakes them.
+        // A step without a Batch or a Trim writes the record even if it is unchanged. That creates a revision, so the replay of stored logs
+        // depends on it.
         if (changed != record || outcome is null) context.Put(Id, changed);
         return ChangeResult.Done;
     }

@@ -37,7 +37,7 @@ internal sealed record StoreIdRecordStep(string PersistenceId, KeyName Id, IdRec
 
     /// <summary>
     /// Stores the record, and adds the ID to the journal's list of persistence IDs. For a copy, the list entry includes the highest
-    /// sequence number (the head), which tells older releases that another cluster has earlier events.
+    /// sequence number (the head), which says that another cluster has earlier events.
     /// </summary>
     private void Create(JournalChangeContext context, IdRecord stored)
     {

@@ -59,13 +59,6 @@ internal sealed class MergePlanner(KeyIndexRoot index, ValueStore store)
     /// <summary>The disk space that a merge may use permanently, when it expands a range tombstone into individual tombstones.</summary>
     public long SpareBytes { get; init; } = long.MaxValue;
 
-    /// <inheritdoc cref="MergeStep.IsBounded"/>
-    /// <summary>
-    /// Whether a merge can proceed in steps of one output file each. If false, each merge completes in one step, and needs space for a copy
-    /// of all its inputs.
-    /// </summary>
-    public bool IsBounded { get; init; } = true;
-
     /// <summary>
     /// The merges that have started but not finished. Each consists of its output run so far, and the remaining inputs directly below that
     /// run (<c>PendingInputs</c>).
@@ -105,7 +98,7 @@ internal sealed class MergePlanner(KeyIndexRoot index, ValueStore store)
     /// <summary>Returns a merge that makes reads faster, but is worth its cost only while there are few writes, or null.</summary>
     public MergeChoice? ChooseIdleMerge()
     {
-        if (!IsBounded || _layers.All.Length <= FewLayers) return null;
+        if (_layers.All.Length <= FewLayers) return null;
         return ChooseSimilar(IdleSizeRatio, choice => CanBegin(choice) && GetLayers(choice).All(IsMinorRun));
 
         bool IsMinorRun(ILayer layer) => layer is SortedRun run && run.UsedBytes <= _layers.UsedBytes / LargeDivisor;
@@ -197,7 +190,7 @@ internal sealed class MergePlanner(KeyIndexRoot index, ValueStore store)
     /// <summary>Returns a run to rewrite because its files have an old format, which does not limit their size.</summary>
     private MergeChoice? ChooseOutdated()
     {
-        for (var at = 0; IsBounded && at < _layers.All.Length; at++)
+        for (var at = 0; at < _layers.All.Length; at++)
         {
             var isOutdated = _layers.All[at] is SortedRun run
                 && run.Files.Any(file => file.Metadata.Format < SSTableMetadata.CurrentFormat);
@@ -228,8 +221,7 @@ internal sealed class MergePlanner(KeyIndexRoot index, ValueStore store)
     private long GetNeededSpace(MergeChoice choice)
     {
         var runs = GetLayers(choice).OfType<SortedRun>().ToList();
-        var allBytes = runs.Sum(run => run.UsedBytes);
-        return IsBounded ? Math.Min(allBytes, runs.Sum(run => run.LargestFileBytes) + store.IndexFileBytes) : allBytes;
+        return Math.Min(runs.Sum(run => run.UsedBytes), runs.Sum(run => run.LargestFileBytes) + store.IndexFileBytes);
     }
 
     /// <summary>Uses at most half of the spare space, because concurrent writes consume it too.</summary>

@@ -79,8 +79,7 @@ internal sealed class MergeStep : IDisposable
     public ImmutableArray<ILayer>? Outputs { get; private set; }
 
     /// <summary>
-    /// Whether the step stops after one file. If false, it completes the whole merge. That is required for a memtable, and below feature
-    /// level 9, where snapshots cannot list partial files.
+    /// Whether the step stops after one file. If false, it completes the whole merge. That is required for a memtable.
     /// </summary>
     public bool IsBounded { get; init; }
 

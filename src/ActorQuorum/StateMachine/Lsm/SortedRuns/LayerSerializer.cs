@@ -46,16 +46,9 @@ internal static class LayerSerializer
         return new([.. layers]);
     }
 
-    /// <summary>Writes the older format of feature levels 7 and 8, which is a flat list of whole files.</summary>
-    public static void WriteWholeFiles(ReferenceWriter sink, LayerStack layers)
-    {
-        var areWhole = layers.All.All(layer => layer is SortedRun run && run.Slices.All(slice => slice.IsWhole));
-        Invariant.Check(areWhole, "the index has a layer that its feature level cannot list");
-        foreach (var file in layers.Files) WriteFile(sink, file, hasFormat: false);
-        sink.WriteNumber(End);
-    }
-
-    /// <summary>Reads the format of <see cref="WriteWholeFiles"/>, and groups consecutive files that are in key order into runs.</summary>
+    /// <summary>
+    /// Reads the flat list of whole files that feature levels 7 and 8 stored, and groups consecutive files that are in key order into runs.
+    /// </summary>
     public static LayerStack ReadWholeFiles(ReferenceReader source)
     {
         List<List<SSTable>> runs = [];
@@ -79,7 +72,7 @@ internal static class LayerSerializer
         sink.WriteSizes(run.Bytes);
         foreach (var slice in run.Slices)
         {
-            WriteFile(sink, slice.File, hasFormat: true);
+            WriteFile(sink, slice.File);
             slice.WriteTo(sink);
         }
 
@@ -96,10 +89,10 @@ internal static class LayerSerializer
         return new(slices.ToImmutable(), bytes, pendingInputs);
     }
 
-    private static void WriteFile(ReferenceWriter sink, SSTable file, bool hasFormat)
+    private static void WriteFile(ReferenceWriter sink, SSTable file)
     {
         sink.WriteNumber(file.File.Number);
-        file.Metadata.WriteTo(sink, hasFormat);
+        file.Metadata.WriteTo(sink);
         sink.References.Files.UnionWith(file.Metadata.ValueFiles.Keys.Append(file.File.Number));
     }
 

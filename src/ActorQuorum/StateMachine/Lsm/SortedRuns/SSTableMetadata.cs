@@ -100,9 +100,8 @@ internal sealed class SSTableMetadata
         return file;
     }
 
-    /// <param name="sink">A snapshot, or the footer.</param>
-    /// <param name="hasFormat">False writes only the fields that feature levels 7 and 8 know.</param>
-    public void WriteTo(ISnapshotSink sink, bool hasFormat)
+    /// <summary>Writes the metadata into a snapshot, or into the file's footer.</summary>
+    public void WriteTo(ISnapshotSink sink)
     {
         sink.WriteNumbers(SizeBytes, Crc, FirstRevision, LastRevision);
         sink.WriteSizes(Bytes);
@@ -113,7 +112,7 @@ internal sealed class SSTableMetadata
         foreach (var root in Roots) sink.WriteNumbers(root.Offset, root.Length, root.Crc);
         foreach (var (number, use) in ValueFiles) sink.WriteNumbers(number, use.UsedBytes, use.End);
         sink.WriteNumber(0);
-        if (hasFormat) sink.WriteNumbers(Format, FirstChange, ChangeBytes, LargestBlockBytes);
+        sink.WriteNumbers(Format, FirstChange, ChangeBytes, LargestBlockBytes);
     }
 
     private void ReadFormat(ISnapshotSource source)

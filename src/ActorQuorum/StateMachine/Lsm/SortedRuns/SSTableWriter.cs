@@ -218,7 +218,7 @@ internal sealed class SSTableWriter : IDisposable
         _metadata.SizeBytes = _output.SizeBytes;
         _metadata.Crc = _output.Crc;
         var footer = new ArrayBufferWriter<byte>();
-        _metadata.WriteTo(new FooterSink(footer), hasFormat: true);
+        _metadata.WriteTo(new FooterSink(footer));
         var crc = Crc32C.Append(0, footer.WrittenSpan);
 
         // Checksum writes any four-byte number, here the footer's length.

@@ -280,7 +280,7 @@ internal sealed class CopyRun
         $"'{id}' differs between {_from.Name} and {_to.Name}: {how}. "
         + "Stop the actors that write to either one, and copy again. "
         + "Use an empty target if it has events of its own, or a copy with another Skip. "
-        + "To continue a copy by version 0.9, set CopiesObjects. If objects are copied, check that the target stores all their fields.");
+        + "If objects are copied, check that the target stores all their fields.");
 
     private ConfiguredCancelableAsyncEnumerable<T> Read<T>(Source<T, Akka.NotUsed> source) =>
         source.RunAsAsyncEnumerable(_system.Materializer()).WithCancellation(_parallel.CancellationToken).ConfigureAwait(false);

@@ -51,7 +51,7 @@ public sealed class BackupTokenTests : IAsyncLifetime
     [Trait("Length", "medium")]
     public async Task The_last_release_is_upgraded_to_a_key_that_its_backups_lack()
     {
-        Node.Library = await Release.All.Last(release => release.Level < FeatureLevel.PrivateTokenKey).BuildAsync();
+        Node.Library = await Release.Last.BuildAsync();
         await StartAndSaveAsync();
         (await IsAcceptedAsync(Node, Sign(Backup))).ShouldBeTrue();
 

@@ -1,3 +1,4 @@
+using ActorQuorum.BackgroundTasks.Alarms;
 using ActorQuorum.Cli.Doctor;
 using ActorQuorum.Cli.Output;
 using ActorQuorum.Etcd;
@@ -14,23 +15,16 @@ public sealed class DoctorChecksTests
     {
         ["nothing"] = (null, _ => { }),
         ["no leader"] = ("leader", status => status.Leader = 0),
-        ["a cut link"] = ("connections", status => status.Examination.Disconnected.Add("n1")),
-        ["another version"] = ("versions", status => status.ProductVersion = "9.9.9"),
+        ["a cut link"] = ("connections", Report("member-unreachable")),
+        ["etcd beside a node"] = ("versions", status => status.ProductVersion = ""),
         ["another cluster"] = ("members", status => status.Header.ClusterId++),
-        ["slow flushes"] = ("disk latency", status => status.Examination.FlushMedianMs = 51),
-        ["some slow flushes"] = ("disk latency", status => status.Examination.FlushP99Ms = 251),
-        ["one slow flush"] = (null, status => (status.Examination.Flushes, status.Examination.FlushP99Ms) = (10, 900)),
-        ["little room"] = ("disk room", status => status.Examination.DiskFreeBytes = 511 << 20),
-        ["few descriptors"] = ("descriptors", status => status.Examination.MaxOpenFiles = 1023),
-        ["a full heap"] = ("memory", status => status.Problems.Add(new StatusProblem { Member = 2, Kind = "memory-nearly-full" })),
-        ["a valid certificate"] = (null, status => AddCertificate(status, s_now.AddDays(14))),
-        ["an expiring certificate"] = ("certificates", status => AddCertificate(status, s_now.AddDays(13))),
-        ["an unreadable certificate"] = ("certificates", status => AddCertificate(status, DateTimeOffset.UnixEpoch)),
-        ["an alarm"] = ("alarms", status => status.Errors.Add("memberID:2 alarm:NOSPACE ")),
-        ["a full journal"] = ("alarms", status => status.Problems.Add(new StatusProblem { Member = 2, Kind = "journal-full" })),
-        ["no backup"] = ("backups", status => status.Problems.Add(new StatusProblem { Member = 2, Kind = "backup-overdue" })),
-        ["a small lag"] = (null, status => status.RaftAppliedIndex = 5000),
-        ["a large lag"] = ("lag", status => status.RaftAppliedIndex = 4999),
+        ["slow flushes"] = ("disk latency", Report("slow-flushes")),
+        ["little room"] = ("disk room", Report("small-disk")),
+        ["few descriptors"] = ("descriptors", Report("few-descriptors")),
+        ["a full heap"] = ("memory", Report("memory-nearly-full")),
+        ["an expiring certificate"] = ("certificates", Report("certificate-expiring")),
+        ["a full journal"] = ("alarms", Report("journal-full")),
+        ["no backup"] = ("backups", Report("backup-overdue")),
         ["a third member's loss"] =
             ("other problems", status => status.Problems.Add(new StatusProblem { Member = 3, Kind = "lost-values" })),
         ["an outdated report"] = (null, status => status.Problems.Add(new StatusProblem { Member = 1, Kind = "starting" })),
@@ -45,17 +39,36 @@ public sealed class DoctorChecksTests
         var (expected, change) = s_cases[name];
         var second = Healthy(2);
         change(second.Status!);
-        Run(second).Where(check => check.Result != "ok").Select(check => check.Name).SingleOrDefault().ShouldBe(expected);
+        Run(second).Where(check => check.Result == "failed").Select(check => check.Name).SingleOrDefault().ShouldBe(expected);
     }
 
     [Theory]
-    [InlineData(1100, 10, "failed")]
-    [InlineData(-1100, 10, "failed")]
-    [InlineData(900, 10, "ok")]
-    [InlineData(3000, 2500, "ok")]
-    public void Clocks_differ_only_beyond_the_round_trip(int offsetMs, int errorMs, string result) =>
-        Run(Healthy(2) with { ClockOffset = TimeSpan.FromMilliseconds(offsetMs), ClockError = TimeSpan.FromMilliseconds(errorMs) })
-            .Single(check => check.Name == "clocks").Result.ShouldBe(result);
+    [InlineData("memberID:2 alarm:NOSPACE ", 10_000, "alarms")]
+    [InlineData("", 5000, null)]
+    [InlineData("", 4999, "lag")]
+    public void The_problems_of_etcd_are_derived_from_its_status(string error, ulong appliedIndex, string? expected)
+    {
+        var etcd = Healthy(1);
+        (etcd.Status!.Examination, etcd.Status.ProductVersion, etcd.Status.RaftAppliedIndex) = (null, "", appliedIndex);
+        etcd.Status.Errors.Add(error);
+
+        var checks = new ClusterChecks([etcd], s_now, null).Run();
+
+        checks.Where(check => check.Result == "failed").Select(check => check.Name).SingleOrDefault().ShouldBe(expected);
+    }
+
+    [Fact]
+    public void A_machine_has_a_problem_only_beyond_each_threshold()
+    {
+        MachineProblems.CheckFlushes("n1", count: 100, medianMs: 50, p99Ms: 250).ShouldBeNull();
+        MachineProblems.CheckFlushes("n1", count: 100, medianMs: 51, p99Ms: 250).ShouldNotBeNull();
+        MachineProblems.CheckFlushes("n1", count: 100, medianMs: 50, p99Ms: 251).ShouldNotBeNull();
+        MachineProblems.CheckFlushes("n1", count: 10, medianMs: 50, p99Ms: 900).ShouldBeNull();
+        MachineProblems.CheckFreeSpace("n1", 512 << 20).ShouldBeNull();
+        MachineProblems.CheckFreeSpace("n1", 511 << 20).ShouldNotBeNull();
+        MachineProblems.CheckDescriptors("n1", 1024).ShouldBeNull();
+        MachineProblems.CheckDescriptors("n1", 1023).ShouldNotBeNull();
+    }
 
     [Fact]
     public void The_measurements_of_a_member_that_lists_its_problems_are_not_judged_again()
@@ -85,11 +98,11 @@ public sealed class DoctorChecksTests
         (ReportedAlarm.Parse(error)?.Describe(id => $"n{id}")).ShouldBe(expected);
 
     [Fact]
-    public void An_older_member_is_listed_as_not_checked()
+    public void An_etcd_server_is_listed_as_not_checked()
     {
-        var older = Healthy(2);
-        (older.Status!.Examination, older.Status.ProductVersion) = (null, "0.6.0");
-        Run(older).Single(check => check.Name == "clocks").Unchecked.ShouldBe(["n2 (0.6.0)"]);
+        var etcd = Healthy(2);
+        (etcd.Status!.Examination, etcd.Status.ProductVersion, etcd.Status.Version) = (null, "", "3.5.0");
+        Run(etcd).Single(check => check.Name == "clocks").Unchecked.ShouldBe(["n2 (etcd 3.5.0)"]);
     }
 
     [Fact]
@@ -100,8 +113,8 @@ public sealed class DoctorChecksTests
 
     private static IReadOnlyList<Check> Run(ExaminedMember second) => new ClusterChecks([Healthy(1), second], s_now, null).Run();
 
-    private static void AddCertificate(StatusResponse status, DateTimeOffset end) =>
-        status.Examination.Certificates.Add(new CertificateExpiry { Setting = "file", ExpiresMs = end.ToUnixTimeMilliseconds() });
+    private static Action<StatusResponse> Report(string kind) =>
+        status => status.Problems.Add(new StatusProblem { Member = 2, Kind = kind });
 
     private static ExaminedMember Healthy(ulong id) => new($"n{id}", $"n{id}:1")
     {

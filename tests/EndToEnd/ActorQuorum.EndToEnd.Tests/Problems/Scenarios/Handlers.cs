@@ -1,7 +1,19 @@
 using ActorQuorum.Chaos.Member;
+using ActorQuorum.Commands;
+using ActorQuorum.Configuration;
+using ActorQuorum.Core.Raft;
+using ActorQuorum.Core.Raft.Log;
+using ActorQuorum.DataDirectories;
+using ActorQuorum.DataDirectories.Live;
+using ActorQuorum.DataDirectories.Offline;
 using ActorQuorum.EndToEnd.Tests.Harness;
 using ActorQuorum.EndToEnd.Tests.Problems.Fixtures;
+using ActorQuorum.Etcd;
+using ActorQuorum.Platform.Files;
 using ActorQuorum.Processors;
+using ActorQuorum.StateMachine.Operations;
+using ActorQuorum.StateMachine.Processors;
+using Google.Protobuf;
 
 namespace ActorQuorum.EndToEnd.Tests.Problems.Scenarios;
 
@@ -57,27 +69,34 @@ internal static class Handlers
         await CallAsync(trial.N3);
     }
 
-    /// <summary>n1 and n2 run the sample of 0.11, which adds numbers. The handler of the upgraded n3 does not.</summary>
-    public static async Task ChangeWithUpgradeAsync(Trial trial)
+    /// <summary>The log is from below feature level 11. Its transaction expects the value that the former handler has stored.</summary>
+    public static async Task ReplayWithOtherHandlerAsync(Trial trial)
     {
-        var sample = await Release.All.Single(release => release.Level == 10).BuildSampleAsync("ReplicatedCounter");
-        trial.Create(3);
-        foreach (var machine in trial.Machines) machine.Handler = (store, _) => Save(store, "changed");
-        var counter = trial.N1.StartProgram(sample);
-        trial.N2.StartProgram(sample);
-        trial.N3.Configure("election.priority = 0");
-        await trial.N3.StartAsync();
-        await trial.SeeNothingAsync(trial.N3);
-        await Poll.UntilAsync("an older member leads", () => trial.N3.Node.Replica.HasOlderLeader);
-        counter.Type("5");
-        await trial.SeeAsync(trial.N3);
+        trial.Create(1);
+        var expected = new Compare { Key = ToBytes("sum"), Target = Compare.Types.CompareTarget.Value, Value = ToBytes("5") };
+        var txn = new TxnRequest { Compare = { expected }, Success = { new RequestOp { RequestPut = new() { Key = ToBytes("seen") } } } };
+        WriteLog(trial.N1, ProcessFields.Encode(Machine.Processor, "5"u8.ToArray()), Command.Encode(CommandKind.Txn, txn));
+        trial.N1.Handler = (store, _) => Save(store, "changed");
+        await trial.N1.StartAsync();
+        await trial.SeeAsync(trial.N1);
 
-        foreach (var machine in trial.Machines.Take(2))
-        {
-            await machine.RestartAsync();
-            await trial.WaitUntilHealthyAsync(machine);
-        }
+        await trial.N1.SaveBackupAsync();
+        await trial.N1.RestartAsync();
     }
+
+    private static void WriteLog(Machine machine, params ReadOnlyMemory<byte>[] commands)
+    {
+        var options = NodeOptionsReader.Load(machine.Member.ConfigFile);
+        var (files, cluster) = (new LocalFileSystem(), ClusterIdentity.Create(options));
+        LiveStorage.Open(files, options, cluster, () => 1, new()).Dispose();
+        var log = new DurableState(
+            HardState.Initial with { Term = 1 }, [.. commands.Select((command, i) => new Entry(i + 1, 1, EntryKind.Command, command))]);
+        OfflineNodeStore.MakeSoloDirectory(
+            files, options.DataDirectory, new(cluster.ClusterId, cluster.Self.Id, cluster.Self.Name, 1) { Era = 1 }, cluster.Self,
+            new(new(), log), options.Log.SegmentSizeBytes, DateTimeOffset.UtcNow, commands: []);
+    }
+
+    private static ByteString ToBytes(string text) => ByteString.CopyFromUtf8(text);
 
     private static Task<Bytes> CallAsync(Machine machine) => machine.Store.EnqueueAsync(Machine.Processor, "5");
 

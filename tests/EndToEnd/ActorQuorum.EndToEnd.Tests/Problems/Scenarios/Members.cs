@@ -54,7 +54,7 @@ internal static class Members
     public static async Task RunOlderReleaseAsync(Trial trial)
     {
         trial.Create(3);
-        trial.N3.Member.Library = await Release.All.Last(release => release.Level < FeatureLevel.Current).BuildAsync();
+        trial.N3.Member.Library = await Release.Last.BuildAsync();
         await trial.N3.StartProcessAsync();
         await trial.N1.StartAsync();
         await trial.N2.StartAsync();

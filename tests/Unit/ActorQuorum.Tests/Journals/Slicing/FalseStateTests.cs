@@ -102,7 +102,7 @@ public sealed class FalseStateTests : ActorsFixture
         await (await PersistAsync(1)).SnapshotAsync(keptEvents: 0);
         var backup = SaveBackup("first");
         await PersistAsync(2);
-        Rig["b"].MaxLevel = FeatureLevel.IdRecords - 1;
+        Rig["b"].Level = FeatureLevel.IdRecords - 1;
         await GrowAsync();
         await (await PersistAsync()).SnapshotAsync(keptEvents: null);
         var deleter = await OpenDeleterAsync();
@@ -121,7 +121,7 @@ public sealed class FalseStateTests : ActorsFixture
         await GrowAsync();
         await PersistAsync(2, 3);
         var place = await IdLocation.FindAsync(Connect().Journal, KeyName.Of(Id), isUrgent: false, default);
-        await place.Part.TryChangeAsync(new DeleteEventsStep(place.Id, place.Record.CreatedAt, To: 2), default);
+        await place.Part.ChangeAsync(new DeleteEventsStep(place.Id, place.Record.CreatedAt, To: 2), default);
 
         StopFirst();
 
@@ -167,7 +167,7 @@ public sealed class FalseStateTests : ActorsFixture
         KnowRecords(false);
         await (await PersistAsync(1, 2)).SnapshotAsync(keptEvents: 1);
         var backup = SaveBackup("first");
-        Rig["first"].MaxLevel = FeatureLevel.Current;
+        Rig["first"].Level = FeatureLevel.Current;
         await Connect().EraseAsync(Id, default);
         if (hasOtherSnapshots) await (await SimulatedActor.RecoverAsync(Connect(), "other")).SnapshotAsync(keptEvents: null);
         await GrowAsync();
@@ -186,8 +186,8 @@ public sealed class FalseStateTests : ActorsFixture
     {
         KnowRecords(false);
         await (await PersistAsync(1, 2)).SnapshotAsync(keptEvents: movesRecord ? 0 : 1);
-        Rig["first"].MaxLevel = FeatureLevel.Current;
-        Rig["b"].MaxLevel = movesRecord ? FeatureLevel.Current : FeatureLevel.IdRecords - 1;
+        Rig["first"].Level = FeatureLevel.Current;
+        Rig["b"].Level = movesRecord ? FeatureLevel.Current : FeatureLevel.IdRecords - 1;
         var program = Connect();
         await using var lines = new JournalExport(program.Journal, program.Snapshots).ReadIdAsync(Id, default).GetAsyncEnumerator();
         await lines.MoveNextAsync();
@@ -218,8 +218,8 @@ public sealed class FalseStateTests : ActorsFixture
 
     private void KnowRecords(bool knows)
     {
-        Rig["first"].MaxLevel = knows ? FeatureLevel.Current : FeatureLevel.IdRecords - 1;
-        Rig["b"].MaxLevel = knows ? FeatureLevel.Current : FeatureLevel.IdRecords - 1;
+        Rig["first"].Level = knows ? FeatureLevel.Current : FeatureLevel.IdRecords - 1;
+        Rig["b"].Level = knows ? FeatureLevel.Current : FeatureLevel.IdRecords - 1;
     }
 
     private async Task GrowAsync()

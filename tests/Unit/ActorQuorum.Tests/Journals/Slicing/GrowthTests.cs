@@ -144,11 +144,9 @@ public sealed class GrowthTests
     {
         await _fixture.Start().WriteAsync("a", 1);
         await _fixture["used"].WriteAsync("other", 1, 1);
-        _fixture["old"].MaxLevel = FeatureLevel.Appends - 1;
         var revision = _fixture["first"].Revision;
 
         (await FailAsync("used")).ShouldStartWith("cluster 'used' has data with the key prefix 'actorquorum'");
-        (await FailAsync("old")).ShouldStartWith("cluster 'old' is below feature level 9");
         (await FailAsync("a b")).ShouldStartWith("'a b' is not a valid cluster name");
         (await FailAsync("b", relieves: "nobody")).ShouldBe("the journal has no cluster 'nobody', only 'first'");
         _fixture["first"].Revision.ShouldBe(revision);

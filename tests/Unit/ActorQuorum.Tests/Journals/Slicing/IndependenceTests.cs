@@ -86,13 +86,13 @@ public sealed class IndependenceTests(ITestOutputHelper output) : ActorsFixture
     [Fact]
     public async Task A_journal_that_has_grown_without_records_converts_under_a_running_actor()
     {
-        Rig["first"].MaxLevel = Rig["b"].MaxLevel = FeatureLevel.IdRecords - 1;
+        Rig["first"].Level = Rig["b"].Level = FeatureLevel.IdRecords - 1;
         var actor = await PersistAsync(1, 2, 3);
         await actor.SnapshotAsync(keptEvents: 1);
         var fresh = FakeJournalClusters.FindId(await Rig.AddAsync("b"), "b");
         await actor.PersistAsync([1, 2, 3, 4]);
 
-        Rig["first"].MaxLevel = Rig["b"].MaxLevel = FeatureLevel.Current;
+        Rig["first"].Level = Rig["b"].Level = FeatureLevel.Current;
         await new RecordMover(Connect().Journal).SettleAsync(default);
         await actor.PersistAsync([1, 2, 3, 4, 5]);
 

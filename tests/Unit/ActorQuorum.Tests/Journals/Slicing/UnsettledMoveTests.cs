@@ -43,35 +43,15 @@ public sealed class UnsettledMoveTests : ActorsFixture
     public async Task A_delete_without_a_snapshot_is_no_loss_if_only_the_former_cluster_has_records()
     {
         var actor = await PersistAsync(1, 2);
-        Rig["b"].MaxLevel = FeatureLevel.IdRecords - 1;
+        Rig["b"].Level = FeatureLevel.IdRecords - 1;
         await Rig.AddAsync("b");
         await actor.PersistAsync([1, 2, 3]);
         await Rig.Start().DeleteAsync(Id, 1);
         (await RecoverAsync()).ShouldBe([2, 3]);
 
-        Rig["b"].MaxLevel = FeatureLevel.Current;
+        Rig["b"].Level = FeatureLevel.Current;
         await new RecordMover(Connect().Journal).SettleAsync(default);
         (await RecoverAsync()).ShouldBe([2, 3]);
-    }
-
-    /// <summary>Until the settlement, a copy that is delayed past an erasure would bring the ID's record back.</summary>
-    [Fact]
-    public async Task No_record_is_copied_in_the_background_while_a_former_cluster_prevents_the_settlement()
-    {
-        Rig["first"].MaxLevel = FeatureLevel.IdRecords - 1;
-        await PersistAsync(1);
-        await Rig.AddAsync("b");
-        await PersistAsync(2);
-
-        await Rig.AddAsync("c", relieves: "b");
-
-        (await FindClusterOfRecordAsync()).ShouldBe("b");
-        (await RecoverAsync()).ShouldBe([1, 2]);
-        Rig["first"].MaxLevel = FeatureLevel.Current;
-        await new RecordMover(Connect().Journal).SettleAsync(default);
-        (await FindClusterOfRecordAsync()).ShouldBe("c");
-
-        async Task<string> FindClusterOfRecordAsync() => (await Rig.Start().Reader.FindAsync(KeyName.Of(Id), default)).Part.Name;
     }
 
     [Fact]
@@ -154,7 +134,7 @@ public sealed class UnsettledMoveTests : ActorsFixture
     public async Task An_export_and_a_settled_record_show_what_a_cluster_without_records_has_lost()
     {
         var actor = await PersistAsync(1, 2);
-        Rig["b"].MaxLevel = FeatureLevel.IdRecords - 1;
+        Rig["b"].Level = FeatureLevel.IdRecords - 1;
         await Rig.AddAsync("b");
         await actor.PersistAsync([1, 2, 3]);
         var backup = SaveBackup("b");
@@ -201,7 +181,7 @@ public sealed class UnsettledMoveTests : ActorsFixture
         (await FailAsync(RecoverAsync())).ShouldContain("'first'");
     }
 
-    /// <summary>The copy of the record fails. A writer of version 0.11 does not even try it.</summary>
+    /// <summary>The copy of the record fails.</summary>
     private async Task ContinueWithoutRecordAsync(SimulatedActor actor, string name, string relieves, int[] state)
     {
         await AddWithoutRecordsAsync(name, relieves);
@@ -212,9 +192,9 @@ public sealed class UnsettledMoveTests : ActorsFixture
 
     private async Task AddWithoutRecordsAsync(string name, string relieves)
     {
-        Rig[name].MaxLevel = FeatureLevel.IdRecords - 1;
+        Rig[name].Level = FeatureLevel.IdRecords - 1;
         await Rig.AddAsync(name, relieves);
-        Rig[name].MaxLevel = FeatureLevel.Current;
+        Rig[name].Level = FeatureLevel.Current;
     }
 
     private async Task<long[]> QueryAsync(JournalProcess? reader = null) =>

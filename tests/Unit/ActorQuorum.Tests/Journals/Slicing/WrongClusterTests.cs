@@ -35,8 +35,10 @@ public sealed class WrongClusterTests : IAsyncLifetime
     public async Task The_requests_of_an_old_package_are_refused_but_tools_read_all_keys()
     {
         var (store, keys, id) = (_fixture.Open("first"), TestEvents.Keys, KeyName.Of(s_id));
-        var byTransaction = JournalProcess.Record(s_id, 3);
-        await new TxnCommitter(store, keys).CommitAsync([byTransaction]);
+        var byTransaction = new TxnRequest
+        {
+            Compare = { Txn.ModifiedBefore(keys.LastWrite, long.MaxValue) }, Success = { Txn.Put(keys.LastWrite, PackedWriter.Empty) },
+        };
         var snapshot = new TxnRequest
         {
             Compare = { Txn.ModifiedAt(keys.Snapshot(id, 2), 0) }, Success = { Txn.Put(keys.Snapshot(id, 2), ByteString.Empty) },
@@ -44,7 +46,7 @@ public sealed class WrongClusterTests : IAsyncLifetime
 
         Task[] requests =
         [
-            byTransaction.Task,
+            store.CommitAsync(byTransaction, default),
             TestEvents.StoreAsync(store, JournalProcess.Record(s_id, 3)),
             store.CommitAsync(snapshot, default),
             store.GetAsync(keys.Head(id).Memory),

@@ -1,4 +1,5 @@
 using ActorQuorum.Core.Raft.Log;
+using ActorQuorum.DataDirectories.Offline;
 using ActorQuorum.Durability.Snapshots;
 using ActorQuorum.Durability.Values;
 using ActorQuorum.Platform;
@@ -150,9 +151,6 @@ internal sealed class SnapshotEqualsLog(CommittedIsDurable committed, CoverageCo
         var restore = restored.BeginRestore();
         SnapshotFile.ReadState(reader, restore, values, []);
         restore.Install();
-        Require(
-            !reader.Header.HasReferences || restored.Level >= FeatureLevel.ValueFiles,
-            $"{node.Name} has a snapshot with references at feature level {restored.Level}");
         MemoryCorruption.Repair(restored);
         return ContentDigest.Compute(restored.View);
     }
@@ -181,7 +179,7 @@ internal sealed class SnapshotEqualsLog(CommittedIsDurable committed, CoverageCo
             var (entry, _) = committed.Entries[(int)_metadata.Index];
             if (entry.Kind == EntryKind.Command) _model.Apply(entry.Index, entry.Payload);
             if (entry.Kind == EntryKind.FeatureLevel) _model.RaiseLevel(entry.Index, FeatureLevel.Decode(entry.Payload.Span));
-            if (IsRestored && entry.Index == _inheritedIndex) _model.DetachTokenKey(entry.Index);
+            if (IsRestored && entry.Index == _inheritedIndex) SnapshotRestore.BeginNewCluster(_model, entry.Index);
             _metadata = _metadata.After([entry]);
         }
 
