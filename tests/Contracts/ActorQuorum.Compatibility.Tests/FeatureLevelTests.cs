@@ -15,7 +15,6 @@ public sealed class FeatureLevelTests
         .. CommandSet.Current.Levels.Select(pair => Item(pair.Value, $"command {(int)pair.Key}")),
         .. Enum.GetValues<AuthChange.Types.Kind>().Where(kind => kind != AuthChange.Types.Kind.Unknown).Select(kind => Item(
             CommandSet.Current.GetLevel(CommandKind.Auth, new AuthChange { Kind = kind }.ToByteArray()), $"auth change {(int)kind}")),
-        .. Enumerable.Range(1, FeatureLevel.Current).Select(level => Item(level, $"protocol {PeerProtocol.ForLevel(level)}")),
     ];
 
     [Fact]

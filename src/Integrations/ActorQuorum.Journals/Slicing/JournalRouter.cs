@@ -1,6 +1,7 @@
 using ActorQuorum.Etcd;
 using ActorQuorum.Scheduling;
 using ActorQuorum.StateMachine.Journal;
+using ActorQuorum.Stores;
 
 namespace ActorQuorum.Journals.Slicing;
 

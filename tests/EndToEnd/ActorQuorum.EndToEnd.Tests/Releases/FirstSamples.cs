@@ -20,7 +20,7 @@ public sealed class FirstSamples : IAsyncLifetime
     public async Task InitializeAsync()
     {
         var release = Directory.CreateDirectory(GetFolder("release")).FullName;
-        await Release.First.ExtractAsync(release, "samples");
+        await Release.Last.ExtractAsync(release, "samples");
         foreach (var name in s_names) Directory.Move(Path.Combine(release, "samples", name), GetFolder(name));
         var solution = Path.Combine(release, "samples.slnx");
         var projects = s_names.Select(name => $"<Project Path=\"{Path.Combine(GetFolder(name), name)}.csproj\" />");

@@ -41,7 +41,7 @@ public sealed class JournalPurgeTests : IAsyncLifetime
     private static async Task<long> MarkAsync(QuorumClient client) => RevisionResponse.Read((await SendAsync(client, 0))!.Value);
 
     private static Task<ReadOnlyMemory<byte>?> SendAsync(QuorumClient client, long revision) =>
-        client.Store.TrySendAsync(CommandKind.PurgeJournal, new JournalPurge(new("team"), revision).Encode(), default);
+        client.Store.ExecuteAsync(CommandKind.PurgeJournal, new JournalPurge(new("team"), revision).Encode(), default);
 
     private QuorumClient Connect(string user) =>
         new(new QuorumClientOptions { Endpoints = [Cluster.Endpoints], User = user, Password = "p" });

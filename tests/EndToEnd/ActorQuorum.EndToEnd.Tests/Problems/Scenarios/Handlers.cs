@@ -10,6 +10,7 @@ using ActorQuorum.EndToEnd.Tests.Harness;
 using ActorQuorum.EndToEnd.Tests.Problems.Fixtures;
 using ActorQuorum.Etcd;
 using ActorQuorum.Platform.Files;
+using ActorQuorum.Platform.LocalFiles;
 using ActorQuorum.Processors;
 using ActorQuorum.StateMachine.Operations;
 using ActorQuorum.StateMachine.Processors;
