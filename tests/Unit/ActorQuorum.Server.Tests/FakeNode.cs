@@ -18,7 +18,7 @@ namespace ActorQuorum.Server.Tests;
 internal class FakeNode : IQuorumNode, IMembershipNode, IServedNode
 {
     private readonly Lock _gate = new();
-    private readonly KeyValueStore _store = new();
+    private readonly KeyValueStore _store = CreateStore();
     private readonly TaskCompletionSource _released = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private long _index;
     private int _waiting;
@@ -247,5 +247,12 @@ internal class FakeNode : IQuorumNode, IMembershipNode, IServedNode
         var result = _store.Apply(++_index, command);
         _store.NotifyPublished();
         return result;
+    }
+
+    private static KeyValueStore CreateStore()
+    {
+        var store = new KeyValueStore();
+        store.RaiseLevel(1, FeatureLevel.Previous);
+        return store;
     }
 }

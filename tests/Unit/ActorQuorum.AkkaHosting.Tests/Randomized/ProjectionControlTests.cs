@@ -132,7 +132,7 @@ public sealed class ProjectionControlTests : ProjectionFixture
     {
         Cluster.Run(program => program.Store.PutAsync("akka-projections/view/processes/old", "1"));
         Start(AppendAsync);
-        ShouldBe(HealthStatus.Degraded, "version 0.11");
+        ShouldBe(HealthStatus.Degraded, "too old to register");
 
         Operate(admin => admin.StopAsync(Name, default));
         Cluster.Run(program => Admin(program).ReadAsync(Name, default)).Single().MayBeWorking.ShouldBeTrue();

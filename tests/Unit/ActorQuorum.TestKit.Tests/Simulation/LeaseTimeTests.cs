@@ -53,7 +53,9 @@ public sealed class LeaseTimeTests
             Answer(cluster, cluster.KeepAlive(cluster.Leader!, Lease));
         }
 
-        cluster.Committed.ShouldBe(committed);
+        // The one entry that may follow ends the write session of the grant.
+        cluster.Invariants.Committed.Entries.Skip((int)committed).Select(next => (CommandKind)next.Entry.Payload.Span[1])
+            .ShouldBe([CommandKind.ForgetWrites]);
     }
 
     [Fact]

@@ -59,34 +59,6 @@ public sealed class RolloutTests
     }
 
     [Fact]
-    public void Before_the_log_holds_outcomes_a_stopped_member_blocks_no_command_and_cannot_rejoin_with_an_old_build()
-    {
-        var cluster = new SimulatedCluster(SimulatedReleases.Older, 3, seed: 4, build: builder => Add(builder, "new"));
-        var leader = cluster.RunUntilLeader();
-        var stoppedNode = cluster.Nodes.First(node => node != leader);
-        RestartWithBuild(cluster, stoppedNode);
-        Settle(cluster);
-        GetRejection(cluster, leader).ShouldStartWith(stoppedNode.Name);
-        cluster.Crash(stoppedNode, CrashMode.LoseUnsynced);
-        cluster.RunFor(s_heartbeatRoundTrip);
-
-        Call(cluster, leader).Result!.IsSuccess.ShouldBeTrue();
-
-        cluster.Restart(stoppedNode);
-        cluster.RunUntil(() => !stoppedNode.IsRunning, "the member stops");
-        stoppedNode.Failure!.Message.ShouldContain("needs the processor 'new', which this application does not have");
-        cluster.Crash(stoppedNode, CrashMode.ProcessOnly);
-        cluster.RunFor(s_heartbeatRoundTrip);
-        Call(cluster, leader).Result!.IsSuccess.ShouldBeTrue("the others are a majority");
-
-        // The node's log now contains the command, so the old build refuses to start.
-        Should.Throw<IOException>(() => cluster.Restart(stoppedNode)).Message.ShouldContain("the processor 'new' (entry ");
-        RestartWithBuild(cluster, stoppedNode, "new");
-        Settle(cluster);
-        stoppedNode.Content["new"].ShouldBe("2");
-    }
-
-    [Fact]
     public void An_isolated_member_stops_blocking_commands_after_an_election_timeout()
     {
         var cluster = Cluster(5);

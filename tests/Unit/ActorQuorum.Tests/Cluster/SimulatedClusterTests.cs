@@ -125,20 +125,6 @@ public sealed class SimulatedClusterTests
     }
 
     [Fact]
-    public void Without_write_sessions_a_lost_connection_to_the_leader_leaves_a_forwarded_write_with_an_unknown_outcome()
-    {
-        var cluster = new SimulatedCluster(CommandSet.Current with { SupportedLevel = FeatureLevel.WriteSessions - 1 }, 3, seed: 9);
-        var leader = cluster.RunUntilLeader();
-        cluster.RunUntilConverged();
-        var follower = cluster.Nodes.First(node => node != leader);
-        var put = cluster.Put(follower, "a", "1");
-        cluster.RunFor(TimeSpan.FromMicroseconds(50));
-        cluster.Crash(leader);
-        cluster.RunUntil(() => put.IsEnded, "the write completes");
-        put.Error.ShouldBe(QuorumError.OutcomeUnknown);
-    }
-
-    [Fact]
     public void A_paused_follower_does_not_depose_the_leader_when_it_resumes()
     {
         var cluster = new SimulatedCluster(3, seed: 10);

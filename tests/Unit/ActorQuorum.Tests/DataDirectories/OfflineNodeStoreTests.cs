@@ -227,7 +227,9 @@ public sealed class OfflineNodeStoreTests
             storage.Durable.Snapshot.Founding.ShouldBe([new Voter(s_configured.Self.Id, 0x444)]);
             storage.Durable.Entries.Select(entry => (entry.Index, entry.Kind))
                 .ShouldBe([(42, EntryKind.Configuration), (43, EntryKind.FeatureLevel), (44, EntryKind.Command)]);
-            SnapshotFixture.Digest(machine).ShouldBe(SnapshotFixture.Digest(Expected(9)));
+            var expected = Expected(9);
+            expected.RaiseLevel(41, FeatureLevel.Current);
+            SnapshotFixture.Digest(machine).ShouldBe(SnapshotFixture.Digest(expected));
         }
 
         Should.Throw<DataDirectoryException>(() => new SnapshotRestore(disk, s_options, () => 0x555).RestoreAlone(

@@ -98,7 +98,7 @@ public sealed class PersistenceQuotaTests
         var stored = Enumerable.Range(0, 200).TakeWhile(_ => Put("akka-persistence/p/snapshot", value) is null).Count();
 
         stored.ShouldBeLessThan(200);
-        Put("locks/job").ShouldBeNull();
+        var dbg = _cluster.Put(_cluster.Leader!, "locks/job", "value"); Run(dbg).ShouldBeNull($"{stored} {dbg.Message}");
         RunWithWrites(seconds: 40);
         Put("akka-persistence/p/snapshot", value).ShouldBeNull();
     }

@@ -84,7 +84,7 @@ public class MessageEncodingTests
         Encode(new Ballot(new Goodbye(Header.From, Header.To, new VotingEpoch(new FormationId(1, 2), 3), true, 4)))
             .ShouldBe("BA 2A110801110200000000000000180320012804");
         Convert.ToHexString(MessageEncoding.EncodeHeader(Header)).ShouldBe(
-            "310802" + "11C100000000000000" + "19A100000000000000" + "21B200000000000000" + "29C3C3000000000000" + "31D400000000000000"
+            "310803" + "11C100000000000000" + "19A100000000000000" + "21B200000000000000" + "29C3C3000000000000" + "31D400000000000000"
             + $"58{FeatureLevel.Current:X2}");
 
         static string Encode(PeerMessage message) =>

@@ -34,7 +34,19 @@ public sealed class FirstCatchUpTests
         _catchUp.IsComplete.ShouldBeTrue();
     }
 
-    private void Update(bool hasLeader, long lastIndex, long applied, long appliedTerm) => _catchUp.Update(
-        new(Role.Follower, Term, hasLeader ? new(1) : MemberId.None, lastIndex, applied, CanVote: true),
-        new KeyValueStore().Publish(applied, appliedTerm));
+    [Fact]
+    public void A_node_has_not_caught_up_before_its_cluster_has_a_level_at_which_it_serves()
+    {
+        Update(hasLeader: true, lastIndex: 100, applied: 100, Term, FeatureLevel.Previous - 1);
+        _catchUp.IsComplete.ShouldBeFalse();
+    }
+
+    private void Update(bool hasLeader, long lastIndex, long applied, long appliedTerm, int level = FeatureLevel.Previous)
+    {
+        var store = new KeyValueStore();
+        store.RaiseLevel(1, level);
+        _catchUp.Update(
+            new(Role.Follower, Term, hasLeader ? new(1) : MemberId.None, lastIndex, applied, CanVote: true),
+            store.Publish(applied, appliedTerm));
+    }
 }

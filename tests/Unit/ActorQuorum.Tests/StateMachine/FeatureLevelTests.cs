@@ -59,13 +59,13 @@ public sealed class FeatureLevelTests
     }
 
     [Theory]
-    [InlineData(1, 2)]
-    [InlineData(2, 3)]
-    public void A_snapshot_has_the_format_of_its_level_and_restores_the_level(int level, byte format)
+    [InlineData(FeatureLevel.Initial)]
+    [InlineData(FeatureLevel.Current)]
+    public void A_snapshot_has_the_current_format_and_restores_the_level(int level)
     {
         _store.RaiseLevel(1, level);
         var bytes = StateStream.Of(_store).Bytes;
-        bytes[0].ShouldBe(format);
+        bytes[0].ShouldBe(StateHeader.FormatWithLeaseTimes);
 
         var restored = StoreHelpers.Restore(new StateStream(bytes));
         restored.Level.ShouldBe(level);

@@ -171,7 +171,7 @@ public sealed class RevisionGapTests
 
     /// <summary>The first bytes are the format, level, revision, compacted revision, number of keys, number of gaps and the gap.</summary>
     [Theory]
-    [InlineData(1, 1)]
+    [InlineData(1, 0)]
     [InlineData(3, 50)]
     [InlineData(5, RevisionGaps.MaxCount + 1)]
     [InlineData(6, 0)]

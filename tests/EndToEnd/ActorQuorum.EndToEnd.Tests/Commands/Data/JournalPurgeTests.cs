@@ -38,9 +38,9 @@ public sealed class JournalPurgeTests : IAsyncLifetime
         (await SendAsync(root, second)).ShouldNotBeNull();
     }
 
-    private static async Task<long> MarkAsync(QuorumClient client) => RevisionResponse.Read((await SendAsync(client, 0))!.Value);
+    private static async Task<long> MarkAsync(QuorumClient client) => RevisionResponse.Read(await SendAsync(client, 0));
 
-    private static Task<ReadOnlyMemory<byte>?> SendAsync(QuorumClient client, long revision) =>
+    private static Task<ReadOnlyMemory<byte>> SendAsync(QuorumClient client, long revision) =>
         client.Store.ExecuteAsync(CommandKind.PurgeJournal, new JournalPurge(new("team"), revision).Encode(), default);
 
     private QuorumClient Connect(string user) =>

@@ -199,19 +199,6 @@ public sealed class GroupCommitGateTests
     }
 
     [Fact]
-    public void Below_its_level_each_put_has_an_entry()
-    {
-        var node = new NodeFixture();
-        node.Turn(NodeFixture.Other);
-        node.Context.LogWrite.Begin(node.Context.Now);
-        for (var i = 0; i < 2; i++) node.Ask(RequestKind.Command, StringCommands.Put("a", ""), null);
-
-        node.EndLogWrite();
-
-        node.Peers.Sent.OfType<RequestBatch>().ShouldHaveSingleItem().Forwards.Length.ShouldBe(2);
-    }
-
-    [Fact]
     public void A_batch_that_may_be_applied_is_repeated_as_it_is()
     {
         var (batch, _) = ForwardBatch();

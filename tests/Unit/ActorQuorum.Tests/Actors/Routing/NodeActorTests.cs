@@ -172,7 +172,7 @@ public sealed class NodeActorTests
     [Theory]
     [InlineData(7, false)]
     [InlineData(0, true)]
-    public void A_follower_answers_a_write_once_it_has_applied_it_unless_an_older_leader_names_no_index(long index, bool isAtOnce)
+    public void A_follower_answers_a_write_once_it_has_applied_it_unless_the_leader_names_no_index(long index, bool isAtOnce)
     {
         var reply = ForwardWrite(index, resultBytes: 0);
         reply.Answers.Count.ShouldBe(isAtOnce ? 1 : 0);
@@ -244,10 +244,10 @@ public sealed class NodeActorTests
     }
 
     [Fact]
-    public void A_command_has_an_unknown_outcome_when_its_leader_is_lost()
+    public void A_membership_change_has_an_unknown_outcome_when_its_leader_is_lost()
     {
         _node.Turn(NodeFixture.Other);
-        var (request, reply) = _node.Ask();
+        var (request, reply) = _node.Ask(RequestKind.Change);
         _node.Tell(new PeerLost(NodeFixture.Other));
         _node.Tell(new PeerLost(NodeFixture.Other));
         _node.Tell(new FromPeer(NodeFixture.Other, new ForwardReply(request.Id, new(0, null, 1, default), null, null)));
@@ -271,13 +271,13 @@ public sealed class NodeActorTests
             sent => sent.To.ShouldBe(s_third), sent => sent.Message.ShouldBeOfType<Forward>().RequestId.ShouldBe(request.Id));
     }
 
-    /// <summary>A command may have reached the former leader's log, so it is not retried.</summary>
+    /// <summary>A membership change has no sequence number and may have reached the former leader's log, so it is not retried.</summary>
     [Fact]
-    public void A_forwarded_query_is_retried_on_a_new_leader_but_a_command_is_not()
+    public void A_forwarded_query_is_retried_on_a_new_leader_but_a_membership_change_is_not()
     {
         _node.Turn(NodeFixture.Other);
         var (query, answer) = _node.Ask(RequestKind.Query);
-        _node.Ask(RequestKind.Command);
+        _node.Ask(RequestKind.Change);
         _node.Turn(default);
         _node.Turn(NodeFixture.Other);
         _node.Peers.Take().Length.ShouldBe(2, "the leader is the same");

@@ -42,6 +42,7 @@ internal sealed class NodeFixture
     {
         var store = new KeyValueStore(processors: new(
             processors.Select(name => KeyValuePair.Create<string, ProcessorHandler>(name, (_, _) => default))));
+        store.RaiseLevel(1, FeatureLevel.Current);
         var options = TestReplica.Options with
         {
             Election = new() { Timeout = SilenceTimeout },

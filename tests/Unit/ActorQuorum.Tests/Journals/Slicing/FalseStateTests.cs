@@ -37,7 +37,8 @@ public sealed class FalseStateTests : ActorsFixture
         await PersistAsync(1, 2);
         await GrowAsync();
         var backup = SaveBackup("b");
-        await (await PersistAsync()).SnapshotAsync(keptEvents: 1);
+        await (await PersistAsync()).SnapshotAsync(keptEvents: null);
+        await DeleteWithMarkersAsync(to: 1);
         KnowRecords(true);
         await new RecordMover(Connect().Journal).SettleAsync(default);
 

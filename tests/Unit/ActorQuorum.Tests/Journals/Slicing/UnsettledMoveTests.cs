@@ -46,7 +46,7 @@ public sealed class UnsettledMoveTests : ActorsFixture
         Rig["b"].Level = FeatureLevel.IdRecords - 1;
         await Rig.AddAsync("b");
         await actor.PersistAsync([1, 2, 3]);
-        await Rig.Start().DeleteAsync(Id, 1);
+        await DeleteWithMarkersAsync(to: 1);
         (await RecoverAsync()).ShouldBe([2, 3]);
 
         Rig["b"].Level = FeatureLevel.Current;
@@ -139,7 +139,7 @@ public sealed class UnsettledMoveTests : ActorsFixture
         await actor.PersistAsync([1, 2, 3]);
         var backup = SaveBackup("b");
         await actor.SnapshotAsync(keptEvents: null);
-        await Rig.Start().DeleteAsync(Id, 1);
+        await DeleteWithMarkersAsync(to: 1);
         await RestoreAsync("b", backup);
 
         var tool = Connect();

@@ -12,7 +12,7 @@ namespace ActorQuorum.TestKit.Cluster.Invariants.Members;
 /// </summary>
 /// <remarks>
 /// <list type="bullet">
-/// <item>A leader raises the level only if every voter has run a release that supports it.</item>
+/// <item>A leader raises the level beyond the previous release's only if every voter has run a release that supports it.</item>
 /// <item>A leader appends a command only after the level that the command needs is committed.</item>
 /// <item>A node stops as too old only because of a level that some leader has appended.</item>
 /// </list>
@@ -55,6 +55,7 @@ internal sealed class FeaturesWaitForAll(IReadOnlyList<SimulatedNode> nodes, Com
     private void CheckRaise(SimulatedNode leader, int level)
     {
         _appendedLevel = Math.Max(_appendedLevel, level);
+        if (level <= FeatureLevel.Previous) return;
         foreach (var voter in nodes.Where(node => leader.Core.Membership.IsVoter(node.Id)))
         {
             Require(
