@@ -63,7 +63,8 @@ internal sealed class FeatureLevelRollout(BackgroundTaskContext context) : IBack
     /// </summary>
     public Hold? Admit(Request request)
     {
-        if (IsComplete || request.Kind == RequestKind.Change || _replica.View.IsDetached) return null;
+        // The router rejects the requests of a removed member at once, unless that member still leads.
+        if (IsComplete || request.Kind == RequestKind.Change || (_replica.View.IsDetached && !context.IsLeading)) return null;
 
         // A command that discards lost values (corrupt on every member) cannot wait, because a lost value can block the replay.
         var isCommand = request.Kind == RequestKind.Command;

@@ -1,3 +1,4 @@
+using ActorQuorum.Commands;
 using ActorQuorum.StateMachine.Leases;
 using ActorQuorum.TestKit.Cluster;
 

@@ -68,18 +68,18 @@ public sealed class ProcessorUpgradeTests
     {
         _fixture.Log("5");
         _fixture.Settle();
-        var upgraded = _fixture.Follower;
         Cluster.Drop(message => message.Kind == nameof(SnapshotOffer));
-        upgraded.InstalledRelease = SimulatedReleases.Newer;
-        Cluster.Crash(upgraded);
-        Cluster.Restart(upgraded);
+        foreach (var node in Cluster.Nodes) Cluster.Crash(node);
+        foreach (var node in Cluster.Nodes) node.InstalledRelease = SimulatedReleases.Newer;
+        foreach (var node in Cluster.Nodes) Cluster.Restart(node);
         Cluster.RunFor(TimeSpan.FromSeconds(3));
+        var upgraded = _fixture.Follower;
         upgraded.Content.ShouldBeEmpty();
 
         _fixture.Leader.Actors!.HandOver(upgraded.Id);
-        _fixture.Settle();
+        Cluster.RunUntil(() => Cluster.Leader == upgraded, "the follower leads");
 
-        upgraded.Content["sum"].ShouldBe("5");
+        _fixture.Call(upgraded, "1").ShouldBe("6");
     }
 
     [Fact]

@@ -6,6 +6,7 @@ using ActorQuorum.DataDirectories;
 using ActorQuorum.DataDirectories.Live;
 using ActorQuorum.DataDirectories.Offline;
 using ActorQuorum.Durability.Snapshots;
+using ActorQuorum.Platform;
 using ActorQuorum.Platform.Files;
 using ActorQuorum.Processors;
 using ActorQuorum.StateMachine;

@@ -83,10 +83,11 @@ public sealed class PersistenceQuotaTests
         _cluster.RunUntil(() => FindProblem() is null, "the problem ends");
     }
 
-    [Fact]
-    public void The_history_of_a_journal_leaves_room_for_locks_on_a_small_disk()
+    [Theory]
+    [InlineData(1)][InlineData(2)][InlineData(3)][InlineData(4)][InlineData(5)][InlineData(6)][InlineData(7)][InlineData(8)]
+    public void The_history_of_a_journal_leaves_room_for_locks_on_a_small_disk(ulong seed)
     {
-        _cluster = new(1, seed: 1, node => node with
+        _cluster = new(1, seed, node => node with
         {
             Snapshot = new() { SizeBytes = 16_000, TrailingSizeBytes = 8000 },
             Log = node.Log with { SegmentSizeBytes = 8000, ReserveBytes = 10_000, ValueBatchBytes = 2000 },

@@ -1,3 +1,4 @@
+using ActorQuorum.Platform;
 using ActorQuorum.Replicas;
 using ActorQuorum.StateMachine;
 

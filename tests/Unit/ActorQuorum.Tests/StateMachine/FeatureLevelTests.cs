@@ -4,6 +4,7 @@ using ActorQuorum.Platform.Files;
 using ActorQuorum.StateMachine;
 using ActorQuorum.StateMachine.Auth.Stored;
 using ActorQuorum.StateMachine.Operations;
+using ActorQuorum.StateMachine.Snapshots;
 
 namespace ActorQuorum.Tests.StateMachine;
 

@@ -280,7 +280,7 @@ internal sealed class CopyRun
         $"'{id}' differs between {_from.Name} and {_to.Name}: {how}. "
         + "Stop the actors that write to either one, and copy again. "
         + "Use an empty target if it has events of its own, or a copy with another Skip. "
-        + "If objects are copied, check that the target stores all their fields.");
+        + "If the target was copied from objects, set CopiesObjects, and check that the target stores all their fields.");
 
     private ConfiguredCancelableAsyncEnumerable<T> Read<T>(Source<T, Akka.NotUsed> source) =>
         source.RunAsAsyncEnumerable(_system.Materializer()).WithCancellation(_parallel.CancellationToken).ConfigureAwait(false);

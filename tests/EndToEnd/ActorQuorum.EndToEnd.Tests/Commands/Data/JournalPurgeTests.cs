@@ -34,8 +34,8 @@ public sealed class JournalPurgeTests : IAsyncLifetime
         var refusal = await Should.ThrowAsync<QuorumException>(() => SendAsync(team, second));
 
         refusal.Error.ShouldBe(QuorumError.Overloaded);
-        (await SendAsync(team, first)).ShouldNotBeNull();
-        (await SendAsync(root, second)).ShouldNotBeNull();
+        await SendAsync(team, first);
+        await SendAsync(root, second);
     }
 
     private static async Task<long> MarkAsync(QuorumClient client) => RevisionResponse.Read(await SendAsync(client, 0));

@@ -1,3 +1,6 @@
+using ActorQuorum.Commands;
+using ActorQuorum.Journals.ScaleOut;
+using ActorQuorum.Journals.Writing;
 using ActorQuorum.Proofs.JournalOperators;
 using ActorQuorum.StateMachine.Journal;
 
