@@ -1,19 +1,21 @@
-using System.Diagnostics;
 using System.Reflection;
-using CliWrap.Buffered;
+using System.Runtime.CompilerServices;
 
 namespace ActorQuorum.Api.Tests;
 
-/// <summary>The build compares each library with its <c>PublicAPI.Shipped.txt</c>. These tests ensure that the lists only grow.</summary>
+/// <summary>
+/// The build compares each library with its <c>PublicAPI.Shipped.txt</c>. These tests compare those lists with the last release, and
+/// ensure that the libraries keep nothing only for older applications.
+/// </summary>
 public sealed class PublicApiTests
 {
     private const string ListName = "PublicAPI.Shipped.txt";
-    private const string Node = "ActorQuorum";
+    private const string RemovalAdvice = "Remove the old API, and give the upgrade step in the changelog.";
+
+    private const BindingFlags Declared =
+        BindingFlags.DeclaredOnly | BindingFlags.Instance | BindingFlags.Static | BindingFlags.Public | BindingFlags.NonPublic;
 
     private static readonly string s_source = Path.Combine(Repository.Root, "src");
-
-    /// <summary>The libraries to which the node's types have moved.</summary>
-    private static readonly string[] s_newHomes = ["ActorQuorum.Abstractions", "ActorQuorum.Hosting"];
 
     public static TheoryData<string> Libraries =>
     [
@@ -21,31 +23,31 @@ public sealed class PublicApiTests
             .Where(name => !name.EndsWith(".Tests", StringComparison.Ordinal)),
     ];
 
-    [SkippableFact]
-    public async Task Every_line_that_was_ever_committed_is_still_listed()
-    {
-        Skip.IfNot(Path.Exists(Path.Combine(Repository.Root, ".git")), "The sources are not in a git repository.");
-        var committed = await ReadCommittedLinesAsync();
+    [Fact]
+    public void The_types_and_members_of_the_last_release_exist() => ReleasedApi.ShouldBeKept(
+        ["dotnet"],
+        from project in Repository.SourceProjects.Keys
+        from line in ReadList(project)
+        select $"dotnet {project} {line}");
 
-        var missing = committed.SelectMany(
-            list => list.Select(WithoutVirtual).Except(ReadListWithForwarded(list.Key).Select(WithoutVirtual)));
+    /// <summary>The compiler itself marks the constructors of types with required members, to stop older compilers.</summary>
+    [Theory]
+    [MemberData(nameof(Libraries))]
+    public void No_public_type_or_member_is_obsolete(string library) =>
+        Assembly.Load(library).ExportedTypes.SelectMany(type => type.GetMembers(Declared).Append(type))
+            .Where(member => member.IsDefined(typeof(ObsoleteAttribute), inherit: false))
+            .Where(member => !member.IsDefined(typeof(CompilerFeatureRequiredAttribute), inherit: false))
+            .Select(member => $"{member.DeclaringType}: {member}").ShouldBeEmpty(RemovalAdvice);
 
-        committed.ShouldNotBeEmpty();
-        missing.ShouldBeEmpty("Released API must stay. Restore it, and mark it [Obsolete] if it has a replacement.");
-    }
+    [Theory]
+    [MemberData(nameof(Libraries))]
+    public void No_type_is_forwarded(string library) => Assembly.Load(library).GetForwardedTypes().ShouldBeEmpty(RemovalAdvice);
 
-    [SkippableFact]
-    public async Task Every_type_that_moved_resolves_through_its_former_assembly()
-    {
-        Skip.IfNot(Path.Exists(Path.Combine(Repository.Root, ".git")), "The sources are not in a git repository.");
-        var released = (await ReadCommittedLinesAsync())[Node].ToHashSet();
-
-        var moved = s_newHomes.SelectMany(home => Assembly.Load(home).ExportedTypes)
-            .Where(type => released.Contains(type.FullName!)).ToList();
-
-        moved.ShouldNotBeEmpty();
-        moved.Where(type => Type.GetType($"{type.FullName}, ActorQuorum") != type).ShouldBeEmpty("Add them to ForwardedTypes.cs.");
-    }
+    [Fact]
+    public void No_source_folder_is_for_compatibility() =>
+        Directory.EnumerateFiles(s_source, "*.cs", SearchOption.AllDirectories).Select(file => Path.GetRelativePath(s_source, file))
+            .Where(file => file.Split(Path.DirectorySeparatorChar).Any(folder => folder is "Compatibility" or "Legacy"))
+            .ShouldBeEmpty(RemovalAdvice);
 
     [Fact]
     public void No_line_is_marked_as_removed() =>
@@ -55,15 +57,16 @@ public sealed class PublicApiTests
     [Fact]
     public void No_API_is_listed_as_unshipped() =>
         Directory.EnumerateFiles(s_source, "PublicAPI.Unshipped.txt", SearchOption.AllDirectories).SelectMany(File.ReadLines)
-            .ShouldBe(["#nullable enable"], $"Everything on main is released. Move the lines to {ListName}.");
+            .ShouldBe(["#nullable enable"], $"Move the lines to {ListName}.");
 
     /// <summary>Checks the types even if the analyzer is turned off, or if a library has no list.</summary>
     [Theory]
     [MemberData(nameof(Libraries))]
     public void The_public_types_are_the_listed_ones(string library)
     {
-        var listed = ReadList(library)
-            .Where(line => line is not ("" or ['#', ..]) && !line.Contains("->", StringComparison.Ordinal))
+        // The package ActorQuorum.DistributedLock gets its types from the project ActorQuorum.DistributedLock.Slim.
+        var listed = ReadList(library == "ActorQuorum.DistributedLock" ? $"{library}.Slim" : library)
+            .Where(line => !line.Contains("->", StringComparison.Ordinal))
             .Select(line => line.Split('<')[0]);
         var types = Assembly.Load(library).ExportedTypes.Select(type => type.FullName!.Split('`')[0].Replace('+', '.'));
 
@@ -74,47 +77,12 @@ public sealed class PublicApiTests
     [MemberData(nameof(Libraries))]
     public void No_new_public_type_is_in_a_namespace_called_Core(string library) =>
         Assembly.Load(library).ExportedTypes.Select(type => type.FullName!)
-            .Except(["ActorQuorum.Core.InvariantViolationException", "ActorQuorum.Core.Raft.MemberId"])
+            .Except(["ActorQuorum.Core.InvariantViolationException"])
             .ShouldAllBe(name => !name.StartsWith("ActorQuorum.Core.", StringComparison.Ordinal));
 
-    /// <summary>Unsealing a record makes two generated members virtual, which does not affect callers.</summary>
-    private static string WithoutVirtual(string line) => line.StartsWith("virtual ", StringComparison.Ordinal)
-        && (line.Contains(".<Clone>$(", StringComparison.Ordinal) || line.Contains(".Equals(", StringComparison.Ordinal))
-            ? line["virtual ".Length..]
-            : line;
-
-    private static string[] ReadListWithForwarded(string library) =>
-        [.. ReadList(library), .. library == Node ? s_newHomes.SelectMany(ReadList) : []];
-
-    private static string[] ReadList(string library)
+    private static IEnumerable<string> ReadList(string project)
     {
-        // The package ActorQuorum.DistributedLock gets its types from the project ActorQuorum.DistributedLock.Slim.
-        var project = library == "ActorQuorum.DistributedLock" ? $"{library}.Slim" : library;
         var file = Path.Combine(Repository.SourceProjects.GetValueOrDefault(project, s_source), ListName);
-        return File.Exists(file) ? File.ReadAllLines(file) : [];
-    }
-
-    private static string GetLibrary(string list) =>
-        Path.GetFileName(Path.GetDirectoryName(list)) is var folder && folder == "Scenarios" ? "ActorQuorum.Proofs" : folder!;
-
-    /// <summary>Returns the lines that any commit has added, by library.</summary>
-    private static async Task<ILookup<string, string>> ReadCommittedLinesAsync()
-    {
-        const string FileMark = "+++ ";
-        string[] arguments =
-        [
-            "-C", Repository.Root, "log", "--full-history", "--diff-merges=separate", "--patch", "--unified=0", "--format=",
-            "--no-renames", "--no-prefix", "--no-color", "--", $"src/*/{ListName}",
-        ];
-        var git = await CliWrap.Cli.Wrap("git").WithArguments(arguments).ExecuteBufferedAsync();
-        var added = new List<(string File, string Line)>();
-        var file = "";
-        foreach (var line in git.StandardOutput.ReplaceLineEndings("\n").Split('\n'))
-        {
-            if (line.StartsWith(FileMark, StringComparison.Ordinal)) file = line[FileMark.Length..];
-            else if (line.StartsWith('+')) added.Add((file, line[1..]));
-        }
-
-        return added.ToLookup(entry => GetLibrary(entry.File), entry => entry.Line);
+        return File.Exists(file) ? File.ReadLines(file).Where(line => line is not ("" or ['#', ..])) : [];
     }
 }

@@ -5,12 +5,7 @@ namespace ActorQuorum.Docs.Tests;
 /// <summary>Compiles each C# snippet in the docs, so that a reader can copy it into a file and run it.</summary>
 public sealed class CSharpTests
 {
-    /// <summary>A copied snippet without usings is only a fragment. It is compiled as part of its source file.</summary>
-    public static TheoryData<string> Places =>
-    [
-        .. CodeBlock.In("csharp").Where(block => !block.IsPartOfProject && (block.Source.Length == 0 || IsUsing(block.Lines[0])))
-            .Select(block => block.Place),
-    ];
+    public static TheoryData<string> Places => [.. CodeBlock.In("csharp").Where(IsSelfContained).Select(block => block.Place)];
 
     public static TheoryData<string> CopiedPlaces =>
         [.. CodeBlock.In("csharp").Where(block => block.Source.Length > 0).Select(block => block.Place)];
@@ -34,6 +29,10 @@ public sealed class CSharpTests
         Snippet.Compile(code, typeof(CSharpTests).Assembly).GetDiagnostics()
             .Where(problem => problem.Severity == DiagnosticSeverity.Error).Select(problem => problem.ToString()).ShouldBeEmpty(place);
     }
+
+    /// <summary>A copied snippet without usings is only a fragment. It is compiled as part of its source file.</summary>
+    internal static bool IsSelfContained(CodeBlock block) =>
+        !block.IsPartOfProject && (block.Source.Length == 0 || IsUsing(block.Lines[0]));
 
     private static bool IsUsing(string line) => line.StartsWith("using ", StringComparison.Ordinal);
 }

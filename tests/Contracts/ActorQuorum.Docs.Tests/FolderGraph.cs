@@ -31,14 +31,14 @@ internal static partial class FolderGraph
         ];
     }
 
-    /// <summary>Maps each type to its folder. A folder named Compatibility only adds former names to the current types.</summary>
+    /// <summary>Maps each type to its folder.</summary>
     private static Dictionary<string, string> FindFolders(string root)
     {
         var folders = new Dictionary<string, string>();
         foreach (var file in Directory.EnumerateFiles(root, "*.cs", SearchOption.AllDirectories))
         {
             var folder = Path.GetDirectoryName(Path.GetRelativePath(root, file))!.Replace('\\', '/');
-            if (folder.Split('/') is ["bin" or "obj", ..] or [.., "Compatibility"]) continue;
+            if (folder.Split('/') is ["bin" or "obj", ..]) continue;
             var text = File.ReadAllText(file);
             foreach (Match type in Declaration().Matches(text)) folders[$"{Namespace().Match(text).Groups[1]}.{type.Groups[1]}"] = folder;
         }

@@ -8,7 +8,7 @@ public sealed partial class LayerTests
     /// <summary>Each simulator counts as one folder, because its nodes and their invariants use each other.</summary>
     private static readonly string[] s_simulators = ["Cluster", "Voting"];
 
-    public static TheoryData<string> Projects => [.. Repository.SourceProjects.Keys.Except(["ActorQuorum.OldCommand"])];
+    public static TheoryData<string> Projects => [.. Repository.SourceProjects.Keys];
 
     [Theory]
     [MemberData(nameof(Projects))]

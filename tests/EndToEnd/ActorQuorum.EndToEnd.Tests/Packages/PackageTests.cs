@@ -46,10 +46,6 @@ public sealed class PackageTests : IDisposable
         await DotnetAsync("tool", "install", "aq", "--add-source", feed, "--version", _version, "--tool-path", tools);
         var help = await CliProcess.RunAsync(CliProcess.StartProgram(In(tools, "aq"), "--help"));
         help.Output.ShouldContain("aq cluster");
-
-        await DotnetAsync("tool", "install", "ActorQuorum.Cli", "--add-source", feed, "--version", _version, "--tool-path", tools);
-        var oldCommand = await CliProcess.RunAsync(CliProcess.StartProgram(In(tools, "actorquorum"), "put"));
-        oldCommand.Errors.ShouldStartWith("actorquorum: ");
     }
 
     [Fact]
@@ -74,10 +70,8 @@ public sealed class PackageTests : IDisposable
     public async Task Each_package_keeps_the_dependencies_of_the_last_release()
     {
         await PackAsync(In("feed"));
-        var list = In(Repository.Root, "tests/EndToEnd/ActorQuorum.EndToEnd.Tests/Packages/released-dependencies.txt");
-        var released = (await File.ReadAllLinesAsync(list)).Where(line => !line.StartsWith('#'));
 
-        released.Except(Directory.EnumerateFiles(In("feed"), "*.nupkg").SelectMany(ReadDependencies)).ShouldBeEmpty();
+        ReleasedApi.ShouldBeKept(["dependency"], Directory.EnumerateFiles(In("feed"), "*.nupkg").SelectMany(ReadDependencies));
     }
 
     private static IEnumerable<string> ReadDependencies(string package)
@@ -85,7 +79,7 @@ public sealed class PackageTests : IDisposable
         using var archive = ZipFile.OpenRead(package);
         using var manifest = archive.Entries.Single(entry => entry.Name.EndsWith(".nuspec", StringComparison.Ordinal)).Open();
         var elements = XDocument.Load(manifest).Descendants().ToLookup(element => element.Name.LocalName);
-        return elements["dependency"].Select(dependency => $"{elements["id"].Single().Value} {dependency.Attribute("id")!.Value}");
+        return elements["dependency"].Select(other => $"dependency {elements["id"].Single().Value} {other.Attribute("id")!.Value}");
     }
 
     private async Task PackAsync(string feed, string? version = null)

@@ -1,38 +1,33 @@
-using ActorQuorum.Compatibility.Tests.Items;
 using ActorQuorum.Configuration;
 using ActorQuorum.Server;
 using ActorQuorum.Voting;
 using Microsoft.Extensions.Logging.Abstractions;
 
-namespace ActorQuorum.Compatibility.Tests;
+namespace ActorQuorum.EndToEnd.Tests.Releases.Api;
 
 /// <summary>
-/// A cluster of three, and a node of the broadcast election. n1 and n2 run in this process. n3 is started as the first release's
-/// documentation says: <c>actorquorum run -c FILE -n n3 -r akka</c>.
+/// A cluster of three and a node of the broadcast election, which together report every metric. n1 and n2 run in this process, where a
+/// listener sees their instruments. n3 is an <c>aq</c> process, which adds the metrics of a process.
 /// </summary>
 public sealed class RunningNodes : IAsyncLifetime, IDisposable
 {
     private readonly ScratchFolder _folder = ScratchFolder.InTemp();
     private readonly Stack<IAsyncDisposable> _started = [];
-    private ChildProcess? _oldCommand;
+    private ChildProcess? _process;
 
     public string[] Addresses { get; } = [Loopback.FreeAddress(), Loopback.FreeAddress(), Loopback.FreeAddress()];
 
-    public string ConfigFile => GetPath("cluster.conf");
-
     internal InstrumentItems Instruments { get; } = new();
-
-    public string GetPath(string name) => _folder.GetPath(name);
 
     public async Task InitializeAsync()
     {
         var members = Addresses.Select((client, i) => new MemberContact($"n{i + 1}", Loopback.FreeAddress(), client));
-        var dataDirectory = GetPath("data").Replace('\\', '/');
+        var dataDirectory = _folder.GetPath("data").Replace('\\', '/');
         _folder.Write("cluster.conf", ClusterSettings.Format("test", members) + $"actorquorum.node.data-dir = \"{dataDirectory}\"");
 
         // n3 waits longer for a leader, so that the instruments of a leader report in this process.
         var settings = _folder.Write("n3.conf", "include \"cluster.conf\"\nactorquorum.election.timeout = 5m");
-        _oldCommand = new([Programs.OldCommand, "run", "-c", settings, "-n", "n3", "-r", "akka"]);
+        _process = new([ChildProcess.Aq, "run", "-c", settings, "-n", "n3"]);
         await StartAsync("n1");
         await StartAsync("n2");
         _started.Push(await VotingNode.StartAsync(new VotingNodeOptions
@@ -49,14 +44,14 @@ public sealed class RunningNodes : IAsyncLifetime, IDisposable
 
     public void Dispose()
     {
-        _oldCommand?.Dispose();
+        _process?.Dispose();
         Instruments.Dispose();
         _folder.Dispose();
     }
 
     private async Task StartAsync(string name)
     {
-        var options = NodeOptionsReader.Load(ConfigFile, name);
+        var options = NodeOptionsReader.Load(_folder.GetPath("cluster.conf"), name);
         var node = await QuorumNode.StartAsync(options, configure: null);
         _started.Push(node);
         _started.Push(await EtcdServer.StartAsync(node, options, NullLoggerFactory.Instance, CancellationToken.None));
@@ -64,7 +59,7 @@ public sealed class RunningNodes : IAsyncLifetime, IDisposable
 
     private async Task<bool> CanWriteAsync(string address)
     {
-        if (_oldCommand!.HasExited) Assert.Fail($"n3 has exited: {_oldCommand}");
+        if (_process!.HasExited) Assert.Fail($"n3 has exited: {_process}");
         using var http = new HttpClient(new SocketsHttpHandler { UseProxy = false });
         using var put = new StringContent("""{"key":"YQ==","value":"Yg=="}""");
         try
@@ -79,5 +74,6 @@ public sealed class RunningNodes : IAsyncLifetime, IDisposable
     }
 }
 
-[CollectionDefinition(nameof(RunningNodes))]
+// The listener enables all instruments of the process, which would affect other tests.
+[CollectionDefinition(nameof(RunningNodes), DisableParallelization = true)]
 public sealed class RunningNodesCollection : ICollectionFixture<RunningNodes>;

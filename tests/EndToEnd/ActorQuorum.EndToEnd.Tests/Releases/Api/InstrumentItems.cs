@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
 using System.Diagnostics.Metrics;
 
-namespace ActorQuorum.Compatibility.Tests.Items;
+namespace ActorQuorum.EndToEnd.Tests.Releases.Api;
 
 /// <summary>Lists the .NET instruments in this process, with the names of the tags that they have reported.</summary>
 internal sealed class InstrumentItems : IDisposable

@@ -1,7 +1,7 @@
 using System.CommandLine;
 using System.CommandLine.Completions;
 
-namespace ActorQuorum.Compatibility.Tests.Items;
+namespace ActorQuorum.EndToEnd.Tests.Releases.Api;
 
 /// <summary>Lists the commands, arguments and options of a parser, with their aliases and values. Hidden ones count too.</summary>
 internal static class CommandItems

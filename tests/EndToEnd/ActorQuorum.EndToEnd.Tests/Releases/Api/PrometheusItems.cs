@@ -1,6 +1,6 @@
 using System.Text.RegularExpressions;
 
-namespace ActorQuorum.Compatibility.Tests.Items;
+namespace ActorQuorum.EndToEnd.Tests.Releases.Api;
 
 /// <summary>Lists the metrics and labels in a response of <c>/metrics</c>.</summary>
 internal static partial class PrometheusItems
@@ -16,7 +16,7 @@ internal static partial class PrometheusItems
     /// <summary>Leaves out the values that depend on the cluster or on the calls that it has served.</summary>
     private static string FormatLabel(string key, string value) =>
         key is "peer" or "node" or "method" or "le" or "From" or "To" or "grpc_service" or "grpc_method" or "grpc_type" or "grpc_code"
-        || (key == "code" && value is not ("OK" or "Ok"))
+        || (key == "code" && value != "OK")
             ? $"{{{key}}}"
             : $"{{{key}={value}}}";
 

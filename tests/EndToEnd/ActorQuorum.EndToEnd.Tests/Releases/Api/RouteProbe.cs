@@ -1,6 +1,6 @@
 using System.Net;
 
-namespace ActorQuorum.Compatibility.Tests.Items;
+namespace ActorQuorum.EndToEnd.Tests.Releases.Api;
 
 /// <summary>Asks a running server whether it has a route. The requests are empty.</summary>
 internal sealed class RouteProbe(string address) : IDisposable

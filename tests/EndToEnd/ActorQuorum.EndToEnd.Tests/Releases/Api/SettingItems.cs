@@ -2,7 +2,7 @@ using System.Text.RegularExpressions;
 using ActorQuorum.Configuration;
 using Microsoft.Extensions.Configuration;
 
-namespace ActorQuorum.Compatibility.Tests.Items;
+namespace ActorQuorum.EndToEnd.Tests.Releases.Api;
 
 /// <summary>Lists each key of a <c>reference.conf</c> as lines of HOCON: one with its default, and one for each named value.</summary>
 internal static partial class SettingItems
@@ -26,32 +26,23 @@ internal static partial class SettingItems
             .SelectMany(pair => ListValues(pair.Key, pair.Value).Select(value => $" = \"{value}\"").Prepend("")
                 .Select(suffix => $"setting {pair.Key}{suffix}"));
 
-    /// <summary>Reads a valid file with more lines at its end.</summary>
-    public static NodeOptions Load(string lines)
+    /// <summary>Returns the error for one setting, such as <c>runtime = pool</c>, or null.</summary>
+    private static string? FindProblem(string setting)
     {
         var file = Path.GetTempFileName();
         try
         {
-            File.WriteAllText(file, Base + lines);
-            return NodeOptionsReader.Load(file);
-        }
-        finally
-        {
-            File.Delete(file);
-        }
-    }
-
-    /// <summary>Returns the error for one setting, such as <c>runtime = pool</c>, or null.</summary>
-    public static string? FindProblem(string setting)
-    {
-        try
-        {
-            Load($"{Root}.{setting}");
+            File.WriteAllText(file, $"{Base}{Root}.{setting}");
+            NodeOptionsReader.Load(file);
             return null;
         }
         catch (ConfigurationException error)
         {
             return error.Message;
+        }
+        finally
+        {
+            File.Delete(file);
         }
     }
 
