@@ -28,7 +28,7 @@ function Convert-Link([string] $Page, [Text.RegularExpressions.Match] $Link) {
 
 Remove-Item $stage, artifacts/site -Recurse -Force -ErrorAction Ignore
 New-Item $stage -ItemType Directory | Out-Null
-Copy-Item docs/site/docfx.json, docs/site/filter.yml, docs/site/theme $stage -Recurse
+Copy-Item docs/site/docfx.json, docs/site/theme $stage -Recurse
 $pages = @(Get-ChildItem *.md) + @(Get-ChildItem docs -Recurse -Filter *.md) | ForEach-Object { Get-RepositoryPath $_ }
 foreach ($page in $pages) {
     $text = (Get-Content $page -Raw) -replace '\[([^\[\]]+)\]\(([^)#:\s]+)(#[^)]*)?\)', { Convert-Link $page $_ }

@@ -104,9 +104,6 @@ internal static class CommandLine
 
     public static async Task<int> RunAsync(string[] args)
     {
-        // If the tool was started under its former name, actorquorum, keep the behavior of the first release.
-        OldCommand.ApplyIfRunning();
-
         // Apply the heap limits from environment variables and validate the raw arguments. Each returns an error message or null.
         if ((HeapVariables.Apply() ?? InvalidArguments.Find(args)) is { } invalid)
         {

@@ -4,7 +4,7 @@ namespace ActorQuorum;
 /// <param name="Name">The name, unique in the cluster. A member that is added with an empty name reports its name when it starts.</param>
 /// <param name="PeerAddress">The host:port that other members connect to.</param>
 /// <param name="ClientAddress">The host:port that clients connect to. Empty if it is not known yet.</param>
-public partial record MemberContact(string Name, string PeerAddress, string ClientAddress = "")
+public record MemberContact(string Name, string PeerAddress, string ClientAddress = "")
 {
     /// <summary>The maximum length of the name and of each address, in UTF-8 bytes.</summary>
     internal const int MaxTextBytes = 255;

@@ -22,7 +22,7 @@ namespace ActorQuorum.Voting;
 /// elect a <i>master</i>, without a configured member list, a log or a store. Start it with <c>StartAsync</c>, and observe
 /// <see cref="RoleChanges"/>. See docs/start/elect-a-master.md.
 /// </summary>
-public sealed partial class VotingNode : IAsyncDisposable
+public sealed class VotingNode : IAsyncDisposable
 {
     private readonly ProductionEnvironment _environment;
     private readonly VotingActors _actors;

@@ -7,7 +7,7 @@ namespace ActorQuorum.Voting;
 /// <summary>
 /// The settings of a <see cref="VotingNode"/>, a node in the broadcast election. <c>reference.conf</c> explains each default.
 /// </summary>
-public sealed partial record VotingNodeOptions
+public sealed record VotingNodeOptions
 {
     /// <summary>
     /// The name of the node (<c>node.name</c>). It must be at most 300 characters long and unique among the running nodes.

@@ -16,11 +16,11 @@ public sealed class LongestTestsFirst : ITestCollectionOrderer
     private static readonly string[] s_simulations = [".Tests.Randomized.", ".Api.Tests.Partitions.", "PartitionTests."];
 
     private static readonly string[] s_longest =
-        ["SharedNode", ".FrameTransportTests", ".QuorumLocksTests", ".EnqueueTests", ".BackupTests", ".TutorialTests", ".CSharpTests"];
+        ["SharedNode", ".QuorumLocksTests", ".EnqueueTests", ".BackupTests", ".TutorialTests", ".CSharpTests"];
 
     private static readonly string[] s_withRealNodes =
     [
-        "OldPrograms.", ".AkkaHosting.Tests.", ".Api.Tests.", ".Server.Tests.", ".Voting.Tests.Nodes.", ".Tests.Cluster.",
+        ".AkkaHosting.Tests.", ".Api.Tests.", ".Server.Tests.", ".Voting.Tests.Nodes.", ".Tests.Cluster.",
         ".Tests.DataDirectories.", ".Tests.GenericHost.", ".Tests.Locks.", ".Tests.Node.", ".Tests.Platform.", ".Tests.Remoting.",
         ".Tests.Values.",
     ];

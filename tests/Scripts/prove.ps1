@@ -72,8 +72,6 @@ $proofs = [ordered]@{
 }
 
 $names = @($args | Where-Object { $_ -ne 'no-build' -and $_ -notlike '*=*' })
-$formerNames = @{ reach = 'coverage'; changes = 'mutations' }
-$names = @($names | ForEach-Object { $formerNames[$_] ?? $_ })
 if (-not $names) { $names = @($proofs.Keys | Where-Object { $_ -notin 'fresh', 'raftbugs', 'somebugs' }) }
 foreach ($name in $names) {
     if (-not $proofs.Contains($name)) { throw "There is no proof '$name'. Use $($proofs.Keys -join ', ')." }

@@ -22,8 +22,7 @@ internal static class EndpointList
     {
         foreach (var variable in Variables)
         {
-            // Under its former name, the tool ignores the environment variables that were added later.
-            if (!OldCommand.Ignores(variable) && Environment.GetEnvironmentVariable(variable) is { Length: > 0 } text)
+            if (Environment.GetEnvironmentVariable(variable) is { Length: > 0 } text)
                 return Parse(variable, text, error => throw new CommandFailedException(ExitCode.Usage, error));
         }
 

@@ -46,11 +46,7 @@ internal static class DumpFields
         ("heard", string.Create(CultureInfo.InvariantCulture, $"{follower.SinceHeardMs} ms ago")),
     ];
 
-    /// <summary>
-    /// Describes a connection. Under its former name (<c>OldCommand</c>), the tool keeps the former output, which includes the send queue.
-    /// </summary>
-    private static string DescribeConnection(Peer peer) =>
-        !peer.Connected ? "not connected" : OldCommand.IsRunning ? OldCommand.DescribeQueue(peer) : "connected";
+    private static string DescribeConnection(Peer peer) => peer.Connected ? "connected" : "not connected";
 
     private static string Number(long number) => number.ToString(CultureInfo.InvariantCulture);
 

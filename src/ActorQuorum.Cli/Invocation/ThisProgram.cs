@@ -5,15 +5,15 @@ namespace ActorQuorum.Cli.Invocation;
 /// <summary>Builds command lines that start another instance of this program.</summary>
 internal static class ThisProgram
 {
+    public const string Name = "aq";
+
     private static readonly string Executable =
         Environment.ProcessPath ?? throw new CommandFailedException(ExitCode.Failed, "The path of this program is unknown.");
 
     private static readonly bool IsRunByDotnet =
         string.Equals(Path.GetFileNameWithoutExtension(Executable), "dotnet", StringComparison.OrdinalIgnoreCase);
 
-    private static readonly string Library = Path.Combine(AppContext.BaseDirectory, OldCommand.IsRunning ? OldCommand.Library : "aq.dll");
-
-    public static string Name => OldCommand.IsRunning ? OldCommand.Name : "aq";
+    private static readonly string Library = Path.Combine(AppContext.BaseDirectory, "aq.dll");
 
     public static ProcessStartInfo StartInfo(IEnumerable<string> arguments) =>
         new(Executable, IsRunByDotnet ? [Library, .. arguments] : arguments);

@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using ActorQuorum.Cli.Compatibility;
 using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Proofs;
 using ActorQuorum.TestKit.Faults;
@@ -59,7 +58,7 @@ internal static class FaultNames
     }
 
     private static FaultKind ParseFault(string name) =>
-        ByName.TryGetValue(OldOptions.RenameFault(name), out var fault)
+        ByName.TryGetValue(name, out var fault)
             ? fault
             : throw new CommandFailedException(ExitCode.Usage, $"there is no fault '{name}'; use {All}, or all, or none.");
 

@@ -86,7 +86,6 @@ internal static class NodeSystem
         var setup = ActorSystemSetup.Create(BootstrapSetup.Create().WithConfig(settings).WithActorRefProvider(provider), loops, load);
         if (options.ListeningSocket is { } listening) setup = setup.And(new ListeningSocketSetup(listening));
         if (options.LinkTime is { } time) setup = setup.And(new LinkTimeSetup(time));
-        if (options.Frames is { } frames) setup = setup.And(frames);
         return options.HasLanes ? setup : setup.And(new NoLanesSetup());
     }
 
@@ -132,9 +131,6 @@ internal sealed record NodeSystemOptions
 
     /// <summary>The <c>akka { }</c> section of the configuration file, if any.</summary>
     public Config? Akka { get; init; }
-
-    /// <summary>The setup for the application's custom frame transport, if it supplies one.</summary>
-    public Setup? Frames { get; init; }
 
     public required ILoggerFactory Loggers { get; init; }
 }

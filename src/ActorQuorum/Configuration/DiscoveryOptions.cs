@@ -4,7 +4,7 @@ namespace ActorQuorum.Configuration;
 /// Settings for how nodes find each other by UDP broadcast (<c>discovery</c>). They apply only to the broadcast election
 /// (<see cref="ElectionProtocol.Constant"/>), which has no configured member list.
 /// </summary>
-public sealed partial record DiscoveryOptions
+public sealed record DiscoveryOptions
 {
     /// <summary>The host:port to listen on for other nodes. 0.0.0.0 means all addresses (<c>discovery.listen</c>).</summary>
     public string Listen { get; init; } = "0.0.0.0:8080";

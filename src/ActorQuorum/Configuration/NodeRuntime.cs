@@ -8,10 +8,6 @@ public enum NodeRuntime
     /// </summary>
     Loop,
 
-    /// <summary>The same as <see cref="Loop"/>.</summary>
-    [Obsolete("Use Loop. Every runtime uses Akka.NET.", DiagnosticId = Obsoletion.Id)]
-    Akka = Loop,
-
     /// <summary>The actors run on the thread pool. This suits many nodes in one process.</summary>
     Pool,
 

@@ -3,7 +3,7 @@ using ActorQuorum.Core.Raft.Messages;
 namespace ActorQuorum;
 
 /// <summary>A node's point-in-time view of itself and its cluster.</summary>
-public sealed partial record NodeStatus
+public sealed record NodeStatus
 {
     /// <summary>The ID of the cluster.</summary>
     public required ulong ClusterId { get; init; }

@@ -32,10 +32,6 @@ public enum QuorumError
     /// </summary>
     NoSpace,
 
-    /// <summary>The former name of <see cref="NoSpace"/>. It is declared second, so that <c>ToString</c> returns the new name.</summary>
-    [Obsolete("Use NoSpace.", DiagnosticId = Obsoletion.Id)]
-    DiskNearlyFull = NoSpace,
-
     /// <summary>
     /// The node is stopping or has stopped, or the client was disposed. A write that was in progress when its client was disposed may still
     /// take effect.

@@ -16,7 +16,7 @@ namespace ActorQuorum.Server;
 /// Clients on other machines are served only if authentication is enabled, client certificates are required, or
 /// <see cref="ServerOptions.IsInsecure"/> is set. A node whose server listens on the network with none of these is not ready.
 /// </remarks>
-public sealed partial class EtcdServer : IAsyncDisposable
+public sealed class EtcdServer : IAsyncDisposable
 {
     // Probes and scrapers need few connections.
     private const int MaxMonitoringConnections = 64;

@@ -1,6 +1,5 @@
 using System.CommandLine;
 using System.Globalization;
-using ActorQuorum.Cli.Compatibility;
 using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Cli.Offline;
 using ActorQuorum.Configuration;
@@ -81,7 +80,7 @@ internal sealed class SnapshotRestoreCommand
             "aq snapshot restore backup.snap -c config/n1.conf --all-members",
             "aq snapshot restore etcd.db --name a --data-dir data/a --initial-cluster a=http://10.0.0.1:2380,b=http://10.0.0.2:2380")
         {
-            _file, _directory, _allMembers, _bump, _markCompacted, _skipHashCheck, OldOptions.CreateYes(),
+            _file, _directory, _allMembers, _bump, _markCompacted, _skipHashCheck,
         };
         _configuration.AddTo(command);
         _etcd.AddTo(command);

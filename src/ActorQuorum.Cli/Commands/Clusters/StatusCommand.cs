@@ -94,7 +94,7 @@ internal static class StatusCommand
             PrintTable(rows);
         else
             foreach (var row in rows)
-                TerminalText.WriteLine(string.Join(", ", Columns(row).Take(OldCommand.StatusColumns)).TrimEnd());
+                TerminalText.WriteLine(string.Join(", ", Columns(row)).TrimEnd());
 
         // In the simple format, problems go to standard error, because scripts expect one line per endpoint on standard output.
         var output = format == OutputFormat.Table ? Console.Out : Console.Error;

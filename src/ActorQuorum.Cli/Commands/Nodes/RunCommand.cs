@@ -1,6 +1,5 @@
 using System.CommandLine;
 using ActorQuorum.Cli.Clusters;
-using ActorQuorum.Cli.Compatibility;
 using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Cli.Nodes;
 using ActorQuorum.Client.Calls;
@@ -23,7 +22,14 @@ internal static class RunCommand
         {
             Description = "How the node's actors are scheduled [default: runtime in the configuration].",
         };
-        OldOptions.AcceptRuntimes(runtime);
+        runtime.CompletionSources.Add([.. SettingsReader.Runtimes.Keys]);
+
+        // Unlike AcceptOnlyFromAmong, this ignores case, as the setting does.
+        runtime.Validators.Add(result =>
+        {
+            if (result.Tokens is [{ Value: var name }] && !SettingsReader.Runtimes.ContainsKey(name))
+                result.AddError($"--runtime must be one of {string.Join(", ", SettingsReader.Runtimes.Keys)}, but is '{name}'.");
+        });
         var join = new Option<string?>("--join")
         {
             Description = "Join the cluster of the node at this client address, after you have added the new node with `aq member add`. "
@@ -73,8 +79,7 @@ internal static class RunCommand
 
     private static async Task<int> RunAsync(NodeOptions options, string? runtime, string? join, bool debug, bool isChildProcess)
     {
-        if (runtime is not null && LegacyRuntimeNames.Find(runtime) is { } chosen)
-            options = options with { Runtime = chosen };
+        if (runtime is not null) options = options with { Runtime = SettingsReader.Runtimes[runtime] };
         if (join is not null && options.Election.Protocol == ElectionProtocol.Constant)
             throw new CommandFailedException(
                 ExitCode.Usage, "--join needs election.protocol = raft. In the broadcast election, nodes discover each other.");

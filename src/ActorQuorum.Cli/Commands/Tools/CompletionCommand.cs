@@ -1,5 +1,4 @@
 using System.CommandLine;
-using ActorQuorum.Cli.Compatibility;
 using ActorQuorum.Cli.Invocation;
 
 namespace ActorQuorum.Cli.Commands.Tools;
@@ -11,7 +10,6 @@ internal static class CompletionCommand
     {
         var shell = new Argument<string>("SHELL") { Description = "The shell to print the script for." };
         shell.AcceptOnlyFromAmong(CompletionScript.Shells);
-        var name = OldOptions.CreateCommandName();
         var command = new DocumentedCommand(
             "completion",
             "Prints a script that adds tab completion to a shell.",
@@ -20,12 +18,11 @@ internal static class CompletionCommand
             "aq completion pwsh | Out-String | Invoke-Expression   # PowerShell, in $PROFILE",
             "aq completion fish | source                           # fish, in ~/.config/fish/config.fish")
         {
-            shell, name,
+            shell,
         };
         command.SetAction((parsed, _) =>
         {
-            Console.Out.Write(
-                CompletionScript.For(parsed.GetRequiredValue(shell), parsed.GetRequiredValue(name), ThisProgram.FormatCommandLine()));
+            Console.Out.Write(CompletionScript.For(parsed.GetRequiredValue(shell), ThisProgram.FormatCommandLine()));
             return Task.FromResult(ExitCode.Ok);
         });
         return command;

@@ -8,41 +8,39 @@ internal static class CompletionScript
 {
     public static readonly string[] Shells = ["bash", "zsh", "pwsh", "fish"];
 
-    public static string For(string shell, string name, string program) =>
+    public static string For(string shell, string program) =>
         (shell switch { "bash" => Bash, "zsh" => Zsh, "pwsh" => PowerShell, _ => Fish })
-            .Replace("{function}", name.Replace('-', '_').Replace('.', '_'), StringComparison.Ordinal)
-            .Replace("{name}", name, StringComparison.Ordinal)
             .Replace("{program}", program, StringComparison.Ordinal)
             .ReplaceLineEndings("\n");
 
     private const string Bash = """
-        # Completes {name} in bash. For this shell: source <({program} completion bash)
-        _{function}_complete() {
+        # Completes aq in bash. For this shell: source <({program} completion bash)
+        _aq_complete() {
             local line="${COMP_LINE:0:COMP_POINT}" IFS=$'\n'
             line="${line#"${line%%[![:space:]]*}"}"
             line="${line#* }"
             COMPREPLY=($(compgen -W "$({program} "[suggest:${#line}]" "$line" 2>/dev/null)" -- "${COMP_WORDS[COMP_CWORD]}"))
         }
-        complete -o default -F _{function}_complete {name}
+        complete -o default -F _aq_complete aq
 
         """;
 
     private const string Zsh = """
-        #compdef {name}
-        # Completes {name} in zsh. For this shell, after compinit: source <({program} completion zsh)
-        _{function}_complete() {
+        #compdef aq
+        # Completes aq in zsh. For this shell, after compinit: source <({program} completion zsh)
+        _aq_complete() {
             local line="${(j: :)words[2,CURRENT]}"
             local -a found
             found=("${(@f)$({program} "[suggest:${#line}]" "$line" 2>/dev/null)}")
             compadd -- ${found:#}
         }
-        compdef _{function}_complete {name}
+        compdef _aq_complete aq
 
         """;
 
     private const string PowerShell = """
-        # Completes {name} in PowerShell. For this shell: {program} completion pwsh | Out-String | Invoke-Expression
-        Register-ArgumentCompleter -Native -CommandName '{name}' -ScriptBlock {
+        # Completes aq in PowerShell. For this shell: {program} completion pwsh | Out-String | Invoke-Expression
+        Register-ArgumentCompleter -Native -CommandName 'aq' -ScriptBlock {
             param($wordToComplete, $commandAst, $cursorPosition)
             $words = $commandAst.CommandElements | Select-Object -Skip 1 | ForEach-Object { $_.Extent.Text }
             $line = $words -join ' '
@@ -55,13 +53,13 @@ internal static class CompletionScript
         """;
 
     private const string Fish = """
-        # Completes {name} in fish. For this shell: {program} completion fish | source
-        function _{function}_complete
+        # Completes aq in fish. For this shell: {program} completion fish | source
+        function _aq_complete
             set -l words (commandline --tokenize --cut-at-cursor --current-process) (commandline --current-token --cut-at-cursor)
             set -l line (string join ' ' -- $words[2..-1])
             {program} "[suggest:"(string length -- "$line")"]" "$line" 2>/dev/null
         end
-        complete --command {name} --arguments '(_{function}_complete)'
+        complete --command aq --arguments '(_aq_complete)'
 
         """;
 }

@@ -27,7 +27,7 @@ internal static class AkkaSection
         if (field.Value is not HoconObject written)
             throw field.KeyOrigin.Error($"{Key} must be an object, {Key} {{ … }}, but is {field.Value.Describe()}.");
         var section = Check([Key], written, warnings);
-        return LegacyMutualTlsSettings.Translate(ConfigurationFactory.ParseString($"{Key} {HoconText.Render(section)}"), section);
+        return ConfigurationFactory.ParseString($"{Key} {HoconText.Render(section)}");
     }
 
     public static bool HasTls(Config akka) => akka.GetString(TlsKey, null) is "on" or "true" or "yes";

@@ -168,8 +168,7 @@ internal static class SettingsReader
             : backup;
     }
 
-    public static NodeRuntime ReadRuntime(SettingsSection root) =>
-        LegacyRuntimeNames.Find(root.Text("runtime")) ?? root.Choice("runtime", Runtimes);
+    public static NodeRuntime ReadRuntime(SettingsSection root) => root.Choice("runtime", Runtimes);
 
     public static RoleOptions ReadRoles(SettingsSection section) => new()
     {

@@ -1,7 +1,6 @@
 using System.Collections.Concurrent;
 using ActorQuorum.Actors.Processors;
 using ActorQuorum.Actors.Shared;
-using ActorQuorum.Compatibility.Frames;
 using ActorQuorum.Configuration;
 using ActorQuorum.Core.Raft.Members;
 using ActorQuorum.DataDirectories.Live;
@@ -47,16 +46,13 @@ internal sealed class ProductionEnvironment : IAsyncDisposable
 
     public ActorHost Actors { get; }
 
-    /// <summary>The application's custom transport (an obsolete feature), or null.</summary>
-    public FrameNetwork? Frames { get; private init; }
-
     /// <summary>Replaces the disk threads. Set it before the actors start.</summary>
     public Func<IDiskThread>? DiskThreadFactory { get; set; }
 
     /// <inheritdoc cref="QuorumBuilder.DecorateThread"/>
     public Func<string, IDiskThread, IDiskThread>? DecorateThread { get; set; }
 
-    public IPeers Peers => Frames is null ? _peers : new FramePeers(_peers, Frames);
+    public IPeers Peers => _peers;
 
     public static NodeSystemOptions CreateSystemOptions(NodeOptions options, ClusterIdentity identity, ILoggerFactory loggers)
     {
@@ -86,14 +82,7 @@ internal sealed class ProductionEnvironment : IAsyncDisposable
         var systemOptions = CreateSystemOptions(options, identity, services.Loggers);
         var address = systemOptions.Address;
         var members = identity.Members.Select(member => stored.Find(member.Id) is { } known ? addresses.Of(known) : addresses.Of(member));
-        var frames = services.Builder.CreateFrameTransport is { } create
-            ? new FrameNetwork(create, options, services.Loggers, services.Time, identity, storage.ClusterId)
-            : null;
-        var system = await NodeSystem.CreateAsync(systemOptions with
-        {
-            Akka = frames is null ? options.Akka : FrameAkkaTransport.Settings.WithFallback(options.Akka),
-            Frames = frames,
-        }, cancellationToken).ConfigureAwait(false);
+        var system = await NodeSystem.CreateAsync(systemOptions, cancellationToken).ConfigureAwait(false);
         return new(system, new()
         {
             ClusterId = storage.ClusterId,
@@ -110,7 +99,7 @@ internal sealed class ProductionEnvironment : IAsyncDisposable
             UnknownPeerLimit = Membership.MaxMembers,
             FrameSizeBytes = options.Limits.FrameSizeBytes,
             Time = services.Time,
-        }, services.Time, services.Loggers) { Frames = frames };
+        }, services.Time, services.Loggers);
     }
 
     /// <summary>Starts accepting messages from the other members.</summary>
@@ -136,7 +125,6 @@ internal sealed class ProductionEnvironment : IAsyncDisposable
         Disconnect();
         await _system.Terminate().ConfigureAwait(false);
         while (_disks.TryTake(out var disk)) disk.Dispose();
-        if (Frames is not null) await Frames.DisposeAsync().ConfigureAwait(false);
     }
 
     private IDiskThread StartDisk(string name)

@@ -8,7 +8,7 @@ using Microsoft.Extensions.Logging;
 namespace ActorQuorum;
 
 /// <summary>Configures the parts of a node that are defined in code, such as processors.</summary>
-public sealed partial class QuorumBuilder
+public sealed class QuorumBuilder
 {
     private readonly Dictionary<string, ProcessorHandler> _processors = new(StringComparer.Ordinal);
 

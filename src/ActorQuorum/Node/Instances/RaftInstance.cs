@@ -121,7 +121,6 @@ internal sealed partial class RaftInstance
                 auth.OnLeaderReport, cancellationToken).ConfigureAwait(false);
             environment.DiskThreadFactory = services.Builder.Machine?.StartDisk;
             environment.DecorateThread = services.Builder.DecorateThread;
-            if (environment.Frames is { } frames) await frames.StartAsync(cancellationToken).ConfigureAwait(false);
             var replica = new Replica(options, identity, storage, stateMachine, environment.Peers, loggers.CreateLogger)
             {
                 Seed = BinaryPrimitives.ReadUInt64LittleEndian(RandomNumberGenerator.GetBytes(sizeof(ulong))),

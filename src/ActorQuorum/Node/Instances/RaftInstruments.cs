@@ -230,13 +230,11 @@ internal sealed class RaftInstruments : IDisposable
 
     private static long Lag(ReplicaView view) => Math.Max(0, view.Core.CommitIndex - view.State.AppliedIndex);
 
-    private static IEnumerable<Measurement<long>> MeasureFailures(NodeMetrics metrics) => Enum.GetValues<QuorumError>().Distinct().Select(
-        error => new Measurement<long>(metrics.GetFailureCount(error), new KeyValuePair<string, object?>("error", GetLabel(error))));
+    private static IEnumerable<Measurement<long>> MeasureFailures(NodeMetrics metrics) => Enum.GetValues<QuorumError>().Select(
+        error => new Measurement<long>(metrics.GetFailureCount(error), new KeyValuePair<string, object?>("error", error.ToString())));
 
     private static IEnumerable<Measurement<long>> MeasureProblems(ProblemRegistry problems) => Enum.GetValues<ProblemKind>().Select(
         kind => new Measurement<long>(problems.Find(kind) is null ? 0 : 1, new KeyValuePair<string, object?>("kind", kind.ToName())));
-
-    private static string GetLabel(QuorumError error) => error == QuorumError.NoSpace ? OldLabelValues.NoSpace : error.ToString();
 
     private static IEnumerable<Measurement<long>> MeasureMailboxes(RaftActors actors) => actors.Host.Mailboxes.Select(
         mailbox => new Measurement<long>(

@@ -1,65 +1,41 @@
 namespace ActorQuorum.Platform.Files;
 
-#pragma warning disable AQ0100 // The base types are obsolete for programs, which can still catch them.
-
 /// <summary>Thrown when data that was already on disk is missing or corrupt. The node does not start.</summary>
-/// <remarks>
-/// Like most exceptions in this file, it derives from an obsolete public type of the same name, so that applications that catch that type
-/// keep working.
-/// </remarks>
-internal sealed class StorageDamagedException : Storage.StorageDamagedException
+internal sealed class StorageDamagedException(string file, long offset, string problem)
+    : IOException($"The log is corrupt: {file} at offset {offset}: {problem}. "
+        + "A crash cannot cause this corruption, and acknowledged entries may be lost. Move the data directory away and let this node "
+        + "rejoin the cluster with an empty directory and cluster.join, or else restore a backup. Do not repair the file by hand.")
 {
-    public StorageDamagedException(string file, long offset, string problem)
-        : base($"The log is corrupt: {file} at offset {offset}: {problem}. "
-            + "A crash cannot cause this corruption, and acknowledged entries may be lost. Move the data directory away and let this node "
-            + "rejoin the cluster with an empty directory and cluster.join, or else restore a backup. Do not repair the file by hand.")
-    {
-        File = file;
-        Offset = offset;
-    }
+    public string File => file;
+
+    public long Offset => offset;
 }
 
 /// <summary>Thrown when a node cannot use its data directory, because it is locked, incomplete, or belongs to another node.</summary>
-internal sealed class DataDirectoryException : Storage.DataDirectoryException
+internal sealed class DataDirectoryException(string message, Exception? innerException = null) : IOException(message, innerException)
 {
-    public DataDirectoryException(string message, Exception? innerException = null)
-        : base(message, innerException)
-    {
-    }
-
     /// <summary>Whether a running node has locked the directory.</summary>
     internal bool IsInUse { get; init; }
 }
 
 /// <summary>Thrown when a newer version wrote a file in a format that this version cannot read.</summary>
-internal sealed class NewerFormatException : Storage.NewerFormatException
-{
-    public NewerFormatException(string file, long offset, string problem)
-        : base($"{file} at offset {offset} was written by a newer version of ActorQuorum: {problem}. "
-            + "Use that version or a later one. Nothing was changed.")
-    {
-    }
-}
+internal sealed class NewerFormatException(string file, long offset, string problem)
+    : IOException($"{file} at offset {offset} was written by a newer version of ActorQuorum: {problem}. "
+        + "Use that version or a later one. Nothing was changed.");
 
 /// <summary>Thrown when a write or a flush fails because the disk is full.</summary>
-internal sealed class DiskFullException : Storage.DiskFullException
-{
-    public DiskFullException(string file, Exception? innerException = null)
-        : base($"The disk is full: {file} cannot grow. Free some space, then start the node again.", innerException)
-    {
-    }
-}
+internal sealed class DiskFullException(string file, Exception? innerException = null)
+    : IOException($"The disk is full: {file} cannot grow. Free some space, then start the node again.", innerException);
 
 /// <summary>Thrown when a snapshot is incomplete or corrupt, or is not a snapshot. Nothing was changed.</summary>
-internal sealed class SnapshotDamagedException : Storage.SnapshotDamagedException
+internal sealed class SnapshotDamagedException(string file, long offset, string problem)
+    : IOException($"The snapshot {file} is corrupt at offset {offset}: {problem}. Use another copy. Nothing was changed.")
 {
-    public SnapshotDamagedException(string file, long offset, string problem)
-        : base($"The snapshot {file} is corrupt at offset {offset}: {problem}. Use another copy. Nothing was changed.")
-    {
-        File = file;
-        Offset = offset;
-        Problem = problem;
-    }
+    public string File => file;
+
+    public long Offset => offset;
+
+    public string Problem => problem;
 }
 
 /// <summary>Thrown when a snapshot may be intact, but exceeds a limit or needs another option. Nothing was changed.</summary>

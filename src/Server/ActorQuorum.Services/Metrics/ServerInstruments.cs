@@ -4,7 +4,6 @@ using System.Diagnostics.Metrics;
 using ActorQuorum.Node.Instances;
 using ActorQuorum.Platform;
 using ActorQuorum.Platform.Metrics;
-using ActorQuorum.Replicas;
 using Grpc.Core;
 
 namespace ActorQuorum.Server.Metrics;
@@ -23,8 +22,7 @@ internal sealed class ServerInstruments : IDisposable
     public const string DurationsName = "actorquorum.server.request.duration";
 
     private const string UnknownMethod = "unknown";
-    private static readonly string[] s_codes =
-        [OldLabelValues.Success, .. Enumerable.Range(1, 16).Select(code => ((StatusCode)code).ToString())];
+    private static readonly string[] s_codes = [.. Enum.GetValues<StatusCode>().Select(code => code.ToString())];
 
     private readonly Meter _meter;
     private readonly Counter<long> _requests;

@@ -17,9 +17,6 @@ internal sealed class SoloService(IQuorumNode node) : Wire.Solo.SoloBase
     public override Task<SoloResponse> Reset(SoloRequest request, ServerCallContext context) =>
         RestartAsync(request, static (soloNode, token) => soloNode.ResetAsync(token), context.CancellationToken);
 
-    /// <summary>The former name of <see cref="MakeSolo"/>, which older clients call.</summary>
-    public override Task<SoloResponse> GoAlone(SoloRequest request, ServerCallContext context) => MakeSolo(request, context);
-
     private static RpcException Failure(StatusCode code, string reason) => new Status(code, $"actorquorum: {reason}").ToException();
 
     private async Task<SoloResponse> RestartAsync(

@@ -47,10 +47,6 @@ public enum FaultKind
     /// <summary>Durable bytes in a stopped node's log are corrupted. The node must fail to start, and its disk is then replaced.</summary>
     DamageLog,
 
-    /// <summary>The former name of <see cref="DamageLog"/>. It is declared second, so that <c>ToString</c> returns the new name.</summary>
-    [Obsolete("Use DamageLog.", DiagnosticId = Obsoletion.Id)]
-    Rot = DamageLog,
-
     /// <summary>A process is starved of CPU time, so that each run of an actor's mailbox is delayed by up to 80 ms.</summary>
     Starvation,
 

@@ -10,7 +10,7 @@ namespace ActorQuorum.TestKit.Faults;
 /// some faults and weights the rest differently (swarm testing: Groce et al., 2012), because one kind of fault can mask the bugs that
 /// another would expose.
 /// </summary>
-public sealed partial class Nemesis
+public sealed class Nemesis
 {
     private const int WeightDoublings = 4;
     private static readonly TimeSpan MaxPause = TimeSpan.FromSeconds(1.5);
@@ -50,7 +50,7 @@ public sealed partial class Nemesis
     }
 
     /// <summary>All kinds of faults.</summary>
-    public static ImmutableArray<FaultKind> All { get; } = [.. Enum.GetValues<FaultKind>().Distinct()];
+    public static ImmutableArray<FaultKind> All { get; } = [.. Enum.GetValues<FaultKind>()];
 
     /// <summary>The faults that this seed has enabled.</summary>
     public ImmutableArray<FaultKind> Faults => [.. _weighted.Select(fault => fault.Kind)];

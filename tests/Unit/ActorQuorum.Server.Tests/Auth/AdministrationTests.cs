@@ -27,7 +27,6 @@ public sealed class AdministrationTests
 
     [Theory]
     [InlineData("/actorquorum.v1.Solo/MakeSolo")]
-    [InlineData("/actorquorum.v1.Solo/GoAlone")]
     [InlineData("/actorquorum.v1.Solo/Reset")]
     [InlineData("/actorquorum.v1.Debug/Dump")]
     [InlineData("/etcdserverpb.Maintenance/Snapshot")]

@@ -47,7 +47,7 @@ public sealed class ErrorTableTests
 
     [Fact]
     public void All_errors_are_tested() =>
-        Table.Select(row => (QuorumError)((object[])row)[0]).ShouldBe(Enum.GetValues<QuorumError>().Distinct(), ignoreOrder: true);
+        Table.Select(row => (QuorumError)((object[])row)[0]).ShouldBe(Enum.GetValues<QuorumError>(), ignoreOrder: true);
 
     [Fact]
     public async Task Locks_and_elections_return_the_error_message_from_the_store()

@@ -11,7 +11,6 @@ public sealed class SoloServiceTests
 
     [Theory]
     [InlineData("/actorquorum.v1.Solo/MakeSolo", "solo")]
-    [InlineData("/actorquorum.v1.Solo/GoAlone", "solo")]
     [InlineData("/actorquorum.v1.Solo/Reset", "reset")]
     public async Task The_response_contains_the_new_cluster_id(string path, string operation)
     {

@@ -80,6 +80,7 @@ public sealed class AkkaSectionTests : IDisposable
     [InlineData("akka.actor.serialize-messages = on", "akka.actor.serialize-messages must be off")]
     [InlineData("akka.remote.socket.maximum-frame-size = 1MiB", "akka.remote.socket.maximum-frame-size must be at least 8454144 bytes")]
     [InlineData("akka.remote.socket.applied-adapters = [x]", "akka.remote.adapters.x is missing")]
+    [InlineData("akka.remote.enabled-transports = [akka.remote.mutual-tls]", "akka.remote.mutual-tls.transport-class is missing")]
     public void A_setting_that_would_break_the_node_is_refused(string text, string problem) =>
         Should.Throw<ConfigurationException>(() => NodeSystem.Create(Options(Load(text)))).Message.ShouldContain(problem);
 

@@ -159,6 +159,15 @@ public sealed partial class NodeOptionsReaderTests : IDisposable
         NodeOptionsReader.Load(path).Election.Heartbeat.ShouldBe(TimeSpan.FromMilliseconds(20));
     }
 
+    [Theory]
+    [InlineData("actorquorum-beat = 20ms", "${actorquorum-beat}")]
+    [InlineData("actorquorum-site { beat = 20ms }", "${actorquorum-site.beat}")]
+    public void A_variable_can_be_named_like_the_root_key(string variable, string use)
+    {
+        var path = _files.Write("x.conf", $"{variable}\nactorquorum {{ node.name = n1, election.heartbeat = {use}, {Cluster} }}");
+        NodeOptionsReader.Load(path).Election.Heartbeat.ShouldBe(TimeSpan.FromMilliseconds(20));
+    }
+
     [Fact]
     public void Substitutions_can_use_the_defaults() =>
         Load("node.name = n1, limits { request-size = 1MiB, append-size = ${actorquorum.limits.request-size} }")

@@ -95,7 +95,7 @@ public sealed class BackupSourceTests
         await CliProcess.SucceedAsync("snapshot", "save", backup, "--offline", "-c", survivor.ConfigFile);
 
         await using var restored = new RealCluster(1);
-        await CliProcess.SucceedAsync("snapshot", "restore", backup, "-c", restored.Nodes[0].ConfigFile, "--yes");
+        await CliProcess.SucceedAsync("snapshot", "restore", backup, "-c", restored.Nodes[0].ConfigFile);
         await restored.StartAsync();
         await restored.Nodes[0].ReadAsync("k0");
         (await restored.Nodes[0].GetAllAsync("k", serializable: false)).ShouldBe(values, ignoreOrder: true);

@@ -53,10 +53,6 @@ public sealed class SnapshotTests
         await CliProcess.SucceedAsync("snapshot", "save", Path.Combine(cluster.Folder, "a.snap"), "--endpoints", cluster.Endpoints);
     }
 
-    [Fact]
-    public async Task Restore_has_no_confirmation_option() =>
-        (await CliProcess.RunAsync("snapshot", "restore", "--help")).Output.ShouldNotContain("--yes");
-
     [SkippableFact]
     public async Task Etcdctl_saves_a_snapshot_of_a_running_node()
     {

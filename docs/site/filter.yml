@@ -1,5 +1,0 @@
-# The former names of types and members only keep old programs working.
-apiRules:
-  - exclude:
-      hasAttribute:
-        uid: System.ObsoleteAttribute
