@@ -1,6 +1,4 @@
 using ActorQuorum.Commands;
-using ActorQuorum.Core.Raft.Log;
-using ActorQuorum.Platform;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Replicas;
 using ActorQuorum.StateMachine.Operations;

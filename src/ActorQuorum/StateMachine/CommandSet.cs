@@ -86,7 +86,7 @@ internal sealed record CommandSet(int SupportedLevel, FrozenDictionary<CommandKi
     /// Returns the level that a request needs if it uses a feature that was added after its kind of command, such as a transaction with
     /// more than 128 operations. Returns null if the kind's own level applies.
     /// </summary>
-    private int? GetLevelOfForm(CommandKind kind, ReadOnlySpan<byte> request) => kind switch
+    private static int? GetLevelOfForm(CommandKind kind, ReadOnlySpan<byte> request) => kind switch
     {
         CommandKind.Txn when request.StartsWith(TxnFields.WidePrefix) => FeatureLevel.WideTxns,
         CommandKind.Append => AppendBatch.GetLevel(request),

@@ -1,5 +1,4 @@
 using ActorQuorum.Durability.Snapshots;
-using ActorQuorum.Platform;
 using ActorQuorum.StateMachine.Lsm;
 using ActorQuorum.StateMachine.Lsm.Merges;
 using ActorQuorum.StateMachine.Snapshots;

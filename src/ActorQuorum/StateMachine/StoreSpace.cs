@@ -1,5 +1,4 @@
 using ActorQuorum.Etcd;
-using ActorQuorum.Platform;
 using ActorQuorum.StateMachine.Lsm;
 using ActorQuorum.StateMachine.Lsm.SortedRuns;
 using ActorQuorum.StateMachine.Views;

@@ -1,7 +1,6 @@
 using ActorQuorum.Actors.Shared;
 using ActorQuorum.BackgroundTasks.Members;
 using ActorQuorum.Core.Raft.Messages;
-using ActorQuorum.Platform;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Replicas;
 using Akka.Actor;

@@ -1,5 +1,4 @@
 using ActorQuorum.Core.Raft.Messages;
-using ActorQuorum.Platform;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Replicas;
 using ActorQuorum.StateMachine.Lsm;

@@ -1,6 +1,5 @@
 using ActorQuorum.Core.Raft;
 using ActorQuorum.Core.Raft.Messages;
-using ActorQuorum.Platform;
 using ActorQuorum.Replicas;
 
 namespace ActorQuorum.Actors.Election;

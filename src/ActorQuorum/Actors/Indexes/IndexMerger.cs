@@ -1,7 +1,6 @@
 using ActorQuorum.Actors.Shared;
 using ActorQuorum.Core;
 using ActorQuorum.Durability.Values;
-using ActorQuorum.Platform;
 using ActorQuorum.Platform.Files;
 using ActorQuorum.Replicas;
 using ActorQuorum.StateMachine.Lsm;

@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
 using ActorQuorum.Actors.Shared;
 using ActorQuorum.Durability.Values;
-using ActorQuorum.Platform;
 using ActorQuorum.Platform.Files;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Replicas;

@@ -1,7 +1,6 @@
 using ActorQuorum.Actors.Shared;
 using ActorQuorum.Actors.Snapshots;
 using ActorQuorum.Durability.Values;
-using ActorQuorum.Platform;
 using ActorQuorum.Replicas;
 using ActorQuorum.StateMachine.Lsm;
 using ActorQuorum.StateMachine.Lsm.SortedRuns;

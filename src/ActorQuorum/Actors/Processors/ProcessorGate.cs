@@ -3,7 +3,6 @@ using ActorQuorum.Commands;
 using ActorQuorum.Core.Raft;
 using ActorQuorum.Core.Raft.Log;
 using ActorQuorum.Core.Raft.Messages;
-using ActorQuorum.Platform;
 using ActorQuorum.Platform.Files;
 using ActorQuorum.Replicas;
 using ActorQuorum.StateMachine.Operations;

@@ -1,6 +1,5 @@
 using System.Runtime.InteropServices;
 using ActorQuorum.Actors.Shared;
-using ActorQuorum.Platform;
 using ActorQuorum.Replicas;
 using ActorQuorum.Requests;
 using ActorQuorum.StateMachine.Operations;

@@ -1,11 +1,9 @@
 using ActorQuorum.Actors.Shared;
 using ActorQuorum.BackgroundTasks.Alarms;
-using ActorQuorum.Commands;
 using ActorQuorum.Core.Raft.Log;
 using ActorQuorum.Core.Raft.Messages;
 using ActorQuorum.Platform;
 using ActorQuorum.Replicas;
-using ActorQuorum.StateMachine.Operations;
 using ActorQuorum.StateMachine.Processors;
 using Akka.Actor;
 using Microsoft.Extensions.Logging;

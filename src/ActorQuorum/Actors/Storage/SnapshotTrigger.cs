@@ -1,7 +1,6 @@
 using ActorQuorum.Actors.Shared;
 using ActorQuorum.Core.Raft.Log;
 using ActorQuorum.Core.Raft.Messages;
-using ActorQuorum.Platform;
 using ActorQuorum.Platform.Files;
 using ActorQuorum.Replicas;
 using ActorQuorum.StateMachine.Auth;

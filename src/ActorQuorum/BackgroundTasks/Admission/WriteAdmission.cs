@@ -1,5 +1,4 @@
 using ActorQuorum.Commands;
-using ActorQuorum.Platform;
 using ActorQuorum.Remoting;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Replicas;

@@ -1,4 +1,3 @@
-using ActorQuorum.Platform;
 using ActorQuorum.Replicas;
 
 namespace ActorQuorum.BackgroundTasks.Alarms;

@@ -1,9 +1,7 @@
 using ActorQuorum.Commands;
-using ActorQuorum.Durability.Values;
 using ActorQuorum.Replicas;
 using ActorQuorum.Requests;
 using ActorQuorum.StateMachine.Journal;
-using ActorQuorum.StateMachine.Lsm;
 using ActorQuorum.StateMachine.Mvcc;
 using ActorQuorum.StateMachine.Operations;
 

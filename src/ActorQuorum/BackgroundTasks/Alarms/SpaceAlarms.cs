@@ -1,8 +1,4 @@
-using System.Runtime.CompilerServices;
-using ActorQuorum.Commands;
-using ActorQuorum.Durability.Values;
 using ActorQuorum.Etcd;
-using ActorQuorum.Platform;
 using ActorQuorum.Platform.Files;
 using ActorQuorum.Remoting;
 using ActorQuorum.Remoting.Messages;

@@ -1,7 +1,6 @@
 using ActorQuorum.Commands;
 using ActorQuorum.Configuration;
 using ActorQuorum.Etcd;
-using ActorQuorum.Platform;
 using ActorQuorum.Replicas;
 using ActorQuorum.Requests;
 using ActorQuorum.StateMachine.Mvcc;

@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
 using ActorQuorum.BackgroundTasks.Admission;
 using ActorQuorum.Commands;
-using ActorQuorum.Platform;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.Requests;
 using ActorQuorum.StateMachine.Leases;

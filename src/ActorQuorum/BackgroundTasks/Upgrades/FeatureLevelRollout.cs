@@ -1,4 +1,3 @@
-using ActorQuorum.Commands;
 using ActorQuorum.Core.Raft.Log;
 using ActorQuorum.Platform;
 using ActorQuorum.Remoting.Messages;

@@ -1,4 +1,3 @@
-using ActorQuorum.Commands;
 using ActorQuorum.Configuration;
 using ActorQuorum.Core.Raft.Log;
 using ActorQuorum.Core.Raft.Members;

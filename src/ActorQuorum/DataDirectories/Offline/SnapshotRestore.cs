@@ -1,7 +1,6 @@
 using System.Buffers.Binary;
 using System.Security.Cryptography;
 using System.Text;
-using ActorQuorum.Commands;
 using ActorQuorum.Configuration;
 using ActorQuorum.Core.Raft.Log;
 using ActorQuorum.Core.Raft.Members;
@@ -11,10 +10,8 @@ using ActorQuorum.Durability.Values;
 using ActorQuorum.Platform;
 using ActorQuorum.Platform.Files;
 using ActorQuorum.StateMachine;
-using ActorQuorum.StateMachine.Journal;
 using ActorQuorum.StateMachine.Mvcc;
 using ActorQuorum.StateMachine.Views;
-using Google.Protobuf;
 
 namespace ActorQuorum.DataDirectories.Offline;
 

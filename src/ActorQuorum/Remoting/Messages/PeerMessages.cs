@@ -125,7 +125,7 @@ internal sealed record DiskLimit(long Bytes) : PeerMessage
 /// <summary>The kind of space that a member lacks. The numbers are part of the wire format.</summary>
 internal enum Shortage
 {
-    /// <summary>The member's release does not report the kind.</summary>
+    /// <summary>A kind that only a later release knows.</summary>
     Unknown = 0,
     Disk = 1,
     MemoryQuota = 2,

@@ -1,4 +1,3 @@
-using ActorQuorum.Commands;
 using ActorQuorum.Platform;
 using ActorQuorum.StateMachine.Operations;
 

@@ -1,6 +1,5 @@
 using ActorQuorum.Durability.Snapshots;
 using ActorQuorum.Durability.Values;
-using ActorQuorum.Platform;
 using ActorQuorum.StateMachine.Lsm;
 using ActorQuorum.StateMachine.Lsm.Merges;
 using ActorQuorum.StateMachine.Lsm.SortedRuns;

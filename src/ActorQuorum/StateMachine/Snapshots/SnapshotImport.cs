@@ -1,7 +1,6 @@
 using System.Buffers;
 using ActorQuorum.Durability.Snapshots;
 using ActorQuorum.Durability.Values;
-using ActorQuorum.Platform;
 using ActorQuorum.StateMachine.Lsm;
 using ActorQuorum.StateMachine.Mvcc;
 

@@ -1,5 +1,3 @@
-using ActorQuorum.Platform;
-
 namespace ActorQuorum.StateMachine.Views;
 
 /// <summary>

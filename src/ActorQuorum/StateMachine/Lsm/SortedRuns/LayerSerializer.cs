@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using ActorQuorum.Core;
 using ActorQuorum.Durability.Snapshots;
 using ActorQuorum.Durability.Values;
 

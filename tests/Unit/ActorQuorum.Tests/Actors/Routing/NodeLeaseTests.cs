@@ -76,9 +76,11 @@ public sealed class NodeLeaseTests
         _node.Term = 3;
         _node.Turn(NodeFixture.Self);
         _node.Advance(TimeSpan.FromSeconds(4.9));
-        _node.TakeProposals().ShouldBeEmpty();
+        CountExpiries().ShouldBe(0);
         _node.Advance(TimeSpan.FromSeconds(0.2));
-        _node.TakeProposals().Length.ShouldBe(1);
+        CountExpiries().ShouldBe(1);
+
+        int CountExpiries() => _node.TakeProposals().Count(proposal => proposal.Payload.Span[1] == (byte)CommandKind.LeasesExpired);
     }
 
     /// <summary>The ElectionActor publishes a new term before the NodeActor hears of it.</summary>
