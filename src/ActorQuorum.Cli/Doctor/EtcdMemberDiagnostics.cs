@@ -1,9 +1,5 @@
-using ActorQuorum.BackgroundTasks.Alarms;
-using ActorQuorum.BackgroundTasks.Members;
 using ActorQuorum.Cli.Output;
-using ActorQuorum.Etcd;
 using ActorQuorum.Replicas;
-using ActorQuorum.Tls;
 
 namespace ActorQuorum.Cli.Doctor;
 

@@ -1,7 +1,6 @@
 using ActorQuorum.Durability.Snapshots;
 using ActorQuorum.Durability.Values;
 using ActorQuorum.Formats.Tests.Harness;
-using ActorQuorum.Platform;
 using ActorQuorum.Platform.LocalFiles;
 using ActorQuorum.StateMachine.Lsm.SortedRuns;
 using ActorQuorum.StateMachine.Snapshots;

@@ -3,7 +3,7 @@ using ActorQuorum.Fuzz.Tests.Targets;
 
 namespace ActorQuorum.Fuzz.Tests;
 
-/// <summary>Short runs without coverage guidance. docs/internals/soak-tests.md has the results of longer runs.</summary>
+/// <summary>Short runs without coverage guidance. docs/internals/soak-tests.md describes the longer runs.</summary>
 public sealed class FuzzTests
 {
     private const int Inputs = 5_000;

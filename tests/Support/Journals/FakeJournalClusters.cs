@@ -5,7 +5,6 @@ using ActorQuorum.Journals.Slicing;
 using ActorQuorum.Platform;
 using ActorQuorum.Scheduling;
 using ActorQuorum.StateMachine.Journal;
-using ActorQuorum.StateMachine.Journal.Changes;
 using ActorQuorum.Stores;
 
 namespace ActorQuorum.Tests.Support;

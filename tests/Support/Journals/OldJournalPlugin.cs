@@ -3,8 +3,6 @@ using ActorQuorum.Etcd;
 using ActorQuorum.Journals;
 using ActorQuorum.Platform;
 using ActorQuorum.StateMachine.Journal;
-using ActorQuorum.StateMachine.Journal.Changes;
-using ActorQuorum.StateMachine.Operations;
 
 namespace ActorQuorum.Tests.Support;
 

@@ -6,7 +6,6 @@ using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Cli.Output;
 using ActorQuorum.Client.Calls;
 using ActorQuorum.Etcd;
-using ActorQuorum.Platform;
 using ActorQuorum.Replicas;
 using Spectre.Console;
 

@@ -1,9 +1,6 @@
 using ActorQuorum.Commands;
-using ActorQuorum.Etcd;
-using ActorQuorum.Platform;
 using ActorQuorum.Scheduling;
 using ActorQuorum.StateMachine.Journal;
-using ActorQuorum.StateMachine.Operations;
 using ActorQuorum.Stores;
 
 namespace ActorQuorum.Journals.Writing;

@@ -1,5 +1,4 @@
 using ActorQuorum.Commands;
-using ActorQuorum.Platform;
 using ActorQuorum.Scheduling;
 using ActorQuorum.StateMachine.Journal;
 using ActorQuorum.Stores;

@@ -1,5 +1,4 @@
 using ActorQuorum.Commands;
-using ActorQuorum.Etcd;
 using ActorQuorum.StateMachine.Journal;
 
 namespace ActorQuorum.Journals.Writing;

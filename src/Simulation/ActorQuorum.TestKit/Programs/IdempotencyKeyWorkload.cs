@@ -1,7 +1,6 @@
 using System.Text;
 using ActorQuorum.Commands;
 using ActorQuorum.Core;
-using ActorQuorum.Platform;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.StateMachine.Operations;
 using ActorQuorum.TestKit.Cluster;

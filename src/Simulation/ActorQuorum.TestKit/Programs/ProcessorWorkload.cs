@@ -2,7 +2,6 @@ using System.Globalization;
 using System.Text;
 using ActorQuorum.Commands;
 using ActorQuorum.Core;
-using ActorQuorum.Platform;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.StateMachine.Processors;
 using ActorQuorum.TestKit.Cluster;

@@ -1,5 +1,4 @@
 using ActorQuorum.Commands;
-using ActorQuorum.Platform;
 using ActorQuorum.StateMachine;
 using ActorQuorum.StateMachine.Leases;
 using ActorQuorum.StateMachine.Operations;

@@ -1,6 +1,5 @@
 using ActorQuorum.Commands;
 using ActorQuorum.Journals.PersistenceIds;
-using ActorQuorum.Platform;
 using ActorQuorum.Scheduling;
 using ActorQuorum.StateMachine.Journal;
 using ActorQuorum.Tests.Journals.Fakes;

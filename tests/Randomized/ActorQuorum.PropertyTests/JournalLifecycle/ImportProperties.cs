@@ -1,6 +1,5 @@
 using ActorQuorum.Journals;
 using ActorQuorum.Journals.Exports;
-using ActorQuorum.Platform;
 using ActorQuorum.Tests.Journals.Fakes;
 using ActorQuorum.Tests.Models;
 

@@ -1,7 +1,6 @@
 using ActorQuorum.Commands;
 using ActorQuorum.Journals.ScaleOut;
 using ActorQuorum.Journals.Slicing;
-using ActorQuorum.Platform;
 using ActorQuorum.Proofs.JournalOperators;
 using ActorQuorum.Scheduling;
 using ActorQuorum.StateMachine.Journal;

@@ -1,7 +1,6 @@
 using ActorQuorum.Journals;
 using ActorQuorum.Journals.Projections;
 using ActorQuorum.Journals.Slicing;
-using ActorQuorum.Platform;
 using ActorQuorum.Scheduling;
 using ActorQuorum.Stores;
 using ActorQuorum.Tests.Models;

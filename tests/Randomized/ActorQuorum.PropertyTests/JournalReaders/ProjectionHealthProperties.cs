@@ -1,4 +1,3 @@
-using ActorQuorum.Platform;
 using ActorQuorum.Stores;
 using ActorQuorum.Tests.Models;
 using static ActorQuorum.PropertyTests.JournalReaders.VirtualTime;

@@ -33,6 +33,18 @@ public sealed class StoredFormatTests(SharedNode shared) : PluginTestBase(shared
     ];
 
     [Fact]
+    public async Task The_plugins_write_events_and_ids_with_the_documented_bytes()
+    {
+        await Plugins.WriteAsync(new AtomicWrite(ImmutableList.Create(Event(1, "hi"), Event(2, "yo"))));
+
+        foreach (var (kind, key, value) in Written.Where(row => row.Kind is 'e' or 'n'))
+            WithFixedTimes((await Shared.Store.GetAsync(GetKey(kind, key)))!).Span.ToArray().ShouldBe(Parse(value));
+
+        static IPersistentRepresentation Event(int number, string text) =>
+            new Persistent(new Tagged(Encoding.UTF8.GetBytes(text), ["t"]), number, "a", "m", writerGuid: "w");
+    }
+
+    [Fact]
     public void Unusual_names_have_the_documented_bytes()
     {
         KeyName.Of("\ud800").Span.ToArray().ShouldBe(Parse("03 ff d800"));
@@ -91,7 +103,8 @@ public sealed class StoredFormatTests(SharedNode shared) : PluginTestBase(shared
     {
         if (entry.Key.Span[Plugins.Root.Length] != 'e') return entry.Value;
         var record = EventRecord.Decode(entry.ToMessage());
-        return (record with { Events = [.. record.Events.Select((next, i) => next with { Timestamp = 300 + i })] }).Encode().Memory;
+        var events = record.Events.Select((next, i) => next with { Timestamp = 300 + i });
+        return (record with { Epoch = 0, Events = [.. events] }).Encode().Memory;
     }
 
     private byte[] GetKey(char kind, string rest) => [.. Encoding.UTF8.GetBytes(Plugins.Root + kind), .. Parse(rest)];

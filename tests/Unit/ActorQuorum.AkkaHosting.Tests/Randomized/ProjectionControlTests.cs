@@ -1,7 +1,6 @@
 using ActorQuorum.Journals;
 using ActorQuorum.Journals.Exports;
 using ActorQuorum.Journals.PersistenceIds;
-using ActorQuorum.Platform;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 

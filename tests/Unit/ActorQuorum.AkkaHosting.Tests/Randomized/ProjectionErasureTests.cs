@@ -1,8 +1,5 @@
-using System.Collections.Frozen;
 using ActorQuorum.Journals.PersistenceIds;
 using ActorQuorum.Journals.ScaleOut;
-using ActorQuorum.Platform;
-using ActorQuorum.StateMachine;
 using Akka.Actor;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;

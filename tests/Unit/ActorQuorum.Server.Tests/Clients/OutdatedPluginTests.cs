@@ -5,6 +5,7 @@ using ActorQuorum.Journals;
 using ActorQuorum.Journals.Writing;
 using ActorQuorum.Platform;
 using ActorQuorum.StateMachine.Journal;
+using ActorQuorum.TestKit.Cluster;
 
 namespace ActorQuorum.Server.Tests.Clients;
 
@@ -18,7 +19,7 @@ public sealed class OutdatedPluginTests
     public async Task An_append_that_names_no_writer_is_rejected(int level)
     {
         await using var fixture = await ServerFixture.OpenAsync();
-        await fixture.Node.Store.PutAsync("key", "a write session needs an applied entry");
+        await fixture.Node.ProposeAsync(StringCommands.Put("key", "a write session needs an applied entry"));
         using var client = new QuorumClient(fixture.Server.Address);
         var request = OldJournalPlugin.BeginAppend(TestEvents.Keys, records: 1, IndexPacking.Auto, level);
         TestEvents.Record("a", 1, "t", "").AddTo(request, new());

@@ -1,14 +1,11 @@
 using System.Globalization;
 using System.Text;
-using ActorQuorum.Commands;
 using ActorQuorum.Configuration;
-using ActorQuorum.Core.Raft;
 using ActorQuorum.Core.Raft.Messages;
 using ActorQuorum.Platform;
 using ActorQuorum.Processors;
 using ActorQuorum.Replicas;
 using ActorQuorum.StateMachine;
-using ActorQuorum.StateMachine.Operations;
 using ActorQuorum.StateMachine.Processors;
 using ActorQuorum.TestKit.Cluster;
 using ActorQuorum.TestKit.Disk;

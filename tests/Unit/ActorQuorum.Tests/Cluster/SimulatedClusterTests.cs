@@ -1,6 +1,4 @@
-using ActorQuorum.Platform;
 using ActorQuorum.Platform.Files;
-using ActorQuorum.StateMachine;
 using ActorQuorum.TestKit.Cluster;
 using ActorQuorum.TestKit.Disk;
 

@@ -2,13 +2,10 @@ using ActorQuorum.Commands;
 using ActorQuorum.Journals;
 using ActorQuorum.Journals.Writing;
 using ActorQuorum.Platform;
-using ActorQuorum.Remoting.Messages;
 using ActorQuorum.StateMachine;
 using ActorQuorum.StateMachine.Journal;
 using ActorQuorum.StateMachine.Operations;
-using ActorQuorum.TestKit.Cluster;
 using ActorQuorum.Tests.Lsm;
-using ActorQuorum.Tests.StateMachine;
 
 namespace ActorQuorum.Tests.Journals;
 

@@ -2,7 +2,6 @@ using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
 using ActorQuorum.Journals;
 using ActorQuorum.Journals.Writing;
-using ActorQuorum.Platform;
 using ActorQuorum.StateMachine.Journal;
 using ActorQuorum.Tests.Lsm;
 

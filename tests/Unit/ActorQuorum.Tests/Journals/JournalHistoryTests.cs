@@ -1,6 +1,5 @@
 using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
-using ActorQuorum.Journals.Writing;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.StateMachine;
 using ActorQuorum.StateMachine.Lsm.SortedRuns;

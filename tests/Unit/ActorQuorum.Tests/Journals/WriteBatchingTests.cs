@@ -1,9 +1,5 @@
-using ActorQuorum.Commands;
 using ActorQuorum.Journals.Writing;
-using ActorQuorum.Platform;
 using ActorQuorum.StateMachine.Journal;
-using ActorQuorum.StateMachine.Journal.Changes;
-using ActorQuorum.StateMachine.Operations;
 using ActorQuorum.Stores;
 using ActorQuorum.Tests.Journals.Fakes;
 

@@ -6,7 +6,6 @@ using ActorQuorum.Platform.Files;
 using ActorQuorum.StateMachine;
 using ActorQuorum.StateMachine.Mvcc;
 using ActorQuorum.StateMachine.Operations;
-using ActorQuorum.StateMachine.Snapshots;
 using ActorQuorum.StateMachine.Watches;
 using Google.Protobuf;
 using static ActorQuorum.Tests.StateMachine.StoreHelpers;

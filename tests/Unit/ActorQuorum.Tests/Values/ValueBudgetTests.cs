@@ -2,17 +2,13 @@ using System.Text;
 using ActorQuorum.Durability.Values;
 using ActorQuorum.Etcd;
 using ActorQuorum.Node;
-using ActorQuorum.Platform;
 using ActorQuorum.Processors;
-using ActorQuorum.StateMachine;
 using ActorQuorum.StateMachine.Lsm;
 using ActorQuorum.StateMachine.Lsm.Merges;
 using ActorQuorum.StateMachine.Mvcc;
 using ActorQuorum.StateMachine.Operations;
 using ActorQuorum.StateMachine.Processors;
 using ActorQuorum.Stores;
-using ActorQuorum.TestKit.Cluster;
-using ActorQuorum.TestKit.Disk;
 using ActorQuorum.Tests.StateMachine.Transactions;
 using Google.Protobuf;
 

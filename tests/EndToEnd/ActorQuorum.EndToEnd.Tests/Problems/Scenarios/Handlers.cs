@@ -1,18 +1,13 @@
 using ActorQuorum.Chaos.Member;
 using ActorQuorum.Commands;
 using ActorQuorum.Configuration;
-using ActorQuorum.Core.Raft;
 using ActorQuorum.Core.Raft.Log;
-using ActorQuorum.DataDirectories;
 using ActorQuorum.DataDirectories.Live;
 using ActorQuorum.DataDirectories.Offline;
-using ActorQuorum.EndToEnd.Tests.Harness;
 using ActorQuorum.EndToEnd.Tests.Problems.Fixtures;
 using ActorQuorum.Etcd;
-using ActorQuorum.Platform.Files;
 using ActorQuorum.Platform.LocalFiles;
 using ActorQuorum.Processors;
-using ActorQuorum.StateMachine.Operations;
 using ActorQuorum.StateMachine.Processors;
 using Google.Protobuf;
 

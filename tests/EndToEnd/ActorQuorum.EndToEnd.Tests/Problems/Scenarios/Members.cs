@@ -1,6 +1,5 @@
 using ActorQuorum.EndToEnd.Tests.Harness;
 using ActorQuorum.EndToEnd.Tests.Problems.Fixtures;
-using ActorQuorum.Platform;
 
 namespace ActorQuorum.EndToEnd.Tests.Problems.Scenarios;
 

@@ -1,3 +1,4 @@
+using ActorQuorum.Commands;
 using ActorQuorum.Remoting;
 using ActorQuorum.Remoting.Messages;
 using ActorQuorum.StateMachine.Leases;

@@ -1,4 +1,3 @@
-using ActorQuorum.Commands;
 using ActorQuorum.Journals.Exports;
 using ActorQuorum.Journals.PersistenceIds;
 using ActorQuorum.Journals.ScaleOut;

@@ -2,7 +2,6 @@ using ActorQuorum.Commands;
 using ActorQuorum.Etcd;
 using ActorQuorum.Journals;
 using ActorQuorum.Journals.Slicing;
-using ActorQuorum.Journals.Writing;
 using ActorQuorum.StateMachine.Journal;
 using ActorQuorum.Stores;
 using Google.Protobuf;

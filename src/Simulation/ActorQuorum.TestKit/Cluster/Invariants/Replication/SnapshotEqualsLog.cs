@@ -129,7 +129,7 @@ internal sealed class SnapshotEqualsLog(CommittedIsDurable committed, CoverageCo
     /// Reads a snapshot that refers to a corrupt value, as a transfer or a backup would. The read may fail, but it must never return wrong
     /// bytes.
     /// </summary>
-    private string[] ReadDigestsOfCorrupt(SimulatedNode node, SnapshotFile snapshot, ValueStore values)
+    private static string[] ReadDigestsOfCorrupt(SimulatedNode node, SnapshotFile snapshot, ValueStore values)
     {
         // Skip a snapshot whose keys are in index files (SSTables).
         if (snapshot.References!.Keys is not null) return [];
@@ -144,7 +144,7 @@ internal sealed class SnapshotEqualsLog(CommittedIsDurable committed, CoverageCo
         }
     }
 
-    private string ReadDigest(SimulatedNode node, IFile file, ValueStore? values)
+    private static string ReadDigest(SimulatedNode node, IFile file, ValueStore? values)
     {
         var restored = new KeyValueStore();
         using var reader = new SnapshotReader(file, node.Snapshot!.Path, withHash: true);

@@ -1,7 +1,5 @@
 # shellcheck shell=bash
 steady_leader cluster.conf
-change_members() { when_settled aq member "$@" && cat change.log; }
-replace 'aq member ' 'change_members '
 nodes n1 n2 n3
 aq put greeting hello --timeout 60s
 for port in 2391 2392; do when_ready aq get greeting --endpoints 127.0.0.1:$port; done
@@ -17,5 +15,9 @@ replace 'answer_no ' ''
 cat hocon-1 >>cluster.conf
 start 'aq run' n1 'serving clients'
 when_ready can_write
-for name in n2 n3; do start "aq run -c cluster.conf -n $name" $name 'follows n1|n1 is the leader'; done
+run 'aq reset'
+
+# The page links to restore.md for these steps.
+when_settled aq member add n2=127.0.0.1:7102,127.0.0.1:2392 n3=127.0.0.1:7103,127.0.0.1:2393
+nodes n2 n3
 eventually has_no_learner

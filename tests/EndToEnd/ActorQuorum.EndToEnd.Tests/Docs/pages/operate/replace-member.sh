@@ -1,5 +1,14 @@
 # shellcheck shell=bash
-cp hocon-2 n4.conf
+cat >n4.conf <<'END'
+actorquorum {
+  node { name = n4, data-dir = "data/n4" }
+  cluster {
+    id = local
+    members.n4 { peer = "127.0.0.1:7104", client = "127.0.0.1:2394" }
+    join = ["127.0.0.1:2391", "127.0.0.1:2392"]
+  }
+}
+END
 steady_leader cluster.conf n4.conf
 change_members() { when_settled aq member "$@" && cat change.log; }
 replace 'aq member ' 'change_members '
@@ -25,10 +34,12 @@ when_ready aq get greeting --endpoints 127.0.0.1:2393
 expect hello
 
 lose n3
-start n4.conf n4 'follows|is the leader'
+run 'remove n3'
+# The page links to members.md for these steps.
+change_members add n4=127.0.0.1:7104,127.0.0.1:2394
+nodes n4
 eventually has_no_learner
 eventually aq health --endpoints 127.0.0.1:2391,127.0.0.1:2392,127.0.0.1:2394
-run 'aq health'
 
 # A member that was added later rejoins with --join instead of the setting.
 lose n4
