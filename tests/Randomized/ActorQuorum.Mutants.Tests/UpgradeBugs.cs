@@ -10,11 +10,11 @@ public sealed class UpgradeBugs(ITestOutputHelper output) : KnownBugs(output)
     private static readonly ImmutableArray<Mutant> All =
     [
         Bug("level raised without a member that cannot be reached",
-            new Edit(Rollout, "supported ?? FeatureLevel.Initial", "supported ?? level")),
+            new Edit(Rollout, "supported ?? FeatureLevel.Previous", "supported ?? level")),
         Bug("level raised without an older member",
-            new Edit(Rollout, "supported ?? FeatureLevel.Initial", "supported is null ? FeatureLevel.Initial : level")),
+            new Edit(Rollout, "supported ?? FeatureLevel.Previous", "supported is null ? FeatureLevel.Previous : level")),
         Bug("new command logged before the level has risen",
-            new Edit(Rollout, "if (needed <= Level)", "if (needed <= _commands.SupportedLevel)")),
+            new Edit(Rollout, "return needed <= Level", "return needed <= _commands.SupportedLevel")),
         Bug("level lost when a snapshot is restored",
             new Edit("src/ActorQuorum/StateMachine/StoreState.cs", "_level = restored.Level;", "")),
     ];

@@ -95,8 +95,8 @@ public sealed class PersistenceQuotaTests
         _cluster.FillDisk(_cluster.RunUntilLeader(), 400_000);
         RunWithWrites(seconds: 70);
 
-        var value = new string('e', 4000);
-        var stored = Enumerable.Range(0, 200).TakeWhile(_ => Put("akka-persistence/p/snapshot", value) is null).Count();
+        var value = new string('e', 1000);
+        var stored = Enumerable.Range(0, 800).TakeWhile(_ => Put("akka-persistence/p/snapshot", value) is null).Count();
 
         stored.ShouldBeLessThan(800);
         Put("locks/job").ShouldBeNull();

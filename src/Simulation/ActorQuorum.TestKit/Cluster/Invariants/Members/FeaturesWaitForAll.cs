@@ -67,8 +67,10 @@ internal sealed class FeaturesWaitForAll(IReadOnlyList<SimulatedNode> nodes, Com
     private void CheckCommand(SimulatedNode leader, Entry entry)
     {
         var needed = leader.Release.GetLevel(entry.Payload);
+
+        // A restored cluster has its level in its first snapshot instead of in an entry.
         Require(
-            needed <= _committedLevel,
+            needed <= Math.Max(_committedLevel, leader.Level),
             $"{leader.Name} appends a command of feature level {needed} at {entry.Index}, but the committed level is {_committedLevel}");
     }
 }
