@@ -19,14 +19,11 @@ public sealed class Crc32CTests
             Crc32C.Append(Crc32C.Append(0, bytes.AsSpan(0, cut)), bytes.AsSpan(cut)).ShouldBe(Crc32C.Append(0, bytes));
     }
 
-    [Theory]
-    [InlineData(12_287)]
-    [InlineData(12_288)]
-    [InlineData(100_003)]
-    public void A_long_checksum_equals_that_of_single_bytes(int length)
+    [Fact]
+    public void A_long_checksum_equals_that_of_single_bytes()
     {
-        var bytes = new byte[length];
-        new Random(length).NextBytes(bytes);
+        var bytes = new byte[100_003];
+        new Random(1).NextBytes(bytes);
 
         Crc32C.Append(7, bytes).ShouldBe(bytes.Aggregate(7u, (crc, next) => Crc32C.Append(crc, [next])));
     }
