@@ -147,11 +147,6 @@ internal sealed class PortListener : IDisposable
             return;
         }
 
-        var isPlain = connection.Features.Get<ITlsConnectionFeature>() is null;
-
-        // Without TLS, replies to HTTP/2 pings can be batched with other output.
-        using var pings = isPlain ? new PingBatching(connection.Transport, TimeProvider.System) : null;
-        if (pings is not null) connection.Transport = pings;
         if (memory is not null)
         {
             connection.Features.Set<IMemoryPoolFeature>(memory);
