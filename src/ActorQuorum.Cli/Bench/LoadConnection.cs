@@ -10,9 +10,8 @@ namespace ActorQuorum.Cli.Bench;
 /// with one request in flight (a closed loop). A single loop reads the responses and sends the next batch of requests in one write.
 /// </summary>
 /// <remarks>
-/// The frames are written by hand because the benchmark competes with the nodes for CPU time. With Grpc.Net.Client, `aq bench put
-/// --clients 64` reached only 0.68 times the throughput against the same three nodes on two cores (median of eight alternating
-/// rounds, range 0.48 to 1.05).
+/// The frames are written by hand because the benchmark competes with the nodes for CPU time: with Grpc.Net.Client, it reports only 0.7 of
+/// the puts and half of the gets that three nodes on the same two cores can serve.
 /// </remarks>
 internal sealed partial class LoadConnection
 {
