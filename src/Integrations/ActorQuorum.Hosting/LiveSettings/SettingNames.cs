@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text.Json;
+using System.Text.Unicode;
 using ActorQuorum.Stores;
 using Microsoft.Extensions.DependencyInjection;
 
@@ -74,7 +75,7 @@ internal sealed class SettingNames(JsonSettings json)
             if (name.Length > 0) keys[name] = entry;
 
             // A document in the prefix itself, or in a key that ends with a separator, has no section to expand into.
-            if (name is not ("" or [.., ':']) || !MalformedJson.IsMalformed(ReadText(entry.Value), isOverwritten: true)) continue;
+            if (name is not ("" or [.., ':']) || !HasBracket(ReadText(entry.Value))) continue;
             warnings.Add($"'{entry.Key}' names no section, so its document has no effect: end the key with the section's name");
             hasRejected = true;
         }
@@ -90,19 +91,19 @@ internal sealed class SettingNames(JsonSettings json)
         foreach (var (name, entry) in keys.OrderBy(key => key.Key.Length))
         {
             var text = ReadText(entry.Value);
+            if (text.Contains('\uFFFD', StringComparison.Ordinal) && !Utf8.IsValid(entry.Value.Span))
+                warnings.Add($"'{entry.Key}' has bytes that are not valid UTF-8, which are read as U+FFFD: store the value as UTF-8");
             var values = TryExpand(name, text, ref lengthBudget, out var isArray, out var problem);
 
             // A key that was deleted and created again does not inherit the earlier document.
             var previous = _documents.TryGetValue(name, out var known) && known.CreatedAt == entry.CreateRevision ? known : null;
 
-            // A value that does not parse is ordinary text, unless it looks like a document with a typo. That test is stricter if the key
-            // held a valid document before.
-            var isPlainValue = problem == NotADocument && !(previous is null
-                ? MalformedJson.IsMalformed(text, isOverwritten: entry.Version > 1)
-                : MalformedJson.IsFailedEdit(text, previous.IsArray));
+            // A value that does not parse is a malformed document if it has a bracket and replaces a document. Without an earlier document,
+            // brackets prove nothing, because IPv6 addresses and templates have them too.
+            var isPlainValue = problem == NotADocument && !(previous is null ? BeginsWithBracketAndQuote(text) : HasBracket(text));
 
-            // Warn in case the guess is wrong: the text resembles JSON, or removes a document's settings and is not a feature flag.
-            if (isPlainValue && (previous is null ? MalformedJson.IsUnquotedObject(text) : !bool.TryParse(text, out _)))
+            // Warn of text that removes a document's settings, unless the text is a feature flag.
+            if (isPlainValue && previous is not null && !bool.TryParse(text, out _))
                 warnings.Add($"'{entry.Key}' is read as plain text, because {problem}");
             if (isPlainValue) problem = null;
             if (problem is null && values is not null && previous is not null && isArray != previous.IsArray)
@@ -136,6 +137,12 @@ internal sealed class SettingNames(JsonSettings json)
         HasRejectedDocument = hasRejected;
         return settings;
     }
+
+    private static bool HasBracket(string text) => text.AsSpan().ContainsAny("{}[]");
+
+    /// <summary>Whether the text begins like <c>{"a": 1</c> or <c>["a"</c>.</summary>
+    private static bool BeginsWithBracketAndQuote(string text) =>
+        text.AsSpan().TrimStart() is ['{' or '[', .. var rest] && rest.TrimStart("{[ \t\r\n") is ['"', ..];
 
     /// <summary>Whether any of the sorted setting names lies below <paramref name="name"/>.</summary>
     private static bool IsFolder(string name, List<string> sorted)

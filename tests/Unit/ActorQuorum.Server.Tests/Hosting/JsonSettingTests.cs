@@ -22,7 +22,6 @@ public sealed class JsonSettingTests
             var random = new Random(seed);
             var text = Draw(random, depth: 0);
             if (seed % 3 == 0) text = text.Remove(random.Next(text.Length), 1);
-            if (Regex.IsMatch(text, @"^\s*(\[[\w.-]+\]|\[\[[\w.-]+\]\]|\[{3}[\w.-]+\]{3})\s*$")) continue; // [tru] is text, like [INFO].
             var old = Regex.IsMatch(text, @"^(?>\s|//.*|/\*(?s:.*?)\*/)*\[") ? "[1]" : "{\"old\": 1}";
             var encoding = s_encodings[random.Next(s_encodings.Length)];
             var names = new SettingNames(JsonSettings.AsSections);
@@ -37,14 +36,8 @@ public sealed class JsonSettingTests
     }
 
     [Theory]
-    [InlineData("\"Discount\": 20}", true)]
-    [InlineData("// sale\n{\n  \"Discount\": 20", true)]
-    [InlineData("'{\"Discount\": 20}'", true)]
-    [InlineData("\"{\\\"Discount\\\": 20}\"", true)]
-    [InlineData("{Discount:20}", true)]
-    [InlineData("{Title: Shop, Discount: 20}", true)]
-    [InlineData("{'Discount': 20}", true)]
-    [InlineData("[1, 2", true)]
+    [InlineData("{\"Discount\": 20", true)]
+    [InlineData("\n[\r\n  { \"Discount\" 20 }]", true)]
     [InlineData("[::1]:80", false)]
     [InlineData("{Timestamp:HH:mm} [{Level}] {Message:lj}", false)]
     [InlineData("[{Level:u3}] \"{Message}\"", false)]
@@ -63,19 +56,32 @@ public sealed class JsonSettingTests
 
     [Theory]
     [InlineData("{user: name}")]
-    [InlineData("{retries: 3}")]
-    public void An_object_without_quotes_only_warns_unless_it_replaces_a_document(string text)
+    [InlineData("[eve,bob]")]
+    [InlineData("[::1]")]
+    [InlineData("\"Discount\": 20}")]
+    [InlineData("'{\"Discount\": 20}'")]
+    [InlineData("// sale\n{\n  \"Discount\": 20")]
+    public void Text_with_a_bracket_replaces_a_document_only_after_the_key_is_deleted(string text)
     {
         var names = new SettingNames(JsonSettings.AsSections);
-        HashSet<string> warnings = [];
-
-        names.Read([new StoreEntry("s", text, 1, 1, 1)], prefixBytes: 0, warnings)["s"].ShouldBe(text);
-
-        names.HasRejectedDocument.ShouldBeFalse();
-        warnings.ShouldHaveSingleItem().ShouldContain("is read as plain text");
         Read(names, "{\"On\": true}");
+
         Read(names, text).ShouldBe([new("s:On", "True")]);
         names.HasRejectedDocument.ShouldBeTrue();
+
+        names.Read([new StoreEntry("s", text, 4, 4, 1)], prefixBytes: 0, new HashSet<string>()).ShouldBe([new("s", text)]);
+        names.HasRejectedDocument.ShouldBeFalse();
+    }
+
+    [Fact]
+    public void A_value_that_is_not_UTF_8_warns()
+    {
+        HashSet<string> warnings = [];
+        StoreEntry[] entries = [new("a", Encoding.Latin1.GetBytes("Köln"), 1, 1, 1), new("b", "K\uFFFDln", 2, 2, 1)];
+
+        new SettingNames(JsonSettings.AsSections).Read(entries, prefixBytes: 0, warnings);
+
+        warnings.ShouldHaveSingleItem().ShouldStartWith("'a' has bytes that are not valid UTF-8");
     }
 
     [Theory]
@@ -114,16 +120,15 @@ public sealed class JsonSettingTests
     [Fact]
     public void A_valid_value_replaces_one_of_any_type_as_in_a_new_replica()
     {
-        string[] values =
-        [
-            "{\"On\": true}", "{}", "[1, 2]", "[]", "false", "0", "null", "off", "\"off\"", "", "[::1]:80", "[0,100)", "//server/share",
-            "{Timestamp:HH:mm} [{Level}] {Message:lj}", "Sale [beta]", "https://shop/{id}", "[{Level:u3}] \"{Message}\"",
-            "[::1]", "[0-9]", "[INFO]", "{Message}", "{{Name}}", "{0:N2}", "{id:int}", "/api/(v1", "[https://shop]",
-        ];
+        string[] documents = ["{\"On\": true}", "{}", "[1, 2]", "[]"];
+        string[] scalars = ["false", "0", "null", "off", "\"off\"", "", "//server/share", "/api/(v1"];
+        string[] bracketed = ["[::1]:80", "[0,100)", "{Timestamp:HH:mm} [{Level}] {Message:lj}", "https://shop/{id}", "{{Name}}"];
+        string[] values = [.. documents, .. scalars, .. bracketed];
         foreach (var json in Enum.GetValues<JsonSettings>())
         {
             foreach (var (old, next) in values.SelectMany(_ => values, (old, next) => (old, next)))
             {
+                if (documents.Contains(old) && bracketed.Contains(next)) continue;
                 var running = new SettingNames(json);
                 Read(running, old);
 
