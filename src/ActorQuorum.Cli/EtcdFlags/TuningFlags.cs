@@ -79,7 +79,7 @@ internal sealed class TuningFlags(FlagTranslation translation)
     /// </summary>
     private void SetDuration(string key, string text, FlagValue from, TimeSpan min, TimeSpan max)
     {
-        if (!CommonUnits.TryParseDuration(text.All(char.IsAsciiDigit) ? $"{text}ns" : text, out var time))
+        if (!Durations.TryParse(text.All(char.IsAsciiDigit) ? $"{text}ns" : text, out var time))
             throw from.Error($"has \"{text}\", which is not a duration such as 5s or 1h30m.");
         if (time <= TimeSpan.Zero) return;
         var nearest = TimeSpan.FromTicks(Math.Clamp(time.Ticks, min.Ticks, max.Ticks));
@@ -96,7 +96,7 @@ internal sealed class TuningFlags(FlagTranslation translation)
             throw mode.Error($"must be periodic or revision, but is \"{mode.Text}\".");
         var retention = _flags["auto-compaction-retention"];
         translation.Set("compaction.max-age", null, retention);
-        if (retention is null || (CommonUnits.TryParseDuration(retention.Text, out var time) && time == TimeSpan.Zero)) return;
+        if (retention is null || (Durations.TryParse(retention.Text, out var time) && time == TimeSpan.Zero)) return;
         if (_flags["auto-compaction-mode"]?.Text == "revision") translation.Set("compaction.max-revisions", retention.Number, retention);
         else translation.Set("compaction.max-age", retention.Text.All(char.IsAsciiDigit) ? $"{retention.Text}h" : retention.Text,
             retention);

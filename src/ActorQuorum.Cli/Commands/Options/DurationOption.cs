@@ -29,7 +29,7 @@ internal sealed class DurationOption : Option<TimeSpan?>
     {
         var text = result.Tokens[0].Value;
         var withUnit = text.Length > 0 && char.IsAsciiDigit(text[^1]) && !text.Contains(':', StringComparison.Ordinal) ? text + "s" : text;
-        if (!CommonUnits.TryParseDuration(withUnit, out var duration))
+        if (!Durations.TryParse(withUnit, out var duration))
             result.AddError($"{Name}: '{text}' is not a duration such as 500ms, 10s, 2m or 1h.");
         else if (duration < _min || duration > _max)
             result.AddError($"{Name} {text} is out of range: {Show(_min)} to {Show(_max)}.");

@@ -101,10 +101,8 @@ internal static class AkkaSection
                 _ => value.Text,
             },
             _ when HoconUnits.TryParseDuration(defaultText, out _) && !HoconUnits.TryParseDuration(value.Text, out _)
-                && !HoconUnits.TryParseSize(value.Text, out _) && CommonUnits.TryParseDuration(value.Text, out var duration) =>
+                && Durations.TryParse(value.Text, out var duration) =>
                 string.Create(CultureInfo.InvariantCulture, $"{duration.TotalMilliseconds}ms"),
-            _ when HoconUnits.TryParseSize(defaultText, out _) && !HoconUnits.TryParseSize(value.Text, out _)
-                && CommonUnits.TryParseSize(value.Text, out var sizeBytes) => string.Create(CultureInfo.InvariantCulture, $"{sizeBytes}b"),
             _ => value.Text,
         },
     };

@@ -92,7 +92,7 @@ internal sealed class SettingsSection(string path, HoconObject values, HoconObje
     public TimeSpan Duration(string key, TimeSpan min, TimeSpan max)
     {
         var value = Field(key).Value;
-        if (!CommonUnits.TryParseDuration(GetNumberText(value), out var duration))
+        if (!Durations.TryParse(GetNumberText(value), out var duration))
             throw Error(key, $"must be a duration such as 50ms, 7s or 2m, but is {value.Describe()}.");
         return duration >= min && duration <= max
             ? duration
@@ -102,7 +102,7 @@ internal sealed class SettingsSection(string path, HoconObject values, HoconObje
     public long Size(string key, long min, long max)
     {
         var value = Field(key).Value;
-        if (!CommonUnits.TryParseSize(GetNumberText(value), out var sizeBytes))
+        if (!HoconUnits.TryParseSize(GetNumberText(value), out var sizeBytes))
             throw Error(key, $"must be a size such as 512KiB, 64MiB or 1GiB, but is {value.Describe()}.");
         return sizeBytes >= min && sizeBytes <= max
             ? sizeBytes

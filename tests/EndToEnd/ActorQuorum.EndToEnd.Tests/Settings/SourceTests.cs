@@ -98,11 +98,11 @@ public sealed class SourceTests : IDisposable
             "ACTORQUORUM__ELECTION__TIMEOUT=2s", "ACTORQUORUM__CLUSTER__ID=variable", "ACTORQUORUM__SERVER__TLS__PASSWORD=hush");
 
         var check = await aq.RunAsync(
-            "config", "check", "-c", json, "--set", "election.timeout=3 sec", "--set", "server.tls.certificate=x",
+            "config", "check", "-c", json, "--set", "election.timeout=3 s", "--set", "server.tls.certificate=x",
             "--set", "peers.listen=0.0.0.0:1");
 
         check.ExitCode.ShouldBe(0, check.ToString());
-        check.Output.ShouldMatch("election.timeout = \"3 sec\" +# --set election.timeout\n");
+        check.Output.ShouldMatch("election.timeout = \"3 s\" +# --set election.timeout\n");
         check.Output.ShouldMatch("cluster.id = \"variable\" +# variable ACTORQUORUM__CLUSTER__ID\n");
         check.Output.ShouldMatch("node.name = \"n1\" +# .*appsettings.json:2\n");
         check.Output.ShouldMatch("election.heartbeat = \"50ms\" +# default\n");

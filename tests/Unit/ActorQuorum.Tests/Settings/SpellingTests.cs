@@ -12,10 +12,8 @@ public sealed class SpellingTests : IDisposable
     public void Dispose() => _files.Dispose();
 
     [Theory]
-    [InlineData("2 sec", 2)]
-    [InlineData("2S", 2)]
-    [InlineData("5 min", 300)]
-    [InlineData("2 Minutes", 120)]
+    [InlineData("2 minutes", 120)]
+    [InlineData("1s500000µs", 1.5)]
     [InlineData("1m30s", 90)]
     [InlineData("\"00:00:02\"", 2)]
     [InlineData("\"0:01:02.5\"", 62.5)]
@@ -23,11 +21,12 @@ public sealed class SpellingTests : IDisposable
         Load($"election.timeout = {text}").Election.Timeout.ShouldBe(TimeSpan.FromSeconds(seconds));
 
     [Theory]
-    [InlineData("512mb", 512_000_000)]
-    [InlineData("2048 KB", 2_048_000)]
-    [InlineData("1gib", 1L << 30)]
-    [InlineData("3mi", 3 << 20)]
-    public void A_size_has_its_usual_meaning(string text, long bytes) => Load($"storage.quota = {text}").Log.QuotaBytes.ShouldBe(bytes);
+    [InlineData("election.timeout = 2 sec", "must be a duration such as")]
+    [InlineData("election.timeout = 2M", "must be a duration such as")]
+    [InlineData("storage.quota = 512mb", "must be a size such as")]
+    [InlineData("storage.quota = 1gib", "must be a size such as")]
+    public void A_unit_that_HOCON_lacks_is_rejected(string setting, string message) =>
+        Should.Throw<ConfigurationException>(() => Load(setting)).Message.ShouldContain(message);
 
     [Fact]
     public void Off_turns_a_check_or_a_limit_off()
