@@ -108,7 +108,7 @@ internal static class CommandLine
         OldCommand.ApplyIfRunning();
 
         // Apply the heap limits from environment variables and validate the raw arguments. Each returns an error message or null.
-        if ((HeapVariables.Apply() ?? InvalidArguments.Find(args)) is { } invalid)
+        if ((HeapVariables.Apply() ?? FindUndecodedArgument(args)) is { } invalid)
         {
             ErrorLine.Write(invalid);
             return ExitCode.Usage;
@@ -161,4 +161,10 @@ internal static class CommandLine
             words = $"{command.Command.Name} {words}";
         return $"{ThisProgram.Name} {words}";
     }
+
+    /// <summary>Returns an error for an argument that contains U+FFFD, with which the runtime replaces invalid bytes, or null.</summary>
+    private static string? FindUndecodedArgument(string[] args) =>
+        Array.FindIndex(args, argument => argument.Contains('\uFFFD', StringComparison.Ordinal)) is >= 0 and var index
+            ? $"argument {index + 1} has a byte that is not valid UTF-8: save the script as UTF-8. To store other bytes, use put --file."
+            : null;
 }

@@ -33,9 +33,7 @@ internal static class PasswordPrompt
         using var input = TextInput.Open("the password", path: null, MaxInputBytes);
         var password = input.ReadLine() ?? throw new CommandFailedException(
             ExitCode.Usage, $"no password: pass {user}:PASSWORD, or write the password to standard input.");
-
-        // Scripts often write the password twice, as for a prompt.
-        if (input.FindMore() is { } more && more != password)
+        if (input.ReadNonBlankLine() is not null)
         {
             if (string.IsNullOrWhiteSpace(password))
                 throw new CommandFailedException(ExitCode.Usage, "the first line of standard input is blank: put the password there.");

@@ -27,11 +27,12 @@ internal sealed class EtcdFile(string path, IParser parser, List<string> notices
     {
         try
         {
-            // TolerantTextReader marks invalid bytes with a character that the YAML parser rejects even in a comment, so replace that
-            // character.
-            var text = TolerantTextReader.ReadAll(File.OpenRead(path), HoconLimits.FileSizeBytes)
-                .Replace(TolerantTextReader.Invalid, '\uFFFD');
+            var text = StrictStreamReader.ReadAll(File.OpenRead(path), HoconLimits.FileSizeBytes);
             return new EtcdFile(path, new Parser(new StringReader(text)), notices).ReadDocument();
+        }
+        catch (InvalidTextException e)
+        {
+            throw new Origin(path, e.Line).Error(e.Problem, e);
         }
         catch (YamlException e)
         {
@@ -99,9 +100,7 @@ internal sealed class EtcdFile(string path, IParser parser, List<string> notices
     private string ReadScalar()
     {
         if (!parser.TryConsume<Scalar>(out var scalar)) throw Here.Error("expected a plain value, without aliases or nested keys.");
-        return scalar.Value.Contains('\uFFFD', StringComparison.Ordinal)
-            ? throw new Origin(path, (int)scalar.Start.Line).Error($"this line has {TolerantTextReader.InvalidAdvice}.")
-            : scalar is { Style: ScalarStyle.Plain, Value: "~" or "null" } ? "" : scalar.Value.Trim();
+        return scalar is { Style: ScalarStyle.Plain, Value: "~" or "null" } ? "" : scalar.Value.Trim();
     }
 
     private void Skip()

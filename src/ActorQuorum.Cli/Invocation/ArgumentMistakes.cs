@@ -1,8 +1,6 @@
 using System.CommandLine;
 using System.CommandLine.Parsing;
-using System.Text.Unicode;
 using ActorQuorum.Configuration.Reading;
-using ActorQuorum.TextFiles;
 
 namespace ActorQuorum.Cli.Invocation;
 
@@ -44,20 +42,4 @@ internal static class MisspelledCommands
             ? $"{name} has no command '{word}'. Did you mean '{nearest}'?"
             : $"{name} has no command '{word}'.";
     }
-}
-
-/// <summary>Finds arguments that are not UTF-8, as in a script saved in Windows-1252. The runtime silently replaces their bytes.</summary>
-internal static class InvalidArguments
-{
-    private const string RawArguments = "/proc/self/cmdline";
-
-    /// <summary>
-    /// Returns an error, or null. This works only on Linux, where the raw arguments show whether U+FFFD was typed or replaces an invalid
-    /// byte.
-    /// </summary>
-    public static string? Find(string[] args) =>
-        Array.FindIndex(args, word => word.Contains('\uFFFD', StringComparison.Ordinal)) is >= 0 and var index
-        && File.Exists(RawArguments) && !Utf8.IsValid(File.ReadAllBytes(RawArguments))
-            ? $"argument {index + 1} has {TolerantTextReader.InvalidAdvice}. To store other bytes, use put --file."
-            : null;
 }

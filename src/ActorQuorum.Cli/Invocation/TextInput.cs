@@ -2,24 +2,11 @@ using ActorQuorum.TextFiles;
 
 namespace ActorQuorum.Cli.Invocation;
 
-/// <summary>
-/// Reads a command's text input line by line from a file or standard input. It detects the encoding, limits the size, and reports failures
-/// as usage errors.
-/// </summary>
-internal sealed class TextInput : IDisposable
+/// <summary>Reads a command's text input line by line from a file or standard input, and reports failures as usage errors.</summary>
+/// <param name="name">The name and source of the input, for messages.</param>
+/// <param name="reader">The text. It is closed with this instance, unless it is the terminal.</param>
+internal sealed class TextInput(string name, TextReader reader) : IDisposable
 {
-    // How long to wait for more input from a pipe, whose writer may keep it open until this process exits.
-    private static readonly TimeSpan s_restTimeout = TimeSpan.FromSeconds(1);
-
-    private readonly string _name;
-    private readonly TextReader _reader;
-    private readonly bool _isFile;
-
-    /// <param name="name">The name and source of the input, for messages.</param>
-    /// <param name="reader">The text.</param>
-    /// <param name="isFile">Whether the input is a file, so that reading to its end needs no timeout.</param>
-    public TextInput(string name, TextReader reader, bool isFile) => (_name, _reader, _isFile) = (name, reader, isFile);
-
     /// <summary>The number of the line that was read last, starting at 1.</summary>
     public int LineNumber { get; private set; }
 
@@ -33,9 +20,8 @@ internal sealed class TextInput : IDisposable
     public static TextInput Open(string what, string? path, int maxBytes)
     {
         var name = $"{what} from {path ?? "standard input"}";
-        if (path is not null) return new(name, new TolerantTextReader(Translate(name, () => File.OpenRead(path)), maxBytes), isFile: true);
-        return new(name, Console.IsInputRedirected ? new TolerantTextReader(Console.OpenStandardInput(), maxBytes) : Console.In,
-            isFile: false);
+        if (path is not null) return new(name, new StrictStreamReader(Translate(name, () => File.OpenRead(path)), maxBytes));
+        return new(name, Console.IsInputRedirected ? new StrictStreamReader(Console.OpenStandardInput(), maxBytes) : Console.In);
     }
 
     /// <summary>Opens a file, and limits the size of each line instead of the total size.</summary>
@@ -43,7 +29,7 @@ internal sealed class TextInput : IDisposable
     {
         var name = $"{what} from {path}";
         var file = Translate(name, () => File.OpenRead(path));
-        return new(name, new TolerantTextReader(file, maxLineBytes) { LimitsLines = true }, isFile: true) { IsPipe = !file.CanSeek };
+        return new(name, new StrictStreamReader(file, maxLineBytes, limitsLines: true)) { IsPipe = !file.CanSeek };
     }
 
     /// <summary>Returns the next line, or null at the end.</summary>
@@ -51,34 +37,24 @@ internal sealed class TextInput : IDisposable
     public string? ReadLine()
     {
         LineNumber++;
-        var line = Translate(_name, _reader.ReadLine);
-        return line is not null && line.Contains(TolerantTextReader.Invalid, StringComparison.Ordinal)
-            ? throw new CommandFailedException(
-                ExitCode.Usage, $"cannot read {_name}: line {LineNumber} has {TolerantTextReader.InvalidAdvice}.")
-            : line;
+        return Translate(name, reader.ReadLine);
     }
 
-    /// <summary>
-    /// Returns the next line that is not blank, or null. It does not wait for input from a terminal, and waits only briefly for a pipe.
-    /// </summary>
-    public string? FindMore()
+    /// <summary>Returns the next line that is not blank, or null at the end.</summary>
+    /// <exception cref="CommandFailedException">The input cannot be read, is too large, or is not valid in its encoding.</exception>
+    public string? ReadNonBlankLine()
     {
-        if (_reader is not TolerantTextReader) return null;
-        var reading = Task.Run(() =>
+        while (ReadLine() is { } line)
         {
-            while (ReadLine() is { } line)
-            {
-                if (!string.IsNullOrWhiteSpace(line)) return line;
-            }
+            if (!string.IsNullOrWhiteSpace(line)) return line;
+        }
 
-            return null;
-        });
-        return Task.WaitAny([reading], _isFile ? Timeout.InfiniteTimeSpan : s_restTimeout) < 0 ? null : reading.GetAwaiter().GetResult();
+        return null;
     }
 
     public void Dispose()
     {
-        if (_isFile) _reader.Dispose();
+        if (reader is StrictStreamReader) reader.Dispose();
     }
 
     private static T Translate<T>(string name, Func<T> read)

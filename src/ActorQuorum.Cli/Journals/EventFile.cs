@@ -28,10 +28,7 @@ internal static class EventFile
         using var input = TextInput.OpenLines("events", path, MaxLineBytes);
         if (input.IsPipe)
             throw new CommandFailedException(ExitCode.Usage, $"{path} is a pipe, but an import reads twice. Save it to a file first.");
-        while (input.ReadLine() is { } line)
-        {
-            if (!string.IsNullOrWhiteSpace(line)) yield return Parse(path, input.LineNumber, line) with { Line = input.LineNumber };
-        }
+        while (input.ReadNonBlankLine() is { } line) yield return Parse(path, input.LineNumber, line) with { Line = input.LineNumber };
     }
 
     public static CommandFailedException Invalid(string path, int line, string problem) =>

@@ -27,7 +27,7 @@ internal sealed class TxnScript(TextInput input, Keyspace keys, TextWriter? prom
         ReadPart("compares:", line => txn.Compare.Add(Comparison.Parse(line, keys)));
         ReadPart("success requests (get, put, del):", line => txn.Success.Add(requests.Parse(line)));
         ReadPart("failure requests (get, put, del):", line => txn.Failure.Add(requests.Parse(line)));
-        if (prompts is not null || _hasEnded || input.FindMore() is not { } extra) return txn;
+        if (prompts is not null || _hasEnded || input.ReadNonBlankLine() is not { } extra) return txn;
         throw new CommandFailedException(
             ExitCode.Usage,
             $"line {input.LineNumber} of the transaction, '{extra}', is after its third part. Each blank line ends a part: "

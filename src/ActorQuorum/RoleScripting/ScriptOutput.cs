@@ -1,7 +1,4 @@
-using System.Buffers;
-using System.Runtime.InteropServices;
 using System.Text;
-using System.Text.Unicode;
 
 namespace ActorQuorum.RoleScripting;
 
@@ -9,7 +6,7 @@ namespace ActorQuorum.RoleScripting;
 /// Writes a script's output to the log. Long lines are truncated, and lines over the rate limit are counted and dropped, so a
 /// script cannot exhaust memory or flood the log.
 /// </summary>
-internal sealed partial class ScriptOutput(Action<string> write, TimeProvider time)
+internal sealed class ScriptOutput(Action<string> write, TimeProvider time)
 {
     /// <summary>The maximum number of bytes logged per line.</summary>
     public const int MaxLineBytes = 1000;
@@ -85,25 +82,10 @@ internal sealed partial class ScriptOutput(Action<string> write, TimeProvider ti
         _droppedLines = 0;
     }
 
-    /// <summary>
-    /// Decodes a line as UTF-8. On Windows, it falls back to the console's code page, in which built-in commands write. A truncated line
-    /// may end inside a character.
-    /// </summary>
-    private static string Decode(ReadOnlySpan<byte> line)
-    {
-        if (!OperatingSystem.IsWindows()) return Encoding.UTF8.GetString(line);
-        var status = Utf8.ToUtf16(line, stackalloc char[line.Length], out _, out _, false, isFinalBlock: line.Length < MaxLineBytes);
-        var encoding = status == OperationStatus.InvalidData ? CodePagesEncodingProvider.Instance.GetEncoding(GetOemCodePage()) : null;
-        return (encoding ?? Encoding.UTF8).GetString(line);
-    }
-
-    [LibraryImport("kernel32", EntryPoint = "GetOEMCP")]
-    private static partial int GetOemCodePage();
-
-    /// <summary>Replaces control characters, so that a terminal does not interpret them.</summary>
+    /// <summary>Decodes a line as UTF-8, and replaces control characters, so that a terminal does not interpret them.</summary>
     private static string Sanitize(ReadOnlySpan<byte> line)
     {
-        var text = Decode(line).TrimEnd('\r').Replace('\t', ' ');
+        var text = Encoding.UTF8.GetString(line).TrimEnd('\r').Replace('\t', ' ');
         return text.Any(char.IsControl) ? string.Concat(text.Select(c => char.IsControl(c) ? '\ufffd' : c)) : text;
     }
 }

@@ -87,7 +87,11 @@ internal sealed class HoconFiles
         string text;
         try
         {
-            text = TolerantTextReader.ReadAll(File.OpenRead(file.Name), HoconLimits.FileSizeBytes);
+            text = StrictStreamReader.ReadAll(File.OpenRead(file.Name), HoconLimits.FileSizeBytes);
+        }
+        catch (InvalidTextException e)
+        {
+            throw new Origin(file.Name, e.Line).Error(e.Problem, e);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {

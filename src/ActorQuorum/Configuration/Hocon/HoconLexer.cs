@@ -1,5 +1,4 @@
 using System.Globalization;
-using ActorQuorum.TextFiles;
 
 namespace ActorQuorum.Configuration.Hocon;
 
@@ -19,14 +18,6 @@ internal sealed class HoconLexer(string text, string file)
     public int TokenStart { get; private set; }
 
     public HoconToken Next()
-    {
-        var token = ReadToken();
-        return token.Text.Contains(TolerantTextReader.Invalid, StringComparison.Ordinal)
-            ? throw new ConfigurationException(file, token.Line, $"this line has {TolerantTextReader.InvalidAdvice}.")
-            : token;
-    }
-
-    private HoconToken ReadToken()
     {
         var start = _index;
         SkipWhitespace();

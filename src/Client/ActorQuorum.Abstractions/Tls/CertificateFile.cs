@@ -1,7 +1,6 @@
 using System.Net.Security;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
-using ActorQuorum.TextFiles;
 
 namespace ActorQuorum.Tls;
 
@@ -75,7 +74,7 @@ internal static class CertificateFile
     public static List<byte[]> ReadBlocks(string path, string label, int maxBytes)
     {
         var content = Read(path, maxBytes);
-        var text = ToText(content, maxBytes);
+        var text = ToText(content);
         if (!IsPem(text)) return [content];
         List<byte[]> blocks = [];
         for (var rest = text.AsSpan(); PemEncoding.TryFind(rest, out var block); rest = rest[block.Location.End..])
@@ -165,8 +164,16 @@ internal static class CertificateFile
 
     private static bool IsPem(string text) => text.Contains("-----BEGIN ", StringComparison.Ordinal);
 
-    private static string ToText(byte[] content, int maxBytes = MaxFileBytes) =>
-        TolerantTextReader.ReadAll(new MemoryStream(content), maxBytes);
+    /// <summary>
+    /// Decodes a file that may be PEM. Invalid bytes are no error, because the file may be DER, and PEM ignores the text between blocks.
+    /// </summary>
+    private static string ToText(byte[] content)
+    {
+        using var reader = new StreamReader(new MemoryStream(content));
+
+        // A bundle of concatenated files can have a byte order mark before each block, and PemEncoding would silently skip those blocks.
+        return reader.ReadToEnd().Replace('\uFEFF', '\n');
+    }
 
     private static byte[] Read(string path, int maxBytes = MaxFileBytes)
     {

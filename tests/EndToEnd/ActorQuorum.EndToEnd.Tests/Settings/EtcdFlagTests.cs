@@ -102,7 +102,7 @@ public sealed class EtcdFlagTests : IDisposable
               auto-tls: false
             hartbeat-interval: { a: [1] }
             """;
-        File.WriteAllBytes(file, Encoding.Latin1.GetBytes(Yaml.Replace("\n", "\r\n")));
+        File.WriteAllText(file, Yaml.Replace("\n", "\r\n"), Encoding.Unicode);
 
         var options = Load($"--name two --config-file {file}");
 

@@ -32,6 +32,7 @@ public sealed class SavedInputTests : IDisposable
     [InlineData("\nput a Köln\n", "txn", "line 2 has a byte that is not valid UTF-8")]
     [InlineData("version(\"a\") = \"0\"\n\n\nput a 1\n\nput a 2\n", "txn", "'put a 2', is after its third part")]
     [InlineData("Köln\n", "user add me", "line 1 has a byte that is not valid UTF-8")]
+    [InlineData("s\0e\0", "user add me", "line 1 has a zero byte")]
     [InlineData("\nsecret\n", "user add me", "the first line of standard input is blank")]
     [InlineData("", "put a $'K\\xf6ln'", "argument 3 has a byte that is not valid UTF-8")]
     [InlineData("", "lock a echo -n hi", "-n needs --config")]

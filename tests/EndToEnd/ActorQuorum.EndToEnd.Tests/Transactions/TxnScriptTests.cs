@@ -2,7 +2,6 @@ using ActorQuorum.Cli.Invocation;
 using ActorQuorum.Cli.Keys;
 using ActorQuorum.Cli.Transactions;
 using ActorQuorum.Etcd;
-using ActorQuorum.TextFiles;
 using Google.Protobuf;
 
 namespace ActorQuorum.EndToEnd.Tests.Transactions;
@@ -129,8 +128,7 @@ public sealed class TxnScriptTests
         return new TxnScript(reader, keys ?? Keyspace.Default, prompts: null).Read();
     }
 
-    private static TextInput Input(string text) =>
-        new("the text", new TolerantTextReader(new MemoryStream(Utf8(text).ToByteArray()), 1 << 20), true);
+    private static TextInput Input(string text) => new("the text", new StringReader(text));
 
     private static ByteString Utf8(string text) => ByteString.CopyFromUtf8(text);
 }

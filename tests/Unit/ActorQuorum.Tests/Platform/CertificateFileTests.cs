@@ -74,6 +74,13 @@ public sealed class CertificateFileTests : IDisposable
         Should.Throw<CryptographicException>(() => CertificateFile.ReadCaCertificates(Write("text.crt", "hello")));
     }
 
+    [Fact]
+    public void A_bundle_of_files_with_byte_order_marks_keeps_every_certificate()
+    {
+        var file = $"\uFEFF{_authority.Certificate.ExportCertificatePem()}\r\n";
+        CertificateFile.ReadCaCertificates(Write("two.crt", file + file)).Count.ShouldBe(2);
+    }
+
     private string KeyPem()
     {
         using var key = _certificate.GetECDsaPrivateKey()!;

@@ -56,9 +56,7 @@ public sealed class ScriptOutputTests
         Write("\u001b[31mred\u0007\tend\n");
         _output.Write([0xff, 0xfe, (byte)'\n']);
         _lines[0].ShouldBe("\ufffd[31mred\ufffd end");
-
-        // On Windows, a line that is not UTF-8 is read in the system's code page.
-        if (!OperatingSystem.IsWindows()) _lines[1].ShouldBe("\ufffd\ufffd");
+        _lines[1].ShouldBe("\ufffd\ufffd");
     }
 
     private void Write(string text) => _output.Write(Encoding.UTF8.GetBytes(text));
