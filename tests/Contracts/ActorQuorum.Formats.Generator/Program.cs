@@ -7,7 +7,21 @@ const string Usage = """
       The scenarios are single, cluster, restore, lease, retry, batch, import, value, index, layer, transfer, journal, journal-clusters,
       projection, give-up and vote. By default, all these run.
       The scenario processor needs a build of samples/ReplicatedCounter as PROGRAM.
+
+    usage: dotnet run --project tests/Contracts/ActorQuorum.Formats.Generator -- release CHECKOUT COMMIT LEVEL
+      Records a cluster and a backup of a release in tests/FormatExamples/releases/COMMIT.zip. CHECKOUT has Release builds of
+      src/ActorQuorum.Cli and samples/Bank, and LEVEL is the highest feature level of the release.
     """;
+
+if (args is ["release", var checkout, var commit, var levelText] && int.TryParse(levelText, out var level))
+{
+    Ports.ThrowIfInUse();
+    using var release = new ReleaseBuild(Path.GetFullPath(checkout), level);
+    var recording = new ExampleSet();
+    await ReleaseScenario.RunAsync(release, commit, recording);
+    recording.Save(Path.Combine(Repository.Root, "tests", "FormatExamples", ReleaseScenario.Folder));
+    return 0;
+}
 
 Dictionary<string, Func<Build, ExampleSet, Task>> scenarios = new()
 {

@@ -1,3 +1,4 @@
+using System.Net;
 using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json.Nodes;
@@ -14,33 +15,15 @@ internal static class History
     private const int OutOfRange = 11;
     private const int MaxShownBytes = 64;
     private static readonly byte[] s_allKeys = [0];
+    private static readonly KeyRange s_journals = new([.. "akka-persistence/"u8], [.. "akka-persistence0"u8]);
 
-    public static async Task<List<string>> ReadAsync(Gateway node)
-    {
-        var newest = Number((await node.CallAsync("kv/range", new { key = s_allKeys }))["header"]!["revision"]);
-        List<string> lines = [$"revision {newest}"];
-        Dictionary<string, string> before = [];
-        var oldest = 1L;
-        for (var revision = 1L; revision <= newest; revision++)
-        {
-            if (await ReadKeysAsync(node, revision) is not { } keys)
-            {
-                // After a move, a watch from the first skipped revision is not cancelled.
-                var next = await FindNextReadableAsync(node, await ReadKeysAsync(node, revision + 1) is null ? revision + 1 : revision);
-                if (revision == oldest) oldest = next;
-                else lines.Add($"{SkippedPrefix}{revision} to {next - 1}");
-                revision = next - 1;
-                continue;
-            }
+    public static Task<List<string>> ReadAsync(Gateway node) => ReadAsync(node, [new(s_allKeys, s_allKeys)]);
 
-            var changes = before.Keys.Except(keys.Keys).Select(key => $"{key} deleted").Concat(keys.Values.Except(before.Values));
-            lines.AddRange(changes.Order(StringComparer.Ordinal).Select(change => $"at {revision}: {change}"));
-            before = keys;
-        }
+    public static Task<List<string>> ReadWithoutJournalsAsync(Gateway node) =>
+        ReadAsync(node, [new(s_allKeys, s_journals.Start), new(s_journals.End, s_allKeys)]);
 
-        lines.Insert(1, $"oldest readable revision {oldest}");
-        return lines;
-    }
+    public static async Task<IEnumerable<string>> ReadJournalKeysAsync(Gateway node) =>
+        Items((await node.CallAsync("kv/range", new { key = s_journals.Start, range_end = s_journals.End }))["kvs"]).Select(Describe);
 
     public static string Describe(JsonNode pair) =>
         $"{Show(pair["key"])} = {Show(pair["value"])}, created {Number(pair["create_revision"])}, "
@@ -56,12 +39,43 @@ internal static class History
         return Utf8.IsValid(bytes) && !text.Any(char.IsControl) ? $"\"{text}\"" : $"0x{Convert.ToHexStringLower(bytes)}";
     }
 
+    private static async Task<List<string>> ReadAsync(Gateway node, KeyRange[] ranges)
+    {
+        var newest = Number((await node.CallAsync("kv/range", new { key = s_allKeys }))["header"]!["revision"]);
+        List<string> lines = [$"revision {newest}"];
+        Dictionary<string, string> before = [];
+        var oldest = 1L;
+        for (var revision = 1L; revision <= newest; revision++)
+        {
+            if (await ReadKeysAsync(node, ranges, revision) is not { } keys)
+            {
+                // After a move, a watch from the first skipped revision is not cancelled.
+                var compacted = await ReadKeysAsync(node, ranges, revision + 1) is null ? revision + 1 : revision;
+                var next = await FindNextReadableAsync(node, ranges[0], compacted);
+                if (revision == oldest) oldest = next;
+                else lines.Add($"{SkippedPrefix}{revision} to {next - 1}");
+                revision = next - 1;
+                continue;
+            }
+
+            var changes = before.Keys.Except(keys.Keys).Select(key => $"{key} deleted").Concat(keys.Values.Except(before.Values));
+            lines.AddRange(changes.Order(StringComparer.Ordinal).Select(change => $"at {revision}: {change}"));
+            before = keys;
+        }
+
+        lines.Insert(1, $"oldest readable revision {oldest}");
+        return lines;
+    }
+
     /// <summary>Returns the revision that a watch reports when it is cancelled as compacted.</summary>
-    private static async Task<long> FindNextReadableAsync(Gateway node, long revision)
+    private static async Task<long> FindNextReadableAsync(Gateway node, KeyRange range, long revision)
     {
         using var response = await node.SendAsync(
-            "watch", new { create_request = new { key = s_allKeys, range_end = s_allKeys, start_revision = revision } },
+            "watch", new { create_request = new { key = range.Start, range_end = range.End, start_revision = revision } },
             CancellationToken.None);
+
+        // The first release has no watches.
+        if (response.StatusCode is HttpStatusCode.NotFound or HttpStatusCode.NotImplemented) return revision + 1;
         using var reader = new StreamReader(await response.Content.ReadAsStreamAsync());
         using var timeout = new CancellationTokenSource(TimeSpan.FromMinutes(1));
         while (await reader.ReadLineAsync(timeout.Token) is { } line)
@@ -73,16 +87,19 @@ internal static class History
     }
 
     /// <summary>Returns null if the revision is compacted.</summary>
-    private static async Task<Dictionary<string, string>?> ReadKeysAsync(Gateway node, long revision)
+    private static async Task<Dictionary<string, string>?> ReadKeysAsync(Gateway node, KeyRange[] ranges, long revision)
     {
         try
         {
-            var answer = await node.CallAsync("kv/range", new { key = s_allKeys, range_end = s_allKeys, revision, serializable = true });
-            return Items(answer["kvs"]).ToDictionary(pair => Show(pair["key"]), Describe);
+            var responses = await Task.WhenAll(ranges.Select(range =>
+                node.CallAsync("kv/range", new { key = range.Start, range_end = range.End, revision, serializable = true })));
+            return responses.SelectMany(response => Items(response["kvs"])).ToDictionary(pair => Show(pair["key"]), Describe);
         }
         catch (GatewayException e) when (e.Code == OutOfRange)
         {
             return null;
         }
     }
+
+    private sealed record KeyRange(byte[] Start, byte[] End);
 }

@@ -12,6 +12,12 @@ internal static class Transcript
 {
     public const string QuestionPrefix = "> ";
 
+    /// <summary>Asks for the current keys of all journals. Their history is not compared, because it lasts only for seconds.</summary>
+    public const string JournalKeys = "journal keys";
+
+    /// <summary>Asks for the history of the keys that belong to no journal.</summary>
+    public const string OtherHistory = "history without journals";
+
     public static async Task<string> RecordAsync(Gateway node, IEnumerable<string> questions)
     {
         node.Token = null;
@@ -35,6 +41,8 @@ internal static class Transcript
         ["get", var key] => await OrRefusalAsync(async () =>
             Items((await node.CallAsync("kv/range", new { key = Encoding.UTF8.GetBytes(key) }))["kvs"]).Select(History.Describe)),
         ["history"] => await History.ReadAsync(node),
+        ["history", "without", "journals"] => await History.ReadWithoutJournalsAsync(node),
+        ["journal", "keys"] => await History.ReadJournalKeysAsync(node),
         ["cluster"] => [$"id {(await node.CallAsync("maintenance/status"))["header"]!["cluster_id"]}"],
         ["members"] => Sort(Items((await node.CallAsync("cluster/member/list"))["members"]).Select(DescribeMember)),
         ["alarms"] => Sort(

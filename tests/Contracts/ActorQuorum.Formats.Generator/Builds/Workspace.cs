@@ -14,6 +14,8 @@ internal sealed class Workspace(Build build) : IDisposable
 
     public Gateway this[int node] => _gateways.TryGetValue(node, out var gateway) ? gateway : _gateways[node] = new(Ports.Client(node));
 
+    public ChildProcess GetProcess(int node) => _running[node];
+
     /// <summary>Writes the configuration of a node. The data directory keeps its default location.</summary>
     public void Configure(int node, IEnumerable<int> members, string settings)
     {

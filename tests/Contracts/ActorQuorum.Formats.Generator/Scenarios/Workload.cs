@@ -97,6 +97,13 @@ internal static class Workload
         await node.LogInAsync("root", RootPassword);
     }
 
+    /// <summary>Adds a role that no user has yet. The caller must be logged in as root.</summary>
+    public static async Task AddWriterRoleAsync(Gateway node)
+    {
+        await node.CallAsync("auth/role/add", new { name = "writer" });
+        await node.CallAsync("auth/role/grant", new { name = "writer", perm = new { permType = "READWRITE", key = Utf8("large/2/64") } });
+    }
+
     /// <summary>Activates or deactivates a NOSPACE alarm. Puts are refused while it is active.</summary>
     public static Task SetAlarmAsync(Gateway node, bool isActive) =>
         node.CallAsync("maintenance/alarm", new { action = isActive ? "ACTIVATE" : "DEACTIVATE", memberID = 7, alarm = "NOSPACE" });

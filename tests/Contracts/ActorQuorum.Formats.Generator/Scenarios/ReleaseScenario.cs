@@ -1,0 +1,187 @@
+using System.Globalization;
+using System.Text;
+using ActorQuorum.Formats.Generator.Answers;
+using ActorQuorum.Formats.Generator.Application;
+using ActorQuorum.Formats.Generator.Builds;
+
+namespace ActorQuorum.Formats.Generator.Scenarios;
+
+/// <summary>Records a stopped cluster of three members, and its backup, with every kind of data that a release can store.</summary>
+/// <remarks>
+/// The workload runs twice: the members' snapshots cover the first round, and only their logs have the second. After the data directories
+/// are copied, the release starts again, so that the expected content is what the release itself reads from those files.
+/// </remarks>
+internal sealed class ReleaseScenario(ReleaseBuild release, Workspace workspace)
+{
+    /// <summary>The folder of the recordings in <c>tests/FormatExamples</c>.</summary>
+    public const string Folder = "releases";
+
+    private const string Settings = "election.timeout = 1s, storage.segment-size = 64KiB";
+
+    private static readonly int[] s_members = [1, 2, 3];
+
+    private readonly string _archive = Directory.CreateDirectory(Path.Combine(workspace.Root, "archive")).FullName;
+
+    /// <summary>Whether the release has leases and users. The first release has neither.</summary>
+    private bool _hasLeases;
+    private bool _needsLogin;
+    private long _sum;
+
+    private Gateway Node => workspace[1];
+
+    public static async Task RunAsync(ReleaseBuild release, string name, ExampleSet examples)
+    {
+        using var workspace = new Workspace(await release.CompileApplicationAsync());
+        var scenario = new ReleaseScenario(release, workspace);
+        await scenario.WriteSnapshotsAsync();
+        var expected = await scenario.WriteLogTailsAsync();
+        expected += await scenario.BackUpAndContinueAsync(expected);
+        examples.Add(name, expected, scenario._archive, [.. s_members.Select(node => $"n{node}.conf"), "backup.snap", "data"]);
+    }
+
+    private async Task WriteSnapshotsAsync()
+    {
+        var smallMemtable = release.HasIndexFiles ? ", storage.index-memory = 64KiB" : "";
+        await StartAsync("snapshot { entries = 10, trailing-entries = 1 }" + smallMemtable);
+        await WaitForLevelAsync();
+        _hasLeases = await Node.SupportsAsync("lease/leases");
+        await Workload.WriteAndCompactAsync(Node);
+
+        // These keys fill the memtable, so that a release with index files writes some.
+        var wide = Enumerable.Range(10, 40).Select(i => Workload.Put($"wide/{i}/{new string('k', 1000)}", $"{i}"));
+        await Node.CallAsync("kv/txn", new { success = wide });
+        await Workload.DeleteAsync(Node, "wide/11", "wide/49");
+        if (_hasLeases)
+        {
+            await Workload.EnableAuthenticationAsync(Node);
+            await Workload.AddWriterRoleAsync(Node);
+            _needsLogin = true;
+        }
+
+        await WriteAsync(round: 1);
+
+        var index = await GetLastIndexAsync();
+        await Wait.UntilAsync(
+            async () =>
+            {
+                await Workload.DeleteAsync(Node, "missing");
+                return s_members.All(node => GetSnapshotIndex(node) >= index);
+            },
+            "the snapshots cover the first round");
+        await workspace.StopAsync(s_members);
+    }
+
+    private async Task<string> WriteLogTailsAsync()
+    {
+        await StartAsync();
+
+        // A change of users can cause a snapshot, so it comes first.
+        if (_hasLeases) await Node.CallAsync("auth/user/grant", new { user = "zoë", role = "writer" });
+        await WaitForAgreementAsync();
+        var index = await GetLastIndexAsync();
+        await WriteAsync(round: 2);
+
+        // The projection has not handled these events and deletes when the cluster stops.
+        if (release.HasProjections) await RunStepAsync(JournalSteps.Write);
+        await WaitForAgreementAsync();
+        var expected = await AskAsync(1);
+        await workspace.StopAsync(s_members);
+        if (s_members.Max(GetSnapshotIndex) is var covered && covered > index)
+            throw new InvalidOperationException($"A snapshot covers entry {covered}, but the log's tail should begin after entry {index}.");
+
+        foreach (var path in Directory.GetFileSystemEntries(workspace.Root, "*", SearchOption.AllDirectories).Order(StringComparer.Ordinal))
+        {
+            var copy = Path.Combine(_archive, Path.GetRelativePath(workspace.Root, path));
+            if (Directory.Exists(path)) Directory.CreateDirectory(copy);
+            else File.Copy(path, copy);
+        }
+
+        return expected;
+    }
+
+    /// <summary>Returns the results of the journal's steps, which come after the backup because they change the content.</summary>
+    private async Task<string> BackUpAndContinueAsync(string expected)
+    {
+        await StartAsync();
+        string[] login = _needsLogin ? ["--user", $"root:{Workload.RootPassword}"] : [];
+        using (var aq = release.Aq.Start(_archive, ["snapshot", "save", "backup.snap", "--endpoints", Ports.Client(1), .. login]))
+            await aq.WaitForSuccessAsync();
+        if (await AskAsync(1) != expected) throw new InvalidOperationException("The content has changed with the restart.");
+
+        List<string> steps = release.HasJournal ? [JournalSteps.Read, JournalSteps.Continue] : [];
+        if (release.HasProjections) steps.Add(JournalSteps.Project);
+        var results = new StringBuilder();
+        foreach (var step in steps) results.Append(Transcript.QuestionPrefix).Append(step).Append('\n').Append(await RunStepAsync(step));
+        return results.ToString();
+    }
+
+    private async Task WriteAsync(int round)
+    {
+        await Workload.WriteHistoryAsync(Node, round);
+        if (_hasLeases) await Workload.WriteLeasesAsync(Node, round);
+
+        // Values of more than 64 bytes go to value files. Together they fill more than one segment of the log.
+        foreach (var length in (int[])[64, 65, 3000])
+            await Workload.PutAsync(Node, $"large/{round}/{length}", $"{round}".PadRight(length, 'a'));
+        await Workload.PutAsync(Node, $"large/{round}/3000", $"{round}".PadRight(3000, 'b'));
+        await Workload.PutAsync(Node, "large/deleted", $"{round}".PadRight(40_000, 'c'));
+        await Workload.DeleteAsync(Node, "large/deleted");
+
+        // The processor rejects the second command.
+        foreach (var command in (string[])["5", "five", "30"]) workspace.GetProcess(1).Type(command);
+        _sum += 35;
+        await Wait.UntilAsync(() => Task.FromResult(workspace.GetProcess(1).HasPrinted($"the sum is {_sum}")), "the processor has run");
+
+        if (release.HasJournal) await RunStepAsync(JournalSteps.Write);
+        if (release.HasProjections) await RunStepAsync(JournalSteps.Project);
+    }
+
+    private async Task StartAsync(string settings = "")
+    {
+        foreach (var node in s_members) workspace.Configure(node, s_members, $"{Settings}\n  {settings}");
+        await workspace.StartAsync(s_members);
+        if (!_needsLogin) return;
+        await Wait.UntilAsync(
+            async () =>
+            {
+                await Node.LogInAsync("root", Workload.RootPassword);
+                return true;
+            },
+            "root can log in");
+    }
+
+    private Task WaitForLevelAsync() => Wait.UntilAsync(
+        () =>
+        {
+            if (!release.HasJournal) return Task.FromResult(true);
+            workspace.GetProcess(1).Type(ReleaseApplication.LevelQuestion);
+            return Task.FromResult(workspace.GetProcess(1).HasPrinted($"{ReleaseApplication.LevelQuestion} {release.Level}."));
+        },
+        $"the cluster has feature level {release.Level}");
+
+    private Task WaitForAgreementAsync() =>
+        Wait.UntilAsync(async () => (await Task.WhenAll(s_members.Select(AskAsync))).Distinct().Count() == 1, "the members agree");
+
+    private async Task<string> RunStepAsync(string step)
+    {
+        await workspace.RunAsync(step, Ports.Client(1), Workload.RootPassword, "step.txt");
+        return (await File.ReadAllTextAsync(Path.Combine(workspace.Root, "step.txt"))).ReplaceLineEndings("\n");
+    }
+
+    private Task<string> AskAsync(int node)
+    {
+        string[] access =
+        [
+            "get app/counter", "login zoë replaced", $"login zoë {Workload.ReaderPassword}", "get app/counter", "get empty",
+            "get large/2/64", $"login root {Workload.RootPassword}", "users", "roles", "leases", "alarms",
+        ];
+        return Transcript.RecordAsync(
+            workspace[node], [.. _hasLeases ? access : [], "cluster", "members", Transcript.JournalKeys, Transcript.OtherHistory]);
+    }
+
+    private async Task<long> GetLastIndexAsync() => Gateway.Number((await Node.CallAsync("maintenance/status"))["raftIndex"]);
+
+    private long GetSnapshotIndex(int node) =>
+        Directory.GetFiles(Path.Combine(workspace.Root, "data", $"n{node}"), "*.snap", SearchOption.AllDirectories)
+            .Select(file => long.Parse(Path.GetFileNameWithoutExtension(file), CultureInfo.InvariantCulture)).DefaultIfEmpty().Max();
+}
