@@ -16,7 +16,10 @@ namespace ActorQuorum.Formats.Tests;
 public sealed class StoredExampleTests
 {
     public static TheoryData<string> DataDirectories =>
-        [.. Example.All.Where(name => name.Split('/')[1] is not ("backup" or "transfer" or "vote" or "processor"))];
+    [
+        .. Example.All.Except(Example.Releases)
+            .Where(name => name.Split('/')[1] is not ("backup" or "transfer" or "vote" or "processor")),
+    ];
 
     public static TheoryData<string> Killed => Example.Named("killed");
 

@@ -1,6 +1,8 @@
 using System.IO.Compression;
 using ActorQuorum.Configuration;
 using ActorQuorum.Formats.Generator.Answers;
+using ActorQuorum.Formats.Generator.Application;
+using ActorQuorum.Formats.Generator.Scenarios;
 
 namespace ActorQuorum.Formats.Tests.Harness;
 
@@ -14,13 +16,15 @@ internal sealed class Example : IDisposable
     public Example(string name)
     {
         ZipFile.ExtractToDirectory(Path.Combine(s_folder, $"{name}.zip"), Root);
-        Answers =
+        Answer[] all =
         [
             .. ("\n" + File.ReadAllText(Path.Combine(s_folder, $"{name}.txt")).TrimEnd('\n'))
                 .Split("\n" + Transcript.QuestionPrefix, StringSplitOptions.RemoveEmptyEntries)
                 .Select(section => section.Split('\n'))
                 .Select(lines => new Answer(lines[0], lines[1..])),
         ];
+        Answers = [.. all.Where(answer => !answer.IsJournalStep)];
+        JournalResults = [.. all.Where(answer => answer.IsJournalStep)];
     }
 
     public static IEnumerable<string> All =>
@@ -28,10 +32,16 @@ internal sealed class Example : IDisposable
         from zip in Directory.GetFiles(build, "*.zip").Order(StringComparer.Ordinal)
         select $"{Path.GetFileName(build)}/{Path.GetFileNameWithoutExtension(zip)}";
 
+    /// <summary>The recordings of whole releases, each of which has a cluster and a backup.</summary>
+    public static IEnumerable<string> Releases => All.Where(name => name.Split('/')[0] == ReleaseScenario.Folder);
+
     public string Root { get; } = Directory.CreateTempSubdirectory("actorquorum-formats-").FullName;
 
     /// <summary>The answers of the build that wrote the example.</summary>
     public IReadOnlyList<Answer> Answers { get; }
+
+    /// <summary>What the <see cref="JournalSteps"/> returned with the libraries of that build, in the order in which they ran.</summary>
+    public IReadOnlyList<Answer> JournalResults { get; }
 
     /// <summary>The answers that stay true when the data moves to a new cluster.</summary>
     public IReadOnlyList<Answer> DataAnswers =>
@@ -71,5 +81,10 @@ internal sealed class Example : IDisposable
 
 internal sealed record Answer(string Question, IReadOnlyList<string> Lines)
 {
+    public bool IsHistory => Question is "history" or Transcript.OtherHistory;
+
+    /// <summary>Whether an application gave this answer, and not a node.</summary>
+    public bool IsJournalStep => Question is JournalSteps.Read or JournalSteps.Continue or JournalSteps.Project;
+
     public override string ToString() => string.Concat(Lines.Prepend(Transcript.QuestionPrefix + Question).Select(line => line + '\n'));
 }

@@ -14,6 +14,11 @@ internal sealed class ExampleNodes(Example example) : IAsyncDisposable
 
     public Gateway this[string name] => _running[name].Gateway;
 
+    /// <summary>Adds processors to the nodes.</summary>
+    public Action<QuorumBuilder>? Configure { get; init; }
+
+    public QuorumNode GetNode(string name) => _running[name].Node;
+
     public string GetAddress(string name) => _running[name].Server.Address;
 
     public async Task StartAsync(params IEnumerable<string> names)
@@ -22,7 +27,7 @@ internal sealed class ExampleNodes(Example example) : IAsyncDisposable
         {
             // With the default intervals, no new snapshot replaces the stored one during a test.
             var options = example.GetOptions(name) with { Akka = _network, Snapshot = new() };
-            var node = await QuorumNode.StartAsync(options);
+            var node = await QuorumNode.StartAsync(options, Configure);
             var server = await EtcdServer.StartAsync(node, "127.0.0.1:0", options.Limits, NullLoggerFactory.Instance, default);
             _running.Add(name, (node, server, new(server.Address)));
         }
@@ -31,7 +36,7 @@ internal sealed class ExampleNodes(Example example) : IAsyncDisposable
     /// <summary>Checks every running node. Afterwards, the gateways are logged in as root if the example has users.</summary>
     public async Task ShouldAnswerAsync(IReadOnlyList<Answer> expected)
     {
-        expected.ShouldContain(answer => answer.Question == "history");
+        expected.ShouldContain(answer => answer.IsHistory);
         foreach (var (name, (_, _, gateway)) in _running)
         {
             await Eventually.ShouldBeAsync(gateway.IsReadyAsync, $"{name} serves reads");
@@ -44,12 +49,12 @@ internal sealed class ExampleNodes(Example example) : IAsyncDisposable
     public async Task ShouldContinueAsync(string name)
     {
         await Eventually.ShouldBeAsync(this[name].IsReadyAsync, $"{name} serves reads");
-        var before = Gateway.Number(example["history"][0].Split(' ')[^1]);
+        var stored = example.Answers.Single(answer => answer.IsHistory).Lines;
+        var before = Gateway.Number(stored[0].Split(' ')[^1]);
         var after = _running[name].Node.Status.Revision;
         after.ShouldBeGreaterThan(before + 1_000_000);
-        string[] history = [$"revision {after}", .. example["history"].Skip(1), $"{History.SkippedPrefix}{before + 1} to {after - 1}"];
-        await ShouldAnswerAsync(
-            [.. example.DataAnswers.Select(answer => answer.Question == "history" ? answer with { Lines = history } : answer)]);
+        string[] history = [$"revision {after}", .. stored.Skip(1), $"{History.SkippedPrefix}{before + 1} to {after - 1}"];
+        await ShouldAnswerAsync([.. example.DataAnswers.Select(answer => answer.IsHistory ? answer with { Lines = history } : answer)]);
     }
 
     public async Task StopAsync()
